@@ -68,6 +68,7 @@ export const tools: readonly Tool[] = [
   { for: "the operator and the CSI driver", conda: "kubernetes-server", folder: "aether-kubernetes" },
   { for: "the operator, as kubectl shows it", conda: "kubernetes-client", folder: "aether-kubectl" },
   { for: "the operator's objects, as Flux compares them", conda: "flux", folder: "aether-flux" },
+  { for: "secrets of git sources", conda: "go-sops", folder: "aether-sops", path: ["bin"] },
   { for: "feeds of Consul", conda: "consul", folder: "aether-consul" },
   {
     for: "HAProxy, virtual addresses, ACME and HTTPS_PROXY",

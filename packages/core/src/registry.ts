@@ -12,6 +12,7 @@ import { sitesDomain } from "./sites/nouns.ts";
 import { withSiteGates } from "./sites/profile/gates.ts";
 import { withObserverGuard } from "./sites/observer/guard.ts";
 import { ownershipNoun, sourcesDomain } from "./sources/nouns.ts";
+import { withCommitRule } from "./sources/git-source/git-source.ts";
 import { withOwnerGuard } from "./sources/ownership/guard.ts";
 import { storageDomain } from "./storage/nouns.ts";
 import { workloadsDomain } from "./workloads/nouns.ts";
@@ -61,7 +62,10 @@ export const objectRegistry: Registry = makeRegistry(
   [...listed, alertRuleNoun(listed)].map(withObserverGuard).map(withAdminGuard),
 );
 
-const nouns = [...objectRegistry.nouns.map((noun) => withOwnerGuard(objectRegistry, noun)), ownershipNoun(objectRegistry)];
+const nouns = [
+  ...objectRegistry.nouns.map((noun) => withCommitRule(objectRegistry, withOwnerGuard(objectRegistry, noun))),
+  ownershipNoun(objectRegistry),
+];
 
 export const registry: Registry = makeRegistry([
   ...nouns,

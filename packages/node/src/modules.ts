@@ -22,6 +22,7 @@ export const modules = [
   workloadsModule,
   metalModule,
   maintenanceModule,
+  sourcesModule,
   fleetModule,
   // Modules with `agentEndpoints` stand above this line.
   agentPortModule,

@@ -1,10 +1,12 @@
 import type { Domain } from "../base/terminal/command.ts";
 import { allOutputs, file, tableAndJson, yes } from "../base/terminal/flags.ts";
 import { fleetExportFlags } from "../metal/fleet-file/commands.ts";
+import { gitCommands, gitGroup } from "./git/commands.ts";
 
 export const sources: Domain = {
   heading: "Files",
-  groups: [{ path: ["fleet", "owner"], summary: "Who owns which object, and what others have changed" }],
+  groups: [{ path: ["fleet", "owner"], summary: "Who owns which object, and what others have changed" }, gitGroup],
+  completion: { kinds: ["git-source"], load: () => import("./git/completion.ts") },
   commands: [
     {
       path: ["export"],
@@ -40,5 +42,6 @@ export const sources: Domain = {
       outputs: tableAndJson,
       load: async () => ({ run: (await import("./owners.ts")).remove }),
     },
+    ...gitCommands,
   ],
 };

@@ -17,6 +17,15 @@ export const fenceFailpointPlaces = {
   afterFenceProof: "the proof by a switch is committed; the work may not have moved",
 } as const;
 
+/** The steps of a git source's commit, on the leader. */
+export const gitFailpointPlaces = {
+  duringGitFetch: "the repository's copy is marked as being written, and a new commit is about to be fetched",
+  afterGitRead: "the commit is read and pinned; nothing of it is in the log",
+  afterGitUpload: "its artifacts are stored; its objects are not applied",
+  afterGitApply: "the commit's entry is committed; the forge knows nothing of it",
+  afterGitStatus: "the forge has a commit status; its receipt is not committed",
+} as const;
+
 /**
  * Every place by name, with what is already durable when it is reached. The "guard" is a small file beside the log that says how much of
  * the log was once durable (packages/store, log/guard.ts).
@@ -58,6 +67,7 @@ export const failpointPlaces = {
   duringRetire: "one of its parts has been moved aside",
   afterRetire: "all of it has been moved aside",
   ...fenceFailpointPlaces,
+  ...gitFailpointPlaces,
 } as const;
 
 export type Failpoint = keyof typeof failpointPlaces;

@@ -4,14 +4,15 @@ import { defineNoun, type BackupCodec, type Noun } from "../kernel/noun.ts";
 import type { Registry } from "../kernel/registry.ts";
 import { applyRule } from "./apply/decide.ts";
 import { applyRoutes } from "./apply/routes.ts";
+import { gitSource } from "./git-source/git-source.ts";
 import { objectRoutes } from "./object/routes.ts";
 import { ownershipRules } from "./ownership/decide.ts";
 import { OwnerRemoved, OwnerSet, Ownership, ownershipEvents } from "./ownership/events.ts";
 import { ownerRoutes } from "./ownership/routes.ts";
 import { evolveOwnership, ownerships, type OwnershipRow } from "./ownership/state.ts";
 
-/** Its noun is made in registry.ts, because an apply needs the commands of all other domains. */
-export const sourcesDomain: Domain = { nouns: [], routes: [objectRoutes, applyRoutes] };
+/** The noun of owners is made in registry.ts, because an apply needs the commands of all other domains. */
+export const sourcesDomain: Domain = { nouns: [gitSource], routes: [objectRoutes, applyRoutes] };
 
 const backup: BackupCodec<OwnershipRow> = {
   folder: "owners",

@@ -4,7 +4,7 @@
  */
 import { existsSync, mkdirSync, rmSync } from "node:fs";
 import { afterAll, beforeAll, describe, expect, it, vi } from "vitest";
-import { type Failpoint, failpointPlaces, fenceFailpointPlaces } from "@aether/core/internal/kernel/failpoint";
+import { type Failpoint, failpointPlaces, fenceFailpointPlaces, gitFailpointPlaces } from "@aether/core/internal/kernel/failpoint";
 import { openStreamClient, type StreamClient } from "../cluster/client/stream-client.ts";
 import { leaderOf, memberFacts, sameDigests } from "../testing/cluster-facts.ts";
 import { eventually, makeClusterHarness, type ClusterHarness, type TestNode } from "../testing/cluster-harness.ts";
@@ -234,7 +234,7 @@ describe("a daemon killed at a failpoint", () => {
 
   it("has died at every place of its storage", () => {
     expect(Object.keys(failpointPlaces).filter((place) => !killedAt.has(place as Failpoint))).toEqual(
-      Object.keys(fenceFailpointPlaces),
+      Object.keys({ ...fenceFailpointPlaces, ...gitFailpointPlaces }),
     );
   });
 });

@@ -38,7 +38,7 @@ export async function readDocuments(paths: readonly string[]): Promise<readonly 
   return parsed.filter((each) => "tree" in each);
 }
 
-/** Of a folder: its TOML and JSON files, but no hidden ones and none of folders in it. */
+/** Of a folder: its TOML and JSON files, but no hidden ones, no SOPS files, and none of folders in it. */
 async function filesAt(path: string): Promise<readonly string[]> {
   if (/\.nix$/i.test(path))
     throw usage(
@@ -51,7 +51,7 @@ async function filesAt(path: string): Promise<readonly string[]> {
   const names = await readdir(path).catch((error: unknown) => {
     throw unreadable(`the folder ${path}`, error);
   });
-  const files = names.filter((name) => /^[^.].*\.(?:toml|json)$/i.test(name)).toSorted();
+  const files = names.filter((name) => /^[^.].*\.(?:toml|(?<!\.sops\.)json)$/i.test(name)).toSorted();
   if (files.length === 0)
     throw usage(`${printable(path)} has no .toml or .json file`, "folders inside it are not searched: name each of them");
   return files.map((name) => join(path, name));

@@ -1,5 +1,4 @@
 /** `aether alert receiver …` and `aether alert receiver test`. */
-import { X509Certificate } from "node:crypto";
 import type * as Schema from "effect/Schema";
 import { RuleName } from "@aether/core/internal/monitoring/alert/events";
 import { asPattern } from "@aether/core/internal/monitoring/alert/names";
@@ -7,6 +6,7 @@ import type { ReceiverShown } from "@aether/core/internal/monitoring/receiver/ro
 import { ReceiverSpec, Target } from "@aether/core/internal/monitoring/receiver/target";
 import { spanText } from "@aether/core/internal/kernel/text/span-text";
 import { clientOf, once, type Api } from "../../base/context/api.ts";
+import { readAuthorities } from "../../base/terminal/authorities.ts";
 import type { Invocation } from "../../base/terminal/command.ts";
 import { exit, Failure, usage } from "../../base/terminal/failure.ts";
 import { momentText } from "../../base/terminal/moment.ts";
@@ -14,7 +14,6 @@ import { printable } from "../../base/terminal/printable.ts";
 import { printResult } from "../../base/terminal/result.ts";
 import { readQuery } from "../../base/terminal/stale.ts";
 import { renderTable, type Column } from "../../base/terminal/table.ts";
-import { readLines } from "../../base/terminal/text-file.ts";
 import { waitFor } from "../../base/terminal/wait.ts";
 import { checked, parseName, parseList } from "../../workloads/tenancy/change.ts";
 import { didYouMean, hinted, nearReceiver } from "./near-names.ts";
@@ -144,19 +143,7 @@ async function readFieldValue(call: Invocation, field: string): Promise<unknown>
   if (text === undefined) return undefined;
   if (text === "none") return null;
   if (field === "to") return parseList(text);
-  if (field !== "ca") return text;
-  // Only the certificates go into the log, whatever else the file holds.
-  const found =
-    (await readLines(text, { what: "the authority" })).match(/-----BEGIN CERTIFICATE-----[^-]+-----END CERTIFICATE-----/g) ?? [];
-  try {
-    if (found.length > 0) return found.map((pem) => new X509Certificate(pem).toString()).join("");
-  } catch {
-    // It is damaged.
-  }
-  throw usage(
-    `--ca ${printable(text)} holds no certificate that can be read`,
-    "it takes PEM, which begins with -----BEGIN CERTIFICATE-----",
-  );
+  return field === "ca" ? readAuthorities(text) : text;
 }
 
 const change = (verb: "remove" | "pause" | "resume", words: string) =>

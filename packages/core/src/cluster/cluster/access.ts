@@ -51,10 +51,10 @@ export function actorRefusal(world: World, { actor, at }: DecideContext): Reject
 /**
  * Whether the operator of this name is an admin. Bootstrap's certificates (issue 0, and at first without a row) are: they are signed with
  * the cluster secret, whose holder can do anything anyway. A person who has logged in through an identity provider never is, because an
- * operator may have chosen the provider before there were signers.
+ * operator may have chosen the provider before there were signers. Nor is a git source, `git:NAME`: whoever can push would be one.
  */
 export function isAdmin(world: World, name: string): boolean {
-  if (loginIdOf(name) !== undefined || tenantOf({ name }) !== undefined) return false;
+  if (loginIdOf(name) !== undefined || tenantOf({ name }) !== undefined || name.startsWith("git:")) return false;
   const row = operatorOf(world, name);
   return row === undefined || (row.role === "operator" && row.revoked === null && (row.admin ?? row.issue === 0));
 }

@@ -58,7 +58,7 @@ function objectFileText(object: ObjectShown, envFiles: Map<string, string> | und
 }
 
 /** Its keys as a file has them, without its name. */
-function writeObject({ kind, spec }: DeclaredObject, options: WriteOptions): Table {
+export function writeObject({ kind, spec }: DeclaredObject, options: WriteOptions): Table {
   const table = findTable(kind)?.[1];
   if (table !== undefined)
     return writeTable(table.value, "fromSpec" in table ? table.fromSpec(spec) : spec, options.withDefaults === true) as Table;

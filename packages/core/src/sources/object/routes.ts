@@ -88,7 +88,7 @@ function* idsAfter(world: World, tenant: string | undefined, after: string): Ite
   }
 }
 
-function showObject(world: World, caller: Identity, { kind, name }: Named): ObjectShown | undefined {
+export function showObject(world: World, caller: Identity, { kind, name }: Named): ObjectShown | undefined {
   const spec = readVisible(world, caller, { kind, name });
   if (spec === undefined) return undefined;
   const isStopped = kind === workloads.name && world.get(workloads, name)?.row.wanted === "stopped";

@@ -4,6 +4,7 @@ import { reject, type Rejection } from "../../kernel/command.ts";
 import type { DomainEvent } from "../../kernel/event.ts";
 import { sees } from "../../kernel/tenancy.ts";
 import type { World } from "../../kernel/world.ts";
+import { findSourceOf } from "../git-source/state.ts";
 import { kindNamed } from "../object/kinds.ts";
 import { idOf, objectText, parseId, type Named } from "../object/object.ts";
 import { RemoveOwner } from "./commands.ts";
@@ -42,6 +43,8 @@ export function decideDrift(
 ): readonly DomainEvent[] | Rejection {
   const [id, row] = [idOf(object), findOwnership(world, object, spec)];
   if (row === undefined) return world.get(ownerships, id) === undefined ? [] : [OwnerRemoved.of(id, {})];
-  if (row.onDrift === "record" || isUrgent) return [DriftRecorded.of(id, { command })];
+  // A git source is suspended so that people can act.
+  const isSuspended = findSourceOf(world, row.owner)?.row.suspended != null;
+  if (row.onDrift === "record" || isUrgent || isSuspended) return [DriftRecorded.of(id, { command })];
   return ownedRefusal(id, row);
 }

@@ -9,13 +9,18 @@ export interface OwnershipRow extends Ownership {
   readonly drift: { readonly by: string; readonly at: number; readonly index: number; readonly command: string } | null;
 }
 
-export const ownerships: Table<OwnershipRow, "owner"> = { name: "ownership", indexes: { owner: ({ owner }) => [owner] } };
+export const ownerships: Table<OwnershipRow, "owner" | "drifted"> = {
+  name: "ownership",
+  indexes: { owner: ({ owner }) => [owner], drifted: ({ owner, drift }) => (drift === null ? [] : [owner]) },
+};
 
 export const ownedRefusal = (id: string, { owner }: OwnershipRow): Rejection =>
   reject(
     "conflict",
     `${id.replace("/", " ")} belongs to the owner ${owner}`,
-    `change it in that owner's files; or first: aether fleet owner remove ${id}`,
+    owner.startsWith("git:")
+      ? `change it by a commit; or first: aether git suspend ${owner.replace(/^git:|@.*/g, "")} --reason TEXT`
+      : `change it in that owner's files; or first: aether fleet owner remove ${id}`,
   );
 
 export function evolveOwnership(

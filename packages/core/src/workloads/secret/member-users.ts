@@ -5,6 +5,7 @@ import type { Stored } from "../../kernel/world.ts";
 import { oidcProviders } from "../../identity/login/provider.ts";
 import { metricsExports } from "../../monitoring/metrics-export/state.ts";
 import { receivers } from "../../monitoring/receiver/state.ts";
+import { gitSources } from "../../sources/git-source/state.ts";
 import { secretStores } from "../secret-store/state.ts";
 import type { SecretGrant } from "../../kernel/domain.ts";
 import { purposeOf } from "./names.ts";
@@ -25,6 +26,7 @@ export const memberSecretUsers: SecretGrant = {
       ...naming("export", world.all(metricsExports)),
       ...naming("store", world.all(secretStores)),
       ...naming("OIDC", world.all(oidcProviders)),
+      ...naming("git source", world.all(gitSources)),
       ...naming("chassis", world.all(chassisTable)),
       ...world.by(fencings, "secret", path).map(({ id }) => `the fencing of ${id}`),
     ];

@@ -22,6 +22,7 @@ export const purposes = {
   alert: { receiver: "an alert receiver", folders: ["alerts/"] },
   vault: { receiver: "Vault", folders: ["vault/"] },
   login: { receiver: "the provider of logins", folders: ["aether-login/"] },
+  git: { receiver: "a git source", folders: ["aether-git/"] },
 } as const;
 export type Purpose = keyof typeof purposes;
 

@@ -12,6 +12,7 @@ import { secrets } from "../secret/state.ts";
 import { workloads } from "../workload/state.ts";
 import { services } from "../../delivery/application/state.ts";
 import { volumes } from "../../storage/volume/state.ts";
+import { gitSources } from "../../sources/git-source/state.ts";
 import { RemoveTenant, SetTenant } from "./commands.ts";
 import { TenantRemoved, TenantSet } from "./events.ts";
 import { grantsRefusal } from "./grants.ts";
@@ -36,6 +37,8 @@ export const tenantRules = [
       );
     if (world.countBy(volumes, "tenant", id) > 0)
       return reject("conflict", `tenant ${id} has volumes`, "remove them first; see: aether volume list -o wide");
+    if (world.countBy(gitSources, "tenant", id) > 0)
+      return reject("conflict", `tenant ${id} has git sources`, "remove them first; see: aether git list");
     if (providerOf(world)?.grants.some(({ tenant }) => tenant === id) === true)
       return reject("conflict", `people can log in to tenant ${id}`, "remove its grants first; see: aether operator oidc show");
     // Nothing is left for a later tenant of this name to inherit.

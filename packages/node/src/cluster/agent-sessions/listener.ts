@@ -12,6 +12,7 @@ import { agentArtifactsPath } from "@aether/core/internal/workloads/artifact/nam
 import { agentSecretsPath } from "@aether/core/internal/workloads/secret/names";
 import { installPath } from "@aether/core/internal/metal/install-protocol/calls";
 import { loginPath } from "@aether/core/internal/identity/login/protocol";
+import { webhookPath } from "@aether/core/internal/sources/git-source/state";
 import { systemClock } from "@aether/raft/internal/driver/system-clock";
 import { WebSocketServer, type WebSocket } from "ws";
 import { migrationPath } from "../../agent/workloads/streams/hop.ts";
@@ -46,6 +47,8 @@ export interface ListenerOptions {
   readonly serveLogin?: ((request: IncomingMessage, response: ServerResponse) => Promise<void>) | undefined;
   /** For installers, which have no certificate either. It too limits the time, and may keep the connection. */
   readonly serveInstall?: ListenerOptions["serveLogin"];
+  /** For forges, likewise. */
+  readonly serveWebhook?: ListenerOptions["serveLogin"];
   readonly onRefused: SessionPorts["onRefused"];
 }
 
@@ -60,7 +63,8 @@ const lastWordMs = 2_000;
 /** Resolves with what closes it. Rejects when the address cannot be had. */
 export async function listenForAgents(o: ListenerOptions): Promise<() => void> {
   const secure = createTlsServer(
-    { ...serverTls(o.tls), rejectUnauthorized: false, ALPNProtocols: [sessionAlpn] },
+    // A client that offers none of these is refused, and forges offer HTTP.
+    { ...serverTls(o.tls), rejectUnauthorized: false, ALPNProtocols: [sessionAlpn, "http/1.1"] },
     makeUpgrader(o),
   );
   secure.on("tlsClientError", (_error, socket) => socket.destroy());
@@ -106,10 +110,11 @@ function makeUpgrader(o: ListenerOptions): (socket: TLSSocket) => void {
       return void o.serveInstall(request, response);
     }
     response.setHeader("connection", "close");
-    if (o.serveLogin !== undefined && request.url?.startsWith(loginPath) === true && strangers.has(request.socket)) {
+    const serveStranger = strangerServiceAt(o, request.url);
+    if (serveStranger !== undefined && strangers.has(request.socket)) {
       clearTimeout(strangers.get(request.socket));
       strangers.delete(request.socket);
-      return void o.serveLogin(request, response);
+      return void serveStranger(request, response);
     }
     if (agent === undefined || o.serveArtifact === undefined)
       return void response.writeHead(426).end("This port is for agents.\n");
@@ -152,6 +157,9 @@ function makeUpgrader(o: ListenerOptions): (socket: TLSSocket) => void {
     http.emit("connection", socket);
   };
 }
+
+const strangerServiceAt = (o: ListenerOptions, path = ""): ListenerOptions["serveLogin"] =>
+  path.startsWith(loginPath) ? o.serveLogin : path.startsWith(webhookPath) ? o.serveWebhook : undefined;
 
 /** The websockets besides sessions and streams. They are for agents with a certificate. */
 function websocketServiceAt(o: ListenerOptions, path: string | undefined): ServeSecrets | undefined {

@@ -4,6 +4,7 @@ import { agentRoutes } from "@aether/core/internal/cluster/agent/routes";
 import { generationId, generations } from "@aether/core/internal/cluster/generation/state";
 import type { HostPort } from "@aether/core/internal/kernel/address";
 import { oidcProviders, providerId, providerOf } from "@aether/core/internal/identity/login/provider";
+import { gitSources } from "@aether/core/internal/sources/git-source/state";
 import type { EventStore } from "@aether/store/internal/types";
 import { errorText } from "@aether/core/internal/kernel/text/error-text";
 import type { ClusterCa } from "../../base/pki/cluster-ca.ts";
@@ -28,6 +29,7 @@ export interface AgentServiceParts extends Omit<SessionPorts, "relay" | "tellLea
   readonly serveSecrets?: ServeSecrets | undefined;
   readonly serveMigration?: ListenerOptions["serveMigration"];
   readonly serveLogin?: ListenerOptions["serveLogin"];
+  readonly serveWebhook?: ListenerOptions["serveWebhook"];
   /** Creates the server for installers, with the same ports that the hub gets. */
   readonly installs?: (ports: SessionPorts) => { readonly serve: ListenerOptions["serveInstall"]; stop(): void };
   /** The address of the member's API, from which the port for agents is derived. */
@@ -54,7 +56,7 @@ export class AgentService {
   readonly #p: AgentServiceParts;
   /** Two connection pools, so that slow questions cannot hold up heartbeats. */
   readonly #http: Readonly<Record<"heard" | "ask", PeerHttp>>;
-  /** Ends the present stage: waiting for the first token or an OIDC provider, waiting for the port, or listening. */
+  /** Ends the present stage: waiting for the first token, an OIDC provider or a webhook, waiting for the port, or listening. */
   #close: () => void;
   readonly #installs: ReturnType<NonNullable<AgentServiceParts["installs"]>> | undefined;
   #stopped = false;
@@ -87,12 +89,15 @@ export class AgentService {
     this.hub = new Hub(ports);
     this.#installs = p.installs?.(ports);
     const listenIfNeeded = (): void => {
-      if (p.store.world.get(generations, generationId) === undefined && providerOf(p.store.world) === undefined) return;
+      const { world } = p.store;
+      if ((world.get(generations, generationId) ?? providerOf(world)) === undefined && world.countBy(gitSources, "webhook", "") === 0) return;
       this.#close();
       void this.#listen();
     };
     const openers = [`${generations.name}/${generationId}`, `${oidcProviders.name}/${providerId}`];
-    this.#close = p.store.onApplied((changed) => openers.some((thing) => changed?.has(thing) !== false) && listenIfNeeded());
+    this.#close = p.store.onApplied((changed) => {
+      if (openers.some((thing) => changed?.has(thing) !== false) || p.store.world.count(gitSources) > 0) listenIfNeeded();
+    });
     listenIfNeeded();
   }
 
@@ -152,6 +157,7 @@ export class AgentService {
         serveSecrets: this.#p.serveSecrets,
         serveMigration: this.#p.serveMigration,
         serveLogin: this.#p.serveLogin,
+        serveWebhook: this.#p.serveWebhook,
         serveInstall: this.#installs?.serve,
         onRefused,
       });

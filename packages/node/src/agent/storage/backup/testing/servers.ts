@@ -30,13 +30,13 @@ export function makeSshKey(file: string): { readonly secret: string; readonly kn
 }
 
 /** It lets root in by the key `folder/user`, and has the key `folder/host`. Its user and its folder in /run exist only for it. */
-export async function startSshd(folder: string): Promise<Server> {
+export async function startSshd(folder: string, command = "internal-sftp"): Promise<Server> {
   writeFileSync(join(folder, "passwd"), "root:*:0:0::/:/bin/sh\nsshd:*:999:65534::/run/sshd:/usr/sbin/nologin\n");
   const settings = [
     `HostKey ${folder}/host`,
     `AuthorizedKeysFile ${folder}/user.pub`,
     "StrictModes no",
-    "ForceCommand internal-sftp",
+    `ForceCommand ${command}`,
   ];
   writeFileSync(
     join(folder, "sshd_config"),

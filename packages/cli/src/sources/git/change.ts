@@ -1,0 +1,63 @@
+/** `aether git add|set|remove`. */
+import { agentAddressOf } from "@aether/core/internal/cluster/agent-protocol/endpoint";
+import { webhookPath } from "@aether/core/internal/sources/git-source/state";
+import { isName, name as nameValue } from "@aether/core/internal/workloads/file/values";
+import { clientOf, once, type Api } from "../../base/context/api.ts";
+import type { Invocation, Run } from "../../base/terminal/command.ts";
+import { confirm } from "../../base/terminal/confirm.ts";
+import { counted } from "../../base/terminal/counted.ts";
+import { exit, Failure, usage } from "../../base/terminal/failure.ts";
+import { printResult } from "../../base/terminal/result.ts";
+import type { Shell } from "../../base/terminal/shell.ts";
+import { withGit, withSource } from "./connection.ts";
+import { followSource } from "./follow.ts";
+import { normaliseUrl, readSettings, withoutFlags, type Settings } from "./settings.ts";
+
+export const add: Run = async (call, shell) => {
+  const [url, tenant] = [normaliseUrl(call.arg("url")), call.text("tenant")];
+  const last = url.replace(/(?:\/?\.git)?\/*$/, "").replace(/^.*[/:]/, "");
+  const name = call.text("name") ?? last.toLowerCase().replaceAll(/[^a-z0-9]+/g, "-");
+  const settings = await readSettings(call, isName(name) ? name : "source", { url, ...(tenant !== undefined && { tenant }) });
+  if (!isName(name)) throw usage(`a source's name must be ${nameValue.rule}`, "give one with --name");
+  return withGit(call, shell, async (api) => {
+    // Its credentials have the same paths, and must not be overwritten.
+    if ((await clientOf(api).git.list()).sources.some((each) => each.name === name))
+      throw new Failure(exit.rejected, `there is a git source ${name} already`, `give another --name; to change it: aether git set ${name}`);
+    await store(api, name, settings, 0, call, shell);
+    return followSource(api, name, `added git source ${name}`, call, shell);
+  });
+};
+
+export const set: Run = (call, shell) =>
+  withSource(call, shell, async (api, { name, spec }) => {
+    const url = call.text("url");
+    const before = { ...withoutFlags(spec, call.texts("unset")), ...(url !== undefined && { url: normaliseUrl(url) }) };
+    const isChanged = await store(api, name, await readSettings(call, name, before), undefined, call, shell);
+    return followSource(api, name, isChanged ? `changed git source ${name}` : `git source ${name} is so already`, call, shell);
+  });
+
+/** Resolves with whether anything has changed. */
+async function store(api: Api, name: string, { spec, secrets }: Settings, ifVersion: number | undefined, call: Invocation, shell: Shell) {
+  let isChanged = false;
+  for (const [path, value] of secrets) {
+    const { changed } = await clientOf(api).secrets.set(path, once({ body: { base64: Buffer.from(value).toString("base64") } }));
+    isChanged ||= changed;
+  }
+  const { changed } = await clientOf(api).git.set(name, once({ body: spec, ...(ifVersion !== undefined && { ifVersion }) }));
+  if (call.text("webhook-secret") !== undefined) {
+    const address = (await clientOf(api).nodes.list()).nodes.find((node) => node.address)?.address ?? "";
+    shell.err(`note: any member takes the webhook, such as https://${agentAddressOf(address)}${webhookPath}${name}\n`);
+  }
+  return isChanged || changed;
+}
+
+export const remove: Run = (call, shell) =>
+  withSource(call, shell, async (api, { name, objects, spec }) => {
+    const kept = `${counted(objects, "object")} ${objects === 1 ? "stays" : "stay"}, without an owner`;
+    await confirm(shell, `the cluster will no longer follow ${name}; ${kept}`, call.switched("yes"));
+    const { index } = await clientOf(api).git.remove(name, once());
+    printResult(call, shell, { name, index, objects }, `removed git source ${name}; ${kept}`);
+    // An age key may be the only one that opens the repository's secrets.
+    if (JSON.stringify(spec).includes("${secrets:")) shell.err("note: its credentials stay too, under aether-git/; see: aether secret list\n");
+    return exit.done;
+  });

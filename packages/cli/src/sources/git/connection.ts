@@ -1,0 +1,19 @@
+import type { GitSourceShown } from "@aether/core/internal/sources/git-source/show";
+import { clientOf, type Api } from "../../base/context/api.ts";
+import { withFeature } from "../../base/context/with-feature.ts";
+import type { Invocation } from "../../base/terminal/command.ts";
+import { exit, Failure, usage } from "../../base/terminal/failure.ts";
+import type { Shell } from "../../base/terminal/shell.ts";
+
+export const withGit = <A>(call: Invocation, shell: Shell, use: (api: Api) => Promise<A>): Promise<A> =>
+  withFeature("git sources", call, shell, ({ api }) => use(api), 6);
+
+/** The source that the command names, or the only one. */
+export const withSource = <A>(call: Invocation, shell: Shell, use: (api: Api, source: GitSourceShown) => Promise<A>): Promise<A> =>
+  withGit(call, shell, async (api) => {
+    const name = call.args["name"];
+    const [source, ...others] = name === undefined ? (await clientOf(api).git.list()).sources : [await clientOf(api).git.get(name)];
+    if (source === undefined) throw new Failure(exit.notFound, "there is no git source", "to add one: aether git add URL");
+    if (others.length > 0) throw usage("there are several git sources", `name one: ${[source, ...others].map((each) => each.name).join(", ")}`);
+    return use(api, source);
+  });

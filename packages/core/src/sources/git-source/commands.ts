@@ -1,0 +1,61 @@
+import * as Schema from "effect/Schema";
+import { defineCommand } from "../../kernel/define.ts";
+import { between, Index, listOf, matching } from "../../kernel/fields.ts";
+import { Sealed, SecretPath } from "../../workloads/secret/events.ts";
+import { Digest, Name } from "../../workloads/spec/spec.ts";
+import { objectsMax } from "../apply/commands.ts";
+import { DeclaredObject } from "../object/object.ts";
+import { Commit, CommitId, Fault, Faults, Lines, Pins, PlanDigest, StatusState } from "./events.ts";
+import { SourceSpec } from "./spec.ts";
+
+const optional = Schema.optionalKey;
+/** Members connect to what a source names, so no tenant chooses it. */
+const operator = { roles: ["operator"], id: Name } as const;
+const people = { ...operator, tenants: "own" } as const;
+const member = { roles: ["member"], id: Name } as const;
+
+export const commitSecretsMax = 500;
+
+export const SetGitSource = defineCommand({ ...operator, type: "SetGitSource", fields: { spec: SourceSpec } });
+/** Its objects stay, without an owner. */
+export const RemoveGitSource = defineCommand({ ...operator, type: "RemoveGitSource", fields: {} });
+
+export const suspendFields = {
+  reason: matching(/^(?=.*\S).{1,300}$/, "a reason of 1 to 300 characters, in one line"),
+  forMs: optional(between(1_000, 366 * 86_400_000)),
+};
+export const SuspendGitSource = defineCommand({ ...people, type: "SuspendGitSource", fields: suspendFields });
+export const ResumeGitSource = defineCommand({ ...people, type: "ResumeGitSource", fields: {} });
+export const ApproveGitCommit = defineCommand({ ...people, type: "ApproveGitCommit", fields: { digest: PlanDigest } });
+
+/** `revision`: of the settings with which the commit was read. `base`: the commit that was applied then. */
+const read = { revision: Index, base: Schema.NullOr(CommitId), commit: Commit };
+
+/**
+ * The leader submits it under the source's own name, which no certificate has. With `uploads`, which count as artifacts, a plan that could
+ * be applied is not. Answer: `CommitAnswer`.
+ */
+export const ApplyGitCommit = defineCommand({
+  ...people,
+  type: "ApplyGitCommit",
+  fields: {
+    ...read,
+    /** False: `base` is not in its history. */
+    descends: Schema.Boolean,
+    objects: listOf(DeclaredObject, objectsMax),
+    secrets: listOf(Schema.Struct({ path: SecretPath, sealed: Sealed }), commitSecretsMax),
+    pins: Pins,
+    notes: Lines,
+    uploads: listOf(Digest, objectsMax),
+  },
+});
+export const RefuseGitCommit = defineCommand({ ...member, type: "RefuseGitCommit", fields: { ...read, faults: Faults } });
+/** `fault` is empty after a fetch that has worked. */
+export const RecordGitFetch = defineCommand({ ...member, type: "RecordGitFetch", fields: { revision: Index, fault: Fault } });
+export const RecordGitStatus = defineCommand({
+  ...member,
+  type: "RecordGitStatus",
+  fields: { commit: CommitId, state: StatusState, isDone: Schema.Boolean, fault: Fault },
+});
+export const EvaluateGitCommit = defineCommand({ ...member, type: "EvaluateGitCommit", fields: {} });
+export const EndGitSuspension = defineCommand({ ...member, type: "EndGitSuspension", fields: {} });

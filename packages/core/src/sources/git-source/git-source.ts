@@ -1,0 +1,55 @@
+import * as Schema from "effect/Schema";
+import type { Controller } from "../../kernel/controller.ts";
+import { decoded } from "../../kernel/declared-backup.ts";
+import { defineNoun, type BackupCodec, type Noun } from "../../kernel/noun.ts";
+import type { Registry } from "../../kernel/registry.ts";
+import { applyCommitRule } from "./apply-commit.ts";
+import { EndGitSuspension } from "./commands.ts";
+import { gitSourceConditions } from "./conditions.ts";
+import { gitSourceRules } from "./decide.ts";
+import { CommitId, gitSourceEvents, GitSourceRemoved, GitSourceRestored } from "./events.ts";
+import { gitSourceRoutes } from "./routes.ts";
+import { SourceSpec } from "./spec.ts";
+import { evolveGitSource, freshSource, gitSources, type GitSourceRow } from "./state.ts";
+
+const Wanted = Schema.Struct({ spec: SourceSpec, commit: Schema.NullOr(CommitId) });
+
+/**
+ * The commit is wanted too, so a restore to the time of another commit stops the source. Otherwise it would undo the restore, and a copy
+ * of the cluster would report to the forge.
+ */
+const backup: BackupCodec<GitSourceRow> = {
+  folder: "git-sources",
+  v: 1,
+  upcast: {},
+  wanted: ({ spec, base }) => ({ spec, commit: base }),
+  observed: ({ spec: _spec, base: _base, ...observed }) => observed,
+  row: (wanted, observed) => {
+    const { spec, commit } = wanted as typeof Wanted.Type;
+    return { ...freshSource, ...(observed as object | undefined), spec, base: commit };
+  },
+  restore: (id, _now, wanted) =>
+    wanted === undefined ? [GitSourceRemoved.of(id, {})] : decoded(Wanted, wanted, (each) => [GitSourceRestored.of(id, each)]),
+};
+
+const controller: Controller = {
+  name: "git-suspensions",
+  watches: [gitSources.name],
+  reconcile: (_world, { due }) => due.map(({ id }) => EndGitSuspension.of(id, {})),
+};
+
+/** Without the apply of a commit, which needs the commands of all other nouns: {@link withCommitRule} adds it. */
+export const gitSource = defineNoun({
+  ...gitSources,
+  events: gitSourceEvents,
+  commands: gitSourceRules,
+  evolve: evolveGitSource,
+  routes: [gitSourceRoutes],
+  conditions: gitSourceConditions,
+  controller,
+  backup,
+});
+
+/** The rule sees to owners itself, so it is added after their guard. */
+export const withCommitRule = (registry: Registry, noun: Noun): Noun =>
+  noun.name === gitSources.name ? { ...noun, commands: [...noun.commands, applyCommitRule(registry)] } : noun;

@@ -1,0 +1,97 @@
+/** How a source stands, from the rows: whether it may work, what has drifted or is held, and whether its commit is healthy. */
+import { accessRefusal, operatorOf } from "../../cluster/cluster/access.ts";
+import { theCluster } from "../../cluster/cluster/state.ts";
+import { services } from "../../delivery/application/state.ts";
+import { deployments, deploymentsOf, type Deployment } from "../../delivery/deployment/state.ts";
+import { serviceOf } from "../../delivery/release/release.ts";
+import type { Stored, World } from "../../kernel/world.ts";
+import { RevertVm } from "../../storage/vm-snapshot/commands.ts";
+import { summariseWorkload } from "../../workloads/scheduler/show.ts";
+import { tenants } from "../../workloads/tenant/state.ts";
+import { workloads } from "../../workloads/workload/state.ts";
+import { ownerships, type OwnershipRow } from "../ownership/state.ts";
+import { transportOf, type SourceSpec } from "./spec.ts";
+import { actorOf, type AppliedCommit, type GitSource, type GitSourceRow } from "./state.ts";
+
+/** Workloads that are not ready by then count as failed. Deployments have deadlines of their own. */
+export const readyWithinMs = 600_000;
+
+/** Why these settings cannot work in this cluster, or null. A restore may bring them from another. */
+export function settingsFault(world: World, { url, tenant }: SourceSpec): string | null {
+  // Elsewhere it would name a folder on a member's machine, such as that of the backups.
+  if (transportOf(url) === "file" && theCluster(world)?.row.provider !== "local") return "only a local cluster reads a folder";
+  return tenant === undefined || world.get(tenants, tenant) !== undefined ? null : `there is no tenant ${tenant}`;
+}
+
+/** Whoever set a source may have named a repository of their own, so it ends with their access. */
+export function sponsorFault(world: World, { sponsor }: GitSourceRow, now: number): string | null {
+  if (sponsor === null) return "it has come from a backup";
+  const refusal = accessRefusal(sponsor.name, sponsor.issue, operatorOf(world, sponsor.name), now);
+  return refusal && `${sponsor.name} set it up, and ${refusal.message}`;
+}
+
+export const whyStopped = (world: World, row: GitSourceRow, now: number): string | null =>
+  sponsorFault(world, row, now) ?? settingsFault(world, row.spec);
+
+export const isFollowing = (world: World, row: GitSourceRow, now: number): boolean =>
+  row.suspended === null && whyStopped(world, row, now) === null;
+
+export const driftOf = (world: World, { id, row }: Pick<GitSource, "id" | "row">): readonly Stored<OwnershipRow>[] =>
+  world.by(ownerships, "drifted", actorOf(id, row.spec).name);
+
+/** The deployment that took the commit's release back: its own, or a later rollback. */
+function findRollback(world: World, id: string): Deployment | undefined {
+  const own = world.get(deployments, id);
+  if (["rolling-back", "rolled-back", "failed", "cancelled"].includes(own?.row.state ?? "")) return own;
+  const number = Number(id.slice(id.lastIndexOf(".") + 1));
+  return deploymentsOf(world, serviceOf(id)).find(({ row }) => row.cause === "rollback" && row.release.number > number);
+}
+
+/**
+ * The objects that were rolled back since the commit was applied, each with why. Only a new commit changes them again, so that a source
+ * and a rollback do not undo each other.
+ */
+export function findHeld(world: World, source: Pick<GitSource, "id" | "row">): ReadonlyMap<string, string> {
+  const held = new Map<string, string>();
+  for (const id of source.row.applied?.deployments ?? []) {
+    const [rollback, application] = [findRollback(world, id), world.get(services, serviceOf(id))?.row.application];
+    if (rollback === undefined || application === undefined || held.has(`application/${application}`)) continue;
+    const how = rollback.id === id ? `: ${rollback.row.reason}` : ` by ${rollback.row.by}`;
+    held.set(`application/${application}`, `${id} was rolled back${how}`);
+  }
+  for (const { id, row } of driftOf(world, source))
+    if (row.drift?.command === RevertVm.type) held.set(id, `${id.replace("/", " ")} was reverted by ${row.drift.by}`);
+  return held;
+}
+
+/** Whether the applied commit must be applied again. */
+export function needsReapply(world: World, source: GitSource): boolean {
+  if (source.row.isOutdated) return true;
+  const drifted = source.row.spec.drift === "correct" ? driftOf(world, source) : [];
+  const held = drifted.length === 0 ? undefined : findHeld(world, source);
+  return drifted.some(({ id }) => held?.has(id) !== true);
+}
+
+export type Evaluation = Pick<AppliedCommit, "health" | "reason">;
+
+/** Once a commit was healthy, only a rollback changes that: what fails later has alerts of its own. */
+export function evaluateCommit(world: World, source: GitSource, applied: AppliedCommit, now: number): Evaluation {
+  const [rollback] = findHeld(world, source).values();
+  if (rollback !== undefined) return { health: "failed", reason: rollback };
+  if (applied.health === "healthy") return { health: "healthy", reason: "" };
+  for (const id of applied.deployments) {
+    const state = world.get(deployments, id)?.row.state ?? "completed";
+    // While it holds, it can still be rolled back.
+    if (state !== "completed" && state !== "draining") return { health: "pending", reason: `deployment ${id} is ${state}` };
+  }
+  for (const name of applied.workloads) {
+    const workload = world.get(workloads, name);
+    const state = workload === undefined ? "removed" : summariseWorkload(world, workload, now).state;
+    if (["running", "succeeded", "scheduled", "stopping", "stopped", "removed"].includes(state)) continue;
+    if (state === "failed") return { health: "failed", reason: `workload ${name} has failed` };
+    return now - applied.changedAt > readyWithinMs
+      ? { health: "failed", reason: `workload ${name} is not ready after ${readyWithinMs / 60_000} minutes` }
+      : { health: "pending", reason: `workload ${name} is ${state}` };
+  }
+  return { health: "healthy", reason: "" };
+}

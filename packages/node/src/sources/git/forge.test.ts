@@ -1,0 +1,36 @@
+import { serveGit } from "@aether/store/internal/git/testing/git-server";
+import { afterAll, expect, it } from "vitest";
+import { reportStatus, statusUrl } from "./forge.ts";
+import { FakeForge } from "./testing/fake-forge.ts";
+
+const fake = new FakeForge("planted-token");
+const server = await serveGit("/nonexistent", { tls: true, before: fake.take });
+afterAll(() => server.close());
+
+type Status = Parameters<typeof reportStatus>[1];
+const report = (type: "github" | "gitlab" | "forgejo", state: Status["state"], token = "planted-token\n", ca: string | undefined = server.ca) =>
+  reportStatus({ forge: { type, url: `${server.url}ops/fleet`, token: "" }, ca }, { commit: type, state, description: "" }, "aether/home/fleet", {
+    lookUp: () => Promise.resolve(token),
+    signal: new AbortController().signal,
+  });
+
+it.each([
+  ["github", "pending pending success failure error"],
+  ["gitlab", "running success failed canceled"],
+  ["forgejo", "pending pending success failure warning"],
+] as const)("%s takes every state, also twice", async (type, expected) => {
+  for (const state of ["pending", "pending", "success", "failure", "superseded"] as const)
+    expect(await report(type, state)).toEqual({ isDone: true, fault: "" });
+  expect([fake.statesOf(type).join(" "), fake.received.at(-1)?.context]).toEqual([expected, "aether/home/fleet"]);
+});
+
+it("a refused token is tried again, and no fault repeats it", async () => {
+  expect(await report("github", "success", "planted-other")).toEqual({ isDone: false, fault: expect.stringMatching(/^(?!.*planted).*401/) });
+  expect(await report("github", "success", "planted\0token")).toEqual({ isDone: false, fault: expect.not.stringContaining("planted") });
+});
+
+it.each([
+  ["github", "https://github.com/ops/fleet.git", "https://api.github.com/repos/ops/fleet"],
+  ["gitlab", "https://gitlab.com/ops/infra/fleet/", "https://gitlab.com/api/v4/projects/ops%2Finfra%2Ffleet"],
+  ["forgejo", "https://example.org:3000/code/ops/fleet", "https://example.org:3000/code/api/v1/repos/ops/fleet"],
+] as const)("%s at %s has its API at %s", (type, url, api) => expect(statusUrl({ type, url }, "1")).toBe(`${api}/statuses/1`));

@@ -1,0 +1,64 @@
+/**
+ * Sends a commit status.
+ * https://docs.github.com/en/rest/commits/statuses, https://docs.gitlab.com/api/commits/#set-commit-pipeline-status,
+ * https://codeberg.org/api/swagger#/repository/repoCreateStatus
+ */
+import { exchange } from "@aether/cloud/internal/http/outbound";
+import type { StatusState } from "@aether/core/internal/sources/git-source/events";
+import type { SourceSpec } from "@aether/core/internal/sources/git-source/spec";
+import type { DueStatus } from "@aether/core/internal/sources/git-source/state";
+import { version } from "../../base/process/version.ts";
+
+type Forge = NonNullable<SourceSpec["forge"]>;
+
+/** `isDone`: sending it again would not help. `fault` is empty if it has arrived, and never repeats the forge's words. */
+export interface Reported {
+  readonly isDone: boolean;
+  readonly fault: string;
+}
+
+const states: Readonly<Record<Forge["type"], Readonly<Record<StatusState, string>>>> = {
+  github: { pending: "pending", success: "success", failure: "failure", superseded: "error" },
+  gitlab: { pending: "running", success: "success", failure: "failed", superseded: "canceled" },
+  forgejo: { pending: "pending", success: "success", failure: "failure", superseded: "warning" },
+};
+
+export function statusUrl({ type, url }: Pick<Forge, "type" | "url">, commit: string): string {
+  const { origin, host, pathname } = new URL(url);
+  const parts = pathname.replace(/(?:\.git)?\/*$/, "").split("/").slice(1);
+  if (type === "gitlab") return `${origin}/api/v4/projects/${parts.join("%2F")}/statuses/${commit}`;
+  // Forgejo may be served below a path.
+  const api = type === "forgejo" ? [origin, ...parts.slice(0, -2), "api/v1"].join("/") : githubApi(origin, host);
+  return `${api}/repos/${parts.slice(-2).join("/")}/statuses/${commit}`;
+}
+
+const githubApi = (origin: string, host: string): string =>
+  host === "github.com" || host.endsWith(".ghe.com") ? `https://api.${host}` : `${origin}/api/v3`;
+
+/** Never rejects. `context` names the status on the commit; a later one of that name replaces it. */
+export async function reportStatus(
+  { forge, ca }: { readonly forge: Forge; readonly ca?: string | undefined },
+  { commit, state, description }: DueStatus,
+  context: string,
+  { lookUp, signal }: { readonly lookUp: (reference: string) => Promise<string>; readonly signal: AbortSignal },
+): Promise<Reported> {
+  const token = await lookUp(forge.token).catch((error: Error) => error);
+  if (typeof token !== "string") return { isDone: false, fault: token.message };
+  const headers = {
+    authorization: `${forge.type === "forgejo" ? "token" : "Bearer"} ${token.trim()}`,
+    "content-type": "application/json",
+    "user-agent": `aether/${version}`,
+  };
+  const body = JSON.stringify({ state: states[forge.type][state], description, [forge.type === "gitlab" ? "name" : "context"]: context });
+  try {
+    const request = { method: "POST", headers, body, ca, signal, withinMs: 15_000, bytesMax: 2 ** 20 };
+    const { status, body: answer } = await exchange(statusUrl(forge, commit), request);
+    // GitLab refuses the state that the status has already, as after a change of the leader.
+    if (status < 300 || (status === 400 && answer.includes("Cannot transition status"))) return { isDone: true, fault: "" };
+    const hint = [401, 403, 404].includes(status) ? "; check --forge-url, and that the token may write statuses" : "";
+    // A commit that a forced push has removed must not hold up the statuses of later ones.
+    return { isDone: [400, 404, 422].includes(status), fault: `the forge answers with status ${status}${hint}` };
+  } catch (error) {
+    return { isDone: false, fault: `the forge cannot be reached (${(error as NodeJS.ErrnoException).code ?? "no code"})` };
+  }
+}

@@ -1,0 +1,141 @@
+/** The leader's copy of a source's repository: a bare one with a single branch, and only as much history as it needs. It is a cache. */
+import { mkdir, rm, stat, statfs, writeFile } from "node:fs/promises";
+import { join } from "node:path";
+import { listFolder } from "@aether/cloud/internal/local/durable-file";
+import { failpoints } from "@aether/core/internal/kernel/failpoint";
+import { succeeds } from "@aether/core/internal/kernel/succeeds";
+import { bytesText } from "@aether/core/internal/kernel/text/bytes-text";
+import type { SourceSpec } from "@aether/core/internal/sources/git-source/spec";
+import { GitFault, runGit, withAccess, type GitCall } from "./run-git.ts";
+
+export interface MirrorParts {
+  /** The source's own. */
+  readonly folder: string;
+  readonly spec: SourceSpec;
+  readonly lookUp: (reference: string) => Promise<string>;
+  readonly signal: AbortSignal;
+  readonly bytesMax?: number;
+}
+
+export interface Head {
+  /** The whole name, such as refs/heads/main. */
+  readonly ref: string;
+  readonly commit: string;
+}
+
+const fetchMs = 300_000;
+/** Each fetch adds a pack. Beyond this many the copy is made again, which also drops its history. */
+const packsMax = 200;
+/** The log shares the disk. */
+const freeBytesMin = 512 * 2 ** 20;
+
+/** Every method throws a GitFault. Call one at a time. */
+export class Mirror {
+  readonly call: GitCall;
+  readonly #p: MirrorParts;
+  /** It is there while git writes, so that a copy which a crash may have damaged is not used. */
+  readonly #mark: string;
+
+  constructor(p: MirrorParts) {
+    this.#p = p;
+    this.call = { folder: join(p.folder, "repository"), signal: p.signal };
+    this.#mark = join(p.folder, "writing");
+  }
+
+  /** Asks the remote, and fetches nothing. */
+  async findHead(): Promise<Head> {
+    const { url, ref } = this.#p.spec;
+    const names = ref.startsWith("refs/") ? [ref] : [`refs/heads/${ref}`, `refs/tags/${ref}`];
+    const listed = await this.#reach(["ls-remote", "--", url, ...names.flatMap((name) => [name, `${name}^{}`])]);
+    const ids = new Map(Array.from(listed.matchAll(/^([0-9a-f]{40}|[0-9a-f]{64})\t(.*)$/gm), ([, id, name]) => [name, id]));
+    const [found, other] = names.filter((name) => ids.has(name));
+    if (found === undefined) throw new GitFault(`the repository has no branch or tag ${ref}`);
+    // Whoever may push a branch could otherwise stand in for a protected tag, or the other way round.
+    if (other !== undefined) throw new GitFault(`${ref} is both a branch and a tag; write --ref ${found} or ${other}`);
+    return { ref: found, commit: ids.get(`${found}^{}`) ?? ids.get(found) ?? "" };
+  }
+
+  /** Gives the commit, which is a newer one if the branch has moved meanwhile, and whether `base` is in its history. */
+  async fetch(head: Head, base: string | null): Promise<{ readonly commit: string; readonly descends: boolean }> {
+    await this.#prepare(head.commit);
+    let { commit } = head;
+    if (!(await this.#has(commit))) {
+      await this.#fetch(head.ref, (await this.#has("refs/head")) ? [] : ["--depth=1"]);
+      commit = String(await runGit(["rev-parse", "--verify", "refs/head^{commit}"], this.call)).trim();
+    }
+    if (base === null) return { commit, descends: true };
+    for (const deeper of ["--deepen=64", "--deepen=2048", "--unshallow"]) {
+      if ((await this.#descends(commit, base)) || !(await succeeds(stat(join(this.call.folder, "shallow"))))) break;
+      await this.#fetch(head.ref, [deeper]);
+    }
+    return { commit, descends: await this.#descends(commit, base) };
+  }
+
+  /** For a commit that was applied: it may lie anywhere in the branch's history. */
+  async obtain(commit: string): Promise<void> {
+    await this.#prepare(commit);
+    if (await this.#has(commit)) return;
+    await this.fetch(await this.findHead(), commit);
+    if (!(await this.#has(commit))) throw new GitFault(`the branch no longer has the commit ${commit.slice(0, 12)}`);
+  }
+
+  async drop(): Promise<void> {
+    await rm(this.call.folder, { recursive: true, force: true });
+    await rm(this.#mark, { force: true });
+  }
+
+  async #prepare(commit: string): Promise<void> {
+    const { packs, bytes } = await this.#measure();
+    // Only a copy of several fetches can shrink by being made again.
+    const isGrown = packs > packsMax || (packs > 8 && bytes > this.#bytesMax / 2);
+    if (isGrown || (await succeeds(stat(this.#mark)))) await this.drop();
+    if (await succeeds(stat(join(this.call.folder, "HEAD")))) return;
+    await mkdir(this.call.folder, { recursive: true, mode: 0o700 });
+    await runGit(["init", "-q", "--bare", "--template=", `--object-format=${commit.length === 64 ? "sha256" : "sha1"}`], this.call);
+  }
+
+  async #fetch(ref: string, depth: readonly string[]): Promise<void> {
+    await writeFile(this.#mark, "", { flush: true });
+    await failpoints.at?.("duringGitFetch");
+    const watching = new AbortController();
+    const check = async (): Promise<void> => {
+      const [{ bytes }, { bavail, bsize }] = await Promise.all([this.#measure(), statfs(this.#p.folder)]);
+      if (bytes > this.#bytesMax) throw new GitFault(`the branch takes more than ${bytesText(this.#bytesMax)}; keep large files as artifacts`);
+      if (bytes > freeBytesMin / 8 && bavail * bsize < freeBytesMin) throw new GitFault("the leader's disk is too full for the repository");
+    };
+    const timer = setInterval(() => void check().catch((error: unknown) => watching.abort(error)), 250);
+    const words = ["fetch", "-q", "--no-tags", "--no-recurse-submodules", ...depth, "--", this.#p.spec.url, `+${ref}:refs/head`];
+    try {
+      await this.#reach(words, { withinMs: fetchMs, signal: AbortSignal.any([this.#p.signal, watching.signal]) });
+      await check();
+    } catch (error) {
+      await this.drop();
+      throw error;
+    } finally {
+      clearInterval(timer);
+    }
+    await rm(this.#mark);
+  }
+
+  get #bytesMax(): number {
+    return this.#p.bytesMax ?? 512 * 2 ** 20;
+  }
+
+  async #measure(): Promise<{ readonly packs: number; readonly bytes: number }> {
+    const folder = join(this.call.folder, "objects", "pack");
+    const names = await listFolder(folder);
+    const sizes = await Promise.all(names.map(async (name) => (await stat(join(folder, name)).catch(() => null))?.size ?? 0));
+    return { packs: names.filter((name) => name.endsWith(".pack")).length, bytes: sizes.reduce((sum, size) => sum + size, 0) };
+  }
+
+  async #reach(words: readonly string[], more: Partial<GitCall> = {}): Promise<string> {
+    const { spec, folder, lookUp } = this.#p;
+    return String(await withAccess(spec, join(folder, "access"), lookUp, (access) => runGit(words, { ...this.call, ...more, access })));
+  }
+
+  #has = async (name: string): Promise<boolean> =>
+    (await runGit(["rev-parse", "-q", "--verify", `${name}^{commit}`], this.call, 1)) !== null;
+
+  #descends = async (commit: string, base: string): Promise<boolean> =>
+    commit === base || ((await this.#has(base)) && (await runGit(["merge-base", "--is-ancestor", base, commit], this.call, 1)) !== null);
+}

@@ -1,0 +1,90 @@
+/** All that `ApplyGitCommit` needs of a commit: its objects with their pins, and its secrets, sealed. */
+import { parseSecretReference } from "@aether/core/internal/config/references";
+import { decodeText } from "@aether/core/internal/kernel/text/decode-text";
+import type { PlacedFault } from "@aether/core/internal/metal/fleet-file/read";
+import { placeAt, type FileObject } from "@aether/core/internal/sources/file/read";
+import { commitSecretsMax } from "@aether/core/internal/sources/git-source/commands";
+import type { Faults } from "@aether/core/internal/sources/git-source/events";
+import type { SourceSpec } from "@aether/core/internal/sources/git-source/spec";
+import { idOf, objectText, type DeclaredObject } from "@aether/core/internal/sources/object/object";
+import type { Sealed } from "@aether/core/internal/workloads/secret/events";
+import { purposeOf, secretBytesMax } from "@aether/core/internal/workloads/secret/names";
+import { inTenant } from "@aether/core/internal/workloads/spec/secrets";
+import { InputFault } from "../../base/process/input-fault.ts";
+import { FileReader } from "./commit-files.ts";
+import type { CommitTree, TreeEntry } from "./commit-tree.ts";
+import type { Pinner } from "./pins.ts";
+
+export interface SecretPorts {
+  readonly lookUp: (reference: string) => Promise<string>;
+  readonly seal: (path: string, value: Uint8Array) => Promise<Sealed>;
+}
+
+export interface Reading {
+  /** With any, the rest is of no use. */
+  readonly faults: Faults;
+  readonly objects: readonly DeclaredObject[];
+  /** By KIND/NAME. */
+  readonly places: ReadonlyMap<string, FileObject>;
+  readonly secrets: readonly { readonly path: string; readonly sealed: Sealed }[];
+  readonly notes: readonly string[];
+}
+
+export const placedText = ({ file, line, column, message, hint }: PlacedFault): Faults[number] => ({
+  message: `${file}:${line}:${column}: ${message}`,
+  hint,
+});
+
+/** Throws an InputFault for the first fault that has no line. */
+export async function readCommit(tree: CommitTree, spec: SourceSpec, pinner: Pinner, ports: SecretPorts): Promise<Reading> {
+  const files = await new FileReader(tree, spec).readAll();
+  const [places, faults, objects] = [new Map<string, FileObject>(), [...files.faults], [] as DeclaredObject[]];
+  for (const object of files.objects) {
+    const first = places.get(idOf(object))?.document.file;
+    if (first !== undefined) faults.push(placeAt(object, { message: `${objectText(object)} is also in ${first}`, hint: "keep one of the two" }));
+    places.set(idOf(object), object);
+  }
+  for (const object of files.objects) {
+    if (faults.length > 0) break;
+    try {
+      objects.push(await pinner.pin(object));
+    } catch (error) {
+      if (!(error instanceof InputFault)) throw error;
+      faults.push(placeAt(object, { message: error.message, hint: error.hint }));
+    }
+  }
+  if (faults.length > 0) return { faults: faults.map(placedText), objects: [], places, secrets: [], notes: [] };
+  const { secrets, notes } = await readSecrets(tree, files.sopsFiles, spec, ports);
+  return { faults: [], objects, places, secrets, notes: [...notes, ...files.notes] };
+}
+
+async function readSecrets(tree: CommitTree, files: readonly TreeEntry[], { ageKey, tenant }: SourceSpec, ports: SecretPorts) {
+  const [secrets, notes] = [new Map<string, Sealed>(), [] as string[]];
+  for (const entry of files) {
+    try {
+      if (ageKey === undefined) throw new InputFault("the source has no key for SOPS files", "give one: aether git set NAME --age-key @FILE");
+      const identities = await ports.lookUp(ageKey).catch(({ message }: Error) => Promise.reject(new InputFault(message, "check --age-key")));
+      const decoded = decodeText(await tree.read(entry));
+      if ("fault" in decoded) throw new InputFault(decoded.fault.message, "save it as UTF-8");
+      const { values, skipped } = await (await import("./sops.ts")).openSops(decoded.text, identities);
+      if (skipped.length > 0) notes.push(`${entry.path}: empty or not encrypted, and so left out: ${skipped.join(", ")}`);
+      for (const [name, value] of values) {
+        const path = inTenant(name, tenant);
+        const fault = secrets.has(path) ? "is also in another file" : findSecretFault(path, value, secrets.size);
+        if (fault !== undefined) throw new InputFault(`the secret ${name} ${fault}`, "see docs/guides/sources/git.md");
+        secrets.set(path, await ports.seal(path, value));
+      }
+    } catch (error) {
+      throw error instanceof InputFault ? new InputFault(`${entry.path}: ${error.message}`, error.hint) : error;
+    }
+  }
+  return { secrets: Array.from(secrets, ([path, sealed]) => ({ path, sealed })), notes };
+}
+
+function findSecretFault(path: string, value: Buffer, count: number): string | undefined {
+  if (parseSecretReference(path)?.path !== path) return "has no valid name: use letters, digits and _ . / -";
+  // A commit could otherwise lock its source out, or replace the keys of another.
+  if (purposeOf(path) === "git") return "is a credential of git sources, which no commit sets";
+  if (value.length === 0 || value.length > secretBytesMax) return "is empty, or larger than 64 KiB";
+  return count < commitSecretsMax ? undefined : `is one more than the ${commitSecretsMax} that a commit may have`;
+}

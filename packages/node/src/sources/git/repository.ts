@@ -1,0 +1,161 @@
+/** One source's repository on the leader: from the remote's head to the commit's outcome in the log. */
+import { join } from "node:path";
+import type { Command } from "@aether/core/internal/kernel/command";
+import type { Identity } from "@aether/core/internal/kernel/event";
+import { failpoints } from "@aether/core/internal/kernel/failpoint";
+import type { World } from "@aether/core/internal/kernel/world";
+import { placeAt } from "@aether/core/internal/sources/file/read";
+import { cutLine, cutLines, type CommitAnswer } from "@aether/core/internal/sources/git-source/apply-commit";
+import { ApplyGitCommit, RecordGitFetch, RefuseGitCommit } from "@aether/core/internal/sources/git-source/commands";
+import { faultsMax, type Commit, type Faults, type Pin } from "@aether/core/internal/sources/git-source/events";
+import { needsReapply } from "@aether/core/internal/sources/git-source/progress";
+import type { DriftPatch } from "@aether/core/internal/sources/git-source/routes";
+import type { SourceSpec } from "@aether/core/internal/sources/git-source/spec";
+import { actorOf, type GitSource } from "@aether/core/internal/sources/git-source/state";
+import { artifacts, tagsFor } from "@aether/core/internal/workloads/artifact/state";
+import type { Answer } from "@aether/store/internal/types";
+import { InputFault } from "../../base/process/input-fault.ts";
+import { FileReader } from "./commit-files.ts";
+import { parseCommit } from "./commit-header.ts";
+import { CommitTree } from "./commit-tree.ts";
+import { makeDriftPatch } from "./drift-patch.ts";
+import { Mirror } from "./mirror.ts";
+import { Pinner, withArtifactFile, type PinnerParts } from "./pins.ts";
+import { placedText, readCommit, type SecretPorts } from "./read-commit.ts";
+import { GitFault, runGit } from "./run-git.ts";
+
+export interface RepositoryPorts extends SecretPorts {
+  readonly world: World;
+  /** Cluster time. */
+  readonly clock: () => number;
+  /** As the member, unless an actor is given. */
+  readonly submit: (command: Command, actor?: Identity) => Promise<Answer>;
+  /** Each throws an InputFault. */
+  readonly resolveImage: (name: string, spec: SourceSpec, signal: AbortSignal) => Promise<string>;
+  readonly storeArtifact: (path: string, digest: string, actor: Identity, signal: AbortSignal) => Promise<void>;
+}
+
+/** Call one method at a time. */
+export class Repository {
+  readonly #folder: string;
+  readonly #p: RepositoryPorts;
+  readonly #digests: PinnerParts["digests"] = new Map();
+  /** So that a refused commit does not ask the registries for every tag at each poll. */
+  #resolved: { readonly commit: string; readonly pins: readonly Pin[] } | undefined;
+
+  constructor(folder: string, ports: RepositoryPorts) {
+    [this.#folder, this.#p] = [folder, ports];
+  }
+
+  /** Polls, and brings the newest commit to an outcome. Without `retries`, one that was refused or waits is left so. */
+  async sync(source: GitSource, retries: boolean, signal: AbortSignal): Promise<void> {
+    const [{ id, row }, { world, submit }] = [source, this.#p];
+    const mirror = this.#openMirror(source, signal);
+    let fault = "";
+    try {
+      const head = await mirror.findHead();
+      const isSettled =
+        row.blocked === null
+          ? head.commit === row.applied?.commit.id && !needsReapply(world, source)
+          : head.commit === row.blocked.commit.id && !retries;
+      if (!isSettled) await this.#conclude(source, mirror, await mirror.fetch(head, row.base));
+    } catch (error) {
+      if (!(error instanceof GitFault) || signal.aborted) throw error;
+      fault = error.message;
+    }
+    if (cutLine(fault) !== (row.fetchFault?.text ?? "")) await submit(RecordGitFetch.of(id, { revision: row.revision, fault }));
+  }
+
+  /** Throws a GitFault or an InputFault. */
+  async makePatch(source: GitSource, commit: string, signal: AbortSignal): Promise<DriftPatch> {
+    const mirror = this.#openMirror(source, signal);
+    await mirror.obtain(commit);
+    const tree = await CommitTree.open(commit, mirror.call);
+    try {
+      const parts = { tree, reader: new FileReader(tree, source.row.spec), pinner: this.#makePinner(source, commit, tree, signal) };
+      return { commit, ...(await makeDriftPatch(this.#p.world, source, parts)) };
+    } finally {
+      tree.close();
+    }
+  }
+
+  async #conclude(source: GitSource, mirror: Mirror, { commit: id, descends }: { commit: string; descends: boolean }): Promise<void> {
+    const [{ revision, base, spec }, { call }] = [source.row, mirror];
+    let tree: CommitTree | undefined;
+    try {
+      const { commit, faults: unsigned } = parseCommit(id, (await runGit(["cat-file", "commit", id], call)) as Buffer, spec.signers, this.#p.clock());
+      // Nothing of an unsigned commit is parsed.
+      tree = unsigned.length > 0 ? undefined : await CommitTree.open(id, call);
+      const faults = tree === undefined ? unsigned : await this.#apply(source, tree, commit, descends, call.signal).catch(asFaults);
+      if (faults.length === 0) return;
+      const cut = faults.slice(0, faultsMax).map(({ message, hint }) => ({ message: cutLine(message), hint: cutLine(hint) }));
+      call.signal.throwIfAborted();
+      await this.#p.submit(RefuseGitCommit.of(source.id, { revision, base, commit, faults: cut }));
+    } catch (error) {
+      // The copy may be damaged.
+      if (error instanceof GitFault && !call.signal.aborted) await mirror.drop();
+      throw error;
+    } finally {
+      tree?.close();
+    }
+  }
+
+  /** Gives the faults for which the commit is to be refused. */
+  async #apply(source: GitSource, tree: CommitTree, commit: Commit, descends: boolean, signal: AbortSignal): Promise<Faults> {
+    const [{ id, row }, { world, submit, storeArtifact }] = [source, this.#p];
+    const [actor, pinner] = [actorOf(id, row.spec), this.#makePinner(source, commit.id, tree, signal)];
+    this.#resolved = { commit: commit.id, pins: pinner.pins };
+    const { faults, objects, places, secrets, notes } = await readCommit(tree, row.spec, pinner, this.#p);
+    if (faults.length > 0) return faults;
+    await failpoints.at?.("afterGitRead");
+    const missing = [...pinner.files].filter(([digest]) => tagsFor(actor, world.get(artifacts, digest)?.row).length === 0);
+    const fields = { revision: row.revision, base: row.base, commit, descends, objects, secrets, pins: pinner.pins, notes: cutLines(notes) };
+    const attempt = async (uploads: readonly string[]): Promise<CommitAnswer> => {
+      signal.throwIfAborted();
+      const command = ApplyGitCommit.parse(ApplyGitCommit.unparsed(id, { ...fields, uploads }));
+      if ("rejected" in command) throw new InputFault(command.message, "split the files among several sources");
+      const answer = await submit(command, actor);
+      if (answer.ok) return (answer.answer ?? {}) as CommitAnswer;
+      throw new Error(`${answer.rejection.reason}: ${answer.rejection.message}`);
+    };
+    // Only a commit that will be applied stores artifacts.
+    let answer = await attempt(missing.map(([digest]) => digest));
+    if (answer.needsUploads === true) {
+      for (const [digest, entry] of missing)
+        await withArtifactFile(tree, entry, join(this.#folder, "scratch"), (path) => storeArtifact(path, digest, actor, signal));
+      await failpoints.at?.("afterGitUpload");
+      answer = await attempt([]);
+    }
+    if (answer.faults === undefined) await failpoints.at?.("afterGitApply");
+    return (answer.faults ?? []).map((fault) => {
+      const object = places.get(fault.object ?? "");
+      return object === undefined ? fault : placedText(placeAt(object, fault));
+    });
+  }
+
+  #makePinner({ id, row }: GitSource, commit: string, tree: CommitTree, signal: AbortSignal): Pinner {
+    const { applied, blocked, spec } = row;
+    const known = [
+      { commit: applied?.commit.id, pins: applied?.pins },
+      { commit: blocked?.commit.id, pins: blocked?.gate?.pins },
+      this.#resolved,
+    ].find((each) => each?.commit === commit && each.pins !== undefined);
+    return new Pinner(tree, {
+      world: this.#p.world,
+      actor: actorOf(id, spec),
+      known: known?.pins ?? [],
+      resolveImage: (name) => this.#p.resolveImage(name, spec, signal),
+      digests: this.#digests,
+      scratch: join(this.#folder, "scratch"),
+      signal,
+    });
+  }
+
+  #openMirror = ({ row: { spec } }: GitSource, signal: AbortSignal): Mirror =>
+    new Mirror({ folder: this.#folder, spec, lookUp: this.#p.lookUp, signal });
+}
+
+function asFaults(error: unknown): Faults {
+  if (error instanceof InputFault) return [{ message: error.message, hint: error.hint }];
+  throw error;
+}

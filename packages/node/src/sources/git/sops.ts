@@ -1,0 +1,110 @@
+/**
+ * Opens a SOPS file, YAML or JSON, whose data key is encrypted with age. The format is that of `Tree.Decrypt` in
+ * https://github.com/getsops/sops/blob/main/sops.go. No message here holds a value.
+ */
+import { createDecipheriv, createHash } from "node:crypto";
+import { isRecord } from "@aether/core/internal/kernel/json";
+import { armor, Decrypter } from "age-encryption";
+import { isMap, isScalar, parseDocument, type Scalar, type YAMLMap } from "yaml";
+import { InputFault } from "../../base/process/input-fault.ts";
+
+export interface Opened {
+  /** By their keys, joined with "/". */
+  readonly values: ReadonlyMap<string, Buffer>;
+  /** The keys of values that are empty or not encrypted. They are left out: with `mac_only_encrypted` anybody could have written them. */
+  readonly skipped: readonly string[];
+}
+
+const encrypted = /^ENC\[AES256_GCM,data:([^,]*),iv:([^,]+),tag:([^,]+),type:(\w+)\]$/;
+/** The SHA-256 of "sops", with which the MAC begins if it covers only encrypted values. */
+const onlyEncryptedStart = createHash("sha256").update("sops").digest();
+const depthMax = 16;
+
+const altered = (what: string) => new InputFault(`${what}: the file was changed without sops`, "take the last good one, and: sops edit FILE");
+
+/** `identities`: the text of an age key file. Throws an InputFault. */
+export async function openSops(text: string, identities: string): Promise<Opened> {
+  const { contents, errors } = parseDocument(text, { prettyErrors: false, intAsBigInt: true });
+  if (errors.length > 0 || !isMap(contents)) throw new InputFault("it is not one table of YAML or JSON", "see: sops decrypt FILE");
+  const node = contents.get("sops", true);
+  const metadata: unknown = isMap(node) ? readMetadata(node) : undefined;
+  if (!isRecord(metadata))
+    throw new InputFault("it is not encrypted, so its values are known to all who read the repository", "change them, and: sops encrypt -i FILE");
+  const key = await openDataKey(metadata, identities);
+  const isMacPartial = metadata["mac_only_encrypted"] === true;
+  const mac = createHash("sha512").update(isMacPartial ? onlyEncryptedStart : "");
+  const [values, skipped] = [new Map<string, Buffer>(), [] as string[]];
+  for (const [path, leaf] of leavesOf(contents, [])) {
+    const name = path.join("/");
+    const opened = typeof leaf.value === "string" ? decrypt(leaf.value, key, `${path.join(":")}:`, name) : undefined;
+    if (opened !== undefined || !isMacPartial) mac.update(opened?.bytes ?? plainBytes(leaf));
+    if (values.has(name)) throw new InputFault(`it has ${name} twice`, "keep one of the two");
+    if (opened === undefined) skipped.push(name);
+    // sops stores booleans as True and False, and shows them in lower case.
+    else values.set(name, opened.type === "bool" ? Buffer.from(String(opened.bytes).toLowerCase()) : opened.bytes);
+  }
+  const stated = decrypt(String(metadata["mac"]), key, String(metadata["lastmodified"]), "the MAC");
+  if (String(stated?.bytes) !== mac.digest("hex").toUpperCase()) throw altered("its MAC does not match");
+  return { values, skipped };
+}
+
+function readMetadata(node: YAMLMap): unknown {
+  try {
+    return node.toJSON();
+  } catch {
+    return undefined;
+  }
+}
+
+/** In the order of the file, on which the MAC depends. Comments are no part of it. */
+function* leavesOf(table: YAMLMap, above: readonly string[]): Generator<readonly [readonly string[], Scalar]> {
+  for (const { key, value } of table.items) {
+    const name = isScalar(key) ? key.value : undefined;
+    if (typeof name !== "string" || above.length > depthMax)
+      throw new InputFault("it has a key that is no text, or is nested too deeply", "write names such as db/password");
+    const path = [...above, name];
+    if (above.length === 0 && name === "sops") continue;
+    if (isMap(value)) yield* leavesOf(value, path);
+    else if (isScalar(value)) yield [path, value];
+    else throw new InputFault(`${path.join("/")} is a list or an alias`, "a secret is one value; write it as a text");
+  }
+}
+
+/** As `ToBytes` of sops. */
+function plainBytes({ value }: Scalar): string {
+  if (typeof value === "boolean") return value ? "True" : "False";
+  return typeof value === "string" || typeof value === "number" || typeof value === "bigint" ? String(value) : "";
+}
+
+/** Undefined for a text that is not encrypted. `place` is authenticated, so a value cannot be moved to another key. */
+function decrypt(text: string, key: Uint8Array, place: string, name: string): { readonly bytes: Buffer; readonly type: string } | undefined {
+  const [, data, iv = "", tag = "", type = ""] = encrypted.exec(text) ?? [];
+  if (data === undefined) return undefined;
+  try {
+    const decipher = createDecipheriv("aes-256-gcm", key, Buffer.from(iv, "base64"), { authTagLength: 16 });
+    decipher.setAAD(Buffer.from(place)).setAuthTag(Buffer.from(tag, "base64"));
+    return { bytes: Buffer.concat([decipher.update(data, "base64"), decipher.final()]), type };
+  } catch {
+    throw altered(`${name} cannot be decrypted`);
+  }
+}
+
+async function openDataKey(metadata: Readonly<Record<string, unknown>>, identities: string): Promise<Uint8Array> {
+  const groups: readonly unknown[] = Array.isArray(metadata["key_groups"]) ? metadata["key_groups"] : [metadata];
+  if (groups.length > 1) throw new InputFault("its key is split among several key groups", "encrypt it to one group");
+  const decrypter = new Decrypter();
+  try {
+    for (const identity of identities.match(/^AGE-SECRET-KEY-\S+/gm) ?? [""]) decrypter.addIdentity(identity);
+  } catch {
+    throw new InputFault("the source's --age-key is no key of age", "give the file that age-keygen writes");
+  }
+  const stanzas: readonly unknown[] = isRecord(groups[0]) && Array.isArray(groups[0]["age"]) ? groups[0]["age"] : [];
+  for (const stanza of stanzas.slice(0, 100)) {
+    try {
+      return await decrypter.decrypt(armor.decode(isRecord(stanza) ? String(stanza["enc"]) : ""));
+    } catch {
+      // It is for another recipient.
+    }
+  }
+  throw new InputFault("it is not encrypted to the source's age key", "add its recipient to .sops.yaml, and: sops updatekeys FILE");
+}

@@ -1,0 +1,43 @@
+/** The routes for commit statuses of GitHub Enterprise, GitLab and Forgejo, as their documentation has them (see ../forge.ts). */
+import type { IncomingMessage, ServerResponse } from "node:http";
+import { json } from "node:stream/consumers";
+
+const forges = [
+  { path: /^\/api\/v3\/repos\/ops\/fleet\/statuses\/(\w+)$/, scheme: "Bearer", key: "context", states: "error failure pending success" },
+  { path: /^\/api\/v4\/projects\/ops%2Ffleet\/statuses\/(\w+)$/, scheme: "Bearer", key: "name", states: "pending running success failed canceled skipped" },
+  { path: /^\/api\/v1\/repos\/ops\/fleet\/statuses\/(\w+)$/, scheme: "token", key: "context", states: "pending success error failure warning" },
+];
+
+export class FakeForge {
+  readonly received: { readonly commit: string; readonly state: string; readonly context: string }[] = [];
+  isDown = false;
+  readonly #token: string;
+
+  constructor(token: string) {
+    this.#token = token;
+  }
+
+  statesOf = (commit: string): readonly string[] => this.received.flatMap((each) => (each.commit === commit ? each.state : []));
+
+  /** False for a request that is not for the API. */
+  take = (request: IncomingMessage, response: ServerResponse): boolean => {
+    if (request.url?.startsWith("/api/") !== true) return false;
+    void this.#answer(request).then(([status, message]) => response.writeHead(status).end(JSON.stringify({ message })));
+    return true;
+  };
+
+  async #answer(request: IncomingMessage): Promise<readonly [number, string]> {
+    const body = (await json(request)) as Record<string, string>;
+    const { url = "", headers, method } = request;
+    const forge = forges.find(({ path }) => path.test(url));
+    if (this.isDown) return [502, ""];
+    if (forge === undefined || method !== "POST") return [404, "Not Found"];
+    if (headers["user-agent"] === undefined) return [403, "a User-Agent header is required"];
+    if (headers.authorization !== `${forge.scheme} ${this.#token}`) return [401, `Bad credentials: ${headers.authorization}`];
+    const [commit = "", { state = "", description = "" }] = [forge.path.exec(url)?.[1], body];
+    if (!forge.states.split(" ").includes(state) || description.length > 140) return [422, "Validation Failed"];
+    if (state === "running" && this.statesOf(commit).at(-1) === state) return [400, "Cannot transition status via :run from :running"];
+    this.received.push({ commit, state, context: body[forge.key] ?? "default" });
+    return [201, ""];
+  }
+}
