@@ -140,6 +140,7 @@ export const separate: Readonly<Record<string, string>> = {
   driver: "./raft-driver.ts",
   leases: "./leases.ts",
   microvm: "./microvm.ts",
+  git: "./git.ts",
   plans: "./plans.ts",
   replication: "./replication.ts",
 };

@@ -248,10 +248,11 @@ const sharedFunctions = [
     ["host/run-to-end.ts", "soak/record.ts", "chaos/chaos.ts", "mutants/mutants.ts"],
   ],
   // Collecting the output of `spawn`. cloud is below runToEnd, a sensor's program may never end even when killed, and restic streams.
+  // git prints bytes, and its helpers must end with it.
   [
     /\.stdout\??(\.setEncoding\("utf8"\))?\.on\("data"/g,
     "runToEnd",
-    ["cloud/src/hosts/program.ts", "telemetry/sensors.ts", "backup/restic.ts"],
+    ["cloud/src/hosts/program.ts", "telemetry/sensors.ts", "backup/restic.ts", "git/run-git.ts"],
   ],
 ];
 

@@ -29,7 +29,6 @@ export const modules = [
   monitoringModule,
   storageModule,
   deliveryModule,
-  sourcesModule,
   observationModule,
   sitesModule,
 ] as const;

@@ -4,7 +4,12 @@
  */
 import { existsSync, mkdirSync, rmSync } from "node:fs";
 import { afterAll, beforeAll, describe, expect, it, vi } from "vitest";
-import { type Failpoint, failpointPlaces, fenceFailpointPlaces, gitFailpointPlaces } from "@aether/core/internal/kernel/failpoint";
+import {
+  type Failpoint,
+  failpointPlaces,
+  fenceFailpointPlaces,
+  gitFailpointPlaces,
+} from "@aether/core/internal/kernel/failpoint";
 import { openStreamClient, type StreamClient } from "../cluster/client/stream-client.ts";
 import { leaderOf, memberFacts, sameDigests } from "../testing/cluster-facts.ts";
 import { eventually, makeClusterHarness, type ClusterHarness, type TestNode } from "../testing/cluster-harness.ts";

@@ -99,7 +99,10 @@ export class Follower {
     this.#last = { key, polledAt: now, retriedAt: retries ? now : this.#last.retriedAt };
     this.#polling = abort;
     void this.#enqueue((repository) => repository.sync(source, retries, signal))
-      .then(() => this.#noteOutcome(null), (error: unknown) => signal.aborted || this.#noteOutcome(errorText(error)))
+      .then(
+        () => this.#noteOutcome(null),
+        (error: unknown) => signal.aborted || this.#noteOutcome(errorText(error)),
+      )
       .finally(() => {
         [this.#polling, rounds.ended] = [null, Math.max(rounds.ended, round)];
         wake();
@@ -131,7 +134,9 @@ export class Follower {
       const { isDone, fault } = await this.#p.report(source, status, this.#stopping.signal);
       await failpoints.at?.("afterGitStatus");
       if (this.#stopping.signal.aborted) return false;
-      return (await submit(RecordGitStatus.of(this.#name, { commit: status.commit, state: status.state, isDone, fault }))).ok && isDone;
+      return (
+        (await submit(RecordGitStatus.of(this.#name, { commit: status.commit, state: status.state, isDone, fault }))).ok && isDone
+      );
     };
     this.#reporting = report()
       .catch(() => false)

@@ -19,10 +19,14 @@ async function findRefusal(d: Deps, caller: Identity, name: string): Promise<Rej
 const { routes } = gitSourceRoutes;
 
 export const gitHandlers: readonly Handler<Deps>[] = [
-  handle(routes.sync, async (d, { caller, params: { name }, payload }) =>
-    (await findRefusal(d, caller, name)) ?? d.git.sync(name, payload.round, caller.role !== "member"),
+  handle(
+    routes.sync,
+    async (d, { caller, params: { name }, payload }) =>
+      (await findRefusal(d, caller, name)) ?? d.git.sync(name, payload.round, caller.role !== "member"),
   ),
-  handle(routes.patch, async (d, { caller, params: { name } }) =>
-    (await findRefusal(d, caller, name)) ?? d.git.makePatch(name, caller.role !== "member"),
+  handle(
+    routes.patch,
+    async (d, { caller, params: { name } }) =>
+      (await findRefusal(d, caller, name)) ?? d.git.makePatch(name, caller.role !== "member"),
   ),
 ];

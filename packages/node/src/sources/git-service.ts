@@ -46,7 +46,10 @@ export class GitService {
     this.#s = s;
     const { daemon, cluster, timers, log, gateway } = s;
     const folder = join(daemon.configuration.dataDir, "git-sources");
-    this.#http = makePeerHttp(clientTls(daemon.tls, { clusterId: cluster.id }), undefined, { connectionsMax: 16, replyBytesMax: 8 * 2 ** 20 });
+    this.#http = makePeerHttp(clientTls(daemon.tls, { clusterId: cluster.id }), undefined, {
+      connectionsMax: 16,
+      replyBytesMax: 8 * 2 ** 20,
+    });
     this.controllers = gitControllers(
       {
         timers,
@@ -57,7 +60,10 @@ export class GitService {
         report: ({ id, row: { spec } }, status, signal) =>
           spec.forge === undefined
             ? Promise.resolve({ isDone: true, fault: "" })
-            : reportStatus({ forge: spec.forge, ca: spec.ca }, status, `aether/${cluster.name}/${id}`, { lookUp: this.lookUp, signal }),
+            : reportStatus({ forge: spec.forge, ca: spec.ca }, status, `aether/${cluster.name}/${id}`, {
+                lookUp: this.lookUp,
+                signal,
+              }),
         keepOnly: async (names) => {
           for (const name of await listFolder(folder))
             if (!names().includes(name)) await rm(join(folder, name), { recursive: true, force: true, maxRetries: 3 });
@@ -85,8 +91,14 @@ export class GitService {
   async makePatch(name: string, mayForward: boolean): Promise<DriftPatch | Rejection> {
     const [follower, source] = [this.#followers.get(name), this.#s.store.world.get(gitSources, name)];
     if (follower === undefined) return mayForward ? this.#forward(routes.patch, name, 60_000) : noLeader;
-    if (source?.row.applied == null) return reject("conflict", `git source ${name} has applied no commit`, `see: aether git status ${name}`);
-    const failed = (error: unknown) => reject("conflict", `cannot read the applied commit: ${errorText(error)}`, "to get an object as a file: aether export KIND/NAME");
+    if (source?.row.applied == null)
+      return reject("conflict", `git source ${name} has applied no commit`, `see: aether git status ${name}`);
+    const failed = (error: unknown) =>
+      reject(
+        "conflict",
+        `cannot read the applied commit: ${errorText(error)}`,
+        "to get an object as a file: aether export KIND/NAME",
+      );
     return follower.makePatch(source, source.row.applied.commit.id).catch(failed);
   }
 
@@ -94,10 +106,24 @@ export class GitService {
     this.#http.close();
   }
 
-  async #forward<A>({ method, path }: { readonly method: string; readonly path: string }, name: string, withinMs: number, body?: object) {
+  async #forward<A>(
+    { method, path }: { readonly method: string; readonly path: string },
+    name: string,
+    withinMs: number,
+    body?: object,
+  ) {
     const { store, addressOf } = this.#s;
     const address = store.role.state === "leader" ? undefined : addressOf(store.role.leader);
-    const reply = address === undefined ? null : await this.#http.ask(method as "GET" | "POST", address, fillPath(path, () => name), withinMs, body);
+    const reply =
+      address === undefined
+        ? null
+        : await this.#http.ask(
+            method as "GET" | "POST",
+            address,
+            fillPath(path, () => name),
+            withinMs,
+            body,
+          );
     if (reply?.ok !== true) return noLeader;
     if (reply.status === 200) return reply.body as A;
     const { reason, message, hint } = reply.body as Rejection;

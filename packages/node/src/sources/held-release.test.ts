@@ -11,7 +11,10 @@ const canary = 'deployment = { strategy = "canary", hold = "2s", steps = [{ perc
 it("a release that was rolled back, by itself or by hand, is held until a new commit, while other drift is corrected", async () => {
   const site = new Site();
   const commit = (subject: string, release: number, fault = "0"): void => {
-    const texts = { "shop.toml": `name = "shop"\n${serviceText(release, canary, fault)}`, "job.toml": workloadText('pool = "none"') };
+    const texts = {
+      "shop.toml": `name = "shop"\n${serviceText(release, canary, fault)}`,
+      "job.toml": workloadText('pool = "none"'),
+    };
     expect(site.refusal(...commitCommand(site.world, subject, texts))).toBe("accepted");
   };
   const shown = () => showSource(site.world, sourceIn(site.world), site.clock.now());

@@ -13,7 +13,9 @@ export const sourcesModule = defineModule({
     return {
       gives: { git },
       controllers: git.controllers,
-      agentEndpoints: { serveWebhook: webhookServer({ world: () => s.store.world, lookUp: git.lookUp, wake, onRefused: s.onRefused }) },
+      agentEndpoints: {
+        serveWebhook: webhookServer({ world: () => s.store.world, lookUp: git.lookUp, wake, onRefused: s.onRefused }),
+      },
       interrupt: () => git.stop(),
     };
   },

@@ -1,9 +1,10 @@
 /** A source's repository with the member's real store, keys, artifacts and registries. */
 import type { SourceSpec } from "@aether/core/internal/sources/git-source/spec";
+import { canonicalHost } from "@aether/core/internal/workloads/secret/registry-login";
 import type { EventStore } from "@aether/store/internal/types";
 import { InputFault } from "../base/process/input-fault.ts";
 import type { ArtifactService } from "../workloads/artifacts/service.ts";
-import { canonicalHost, parseImageName } from "../workloads/registry/reference.ts";
+import { parseImageName } from "../workloads/registry/reference.ts";
 import { resolveImage } from "../workloads/registry/resolve.ts";
 import { seal } from "../workloads/secrets/seal.ts";
 import type { MemberSecrets } from "../workloads/secrets/service.ts";

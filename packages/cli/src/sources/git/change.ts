@@ -22,7 +22,11 @@ export const add: Run = async (call, shell) => {
   return withGit(call, shell, async (api) => {
     // Its credentials have the same paths, and must not be overwritten.
     if ((await clientOf(api).git.list()).sources.some((each) => each.name === name))
-      throw new Failure(exit.rejected, `there is a git source ${name} already`, `give another --name; to change it: aether git set ${name}`);
+      throw new Failure(
+        exit.rejected,
+        `there is a git source ${name} already`,
+        `give another --name; to change it: aether git set ${name}`,
+      );
     await store(api, name, settings, 0, call, shell);
     return followSource(api, name, `added git source ${name}`, call, shell);
   });
@@ -37,7 +41,14 @@ export const set: Run = (call, shell) =>
   });
 
 /** Resolves with whether anything has changed. */
-async function store(api: Api, name: string, { spec, secrets }: Settings, ifVersion: number | undefined, call: Invocation, shell: Shell) {
+async function store(
+  api: Api,
+  name: string,
+  { spec, secrets }: Settings,
+  ifVersion: number | undefined,
+  call: Invocation,
+  shell: Shell,
+) {
   let isChanged = false;
   for (const [path, value] of secrets) {
     const { changed } = await clientOf(api).secrets.set(path, once({ body: { base64: Buffer.from(value).toString("base64") } }));
@@ -58,6 +69,7 @@ export const remove: Run = (call, shell) =>
     const { index } = await clientOf(api).git.remove(name, once());
     printResult(call, shell, { name, index, objects }, `removed git source ${name}; ${kept}`);
     // An age key may be the only one that opens the repository's secrets.
-    if (JSON.stringify(spec).includes("${secrets:")) shell.err("note: its credentials stay too, under aether-git/; see: aether secret list\n");
+    if (JSON.stringify(spec).includes("${secrets:"))
+      shell.err("note: its credentials stay too, under aether-git/; see: aether secret list\n");
     return exit.done;
   });

@@ -1,6 +1,17 @@
 /** `aether git …`, as data. */
 import type { CommandSpec, Flag, Group } from "../../base/terminal/command.ts";
-import { allOutputs, detach, duration, file, reason, tableAndJson, text, texts, timeout, yes } from "../../base/terminal/flags.ts";
+import {
+  allOutputs,
+  detach,
+  duration,
+  file,
+  reason,
+  tableAndJson,
+  text,
+  texts,
+  timeout,
+  yes,
+} from "../../base/terminal/flags.ts";
 import { stale } from "../../base/terminal/stale.ts";
 
 export const gitGroup: Group = { path: ["git"], summary: "Let the cluster follow a git repository" };
@@ -15,7 +26,10 @@ const settings: readonly Flag[] = [
   duration("interval", "how often the leader polls (default 1m)"),
   { name: "prune", kind: "switch", about: "remove what the source owns, and no file has any more" },
   { name: "prune-max", kind: "integer", placeholder: "N", about: "more removals wait for approval (default 5, and half of all)" },
-  { ...text("drift", "MODE", "others' changes: refuse (default), record or correct"), completion: ["refuse", "record", "correct"] },
+  {
+    ...text("drift", "MODE", "others' changes: refuse (default), record or correct"),
+    completion: ["refuse", "record", "correct"],
+  },
   credential("token", "for https: an access token that may read"),
   text("user", "NAME", "for https: the token's user, if the server asks for one"),
   file("ca", "FILE", "the authority of the server and the forge, as PEM"),
@@ -29,11 +43,14 @@ const settings: readonly Flag[] = [
   credential("forge-token", "a token that may write statuses (default: --token)"),
   texts("registry", "HOST", "for a tenant's source: a registry whose tags it may use"),
 ];
-const credentials = "A credential is @FILE, - for standard input, or '${secrets:aether-git/NAME}'.\nIt is stored as a secret of the cluster.";
+const credentials =
+  "A credential is @FILE, - for standard input, or '${secrets:aether-git/NAME}'.\nIt is stored as a secret of the cluster.";
 const following = [detach, timeout("how long to wait for the commit (default 5m)")];
 
 const change = (verb: "add" | "set" | "remove") => async () => ({ run: (await import("./change.ts"))[verb] });
-const steer = (verb: "sync" | "approve" | "suspend" | "resume" | "patch") => async () => ({ run: (await import("./steer.ts"))[verb] });
+const steer = (verb: "sync" | "approve" | "suspend" | "resume" | "patch") => async () => ({
+  run: (await import("./steer.ts"))[verb],
+});
 const show = (verb: "list" | "status") => async () => ({ run: (await import("./show.ts"))[verb] });
 
 export const gitCommands: readonly CommandSpec[] = [
@@ -65,7 +82,12 @@ export const gitCommands: readonly CommandSpec[] = [
       { line: "aether git set fleet --unset prune", about: "back to its default" },
     ],
     args: [name],
-    flags: [text("url", "URL", "the repository's address"), ...settings, texts("unset", "FLAG", "take back this flag"), ...following],
+    flags: [
+      text("url", "URL", "the repository's address"),
+      ...settings,
+      texts("unset", "FLAG", "take back this flag"),
+      ...following,
+    ],
     outputs: tableAndJson,
     load: change("set"),
   },
@@ -105,10 +127,10 @@ export const gitCommands: readonly CommandSpec[] = [
     summary: "Show the plan of the commit that waits, and let it be applied",
     examples: [
       { line: "aether git approve fleet", about: "" },
-      { line: "aether git approve fleet --plan 0c41d7a2e96b38f5", about: "for scripts" },
+      { line: "aether git approve fleet --digest 0c41d7a2e96b38f5", about: "for scripts" },
     ],
     args: [name],
-    flags: [text("plan", "DIGEST", "approve only this plan, without asking"), yes, ...following],
+    flags: [text("digest", "DIGEST", "approve only this plan, without asking"), yes, ...following],
     outputs: tableAndJson,
     load: steer("approve"),
   },

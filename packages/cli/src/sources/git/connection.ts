@@ -9,11 +9,17 @@ export const withGit = <A>(call: Invocation, shell: Shell, use: (api: Api) => Pr
   withFeature("git sources", call, shell, ({ api }) => use(api), 6);
 
 /** The source that the command names, or the only one. */
-export const withSource = <A>(call: Invocation, shell: Shell, use: (api: Api, source: GitSourceShown) => Promise<A>): Promise<A> =>
+export const withSource = <A>(
+  call: Invocation,
+  shell: Shell,
+  use: (api: Api, source: GitSourceShown) => Promise<A>,
+): Promise<A> =>
   withGit(call, shell, async (api) => {
     const name = call.args["name"];
-    const [source, ...others] = name === undefined ? (await clientOf(api).git.list()).sources : [await clientOf(api).git.get(name)];
+    const [source, ...others] =
+      name === undefined ? (await clientOf(api).git.list()).sources : [await clientOf(api).git.get(name)];
     if (source === undefined) throw new Failure(exit.notFound, "there is no git source", "to add one: aether git add URL");
-    if (others.length > 0) throw usage("there are several git sources", `name one: ${[source, ...others].map((each) => each.name).join(", ")}`);
+    if (others.length > 0)
+      throw usage("there are several git sources", `name one: ${[source, ...others].map((each) => each.name).join(", ")}`);
     return use(api, source);
   });

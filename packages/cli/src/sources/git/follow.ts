@@ -25,7 +25,8 @@ export async function followSource(api: Api, name: string, done: string | null, 
     if (sync.done !== true) sync = await git.sync(name, { body: sync.round === undefined ? {} : { round: sync.round } });
     if (sync.done !== true) return { waiting: "the leader fetches and reads the newest commit" };
     const source = await git.get(name);
-    if (source.state === "progressing") return { waiting: printable(`applied; ${source.reason || "checking that it stays healthy"}`) };
+    if (source.state === "progressing")
+      return { waiting: printable(`applied; ${source.reason || "checking that it stays healthy"}`) };
     if (source.state !== "new" && (source.state !== "waiting" || source.waiting?.approvedBy === null)) return { ready: source };
     // The leader has changed meanwhile.
     sync = {};
@@ -33,11 +34,14 @@ export async function followSource(api: Api, name: string, done: string | null, 
   };
   const progress = follow(shell);
   const [withinMs, hint] = [call.duration("timeout") ?? 300_000, `it goes on; see: aether git status ${name}`];
-  const source = await waitFor({ what: `the commit of ${name} is healthy`, withinMs, everyMs: 100, hint, say: progress.say }, () =>
-    probe().catch((error: unknown) => {
-      if (error instanceof Failure && (error.reason === "no_leader" || error.reason === "not_ready")) return { waiting: error.message };
-      throw error;
-    }),
+  const source = await waitFor(
+    { what: `the commit of ${name} is healthy`, withinMs, everyMs: 100, hint, say: (text) => progress.say(text) },
+    () =>
+      probe().catch((error: unknown) => {
+        if (error instanceof Failure && (error.reason === "no_leader" || error.reason === "not_ready"))
+          return { waiting: error.message };
+        throw error;
+      }),
   ).finally(() => progress.end());
   printResult(call, shell, source, statusText(source));
   const failure = failures[source.state]?.(name);
@@ -49,7 +53,11 @@ export async function followSource(api: Api, name: string, done: string | null, 
 const failures: Partial<Record<GitSourceShown["state"], (name: string) => readonly [ExitCode, string, string]>> = {
   stopped: (name) => [exit.rejected, `git source ${name} has stopped`, `to follow it again: aether git resume ${name}`],
   suspended: (name) => [exit.rejected, `git source ${name} is suspended`, `to follow it again: aether git resume ${name}`],
-  unreachable: (name) => [exit.failed, "the repository cannot be fetched", `the leader keeps trying; to correct a setting: aether git set ${name}`],
+  unreachable: (name) => [
+    exit.failed,
+    "the repository cannot be fetched",
+    `the leader keeps trying; to correct a setting: aether git set ${name}`,
+  ],
   refused: () => [exit.rejected, "the newest commit is refused; nothing was changed", "push one that corrects it"],
   waiting: (name) => [exit.rejected, "the newest commit waits for approval; nothing was changed", `aether git approve ${name}`],
   failed: () => [exit.failed, "the commit is applied, but it is not healthy", "push one that corrects it"],

@@ -96,13 +96,20 @@ export function withoutFlags(spec: SourceSpec, unset: readonly string[]): Partia
   return Object.fromEntries(Object.entries(spec).filter(([key]) => !unset.includes(flags[key as keyof SourceSpec])));
 }
 
-function chooseForge(call: Invocation, { url = "", token, forge }: Partial<SourceSpec>, ownToken: string | undefined): object | undefined {
+function chooseForge(
+  call: Invocation,
+  { url = "", token, forge }: Partial<SourceSpec>,
+  ownToken: string | undefined,
+): object | undefined {
   const [type, page] = [call.text("forge")?.toLowerCase().replace("gitea", "forgejo") ?? forge?.type, call.text("forge-url")];
-  if (type === undefined && (page ?? ownToken) !== undefined) throw usage("--forge-url and --forge-token need --forge", "add --forge TYPE");
+  if (type === undefined && (page ?? ownToken) !== undefined)
+    throw usage("--forge-url and --forge-token need --forge", "add --forge TYPE");
   if (type === undefined) return undefined;
   const chosen = ownToken ?? forge?.token ?? token;
   if (chosen === undefined) throw usage("commit statuses need a token", "give --forge-token @FILE");
-  const derived = url.replace(/^(?:ssh:\/\/(?:[^@/]+@)?([^:/]+)(?::\d+)?\/|[^@/]+@([^:/]+):\/?)/, "https://$1$2/").replace(/\.git\/?$/, "");
+  const derived = url
+    .replace(/^(?:ssh:\/\/(?:[^@/]+@)?([^:/]+)(?::\d+)?\/|[^@/]+@([^:/]+):\/?)/, "https://$1$2/")
+    .replace(/\.git\/?$/, "");
   return { type, url: page ?? forge?.url ?? derived, token: chosen };
 }
 
@@ -129,14 +136,21 @@ async function readCredential(flag: string, given: string): Promise<string> {
   if (bytes === null) throw usage(`there is no such file as the one after --${flag} @`, hint);
   const text = decodeOrFail(bytes, path, file).replaceAll("\r\n", "\n").trim();
   if (text === "") throw usage(`--${flag} is empty`, "check the command or the file that was to give it");
-  if (flag === "ssh-key" && !text.includes("PRIVATE KEY-----")) throw usage("--ssh-key is no private key", "give the file without .pub");
-  if (flag === "age-key" && !/^AGE-SECRET-KEY-/m.test(text)) throw usage("--age-key is no key of age", "give the file that age-keygen writes");
+  if (flag === "ssh-key" && !text.includes("PRIVATE KEY-----"))
+    throw usage("--ssh-key is no private key", "give the file without .pub");
+  if (flag === "age-key" && !/^AGE-SECRET-KEY-/m.test(text))
+    throw usage("--age-key is no key of age", "give the file that age-keygen writes");
   return text;
 }
 
 /** Only the lines with a public key go into the log. */
 async function readKnownHosts(path: string): Promise<string> {
-  const lines = (await readLines(path, { what: "the known hosts" })).match(/^(?:@\S+[ \t]+)?[^#\s]\S*[ \t]+(?:ssh|ecdsa|sk)-\S+[ \t]+AAAA\S+/gm);
+  const lines = (await readLines(path, { what: "the known hosts" })).match(
+    /^(?:@\S+[ \t]+)?[^#\s]\S*[ \t]+(?:ssh|ecdsa|sk)-\S+[ \t]+AAAA\S+/gm,
+  );
   if (lines !== null) return lines.join("\n");
-  throw usage(`${printable(path)} has no line HOST TYPE KEY`, "write one with ssh-keyscan HOST, and compare it with the keys that the server's owner publishes");
+  throw usage(
+    `${printable(path)} has no line HOST TYPE KEY`,
+    "write one with ssh-keyscan HOST, and compare it with the keys that the server's owner publishes",
+  );
 }

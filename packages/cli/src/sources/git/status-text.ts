@@ -16,8 +16,14 @@ const commitText = (commit: Commit): string =>
   `${shortId(commit)} ${commit.subject} (${commit.author}${commit.signer === null ? "" : `, signed by ${commit.signer}`})`;
 
 function planLines({ count, changes, notes }: Summary, most: number): readonly string[] {
-  const shown = changes.slice(0, most).map(({ kind, name, action }) => `${marks[action] ?? "~"} ${kind} ${name}${endings[action] ?? ""}`);
-  return [...shown, ...(count > shown.length ? [`and ${count - shown.length} more`] : []), ...notes.map((note) => `note: ${note}`)];
+  const shown = changes
+    .slice(0, most)
+    .map(({ kind, name, action }) => `${marks[action] ?? "~"} ${kind} ${name}${endings[action] ?? ""}`);
+  return [
+    ...shown,
+    ...(count > shown.length ? [`and ${count - shown.length} more`] : []),
+    ...notes.map((note) => `note: ${note}`),
+  ];
 }
 
 export const waitingLines = ({ commit, reasons, plan }: NonNullable<GitSourceShown["waiting"]>): readonly string[] => [
@@ -28,7 +34,11 @@ export const waitingLines = ({ commit, reasons, plan }: NonNullable<GitSourceSho
 
 export function statusText(source: GitSourceShown): string {
   const { name, state, spec, objects, owner } = source;
-  const manner = [`every ${humanDuration(spec.intervalMs)}`, spec.prune ? "prunes" : [], spec.signers ? "signed commits only" : []];
+  const manner = [
+    `every ${humanDuration(spec.intervalMs)}`,
+    spec.prune ? "prunes" : [],
+    spec.signers ? "signed commits only" : [],
+  ];
   const blocks: readonly Block[] = [
     ["repository", `${spec.url}, ${spec.ref}: ${spec.paths.join(" ")}`, manner.flat().join(", ")],
     ...obstacleBlocks(source),
@@ -40,7 +50,16 @@ export function statusText(source: GitSourceShown): string {
   return [`git source ${name}: ${state}`, ...lines].map(printable).join("\n");
 }
 
-function obstacleBlocks({ name, state, reason, suspended, fetchFault, refused, waiting, statusFault }: GitSourceShown): readonly Block[] {
+function obstacleBlocks({
+  name,
+  state,
+  reason,
+  suspended,
+  fetchFault,
+  refused,
+  waiting,
+  statusFault,
+}: GitSourceShown): readonly Block[] {
   const blocks: Block[] = [];
   if (state === "stopped") blocks.push(["stopped", reason, `to follow it again: aether git resume ${name}`]);
   else if (suspended !== null) {
@@ -49,9 +68,16 @@ function obstacleBlocks({ name, state, reason, suspended, fetchFault, refused, w
   }
   if (fetchFault !== null) blocks.push(["fetch", `fails since ${momentText(fetchFault.since)} UTC`, fetchFault.text]);
   if (refused !== null)
-    blocks.push(["refused", commitText(refused.commit), ...refused.faults.flatMap(({ message, hint }) => (hint === "" ? message : [message, `  ${hint}`]))]);
+    blocks.push([
+      "refused",
+      commitText(refused.commit),
+      ...refused.faults.flatMap(({ message, hint }) => (hint === "" ? message : [message, `  ${hint}`])),
+    ]);
   if (waiting !== null) {
-    const next = waiting.approvedBy === null ? `to approve: aether git approve ${name} --plan ${waiting.digest}` : `approved by ${waiting.approvedBy}`;
+    const next =
+      waiting.approvedBy === null
+        ? `to approve: aether git approve ${name} --digest ${waiting.digest}`
+        : `approved by ${waiting.approvedBy}`;
     blocks.push(["waiting", ...waitingLines(waiting), next]);
   }
   if (statusFault !== null) blocks.push(["forge", statusFault.text]);
@@ -63,7 +89,13 @@ function appliedBlocks({ applied, held }: GitSourceShown): readonly Block[] {
   const { commit, at, index, plan, health, reason } = applied;
   const kept = plan.unlisted === 0 ? [] : [`kept: ${counted(plan.unlisted, "object")} that no file has; --prune removes such`];
   return [
-    ["applied", commitText(commit), `${counted(plan.count, "change")} at ${momentText(at)} UTC, in entry ${index}`, ...planLines(plan, 10), ...kept],
+    [
+      "applied",
+      commitText(commit),
+      `${counted(plan.count, "change")} at ${momentText(at)} UTC, in entry ${index}`,
+      ...planLines(plan, 10),
+      ...kept,
+    ],
     ["health", reason === "" || held.length > 0 ? health : `${health}: ${reason}`],
     ["held", ...held.map(({ object, reason: why }) => `${object}, until a new commit: ${why}`)],
   ];

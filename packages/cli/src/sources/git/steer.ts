@@ -14,8 +14,9 @@ export const sync: Run = (call, shell) => withSource(call, shell, (api, { name }
 
 export const approve: Run = (call, shell) =>
   withSource(call, shell, async (api, { name, waiting }) => {
-    if (waiting === null) throw new Failure(exit.rejected, `no commit of git source ${name} waits for approval`, `see: aether git status ${name}`);
-    const digest = call.text("plan");
+    if (waiting === null)
+      throw new Failure(exit.rejected, `no commit of git source ${name} waits for approval`, `see: aether git status ${name}`);
+    const digest = call.text("digest");
     if (digest === undefined) {
       shell.err(`${waitingLines(waiting).map(printable).join("\n")}\n`);
       await confirm(shell, "this commit will be applied", call.switched("yes"));
@@ -26,13 +27,20 @@ export const approve: Run = (call, shell) =>
 
 export const suspend: Run = (call, shell) => {
   const [reason, forMs] = [call.text("reason")?.replaceAll(/\s+/g, " ").trim() ?? "", call.duration("for")];
-  if (reason === "" || reason.length > 300) throw usage("--reason must have 1 to 300 characters", "for example --reason 'incident 42'");
-  if (forMs !== undefined && (forMs < 1_000 || forMs > 366 * 86_400_000)) throw usage("--for must be from 1s to 366d", "for example --for 2h");
+  if (reason === "" || reason.length > 300)
+    throw usage("--reason must have 1 to 300 characters", "for example --reason 'incident 42'");
+  if (forMs !== undefined && (forMs < 1_000 || forMs > 366 * 86_400_000))
+    throw usage("--for must be from 1s to 366d", "for example --for 2h");
   return withSource(call, shell, async (api, { name }) => {
     await clientOf(api).git.suspend(name, once({ body: { reason, ...(forMs !== undefined && { forMs }) } }));
     const source = await clientOf(api).git.get(name);
     const until = source.suspended?.until == null ? `: aether git resume ${name}` : ` ${momentText(source.suspended.until)} UTC`;
-    printResult(call, shell, source, `git source ${name} is suspended until${until}\nchanges of its objects are recorded as drift meanwhile`);
+    printResult(
+      call,
+      shell,
+      source,
+      `git source ${name} is suspended until${until}\nchanges of its objects are recorded as drift meanwhile`,
+    );
     return exit.done;
   });
 };

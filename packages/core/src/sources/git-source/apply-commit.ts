@@ -7,9 +7,11 @@ import { deploymentId, serviceOf } from "../../delivery/release/release.ts";
 import { services } from "../../delivery/application/state.ts";
 import { canonicalJson, isSameJson } from "../../kernel/canonical-json.ts";
 import { reject, type CommandType, type DecideContext, type Decision, type Rejection } from "../../kernel/command.ts";
+import { DraftWorld } from "../../kernel/draft-world.ts";
 import { entryBytesMax, type DomainEvent } from "../../kernel/event.ts";
 import type { Registry } from "../../kernel/registry.ts";
-import type { World } from "../../kernel/world.ts";
+import { sees } from "../../kernel/tenancy.ts";
+import type { Table, World } from "../../kernel/world.ts";
 import { SetSecret } from "../../workloads/secret/commands.ts";
 import { sealedAt } from "../../workloads/secret/state.ts";
 import { jsonBytes } from "../../workloads/spec/rules.ts";
@@ -21,11 +23,12 @@ import { liveServices, wantedRelease } from "../object/application.ts";
 import { readVisible } from "../object/kinds.ts";
 import { idOf, type DeclaredObject } from "../object/object.ts";
 import { OwnerRemoved, OwnerSet } from "../ownership/events.ts";
+import { ownerships } from "../ownership/state.ts";
 import { ApplyGitCommit } from "./commands.ts";
 import { faultsMax, GitCommitApplied, GitCommitGated, lineCharsMax, listedMax, type Summary } from "./events.ts";
 import { findGateReasons } from "./gate.ts";
 import { findHeld, isFollowing, needsReapply } from "./progress.ts";
-import { actorOf, gitSources, type GitSource } from "./state.ts";
+import { actorOf, gitSources, noSource, type GitSource } from "./state.ts";
 
 type Apply = typeof ApplyGitCommit.Type;
 
@@ -54,7 +57,8 @@ export function findUnchanged(
 export const applyCommitRule = (registry: Registry): CommandType =>
   ApplyGitCommit.decidedBy((world, command, context) => {
     const spec = world.get(gitSources, command.id)?.row.spec;
-    if (spec === undefined || context.actor.name !== actorOf(command.id, spec).name)
+    if (spec === undefined || !sees(context.actor, spec.tenant)) return noSource(command.id);
+    if (context.actor.name !== actorOf(command.id, spec).name)
       return reject("forbidden", "only a git source applies its commits", "to apply files: aether apply FILE");
     const source = findUnchanged(world, command, context.at);
     if ("rejected" in source) return source;
@@ -104,13 +108,25 @@ function planCommit(
     return readVisible(world, context.actor, { kind, name }) === undefined ? [] : [{ kind, name }];
   });
   const onDrift = spec.drift === "refuse" ? "refuse" : "record";
-  const request = { objects: listed, owner: `git:${id}`, onDrift, prune: spec.prune, replace: true, rollOut: true, uploads } as const;
-  const planned = planObjects(registry, attempt.events.length === 0 ? world : attempt.draft, request, context);
+  const request = {
+    objects: listed,
+    owner: `git:${id}`,
+    onDrift,
+    prune: spec.prune,
+    replace: true,
+    rollOut: true,
+    uploads,
+  } as const;
+  // The plan warns of a certificate whose secret is missing, so it must see the commit's.
+  const withSecrets = new DraftWorld(world, registry, context, [...registry.nouns, ownerships as Table]);
+  withSecrets.apply(attempt.events);
+  const planned = planObjects(registry, withSecrets, request, context);
   if ("rejected" in planned) return refusedFor(planned);
   const { plan } = planned;
   if (plan.faults.length > 0) return { faults: plan.faults };
   // A held object also keeps its owner, and the record of its drift.
-  const isKept = ({ type, id: object }: DomainEvent) => held.has(object) && (type === OwnerSet.type || type === OwnerRemoved.type);
+  const isKept = ({ type, id: object }: DomainEvent) =>
+    held.has(object) && (type === OwnerSet.type || type === OwnerRemoved.type);
   return {
     ...planned,
     plan: { ...plan, changes: [...attempt.changes, ...plan.changes.filter((change) => !held.has(idOf(change)))] },
@@ -118,7 +134,13 @@ function planCommit(
   };
 }
 
-function concludeCommit(world: World, source: GitSource, command: Apply, planned: Planned, held: ReadonlyMap<string, string>): Decision {
+function concludeCommit(
+  world: World,
+  source: GitSource,
+  command: Apply,
+  planned: Planned,
+  held: ReadonlyMap<string, string>,
+): Decision {
   const [{ id, commit, pins }, { changes, unlisted, notes, revision }] = [command, planned.plan];
   const plan: Summary = {
     count: changes.length,
@@ -128,22 +150,35 @@ function concludeCommit(world: World, source: GitSource, command: Apply, planned
       .slice(0, listedMax)
       .map(({ kind, name, action }) => ({ kind, name, action })),
     unlisted: source.row.spec.prune ? 0 : unlisted,
-    notes: cutLines([...notes, ...command.notes, ...planned.plan.warnings.filter((text) => text.startsWith("this removes from"))]),
+    notes: cutLines([
+      ...notes,
+      ...command.notes,
+      ...planned.plan.warnings.filter((text) => text.startsWith("this removes from")),
+    ]),
   };
   const reasons = cutLines(findGateReasons(world, source, command, planned));
   const digest = hash("sha256", canonicalJson([commit.id, revision, reasons])).slice(0, 16);
   const gate = source.row.blocked?.gate;
-  if (reasons.length > 0 && gate?.digest !== digest) return { events: [GitCommitGated.of(id, { commit, pins, plan, reasons, digest })] };
+  if (reasons.length > 0 && gate?.digest !== digest)
+    return { events: [GitCommitGated.of(id, { commit, pins, plan, reasons, digest })] };
   if (reasons.length > 0 && gate?.approvedBy === null) return { events: [] };
   const applied = GitCommitApplied.of(id, { commit, pins, plan, ...listWatched(source, command, planned, held) });
   const events: readonly DomainEvent[] = [...planned.events, applied];
   if (jsonBytes(events) > entryBytesMax - 4_096)
-    return { events: [], answer: refusedFor({ message: "its changes take more than 1 MiB", hint: "bring them in several commits" }) };
+    return {
+      events: [],
+      answer: refusedFor({ message: "its changes take more than 1 MiB", hint: "bring them in several commits" }),
+    };
   return command.uploads.length > 0 ? { events: [], answer: { needsUploads: true } satisfies CommitAnswer } : { events };
 }
 
 /** What the commit's health depends on. Workloads that an earlier commit has left unhealthy still count. */
-function listWatched({ row: { applied } }: GitSource, { objects }: Apply, { plan, after }: Planned, held: ReadonlyMap<string, string>) {
+function listWatched(
+  { row: { applied } }: GitSource,
+  { objects }: Apply,
+  { plan, after }: Planned,
+  held: ReadonlyMap<string, string>,
+) {
   const applications = objects.filter((object) => object.kind === "application" && !held.has(idOf(object)));
   const wanted = applications.flatMap(({ name }) =>
     liveServices(after, name).flatMap((service) => {

@@ -13,20 +13,20 @@ import * as commands from "./commands.ts";
 import * as events from "./events.ts";
 import { evaluateCommit, settingsFault, sponsorFault } from "./progress.ts";
 import { transportOf, type SourceSpec } from "./spec.ts";
-import { actorOf, gitSources, type GitSource } from "./state.ts";
+import { actorOf, gitSources, noSource, type GitSource } from "./state.ts";
 
 export const sourcesMax = 64;
 
 export function findSource(world: World, caller: Pick<Identity, "name">, name: string): GitSource | Rejection {
   const source = world.get(gitSources, name);
-  return source !== undefined && sees(caller, source.row.spec.tenant)
-    ? source
-    : reject("not_found", `there is no git source ${name.slice(0, 64)}`, "see: aether git list");
+  return source !== undefined && sees(caller, source.row.spec.tenant) ? source : noSource(name);
 }
 
 /** A rule of a person's command, for a source that they may see. */
 const ofSource =
-  <C extends { readonly id: string }>(decide: (world: World, source: GitSource, command: C, context: DecideContext) => Decision) =>
+  <C extends { readonly id: string }>(
+    decide: (world: World, source: GitSource, command: C, context: DecideContext) => Decision,
+  ) =>
   (world: World, command: C, context: DecideContext): Decision => {
     const source = actorRefusal(world, context) ?? findSource(world, context.actor, command.id);
     return "rejected" in source ? source : decide(world, source, command, context);
@@ -38,7 +38,11 @@ export function validateSpec({ url, token, user, sshKey, knownHosts, tenant, reg
   if (transport === "ssh" && (sshKey === undefined || knownHosts === undefined))
     return reject("invalid", "ssh needs a private key, and the server's public keys", "give --ssh-key and --known-hosts");
   if (transport !== "ssh" && (sshKey ?? knownHosts) !== undefined)
-    return reject("invalid", "--ssh-key and --known-hosts are for an ssh address", "write it as git@HOST:PATH, or leave them out");
+    return reject(
+      "invalid",
+      "--ssh-key and --known-hosts are for an ssh address",
+      "write it as git@HOST:PATH, or leave them out",
+    );
   if (transport !== "http" && (token ?? user) !== undefined)
     return reject("invalid", "--token and --user are for an https address", "for commit statuses, give --forge-token");
   if (registries !== undefined && tenant === undefined)
@@ -136,7 +140,9 @@ const ofLeader = [
     return { events: [events.GitCommitEvaluated.of(id, { health, reason: cutLine(reason) })] };
   }),
   commands.EndGitSuspension.decidedBy((world, { id }, { at }) =>
-    at >= (world.get(gitSources, id)?.row.suspended?.until ?? Infinity) ? { events: [events.GitSourceResumed.of(id, {})] } : nothing,
+    at >= (world.get(gitSources, id)?.row.suspended?.until ?? Infinity)
+      ? { events: [events.GitSourceResumed.of(id, {})] }
+      : nothing,
   ),
 ];
 

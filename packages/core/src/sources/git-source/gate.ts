@@ -24,7 +24,8 @@ export function findGateReasons(
   const { pruneMax } = row.spec;
   const reasons = [
     !descends && `the history was rewound or rewritten: it does not descend from the applied commit ${base?.slice(0, 12)}`,
-    removals > (pruneMax ?? removalsMax) && `it removes ${removals} ${removals === 1 ? "object" : "objects"}, and the limit is ${pruneMax ?? removalsMax}`,
+    removals > (pruneMax ?? removalsMax) &&
+      `it removes ${removals} ${removals === 1 ? "object" : "objects"}, and the limit is ${pruneMax ?? removalsMax}`,
     pruneMax === undefined && 2 * objects.length > owned && `it removes ${objects.length} of the source's ${owned} objects`,
     row.isRestored && removals > 0 && "it is the first to remove anything after a restore",
     // What `aether apply` would ask a person, such as a consent to wipe disks. Removals are counted above, and a commit may replace a release.

@@ -18,12 +18,16 @@ import { gitSource } from "./git-source.ts";
 import { needsReapply } from "./progress.ts";
 import { commitCommand, plainSpec, SourceBench, sourceIn } from "./testing/source-bench.ts";
 
-const [ann, ops] = [{ name: "ann", role: "operator" }, { name: "ops", role: "operator" }] as const;
+const [ann, ops] = [
+  { name: "ann", role: "operator" },
+  { name: "ops", role: "operator" },
+] as const;
 const tina: Identity = { name: "tina@shop", role: "operator" };
 const forge = { type: "github", url: "https://github.com/ops/fleet", token: "${secrets:aether-git/token}" } as const;
 const sealed = { keyId: "0".repeat(16), data: "A".repeat(40) };
 
-const files = (count: number, more = "") => Object.fromEntries(Array.from({ length: count }, (_, n) => [`w${n}.toml`, workloadText(more)]));
+const files = (count: number, more = "") =>
+  Object.fromEntries(Array.from({ length: count }, (_, n) => [`w${n}.toml`, workloadText(more)]));
 const of = (type: string, fields: object = {}): Command => ({ type, id: "fleet", ...fields });
 const namesIn = (bench: SourceBench) => listObjects(bench.world, ops).objects.map(({ name }) => name);
 const alertsOf = ({ world, now }: SourceBench) =>
@@ -44,7 +48,10 @@ describe("a commit", () => {
     expect([bench.entries, sealedAt(bench.world, "db/password")]).toEqual([entries, undefined]);
     expect(bench.commit("good", files(4), { secrets })).toBe("GitCommitApplied");
     expect([bench.entries, sealedAt(bench.world, "db/password")]).toEqual([entries + 1, sealed]);
-    expect(bench.shown.applied?.plan.changes.map(({ kind, name }) => `${kind} ${name}`)).toEqual(["secret db/password", "workload w3"]);
+    expect(bench.shown.applied?.plan.changes.map(({ kind, name }) => `${kind} ${name}`)).toEqual([
+      "secret db/password",
+      "workload w3",
+    ]);
   });
 
   it("is applied once, however late and often it is submitted", () => {
@@ -70,7 +77,7 @@ describe("a commit", () => {
 
   it("never has an admin's rights, even if an admin set the source", () => {
     const bench = following();
-    bench.apply([SignersSet.of("current", { policy: { signers: [], threshold: 1 } } as never)]);
+    bench.apply([SignersSet.of("current", { policy: { signers: [], threshold: 1 } })]);
     expect([isAdmin(bench.world, "ops"), isAdmin(bench.world, bench.shown.owner)]).toEqual([true, false]);
   });
 });
@@ -92,7 +99,11 @@ describe("pruning", () => {
   ])("of %s waits for an approval of that very plan", (_title, before, after, settings, reason) => {
     const bench = following(settings, before);
     expect([bench.commit("less", files(after)), bench.commit("less", files(after))]).toEqual(["GitCommitGated", "nothing"]);
-    expect([bench.shown.reason, namesIn(bench).length, alertsOf(bench)]).toEqual([expect.stringContaining(reason), before, ["git-source-waiting"]]);
+    expect([bench.shown.reason, namesIn(bench).length, alertsOf(bench)]).toEqual([
+      expect.stringContaining(reason),
+      before,
+      ["git-source-waiting"],
+    ]);
     expect(bench.try(of("ApproveGitCommit", { digest: "0".repeat(16) }))).toMatchObject({ reason: "stale" });
     bench.must(of("ApproveGitCommit", { digest: bench.shown.waiting?.digest }));
     expect(bench.commit("another", files(after))).toBe("GitCommitGated");
@@ -145,12 +156,19 @@ describe("drift", () => {
     expect(change(bench)).toMatchObject({ reason: "conflict", hint: expect.stringContaining("aether git suspend fleet") });
     bench.must(of("SuspendGitSource", { reason: "an incident", forMs: 5_000 }), ann);
     change(bench);
-    expect(bench.shown).toMatchObject({ suspended: { by: "ann", until: bench.now + 5_000 }, drift: [{ object: "workload/w0", by: "ann" }] });
+    expect(bench.shown).toMatchObject({
+      suspended: { by: "ann", until: bench.now + 5_000 },
+      drift: [{ object: "workload/w0", by: "ann" }],
+    });
     expect(bench.commit("next", files(4))).toBe("stale");
     expect(bench.must(of("EndGitSuspension"), memberOf("n1")).events).toEqual([]);
     bench.now += 5_000;
     bench.must(of("EndGitSuspension"), memberOf("n1"));
-    expect([bench.commit("first", files(3)), bench.commit("next", files(4)), bench.shown.drifted]).toEqual(["nothing", "GitCommitApplied", 0]);
+    expect([bench.commit("first", files(3)), bench.commit("next", files(4)), bench.shown.drifted]).toEqual([
+      "nothing",
+      "GitCommitApplied",
+      0,
+    ]);
   });
 
   it.each([
@@ -160,7 +178,10 @@ describe("drift", () => {
     const bench = following({ drift });
     change(bench);
     bench.commit("first", files(3));
-    expect([bench.world.get(workloads, "w0")?.row.spec.replicas, needsReapply(bench.world, sourceIn(bench.world))]).toEqual([replicas, false]);
+    expect([bench.world.get(workloads, "w0")?.row.spec.replicas, needsReapply(bench.world, sourceIn(bench.world))]).toEqual([
+      replicas,
+      false,
+    ]);
   });
 });
 
@@ -170,7 +191,11 @@ describe("access", () => {
     bench.must({ type: "AddOperator", id: "ann", role: "operator" });
     bench.set({}, ann);
     bench.must({ type: "RevokeOperator", id: "ann" });
-    expect([bench.commit("first", files(1)), bench.shown.state, alertsOf(bench)]).toEqual(["stale", "stopped", ["git-source-waiting"]]);
+    expect([bench.commit("first", files(1)), bench.shown.state, alertsOf(bench)]).toEqual([
+      "stale",
+      "stopped",
+      ["git-source-waiting"],
+    ]);
     bench.must({ type: "AddOperator", id: "ann", role: "operator" });
     expect(bench.shown.state).toBe("stopped");
     expect(bench.try(of("ResumeGitSource"), { name: "bob+0123456789", role: "operator" })).toMatchObject({ reason: "forbidden" });
@@ -189,7 +214,9 @@ describe("access", () => {
     expect(bench.commit("a secret", own, { secrets: [{ path: "tenants/other/db", sealed }] })).toContain("there is no secret");
     expect(bench.commit("its own", own, { secrets: [{ path: "tenants/shop/db", sealed }] })).toBe("GitCommitApplied");
     expect(bench.world.get(workloads, "web")?.row.spec.tenant).toBe("shop");
-    expect(bench.try(of("SuspendGitSource", { reason: "x" }), { ...tina, name: "tom@other" })).toMatchObject({ reason: "not_found" });
+    expect(bench.try(of("SuspendGitSource", { reason: "x" }), { ...tina, name: "tom@other" })).toMatchObject({
+      reason: "not_found",
+    });
     bench.must(of("SuspendGitSource", { reason: "unpaid" }));
     expect(bench.try(of("ResumeGitSource"), tina)).toMatchObject({ reason: "forbidden" });
     expect(bench.try(of("SuspendGitSource", { reason: "x", forMs: 1_000 }), tina)).toMatchObject({ reason: "forbidden" });
@@ -218,7 +245,10 @@ it("a restored source is stopped, and asks before it removes anything", () => {
   bench.apply(gitSource.backup?.restore("fleet", undefined, wanted) as never);
   expect([bench.shown.state, bench.shown.statusesDue, bench.commit("less", files(8))]).toEqual(["stopped", 0, "stale"]);
   bench.must(of("ResumeGitSource"));
-  expect([bench.commit("less", files(8)), bench.shown.reason]).toEqual(["GitCommitGated", expect.stringContaining("after a restore")]);
+  expect([bench.commit("less", files(8)), bench.shown.reason]).toEqual([
+    "GitCommitGated",
+    expect.stringContaining("after a restore"),
+  ]);
 });
 
 it("a commit is pending until it is healthy, and what it leaves unhealthy counts for the next", () => {
@@ -237,7 +267,10 @@ it("a commit is pending until it is healthy, and what it leaves unhealthy counts
 });
 
 it("in any order of commits, changes and orders, a source touches nothing but its own, and comes to rest", () => {
-  const steps = fc.array(fc.tuple(fc.constantFrom("commit", "rewind", "change", "approve", "suspend", "resume", "set"), fc.nat(7)), { maxLength: 12 });
+  const steps = fc.array(
+    fc.tuple(fc.constantFrom("commit", "rewind", "change", "approve", "suspend", "resume", "set"), fc.nat(7)),
+    { maxLength: 12 },
+  );
   const holds = (all: readonly (readonly [string, number])[]): void => {
     const bench = following({ drift: "correct" });
     bench.applyFiles({ "own.toml": workloadText() });

@@ -32,13 +32,27 @@ export const GitSourceShown = named(
     suspended: NullOr(Struct({ by: Text, at: Count, reason: Text, until: NullOr(Count) })),
     fetchFault: Since,
     applied: NullOr(
-      Struct({ commit: Commit, at: Count, index: Count, plan: Summary, health: Schema.Literals(["pending", "healthy", "failed"]), reason: Text }),
+      Struct({
+        commit: Commit,
+        at: Count,
+        index: Count,
+        plan: Summary,
+        health: Schema.Literals(["pending", "healthy", "failed"]),
+        reason: Text,
+      }),
     ),
     /** The newest commit, if it was refused. */
     refused: NullOr(Struct({ commit: Commit, since: Count, faults: Faults })),
     /** The newest commit, if it waits for an approval that quotes `digest`. */
     waiting: NullOr(
-      Struct({ commit: Commit, since: Count, plan: Summary, reasons: Schema.Array(Text), digest: Text, approvedBy: NullOr(Text) }),
+      Struct({
+        commit: Commit,
+        since: Count,
+        plan: Summary,
+        reasons: Schema.Array(Text),
+        digest: Text,
+        approvedBy: NullOr(Text),
+      }),
     ),
     /** Rolled back, and left so until a new commit. */
     held: Schema.Array(Struct({ object: Text, reason: Text })),

@@ -1,5 +1,6 @@
 /** A git source: a branch or tag whose commits the leader applies (docs/internals/sources/git.md). */
 import { isSameJson } from "../../kernel/canonical-json.ts";
+import { reject, type Rejection } from "../../kernel/command.ts";
 import { foreignEvent, type EventContext, type Identity } from "../../kernel/event.ts";
 import { qualified } from "../../kernel/tenancy.ts";
 import type { Stored, Table, World } from "../../kernel/world.ts";
@@ -88,6 +89,9 @@ export function findSourceOf(world: World, owner: string): GitSource | undefined
   const source = world.get(gitSources, /^git:([^@]+)/.exec(owner)?.[1] ?? "");
   return source !== undefined && actorOf(source.id, source.row.spec).name === owner ? source : undefined;
 }
+
+export const noSource = (name: string): Rejection =>
+  reject("not_found", `there is no git source ${name.slice(0, 64)}`, "see: aether git list");
 
 const statusesMax = 16;
 

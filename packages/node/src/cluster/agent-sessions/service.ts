@@ -90,7 +90,11 @@ export class AgentService {
     this.#installs = p.installs?.(ports);
     const listenIfNeeded = (): void => {
       const { world } = p.store;
-      if ((world.get(generations, generationId) ?? providerOf(world)) === undefined && world.countBy(gitSources, "webhook", "") === 0) return;
+      if (
+        (world.get(generations, generationId) ?? providerOf(world)) === undefined &&
+        world.countBy(gitSources, "webhook", "") === 0
+      )
+        return;
       this.#close();
       void this.#listen();
     };

@@ -55,7 +55,7 @@ describe("role × route", () => {
         "volumeBackups: list get jobs job; services: list get; secrets: list get; logins: logout; " +
         "entrances: list; routings: list; tls: list; " +
         "applications: list get; scaling: get model; deployments: list get traffic; " +
-        "migrations: get; operations: list get target; siteProfile: gates; vmSnapshots: list; volumeMigrations: plan get; " +
+        "git: list get; migrations: get; operations: list get target; siteProfile: gates; vmSnapshots: list; volumeMigrations: plan get; " +
         "owners: list; images: resolve; failureDomains: list; objects: list get; plans: make; log: history auction; feeds: events",
     );
     expect(open("operator")).toBe(
@@ -66,6 +66,7 @@ describe("role × route", () => {
         "entrances: list; routings: list; tls: list; " +
         "applications: deploy list get scale revert remove; scaling: get model; " +
         "deployments: list get traffic promote pause resume rollback complete; " +
+        "git: list get suspend resume approve sync patch; " +
         "migrations: start get; operations: list get target cancel; siteProfile: gates; " +
         "vmSnapshots: list take remove revert clone; volumeMigrations: plan start get; " +
         "owners: list remove; images: resolve; failureDomains: list; objects: list get; plans: make apply; log: history auction; feeds: events",

@@ -42,7 +42,7 @@ export class FileReader {
       const document = readDocument(entry.path, await this.#tree.read(entry));
       if ("message" in document) faults.push(document);
       // Applying it hands out secrets and restarts members. An export has one, so it is no fault.
-      else if (kindOf(document) === "cluster file") notes.push(`${entry.path} is left out; for it: aether cluster apply`);
+      else if (kindOf(document) === "cluster file") notes.push(`${entry.path} is left out; for it: aether cluster apply FILE`);
       else if (kindOf(document) === "fleet file") fleet.push(document);
       else parts.push(await this.read([document]));
     }
@@ -97,7 +97,9 @@ export class FileReader {
     const files = new Map<string, TreeEntry>();
     for (const path of this.#spec.paths) {
       const found = this.#expand(path).flatMap((entry) =>
-        entry.type === "folder" ? this.#tree.childrenOf(entry).filter((each) => each.type !== "folder" && !isHidden(each)) : entry,
+        entry.type === "folder"
+          ? this.#tree.childrenOf(entry).filter((each) => each.type !== "folder" && !isHidden(each))
+          : entry,
       );
       if (!found.some(isRead))
         throw new InputFault(
@@ -107,7 +109,10 @@ export class FileReader {
       for (const { path: file } of found.filter(isRead)) files.set(file, this.#require(file));
     }
     if (files.size > filesMax || [...files.values()].reduce((sum, { bytes }) => sum + bytes, 0) > bytesMax)
-      throw new InputFault(`a source reads at most ${filesMax} files, of ${bytesMax / 2 ** 20} MiB in all`, "split them among several sources");
+      throw new InputFault(
+        `a source reads at most ${filesMax} files, of ${bytesMax / 2 ** 20} MiB in all`,
+        "split them among several sources",
+      );
     return [...files.values()];
   }
 
@@ -129,7 +134,8 @@ export class FileReader {
 
   #require(path: string): TreeEntry {
     const found = this.#tree.find(`./${path}`);
-    if ("cause" in found) throw new InputFault(`cannot read ${path}: ${found.cause}`, "commit the files themselves, or narrow --path");
+    if ("cause" in found)
+      throw new InputFault(`cannot read ${path}: ${found.cause}`, "commit the files themselves, or narrow --path");
     return found;
   }
 }

@@ -15,7 +15,11 @@ export function parseCommit(
   const text = bytes.toString("latin1");
   const end = text.includes("\n\n") ? text.indexOf("\n\n") + 1 : text.length;
   const [headers, message] = [text.slice(0, end).split(/(?<=\n)(?! )/), text.slice(end)];
-  const author = headers.find((header) => header.startsWith("author "))?.slice("author ".length).split("<")[0] ?? "";
+  const author =
+    headers
+      .find((header) => header.startsWith("author "))
+      ?.slice("author ".length)
+      .split("<")[0] ?? "";
   const commit = { id, subject: cut(message.trimStart().split("\n", 1)[0] ?? ""), author: cut(author), signer: null };
   if (signers === undefined) return { commit, faults: [] };
   const refused = (why: string) => {
@@ -25,7 +29,8 @@ export function parseCommit(
   const name = id.length === 64 ? "gpgsig-sha256 " : "gpgsig ";
   const [header, ...more] = headers.filter((each) => each.startsWith(name));
   if (header === undefined) return refused("the commit is not signed");
-  if (more.length > 0 || !header.includes("BEGIN SSH SIGNATURE")) return refused("the commit's signature is not one SSH signature");
+  if (more.length > 0 || !header.includes("BEGIN SSH SIGNATURE"))
+    return refused("the commit's signature is not one SSH signature");
   const signed = headers.filter((each) => !/^gpgsig(?:-sha256)? /.test(each)).join("") + message;
   const signer = checkSignature({ signers, threshold: 1 }, "git", Buffer.from(signed, "latin1"), header.slice(name.length), now);
   return typeof signer === "string"

@@ -88,14 +88,19 @@ export class CommitTree {
     for (const entry of [...this.#entries.values()].filter(({ path }) => path.startsWith(prefix) && path !== "")) {
       const { type, bytes } = entry;
       if (type === "submodule")
-        throw new InputFault(`${entry.path} is a submodule, which is not fetched`, "commit its files, or upload the folder and name the artifact");
+        throw new InputFault(
+          `${entry.path} is a submodule, which is not fetched`,
+          "commit its files, or upload the folder and name the artifact",
+        );
       const target = type === "link" && bytes <= exportLimits.pathBytes ? String(await this.read(entry)) : "";
       try {
         const path = join(to, guard.admit({ path: entry.path.slice(prefix.length), type, mode: 0, bytes, target })?.path ?? "");
         await mkdir(type === "folder" ? path : dirname(path), { recursive: true });
         if (type !== "folder") await (type === "link" ? symlink(target, path) : this.#write(entry, path));
       } catch (error) {
-        throw error instanceof UnfitArchive ? new InputFault(`the folder ${name} ${error.message}`, "remove that from it") : error;
+        throw error instanceof UnfitArchive
+          ? new InputFault(`the folder ${name} ${error.message}`, "remove that from it")
+          : error;
       }
     }
   }
@@ -123,7 +128,8 @@ export class CommitTree {
     }
     this.#batch.child.stdin.write(`${id}\n`);
     while (!this.#rest.includes("\n")) await this.#readMore();
-    if (String(this.#take(this.#rest.indexOf("\n") + 1)) !== `${id} blob ${bytes}\n`) throw new GitFault(`git cannot read ${path}`);
+    if (String(this.#take(this.#rest.indexOf("\n") + 1)) !== `${id} blob ${bytes}\n`)
+      throw new GitFault(`git cannot read ${path}`);
     // The specification of git-lfs has pointers below 1,024 bytes.
     while (this.#rest.length < Math.min(bytes, 1_024)) await this.#readMore();
     if (bytes < 1_024 && this.#rest.toString("latin1", 0, bytes).startsWith(lfsPointer))

@@ -39,9 +39,11 @@ export async function makeDriftPatch(world: World, source: GitSource, parts: Par
     const text = files.get(file)?.after ?? before;
     const edited = live === undefined ? undefined : await editLines(text, object, live, parts);
     const after = edited ?? rewrite(text, object, live);
-    if (after === undefined) notes.push(`${objectText(object)} is left out: no edit of ${file} gives it; see: aether export ${id}`);
+    if (after === undefined)
+      notes.push(`${objectText(object)} is left out: no edit of ${file} gives it; see: aether export ${id}`);
     else files.set(file, { before, after });
-    if (edited === undefined && typeof after === "string") notes.push(`${file} is written again as a whole, without its comments`);
+    if (edited === undefined && typeof after === "string")
+      notes.push(`${file} is written again as a whole, without its comments`);
   }
   return { patch: Array.from(files, ([file, { before, after }]) => formatDiff(file, before, after)).join(""), notes };
 }
@@ -51,7 +53,12 @@ const parse = (file: string, text: string): TextDocument | undefined => {
   return "message" in document ? undefined : document;
 };
 
-async function editLines(text: string, object: FileObject, live: ObjectShown, { reader, pinner }: Parts): Promise<string | undefined> {
+async function editLines(
+  text: string,
+  object: FileObject,
+  live: ObjectShown,
+  { reader, pinner }: Parts,
+): Promise<string | undefined> {
   const { file } = object.document;
   const nameOf = ({ digest }: { digest: string }) => live.artifacts.find((each) => each.digest === digest)?.reference ?? digest;
   const keysOf = (each: DeclaredObject): Table => writeObject(each, { nameOf });
@@ -60,7 +67,9 @@ async function editLines(text: string, object: FileObject, live: ObjectShown, { 
   const document = edited === undefined ? undefined : parse(file, edited);
   const read = document && (await reader.read([document]));
   const again = read?.faults.length === 0 ? read.objects.find((each) => idOf(each) === idOf(object)) : undefined;
-  const pinned = await (again && pinner.pin(again))?.catch((error: unknown) => (error instanceof InputFault ? undefined : Promise.reject(error)));
+  const pinned = await (again && pinner.pin(again))?.catch((error: unknown) =>
+    error instanceof InputFault ? undefined : Promise.reject(error),
+  );
   return isSameJson(pinned?.spec ?? null, live.spec) ? edited : undefined;
 }
 
@@ -104,11 +113,17 @@ function withValue(tree: unknown, [key, ...rest]: Path, value: unknown): unknown
   if (key === undefined) return value;
   if (Array.isArray(tree)) return tree.map((item: unknown, at) => (at === key ? withValue(item, rest, value) : item));
   const table = isTable(tree) ? tree : {};
-  return Object.fromEntries(Object.entries({ ...table, [key]: withValue(table[key], rest, value) }).filter(([, inner]) => inner !== undefined));
+  return Object.fromEntries(
+    Object.entries({ ...table, [key]: withValue(table[key], rest, value) }).filter(([, inner]) => inner !== undefined),
+  );
 }
 
 /** The whole file, from an export. Null: it is deleted. Undefined: that would lose something, such as the other stages of a blueprint. */
-function rewrite(text: string, { document: { file }, path }: FileObject, live: ObjectShown | undefined): string | null | undefined {
+function rewrite(
+  text: string,
+  { document: { file }, path }: FileObject,
+  live: ObjectShown | undefined,
+): string | null | undefined {
   const [document, exported] = [parse(file, text), exportObjects(live === undefined ? [] : [live])];
   if (document === undefined || exported.faults.length > 0 || "stages" in document.tree) return undefined;
   const own = exported.files[0]?.text;
@@ -120,7 +135,8 @@ function rewrite(text: string, { document: { file }, path }: FileObject, live: O
 /** A unified diff with one hunk, from the first to the last line that differs. */
 export function formatDiff(file: string, before: string, after: string | null): string {
   if (before === after) return "";
-  const [was, will] = [before, after ?? ""].map((text) => text.match(/[^\n]*\n|[^\n]+/g) ?? []) as [string[], string[]];
+  const linesOf = (text: string): readonly string[] => text.match(/[^\n]*\n|[^\n]+/g) ?? [];
+  const [was, will] = [linesOf(before), linesOf(after ?? "")];
   let [head, tail] = [0, 0];
   while (head < Math.min(was.length, will.length) && was[head] === will[head]) head++;
   while (head + tail < Math.min(was.length, will.length) && was.at(-1 - tail) === will.at(-1 - tail)) tail++;

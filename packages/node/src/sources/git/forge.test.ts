@@ -8,11 +8,21 @@ const server = await serveGit("/nonexistent", { tls: true, before: fake.take });
 afterAll(() => server.close());
 
 type Status = Parameters<typeof reportStatus>[1];
-const report = (type: "github" | "gitlab" | "forgejo", state: Status["state"], token = "planted-token\n", ca: string | undefined = server.ca) =>
-  reportStatus({ forge: { type, url: `${server.url}ops/fleet`, token: "" }, ca }, { commit: type, state, description: "" }, "aether/home/fleet", {
-    lookUp: () => Promise.resolve(token),
-    signal: new AbortController().signal,
-  });
+const report = (
+  type: "github" | "gitlab" | "forgejo",
+  state: Status["state"],
+  token = "planted-token\n",
+  ca: string | undefined = server.ca,
+) =>
+  reportStatus(
+    { forge: { type, url: `${server.url}ops/fleet`, token: "" }, ca },
+    { commit: type, state, description: "" },
+    "aether/home/fleet",
+    {
+      lookUp: () => Promise.resolve(token),
+      signal: new AbortController().signal,
+    },
+  );
 
 it.each([
   ["github", "pending pending success failure error"],
@@ -25,8 +35,14 @@ it.each([
 });
 
 it("a refused token is tried again, and no fault repeats it", async () => {
-  expect(await report("github", "success", "planted-other")).toEqual({ isDone: false, fault: expect.stringMatching(/^(?!.*planted).*401/) });
-  expect(await report("github", "success", "planted\0token")).toEqual({ isDone: false, fault: expect.not.stringContaining("planted") });
+  expect(await report("github", "success", "planted-other")).toEqual({
+    isDone: false,
+    fault: expect.stringMatching(/^(?!.*planted).*401/),
+  });
+  expect(await report("github", "success", "planted\0token")).toEqual({
+    isDone: false,
+    fault: expect.not.stringContaining("planted"),
+  });
 });
 
 it.each([

@@ -25,7 +25,10 @@ const states: Readonly<Record<Forge["type"], Readonly<Record<StatusState, string
 
 export function statusUrl({ type, url }: Pick<Forge, "type" | "url">, commit: string): string {
   const { origin, host, pathname } = new URL(url);
-  const parts = pathname.replace(/(?:\.git)?\/*$/, "").split("/").slice(1);
+  const parts = pathname
+    .replace(/(?:\.git)?\/*$/, "")
+    .split("/")
+    .slice(1);
   if (type === "gitlab") return `${origin}/api/v4/projects/${parts.join("%2F")}/statuses/${commit}`;
   // Forgejo may be served below a path.
   const api = type === "forgejo" ? [origin, ...parts.slice(0, -2), "api/v1"].join("/") : githubApi(origin, host);
@@ -49,7 +52,11 @@ export async function reportStatus(
     "content-type": "application/json",
     "user-agent": `aether/${version}`,
   };
-  const body = JSON.stringify({ state: states[forge.type][state], description, [forge.type === "gitlab" ? "name" : "context"]: context });
+  const body = JSON.stringify({
+    state: states[forge.type][state],
+    description,
+    [forge.type === "gitlab" ? "name" : "context"]: context,
+  });
   try {
     const request = { method: "POST", headers, body, ca, signal, withinMs: 15_000, bytesMax: 2 ** 20 };
     const { status, body: answer } = await exchange(statusUrl(forge, commit), request);

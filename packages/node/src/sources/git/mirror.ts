@@ -91,7 +91,10 @@ export class Mirror {
     if (isGrown || (await succeeds(stat(this.#mark)))) await this.drop();
     if (await succeeds(stat(join(this.call.folder, "HEAD")))) return;
     await mkdir(this.call.folder, { recursive: true, mode: 0o700 });
-    await runGit(["init", "-q", "--bare", "--template=", `--object-format=${commit.length === 64 ? "sha256" : "sha1"}`], this.call);
+    await runGit(
+      ["init", "-q", "--bare", "--template=", `--object-format=${commit.length === 64 ? "sha256" : "sha1"}`],
+      this.call,
+    );
   }
 
   async #fetch(ref: string, depth: readonly string[]): Promise<void> {
@@ -100,8 +103,10 @@ export class Mirror {
     const watching = new AbortController();
     const check = async (): Promise<void> => {
       const [{ bytes }, { bavail, bsize }] = await Promise.all([this.#measure(), statfs(this.#p.folder)]);
-      if (bytes > this.#bytesMax) throw new GitFault(`the branch takes more than ${bytesText(this.#bytesMax)}; keep large files as artifacts`);
-      if (bytes > freeBytesMin / 8 && bavail * bsize < freeBytesMin) throw new GitFault("the leader's disk is too full for the repository");
+      if (bytes > this.#bytesMax)
+        throw new GitFault(`the branch takes more than ${bytesText(this.#bytesMax)}; keep large files as artifacts`);
+      if (bytes > freeBytesMin / 8 && bavail * bsize < freeBytesMin)
+        throw new GitFault("the leader's disk is too full for the repository");
     };
     const timer = setInterval(() => void check().catch((error: unknown) => watching.abort(error)), 250);
     const words = ["fetch", "-q", "--no-tags", "--no-recurse-submodules", ...depth, "--", this.#p.spec.url, `+${ref}:refs/head`];
@@ -130,12 +135,15 @@ export class Mirror {
 
   async #reach(words: readonly string[], more: Partial<GitCall> = {}): Promise<string> {
     const { spec, folder, lookUp } = this.#p;
-    return String(await withAccess(spec, join(folder, "access"), lookUp, (access) => runGit(words, { ...this.call, ...more, access })));
+    return String(
+      await withAccess(spec, join(folder, "access"), lookUp, (access) => runGit(words, { ...this.call, ...more, access })),
+    );
   }
 
   #has = async (name: string): Promise<boolean> =>
     (await runGit(["rev-parse", "-q", "--verify", `${name}^{commit}`], this.call, 1)) !== null;
 
   #descends = async (commit: string, base: string): Promise<boolean> =>
-    commit === base || ((await this.#has(base)) && (await runGit(["merge-base", "--is-ancestor", base, commit], this.call, 1)) !== null);
+    commit === base ||
+    ((await this.#has(base)) && (await runGit(["merge-base", "--is-ancestor", base, commit], this.call, 1)) !== null);
 }

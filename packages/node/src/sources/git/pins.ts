@@ -63,7 +63,10 @@ export class Pinner {
       const { policy, model } = scaling;
       policies.set(scaling, model === undefined ? policy : { ...policy, model: await this.#pinArtifact(model, file) });
     }
-    const spec = build({ spec: (each) => specs.get(each) as WorkloadSpec, policy: (each) => policies.get(each) as ScalingPolicy });
+    const spec = build({
+      spec: (each) => specs.get(each) as WorkloadSpec,
+      policy: (each) => policies.get(each) as ScalingPolicy,
+    });
     const flake = kind === "host-deployment" ? (spec as { system: { flake?: string } }).system.flake : undefined;
     if (flake !== undefined && !isFlakeLocked(flake)) throw new InputFault(`the flake of ${name} is not locked`, lockedFlakeHint);
     return { kind, name, spec };
@@ -72,7 +75,8 @@ export class Pinner {
   async #pinSource(source: Source, file: string): Promise<Pinned["image"]> {
     const { from, text: image } = source;
     // A build runs the commit's own programs, which a member must not.
-    if (from === "build") throw new InputFault("a git source runs no [build]", "build and push the image in CI, and name it with image = …");
+    if (from === "build")
+      throw new InputFault("a git source runs no [build]", "build and push the image in CI, and name it with image = …");
     if (from !== "registry") return this.#pinArtifact(source, file);
     const known = this.pins.find((pin) => "image" in pin && pin.image === image);
     if (known !== undefined && "reference" in known) return { reference: known.reference };
@@ -86,20 +90,23 @@ export class Pinner {
     const known = this.pins.find((pin) => "artifact" in pin && pin.artifact === text);
     if (known !== undefined && "digest" in known) return { digest: known.digest, name: known.name };
     const found = findArtifacts(this.#p.world, text, this.#p.actor);
-    if ("rejected" in found) throw new InputFault(found.message, "the commit has no file of that name either; see: aether artifact list");
+    if ("rejected" in found)
+      throw new InputFault(found.message, "the commit has no file of that name either; see: aether artifact list");
     const artifact = { digest: found[0].digest, name: found[0].tag.file };
     this.#remember({ artifact: text, ...artifact });
     return artifact;
   }
 
   #remember(pin: Pin): void {
-    if (this.pins.push(pin) > pinsMax) throw new InputFault(`a commit names at most ${pinsMax} tags and artifacts`, "name images by their digests");
+    if (this.pins.push(pin) > pinsMax)
+      throw new InputFault(`a commit names at most ${pinsMax} tags and artifacts`, "name images by their digests");
   }
 
   async #pinFile(written: string, file: string): Promise<Artifact> {
     const { digests, scratch, signal } = this.#p;
     const entry = this.#tree.find(written, file);
-    if ("cause" in entry) throw new InputFault(`cannot read ${written}: ${entry.cause}`, "commit it, or upload it and name the artifact");
+    if ("cause" in entry)
+      throw new InputFault(`cannot read ${written}: ${entry.cause}`, "commit it, or upload it and name the artifact");
     if (entry.type === "file" && entry.bytes === 0) throw new InputFault(`${written} is empty`, "check the step that made it");
     const key = `${entry.id} ${posix.basename(entry.path)}`;
     const measure = async (path: string): Promise<Artifact> => {
@@ -116,7 +123,12 @@ export class Pinner {
 }
 
 /** `use` gets the file, or the folder packed to the same bytes as by `aether apply`. The top of the repository is called "repository". */
-export async function withArtifactFile<T>(tree: CommitTree, entry: TreeEntry, scratch: string, use: (path: string) => Promise<T>): Promise<T> {
+export async function withArtifactFile<T>(
+  tree: CommitTree,
+  entry: TreeEntry,
+  scratch: string,
+  use: (path: string) => Promise<T>,
+): Promise<T> {
   const name = posix.basename(entry.path);
   const path = join(scratch, "files", /^\.{0,2}$/.test(name) ? "repository" : name);
   await rm(scratch, { recursive: true, force: true });

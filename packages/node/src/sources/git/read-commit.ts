@@ -41,7 +41,8 @@ export async function readCommit(tree: CommitTree, spec: SourceSpec, pinner: Pin
   const [places, faults, objects] = [new Map<string, FileObject>(), [...files.faults], [] as DeclaredObject[]];
   for (const object of files.objects) {
     const first = places.get(idOf(object))?.document.file;
-    if (first !== undefined) faults.push(placeAt(object, { message: `${objectText(object)} is also in ${first}`, hint: "keep one of the two" }));
+    if (first !== undefined)
+      faults.push(placeAt(object, { message: `${objectText(object)} is also in ${first}`, hint: "keep one of the two" }));
     places.set(idOf(object), object);
   }
   for (const object of files.objects) {
@@ -62,8 +63,11 @@ async function readSecrets(tree: CommitTree, files: readonly TreeEntry[], { ageK
   const [secrets, notes] = [new Map<string, Sealed>(), [] as string[]];
   for (const entry of files) {
     try {
-      if (ageKey === undefined) throw new InputFault("the source has no key for SOPS files", "give one: aether git set NAME --age-key @FILE");
-      const identities = await ports.lookUp(ageKey).catch(({ message }: Error) => Promise.reject(new InputFault(message, "check --age-key")));
+      if (ageKey === undefined)
+        throw new InputFault("the source has no key for SOPS files", "give one: aether git set NAME --age-key @FILE");
+      const identities = await ports
+        .lookUp(ageKey)
+        .catch(({ message }: Error) => Promise.reject(new InputFault(message, "check --age-key")));
       const decoded = decodeText(await tree.read(entry));
       if ("fault" in decoded) throw new InputFault(decoded.fault.message, "save it as UTF-8");
       const { values, skipped } = await (await import("./sops.ts")).openSops(decoded.text, identities);

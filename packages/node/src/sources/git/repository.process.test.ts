@@ -1,6 +1,16 @@
 /** From real repositories to the rules: what a commit can and cannot make the leader do. */
 import { randomBytes } from "node:crypto";
-import { chmodSync, existsSync, mkdtempSync, readdirSync, readFileSync, rmSync, statSync, symlinkSync, writeFileSync } from "node:fs";
+import {
+  chmodSync,
+  existsSync,
+  mkdtempSync,
+  readdirSync,
+  readFileSync,
+  rmSync,
+  statSync,
+  symlinkSync,
+  writeFileSync,
+} from "node:fs";
 import { tmpdir } from "node:os";
 import { basename, join } from "node:path";
 import { errorText } from "@aether/core/internal/kernel/text/error-text";
@@ -55,7 +65,9 @@ class Leader extends SourceBench {
       clock: () => this.now,
       submit: async (command, actor = memberOf("n1")) => {
         const done = this.try(command, actor);
-        return "rejected" in done ? { ok: false, rejection: done, leader: 1 } : { ok: true, index: 1, version: 1, changed: true, replayed: false, answer: done.answer };
+        return "rejected" in done
+          ? { ok: false, rejection: done, leader: 1 }
+          : { ok: true, index: 1, version: 1, changed: true, replayed: false, answer: done.answer };
       },
       lookUp: async (text) => this.secrets.get(text) ?? Promise.reject(new Error(`there is no ${text}`)),
       seal: async (_path, value) => ({ keyId: "0".repeat(16), data: Buffer.from(value).toString("hex").padEnd(40, "=") }),
@@ -63,7 +75,17 @@ class Leader extends SourceBench {
       storeArtifact: async (path, digest) => {
         expect(await digestOfFile(path)).toBe(digest);
         this.stored.push(basename(path));
-        this.apply([ArtifactTagged.of(digest, { name: "file", version: digest.slice(7, 19), file: basename(path), temporary: true, uploaded: 1, by: "x", bytes: 1 })]);
+        this.apply([
+          ArtifactTagged.of(digest, {
+            name: "file",
+            version: digest.slice(7, 19),
+            file: basename(path),
+            temporary: true,
+            uploaded: 1,
+            by: "x",
+            bytes: 1,
+          }),
+        ]);
       },
     });
   }
@@ -97,9 +119,14 @@ describe("fetching", { timeout: 120_000 }, () => {
     leader.configure({ url, ca, token });
     expect(await leader.sync()).toBe("unreachable: the server wants another login: check --token and --user");
     leader.secrets.set(token, "planted\n");
-    expect([await leader.sync(), await leader.push("two", { "live/db.toml": workloadText() })]).toEqual(["applied one", "applied two"]);
+    expect([await leader.sync(), await leader.push("two", { "live/db.toml": workloadText() })]).toEqual([
+      "applied one",
+      "applied two",
+    ]);
     const packs = join(leader.folder, "copy/repository/objects/pack");
-    const sizes = readdirSync(packs).flatMap((name) => (name.endsWith(".pack") ? Math.round(statSync(join(packs, name)).size / 100_000) : []));
+    const sizes = readdirSync(packs).flatMap((name) =>
+      name.endsWith(".pack") ? Math.round(statSync(join(packs, name)).size / 100_000) : [],
+    );
     expect([sizes.toSorted((a, b) => a - b), readdirSync(join(leader.folder, "copy"))]).toEqual([[0, 1], ["repository"]]);
     const [entries, asked] = [leader.entries, server.asked.length];
     await leader.sync();
@@ -118,12 +145,19 @@ describe("fetching", { timeout: 120_000 }, () => {
     leader.upstream.commit("one", web);
     const attempt = (key: string, known: string): Promise<string> => {
       leader.secrets.set(reference("key"), key.trim().replaceAll("\n", "\r\n"));
-      leader.configure({ url: `ssh://root@127.0.0.1:${server.port}/fleet`, sshKey: reference("key"), knownHosts: `[127.0.0.1]:${server.port} ${known}` });
+      leader.configure({
+        url: `ssh://root@127.0.0.1:${server.port}/fleet`,
+        sshKey: reference("key"),
+        knownHosts: `[127.0.0.1]:${server.port} ${known}`,
+      });
       return leader.sync();
     };
     expect(await attempt(user.secret, user.known)).toContain("not among --known-hosts");
     expect(await attempt(host.secret, host.known)).toContain("does not take --ssh-key");
-    expect([await attempt(user.secret, host.known), existsSync(join(leader.folder, "copy/access"))]).toEqual(["applied one", false]);
+    expect([await attempt(user.secret, host.known), existsSync(join(leader.folder, "copy/access"))]).toEqual([
+      "applied one",
+      false,
+    ]);
   });
 
   it("finds a rewound branch, also on a new leader, and a long history in between", async () => {
@@ -153,7 +187,13 @@ describe("fetching", { timeout: 120_000 }, () => {
   it("gives up a repository that is too large, and leaves nothing of it", async () => {
     const { folder, upstream } = new Leader();
     upstream.commit("large", { large: randomBytes(200_000) });
-    const mirror = new Mirror({ folder: join(folder, "m"), spec: { ...plainSpec, url: upstream.url }, lookUp: async () => "", signal, bytesMax: 100_000 });
+    const mirror = new Mirror({
+      folder: join(folder, "m"),
+      spec: { ...plainSpec, url: upstream.url },
+      lookUp: async () => "",
+      signal,
+      bytesMax: 100_000,
+    });
     await expect(mirror.fetch(await mirror.findHead(), null)).rejects.toThrow("the branch takes more than");
     expect(readdirSync(join(folder, "m"))).toEqual([]);
   });
@@ -195,7 +235,15 @@ describe("a commit", { timeout: 120_000 }, () => {
       ["", "live/db.toml is a symbolic link", link("web.toml", "live/db.toml")],
       ['artifact = "."', "which leads out of the folder", link("../../outside", "live/link")],
       ['artifact = "./app"', "live/app/lib is a submodule", submodule],
-      ['artifact = "./lfs.jar"', "a pointer of Git LFS", () => writeFileSync(join(upstream.folder, "live/lfs.jar"), "version https://git-lfs.github.com/spec/v1\noid sha256:0\nsize 1\n")],
+      [
+        'artifact = "./lfs.jar"',
+        "a pointer of Git LFS",
+        () =>
+          writeFileSync(
+            join(upstream.folder, "live/lfs.jar"),
+            "version https://git-lfs.github.com/spec/v1\noid sha256:0\nsize 1\n",
+          ),
+      ],
       ['[build]\ncontext = "."', "runs no [build]"],
       ['artifact = "nothing"', 'there is no artifact "nothing"'],
       ["", "the source has no key for SOPS files", () => writeFileSync(join(upstream.folder, "live/a.sops.yaml"), "a: b")],
@@ -209,15 +257,27 @@ describe("a commit", { timeout: 120_000 }, () => {
     }
     expect(await leader.push("empty", { live: null })).toContain("refused: the commit has no .toml");
     await leader.sync();
-    expect([leader.entries - entries, leader.stored, leader.world.get(workloads, "web")?.version]).toEqual([cases.length + 1, [], 1]);
+    expect([leader.entries - entries, leader.stored, leader.world.get(workloads, "web")?.version]).toEqual([
+      cases.length + 1,
+      [],
+      1,
+    ]);
   });
 
   it("gives a folder the digest that the command gives it, and stores it once, only when it is applied", async () => {
     const leader = new Leader({ paths: ["apps/*", "live"] });
     const app = join(leader.upstream.folder, "apps/web/src");
     const text = `\uFEFF${workloadText('artifact = "./src"\nenv_file = "../../shared.env"').replaceAll("\n", "\r\n")}`;
-    const files = { "apps/web/web.toml": text, "shared.env": "A=b\r\n", "apps/web/src/bin/ü": "#!/bin/sh", "apps/web/src/.aetherignore": "*.log", "apps/web/src/a.log": "x" };
-    expect(await leader.push("refused", { ...files, "live/a.toml": "[entrances.a9]" })).toContain("live/a.toml:1:12: entrance a9");
+    const files = {
+      "apps/web/web.toml": text,
+      "shared.env": "A=b\r\n",
+      "apps/web/src/bin/ü": "#!/bin/sh",
+      "apps/web/src/.aetherignore": "*.log",
+      "apps/web/src/a.log": "x",
+    };
+    expect(await leader.push("refused", { ...files, "live/a.toml": "[entrances.a9]" })).toContain(
+      "live/a.toml:1:12: entrance a9",
+    );
     expect(leader.stored).toEqual([]);
     chmodSync(join(app, "bin/ü"), 0o755);
     symlinkSync("bin/ü", join(app, "start"));
@@ -241,12 +301,15 @@ describe("a commit", { timeout: 120_000 }, () => {
   it("of a tenant makes the leader ask only the registries that an operator has named", () => {
     const spec = { ...plainSpec, tenant: "shop", registries: ["GHCR.io"] };
     for (const name of ["ghcr.io/a/b:1", `registry.invalid/a@sha256:${"1".repeat(64)}`]) requireAllowed(name, spec);
-    for (const name of ["registry.invalid/a:1", "ghcr.io:5000/a:1", "library/nginx"]) expect(() => requireAllowed(name, spec)).toThrow("may not ask");
+    for (const name of ["registry.invalid/a:1", "ghcr.io:5000/a:1", "library/nginx"])
+      expect(() => requireAllowed(name, spec)).toThrow("may not ask");
   });
 
   it.skipIf(!hasSops)("brings a tenant's secrets into its folder, and no credential of a source", async () => {
     const [leader, key] = [new Leader(), await generateX25519Identity()];
-    const encrypt = async (text: string) => ({ "live/a.sops.yaml": encryptWithSops(text, await identityToRecipient(key), leader.folder) });
+    const encrypt = async (text: string) => ({
+      "live/a.sops.yaml": encryptWithSops(text, await identityToRecipient(key), leader.folder),
+    });
     leader.secrets.set(reference("age"), key);
     leader.configure({ ageKey: reference("age") });
     expect(await leader.push("one", await encrypt("aether-git/age: x"))).toContain("is a credential of git sources");
@@ -254,27 +317,50 @@ describe("a commit", { timeout: 120_000 }, () => {
     leader.applyFiles({ "t.toml": "[tenants.shop]" });
     leader.configure({ ageKey: reference("age"), tenant: "shop" });
     expect(await leader.push("two", await encrypt("db: { password: x }"))).toBe("applied two");
-    expect([sealedAt(leader.world, "tenants/shop/db/password")?.data.slice(0, 3), sealedAt(leader.world, "db/password")]).toEqual(["78=", undefined]);
+    expect([sealedAt(leader.world, "tenants/shop/db/password")?.data.slice(0, 3), sealedAt(leader.world, "db/password")]).toEqual(
+      ["78=", undefined],
+    );
   });
 });
 
-it("drift becomes a patch that git applies, which keeps comments, and after which nothing differs", { timeout: 60_000 }, async () => {
-  const leader = new Leader({ drift: "record" });
-  const [command, shop] = ['command = ["sleep", "600"]', 'name = "shop"\n\n[[services]]\nname = "api" # the API\ncommand = ["serve"]\n'];
-  await leader.push("one", {
-    "live/web.toml": `# the site\r\n${command}\r\nreplicas = 2 # enough\r\nenvironment = { A = "1", B = "2" }`,
-    "live/gone.toml": workloadText(),
-    "live/shop.toml": shop,
-    "live/tenants.toml": '# who pays\n[tenants.a]\ninstances = 1\n\n[tenants.b]\nmemory = "1GiB"\n',
-  });
-  const edits = { "web.toml": `${command}\nreplicas = 3\npriority = 7\nenvironment = { A = "3" }`, "shop.toml": `${shop}instances = 4`, "t.toml": "[tenants.a]\n[tenants.b]\ninstances = 9" };
-  leader.applyFiles(edits, { replace: true });
-  leader.must({ type: "RemoveWorkload", id: "gone" });
-  leader.repository = leader.open();
-  const { patch, notes } = await leader.repository.makePatch(sourceIn(leader.world), leader.shown.applied?.commit.id ?? "", signal);
-  writeFileSync(join(leader.folder, "patch"), patch);
-  leader.upstream.git("apply", join(leader.folder, "patch"));
-  expect([notes, readFileSync(join(leader.upstream.folder, "live/web.toml"), "utf8")]).toEqual([[], expect.stringMatching(/^# the site\r\n.*\r\nreplicas = 3 # enough\r\n/)]);
-  await leader.push("keep the drift");
-  expect([leader.shown.drifted, leader.shown.applied?.plan.changes.filter(({ action }) => !action.endsWith("own"))]).toEqual([0, []]);
-});
+it(
+  "drift becomes a patch that git applies, which keeps comments, and after which nothing differs",
+  { timeout: 60_000 },
+  async () => {
+    const leader = new Leader({ drift: "record" });
+    const [command, shop] = [
+      'command = ["sleep", "600"]',
+      'name = "shop"\n\n[[services]]\nname = "api" # the API\ncommand = ["serve"]\n',
+    ];
+    await leader.push("one", {
+      "live/web.toml": `# the site\r\n${command}\r\nreplicas = 2 # enough\r\nenvironment = { A = "1", B = "2" }`,
+      "live/gone.toml": workloadText(),
+      "live/shop.toml": shop,
+      "live/tenants.toml": '# who pays\n[tenants.a]\ninstances = 1\n\n[tenants.b]\nmemory = "1GiB"\n',
+    });
+    const edits = {
+      "web.toml": `${command}\nreplicas = 3\npriority = 7\nenvironment = { A = "3" }`,
+      "shop.toml": `${shop}instances = 4`,
+      "t.toml": "[tenants.a]\n[tenants.b]\ninstances = 9",
+    };
+    leader.applyFiles(edits, { replace: true });
+    leader.must({ type: "RemoveWorkload", id: "gone" });
+    leader.repository = leader.open();
+    const { patch, notes } = await leader.repository.makePatch(
+      sourceIn(leader.world),
+      leader.shown.applied?.commit.id ?? "",
+      signal,
+    );
+    writeFileSync(join(leader.folder, "patch"), patch);
+    leader.upstream.git("apply", join(leader.folder, "patch"));
+    expect([notes, readFileSync(join(leader.upstream.folder, "live/web.toml"), "utf8")]).toEqual([
+      [],
+      expect.stringMatching(/^# the site\r\n.*\r\nreplicas = 3 # enough\r\n/),
+    ]);
+    await leader.push("keep the drift");
+    expect([leader.shown.drifted, leader.shown.applied?.plan.changes.filter(({ action }) => !action.endsWith("own"))]).toEqual([
+      0,
+      [],
+    ]);
+  },
+);

@@ -72,21 +72,35 @@ export class Repository {
     await mirror.obtain(commit);
     const tree = await CommitTree.open(commit, mirror.call);
     try {
-      const parts = { tree, reader: new FileReader(tree, source.row.spec), pinner: this.#makePinner(source, commit, tree, signal) };
+      const parts = {
+        tree,
+        reader: new FileReader(tree, source.row.spec),
+        pinner: this.#makePinner(source, commit, tree, signal),
+      };
       return { commit, ...(await makeDriftPatch(this.#p.world, source, parts)) };
     } finally {
       tree.close();
     }
   }
 
-  async #conclude(source: GitSource, mirror: Mirror, { commit: id, descends }: { commit: string; descends: boolean }): Promise<void> {
+  async #conclude(
+    source: GitSource,
+    mirror: Mirror,
+    { commit: id, descends }: { commit: string; descends: boolean },
+  ): Promise<void> {
     const [{ revision, base, spec }, { call }] = [source.row, mirror];
     let tree: CommitTree | undefined;
     try {
-      const { commit, faults: unsigned } = parseCommit(id, (await runGit(["cat-file", "commit", id], call)) as Buffer, spec.signers, this.#p.clock());
+      const { commit, faults: unsigned } = parseCommit(
+        id,
+        (await runGit(["cat-file", "commit", id], call)) as Buffer,
+        spec.signers,
+        this.#p.clock(),
+      );
       // Nothing of an unsigned commit is parsed.
       tree = unsigned.length > 0 ? undefined : await CommitTree.open(id, call);
-      const faults = tree === undefined ? unsigned : await this.#apply(source, tree, commit, descends, call.signal).catch(asFaults);
+      const faults =
+        tree === undefined ? unsigned : await this.#apply(source, tree, commit, descends, call.signal).catch(asFaults);
       if (faults.length === 0) return;
       const cut = faults.slice(0, faultsMax).map(({ message, hint }) => ({ message: cutLine(message), hint: cutLine(hint) }));
       call.signal.throwIfAborted();
@@ -109,13 +123,22 @@ export class Repository {
     if (faults.length > 0) return faults;
     await failpoints.at?.("afterGitRead");
     const missing = [...pinner.files].filter(([digest]) => tagsFor(actor, world.get(artifacts, digest)?.row).length === 0);
-    const fields = { revision: row.revision, base: row.base, commit, descends, objects, secrets, pins: pinner.pins, notes: cutLines(notes) };
+    const fields = {
+      revision: row.revision,
+      base: row.base,
+      commit,
+      descends,
+      objects,
+      secrets,
+      pins: pinner.pins,
+      notes: cutLines(notes),
+    };
     const attempt = async (uploads: readonly string[]): Promise<CommitAnswer> => {
       signal.throwIfAborted();
       const command = ApplyGitCommit.parse(ApplyGitCommit.unparsed(id, { ...fields, uploads }));
       if ("rejected" in command) throw new InputFault(command.message, "split the files among several sources");
       const answer = await submit(command, actor);
-      if (answer.ok) return (answer.answer ?? {}) as CommitAnswer;
+      if (answer.ok) return answer.answer ?? {};
       throw new Error(`${answer.rejection.reason}: ${answer.rejection.message}`);
     };
     // Only a commit that will be applied stores artifacts.

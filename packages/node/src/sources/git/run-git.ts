@@ -113,8 +113,8 @@ const remedies: readonly (readonly [RegExp, string])[] = [
  */
 function explain(said: string): string {
   const remedy = remedies.find(([pattern]) => pattern.test(said))?.[1];
-  const lines = said.split(/[\r\n]+/).filter((line) => /^(?:fatal|error|ssh):/.test(line) && !line.includes("remote error"));
-  const text = (lines[0] ?? "git has failed").replace(/^(?:fatal|error): /, "").replace(/ after \d+ ms/, "");
+  const first = said.split(/[\r\n]+/).find((line) => /^(?:fatal|error|ssh):/.test(line) && !line.includes("remote error"));
+  const text = (first ?? "git has failed").replace(/^(?:fatal|error): /, "").replace(/ after \d+ ms/, "");
   return remedy ?? text;
 }
 

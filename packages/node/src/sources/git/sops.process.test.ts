@@ -15,7 +15,9 @@ afterAll(() => rmSync(folder, { recursive: true }));
 
 const [key, other] = [await generateX25519Identity(), await generateX25519Identity()];
 const recipients = `${await identityToRecipient(other)},${await identityToRecipient(key)}`;
-const plain = '# a comment\ndb:\n  password: "pä:ss"\n  port: 5432\n  "2": true\n  "1": 1.5\ncert: |\n  a\n  b\nnone: ""\nnothing:\nsize_unencrypted: 12\non_unencrypted: false\n';
+const plain =
+  '# a comment\ndb:\n  password: "pä:ss"\n  port: 5432\n  "2": true\n  "1": 1.5\ncert: |\n  a\n  b\n' +
+  'none: ""\nnothing:\nsize_unencrypted: 12\non_unencrypted: false\n';
 const values = { "db/password": "pä:ss", "db/port": "5432", "db/2": "true", "db/1": "1.5", cert: "a\nb\n" };
 
 const open = async (text: string, identities = `# created: today\n${key}\n`) =>
@@ -32,10 +34,16 @@ describe.skipIf(!hasSops)("a SOPS file", { timeout: 60_000 }, () => {
   it("gives its encrypted values, as YAML or JSON, with CRLF, and with a MAC of these alone", async () => {
     expect([await open(file), await open(file.replaceAll("\n", "\r\n"))]).toEqual([values, values]);
     expect((await openSops(file, key)).skipped).toEqual(["none", "nothing", "size_unencrypted", "on_unencrypted"]);
-    expect(await open(encryptWithSops('{"b": {"2": "x", "1": 7}}', recipients, folder, "json"))).toEqual({ "b/2": "x", "b/1": "7" });
+    expect(await open(encryptWithSops('{"b": {"2": "x", "1": 7}}', recipients, folder, "json"))).toEqual({
+      "b/2": "x",
+      "b/1": "7",
+    });
     writeFileSync(join(folder, "rules.yaml"), `creation_rules:\n  - mac_only_encrypted: true\n    age: ${recipients}\n`);
     writeFileSync(join(folder, "partial.yaml"), plain);
-    const { stdout } = spawnSync("sops", ["--config", "rules.yaml", "encrypt", "partial.yaml"], { cwd: folder, encoding: "utf8" });
+    const { stdout } = spawnSync("sops", ["--config", "rules.yaml", "encrypt", "partial.yaml"], {
+      cwd: folder,
+      encoding: "utf8",
+    });
     expect([stdout.includes("mac_only_encrypted: true"), await open(stdout)]).toEqual([true, values]);
   });
 

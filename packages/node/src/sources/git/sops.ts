@@ -20,16 +20,21 @@ const encrypted = /^ENC\[AES256_GCM,data:([^,]*),iv:([^,]+),tag:([^,]+),type:(\w
 const onlyEncryptedStart = createHash("sha256").update("sops").digest();
 const depthMax = 16;
 
-const altered = (what: string) => new InputFault(`${what}: the file was changed without sops`, "take the last good one, and: sops edit FILE");
+const altered = (what: string) =>
+  new InputFault(`${what}: the file was changed without sops`, "take the last good one, and: sops edit FILE");
 
 /** `identities`: the text of an age key file. Throws an InputFault. */
 export async function openSops(text: string, identities: string): Promise<Opened> {
   const { contents, errors } = parseDocument(text, { prettyErrors: false, intAsBigInt: true });
-  if (errors.length > 0 || !isMap(contents)) throw new InputFault("it is not one table of YAML or JSON", "see: sops decrypt FILE");
+  if (errors.length > 0 || !isMap(contents))
+    throw new InputFault("it is not one table of YAML or JSON", "see: sops decrypt FILE");
   const node = contents.get("sops", true);
   const metadata: unknown = isMap(node) ? readMetadata(node) : undefined;
   if (!isRecord(metadata))
-    throw new InputFault("it is not encrypted, so its values are known to all who read the repository", "change them, and: sops encrypt -i FILE");
+    throw new InputFault(
+      "it is not encrypted, so its values are known to all who read the repository",
+      "change them, and: sops encrypt -i FILE",
+    );
   const key = await openDataKey(metadata, identities);
   const isMacPartial = metadata["mac_only_encrypted"] === true;
   const mac = createHash("sha512").update(isMacPartial ? onlyEncryptedStart : "");
@@ -77,7 +82,12 @@ function plainBytes({ value }: Scalar): string {
 }
 
 /** Undefined for a text that is not encrypted. `place` is authenticated, so a value cannot be moved to another key. */
-function decrypt(text: string, key: Uint8Array, place: string, name: string): { readonly bytes: Buffer; readonly type: string } | undefined {
+function decrypt(
+  text: string,
+  key: Uint8Array,
+  place: string,
+  name: string,
+): { readonly bytes: Buffer; readonly type: string } | undefined {
   const [, data, iv = "", tag = "", type = ""] = encrypted.exec(text) ?? [];
   if (data === undefined) return undefined;
   try {
@@ -106,5 +116,8 @@ async function openDataKey(metadata: Readonly<Record<string, unknown>>, identiti
       // It is for another recipient.
     }
   }
-  throw new InputFault("it is not encrypted to the source's age key", "add its recipient to .sops.yaml, and: sops updatekeys FILE");
+  throw new InputFault(
+    "it is not encrypted to the source's age key",
+    "add its recipient to .sops.yaml, and: sops updatekeys FILE",
+  );
 }

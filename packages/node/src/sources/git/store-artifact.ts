@@ -13,11 +13,18 @@ import { advanceUpload, appendPart } from "../../workloads/artifacts/upload.ts";
 const withinMs = 600_000;
 
 /** Its tag is temporary, as for a local file of `aether apply`. Throws an InputFault. */
-export async function storeArtifact(service: ArtifactService, path: string, digest: string, actor: Identity, signal: AbortSignal): Promise<void> {
+export async function storeArtifact(
+  service: ArtifactService,
+  path: string,
+  digest: string,
+  actor: Identity,
+  signal: AbortSignal,
+): Promise<void> {
   const [file, { size: bytes }, tenant] = [basename(path), await stat(path), tenantOf(actor)];
   const tag = { name: tagOfFile(file).name, version: shortDigest(digest), file, temporary: true };
   const request = { bytes, tag, ...(tenant !== undefined && { proof: await proofOfFile(path, tenant, signal) }) };
-  const refuse = (why: string) => new InputFault(`cannot store ${file}: ${why}`, "the commit is tried again; see: aether artifact list");
+  const refuse = (why: string) =>
+    new InputFault(`cannot store ${file}: ${why}`, "the commit is tried again; see: aether artifact list");
   for (const end = performance.now() + withinMs; performance.now() < end; await sleep(20, undefined, { signal })) {
     const upload = await advanceUpload(service, digest, request, actor);
     if ("rejected" in upload) throw refuse(upload.message);

@@ -6,6 +6,7 @@ import { PlacementStopOrdered } from "@aether/core/internal/workloads/placement/
 import { placements } from "@aether/core/internal/workloads/placement/state";
 import { registry } from "@aether/core/internal/registry";
 import { releaseOf, rolloutOf } from "@aether/core/internal/delivery/release/testing/releases";
+import { plainSpec } from "@aether/core/internal/sources/git-source/testing/source-bench";
 import { OwnerSet } from "@aether/core/internal/sources/ownership/events";
 import { VolumeCreated } from "@aether/core/internal/storage/volume/events";
 import { ownEvents } from "@aether/core/internal/workloads/scheduler/tenant-visibility";
@@ -90,7 +91,10 @@ describe("a tenant's people", () => {
       OwnerSet.of("workload/web", { owner: "ci", tenant: ("tenant" in owner ? owner.tenant : null) ?? null, onDrift: "record" }),
     ]);
     m.must("RestartMembers", "0000000a", { nodes: ["n1"], withinMs: 60_000 });
+    m.must("SetGitSource", "fleet", { spec: { ...plainSpec, ...owner } });
+    const commit = { id: "0".repeat(40), subject: "", author: "", signer: null };
     const ids: Record<string, string> = {
+      "git-source": "fleet",
       operation: "0000000a",
       MigrateInstance: "0000000b",
       MigrateVolume: "0000000b",
@@ -116,6 +120,19 @@ describe("a tenant's people", () => {
       GrowVolume: { sizeBytes: 2 * GiB },
       CloneVm: { workload: "copy" },
       SetSecret: { sealed },
+      SuspendGitSource: { reason: "a test" },
+      ApproveGitCommit: { digest: "0".repeat(16) },
+      ApplyGitCommit: {
+        revision: 0,
+        base: null,
+        commit,
+        descends: true,
+        objects: [],
+        secrets: [],
+        pins: [],
+        notes: [],
+        uploads: [],
+      },
       RemoveSecret: { force: true },
       ScaleService: { total: 2, cause: "a test" },
     };

@@ -3,9 +3,24 @@ import type { IncomingMessage, ServerResponse } from "node:http";
 import { json } from "node:stream/consumers";
 
 const forges = [
-  { path: /^\/api\/v3\/repos\/ops\/fleet\/statuses\/(\w+)$/, scheme: "Bearer", key: "context", states: "error failure pending success" },
-  { path: /^\/api\/v4\/projects\/ops%2Ffleet\/statuses\/(\w+)$/, scheme: "Bearer", key: "name", states: "pending running success failed canceled skipped" },
-  { path: /^\/api\/v1\/repos\/ops\/fleet\/statuses\/(\w+)$/, scheme: "token", key: "context", states: "pending success error failure warning" },
+  {
+    path: /^\/api\/v3\/repos\/ops\/fleet\/statuses\/(\w+)$/,
+    scheme: "Bearer",
+    key: "context",
+    states: "error failure pending success",
+  },
+  {
+    path: /^\/api\/v4\/projects\/ops%2Ffleet\/statuses\/(\w+)$/,
+    scheme: "Bearer",
+    key: "name",
+    states: "pending running success failed canceled skipped",
+  },
+  {
+    path: /^\/api\/v1\/repos\/ops\/fleet\/statuses\/(\w+)$/,
+    scheme: "token",
+    key: "context",
+    states: "pending success error failure warning",
+  },
 ];
 
 export class FakeForge {
@@ -36,7 +51,8 @@ export class FakeForge {
     if (headers.authorization !== `${forge.scheme} ${this.#token}`) return [401, `Bad credentials: ${headers.authorization}`];
     const [commit = "", { state = "", description = "" }] = [forge.path.exec(url)?.[1], body];
     if (!forge.states.split(" ").includes(state) || description.length > 140) return [422, "Validation Failed"];
-    if (state === "running" && this.statesOf(commit).at(-1) === state) return [400, "Cannot transition status via :run from :running"];
+    if (state === "running" && this.statesOf(commit).at(-1) === state)
+      return [400, "Cannot transition status via :run from :running"];
     this.received.push({ commit, state, context: body[forge.key] ?? "default" });
     return [201, ""];
   }

@@ -8,7 +8,13 @@ const env = { ...process.env, GIT_CONFIG_GLOBAL: "/dev/null", GIT_CONFIG_NOSYSTE
 
 export const hasSops = spawnSync("sops", ["--version"], { env }).status === 0;
 
-export function encryptWithSops(text: string, recipient: string, folder: string, type = "yaml", ...flags: readonly string[]): string {
+export function encryptWithSops(
+  text: string,
+  recipient: string,
+  folder: string,
+  type = "yaml",
+  ...flags: readonly string[]
+): string {
   const file = join(folder, `plain.${type}`);
   writeFileSync(file, text);
   return execFileSync("sops", ["encrypt", "--age", recipient, ...flags, file], { env, encoding: "utf8" });
