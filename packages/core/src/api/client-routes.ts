@@ -337,6 +337,17 @@ export const clientRoutes = {
     set: "PUT /v1/audit-sinks/{name}",
     remove: "DELETE /v1/audit-sinks/{name}",
   },
+  git: {
+    list: "GET /v1/git-sources",
+    get: "GET /v1/git-sources/{name}",
+    set: "PUT /v1/git-sources/{name}",
+    remove: "DELETE /v1/git-sources/{name}",
+    suspend: "POST /v1/git-sources/{name}/suspend",
+    resume: "POST /v1/git-sources/{name}/resume",
+    approve: "POST /v1/git-sources/{name}/approve",
+    sync: "POST /v1/git-sources/{name}/sync",
+    patch: "GET /v1/git-sources/{name}/patch",
+  },
   migrations: {
     start: "PUT /v1/migrations/{id}",
     get: "GET /v1/migrations/{id}",
@@ -550,6 +561,7 @@ export interface DeclaredGroups {
   thresholds: typeof import("../monitoring/threshold/routes.ts").thresholdRoutes;
   receivers: typeof import("../monitoring/receiver/routes.ts").receiverRoutes;
   auditSinks: typeof import("../sites/audit-sink/routes.ts").auditSinkRoutes;
+  git: typeof import("../sources/git-source/routes.ts").gitSourceRoutes;
   migrations: typeof import("../maintenance/migration/routes.ts").migrationRoutes;
   nodeRoles: typeof import("../bundles/node-role/routes.ts").nodeRoleRoutes;
   operations: typeof import("../maintenance/operation/routes.ts").operationRoutes;
