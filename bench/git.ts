@@ -6,7 +6,7 @@ import { createHmac } from "node:crypto";
 import { writeFileSync } from "node:fs";
 import { join } from "node:path";
 import { setTimeout as sleep } from "node:timers/promises";
-import { Operator } from "../packages/cli/src/testing/operator.ts";
+import { Operator, type Running } from "../packages/cli/src/testing/operator.ts";
 import { callWebhook } from "../packages/cli/src/sources/git/testing/call-webhook.ts";
 import type { GitSourceShown } from "../packages/core/src/sources/git-source/show.ts";
 import { makeSshKey } from "../packages/node/src/agent/storage/backup/testing/servers.ts";
@@ -39,23 +39,30 @@ function push(files: Readonly<Record<string, string>>): string {
   return commit;
 }
 
-/** Members and this program share a clock. The entry's time is from before its commit, so the first sight of it is taken instead. */
+const deadline = performance.now() + 600_000;
+
+async function pause(events: Running): Promise<void> {
+  if (events.process.exitCode !== null || performance.now() > deadline) throw new Error(`no commit was applied: ${events.stderr()}`);
+  await sleep(5);
+}
+
+/** An entry's time is from before it is committed, so the time at which a follower of the log prints it is taken instead. */
 async function measure(what: string, wake: () => Promise<unknown>): Promise<void> {
   const times: number[] = [];
   const events = operator.begin(["events", "--follow", "--for", "git-source/fleet", "-o", "json"]);
-  await events.sees("GitCommitApplied");
+  while (!events.stdout().includes("GitCommitApplied")) await pause(events);
   for (let round = 0; round < rounds; round++) {
     // Pushes come at any point of the interval.
     await sleep(1_000 + (1_000 * round) / rounds);
     const commit = push({ "w0.toml": workload(count + 1) });
     const began = performance.now();
     await wake();
-    while (!events.stdout().includes(commit)) await sleep(5);
+    while (!events.stdout().includes(commit)) await pause(events);
     times.push(Math.round(performance.now() - began));
     if ((await operator.json<GitSourceShown>("git", "status", "fleet")).applied?.commit.id !== commit)
       throw new Error("it was not applied");
   }
-  events.child.kill();
+  events.process.kill();
   console.log(`${what}: ${median(times)} ms (${Math.min(...times)} to ${Math.max(...times)})`);
 }
 

@@ -91,7 +91,9 @@ export class Follower {
     const isAsked = rounds.asked > rounds.ended || key !== this.#last.key;
     const isDrifted = row.blocked === null && row.fetchFault === null && needsReapply(world, source);
     const at = this.#last.polledAt + (isAsked || isDrifted ? gapMs : row.spec.intervalMs);
-    const dueAt = isAsked ? at : Math.max(at, this.#backOffs.sync.until);
+    // After a failure the back-off replaces the interval, or a webhook whose fetch fails once would be lost for all of it.
+    const retryAt = this.#backOffs.sync.until;
+    const dueAt = isAsked || retryAt === -Infinity ? at : retryAt;
     if (now < dueAt) return wakeIn(dueAt - now);
     const retries = isAsked || now >= this.#last.retriedAt + retryMs;
     const [round, abort] = [(rounds.begun = Math.max(rounds.begun, rounds.ended) + 1), new AbortController()];

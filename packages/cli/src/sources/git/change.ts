@@ -1,5 +1,6 @@
 /** `aether git add|set|remove`. */
 import { agentAddressOf } from "@aether/core/internal/cluster/agent-protocol/endpoint";
+import type { SourceSpec } from "@aether/core/internal/sources/git-source/spec";
 import { webhookPath } from "@aether/core/internal/sources/git-source/state";
 import { isName, name as nameValue } from "@aether/core/internal/workloads/file/values";
 import { clientOf, once, type Api } from "../../base/context/api.ts";
@@ -36,9 +37,24 @@ export const set: Run = (call, shell) =>
   withSource(call, shell, async (api, { name, spec }) => {
     const url = call.text("url");
     const before = { ...withoutFlags(spec, call.texts("unset")), ...(url !== undefined && { url: normaliseUrl(url) }) };
-    const isChanged = await store(api, name, await readSettings(call, name, before), undefined, call, shell);
+    const settings = await readSettings(call, name, before);
+    refuseMovedTokens(call, spec, settings.spec);
+    const isChanged = await store(api, name, settings, undefined, call, shell);
     return followSource(api, name, isChanged ? `changed git source ${name}` : `git source ${name} is so already`, call, shell);
   });
+
+/** A token goes to another server only when the same command names it. */
+function refuseMovedTokens(call: Invocation, before: SourceSpec, after: SourceSpec): void {
+  const isMoved = (from: string, to: string): boolean => URL.parse(from)?.origin !== URL.parse(to)?.origin;
+  const refusal = (flag: string, token: string) =>
+    usage(`--${flag} names another server, which would get the old token`, `give --${token} again, or another one`);
+  if (after.token !== undefined && call.text("token") === undefined && isMoved(before.url, after.url)) throw refusal("url", "token");
+  if (before.forge === undefined || after.forge === undefined || call.text("forge-token") !== undefined) return;
+  if (isMoved(before.forge.url, after.forge.url)) throw refusal("forge-url", "forge-token");
+  // The forge's token is by default the repository's, which the new one replaces.
+  if (after.forge.token === after.token && isMoved(before.url, after.url) && isMoved(after.url, after.forge.url))
+    throw usage("the old forge would get the new --token", "give --forge-url and --forge-token too, or --unset forge");
+}
 
 /** Resolves with whether anything has changed. */
 async function store(

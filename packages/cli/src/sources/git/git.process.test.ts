@@ -11,7 +11,7 @@ import { FakeForge } from "@aether/node/internal/sources/git/testing/fake-forge"
 import { encryptWithSops, hasSops, Upstream } from "@aether/node/internal/sources/git/testing/upstream";
 import { serveGit } from "@aether/store/internal/git/testing/git-server";
 import { generateX25519Identity, identityToRecipient } from "age-encryption";
-import { afterAll, beforeAll, describe, expect, it } from "vitest";
+import { afterAll, beforeAll, describe, expect, it, vi } from "vitest";
 import { exit } from "../../base/terminal/failure.ts";
 import { Operator } from "../../testing/operator.ts";
 import { restartDaemon } from "../../testing/restart-daemon.ts";
@@ -38,6 +38,11 @@ async function aether(line: string, code: number = exit.done): Promise<string> {
 const push = (subject: string, files: Parameters<Upstream["commit"]>[1]) => upstream.commit(subject, files, `-S${at("key")}`);
 const status = () => operator.json<GitSourceShown>("git", "status", "fleet");
 const history = () => aether("events --for git-source/fleet -o json");
+const findLeader = (former?: string): Promise<string> =>
+  vi.waitUntil(async () => {
+    const { leader } = await operator.json<{ leader: string | null }>("cluster", "status").catch(() => ({ leader: null }));
+    return leader !== former && leader;
+  }, patiently);
 const web = (more = "") =>
   `artifact = "./site"\ncommand = ["sh", "run.sh"]\ncpu = 0.1\nmemory = "64MiB"\nenvironment = { KEY = "\${secrets:web/key}" }\n${more}`;
 const idle = 'command = ["true"]\nreplicas = 0\n';
@@ -77,13 +82,18 @@ describe.skipIf(!hasSops)("a git source", { timeout: 600_000 }, () => {
     expect(await aether(`diff ${upstream.folder}/live --owner git:fleet --prune`)).toBe("no changes in 2 objects\n");
   });
 
+  it("sends its token to no other server", async () => {
+    for (const flag of ["url", "forge-url"])
+      expect(await aether(`git set --${flag} https://127.0.0.1:1/ops/fleet`, exit.usage)).toContain("would get the old token");
+  });
+
   it("is woken by a signed webhook at any member, and by no other", async () => {
     const commit = push("Add a tenant", { "live/tenants.toml": "[tenants.shop]" });
     const signed = (secret: string) => createHmac("sha256", secret).update("{}").digest("hex");
     for (const headers of [{}, { "x-hub-signature-256": `sha256=${signed("")}` }, { "x-gitlab-token": "" }])
       expect([await callWebhook(webhook, headers), await callWebhook(`${webhook}-not`, headers)]).toEqual([401, 401]);
     expect((await status()).applied?.commit.id).not.toBe(commit);
-    const { nodes } = await operator.json<{ nodes: { address: string }[] }>("cluster", "status");
+    const { nodes } = await operator.json<{ nodes: { address: string }[] }>("node", "list");
     const styles = [
       { "x-hub-signature-256": `sha256=${signed("planted-hook")}` },
       { "x-forgejo-signature": signed("planted-hook") },
@@ -123,10 +133,10 @@ describe.skipIf(!hasSops)("a git source", { timeout: 600_000 }, () => {
   it("applies a commit once, wherever its leader dies", async () => {
     for (const place of Object.keys(gitFailpointPlaces)) {
       await expect.poll(async () => (await status()).statusesDue, patiently).toBe(0);
-      const { leader } = await operator.json<{ leader: string }>("cluster", "status");
-      const victim = leader === "n1" ? "n2" : "n1";
+      const victim = (await findLeader()) === "n1" ? "n2" : "n1";
       await restartDaemon(operator, "instances", victim, { AETHER_FAILPOINTS: `${place}=kill` });
-      await expect.poll(async () => (await operator.run("cluster", "transfer-leader", victim)).code, patiently).toBe(0);
+      for (let leader = await findLeader(); leader !== victim; leader = await findLeader())
+        await restartDaemon(operator, "instances", leader, {}, async () => void (await findLeader(leader)));
       const commit = push(place, { "live/idle.toml": `${idle}artifact = "./${place}.sh"`, [`live/${place}.sh`]: place });
       expect(await awaitEnd(operator.instances().find(({ name }) => name === victim)!.process!, patiently.timeout)).toBe(true);
       await aether("cluster start");

@@ -27,7 +27,7 @@ import { ownerships } from "../ownership/state.ts";
 import { ApplyGitCommit } from "./commands.ts";
 import { faultsMax, GitCommitApplied, GitCommitGated, lineCharsMax, listedMax, type Summary } from "./events.ts";
 import { findGateReasons } from "./gate.ts";
-import { findHeld, isFollowing, needsReapply } from "./progress.ts";
+import { driftOf, findHeld, isFollowing, needsReapply } from "./progress.ts";
 import { actorOf, gitSources, noSource, type GitSource } from "./state.ts";
 
 type Apply = typeof ApplyGitCommit.Type;
@@ -85,11 +85,12 @@ const refusedFor = ({ message, hint }: Pick<Rejection, "message" | "hint">): Com
 function planCommit(
   registry: Registry,
   world: World,
-  { id, row: { spec } }: GitSource,
+  source: GitSource,
   { objects, secrets, uploads }: Apply,
   context: DecideContext,
   held: ReadonlyMap<string, string>,
 ): Planned | CommitAnswer {
+  const { spec } = source.row;
   if (objects.length + secrets.length === 0)
     return refusedFor({ message: "the files declare nothing", hint: "check --path; to remove all, remove the source first" });
   const attempt = new Attempt(registry, world, context);
@@ -110,7 +111,7 @@ function planCommit(
   const onDrift = spec.drift === "refuse" ? "refuse" : "record";
   const request = {
     objects: listed,
-    owner: `git:${id}`,
+    owner: `git:${source.id}`,
     onDrift,
     prune: spec.prune,
     replace: true,
@@ -127,10 +128,15 @@ function planCommit(
   // A held object also keeps its owner, and the record of its drift.
   const isKept = ({ type, id: object }: DomainEvent) =>
     held.has(object) && (type === OwnerSet.type || type === OwnerRemoved.type);
+  // No file declares these, so nothing corrects them. If their drift stayed, the commit would be applied again for ever.
+  const declared = new Set(objects.map(idOf));
+  const released = (spec.drift === "correct" && !spec.prune ? driftOf(world, source) : [])
+    .filter((each) => !declared.has(each.id) && !held.has(each.id))
+    .map((each) => OwnerRemoved.of(each.id, {}));
   return {
     ...planned,
     plan: { ...plan, changes: [...attempt.changes, ...plan.changes.filter((change) => !held.has(idOf(change)))] },
-    events: [...attempt.events, ...planned.events.filter((event) => !isKept(event))],
+    events: [...attempt.events, ...planned.events.filter((event) => !isKept(event)), ...released],
   };
 }
 

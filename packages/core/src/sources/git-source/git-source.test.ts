@@ -171,6 +171,15 @@ describe("drift", () => {
     ]);
   });
 
+  it("of an object that no file has any more cannot be corrected, so the source gives it up", () => {
+    const bench = following({ drift: "correct", prune: false });
+    const rest = { "w1.toml": workloadText() };
+    bench.commit("less", rest);
+    change(bench);
+    expect([bench.commit("less", rest), bench.commit("less", rest)]).toEqual(["GitCommitApplied", "nothing"]);
+    expect([bench.world.get(workloads, "w0")?.row.spec.replicas, bench.shown.objects]).toEqual([2, 2]);
+  });
+
   it.each([
     ["record", 2],
     ["correct", 1],

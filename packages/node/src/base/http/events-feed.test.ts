@@ -120,6 +120,7 @@ describe("the events feed", () => {
       thing: "node/n2",
       follow: true,
     });
+    expect(parseFeedQuery(new URLSearchParams("for=git-source/fleet"))).not.toHaveProperty("rejected");
     for (const bad of ["from=-1", "from=x", "limit=0", "limit=1e9", "for=node", "for=/x"]) {
       expect(parseFeedQuery(new URLSearchParams(bad))).toMatchObject({ reason: "invalid" });
     }

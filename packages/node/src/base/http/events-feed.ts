@@ -41,7 +41,7 @@ export function parseFeedQuery(query: URLSearchParams): FeedQuery | Rejection {
   const limit = wholeNumber(query, "limit", 1, feedLimitMax);
   if (typeof limit === "object" && limit !== null) return limit;
   const thing = query.get("for");
-  if (thing !== null && !/^[a-z]+\/.{1,256}$/.test(thing)) {
+  if (thing !== null && !/^[a-z][a-z-]*\/.{1,256}$/.test(thing)) {
     return reject("invalid", `?for=${thing} names no thing`, 'say noun/id, for example "node/n2" or "setting/cpu_warning"');
   }
   const follow = query.get("follow");

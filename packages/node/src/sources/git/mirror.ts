@@ -92,7 +92,7 @@ export class Mirror {
     if (await succeeds(stat(join(this.call.folder, "HEAD")))) return;
     await mkdir(this.call.folder, { recursive: true, mode: 0o700 });
     await runGit(
-      ["init", "-q", "--bare", "--template=", `--object-format=${commit.length === 64 ? "sha256" : "sha1"}`],
+      ["init", "-q", "--bare", "--template=", ...(commit.length === 64 ? ["--object-format=sha256"] : [])],
       this.call,
     );
   }

@@ -160,6 +160,18 @@ describe("fetching", { timeout: 120_000 }, () => {
     ]);
   });
 
+  it("names the package of a program that the leader lacks", async () => {
+    const [leader, path] = [new Leader(), process.env["PATH"] ?? ""];
+    const git = path.split(":").find((each) => existsSync(join(each, "git"))) ?? "";
+    onTestFinished(() => void (process.env["PATH"] = path));
+    process.env["PATH"] = leader.folder;
+    expect(await leader.sync()).toContain("has no git; install it on every member: apt-get install git");
+    symlinkSync(join(git, "git"), join(leader.folder, "git"));
+    leader.secrets.set(reference("key"), "key");
+    leader.configure({ url: "ssh://git@127.0.0.1:1/fleet", sshKey: reference("key"), knownHosts: "none" });
+    expect(await leader.sync()).toContain("has no ssh; install it on every member: apt-get install openssh-client");
+  });
+
   it("finds a rewound branch, also on a new leader, and a long history in between", async () => {
     const leader = new Leader({}, "--object-format=sha256");
     const first = leader.upstream.commit("one", web);
@@ -229,7 +241,7 @@ describe("a commit", { timeout: 120_000 }, () => {
       ['environment = { A = "${env:PATH}" }', "${env:PATH} is not set"],
       [included("../../outside"), "it lies outside of the repository"],
       [included(join(folder, "outside")), "it lies outside of the repository"],
-      ['artifact = "~/outside"', "it lies outside of the repository"],
+      ['artifact = "~/outside"', "there is no file ~/outside"],
       [included("link"), "live/link is a symbolic link", link("../../outside", "live/link")],
       ['artifact = "./up/outside"', "live/up is a symbolic link", link("../..", "live/up")],
       ["", "live/db.toml is a symbolic link", link("web.toml", "live/db.toml")],

@@ -21,15 +21,15 @@ export interface GitCall {
   readonly bytesMax?: number;
 }
 
-/** Credentials are in the environment, because every user of the machine can read a command line. */
-const configured = (settings: Environment): Environment =>
-  Object.fromEntries([
-    ["GIT_CONFIG_COUNT", String(Object.keys(settings).length)],
-    ...Object.entries(settings).flatMap(([key, value], at) => [
-      [`GIT_CONFIG_KEY_${at}`, key],
-      [`GIT_CONFIG_VALUE_${at}`, value],
-    ]),
-  ]) as Environment;
+/**
+ * Credentials are in the environment, because every user of the machine can read a command line. This is the variable behind `git -c`:
+ * git before 2.31, as in Debian 11 and Ubuntu 20.04, ignores GIT_CONFIG_COUNT.
+ */
+const configured = (settings: Environment): Environment => ({
+  GIT_CONFIG_PARAMETERS: Object.entries(settings)
+    .map(([key, value]) => quoted(`${key}=${value}`))
+    .join(" "),
+});
 
 const inherited = /^(?:PATH|(?:https?|all|no)_proxy|SSL_CERT_(?:FILE|DIR))$/i;
 const settings = ["core.hooksPath=/dev/null", "gc.auto=0", "maintenance.auto=false", "fetch.unpackLimit=1", "pack.threads=1"];
@@ -95,16 +95,16 @@ export async function runGit(words: readonly string[], call: GitCall, noCode?: n
   throw new GitFault(why || explain(said));
 }
 
-export const noGit = "the leader's machine has no git; install it on every member: apt-get install git";
+const noGit = "the leader's machine has no git; install it on every member: apt-get install git";
 
 const remedies: readonly (readonly [RegExp, string])[] = [
+  [/ssh: (?:command )?not found/, "the leader's machine has no ssh; install it on every member: apt-get install openssh-client"],
   [/could not read Username|Authentication failed|error: 40[13]/, "the server wants another login: check --token and --user"],
   [/Host key verification failed/, "the server's key is not among --known-hosts"],
   [/Permission denied \(/, "the server does not take --ssh-key"],
   [/Load key|invalid format/, "--ssh-key is no private key without a passphrase"],
   [/certificate|CAfile/i, "the server's certificate is not trusted; for an authority of your own give --ca"],
   [/error: 30\d/, "the server redirects, and credentials do not follow: name the new address, often with .git at its end"],
-  [/ssh: not found/, "the leader's machine has no ssh; install it on every member: apt-get install openssh-client"],
 ];
 
 /**

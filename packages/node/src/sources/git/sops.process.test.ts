@@ -60,6 +60,11 @@ describe.skipIf(!hasSops)("a SOPS file", { timeout: 60_000 }, () => {
     await expect(open(alter(file))).rejects.toThrow("changed without sops");
   });
 
+  it("keeps a password's case when its type is changed, which no MAC covers", async () => {
+    const text = encryptWithSops("a: Mixed\n", await identityToRecipient(key), folder);
+    expect(await open(text.replace("type:str", "type:bool"))).toEqual({ a: "Mixed" });
+  });
+
   it("names the cause if it is for another key, or not encrypted", async () => {
     await expect(open(file, await generateX25519Identity())).rejects.toThrow("not encrypted to the source's age key");
     await expect(open(file, "planted")).rejects.toThrow("is no key of age");

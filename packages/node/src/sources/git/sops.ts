@@ -15,7 +15,7 @@ export interface Opened {
   readonly skipped: readonly string[];
 }
 
-const encrypted = /^ENC\[AES256_GCM,data:([^,]*),iv:([^,]+),tag:([^,]+),type:(\w+)\]$/;
+const encrypted = /^ENC\[AES256_GCM,data:([^,]*),iv:([^,]+),tag:([^,]+),type:(str|int|float|bool|bytes|time)\]$/;
 /** The SHA-256 of "sops", with which the MAC begins if it covers only encrypted values. */
 const onlyEncryptedStart = createHash("sha256").update("sops").digest();
 const depthMax = 16;
@@ -45,8 +45,8 @@ export async function openSops(text: string, identities: string): Promise<Opened
     if (opened !== undefined || !isMacPartial) mac.update(opened?.bytes ?? plainBytes(leaf));
     if (values.has(name)) throw new InputFault(`it has ${name} twice`, "keep one of the two");
     if (opened === undefined) skipped.push(name);
-    // sops stores booleans as True and False, and shows them in lower case.
-    else values.set(name, opened.type === "bool" ? Buffer.from(String(opened.bytes).toLowerCase()) : opened.bytes);
+    // sops stores booleans as True and False, and shows them in lower case. The type is not authenticated, so it changes nothing else.
+    else values.set(name, opened.type === "bool" && /^(?:True|False)$/.test(String(opened.bytes)) ? Buffer.from(String(opened.bytes).toLowerCase()) : opened.bytes);
   }
   const stated = decrypt(String(metadata["mac"]), key, String(metadata["lastmodified"]), "the MAC");
   if (String(stated?.bytes) !== mac.digest("hex").toUpperCase()) throw altered("its MAC does not match");

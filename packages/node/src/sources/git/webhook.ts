@@ -31,7 +31,7 @@ export function webhookServer(p: WebhookParts): (request: IncomingMessage, respo
   };
   const answer = async (request: IncomingMessage): Promise<readonly [number, string]> => {
     if (request.method !== "POST") return [405, "A webhook takes POST."];
-    const name = (request.url ?? "").slice(webhookPath.length);
+    const name = (request.url ?? "").slice(webhookPath.length).replace(/[/?].*/, "");
     const reference = p.world().get(gitSources, name)?.row.spec.webhookSecret;
     // An unknown name gets the same answer as a wrong signature.
     if (await isSigned(request, reference === undefined ? "" : (await secretOf(reference)).trim()))
