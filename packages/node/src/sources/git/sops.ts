@@ -45,7 +45,8 @@ export async function openSops(text: string, identities: string): Promise<Opened
     if (opened !== undefined || !isMacPartial) mac.update(opened?.bytes ?? plainBytes(leaf));
     if (values.has(name)) throw new InputFault(`it has ${name} twice`, "keep one of the two");
     if (opened === undefined) skipped.push(name);
-    // sops stores booleans as True and False, and shows them in lower case. The type is not authenticated, so it changes nothing else.
+    // sops stores booleans as True and False, and shows them in lower case.
+    // The type is not authenticated, so it changes nothing else.
     else values.set(name, opened.type === "bool" && /^(?:True|False)$/.test(String(opened.bytes)) ? Buffer.from(String(opened.bytes).toLowerCase()) : opened.bytes);
   }
   const stated = decrypt(String(metadata["mac"]), key, String(metadata["lastmodified"]), "the MAC");
