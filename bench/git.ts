@@ -42,7 +42,8 @@ function push(files: Readonly<Record<string, string>>): string {
 const deadline = performance.now() + 600_000;
 
 async function pause(events: Running): Promise<void> {
-  if (events.process.exitCode !== null || performance.now() > deadline) throw new Error(`no commit was applied: ${events.stderr()}`);
+  if (events.process.exitCode !== null || performance.now() > deadline)
+    throw new Error(`no commit was applied: ${events.stderr()}`);
   await sleep(5);
 }
 

@@ -48,7 +48,8 @@ function refuseMovedTokens(call: Invocation, before: SourceSpec, after: SourceSp
   const isMoved = (from: string, to: string): boolean => URL.parse(from)?.origin !== URL.parse(to)?.origin;
   const refusal = (flag: string, token: string) =>
     usage(`--${flag} names another server, which would get the old token`, `give --${token} again, or another one`);
-  if (after.token !== undefined && call.text("token") === undefined && isMoved(before.url, after.url)) throw refusal("url", "token");
+  if (after.token !== undefined && call.text("token") === undefined && isMoved(before.url, after.url))
+    throw refusal("url", "token");
   if (before.forge === undefined || after.forge === undefined || call.text("forge-token") !== undefined) return;
   if (isMoved(before.forge.url, after.forge.url)) throw refusal("forge-url", "forge-token");
   // The forge's token is by default the repository's, which the new one replaces.

@@ -91,10 +91,7 @@ export class Mirror {
     if (isGrown || (await succeeds(stat(this.#mark)))) await this.drop();
     if (await succeeds(stat(join(this.call.folder, "HEAD")))) return;
     await mkdir(this.call.folder, { recursive: true, mode: 0o700 });
-    await runGit(
-      ["init", "-q", "--bare", "--template=", ...(commit.length === 64 ? ["--object-format=sha256"] : [])],
-      this.call,
-    );
+    await runGit(["init", "-q", "--bare", "--template=", ...(commit.length === 64 ? ["--object-format=sha256"] : [])], this.call);
   }
 
   async #fetch(ref: string, depth: readonly string[]): Promise<void> {

@@ -47,7 +47,13 @@ export async function openSops(text: string, identities: string): Promise<Opened
     if (opened === undefined) skipped.push(name);
     // sops stores booleans as True and False, and shows them in lower case.
     // The type is not authenticated, so it changes nothing else.
-    else values.set(name, opened.type === "bool" && /^(?:True|False)$/.test(String(opened.bytes)) ? Buffer.from(String(opened.bytes).toLowerCase()) : opened.bytes);
+    else
+      values.set(
+        name,
+        opened.type === "bool" && /^(?:True|False)$/.test(String(opened.bytes))
+          ? Buffer.from(String(opened.bytes).toLowerCase())
+          : opened.bytes,
+      );
   }
   const stated = decrypt(String(metadata["mac"]), key, String(metadata["lastmodified"]), "the MAC");
   if (String(stated?.bytes) !== mac.digest("hex").toUpperCase()) throw altered("its MAC does not match");
