@@ -7,6 +7,7 @@ import { readFileSync } from "node:fs";
 import { join } from "node:path";
 import { canRunGuests } from "@aether/node/internal/agent/workloads/runtime/vm/testing/guests";
 import { afterAll, beforeAll, describe, expect, it, onTestFailed, vi } from "vitest";
+import manifest from "../../../cli/package.json" with { type: "json" };
 import { instanceOfProviderId } from "../base/provider-id.ts";
 import type { KubeObject } from "../kube/objects.ts";
 import { hasKubernetes, KubeCluster } from "../testing/kube-cluster.ts";
@@ -96,7 +97,7 @@ describe.skipIf(!canRunGuests || !hasKubernetes || !hasContainerd)("a kubelet in
   beforeAll(async () => {
     await cluster.start();
     await kube.start({ controllers: ["attachdetach", "persistentvolume-binder"] });
-    const values = ["--set=operator.enabled=false", "--set=csi.enabled=true", "--skip-crds"];
+    const values = ["--set=operator.enabled=false", "--set=csi.enabled=true", `--set=image.tag=${manifest.version}`, "--skip-crds"];
     expect(await kube.run("helm", ["install", "aether", join(import.meta.dirname, "../../chart"), ...values])).toMatchObject({
       code: 0,
     });
