@@ -82,7 +82,11 @@ export function writeOciArchive(file: string, { name, config, level }: ImageFact
       config: add("config.v1+json", { ...platform, config, rootfs }),
       layers: [level === 0 ? add("layer.v1.tar", layer) : add("layer.v1.tar+gzip", gzipSync(layer, { level }))],
     };
-    const manifest = add("manifest.v1+json", { schemaVersion: 2, mediaType: "application/vnd.oci.image.manifest.v1+json", ...parts });
+    const manifest = add("manifest.v1+json", {
+      schemaVersion: 2,
+      mediaType: "application/vnd.oci.image.manifest.v1+json",
+      ...parts,
+    });
     const annotations = { "io.containerd.image.name": name, "org.opencontainers.image.ref.name": name.split(":").at(-1) };
     writeFileSync(
       join(layout, "index.json"),

@@ -62,13 +62,10 @@ describe.skipIf(process.getuid?.() !== 0 || findMissingTool() !== undefined)("th
     expect(run(config.User, ...config.Entrypoint, command, "--help")).toMatchObject({ status: 0, stdout });
   });
 
-  it.for([
-    "mke2fs -q -t ext4 /disk 16M",
-    "e2fsck -fp /disk",
-    "resize2fs /disk 32M",
-    "mount --version",
-    "umount --version",
-  ])("runs %s", (command) => {
-    expect(run("0:0", ...command.split(" "))).toMatchObject({ status: 0 });
-  });
+  it.for(["mke2fs -q -t ext4 /disk 16M", "e2fsck -fp /disk", "resize2fs /disk 32M", "mount --version", "umount --version"])(
+    "runs %s",
+    (command) => {
+      expect(run("0:0", ...command.split(" "))).toMatchObject({ status: 0 });
+    },
+  );
 });

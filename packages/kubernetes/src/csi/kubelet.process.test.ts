@@ -97,7 +97,12 @@ describe.skipIf(!canRunGuests || !hasKubernetes || !hasContainerd)("a kubelet in
   beforeAll(async () => {
     await cluster.start();
     await kube.start({ controllers: ["attachdetach", "persistentvolume-binder"] });
-    const values = ["--set=operator.enabled=false", "--set=csi.enabled=true", `--set=image.tag=${manifest.version}`, "--skip-crds"];
+    const values = [
+      "--set=operator.enabled=false",
+      "--set=csi.enabled=true",
+      `--set=image.tag=${manifest.version}`,
+      "--skip-crds",
+    ];
     expect(await kube.run("helm", ["install", "aether", join(import.meta.dirname, "../../chart"), ...values])).toMatchObject({
       code: 0,
     });
