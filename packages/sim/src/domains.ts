@@ -10,6 +10,7 @@ import { Machines } from "./profiles/metal/machines.ts";
 import { Migrations } from "./profiles/migration/migrations.ts";
 import { Outages } from "./profiles/outages/outages.ts";
 import { Workloads } from "./profiles/workloads/workloads.ts";
+import { Replication } from "./profiles/replication/replication.ts";
 
 export type Domains = ReturnType<typeof makeDomains>;
 
@@ -24,15 +25,16 @@ export function makeDomains(cluster: Cluster) {
   const rollouts = workloads && plan.rollouts && new Rollouts(workloads, plan.rollouts);
   const migrations = workloads && plan.migrations && new Migrations(workloads, plan.migrations);
   const flips = workloads && plan.flips && new Flips(workloads, plan.flips);
-  const workOf = (flips ?? migrations ?? rollouts ?? outages ?? deployments ?? workloads)?.workOf;
+  const replication = workloads && plan.replication && new Replication(workloads, plan.replication);
+  const workOf = (replication ?? flips ?? migrations ?? rollouts ?? outages ?? deployments ?? workloads)?.workOf;
   const agents = plan.agents && plan.profile !== "machines" ? new Agents(cluster, plan.agents, workOf) : undefined;
   const machines = plan.agents && plan.machines && new Machines(cluster, plan.agents, plan.machines, agents?.hubs);
-  return { agents, workloads, fences, deployments, alerts, machines, outages, rollouts, migrations, flips };
+  return { agents, workloads, fences, deployments, alerts, machines, outages, rollouts, migrations, flips, replication };
 }
 
 /** After the faults. `settle` lets time pass until the list is empty. */
 export async function concludeDomains(
-  { agents, workloads, fences, deployments, alerts, machines, outages, rollouts, migrations, flips }: Domains,
+  { agents, workloads, fences, deployments, alerts, machines, outages, rollouts, migrations, flips, replication }: Domains,
   settle: (rule: string, wrong: () => readonly string[]) => Promise<void>,
 ): Promise<void> {
   await fences?.conclude(settle);
@@ -41,5 +43,5 @@ export async function concludeDomains(
   if (agents !== undefined) await settle("agents settle after the faults", () => agents.unsettled());
   // Migrations are checked again when the workloads are purged.
   // Machines come last: they set the clocks ahead, past the due times of jobs.
-  for (const part of [alerts, outages, deployments, migrations, workloads, migrations, machines]) await part?.conclude(settle);
+  for (const part of [alerts, outages, deployments, replication, migrations, workloads, migrations, machines]) await part?.conclude(settle);
 }

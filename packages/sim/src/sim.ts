@@ -10,7 +10,7 @@ import { checkRunFlags, givenFlags, runFlagOptions } from "./plan/run-flags.ts";
 
 const usage = `usage: npm run sim -- --seed N
                    [--mixed | --agents | --workloads | --fences | --deployments | --alerts | --machines |
-                    --rollouts | --migrations | --flips | --outages | --everything]
+                    --rollouts | --migrations | --replication | --flips | --outages | --everything]
                    [--short] [--timeline] [--for MS] [--without KIND,KIND]
                       [--defect NAME] [--pin FILE]
        npm run sim -- --plan FILE [--timeline] [--for MS]
@@ -23,6 +23,7 @@ const usage = `usage: npm run sim -- --seed N
   --alerts          alerts are judged and sent
   --machines        bare machines are installed, reinstalled and rescued
   --rollouts        hosts and members get good and bad systems, in waves
+  --replication     DRBD volumes get more copies, and fail over
   --migrations      running machines with local volumes migrate
   --flips           two hosts flip the mode of their bond
   --outages         routes, names and secrets go on while the members are away for minutes

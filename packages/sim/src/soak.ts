@@ -15,7 +15,7 @@ import { checkRunFlags, givenFlags, runFlagOptions } from "./plan/run-flags.ts";
 
 const usage = `usage: npm run soak -- [--minutes M] [--runs N]
                        [--mixed | --agents | --workloads | --fences | --deployments | --alerts | --machines |
-                        --rollouts | --migrations | --flips | --outages | --everything]
+                        --rollouts | --migrations | --replication | --flips | --outages | --everything]
                        [--short] [--from SEED] [--cores N] [--keep-going] [--record FILE]
        npm run soak -- --page
   --minutes M    how long
@@ -28,6 +28,7 @@ const usage = `usage: npm run soak -- [--minutes M] [--runs N]
   --alerts       only runs in which alerts are judged and sent
   --machines     only runs in which bare machines are installed
   --rollouts     only runs in which hosts get new systems
+  --replication  only runs in which DRBD volumes get more copies, and fail over
   --migrations   only runs in which running machines migrate
   --flips        only runs in which two hosts flip the mode of their bond
   --outages      only runs in which the members are away for minutes

@@ -105,7 +105,7 @@ export function startRounds(cluster: Cluster, node: SimNode, process: Process, r
   };
   const { short, profile, outages } = cluster.plan;
   const slower =
-    short === true || ["rollouts", "migrations", "flips"].includes(profile)
+    short === true || ["rollouts", "migrations", "replication", "flips"].includes(profile)
       ? 15
       : profile === "fences" || outages !== undefined
         ? 5

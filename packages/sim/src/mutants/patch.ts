@@ -23,6 +23,7 @@ export interface Mutant {
     | "machines"
     | "rollouts"
     | "migrations"
+    | "replication"
     | "flips"
     | "outages"
     | "short";
@@ -46,7 +47,7 @@ export function parseMutant(name: string, text: string): Mutant {
     const [, key = "", value = ""] = /^([a-z-]+): (.+)$/.exec(line) ?? [];
     if (
       !["name", "breaks", "not-caught-because"].includes(key) &&
-      !/^(versions: mixed|profile: (agents|workloads|fences|deployments|alerts|machines|rollouts|migrations|flips|outages))$/.test(
+      !/^(versions: mixed|profile: (agents|workloads|fences|deployments|alerts|machines|rollouts|migrations|replication|flips|outages))$/.test(
         line,
       )
     )

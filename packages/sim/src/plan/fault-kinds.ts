@@ -6,6 +6,7 @@ import { machineFaultKinds } from "./metal.ts";
 import { migrationFaultKinds } from "./migration.ts";
 import { outageFaultKinds } from "./outages.ts";
 import { workloadFaultKinds } from "./workloads.ts";
+import { replicationFaultKinds } from "./replication.ts";
 
 /** Kinds of faults that can be taken out of a run one by one, to find the ones that matter. */
 export const faultKinds = [
@@ -43,6 +44,7 @@ export const faultKinds = [
   ...outageFaultKinds,
   ...rolloutFaultKinds,
   ...migrationFaultKinds,
+  ...replicationFaultKinds,
   ...flipFaultKinds,
 ] as const;
 export type FaultKind = (typeof faultKinds)[number];

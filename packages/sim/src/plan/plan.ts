@@ -17,6 +17,7 @@ import { drawWorkloads, hasWorkloads, type WorkloadsPlan } from "./workloads.ts"
 import { withMachines, type MachinesPlan } from "./metal.ts";
 import { drawServices, type ServicesPlan } from "./delivery.ts";
 import { makeStream, type Stream } from "../world/stream.ts";
+import { withReplication, type ReplicationPlan } from "./replication.ts";
 
 export { faultKinds, type FaultKind, type UpgradePlan };
 
@@ -38,6 +39,7 @@ type AgentProfile =
   | "machines"
   | "rollouts"
   | "migrations"
+  | "replication"
   | "flips"
   | "outages"
   | "everything";
@@ -138,6 +140,7 @@ export interface Plan extends ServicesPlan {
   readonly outages?: OutagesPlan;
   readonly rollouts?: RolloutsPlan;
   readonly migrations?: MigrationsPlan;
+  readonly replication?: ReplicationPlan;
   readonly flips?: FlipsPlan;
   readonly short?: boolean;
 }
@@ -166,6 +169,7 @@ export function drawPlan(options: RunOptions): Plan {
   if (options.everything === true) return withEverything(outages(), off);
   if (options.outages === true) return outages();
   if (options.rollouts === true) return withRollouts(withWorkloads({ ...options, rollouts: false }, off), options.forMs, off);
+  if (options.replication === true) return withReplication(withWorkloads({ ...options, replication: false }, off), options.forMs, off);
   if (options.migrations === true)
     return withMigrations(withWorkloads({ ...options, migrations: false }, off), options.forMs, off);
   if (options.flips === true) return withFlips(withWorkloads({ ...options, flips: false }, off), options.forMs, off);

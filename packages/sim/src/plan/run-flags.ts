@@ -8,6 +8,7 @@ const profiles = [
   "machines",
   "rollouts",
   "migrations",
+  "replication",
   "flips",
   "outages",
   "everything",

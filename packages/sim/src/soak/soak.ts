@@ -33,6 +33,7 @@ const profiles = [
   "outages",
   "rollouts",
   "migrations",
+  "replication",
   "flips",
   "machines",
   "alerts",

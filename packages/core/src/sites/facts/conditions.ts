@@ -7,11 +7,19 @@ import * as faults from "./faults.ts";
 import { factsOf } from "./fresh.ts";
 import { isUnknown } from "./protocol.ts";
 import { nodeFacts, type FactsRow } from "./state.ts";
+import { volumes } from "../../storage/volume/state.ts";
 
 type Rule = Pick<Condition, "name" | "about" | "severity" | "forMs" | "wokenBy">;
 
 const next = { when: "to see all facts", command: "aether site status" };
-const wokenBy = { [agents.name]: (world: World, node: string) => (world.get(nodeFacts, node) === undefined ? [] : [node]) };
+const withFacts = (world: World, node: string) => (world.get(nodeFacts, node) === undefined ? [] : [node]);
+const wokenBy = {
+  [agents.name]: withFacts,
+  [volumes.name]: (world: World, id: string) => {
+    const row = world.get(volumes, id)?.row;
+    return row?.driver === "drbd" ? withFacts(world, row.node) : [];
+  },
+};
 
 const condition = <T>(
   rule: Rule,

@@ -6,6 +6,10 @@ import { agentLifecycle, agents } from "../../cluster/agent/state.ts";
 import type { World } from "../../kernel/world.ts";
 import { NodeFactsReported, type Facts } from "./events.ts";
 import { nodeFacts } from "./state.ts";
+import { isUnknown } from "./protocol.ts";
+import { resourcePrefix } from "../../storage/drbd/order.ts";
+import { peersOf } from "../../storage/drbd/state.ts";
+import { volumes } from "../../storage/volume/state.ts";
 
 export const unknownFacts = (unknown: string): Facts => ({ bonds: { unknown }, drbd: { unknown }, tools: { unknown } });
 
@@ -21,7 +25,17 @@ export function factsOf(world: World, node: string): Facts {
   if (!agent.report.state.hasFacts) return { bonds: [], drbd: [], tools: [] };
   const report = world.get(nodeFacts, node)?.row.report;
   const isCurrent = report?.contact === agent.contactIndex && report.stamp.boot === agent.report.stamp.boot;
-  return isCurrent ? report.facts : unknownFacts("its agent has yet to report them");
+  return isCurrent ? withoutAbsentPeers(world, report.facts) : unknownFacts("its agent has yet to report them");
+}
+
+/** DRBD 8.4 shows a resource without a peer as one that has lost it. Of Aether's own volumes, the row tells which it is. */
+function withoutAbsentPeers(world: World, facts: Facts): Facts {
+  const isAlone = (resource: string): boolean => {
+    const row = resource.startsWith(resourcePrefix) ? world.get(volumes, resource.slice(resourcePrefix.length))?.row : undefined;
+    return row?.driver === "drbd" && peersOf(row).every(({ state, trial }) => state === "preparing" && trial !== undefined);
+  };
+  if (isUnknown(facts.drbd) || !facts.drbd.some(({ resource }) => isAlone(resource))) return facts;
+  return { ...facts, drbd: facts.drbd.map((device) => (isAlone(device.resource) ? { ...device, peers: [] } : device)) };
 }
 
 export const bondsOf = (world: World, node: string): Facts["bonds"] => factsOf(world, node).bonds;

@@ -13,6 +13,7 @@ import type { Adoption } from "./events.ts";
 import type { EdgeProfile } from "./file.ts";
 import { checkSigners } from "./signers.ts";
 import { profileId } from "./state.ts";
+import { isAwaited } from "../../storage/drbd/order.ts";
 
 export interface Deviation {
   readonly key: string;
@@ -55,7 +56,7 @@ function storageDeviations(world: World, { storage: { drivers, minCopies = 1 } }
   const kept = [...world.all(volumes)].filter(({ row }) => row.wanted === "kept");
   const foreign = kept.flatMap(({ id, row }) => (drivers?.includes(row.driver) === false ? id : []));
   const exposed = kept.flatMap(({ id, row }) =>
-    row.used && !isShared(row.driver) && (row.replica?.copy == null ? 1 : 2) < minCopies ? id : [],
+    row.used && !isShared(row.driver) && (row.drbd?.copies.filter(isAwaited).length ?? (row.replica?.copy == null ? 1 : 2)) < minCopies ? id : [],
   );
   return [
     ...deviationOf(foreign, "storage.drivers", `volumes of another driver than ${drivers?.join(" or ")}`),

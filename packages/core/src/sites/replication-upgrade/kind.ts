@@ -144,7 +144,7 @@ const forEachCopy =
     const verdicts = turn.planned.to.map((node) => {
       const copy = copyOn(turn.volume.row, node);
       if (copy === undefined || copy.state === "leaving") return failed(`its copy on ${node} is gone`);
-      if (copy.state === "diverged") return failed(`its copy on ${node} was written to (split brain)`);
+      if (copy.state === "diverged") return failed(`its copy on ${node} was written to (split brain), and stays until: aether volume remove ${turn.planned.id} --copy ${node}`);
       return isPresent(turn.world, copy) ? check(turn, copy) : waiting(`${node} does not answer`);
     });
     return verdicts.find(({ is }) => is === "failed") ?? verdicts.find(({ is }) => is === "waiting") ?? done;
@@ -190,7 +190,9 @@ const verify = stepOf({
 const snapshotRemovals = (context: Context, id: string): readonly DomainEvent[] => {
   // Job ids end in 8 hex digits, and the operation's own are taken.
   const job = jobId(id, hash("sha256", context.target.operation));
-  const isDue = hasSnapshot(context, id) && context.world.get(volumeJobs, job) === undefined;
+  // A volume's jobs run in order, so the removal also finds a snapshot that is still being taken.
+  const isComing = context.world.get(volumeJobs, jobId(id, context.target.operation))?.row.endedAt === null;
+  const isDue = (isComing || hasSnapshot(context, id)) && context.world.get(volumeJobs, job) === undefined;
   return isDue ? [request(context.world, job, { kind: "remove-snapshot", name: snapshotName(context) })] : [];
 };
 
@@ -219,11 +221,12 @@ const switchOver: Step<UpgradeSpec> = {
   },
 };
 
+/** Without those that have diverged: only a person discards these. */
 const trialsOf = (context: Context) =>
   plannedFor(context).flatMap(({ id }) => {
     const volume = context.world.get(volumes, id);
     const copies = volume?.row.wanted === "kept" ? volume.row.drbd?.copies : undefined;
-    return copies?.flatMap((copy) => (copy.trial === undefined || volume === undefined ? [] : { volume, copy })) ?? [];
+    return copies?.flatMap((copy) => (copy.trial === undefined || copy.state === "diverged" || volume === undefined ? [] : { volume, copy })) ?? [];
   });
 
 /** Volumes that were switched keep their copies. A silent node deletes its copy when it is back. */

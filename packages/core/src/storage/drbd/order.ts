@@ -10,6 +10,9 @@ export type CopyState = (typeof copyStates)[number];
 
 export const copiesMax = 3;
 
+/** A volume's resource has this before its id. */
+export const resourcePrefix = "aether-";
+
 /** The primary acknowledges no write that such a copy lacks. */
 export const isAwaited = ({ state }: Pick<CopyOrder, "state">): boolean => state === "current" || state === "returning";
 export const mayConnect = (copy: Pick<CopyOrder, "state">): boolean => isAwaited(copy) || copy.state === "outdated";

@@ -60,7 +60,7 @@ export class Workloads {
       cluster.observe(() => this.#committed(ours as WorkEvent[], index));
     };
     cluster.askAgents = (parts, question) => askAgents(parts, question).finally(this.#strikeLeader(parts.node));
-    if (!["deployments", "outages", "migrations"].includes(cluster.plan.profile)) operate(this.scene, this.#plan);
+    if (!["deployments", "outages", "migrations", "replication"].includes(cluster.plan.profile)) operate(this.scene, this.#plan);
   }
 
   /** `must` lets time pass until the list is empty. The agents have settled. */

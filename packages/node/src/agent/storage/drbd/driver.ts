@@ -1,11 +1,12 @@
 /** The disk driver `drbd` (docs/internals/storage/drbd.md). Snapshots are those of the logical volume below DRBD, on one node. */
 import { setTimeout as sleep } from "node:timers/promises";
+import { resourcePrefix } from "@aether/core/internal/storage/drbd/order";
 import { splitBrainIn, type DrbdEvent } from "../../../host/drbd.ts";
 import type { Disk, DiskDriver } from "../../workloads/runtime/runtime.ts";
 import { LvmDriver } from "../drivers/lvm.ts";
 import type { FollowerPorts } from "./follower.ts";
 import { Followers } from "./followers.ts";
-import { dataOf, KernelDevice, resourcePrefix } from "./kernel-device.ts";
+import { dataOf, KernelDevice } from "./kernel-device.ts";
 import { watchEvents, type DrbdHost } from "./kernel.ts";
 
 /** A start that waits keeps one of the node's few places for preparations. It is tried again. */

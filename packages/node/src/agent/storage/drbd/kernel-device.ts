@@ -6,7 +6,7 @@ import { createHmac } from "node:crypto";
 import { existsSync } from "node:fs";
 import { mkdir, readFile } from "node:fs/promises";
 import { join } from "node:path";
-import type { DrbdOrder, DrbdReport } from "@aether/core/internal/storage/drbd/order";
+import { resourcePrefix, type DrbdOrder, type DrbdReport } from "@aether/core/internal/storage/drbd/order";
 import type { VolumeOrder } from "@aether/core/internal/storage/volume/order";
 import type { DrbdEvent } from "../../../host/drbd.ts";
 import { runTool, tolerate } from "../../workloads/runtime/tool.ts";
@@ -28,7 +28,6 @@ export interface DevicePorts {
   readonly orderOf: (id: string) => VolumeOrder | undefined;
 }
 
-export const resourcePrefix = "aether-";
 export const dataOf = (id: string): string => `drbd_${id}`;
 const metadataOf = (id: string): string => `drbdmd_${id}`;
 

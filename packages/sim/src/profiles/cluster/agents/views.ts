@@ -12,9 +12,9 @@ import { jobs } from "@aether/node/internal/cluster/agent-sessions/testing/job-n
 const refusal = "needs a newer agent";
 const toJsonLine = (things: object): string => canonicalJson(things).replaceAll(/\n */g, "");
 
-/** Placements, volumes, routing, migrations and operation orders are not compared here: other rules check their effects. */
+/** Placements, volumes, their jobs, routing, migrations and operation orders are not compared here: other rules check their effects. */
 const isCompared = ([thing]: readonly [string, unknown]): boolean =>
-  !/^(placement|volume|entrance|routing|endpoint|operation-target|node-system|node-facts|(?:volume-)?migration)\//.test(thing);
+  !/^(placement|volume|volume-job|entrance|routing|endpoint|operation-target|node-system|node-facts|(?:volume-)?migration)\//.test(thing);
 
 export const formatView = ({ things, refused }: View): string =>
   toJsonLine(
