@@ -39,6 +39,17 @@ export const longSuites: readonly Suite[] = [
     ],
   },
   {
+    name: "sites",
+    about: "two guests with real DRBD and bonds get a second copy, lose their link, and fail over",
+    cost: "alone",
+    image: "drbd",
+    process: ["packages/cli/src/sites/site.process.test.ts"],
+    covers: [
+      ...["core/src", "node/src/agent"].flatMap((at) => [`packages/${at}/storage/drbd`, `packages/${at}/sites`]),
+      "packages/cli/src/sites/testing",
+    ],
+  },
+  {
     name: "bundles",
     about: "three bare Debian guests without internet get their roles, drift, and are repaired",
     // It takes longer than CI has left after the suites that always run.

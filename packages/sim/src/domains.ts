@@ -43,5 +43,6 @@ export async function concludeDomains(
   if (agents !== undefined) await settle("agents settle after the faults", () => agents.unsettled());
   // Migrations are checked again when the workloads are purged.
   // Machines come last: they set the clocks ahead, past the due times of jobs.
-  for (const part of [alerts, outages, deployments, replication, migrations, workloads, migrations, machines]) await part?.conclude(settle);
+  for (const part of [alerts, outages, deployments, replication, migrations, workloads, migrations, machines])
+    await part?.conclude(settle);
 }

@@ -22,7 +22,8 @@ export function startControllers(parts: StartParts, running: Running): void {
   const { cluster, node, clock } = parts;
   const { world } = cluster;
   const { store, driver, endpoint } = running;
-  const isPaced = cluster.plan.short === true || ["rollouts", "migrations", "replication", "flips"].includes(cluster.plan.profile);
+  const isPaced =
+    cluster.plan.short === true || ["rollouts", "migrations", "replication", "flips"].includes(cluster.plan.profile);
   const line = (text: string): void => {
     const told = /^\S+ \w+ ((?:membership |fleet|backup).*)/.exec(text)?.[1];
     if (told !== undefined) world.tell(node.name, told);

@@ -169,7 +169,8 @@ export function drawPlan(options: RunOptions): Plan {
   if (options.everything === true) return withEverything(outages(), off);
   if (options.outages === true) return outages();
   if (options.rollouts === true) return withRollouts(withWorkloads({ ...options, rollouts: false }, off), options.forMs, off);
-  if (options.replication === true) return withReplication(withWorkloads({ ...options, replication: false }, off), options.forMs, off);
+  if (options.replication === true)
+    return withReplication(withWorkloads({ ...options, replication: false }, off), options.forMs, off);
   if (options.migrations === true)
     return withMigrations(withWorkloads({ ...options, migrations: false }, off), options.forMs, off);
   if (options.flips === true) return withFlips(withWorkloads({ ...options, flips: false }, off), options.forMs, off);

@@ -56,7 +56,11 @@ function storageDeviations(world: World, { storage: { drivers, minCopies = 1 } }
   const kept = [...world.all(volumes)].filter(({ row }) => row.wanted === "kept");
   const foreign = kept.flatMap(({ id, row }) => (drivers?.includes(row.driver) === false ? id : []));
   const exposed = kept.flatMap(({ id, row }) =>
-    row.used && !isShared(row.driver) && (row.drbd?.copies.filter(isAwaited).length ?? (row.replica?.copy == null ? 1 : 2)) < minCopies ? id : [],
+    row.used &&
+    !isShared(row.driver) &&
+    (row.drbd?.copies.filter(isAwaited).length ?? (row.replica?.copy == null ? 1 : 2)) < minCopies
+      ? id
+      : [],
   );
   return [
     ...deviationOf(foreign, "storage.drivers", `volumes of another driver than ${drivers?.join(" or ")}`),

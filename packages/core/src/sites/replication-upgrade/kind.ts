@@ -144,7 +144,10 @@ const forEachCopy =
     const verdicts = turn.planned.to.map((node) => {
       const copy = copyOn(turn.volume.row, node);
       if (copy === undefined || copy.state === "leaving") return failed(`its copy on ${node} is gone`);
-      if (copy.state === "diverged") return failed(`its copy on ${node} was written to (split brain), and stays until: aether volume remove ${turn.planned.id} --copy ${node}`);
+      if (copy.state === "diverged")
+        return failed(
+          `its copy on ${node} was written to (split brain), and stays until: aether volume remove ${turn.planned.id} --copy ${node}`,
+        );
       return isPresent(turn.world, copy) ? check(turn, copy) : waiting(`${node} does not answer`);
     });
     return verdicts.find(({ is }) => is === "failed") ?? verdicts.find(({ is }) => is === "waiting") ?? done;
@@ -226,7 +229,11 @@ const trialsOf = (context: Context) =>
   plannedFor(context).flatMap(({ id }) => {
     const volume = context.world.get(volumes, id);
     const copies = volume?.row.wanted === "kept" ? volume.row.drbd?.copies : undefined;
-    return copies?.flatMap((copy) => (copy.trial === undefined || copy.state === "diverged" || volume === undefined ? [] : { volume, copy })) ?? [];
+    return (
+      copies?.flatMap((copy) =>
+        copy.trial === undefined || copy.state === "diverged" || volume === undefined ? [] : { volume, copy },
+      ) ?? []
+    );
   });
 
 /** Volumes that were switched keep their copies. A silent node deletes its copy when it is back. */

@@ -71,8 +71,19 @@ export class Resource {
         outOfSyncBytes: link?.differs === true || work?.is === "syncing" ? 4_096 : 0,
       };
     });
-    const [{ isPrimary, isFrozen }, disk] = [this, !this.isAttached ? "missing" : this.isUsable ? "usable" : "inconsistent"] as const;
-    return { isPrimary, isFrozen, disk, type: "folder", connections, connectionChanges: this.#connectionChanges, writes: { ...this.writes } };
+    const [{ isPrimary, isFrozen }, disk] = [
+      this,
+      !this.isAttached ? "missing" : this.isUsable ? "usable" : "inconsistent",
+    ] as const;
+    return {
+      isPrimary,
+      isFrozen,
+      disk,
+      type: "folder",
+      connections,
+      connectionChanges: this.#connectionChanges,
+      writes: { ...this.writes },
+    };
   }
 
   perform(action: Action, order: DrbdOrder | undefined): void {
@@ -89,7 +100,8 @@ export class Resource {
         return void this.peers.set(action.slot, action.settings.peers[0]?.address ?? "");
       case "disconnect":
         for (const [slot, address] of this.peers)
-          if (slot === action.slot || (action.slot < 0 && !order?.copies.some((copy) => copy.address === address))) this.#hangUp(slot);
+          if (slot === action.slot || (action.slot < 0 && !order?.copies.some((copy) => copy.address === address)))
+            this.#hangUp(slot);
         return;
       case "promote":
         return this.promote(action.isAlone);
@@ -109,7 +121,8 @@ export class Resource {
   }
 
   promote(isForced: boolean): void {
-    if ([...this.links].some((link) => this.otherEnd(link).isPrimary)) throw new Error("Multiple primaries not allowed by config");
+    if ([...this.links].some((link) => this.otherEnd(link).isPrimary))
+      throw new Error("Multiple primaries not allowed by config");
     if (!isForced && this.links.size < this.peers.size) throw new Error("Refusing to be Primary while peer is not outdated");
     if (this.disk === null || !this.isAttached) throw new Error("Need access to UpToDate data");
     this.isPrimary = this.disk.isWhole = true;
@@ -167,7 +180,8 @@ export class Resource {
   #control(command: "verify" | "pause-sync" | "resume-sync", slot: number): void {
     const link = this.linkAt(slot);
     if (link === undefined) throw new Error("Need a connection");
-    if (command === "verify") link.work ??= { is: "verifying", target: this.otherEnd(link), leftMs: this.host.drawWorkMs() / 4, isPaused: false };
+    if (command === "verify")
+      link.work ??= { is: "verifying", target: this.otherEnd(link), leftMs: this.host.drawWorkMs() / 4, isPaused: false };
     else if (link.work?.is === "syncing") link.work.isPaused = command === "pause-sync";
   }
 }
@@ -186,12 +200,18 @@ export function advance(link: Link, ms: number): void {
   const [disk, source] = [target?.disk, target?.otherEnd(link).disk];
   if (target === undefined || disk == null || source == null) return;
   if (link.work === null) {
-    link.work = { is: "syncing", target, leftMs: target.host.drawWorkMs() / (disk.writes.length === 0 ? 1 : 10), isPaused: false };
+    link.work = {
+      is: "syncing",
+      target,
+      leftMs: target.host.drawWorkMs() / (disk.writes.length === 0 ? 1 : 10),
+      isPaused: false,
+    };
     disk.isWhole = false;
   } else if (!link.work.isPaused && (link.work.leftMs -= ms) <= 0) {
     if (link.work.is === "verifying") [link.differs, disk.wasVerified] = [disk.isRotten, true];
     else if (source.isWhole && !disk.isWhole) [disk.writes, disk.isWhole] = [source.writes, true];
     link.work = null;
   }
-  if (link.work !== before) for (const end of link.ends) for (const { ends } of end.links) for (const each of ends) each.host.onEvent(each);
+  if (link.work !== before)
+    for (const end of link.ends) for (const { ends } of end.links) for (const each of ends) each.host.onEvent(each);
 }

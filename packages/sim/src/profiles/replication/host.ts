@@ -56,8 +56,11 @@ export class StorageHost implements DrbdHost {
   }
 
   workOf(process: WorkHost, supervise: (equip: Equip) => HostWork): HostWork {
-    const wait = (ms: number) => new Promise<void>((resume) => process.clock.after(this.#draw.around(ms), resume)).then(this.#p.settle);
-    const followers = (this.followers = new Followers({ ...process, node: this.machine.simHost.name }, (id) => this.#deviceOf(id, wait)));
+    const wait = (ms: number) =>
+      new Promise<void>((resume) => process.clock.after(this.#draw.around(ms), resume)).then(this.#p.settle);
+    const followers = (this.followers = new Followers({ ...process, node: this.machine.simHost.name }, (id) =>
+      this.#deviceOf(id, wait),
+    ));
     const open = async (task: Parameters<typeof volumeIdsOf>[0]): Promise<void> => {
       for (const id of volumeIdsOf(task)) await this.#open(followers, id, wait);
     };
@@ -68,7 +71,9 @@ export class StorageHost implements DrbdHost {
         acquire: (...given) => open(given[1]).then(() => ports.resources.acquire(...given)),
         renew: (...given) => open(given[0]).then(() => ports.resources.renew(...given)),
         deleteVolume: async (...given) => {
-          await followers.of(given[0]).exclusively(async () => this.#resourceOf(given[0]).perform({ do: "delete", trial: undefined }, undefined));
+          await followers
+            .of(given[0])
+            .exclusively(async () => this.#resourceOf(given[0]).perform({ do: "delete", trial: undefined }, undefined));
           followers.forget(given[0]);
           return ports.resources.deleteVolume(...given);
         },
@@ -84,7 +89,10 @@ export class StorageHost implements DrbdHost {
           work.obey(orders);
           const before = jobs;
           jobs = Object.fromEntries(
-            [...jobsInView.entries(orders.view)].map(([id, job]) => [jobsInView.key(id), before[jobsInView.key(id)] ?? this.#runJob(job)]),
+            [...jobsInView.entries(orders.view)].map(([id, job]) => [
+              jobsInView.key(id),
+              before[jobsInView.key(id)] ?? this.#runJob(job),
+            ]),
           );
           if (Object.keys(jobs).some((key) => !(key in before))) process.onChange();
         },
@@ -145,7 +153,8 @@ export class StorageHost implements DrbdHost {
           throw new Error("Device is held open by someone");
         this.#p.beforeAction(this, resource, action);
         resource.perform(action, this.followers?.orderOf(id)?.drbd);
-        if (action.do === "prepare" && resource.disk !== null) resource.disk.isRotten = action.trial !== undefined && this.#isSpoilt();
+        if (action.do === "prepare" && resource.disk !== null)
+          resource.disk.isRotten = action.trial !== undefined && this.#isSpoilt();
         if (resource.disk === null) this.machine.volumes.delete(id);
         else this.machine.volumes.add(id);
         await wait(10);

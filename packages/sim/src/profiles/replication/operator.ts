@@ -69,13 +69,20 @@ export function operate(scene: Scene, plan: ReplicationPlan, requests: Requests)
     () => {
       // Sometimes the primary's, or a current one.
       for (const { id, row } of some([...scene.rows.all(volumes)]))
-        for (const { node } of some(row.drbd?.copies ?? [])) discard(scene, requests, draw.pick([RemoveVolumeCopy, ResyncVolumeCopy]), id, node);
+        for (const { node } of some(row.drbd?.copies ?? []))
+          discard(scene, requests, draw.pick([RemoveVolumeCopy, ResyncVolumeCopy]), id, node);
     },
   ];
   scene.repeat("storage orders", 0.04, () => draw.pick(orders)());
 }
 
-export function discard(scene: Scene, requests: Requests, by: typeof RemoveVolumeCopy | typeof ResyncVolumeCopy, id: string, node: string): void {
+export function discard(
+  scene: Scene,
+  requests: Requests,
+  by: typeof RemoveVolumeCopy | typeof ResyncVolumeCopy,
+  id: string,
+  node: string,
+): void {
   requests.discards.add(`${id} ${node}`);
   scene.cluster.order(by.of(id, { node }));
 }

@@ -67,7 +67,7 @@ export class Replication {
       for (const event of events.filter(({ type }) => /^(Drbd|Operation|Target|Step)/.test(type))) {
         const { type, id, stamp: _stamp, v: _v, ...fields } = event;
         cluster.world.tell("log", `${index} ${type} ${id} ${JSON.stringify(fields)}`);
-        const [detail] = [event["state"], event["as"]].filter((each) => typeof each === "string");
+        const detail = [event["state"], event["as"]].find((each) => typeof each === "string");
         scene.count(detail === undefined ? type : `${type}.${detail}`);
         if (type.startsWith("Drbd") && type !== "DrbdCopyReported") this.#strike(id);
       }
@@ -75,7 +75,11 @@ export class Replication {
       cluster.observe(() => this.#rules.committed(events.filter(({ type }) => type.startsWith("Drbd")) as DrbdEvent[]));
     };
     operate(scene, this.#plan, this.#requests);
-    scene.repeat("cables", this.#plan.linkCutsPerS, () => this.#hosts.length > 0 && this.#pullCable(this.#draw.pick(this.#hosts)));
+    scene.repeat(
+      "cables",
+      this.#plan.linkCutsPerS,
+      () => this.#hosts.length > 0 && this.#pullCable(this.#draw.pick(this.#hosts)),
+    );
     scene.repeat("forcing", this.#plan.linkCutsPerS * 3, () => this.#forceSecondary());
     const tick = (): void => {
       cluster.world.after(tickMs, null, "drbd", tick);
@@ -94,7 +98,8 @@ export class Replication {
         return row.duty === "draining" || row.duty === "decommissioned" ? UndrainAgent.of(id, {}) : [];
       });
       for (const order of orders) cluster.order(order);
-      for (const { id, row } of scene.rows.by(operations, "is", "open")) if (row.approved === null) cluster.order(CancelOperation.of(id, {}));
+      for (const { id, row } of scene.rows.by(operations, "is", "open"))
+        if (row.approved === null) cluster.order(CancelOperation.of(id, {}));
       for (const { id, row } of this.#rules.volumes)
         for (const { node, state, trial } of holderOfThing(scene.rows, `volume/${id}`) ? [] : (row.drbd?.copies ?? []))
           if (state === "diverged" || (trial !== undefined && state !== "leaving"))
@@ -133,10 +138,17 @@ export class Replication {
 
   #measure({ followers, machine }: StorageHost, resource: Resource, writes: boolean): void {
     const trials = followers?.orderOf(resource.id)?.drbd?.copies.filter(({ trial }) => trial !== undefined) ?? [];
-    const isCopying = trials.some(({ slot }) => resource.linkAt(slot)?.work?.is === "syncing" && !resource.linkAt(slot)?.work?.isPaused);
+    const isCopying = trials.some(
+      ({ slot }) => resource.linkAt(slot)?.work?.is === "syncing" && !resource.linkAt(slot)?.work?.isPaused,
+    );
     const isSlow = writes && isCopying && this.#isLoaded;
-    if (writes) [resource.writes.count, resource.writes.ms] = [resource.writes.count + 1, resource.writes.ms + (isSlow ? 500 : 2)];
-    this.#rules.notePressure(resource, isSlow && machine.simHost.process?.paused === false && machine.simHost.actsSince < this.#scene.cluster.world.now - tickMs, tickMs);
+    if (writes)
+      [resource.writes.count, resource.writes.ms] = [resource.writes.count + 1, resource.writes.ms + (isSlow ? 500 : 2)];
+    this.#rules.notePressure(
+      resource,
+      isSlow && machine.simHost.process?.paused === false && machine.simHost.actsSince < this.#scene.cluster.world.now - tickMs,
+      tickMs,
+    );
   }
 
   #pullCable(host: StorageHost): void {

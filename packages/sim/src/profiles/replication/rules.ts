@@ -51,7 +51,9 @@ export class ReplicationRules {
     const row = this.#scene.rows.get(volumes, id)?.row;
     this.#scene.count(`did.${action.do}`);
     if ((action.do !== "prepare" && action.do !== "delete") || row?.wanted !== "kept") return;
-    const isNeeded = row.drbd?.copies.some(({ node, state }) => state === "current" && this.hostOf(row, node) === host) ?? this.hostOf(row, row.node) === host;
+    const isNeeded =
+      row.drbd?.copies.some(({ node, state }) => state === "current" && this.hostOf(row, node) === host) ??
+      this.hostOf(row, row.node) === host;
     hold(!isNeeded, "a good copy is never touched", () => `${host.address} does ${action.do} on ${id}`);
   }
 
@@ -90,7 +92,11 @@ export class ReplicationRules {
       hold(was?.state !== "diverged" || this.#requests.discards.has(copy), "only a person ends a split brain", what);
       hold(event.state !== "diverged" || this.#requests.forced.has(id), "only a person causes a split brain", what);
       if (event.state === "diverged") this.#requests.discards.delete(copy);
-      hold(was?.trial === undefined || !["returning", "current"].includes(event.state), "a copy counts only when it is verified", what);
+      hold(
+        was?.trial === undefined || !["returning", "current"].includes(event.state),
+        "a copy counts only when it is verified",
+        what,
+      );
     }
   }
 
@@ -98,7 +104,11 @@ export class ReplicationRules {
     for (const { id, row } of this.volumes)
       for (const { node, state } of row.drbd?.copies ?? []) {
         const resource = state === "current" ? this.hostOf(row, node)?.resources.get(id) : undefined;
-        hold(resource === undefined || this.#hasAll(resource), "a current copy has every acknowledged write", () => `${id} on ${node}`);
+        hold(
+          resource === undefined || this.#hasAll(resource),
+          "a current copy has every acknowledged write",
+          () => `${id} on ${node}`,
+        );
       }
   }
 
@@ -119,13 +129,15 @@ export class ReplicationRules {
   /** After the faults. */
   unsettled(): readonly string[] {
     const { rows, cluster } = this.#scene;
-    return this.volumes.filter((volume) => this.canGoOn(volume)).flatMap(({ id, row }) => {
-      const operation = rows.get(operations, holderOfThing(rows, `volume/${id}`) ?? "");
-      return [
-        ...((this.#acknowledged.get(id)?.at ?? 0) < cluster.world.now - 2_000 ? [`${id} is not written to`] : []),
-        ...(operation === undefined ? [] : [`operation ${operation.id} is open`]),
-        ...(row.drbd?.copies ?? []).flatMap(({ node, state }) => (state === "current" ? [] : `${id} on ${node} is ${state}`)),
-      ];
-    });
+    return this.volumes
+      .filter((volume) => this.canGoOn(volume))
+      .flatMap(({ id, row }) => {
+        const operation = rows.get(operations, holderOfThing(rows, `volume/${id}`) ?? "");
+        return [
+          ...((this.#acknowledged.get(id)?.at ?? 0) < cluster.world.now - 2_000 ? [`${id} is not written to`] : []),
+          ...(operation === undefined ? [] : [`operation ${operation.id} is open`]),
+          ...(row.drbd?.copies ?? []).flatMap(({ node, state }) => (state === "current" ? [] : `${id} on ${node} is ${state}`)),
+        ];
+      });
   }
 }

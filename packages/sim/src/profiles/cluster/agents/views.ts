@@ -14,7 +14,9 @@ const toJsonLine = (things: object): string => canonicalJson(things).replaceAll(
 
 /** Placements, volumes, their jobs, routing, migrations and operation orders are not compared here: other rules check their effects. */
 const isCompared = ([thing]: readonly [string, unknown]): boolean =>
-  !/^(placement|volume|volume-job|entrance|routing|endpoint|operation-target|node-system|node-facts|(?:volume-)?migration)\//.test(thing);
+  !/^(placement|volume|volume-job|entrance|routing|endpoint|operation-target|node-system|node-facts|(?:volume-)?migration)\//.test(
+    thing,
+  );
 
 export const formatView = ({ things, refused }: View): string =>
   toJsonLine(
