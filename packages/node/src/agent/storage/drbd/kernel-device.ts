@@ -65,7 +65,9 @@ export class KernelDevice implements Device {
     const [resource, device] = ["resource", "device"].map((object) => events.find((each) => each.object === object)?.fields);
     if (resource === undefined || device === undefined) return null;
     this.#minor = Number(device.get("minor"));
-    this.#type ??= (await this.#p.lvm.describe(dataOf(this.#id)))?.type;
+    const isFrozen = (resource.get("suspended") ?? "no") !== "no";
+    // LVM scans all block devices, and would wait for a frozen one that only this follower can resume.
+    this.#type ??= order?.type ?? (isFrozen ? undefined : (await this.#p.lvm.describe(dataOf(this.#id)))?.type);
     const links = events.filter(({ object, fields }) => object === "connection" && fields.get("connection") !== "StandAlone");
     const connections: Connection[] = [];
     for (const link of links) connections.push(parseConnection(link, events, await this.#slotOf(link, order)));
@@ -74,7 +76,7 @@ export class KernelDevice implements Device {
     return {
       isPrimary: resource.get("role") === "Primary",
       disk: disks[device.get("disk") ?? ""] ?? "inconsistent",
-      isFrozen: (resource.get("suspended") ?? "no") !== "no",
+      isFrozen,
       type: this.#type ?? null,
       connections,
       connectionChanges: connectionChanges === this.connectionChanges ? connectionChanges : -this.connectionChanges,
