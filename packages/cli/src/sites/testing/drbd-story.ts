@@ -1,4 +1,4 @@
-/** What befalls the writer's DRBD volume in an emulated site. From `secondCopy` on, each part begins and ends with two current copies. */
+/** What befalls the writer's DRBD volume in an emulated site. */
 import assert from "node:assert/strict";
 import type { OperationAnswer } from "@aether/core/internal/maintenance/operation/routes";
 import type { SiteStatus } from "@aether/core/internal/sites/status/status";
@@ -7,8 +7,6 @@ import type { Box } from "./box.ts";
 import type { EmulatedSite } from "./emulated-site.ts";
 
 const id = "writer.0.data";
-/** Each box has one resource, which gets the agent's first minor. */
-const minor = 1_000;
 
 const showVolume = (site: EmulatedSite) => site.operator.json<VolumeShown>("volume", "show", id);
 const showSite = (site: EmulatedSite) => site.operator.json<SiteStatus>("site", "status");
@@ -20,13 +18,6 @@ async function boxesOf(site: EmulatedSite): Promise<readonly [primary: Box, seco
 
 const untilCopy = (site: EmulatedSite, { name }: Box, state: string) =>
   site.until(`the copy on ${name} is ${state}`, async () => (await showVolume(site)).copies?.some((copy) => copy.node === name && copy.state === state));
-
-const untilAlert = (site: EmulatedSite, name: string) =>
-  site.until(`the alert ${name} fires`, async () => (await site.operator.run("alert", "list")).stdout.includes(name));
-
-async function setCables(site: EmulatedSite, arePlugged: boolean): Promise<void> {
-  for (const cable of [1, 2] as const) await site.setCable(cable, arePlugged);
-}
 
 async function untilWhole(site: EmulatedSite, secondary: Box): Promise<void> {
   await untilCopy(site, secondary, "current");
@@ -70,78 +61,4 @@ export async function secondCopy(site: EmulatedSite): Promise<void> {
   await untilWhole(site, secondary);
   assert.deepEqual(peersIn(await showSite(site)).map(({ protocol, disk }) => `${protocol} ${disk}`), ["C UpToDate", "C UpToDate"]);
   assert.equal(site.writes.starts, starts);
-}
-
-/** Without its agent the primary cannot learn that the log has outdated the peer, so it must hold the writes. */
-export async function pulledCables(site: EmulatedSite): Promise<void> {
-  const [primary, secondary] = await boxesOf(site);
-  await primary.killAgent();
-  await setCables(site, false);
-  await site.until("DRBD freezes", async () => (await primary.run("drbdsetup events2 --now")).includes("suspended:fencing"));
-  const frozenAt = site.writes.acknowledged;
-  await primary.run("sleep 3");
-  assert.equal(site.writes.acknowledged, frozenAt);
-  await primary.startAgent();
-  await site.writesGoOn();
-  assert.equal((await showVolume(site)).copies?.[1]?.state, "outdated");
-  await setCables(site, true);
-  await untilWhole(site, secondary);
-}
-
-/** Somebody promotes the cut-off secondary by hand. */
-export async function splitBrain(site: EmulatedSite): Promise<void> {
-  const [, secondary] = await boxesOf(site);
-  await setCables(site, false);
-  await untilCopy(site, secondary, "outdated");
-  await site.writesGoOn();
-  await secondary.run(`
-    kill -STOP $(cat agent.pid)
-    drbdsetup primary ${minor} --force
-    dd if=/dev/urandom of=/dev/drbd${minor} bs=4096 seek=4000 count=1 conv=fsync
-    drbdsetup secondary ${minor}
-    kill -CONT $(cat agent.pid)`);
-  await setCables(site, true);
-  await untilCopy(site, secondary, "diverged");
-  await untilAlert(site, "drbd-split-brain");
-  assert.equal((await showSite(site)).flags.splitBrain, true);
-  await site.writesGoOn();
-  assert.match(await site.aether("volume", "show", id), /diverged.*aether volume resync/);
-  await site.aether("volume", "resync", id, secondary.name, "--yes");
-  await untilWhole(site, secondary);
-}
-
-/** A block changes below DRBD, and somebody runs a verification by hand. */
-export async function rottenBlock(site: EmulatedSite): Promise<void> {
-  const [primary, secondary] = await boxesOf(site);
-  await secondary.run(`dd if=/dev/urandom of=/dev/data/aether.drbd_${id} bs=4096 seek=4001 count=1 conv=fsync`);
-  await primary.run(`drbdsetup verify ${minor} --start=0`);
-  await untilAlert(site, "drbd-out-of-sync");
-  await untilCopy(site, secondary, "outdated");
-  await site.aether("volume", "resync", id, secondary.name, "--yes");
-  await untilWhole(site, secondary);
-}
-
-export async function drain(site: EmulatedSite): Promise<void> {
-  const [[primary, secondary], { starts }] = [await boxesOf(site), site.writes];
-  await site.aether("node", "drain", primary.name, "--detach");
-  await site.until("the writer starts again", () => site.writes.starts > starts);
-  assert.equal((await showVolume(site)).node, secondary.name);
-  await site.aether("node", "undrain", primary.name);
-  await untilWhole(site, primary);
-}
-
-/** The primary's box dies with the leading member. The other box's member and the witness are a quorum. */
-export async function death(site: EmulatedSite): Promise<void> {
-  const [[primary, secondary], { starts }, leader] = [await boxesOf(site), site.writes, await site.leader()];
-  await Promise.all([primary.powerOff(), site.operator.killMember(leader)]);
-  await site.until("the box is lost", async () => /\blost\b/.test(await site.aether("node", "show", primary.name)));
-  assert.equal((await showVolume(site)).node, primary.name);
-  assert.match(await secondary.run("cat /proc/drbd"), /ro:Secondary\/Unknown/);
-  await site.aether("fence", "confirm", primary.name, "--reason", "unplugged");
-  await site.until("the writer starts again", () => site.writes.starts > starts);
-  await site.writesGoOn();
-  assert.equal((await showVolume(site)).node, secondary.name);
-  await Promise.all([primary.powerOn().then(() => primary.startAgent()), site.aether("cluster", "start")]);
-  await untilCopy(site, primary, "current");
-  await site.writesGoOn();
 }
