@@ -10,14 +10,17 @@ const id = "writer.0.data";
 
 const showVolume = (site: EmulatedSite) => site.operator.json<VolumeShown>("volume", "show", id);
 const showSite = (site: EmulatedSite) => site.operator.json<SiteStatus>("site", "status");
-const peersIn = ({ nodes }: SiteStatus) => nodes.flatMap(({ drbd }) => ("unknown" in drbd ? [] : drbd.flatMap(({ peers }) => peers)));
+const peersIn = ({ nodes }: SiteStatus) =>
+  nodes.flatMap(({ drbd }) => ("unknown" in drbd ? [] : drbd.flatMap(({ peers }) => peers)));
 
 async function boxesOf(site: EmulatedSite): Promise<readonly [primary: Box, secondary: Box]> {
   return (await showVolume(site)).node === "a" ? [site.a, site.b] : [site.b, site.a];
 }
 
 const untilCopy = (site: EmulatedSite, { name }: Box, state: string) =>
-  site.until(`the copy on ${name} is ${state}`, async () => (await showVolume(site)).copies?.some((copy) => copy.node === name && copy.state === state));
+  site.until(`the copy on ${name} is ${state}`, async () =>
+    (await showVolume(site)).copies?.some((copy) => copy.node === name && copy.state === state),
+  );
 
 async function untilWhole(site: EmulatedSite, secondary: Box): Promise<void> {
   await untilCopy(site, secondary, "current");
@@ -59,6 +62,9 @@ export async function secondCopy(site: EmulatedSite): Promise<void> {
   await site.until("the upgrade ends", async () => (await show()).endedAt !== null);
   assert.equal((await show()).state, "completed", await site.aether("operation", "show", operation));
   await untilWhole(site, secondary);
-  assert.deepEqual(peersIn(await showSite(site)).map(({ protocol, disk }) => `${protocol} ${disk}`), ["C UpToDate", "C UpToDate"]);
+  assert.deepEqual(
+    peersIn(await showSite(site)).map(({ protocol, disk }) => `${protocol} ${disk}`),
+    ["C UpToDate", "C UpToDate"],
+  );
   assert.equal(site.writes.starts, starts);
 }
