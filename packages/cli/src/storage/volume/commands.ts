@@ -72,7 +72,8 @@ export const volumeCommands: readonly CommandSpec[] = [
     path: ["volume", "choose"],
     summary: "Say which node has a volume's data, after a recovery or a split brain",
     about:
-      "The instance waits for this when another node says that it took the volume over later. Of a DRBD volume, the chosen copy becomes the primary, even if it is behind. Nothing is deleted.",
+      "The instance waits for this when another node says that it took the volume over later. " +
+      "Of a DRBD volume, the chosen copy becomes the primary, even if it is behind. Nothing is deleted.",
     examples: [{ line: "aether volume choose db.0.data a2", about: "" }],
     args: [volumeArgument, { name: "node", about: "one of the two that `aether volume show` names" }],
     flags: [yes],

@@ -69,7 +69,8 @@ function listNotes(world: World, count: number): readonly string[] {
     ...(count > volumesMax ? [`${count - volumesMax} more volumes are left for another upgrade`] : []),
     ...(voters < 3
       ? [
-          `the cluster has ${voters} of the 3 members that it needs to outlast one: if a member's box dies, nothing fails over, and writes to the other copy freeze`,
+          `the cluster has ${voters} of the 3 members that it needs to outlast one: ` +
+            `if a member's box dies, nothing fails over, and writes to the other copy freeze`,
         ]
       : []),
   ];
