@@ -31,6 +31,7 @@ import { targetRows, type Measured } from "./targets.ts";
 import { dashboardBlock } from "./dashboard/tables.ts";
 import { deployBlock } from "./deploy/tables.ts";
 import { scalingBlock } from "./scaling/tables.ts";
+import { sitesBlock } from "./sites/tables.ts";
 import { telemetryBlock } from "./telemetry/tables.ts";
 import { bundlesBlock } from "./bundles/tables.ts";
 import { migrationBlock } from "./migration/tables.ts";
@@ -51,6 +52,7 @@ const blocks: { readonly [P in PartName]: (data: Results[P]) => string } = {
   rollouts: rolloutsBlock,
   startup: startupBlock,
   secrets: secretsBlock,
+  sites: sitesBlock,
   telemetry: telemetryBlock,
   fencing: fencingBlock,
   names: namesBlock,

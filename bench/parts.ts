@@ -27,6 +27,7 @@ import { measureRestart } from "./restart.ts";
 import type { PartName, Results } from "./results.ts";
 import { measureSecrets } from "./secrets/measure.ts";
 import { measureScaling } from "./scaling/measure.ts";
+import { measureSites } from "./sites/measure.ts";
 import { measureSnapshot } from "./snapshot.ts";
 import type { Scene, Stage } from "./stage.ts";
 import { measureStartup } from "./startup/measure.ts";
@@ -128,6 +129,14 @@ export const parts: readonly Part[] = [
     quickMinutes: 0.3,
     scene: null,
     measure: measureSecrets,
+  }),
+  part({
+    name: "sites",
+    about: "a hub with 250 to 2,000 simulated sites: its cost, and the time until a change is listed",
+    minutes: 10,
+    quickMinutes: 1,
+    scene: null,
+    measure: measureSites,
   }),
   part({
     name: "telemetry",

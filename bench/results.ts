@@ -9,6 +9,7 @@ import type { AddressesData, NamesData } from "./names/figures.ts";
 import type { MachinesData } from "./machines/tables.ts";
 import type { RolloutsData } from "./rollouts/tables.ts";
 import type { DashboardData } from "./dashboard/tables.ts";
+import type { SitesData } from "./sites/tables.ts";
 import type { SecretsData } from "./secrets/tables.ts";
 import type { TelemetryData } from "./telemetry/tables.ts";
 import type { StartupData } from "./startup/figures.ts";
@@ -242,6 +243,7 @@ export interface Results {
   readonly rollouts: RolloutsData;
   readonly startup: StartupData;
   readonly secrets: SecretsData;
+  readonly sites: SitesData;
   readonly telemetry: TelemetryData;
   readonly fencing: FencingData;
   readonly names: NamesData;

@@ -251,6 +251,12 @@ export const suites: readonly Suite[] = [
     covers: [...domains("monitoring"), "packages/node/page"],
   },
   {
+    name: "hub",
+    about: "a site and its hub: profiles, gates, the fleet view, many contexts",
+    process: ["packages/cli/src/sites/fleet"],
+    covers: [...domains("sites"), "packages/cli/src/base/context"],
+  },
+  {
     name: "packages",
     about: "the npm and Debian packages, installed and used",
     process: [".ci/package"],

@@ -24,6 +24,8 @@ export async function main(words: readonly string[], shell: Shell): Promise<numb
     }
     ({ command } = parsed.call);
     shell.begin?.();
+    const context = parsed.call.text("context") ?? shell.env["AETHER_CONTEXT"] ?? "";
+    if (/[*?,]/.test(context)) return await (await import("./base/context/many.ts")).runOnMany(context, parsed.call, shell);
     const { run } = await command.load();
     return await run(parsed.call, shell);
   } catch (thrown) {

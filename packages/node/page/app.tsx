@@ -19,6 +19,7 @@ import { Log } from "./views/log.tsx";
 import { Machine, Machines } from "./views/machines.tsx";
 import { Node, Nodes } from "./views/nodes.tsx";
 import { Overview } from "./views/overview.tsx";
+import { Site, Sites } from "./views/sites.tsx";
 import { Workload, Workloads } from "./views/workloads.tsx";
 
 type View = FunctionComponent<{ readonly id: string }>;
@@ -30,6 +31,7 @@ const views = new Map<string, readonly [string, View, View?]>([
   ["workloads", ["Workloads", Workloads, Workload]],
   ["deployments", ["Deployments", Deployments, Deployment]],
   ["machines", ["Machines", Machines, Machine]],
+  ["sites", ["Sites", Sites, Site]],
   ["alerts", ["Alerts", Alerts, Alert]],
   ["backups", ["Backups", Backups, Backup]],
   ["log", ["Log", Log]],

@@ -2,11 +2,14 @@
  * The one client for HTTP that leaves the cluster: it knows proxies and private authorities, and limits time and size. It follows no
  * redirect and repeats nothing. The lint rule `one-http-client` lists the clients of the cluster's own machines, which know no proxy.
  */
+import type { X509Certificate } from "node:crypto";
 import * as http from "node:http";
 import * as https from "node:https";
 import { Readable } from "node:stream";
 import { pipeline } from "node:stream/promises";
+import type { TLSSocket } from "node:tls";
 import { bytesText } from "@aether/core/internal/kernel/text/bytes-text";
+import { errorText } from "@aether/core/internal/kernel/text/error-text";
 import { proxyFor, type Environment, type Proxy } from "./proxy.ts";
 import { trustSystemAuthorities } from "./system-authorities.ts";
 
@@ -19,6 +22,8 @@ export interface OutboundRequest {
   readonly body?: string | Uint8Array | Readable | undefined;
   /** PEM, trusted in place of the system's authorities. */
   readonly ca?: string | undefined;
+  /** Replaces all checks of an HTTPS server's certificate, and gives the reason to refuse it. Nothing is sent before. Not with `pool`. */
+  readonly verifyServer?: (certificate: X509Certificate) => string | null;
   /** The deadline for the whole exchange, up to the answer's last byte. Give Infinity only together with `silenceMs`. */
   readonly withinMs: number;
   /** For long transfers: the longest time in which nothing moves. */
@@ -99,6 +104,7 @@ export async function open(address: URL | string, options: OutboundRequest): Pro
     // Node limits the wait for a proxy's tunnel by this.
     timeout: silenceMs ?? connectMs,
     ...(ca !== undefined && { ca }),
+    ...(options.verifyServer && { rejectUnauthorized: false }),
   });
   const answered = Promise.withResolvers<http.IncomingMessage>();
   let answer: http.IncomingMessage | undefined;
@@ -128,11 +134,36 @@ export async function open(address: URL | string, options: OutboundRequest): Pro
     });
   if (silenceMs !== undefined)
     request.on("timeout", () => fail(new OutboundFault("ETIMEDOUT", `it was silent for ${silenceMs} ms`)));
+  if (options.verifyServer === undefined) send(request, body);
+  else afterHandshake(request, options.verifyServer, (why) => (why === null ? send(request, body) : fail(new Error(why))));
+  const response = await answered.promise;
+  return Object.assign(response, { body: limited(response, options.bytesMax) });
+}
+
+function send(request: http.ClientRequest, body: OutboundRequest["body"]): void {
   // A server that refuses may answer before it has read everything. Then its answer counts, not that sending failed.
   if (body instanceof Readable) pipeline(body, request).catch((error: Error) => void request.destroy(error));
   else request.end(body);
-  const response = await answered.promise;
-  return Object.assign(response, { body: limited(response, options.bytesMax) });
+}
+
+/** Through a proxy the request gets its socket after the handshake, and otherwise before. */
+function afterHandshake(
+  request: http.ClientRequest,
+  verify: NonNullable<OutboundRequest["verifyServer"]>,
+  done: (refusal: string | null) => void,
+): void {
+  request.once("socket", (socket: TLSSocket) => {
+    const check = (): void => {
+      const certificate = socket.getPeerX509Certificate();
+      try {
+        done(certificate === undefined ? "the server shows no certificate" : verify(certificate));
+      } catch (error) {
+        done(errorText(error));
+      }
+    };
+    if (socket.getPeerFinished() === undefined) socket.once("secureConnect", check);
+    else check();
+  });
 }
 
 function makeAgent(url: URL, proxy: Proxy | null, options: http.AgentOptions): http.Agent {

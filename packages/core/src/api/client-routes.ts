@@ -398,6 +398,20 @@ export const clientRoutes = {
     set: "PUT /v1/signers",
     remove: "DELETE /v1/signers",
   },
+  sites: {
+    list: "GET /v1/sites",
+    get: "GET /v1/sites/{name}",
+    add: "PUT /v1/sites/{name}",
+    import: "POST /v1/sites/{name}/summaries",
+    remove: "DELETE /v1/sites/{name}",
+    heartbeats: "GET /v1/peer/sites/heartbeats",
+  },
+  siteHub: {
+    get: "GET /v1/site/hub",
+    connect: "PUT /v1/site/hub",
+    disconnect: "DELETE /v1/site/hub",
+    export: "GET /v1/site/summary",
+  },
   siteProfile: {
     get: "GET /v1/site/profile",
     plan: "POST /v1/site/profile/plan",
@@ -570,6 +584,8 @@ export interface DeclaredGroups {
   rollouts: typeof import("../maintenance/rollout/routes.ts").rolloutRoutes;
   signatures: typeof import("../identity/signature/routes.ts").signatureRoutes;
   signers: typeof import("../identity/signature/routes.ts").signerRoutes;
+  sites: typeof import("../sites/fleet/routes.ts").fleetRoutes;
+  siteHub: typeof import("../sites/hub/routes.ts").hubRoutes;
   siteProfile: typeof import("../sites/profile/routes.ts").siteProfileRoutes;
   vmNetworks: typeof import("../workloads/network/routes.ts").vmNetworkRoutes;
   vmSnapshots: typeof import("../storage/vm-snapshot/routes.ts").vmSnapshotRoutes;

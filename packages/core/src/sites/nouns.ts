@@ -1,4 +1,6 @@
 import type { DomainWithKinds } from "../maintenance/operation/kind.ts";
+import { fleetNouns } from "./fleet/nouns.ts";
+import { siteHub } from "./hub/hub.ts";
 import { siteProfile } from "./profile/profile.ts";
 import { auditSink } from "./audit-sink/audit-sink.ts";
 import { bondFlip } from "./bond-flip/kind.ts";
@@ -11,6 +13,6 @@ import { replicationUpgradeRoutes } from "./replication-upgrade/routes.ts";
 
 export const sitesDomain: DomainWithKinds = {
   routes: [siteStatusRoutes, bondFlipRoutes, replicationUpgradeRoutes],
-  nouns: [factsNoun, auditSink, siteProfile],
+  nouns: [factsNoun, auditSink, siteProfile, siteHub, ...fleetNouns],
   operationKinds: [{ ...bondFlip, rules: flipRules }, replicationUpgradeKind],
 };

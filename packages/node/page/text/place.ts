@@ -47,6 +47,8 @@ const viewsOfNouns = new Map([
   ["access", "workloads"],
   ["deployment", "deployments"],
   ["machine", "machines"],
+  ["site", "sites"],
+  ["site-report", "sites"],
   ["alert", "alerts"],
 ]);
 

@@ -64,7 +64,7 @@ export interface MemberBase {
 /** What the port for agents serves beside their sessions. */
 export type AgentEndpoints = Pick<
   AgentServiceParts,
-  "serveArtifact" | "serveSecrets" | "serveMigration" | "serveLogin" | "serveWebhook" | "installs" | "onConfirmed"
+  "serveArtifact" | "serveSecrets" | "serveMigration" | "serveLogin" | "serveWebhook" | "serveSite" | "installs" | "onConfirmed"
 >;
 
 export interface Started<Gives> {

@@ -30,7 +30,7 @@ export async function resolveContext(call: Invocation, shell: Shell): Promise<Co
   const context = endpoint === undefined ? saved : { ...saved, endpoints: [endpoint] };
   // Completion runs on a TAB: it must neither wait nor print.
   if (call.command.path[0] !== "__complete") await renewCertificates(context, shell);
-  return context;
+  return shell.onlyReads ? { ...context, onlyReads: true } : context;
 }
 
 export function givenEndpoint(call: Invocation): string | undefined {
@@ -48,7 +48,7 @@ export async function connectContext(context: Context): Promise<Connection> {
   const open = (endpoints: readonly string[]): Api => {
     const api = openHttpsApi(endpoints, credentials, context.endpoints.length === 1);
     opened.push(api);
-    return api;
+    return context.onlyReads ? withoutWrites(api) : api;
   };
   return {
     context,
@@ -59,3 +59,12 @@ export async function connectContext(context: Context): Promise<Connection> {
     },
   };
 }
+
+/** A flag can turn a command that reads into one that writes, as `--refresh` does. */
+const withoutWrites = (api: Api): Api => ({
+  ...api,
+  call: (method, path, options) =>
+    method === "GET"
+      ? api.call(method, path, options)
+      : Promise.reject(new Failure(exit.usage, "this would change something, which many contexts refuse", "name one context")),
+});

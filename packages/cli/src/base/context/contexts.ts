@@ -19,6 +19,8 @@ export interface Context {
   readonly ca: string;
   readonly certificate: string;
   readonly key: string;
+  /** Never stored. See `Shell.onlyReads`. */
+  readonly onlyReads?: true;
 }
 
 export interface Contexts {
@@ -92,7 +94,16 @@ export async function writeContexts(home: string, all: Contexts): Promise<void> 
 }
 
 /** Adds or replaces a context and, if wanted or if none is chosen, makes it the current one. Says whether anything changed. */
-export async function saveContext(home: string, context: Context, makeCurrent: boolean): Promise<boolean> {
+export function saveContext(home: string, context: Context, makeCurrent: boolean): Promise<boolean> {
+  const saved = lastSave.then(() => replaceContext(home, context, makeCurrent));
+  lastSave = saved.catch(() => undefined);
+  return saved;
+}
+
+/** Saves take turns, because a command that runs on many contexts may update the addresses of several. */
+let lastSave: Promise<unknown> = Promise.resolve();
+
+async function replaceContext(home: string, context: Context, makeCurrent: boolean): Promise<boolean> {
   const all = await readContexts(home);
   const current = makeCurrent || all.current === null ? context.name : all.current;
   const known = all.contexts.find(({ name }) => name === context.name);

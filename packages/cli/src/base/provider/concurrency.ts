@@ -1,8 +1,12 @@
 /** The most concurrent calls to a cloud. Keeping to the cloud's rate limits is the provider's job. */
-const atOnce = 8;
+const cloudCallsAtOnce = 8;
 
-/** Runs `act` for all items, at most {@link atOnce} at a time, and all to their end; then throws the first failure, in the items' order. */
-export async function sideBySide<A, B>(items: readonly A[], act: (item: A) => Promise<B>): Promise<readonly B[]> {
+/** Runs `act` for all items, at most `atOnce` at a time, and all to their end; then throws the first failure, in the items' order. */
+export async function sideBySide<A, B>(
+  items: readonly A[],
+  act: (item: A) => Promise<B>,
+  atOnce = cloudCallsAtOnce,
+): Promise<readonly B[]> {
   const ends: (PromiseSettledResult<B> | undefined)[] = items.map(() => undefined);
   let next = 0;
   const work = async (): Promise<void> => {

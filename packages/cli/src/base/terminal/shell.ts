@@ -10,6 +10,8 @@ import { homePath } from "./text-file.ts";
 export interface Shell {
   /** Called before a command runs; throws a Failure when none can. */
   readonly begin?: () => void;
+  /** The command runs on many contexts, and its connection refuses every write. */
+  readonly onlyReads?: true;
   readonly env: Readonly<Record<string, string | undefined>>;
   /** Data. */
   out(text: string): void;

@@ -19,10 +19,12 @@ const meanings: Readonly<Record<Phase, string>> = {
 };
 
 const formatHolder = ({ kind, name }: Holder): string =>
-  kind === "secrets" ? counted(Number(name), "secret") : `${kind} ${name}`;
+  kind === "secrets" || kind === "sites" ? counted(Number(name), kind.slice(0, -1)) : `${kind} ${name}`;
 
 function suggestRemedy({ kind, name, absent, required }: Holder, phase: Phase): string {
   if (kind === "secrets") return "the leader is sealing them again";
+  if (kind === "hub") return "it learns the new CA from the next summary that reaches it; or: aether site disconnect";
+  if (kind === "sites") return "each learns the new CA with its next heartbeat; --finish cuts off only those that are silent";
   if (kind === "person" && required) return `they run ${command} --resume; or another operator takes over with --finish`;
   if (kind === "person") return `they run any command, such as aether workload list; or: aether operator revoke ${name}`;
   if (kind === "agent")
@@ -75,7 +77,9 @@ function leftBehindLines({ leftBehind: { count, ids } }: RotationShown): readonl
 
 /** What `--finish` would cost now. */
 export function lossText({ holders, phase }: RotationShown): string {
-  const lost = holders.first.filter(({ required }) => !required).map(formatHolder);
+  const lost = holders.first
+    .filter(({ required }) => !required)
+    .map((holder) => (holder.kind === "sites" ? "sites that are silent" : formatHolder(holder)));
   if (phase === "distributing") return "People and absent agents will get no time for new certificates, and lose access";
   const more = lost.length > listedMax || holders.count > holders.first.length ? " and more" : "";
   return lost.length === 0

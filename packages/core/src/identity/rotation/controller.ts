@@ -4,6 +4,8 @@ import { disruptions } from "../../cluster/disruption/state.ts";
 import type { Controller } from "../../kernel/controller.ts";
 import { members } from "../../cluster/member/state.ts";
 import { operators } from "../operator/state.ts";
+import { sites } from "../../sites/fleet/state.ts";
+import { hubs } from "../../sites/hub/state.ts";
 import { secrets } from "../../workloads/secret/state.ts";
 import { AdvanceRotation, EndRotationOverlap } from "./commands.ts";
 import { awaitsBudget, isHeld } from "./holders.ts";
@@ -11,7 +13,7 @@ import { overlapUntil, rotationId, rotationReceipts, rotations, runningRotation 
 
 export const rotationController: Controller = {
   name: "rotation",
-  watches: [rotations.name, rotationReceipts.name, members.name, agents.name, operators.name, secrets.name, disruptions.name],
+  watches: [rotations, rotationReceipts, members, agents, operators, secrets, disruptions, hubs, sites].map(({ name }) => name),
   reconcile: (world, _wakeup, now) => {
     const row = runningRotation(world);
     if (row === undefined) return [];

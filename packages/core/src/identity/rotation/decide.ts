@@ -55,7 +55,8 @@ function decideAdvance(world: World, command: typeof commands.AdvanceRotation.Ty
     .filter(({ kind, name }) => kind === "person" && operatorOf(world, name)?.issue !== 0)
     .map(({ name }) => OperatorRevoked.of(name, { reason: `left behind by rotation ${row.number} of the cluster secret` }));
   if (revoked.length > revokedMax) return { events: revoked.slice(0, revokedMax) };
-  const ids = holders.map(({ kind, name }) => `${kind}:${name}`);
+  // A site that has lost its hub raises an alert of its own.
+  const ids = holders.flatMap(({ kind, name }) => (kind === "hub" || kind === "sites" ? [] : `${kind}:${name}`));
   const taken =
     phase === "retiring" ? takeBudget(world, { purpose: "rotation", node: null, by: row.by, until: at + retiringMs }) : [];
   const leftBehind = { count: ids.length, ids: ids.slice(0, events.namedMax) };

@@ -7,13 +7,15 @@ import { disruptionOf } from "../../cluster/disruption/state.ts";
 import type { World } from "../../kernel/world.ts";
 import { allMembers, hasJoined } from "../../cluster/member/state.ts";
 import { allOperators } from "../../cluster/cluster/access.ts";
+import { sites } from "../../sites/fleet/state.ts";
+import { hubId, hubs } from "../../sites/hub/state.ts";
 import { countSealedBy } from "../../workloads/secret/state.ts";
 import { hasReceipt, holderId, rotationReceipts, type HolderKind, type RotationRow } from "./state.ts";
 import { isRunning } from "./transitions.ts";
 
 export interface Holder {
-  readonly kind: HolderKind | "secrets";
-  /** For the kind `secrets`: the number of secrets that the old CA still seals. */
+  readonly kind: HolderKind | "secrets" | "hub" | "sites";
+  /** For `secrets`, how many the old CA still seals. For `sites`, how many report to this cluster. */
   readonly name: string;
   /** The leader does not hear it. */
   readonly absent: boolean;
@@ -28,6 +30,7 @@ export function* findPendingHolders(world: World, row: RotationRow, now: number)
   const sealed = row.phase === "reissuing" || row.phase === "switching" ? countSealedBy(world, row.previousKeyId) : 0;
   if (sealed > 0) yield { kind: "secrets", name: String(sealed), absent: false, required: true };
   if (row.phase !== "reissuing") return;
+  yield* fleetHolders(world, row);
   const people = allOperators(world);
   // After a recovery nobody is on record, and the operator has a certificate of the old CA again.
   if (people.length === 0) yield { kind: "person", name: row.by, absent: false, required: true };
@@ -44,6 +47,14 @@ export function* findPendingHolders(world: World, row: RotationRow, now: number)
       yield { kind: "agent", name, absent, required: !absent };
     }
   }
+}
+
+/** A hub and its sites know each other by their CAs. A site does not confirm the hub's new one, so a hub waits for the overlap's end. */
+function* fleetHolders(world: World, { next }: RotationRow): Generator<Holder> {
+  const [hub, count] = [world.get(hubs, hubId)?.row, world.count(sites)];
+  if (hub !== undefined && hub.delivery?.pins.includes(next.pin) !== true)
+    yield { kind: "hub", name: hub.addresses[0] ?? "", absent: hub.delivery?.fault !== "", required: false };
+  if (count > 0) yield { kind: "sites", name: String(count), absent: false, required: false };
 }
 
 /** A member that is still to join was given the old CA only: the others do not switch before it is there. */

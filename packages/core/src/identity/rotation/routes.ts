@@ -10,7 +10,7 @@ import { findPendingHolders } from "./holders.ts";
 import { lastRotation, overlapUntil, rotationId } from "./state.ts";
 
 const Holder = Schema.Struct({
-  kind: Schema.Literals(["member", "agent", "person", "secrets"]),
+  kind: Schema.Literals(["member", "agent", "person", "secrets", "hub", "sites"]),
   name: Schema.String,
   absent: Schema.Boolean,
   required: Schema.Boolean,

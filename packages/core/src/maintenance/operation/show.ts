@@ -51,7 +51,7 @@ export function serveOperations(catalog: Catalog): RouteGroup {
   return { ...operationRoutes, routes: { ...operationRoutes.routes, ...reads } };
 }
 
-const listOperations = (world: World, catalog: Catalog, kind?: string): readonly OperationSummary[] =>
+export const listOperations = (world: World, catalog: Catalog, kind?: string): readonly OperationSummary[] =>
   [...Array.from(world.all(operations), ({ id }) => id), ...catalog.adapter.ids(world)]
     .flatMap((id) => findOperation(world, catalog, id) ?? [])
     .filter(({ row }) => kind === undefined || row.kind === kind)

@@ -7,22 +7,24 @@ import { signerPolicies } from "../../identity/signature/state.ts";
 import type { Condition } from "../../kernel/condition.ts";
 import type { World } from "../../kernel/world.ts";
 import { someOf } from "../../monitoring/alert/names.ts";
-import { volumes } from "../../storage/volume/state.ts";
+import { volumes, type VolumeRow } from "../../storage/volume/state.ts";
 import { isShared } from "../../workloads/spec/storage.ts";
+import { bondsOf } from "../facts/fresh.ts";
+import { isUnknown } from "../facts/protocol.ts";
+import { nodeFacts } from "../facts/state.ts";
 import type { Adoption } from "./events.ts";
 import type { EdgeProfile } from "./file.ts";
 import { checkSigners } from "./signers.ts";
 import { profileId } from "./state.ts";
-import { isAwaited } from "../../storage/drbd/order.ts";
 
 export interface Deviation {
   readonly key: string;
   readonly text: string;
 }
 
-export const findDeviations = (world: World, profile: EdgeProfile, now: number): readonly Deviation[] => [
+export const findDeviations = (world: World, profile: EdgeProfile): readonly Deviation[] => [
   ...topologyDeviations(world, profile),
-  ...bondDeviations(world, profile, now),
+  ...bondDeviations(world, profile),
   ...storageDeviations(world, profile),
   ...versionDeviations(world, profile),
 ];
@@ -31,7 +33,7 @@ export const findDeviations = (world: World, profile: EdgeProfile, now: number):
 export function findAdoptedDeviations(world: World, adoption: Adoption, now: number): readonly Deviation[] {
   const signers = checkSigners(world, adoption, now);
   const unsigned = "rejected" in signers ? [{ key: "signatures", text: signers.message }] : [];
-  return [...unsigned, ...findDeviations(world, adoption.profile, now)];
+  return [...unsigned, ...findDeviations(world, adoption.profile)];
 }
 
 const deviationIf = (isSo: boolean, key: string, text: string): readonly Deviation[] => (isSo ? [{ key, text }] : []);
@@ -48,19 +50,52 @@ function topologyDeviations(world: World, { topology }: EdgeProfile): readonly D
   ];
 }
 
-export const findMissingBonds = (_world: World, _profile: EdgeProfile, _now: number): readonly string[] => [];
-const bondDeviations = (_world: World, _profile: EdgeProfile, _now: number): readonly Deviation[] => [];
+/** A drained node may be switched off. */
+export const nodesOnDuty = (world: World): readonly string[] =>
+  world.by(agents, "standing", "active").flatMap(({ id, row }) => (row.duty === "on-duty" ? id : []));
+
+/** Each bond of the profile on each node: what is there, or why nothing is. */
+function findBonds(world: World, { network: { bonds: wanted = [] } }: EdgeProfile) {
+  return (wanted.length === 0 ? [] : nodesOnDuty(world)).flatMap((node) => {
+    const bonds = bondsOf(world, node);
+    return wanted.map((declared) => {
+      if (isUnknown(bonds)) return `the bonds of ${node} are unknown: ${bonds.unknown}`;
+      const bond = bonds.find(({ name }) => name === declared.name);
+      return bond === undefined ? `${node} has no ${declared.name}` : { node, declared, bond };
+    });
+  });
+}
+
+export const findMissingBonds = (world: World, profile: EdgeProfile): readonly string[] => [
+  ...new Set(findBonds(world, profile).filter((found) => typeof found === "string")),
+];
+
+const bondDeviationsMax = 16;
+
+function bondDeviations(world: World, profile: EdgeProfile): readonly Deviation[] {
+  const all = findBonds(world, profile).flatMap((found) => {
+    if (typeof found === "string") return { key: "network.bonds", text: found };
+    const [{ modes, minPorts = 0, mtu }, { name, mode, ports, mtu: actual }] = [found.declared, found.bond];
+    const [which, linked] = [`${name} of ${found.node}`, ports.filter(({ up }) => up).length];
+    return [
+      ...deviationIf(modes?.some((each) => each === mode) === false, "network.bonds.modes", `${which} is ${mode}`),
+      ...deviationIf(linked < minPorts, "network.bonds.min_ports", `${which} has ${linked} of ${minPorts} ports with a link`),
+      ...deviationIf(mtu !== undefined && mtu !== actual, "network.bonds.mtu", `${which} has the MTU ${actual}`),
+    ];
+  });
+  return all.slice(0, bondDeviationsMax);
+}
+
+/** A DRBD copy counts only while it has every acknowledged write. */
+const countCopies = ({ drbd, replica }: VolumeRow): number =>
+  drbd?.copies.filter(({ state }) => state === "current").length ?? (replica?.copy == null ? 1 : 2);
 
 function storageDeviations(world: World, { storage: { drivers, minCopies = 1 } }: EdgeProfile): readonly Deviation[] {
   if (drivers === undefined && minCopies === 1) return [];
   const kept = [...world.all(volumes)].filter(({ row }) => row.wanted === "kept");
   const foreign = kept.flatMap(({ id, row }) => (drivers?.includes(row.driver) === false ? id : []));
   const exposed = kept.flatMap(({ id, row }) =>
-    row.used &&
-    !isShared(row.driver) &&
-    (row.drbd?.copies.filter(isAwaited).length ?? (row.replica?.copy == null ? 1 : 2)) < minCopies
-      ? id
-      : [],
+    row.used && !isShared(row.driver) && countCopies(row) < minCopies ? id : [],
   );
   return [
     ...deviationOf(foreign, "storage.drivers", `volumes of another driver than ${drivers?.join(" or ")}`),
@@ -99,7 +134,7 @@ export const profileDeviation: Condition<Adoption> = {
   forMs: 10 * 60_000,
   recheckMs: 60_000,
   cost: (world) => 10 + world.count(agents) + world.count(volumes),
-  wokenBy: Object.fromEntries([agents, members, volumes, signerPolicies].map(({ name }) => [name, wake])),
+  wokenBy: Object.fromEntries([agents, members, volumes, nodeFacts, signerPolicies].map(({ name }) => [name, wake])),
   check(row, _id, world, now) {
     const deviations = findAdoptedDeviations(world, row, now);
     if (deviations.length === 0) return null;

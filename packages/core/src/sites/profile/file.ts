@@ -37,6 +37,7 @@ const bond = table({
   name: required(word(/^[\w.-]{1,15}$/, "an interface's name"), '"bond0"', "A site refuses the profile if a node lacks it."),
   modes: optional(list(choice(...bondModes), 7), '["active-backup", "balance-rr"]', "Another mode is a deviation."),
   minPorts: optional(whole(1, 16), "2", "Fewer ports with a link are a deviation."),
+  mtu: optional(whole(68, 65_535), "9000", "Another MTU is a deviation."),
 });
 
 const storage = table({
@@ -54,7 +55,6 @@ const thresholds = table({
   flipConfirmWithinMs: optional(duration(5_000), '"1m"', "A node takes a flip back unless it is confirmed in this time."),
   syncBytesPerSecond: optional(size(1), '"50MiB"', "The most that a replication upgrade copies in a second."),
   syncMaxLatencyMs: optional(duration(1), '"50ms"', "A replication upgrade slows down while writes take longer."),
-  sinkMaxLagMs: optional(duration(1_000), '"5m"', "An audit sink that is further behind lags."),
 });
 
 const window = keys.spelled((text) => (isWindow(text) ? text : null), windowRule);

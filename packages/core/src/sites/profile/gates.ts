@@ -22,6 +22,7 @@ import { RolloutRequested } from "../../maintenance/rollout/events.ts";
 import type { RolloutSpec } from "../../maintenance/rollout/kind.ts";
 import { VolumeJobRequested } from "../../storage/job/events.ts";
 import { parentOf } from "../../storage/job/state.ts";
+import { VolumeOriginSet } from "../../storage/volume/events.ts";
 import { volumes } from "../../storage/volume/state.ts";
 import { WorkloadRestarted } from "../../workloads/workload/events.ts";
 import { nodesByVersion } from "./deviations.ts";
@@ -59,6 +60,7 @@ const is = <E>(defined: { readonly type: string; readonly Type: E }, event: unkn
 
 const ofEvent = new Map<string, GatedOperation>([
   [WorkloadRestarted.type, "restart"],
+  [VolumeOriginSet.type, "restoreNew"],
   [RebootRequested.type, "reboot"],
   [UpgradeStarted.type, "upgrade"],
   [RolloutRequested.type, "rollout"],

@@ -30,10 +30,10 @@ export function planAdoption(
   const signedBy = checkSigners(world, signed, now);
   if ("rejected" in signedBy) return signedBy;
   const isAdopted = before?.text === plainProfile(signed.text);
-  const refusal = isAdopted ? null : siteRefusal(world, profile, before?.profile, lacks, now);
+  const refusal = isAdopted ? null : siteRefusal(world, profile, before?.profile, lacks);
   if (refusal !== null) return refusal;
   const digest = hash("sha256", `${digestOfProfile(before?.text ?? "")} ${digestOfProfile(signed.text)}`).slice(0, 16);
-  const [changes, deviations] = [compareProfiles(before?.profile, profile), findDeviations(world, profile, now)];
+  const [changes, deviations] = [compareProfiles(before?.profile, profile), findDeviations(world, profile)];
   return { profile, plan: { name: profile.name, version: profile.version, digest, signedBy, isAdopted, changes, deviations } };
 }
 
@@ -42,7 +42,6 @@ function siteRefusal(
   profile: EdgeProfile,
   before: EdgeProfile | undefined,
   lacks: readonly string[],
-  now: number,
 ): Rejection | null {
   const [site, { name, version, sites }] = [theCluster(world)?.row.name ?? "", profile];
   if (sites !== undefined && !matchesList(site, sites.join(",")))
@@ -52,7 +51,7 @@ function siteRefusal(
     const message = `${site} has version ${before.version} of ${before.name}, and takes only a higher one than that, not ${version}`;
     return reject("conflict", message, `to go back, sign the earlier content again as version ${before.version + 1}`);
   }
-  const missing = [...lacks, ...findMissingBonds(world, profile, now)];
+  const missing = [...lacks, ...findMissingBonds(world, profile)];
   if (missing.length === 0) return null;
   const hint = "give the nodes what they lack, or drain one that is away: aether node drain NODE";
   return reject("conflict", `${site} lacks what profile ${name} needs: ${missing.slice(0, 5).join("; ")}`, hint);

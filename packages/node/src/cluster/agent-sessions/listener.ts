@@ -13,6 +13,7 @@ import { agentSecretsPath } from "@aether/core/internal/workloads/secret/names";
 import { installPath } from "@aether/core/internal/metal/install-protocol/calls";
 import { loginPath } from "@aether/core/internal/identity/login/protocol";
 import { webhookPath } from "@aether/core/internal/sources/git-source/state";
+import { summaryPath } from "@aether/core/internal/sites/fleet/protocol";
 import { systemClock } from "@aether/raft/internal/driver/system-clock";
 import { WebSocketServer, type WebSocket } from "ws";
 import { migrationPath } from "../../agent/workloads/streams/hop.ts";
@@ -45,6 +46,8 @@ export interface ListenerOptions {
   readonly serveMigration?: ((agent: AgentCertificate, websocket: WebSocket) => void) | undefined;
   /** For people without a certificate. It must limit the time of the connection itself. */
   readonly serveLogin?: ((request: IncomingMessage, response: ServerResponse) => Promise<void>) | undefined;
+  /** For the sites of a hub, in the same way. */
+  readonly serveSite?: ListenerOptions["serveLogin"];
   /** For installers, which have no certificate either. It too limits the time, and may keep the connection. */
   readonly serveInstall?: ListenerOptions["serveLogin"];
   /** For forges, likewise. */
@@ -158,8 +161,12 @@ function makeUpgrader(o: ListenerOptions): (socket: TLSSocket) => void {
   };
 }
 
-const strangerServiceAt = (o: ListenerOptions, path = ""): ListenerOptions["serveLogin"] =>
-  path.startsWith(loginPath) ? o.serveLogin : path.startsWith(webhookPath) ? o.serveWebhook : undefined;
+/** One request on a connection without a certificate. */
+function strangerServiceAt(o: ListenerOptions, path = ""): ListenerOptions["serveLogin"] {
+  if (path === summaryPath) return o.serveSite;
+  if (path.startsWith(webhookPath)) return o.serveWebhook;
+  return path.startsWith(loginPath) ? o.serveLogin : undefined;
+}
 
 /** The websockets besides sessions and streams. They are for agents with a certificate. */
 function websocketServiceAt(o: ListenerOptions, path: string | undefined): ServeSecrets | undefined {

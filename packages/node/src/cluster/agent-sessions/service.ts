@@ -5,6 +5,7 @@ import { generationId, generations } from "@aether/core/internal/cluster/generat
 import type { HostPort } from "@aether/core/internal/kernel/address";
 import { oidcProviders, providerId, providerOf } from "@aether/core/internal/identity/login/provider";
 import { gitSources } from "@aether/core/internal/sources/git-source/state";
+import { sites } from "@aether/core/internal/sites/fleet/state";
 import type { EventStore } from "@aether/store/internal/types";
 import { errorText } from "@aether/core/internal/kernel/text/error-text";
 import type { ClusterCa } from "../../base/pki/cluster-ca.ts";
@@ -30,6 +31,7 @@ export interface AgentServiceParts extends Omit<SessionPorts, "relay" | "tellLea
   readonly serveMigration?: ListenerOptions["serveMigration"];
   readonly serveLogin?: ListenerOptions["serveLogin"];
   readonly serveWebhook?: ListenerOptions["serveWebhook"];
+  readonly serveSite?: ListenerOptions["serveSite"];
   /** Creates the server for installers, with the same ports that the hub gets. */
   readonly installs?: (ports: SessionPorts) => { readonly serve: ListenerOptions["serveInstall"]; stop(): void };
   /** The address of the member's API, from which the port for agents is derived. */
@@ -56,7 +58,7 @@ export class AgentService {
   readonly #p: AgentServiceParts;
   /** Two connection pools, so that slow questions cannot hold up heartbeats. */
   readonly #http: Readonly<Record<"heard" | "ask", PeerHttp>>;
-  /** Ends the present stage: waiting for the first token, an OIDC provider or a webhook, waiting for the port, or listening. */
+  /** Ends the present stage: waiting for the first token, an OIDC provider, a webhook or a site, waiting for the port, or listening. */
   #close: () => void;
   readonly #installs: ReturnType<NonNullable<AgentServiceParts["installs"]>> | undefined;
   #stopped = false;
@@ -92,7 +94,7 @@ export class AgentService {
       const { world } = p.store;
       if (
         (world.get(generations, generationId) ?? providerOf(world)) === undefined &&
-        world.countBy(gitSources, "webhook", "") === 0
+        world.countBy(gitSources, "webhook", "") + world.count(sites) === 0
       )
         return;
       this.#close();
@@ -100,7 +102,7 @@ export class AgentService {
     };
     const openers = [`${generations.name}/${generationId}`, `${oidcProviders.name}/${providerId}`];
     this.#close = p.store.onApplied((changed) => {
-      if (openers.some((thing) => changed?.has(thing) !== false) || p.store.world.count(gitSources) > 0) listenIfNeeded();
+      if (openers.some((thing) => changed?.has(thing) !== false) || p.store.world.count(gitSources) + p.store.world.count(sites) > 0) listenIfNeeded();
     });
     listenIfNeeded();
   }
@@ -162,6 +164,7 @@ export class AgentService {
         serveMigration: this.#p.serveMigration,
         serveLogin: this.#p.serveLogin,
         serveWebhook: this.#p.serveWebhook,
+        serveSite: this.#p.serveSite,
         serveInstall: this.#installs?.serve,
         onRefused,
       });

@@ -1,8 +1,8 @@
 /** Plans and adopts a profile. The nodes are asked for their capabilities each time, as in an auction. */
 import { setTimeout as sleep } from "node:timers/promises";
-import { agents } from "@aether/core/internal/cluster/agent/state";
-import type { World } from "@aether/core/internal/kernel/world";
+import { isObserveOnly } from "@aether/core/internal/cluster/agent/state";
 import { AdoptSiteProfile } from "@aether/core/internal/sites/profile/commands";
+import { nodesOnDuty } from "@aether/core/internal/sites/profile/deviations";
 import type { Adoption } from "@aether/core/internal/sites/profile/events";
 import { needsOf, planAdoption } from "@aether/core/internal/sites/profile/plan";
 import { siteProfileRoutes } from "@aether/core/internal/sites/profile/routes";
@@ -45,13 +45,10 @@ async function findLacks(p: Parts, signed: Pick<Adoption, "text" | "signatures">
   return lacks.slice(0, 16).map((lack) => lack.slice(0, 400));
 }
 
-const nodesOnDuty = (world: World): readonly string[] =>
-  world.by(agents, "standing", "active").flatMap(({ id, row }) => (row.duty === "on-duty" ? id : []));
-
 /** A node that does not answer has not shown the capability. */
 async function askNodes({ store: { world }, askAgents }: Parts, needs: readonly string[]): Promise<readonly string[]> {
-  const [names, pool] = [nodesOnDuty(world), "default"];
-  if (names.length === 0) return ["no node is on duty"];
+  const [names, pool] = [nodesOnDuty(world).filter((node) => !isObserveOnly(world, node)), "default"];
+  if (names.length === 0) return ["no node that runs workloads is on duty"];
   const requests = [{ pool, reservation: noReservation, needs }];
   const body: Announcement = { v: bidVersion, pools: { [pool]: bidRulesOf(world, pool) }, requests };
   const replies = await askAgents({ names, topic: bidTopic, body, withinMs: answerMs });

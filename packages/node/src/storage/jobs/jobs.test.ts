@@ -13,6 +13,7 @@ import { defaultBackupPolicy, type BackupPolicy } from "@aether/core/internal/wo
 import { GiB, specOf } from "@aether/core/internal/workloads/spec/testing/specs";
 import { describe, expect, it } from "vitest";
 import { Market } from "../../workloads/scheduler/testing/market.ts";
+import { adopted } from "@aether/core/internal/sites/profile/testing/profiles";
 
 const id = "db.0.data";
 const plain = { name: "data", path: "data", sizeBytes: GiB, driver: "folder" } as const;
@@ -149,6 +150,19 @@ it("the schedule removes only its own snapshots", async () => {
   await m.pass(240_000);
   await finishAll(m);
   expect(showCatalog(m.world, id).snapshots.map(({ scheduled }) => scheduled)).toEqual([false, true, true]);
+});
+
+it("a site's profile schedules the snapshots of a workload that has no schedule of its own", async () => {
+  const m = await running();
+  const snapshots = async (): Promise<number> => {
+    await m.pass(240_000);
+    await finishAll(m);
+    return showCatalog(m.world, id).snapshots.length;
+  };
+  m.apply([adopted('snapshots = { schedule = "* * * * *", keep = 2 }')]);
+  expect(await snapshots()).toBe(2);
+  await m.run("db", { backup: { ...policy, snapshotSchedule: everyMinute, keepSnapshots: 4 } }, { volumes: [plain] });
+  expect(await snapshots()).toBe(4);
 });
 
 it("a low pool loses its scheduled snapshots, the oldest first and only while it is low, and never those of a person", async () => {

@@ -1,0 +1,134 @@
+/** A hub of three real members, and simulated sites that send real summaries, each over a TLS connection of its own. */
+import { agentAddressOf } from "@aether/core/internal/cluster/agent-protocol/endpoint";
+import { heartbeatMs } from "@aether/core/internal/sites/fleet/protocol";
+import type { SiteListed } from "@aether/core/internal/sites/fleet/routes";
+import { sideBySide } from "@aether/cli/internal/base/provider/concurrency";
+import { postSummary } from "@aether/node/internal/sites/fleet/post";
+import { SimulatedSite } from "@aether/node/internal/sites/fleet/testing/simulated-site";
+import { eventually } from "@aether/node/internal/testing/cluster-harness";
+import type { AetherCluster } from "../aether-cluster.ts";
+import { ask, type ClientFiles } from "../member-http.ts";
+import { cpuMsOf, residentMiB } from "../process-costs.ts";
+import { pause, report, type Stage } from "../stage.ts";
+import type { SitesData, SitesPoint } from "./tables.ts";
+
+const atOnce = 32;
+
+export async function measureSites(stage: Stage): Promise<SitesData> {
+  const [cluster, { quick }] = [await stage.aether(undefined, undefined, true), stage.options];
+  const fleet = new Fleet(cluster, await cluster.harness.material("operator", "bench"));
+  try {
+    const points: SitesPoint[] = [];
+    for (const size of quick ? [0, 150, 300] : [0, 250, 500, 1_000, 2_000]) {
+      report(`  ${size} sites`);
+      await fleet.growTo(size);
+      points.push(await measurePoint(fleet, quick));
+    }
+    return { points, burst: await measureBurst(fleet), lostWithLeader: await killLeader(fleet) };
+  } finally {
+    fleet.stop();
+    await stage.end(cluster);
+  }
+}
+
+class Fleet {
+  readonly cluster: AetherCluster;
+  readonly sites: SimulatedSite[] = [];
+  retries = 0;
+  readonly #operator: ClientFiles;
+  readonly #timers: NodeJS.Timeout[] = [];
+  #isStopped = false;
+
+  constructor(cluster: AetherCluster, operator: ClientFiles) {
+    [this.cluster, this.#operator] = [cluster, operator];
+  }
+
+  #addressOf = (place: number): string => this.cluster.harness.nodes[place % 3]?.address ?? "";
+
+  async growTo(size: number): Promise<void> {
+    const places = Array.from({ length: size - this.sites.length }, (_, at) => this.sites.length + at);
+    this.sites.push(...places.map((place) => new SimulatedSite(`shop-${place}`)));
+    const add = async (place: number): Promise<void> => {
+      const site = this.sites[place] as SimulatedSite;
+      const added = await ask(this.#addressOf(place), this.#operator, "PUT", `/v1/sites/${site.name}`, {
+        envelope: site.seal(null),
+      });
+      if (added?.status !== 200) throw new Error(`${site.name} was not added: ${JSON.stringify(added)}`);
+      site.index++;
+      await this.send(place);
+      // The golden ratio spreads any number of sites evenly over the interval.
+      const beat = (): void => void this.send(place);
+      const begin = (): void => void (beat(), this.#timers.push(setInterval(beat, heartbeatMs)));
+      this.#timers.push(setTimeout(begin, ((place * 0.618_034) % 1) * heartbeatMs));
+    };
+    await sideBySide(places, add, atOnce);
+  }
+
+  /** As a site does, it turns to the next member until one takes the summary. */
+  async send(place: number): Promise<void> {
+    const site = this.sites[place] as SimulatedSite;
+    for (let turn = place; !this.#isStopped; turn++, this.retries++) {
+      const answer = await postSummary(agentAddressOf(this.#addressOf(turn)), this.#operator.ca, site.seal(Date.now()));
+      if (!("fault" in answer) && !answer.isStale) return;
+      if (turn - place >= 100) throw new Error(`the hub takes nothing of ${site.name}: ${JSON.stringify(answer)}`);
+      await pause(200);
+    }
+  }
+
+  /** Undefined while that member gives no list. */
+  async list(place: number): Promise<readonly SiteListed[] | undefined> {
+    const answer = await ask(this.#addressOf(place), this.#operator, "GET", "/v1/sites");
+    return answer?.status === 200 ? (answer.body as { readonly sites: readonly SiteListed[] }).sites : undefined;
+  }
+
+  stop(): void {
+    this.#isStopped = true;
+    this.#timers.forEach(clearTimeout);
+  }
+}
+
+async function timed(work: () => Promise<unknown>): Promise<number> {
+  const began = performance.now();
+  await work();
+  return performance.now() - began;
+}
+
+async function measurePoint(fleet: Fleet, quick: boolean): Promise<SitesPoint> {
+  const [{ cluster, sites }, windowMs] = [fleet, quick ? heartbeatMs / 3 : 2 * heartbeatMs];
+  const applied = async (): Promise<number> => (await cluster.facts(0))?.applied ?? Number.NaN;
+  await pause(quick ? 2_000 : 15_000);
+  const [from, before] = [await applied(), cluster.pids.map(cpuMsOf)];
+  await pause(windowMs);
+  const cpuPercent = cluster.pids.map((pid, at) => (100 * (cpuMsOf(pid) - (before[at] ?? 0))) / windowMs);
+  const [entries, listMs, changeMs] = [(await applied()) - from, new Array<number>(), new Array<number>()];
+  for (let round = 0; round < (quick ? 5 : 30); round++) {
+    listMs.push(await timed(() => fleet.list(round)));
+    const place = (round * 37) % Math.max(1, sites.length);
+    const [site, text] = [sites[place], `round ${round} of ${sites.length}`];
+    if (site === undefined) continue;
+    site.change({ health: "warning", reasons: [{ severity: "warning", text }] });
+    const isListed = async () =>
+      (await fleet.list(place + 1))?.some(({ summary }) => summary?.reasons[0]?.text === text) || undefined;
+    changeMs.push(await timed(() => fleet.send(place).then(() => eventually("the change is listed", 60_000, isListed))));
+  }
+  return { sites: sites.length, cpuPercent, residentMiB: cluster.pids.map(residentMiB), entries, listMs, changeMs };
+}
+
+async function measureBurst(fleet: Fleet): Promise<SitesData["burst"]> {
+  const [before, { sites }] = [fleet.retries, fleet];
+  for (const site of sites) site.change({ phase: "degraded" });
+  const areListed = async () => (await fleet.list(0))?.every(({ summary }) => summary?.phase === "degraded") || undefined;
+  // The sites share this process, which cannot make more handshakes at a time.
+  const sendAll = () => sideBySide([...sites.keys()], (place) => fleet.send(place), 4 * atOnce);
+  const ms = await timed(() => sendAll().then(() => eventually("all changes are listed", 120_000, areListed)));
+  return { ms, retries: fleet.retries - before };
+}
+
+/** By then the rows alone would call every site silent, so the answers rest on the heartbeats that the members have shared. */
+async function killLeader(fleet: Fleet): Promise<number> {
+  await pause(fleet.sites.length > 500 ? 4 * heartbeatMs : 1_000);
+  const leader = await fleet.cluster.leader();
+  await fleet.cluster.signal(leader, "SIGKILL");
+  const lists = await Promise.all([1, 2].map((ahead) => eventually("a member lists", 60_000, () => fleet.list(leader + ahead))));
+  return Math.max(...lists.map((sites) => sites.filter(({ contact }) => contact !== "reporting").length));
+}

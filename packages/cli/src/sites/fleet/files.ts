@@ -1,0 +1,83 @@
+/** `aether site export`, `add` and `import`: summaries that travel as files. */
+import * as Schema from "effect/Schema";
+import { writeDurably } from "@aether/cloud/internal/local/durable-file";
+import { parseJson } from "@aether/core/internal/kernel/json";
+import { Envelope, envelopeBytesMax, readStatement } from "@aether/core/internal/sites/fleet/statement";
+import { clientOf, once, type Api } from "../../base/context/api.ts";
+import type { Connection } from "../../base/context/connection.ts";
+import { isOutage } from "../../base/context/https-api.ts";
+import { withFeature } from "../../base/context/with-feature.ts";
+import type { Invocation, Run } from "../../base/terminal/command.ts";
+import { exit, Failure, refused, usage } from "../../base/terminal/failure.ts";
+import { printable } from "../../base/terminal/printable.ts";
+import { printResult } from "../../base/terminal/result.ts";
+import type { Shell } from "../../base/terminal/shell.ts";
+import { readTextFile } from "../../base/terminal/text-file.ts";
+
+export const exportSummary: Run = async (call, shell) => {
+  const use = async ({ api, context: { cluster } }: Connection): Promise<void> => {
+    const [text, file] = [
+      `${JSON.stringify(await clientOf(api).siteHub.export())}\n`,
+      call.text("file") ?? `${cluster.name}-summary.json`,
+    ];
+    if (file === "-") return shell.out(text);
+    await writeDurably(file, text, 0o644);
+    printResult(
+      call,
+      shell,
+      { site: cluster.name, file },
+      `wrote ${file}; the hub takes it with site add at first, then with site import`,
+    );
+  };
+  await withFeature("sites", call, shell, use, 6);
+  return exit.done;
+};
+
+export const add: Run = (call, shell) =>
+  takeFiles(call, shell, "added", (api, site, envelope) =>
+    clientOf(api).sites.add(site, once({ body: { envelope, replace: call.switched("replace") } })),
+  );
+
+export const importSummaries: Run = (call, shell) =>
+  takeFiles(call, shell, "imported", (api, site, envelope) => clientOf(api).sites.import(site, once({ body: { envelope } })));
+
+type Send = (api: Api, site: string, envelope: Envelope) => Promise<{ readonly changed: boolean }>;
+
+/** What holds for every file ends the command. */
+const endsAll = (failure: Failure): boolean => failure.reason === "feature_level" || isOutage(failure);
+
+/** One bad file on a stick does not keep the others out. */
+async function takeFiles(call: Invocation, shell: Shell, verb: string, send: Send): Promise<number> {
+  const use = async ({ api }: Connection): Promise<number> => {
+    const files: { file: string; site: string | null; changed: boolean; error: string | null }[] = [];
+    const failures: Failure[] = [];
+    for (const file of call.texts("file")) {
+      try {
+        const { site, envelope } = await readEnvelope(file);
+        files.push({ file, site, changed: (await send(api, site, envelope)).changed, error: null });
+      } catch (error) {
+        if (!(error instanceof Failure) || endsAll(error)) throw error;
+        failures.push(error);
+        files.push({ file, site: null, changed: false, error: error.message });
+      }
+    }
+    const lines = files.map(({ file, site, changed, error }) =>
+      printable(`${file}: ${error ?? (changed ? `${verb} ${site}` : `the hub has this or a newer summary of ${site}`)}`),
+    );
+    const [first] = failures;
+    if (first === undefined || files.length > 1 || call.output === "json") printResult(call, shell, { files }, lines.join("\n"));
+    if (first === undefined) return exit.done;
+    const message = files.length > 1 ? `${failures.length} of ${files.length} files were refused` : printable(first.message);
+    throw new Failure(first.code, message, first.hint, first.reason);
+  };
+  return withFeature("sites", call, shell, use, 6);
+}
+
+async function readEnvelope(file: string): Promise<{ readonly site: string; readonly envelope: Envelope }> {
+  const hint = "at the site: aether site export";
+  const envelope = parseJson(await readTextFile(file, { what: "the summary", hint, bytesMax: envelopeBytesMax }));
+  if (!Schema.is(Envelope)(envelope)) throw usage(`${file} is no site's summary`, hint);
+  const statement = readStatement(envelope);
+  if ("rejected" in statement) throw refused(statement);
+  return { site: statement.site, envelope };
+}

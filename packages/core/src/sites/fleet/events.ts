@@ -1,0 +1,28 @@
+/** What a hub records of its sites. A heartbeat that changes nothing is no event. */
+import * as Schema from "effect/Schema";
+import { defineEvent, type EventOf } from "../../kernel/define.ts";
+import { text, Timestamp } from "../../kernel/fields.ts";
+import { identityFields, Position, Summary } from "./statement.ts";
+
+const first = { v: 1, level: 6 } as const;
+
+export const SiteIdentity = Schema.Struct(identityFields);
+export type SiteIdentity = typeof SiteIdentity.Type;
+
+/** A person has added or replaced it, or its own key has signed its recovery or its next key. */
+export const SiteTrusted = defineEvent({ ...first, type: "SiteTrusted", fields: identityFields });
+export const SiteRemoved = defineEvent({ ...first, type: "SiteRemoved", fields: {} });
+
+/** `asOf`: when the summary was true, by the hub's clock. */
+export const SiteReported = defineEvent({
+  ...first,
+  type: "SiteReported",
+  fields: { position: Position, summary: Summary, via: Schema.Literals(["network", "file"]), asOf: Timestamp },
+});
+/** `asOf`: its last heartbeat. */
+export const SiteFellSilent = defineEvent({ ...first, type: "SiteFellSilent", fields: { asOf: Timestamp } });
+export const SiteConflictFound = defineEvent({ ...first, type: "SiteConflictFound", fields: { why: text(400) } });
+export const SiteReportForgotten = defineEvent({ ...first, type: "SiteReportForgotten", fields: {} });
+
+export const reportEvents = [SiteReported, SiteFellSilent, SiteConflictFound, SiteReportForgotten];
+export type ReportEvent = EventOf<(typeof reportEvents)[number]>;

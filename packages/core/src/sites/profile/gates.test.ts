@@ -1,0 +1,149 @@
+import { describe, expect, it } from "vitest";
+import type { Command } from "../../kernel/command.ts";
+import type { Identity } from "../../kernel/event.ts";
+import { MigrationBench } from "../../maintenance/migration/testing/migration-bench.ts";
+import { operations } from "../../maintenance/operation/state.ts";
+import { image, RolloutBench } from "../../maintenance/rollout/testing/rollout-bench.ts";
+import { registry } from "../../registry.ts";
+import { VolumeSnapshotsListed } from "../../storage/backup/events.ts";
+import { VolumeBound } from "../../storage/volume/events.ts";
+import { operator } from "../../testing/rules-bench.ts";
+import { localVolume, machineTemplate } from "../../workloads/migration/testing/machine.ts";
+import { placements } from "../../workloads/placement/state.ts";
+import { defaultBackupPolicy } from "../../workloads/spec/backup.ts";
+import { specOf } from "../../workloads/spec/testing/specs.ts";
+import { WorkloadDeclared } from "../../workloads/workload/events.ts";
+import { adopted } from "./testing/profiles.ts";
+
+const [deploy, stranger] = ["deploy@shop", "deploy@bank"].map((name): Identity => ({ name, role: "operator" })) as [
+  Identity,
+  Identity,
+];
+const [id, hourMs, night] = ["0000000a", 3_600_000, 'windows = ["02:00-04:00"]'];
+
+/** The machine `db` of the tenant `shop` runs on a1. It is one second past midnight. */
+class Shop extends MigrationBench {
+  constructor(classes?: string) {
+    super({ volumes: [localVolume] });
+    for (const name of ["shop", "bank"]) this.try({ type: "SetTenant", id: name, tenant: { quota: {}, vlan: null } });
+    const backup = { ...defaultBackupPolicy, repository: { location: "/backups", password: "${secrets:restic}" } };
+    const spec = specOf({ tenant: "shop", backup }, { ...machineTemplate, volumes: [localVolume] });
+    this.apply([WorkloadDeclared.of("db", { spec })]);
+    if (classes !== undefined) this.apply([adopted(`[operations]\n${classes}`)]);
+  }
+
+  /** Changes nothing. */
+  outcome(command: Command, actor = deploy): string {
+    const decision = registry.command(command.type)!.decide(this.world, command, { actor, at: this.now, bits: "1".repeat(32) });
+    return "rejected" in decision ? decision.message : "ok";
+  }
+
+  get migration(): Command {
+    return { type: "MigrateInstance", id, placement: this.world.by(placements, "workload", "db")[0]!.id };
+  }
+
+  /** As the store applies it, with its actor. */
+  start(command: Command, actor: Identity): void {
+    const decision = registry.command(command.type)!.decide(this.world, command, { actor, at: this.now, bits: "1".repeat(32) });
+    if ("rejected" in decision) throw new Error(decision.message);
+    this.world.apply(decision.events, { actor, at: this.now });
+  }
+}
+
+const job = (task: object): Command => ({ type: "RequestVolumeJob", id: "db.0.data", task });
+const safe = {
+  snapshot: job({ kind: "snapshot" }),
+  restart: { type: "RestartWorkload", id: "db" },
+  restore: job({ kind: "restore", from: "db.0.data", backup: "b359aec7" }),
+};
+
+describe("what tenants could do before there were profiles", () => {
+  it.each(Object.entries(safe))("%s stays open, until a profile tightens it", (key, command) => {
+    const outcomes = (shop: Shop) => [shop.outcome(command), shop.outcome(command, operator)];
+    expect(outcomes(new Shop())).toEqual(["ok", "ok"]);
+    expect(outcomes(new Shop(`${key} = "operator"`))).toEqual([expect.stringMatching(/^gate operator: /), "ok"]);
+    expect(outcomes(new Shop(`${key} = "disabled"`))).toEqual(Array(2).fill(expect.stringMatching(/^gate disabled: /)));
+    const shop = new Shop(`${key} = "window"\n${night}`);
+    expect(outcomes(shop)).toEqual([expect.stringMatching(/^gate window: .* opens in 2h$/), "ok"]);
+    shop.now = 3 * hourMs;
+    expect(outcomes(shop)).toEqual(["ok", "ok"]);
+  });
+
+  it("a restore into a volume without data has a class of its own", () => {
+    const shop = new Shop('restore = "operator"');
+    const snapshots = [{ name: "old", at: 0, consistency: "stopped", scheduled: false }] as const;
+    shop.apply([VolumeSnapshotsListed.of("db.0.data", { node: "a1", snapshots })]);
+    expect(shop.outcome(job({ kind: "rollback", name: "old" }))).toMatch(/^gate operator/);
+    shop.apply([VolumeBound.of("db.0.data", { node: "a1", driver: "folder", sizeBytes: 1, tenant: "shop" })]);
+    expect(shop.outcome(safe.restore)).toBe("ok");
+    shop.apply([adopted('operations.restore_new = "operator"')]);
+    expect(shop.outcome(safe.restore)).toMatch(/^gate operator: .* to a new volume/);
+  });
+});
+
+describe("a tenant's migration", () => {
+  it("needs an open window, its own machine, and leaves the choices to the cluster", () => {
+    expect(new Shop().outcome(new Shop().migration)).toMatch(/^gate window: .* the site has none/);
+    const shop = new Shop(night);
+    expect(shop.outcome(shop.migration)).toMatch(/^gate window: .* opens in/);
+    shop.now = 3 * hourMs;
+    expect(shop.outcome(shop.migration, stranger)).toMatch(/^no placement/);
+    for (const choice of [{ to: "a2" }, { bytesPerSecond: 65_536 }, { cause: "drain" }, { keepMs: 1 }])
+      expect(shop.outcome({ ...shop.migration, ...choice })).toMatch(/^gate operator: /);
+    shop.start(shop.migration, deploy);
+    expect([stranger, deploy].map((actor) => shop.outcome({ type: "CancelOperation", id }, actor))).toEqual([
+      `there is no operation ${id}`,
+      "ok",
+    ]);
+    shop.settle();
+    expect(shop.world.get(operations, id)?.row.ended?.as).toBe("completed");
+  });
+
+  it("does not begin after its window", () => {
+    const shop = new Shop(night);
+    shop.now = 3 * hourMs;
+    shop.start(shop.migration, deploy);
+    shop.now = 5 * hourMs;
+    shop.settle();
+    expect([shop.world.get(operations, id)?.row.stopped?.why, shop.guests]).toEqual([
+      "a1: its window has closed",
+      ["a1 running"],
+    ]);
+  });
+
+  it("is not what a drain needs, which no class stops", () => {
+    const shop = new Shop('migration = "disabled"');
+    expect(shop.outcome(shop.migration, operator)).toMatch(/^gate disabled/);
+    expect(shop.outcome({ ...shop.migration, cause: "drain" }, { name: "n1", role: "member" })).toBe("ok");
+  });
+});
+
+describe("operators", () => {
+  it("need two people for a rollout of that class, though the leader starts it", () => {
+    const bench = new RolloutBench("w1");
+    bench.apply([adopted('operations.rollout = "two-people"')]);
+    expect(() => bench.deploy(image(2))).toThrow(/gate two-people: .* has one operator/);
+    bench.must({ type: "AddOperator", id: "ann", role: "operator" });
+    bench.deploy(image(2));
+    bench.until(() => bench.operation !== "");
+    const approval = { type: "ApproveOperation", id: bench.operation, digest: bench.show(bench.operation).digest };
+    bench.must(approval);
+    bench.rounds(20);
+    expect(bench.show(bench.operation).state).toBe("unapproved");
+    bench.must(approval, { name: "ann", role: "operator" });
+    bench.settle();
+    expect(bench.versions).toEqual(["2"]);
+    bench.apply([adopted('operations.rollout = "disabled"')]);
+    expect(() => bench.deploy(image(3))).toThrow(/gate disabled/);
+  });
+
+  it("upgrade only within the profile's versions, and reboot unless that is disabled", () => {
+    const shop = new Shop('reboot = "disabled"\n[versions]\nmin = "0.6.0"\nmax = "0.6.9"');
+    const upgrade = (to: string, back = false) => shop.outcome({ type: "StartUpgrade", id: "home", to, back }, operator);
+    expect([upgrade("0.6.9"), upgrade("0.6.0", true)]).toEqual(["ok", "ok"]);
+    for (const refused of [upgrade("0.7.0"), upgrade("0.7.0", true), upgrade("0.5.0", true)])
+      expect(refused).toMatch(/^gate versions: /);
+    const reboot = { type: "RequestReboot", id, nodes: ["a3"] };
+    expect(shop.outcome(registry.command(reboot.type)!.parse(reboot) as Command, operator)).toMatch(/^gate disabled/);
+  });
+});

@@ -1,0 +1,248 @@
+/** A hub of three members on one world, with the real rules, intake and controllers, and a clock that the test moves. */
+import fc from "fast-check";
+import { beforeEach, describe, expect, it } from "vitest";
+import type { Command } from "@aether/core/internal/kernel/command";
+import type { Identity } from "@aether/core/internal/kernel/event";
+import { makePlainWorld } from "@aether/core/internal/kernel/plain-world";
+import { registry } from "@aether/core/internal/registry";
+import { heartbeatMs, silentMs } from "@aether/core/internal/sites/fleet/protocol";
+import { listedSite, showSite } from "@aether/core/internal/sites/fleet/show";
+import { siteReports } from "@aether/core/internal/sites/fleet/state";
+import type { Envelope } from "@aether/core/internal/sites/fleet/statement";
+import { memberOf, operator } from "@aether/core/internal/testing/rules-bench";
+import type { ControllerContext } from "../../cluster/runner/controller.ts";
+import { Heartbeats } from "./heartbeats.ts";
+import { changesInBurst, Intake } from "./intake.ts";
+import { silenceController } from "./silence.ts";
+import { makeSiteKey, SimulatedSite } from "./testing/simulated-site.ts";
+
+const dayMs = 86_400_000;
+
+class Hub {
+  readonly world = makePlainWorld(registry);
+  now = 1_800_000_000_000;
+  hasLeader = true;
+  readonly events: string[] = [];
+  readonly members = [0, 1, 2].map((id) => this.member(id));
+
+  /** With an empty memory. */
+  member(id: number): { readonly heartbeats: Heartbeats; readonly intake: Intake } {
+    const now = () => this.now;
+    const ask = (other: number, since: number) => Promise.resolve(this.members[other]?.heartbeats.since(since) ?? null);
+    const heartbeats = new Heartbeats({ now, peers: () => [0, 1, 2].filter((other) => other !== id), ask });
+    const submit = (command: Command) => Promise.resolve(this.decide(command, memberOf("n1")));
+    return {
+      heartbeats,
+      intake: new Intake({ store: this, heartbeats, now, hasLeader: () => this.hasLeader, ca: () => "", submit }),
+    };
+  }
+
+  decide(command: Command, actor: Identity) {
+    const decision = registry.command(command.type)!.decide(this.world, command, { actor, at: this.now, bits: "" });
+    if ("rejected" in decision) return decision;
+    for (const event of decision.events) this.events.push(registry.event(event.type)!.parse(event).type);
+    if (decision.events.length > 0) this.world.apply(decision.events, { at: this.now });
+    return null;
+  }
+
+  /** By a person. The types of the events, or the refusal. */
+  file(type: "AddSite" | "ImportSiteSummary", envelope: Envelope, replace = false): string {
+    const before = this.events.length;
+    return this.decide({ type, id: "shop-1", envelope, replace }, operator)?.message ?? this.events.slice(before).join();
+  }
+
+  async take(body: unknown, member = 0): Promise<string> {
+    const answer = await this.members[member]!.intake.take(body);
+    return "rejected" in answer ? answer.message : answer.isStale ? "stale" : "ok";
+  }
+
+  /** After a heartbeat's time. */
+  hear(site: SimulatedSite, member = 0, offsetMs = 0): Promise<string> {
+    this.now += heartbeatMs;
+    return this.take(site.seal(this.now, this.now + offsetMs), member);
+  }
+
+  async list(member = 0) {
+    const { heartbeats } = this.members[member]!;
+    await heartbeats.fetch();
+    return listedSite(this.world, "shop-1", heartbeats.of("shop-1"), this.now);
+  }
+
+  /** Returns one pass of the new leader's controller. */
+  elect(member: number): () => Promise<void> {
+    const context = { world: this.world, wake: () => undefined } as unknown as ControllerContext;
+    const controller = silenceController(this.members[member]!.heartbeats).start(context);
+    let sweep = true;
+    return async () => {
+      const commands = await controller.reconcile({ changed: new Set(), due: [], sweep }, this.now);
+      for (const command of commands) this.decide(command, memberOf("n1"));
+      sweep = false;
+    };
+  }
+}
+
+let [hub, site] = [] as unknown as [Hub, SimulatedSite];
+
+beforeEach(async () => {
+  [hub, site] = [new Hub(), new SimulatedSite("shop-1")];
+  hub.file("AddSite", site.seal(null, hub.now));
+  await hub.hear(site);
+  hub.events.length = 0;
+});
+
+describe("heartbeats", () => {
+  it("write nothing, yet every member knows the age, also one that has restarted", async () => {
+    for (let beat = 0; beat < 20; beat++, site.index++) expect(await hub.hear(site)).toBe("ok");
+    hub.now += 7_000;
+    hub.members[2] = hub.member(2);
+    for (const member of [0, 1, 2]) expect(await hub.list(member)).toMatchObject({ contact: "reporting", asOf: hub.now - 7_000 });
+    expect(hub.events).toEqual([]);
+  });
+
+  it("that stop make the health unknown, and one event; the next one ends that", async () => {
+    const pass = hub.elect(1);
+    for (let beat = 0; beat < 8; beat++) await hub.hear(site).then(pass);
+    const last = hub.now;
+    for (let second = 0; second < 300; second += 5, hub.now += 5_000) await pass();
+    expect([await hub.list(2), hub.events]).toMatchObject([
+      { contact: "silent", health: "unknown", asOf: last },
+      ["SiteFellSilent"],
+    ]);
+    await hub.hear(site, 2);
+    expect(await hub.list()).toMatchObject({ contact: "reporting", health: "healthy" });
+  });
+
+  it("are not missed by a new leader after the hub's own outage, during which they are refused", async () => {
+    hub.hasLeader = false;
+    expect(await hub.hear(site)).toMatch(/knows no leader/);
+    hub.now += dayMs;
+    const pass = hub.elect(0);
+    await pass();
+    expect([hub.events, (await hub.list()).health]).toEqual([[], "unknown"]);
+    hub.now += silentMs + 1;
+    await pass();
+    expect(hub.events).toEqual(["SiteFellSilent"]);
+  });
+
+  it("of a site that flaps write a burst, and then one entry for each interval", async () => {
+    for (let second = 0; second < 300; second++) {
+      site.change({ nodes: { total: second, reachable: 0 } });
+      await hub.take(site.seal((hub.now += 1_000)));
+    }
+    expect(hub.events.length).toBeLessThanOrEqual(changesInBurst + 10);
+    expect(hub.events.length).toBeGreaterThan(changesInBurst);
+  });
+});
+
+describe("a replay", () => {
+  it("brings back neither an old state nor a dead site, at any member, and raises no doubt", async () => {
+    const healthy = site.seal((hub.now += 1_000));
+    await hub.take(healthy);
+    site.change({ health: "critical" });
+    const critical = site.seal((hub.now += 1_000));
+    await hub.take(critical);
+    const asOf = hub.now;
+    for (const laterMs of [1_000, 30_000, dayMs]) {
+      hub.now += laterMs;
+      for (const member of [0, 1, 2]) for (const envelope of [healthy, critical]) await hub.take(envelope, member);
+      expect(await hub.list()).toMatchObject({ asOf, conflict: null, summary: { health: "critical" } });
+    }
+  });
+
+  it("of a file changes nothing, and a file is no heartbeat", async () => {
+    const earlier = site.seal(null, (hub.now += dayMs));
+    site.change({ health: "warning" });
+    const later = site.seal(null, hub.now + 1);
+    expect([later, earlier, later].map((file) => hub.file("ImportSiteSummary", file))).toEqual(["SiteReported", "", ""]);
+    expect(await hub.take(later)).toMatch(/no sign of life/);
+    expect(hub.file("ImportSiteSummary", site.seal(hub.now))).toMatch(/not made to come by file/);
+    expect(await hub.list()).toMatchObject({ contact: "file", health: "warning" });
+    hub.now += 2 * dayMs;
+    expect(await hub.list()).toMatchObject({ contact: "file", health: "unknown" });
+  });
+});
+
+describe("a site that is not what it was", () => {
+  it.each([
+    ["has restored disks", { index: 50 }, /went back from entry 120 to 50/],
+    ["is a copy of its disks", { history: "copy" }, /two different logs at entry 120/],
+    ["was made from its backup", { clusterId: "c".repeat(32), index: 9_000 }, /another cluster \(cccccccc\)/],
+  ])("and %s is suspect, once, until a person trusts it", async (_what, changes, why) => {
+    // Only a member's memory has this index.
+    site.index = 120;
+    await hub.hear(site);
+    const other = site.copy(changes);
+    for (const _ of [1, 2]) expect(await hub.hear(other)).toMatch(why);
+    await hub.hear(site);
+    expect([await hub.list(1), hub.events]).toMatchObject([{ contact: "suspect", health: "unknown" }, ["SiteConflictFound"]]);
+    hub.file("AddSite", other.seal(null, hub.now), true);
+    for (const member of [0, 1]) expect(await hub.hear(other, member)).toBe("ok");
+    expect(await hub.list()).toMatchObject({ contact: "reporting", conflict: null });
+  });
+
+  it("is followed through a recovery, and its former self then is a clone", async () => {
+    const recovered = site.copy({ clusterId: "d".repeat(32), ancestors: [site.clusterId], index: 60 });
+    expect([await hub.hear(recovered), await hub.hear(recovered), (await hub.list()).contact]).toEqual(["ok", "ok", "reporting"]);
+    expect(await hub.hear(site)).toMatch(/another cluster/);
+  });
+
+  it("is followed through a rotation, after which its old key is refused", async () => {
+    const [old, next] = [site.copy(), makeSiteKey()];
+    for (const keys of [[...site.keys, next], [next]]) expect(await hub.hear(Object.assign(site, { keys }))).toBe("ok");
+    expect(await hub.hear(old)).toMatch(/knows no site of this name and key/);
+  });
+
+  it.each([-400 * dayMs, 400 * dayMs])("in its clock, by %d ms, has the right age, and the error is shown", async (offsetMs) => {
+    await hub.hear(site, 0, offsetMs);
+    expect(await hub.list()).toMatchObject({ contact: "reporting", asOf: hub.now, clockOffsetMs: offsetMs });
+    expect(await hub.take(site.seal(hub.now + offsetMs))).toBe("stale");
+  });
+
+  it("cannot date a file into the future", async () => {
+    site.index++;
+    hub.file("ImportSiteSummary", site.seal(null, hub.now + 400 * dayMs));
+    expect(await hub.list()).toMatchObject({ asOf: hub.now, clockOffsetMs: 400 * dayMs });
+  });
+});
+
+describe("a stranger", () => {
+  it("with the site's name changes nothing, and raises no doubt, also with a signature added to the site's", async () => {
+    const stranger = site.copy({ keys: [makeSiteKey()], index: 1 });
+    expect(await hub.hear(stranger)).toBe(await hub.hear(new SimulatedSite("shop-2")));
+    expect(hub.file("AddSite", stranger.seal(null))).toMatch(/has not signed/);
+    const genuine = site.seal(hub.now);
+    await hub.take({ ...genuine, signatures: [...genuine.signatures, ...stranger.seal(hub.now).signatures] });
+    expect([await hub.hear(stranger), hub.events]).toEqual([expect.stringMatching(/knows no site/), []]);
+  });
+
+  it("gets a refusal for any damaged summary", async () => {
+    site.change({ health: "critical" });
+    const envelope = site.seal((hub.now += 1_000));
+    const { statement } = envelope;
+    const damaged = fc.tuple(fc.nat(statement.length - 1), fc.constantFrom("", "7", '"', "null", "[]", "\u0000"));
+    const bodies = damaged.map(([at, put]) => ({
+      ...envelope,
+      statement: statement.slice(0, at) + put + statement.slice(at + 1),
+    }));
+    const changed = fc.oneof(
+      fc.jsonValue(),
+      bodies.filter((body) => body.statement !== statement),
+    );
+    await fc.assert(
+      fc.asyncProperty(changed, async (body) => (await hub.take(body)) !== "ok"),
+      { seed: 32, numRuns: 300 },
+    );
+    expect(hub.events).toEqual([]);
+  });
+});
+
+it("a newer release's fields are dropped, and its actions are commands of checked words only", async () => {
+  const operations = [{ id: "0a1b2c3d", kind: "bond-flip", title: "$(reboot)", state: "unapproved", done: 0, total: 2 }];
+  site.change({ operations, phase: "levitating", ...{ command: "rm -rf /" } });
+  await hub.hear(site);
+  expect(hub.world.get(siteReports, "shop-1")?.row.summary).not.toHaveProperty("command");
+  expect(showSite(hub.world, "shop-1", undefined, hub.now)?.actions.map(({ command }) => command)).toEqual([
+    "aether --context shop-1 health",
+    "aether --context shop-1 operation show 0a1b2c3d",
+  ]);
+});

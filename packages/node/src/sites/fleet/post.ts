@@ -1,0 +1,54 @@
+/** Sends one summary to one member of a hub, through the proxy that the environment names. */
+import type { X509Certificate } from "node:crypto";
+import { exchange } from "@aether/cloud/internal/http/outbound";
+import { isCount, isRecord, parseJson } from "@aether/core/internal/kernel/json";
+import { errorText } from "@aether/core/internal/kernel/text/error-text";
+import { summaryPath, type HubAnswer } from "@aether/core/internal/sites/fleet/protocol";
+import type { Envelope } from "@aether/core/internal/sites/fleet/statement";
+import { casIn, issuerIn } from "../../base/pki/ca-bundle.ts";
+import { isRefusal, readIdentity } from "../../base/pki/certificate-identity.ts";
+import { pemOf } from "./authorities.ts";
+
+/** `isBusy`: the hub is there, and wants this summary later. */
+export interface Undelivered {
+  readonly fault: string;
+  readonly isBusy?: boolean;
+}
+
+/** The hub may wait 10 s for its own quorum. */
+const [connectMs, withinMs] = [5_000, 20_000];
+
+/** Never rejects. */
+export async function postSummary(address: string, ca: string, envelope: Envelope, signal?: AbortSignal) {
+  const failed = (why: string, isBusy = false): Undelivered => ({ fault: `${address}: ${why}`, isBusy });
+  try {
+    const { status, body } = await exchange(`https://${address}${summaryPath}`, {
+      method: "POST",
+      headers: { "content-type": "application/json" },
+      body: JSON.stringify(envelope),
+      ca,
+      verifyServer: (shown) =>
+        isMemberOf(ca, shown) ? null : "the server is no member of the hub, or the hub has another CA now",
+      connectMs,
+      withinMs,
+      bytesMax: 16 * 1024,
+      signal,
+    });
+    const answer = parseJson(body.toString());
+    if (!isRecord(answer)) return failed(status === 426 ? "the hub is older than 0.6.0" : `it answers with status ${status}`);
+    const { now, ca: announced, isStale, message } = answer;
+    if (status !== 200) return failed(typeof message === "string" ? message : `status ${status}`, status === 429);
+    const cas = typeof announced === "string" ? casIn(announced).slice(0, 2) : [];
+    if (!isCount(now) || cas.length === 0) return failed("its answer cannot be read");
+    return { now, ca: pemOf(cas), isStale: isStale === true } satisfies HubAnswer;
+  } catch (error) {
+    return failed(errorText(error));
+  }
+}
+
+/** Neither dates nor host names are checked. A site with a wrong clock must still be seen, and a hub may stand behind any address. */
+function isMemberOf(ca: string, shown: X509Certificate): boolean {
+  if (issuerIn(casIn(ca), shown) === undefined) return false;
+  const who = readIdentity(shown, null, () => false, null);
+  return !isRefusal(who) && who.role === "member";
+}
