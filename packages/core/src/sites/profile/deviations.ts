@@ -94,9 +94,7 @@ function storageDeviations(world: World, { storage: { drivers, minCopies = 1 } }
   if (drivers === undefined && minCopies === 1) return [];
   const kept = [...world.all(volumes)].filter(({ row }) => row.wanted === "kept");
   const foreign = kept.flatMap(({ id, row }) => (drivers?.includes(row.driver) === false ? id : []));
-  const exposed = kept.flatMap(({ id, row }) =>
-    row.used && !isShared(row.driver) && countCopies(row) < minCopies ? id : [],
-  );
+  const exposed = kept.flatMap(({ id, row }) => (row.used && !isShared(row.driver) && countCopies(row) < minCopies ? id : []));
   return [
     ...deviationOf(foreign, "storage.drivers", `volumes of another driver than ${drivers?.join(" or ")}`),
     ...deviationOf(exposed, "storage.min_copies", `volumes with fewer than ${minCopies} copies`),

@@ -4,7 +4,7 @@ import type { Identity } from "../../kernel/event.ts";
 import { MigrationBench } from "../../maintenance/migration/testing/migration-bench.ts";
 import { operations } from "../../maintenance/operation/state.ts";
 import { image, RolloutBench } from "../../maintenance/rollout/testing/rollout-bench.ts";
-import { registry } from "../../registry.ts";
+import { operationCatalog, registry } from "../../registry.ts";
 import { VolumeSnapshotsListed } from "../../storage/backup/events.ts";
 import { VolumeBound } from "../../storage/volume/events.ts";
 import { operator } from "../../testing/rules-bench.ts";
@@ -13,6 +13,7 @@ import { placements } from "../../workloads/placement/state.ts";
 import { defaultBackupPolicy } from "../../workloads/spec/backup.ts";
 import { specOf } from "../../workloads/spec/testing/specs.ts";
 import { WorkloadDeclared } from "../../workloads/workload/events.ts";
+import { gatedEntries } from "./risk-classes.ts";
 import { adopted } from "./testing/profiles.ts";
 
 const [deploy, stranger] = ["deploy@shop", "deploy@bank"].map((name): Identity => ({ name, role: "operator" })) as [
@@ -146,4 +147,9 @@ describe("operators", () => {
     const reboot = { type: "RequestReboot", id, nodes: ["a3"] };
     expect(shop.outcome(registry.command(reboot.type)!.parse(reboot) as Command, operator)).toMatch(/^gate disabled/);
   });
+});
+
+it("the table names only kinds of operation that exist", () => {
+  const known = operationCatalog.kinds.map(({ name }) => name);
+  expect(gatedEntries.flatMap(([, { kinds = [] }]) => kinds).filter((kind) => !known.includes(kind))).toEqual([]);
 });

@@ -1,4 +1,4 @@
-import { readFileSync, writeFileSync } from "node:fs";
+import { globSync, readFileSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
 import fc from "fast-check";
 import { describe, expect, it } from "vitest";
@@ -11,6 +11,8 @@ import { operations } from "../../maintenance/operation/state.ts";
 import { flattenKeys } from "../../metal/fleet-file/reference.ts";
 import { fileKeyOf } from "../../metal/objects/keys.ts";
 import { VolumeBound } from "../../storage/volume/events.ts";
+import { volumes } from "../../storage/volume/state.ts";
+import type { World } from "../../kernel/world.ts";
 import { MigrationBench } from "../../maintenance/migration/testing/migration-bench.ts";
 import { memberOf } from "../../testing/rules-bench.ts";
 import { localVolume } from "../../workloads/migration/testing/machine.ts";
@@ -171,6 +173,18 @@ describe("each key does something", () => {
     ]);
   });
 
+  it.each([
+    ["current", 0],
+    ["outdated", 1],
+  ] as const)("a second DRBD copy that is %s leaves %i deviations", (second, count) => {
+    const bench = new MigrationBench({ volumes: [localVolume] });
+    const stored = bench.world.get(volumes, "db.0.data")!;
+    const row = { ...stored.row, driver: "drbd", drbd: { copies: [{ state: "current" }, { state: second }] } };
+    const all = (table: unknown) => (table === volumes ? [{ id: "db.0.data", row }] : []);
+    const world = { all, countBy: () => 0, by: () => [] } as unknown as World;
+    expect(findDeviations(world, read("storage.min_copies = 2"))).toHaveLength(count);
+  });
+
   it("boot recovery tightens a rollout, and loosens nothing", () => {
     const termsUnder = (policy: string, ...lines: string[]) => {
       const bench = new RolloutBench("w1");
@@ -182,6 +196,15 @@ describe("each key does something", () => {
     };
     expect(termsUnder('attempts = 1\nconfirm_within = "2m"\nrollback = true', "rollback = false")).toEqual([1, 120_000, true]);
     expect(termsUnder('attempts = 9\nconfirm_within = "2h"\nrollback = false')).toEqual([3, 900_000, true]);
+  });
+
+  it("each threshold is read by a rule", () => {
+    const files = globSync(join(root, "packages/core/src/**/*.ts")).filter(
+      (file) => !/\.test\.|\/testing\/|\/profile\//.test(file),
+    );
+    const readers = files.map((file) => readFileSync(file, "utf8")).filter((source) => source.includes("thresholdsOf("));
+    const unread = Object.keys(profileFile.keys?.["thresholds"]?.keys ?? {}).filter((key) => !readers.join().includes(key));
+    expect(unread).toEqual([]);
   });
 });
 

@@ -102,7 +102,11 @@ export class AgentService {
     };
     const openers = [`${generations.name}/${generationId}`, `${oidcProviders.name}/${providerId}`];
     this.#close = p.store.onApplied((changed) => {
-      if (openers.some((thing) => changed?.has(thing) !== false) || p.store.world.count(gitSources) + p.store.world.count(sites) > 0) listenIfNeeded();
+      if (
+        openers.some((thing) => changed?.has(thing) !== false) ||
+        p.store.world.count(gitSources) + p.store.world.count(sites) > 0
+      )
+        listenIfNeeded();
     });
     listenIfNeeded();
   }
