@@ -96,7 +96,8 @@ async function timed(work: () => Promise<unknown>): Promise<number> {
 async function measurePoint(fleet: Fleet, quick: boolean): Promise<SitesPoint> {
   const [{ cluster, sites }, windowMs] = [fleet, quick ? heartbeatMs / 3 : 2 * heartbeatMs];
   const applied = async (): Promise<number> => (await cluster.facts(0))?.applied ?? Number.NaN;
-  await pause(quick ? 2_000 : 15_000);
+  // Members that have just started still compile, and the first point is taken from all others.
+  await pause(quick ? 2_000 : sites.length === 0 ? 60_000 : 15_000);
   const [from, before] = [await applied(), cluster.pids.map(cpuMsOf)];
   await pause(windowMs);
   const cpuPercent = cluster.pids.map((pid, at) => (100 * (cpuMsOf(pid) - (before[at] ?? 0))) / windowMs);
