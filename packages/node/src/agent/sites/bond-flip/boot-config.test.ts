@@ -1,0 +1,66 @@
+import { existsSync, mkdirSync, mkdtempSync, readFileSync, rmSync, statSync, writeFileSync } from "node:fs";
+import { tmpdir } from "node:os";
+import { dirname, join, relative } from "node:path";
+import { describe, expect, it, onTestFinished } from "vitest";
+import { planBootConfig, writeConfigFile } from "./boot-config.ts";
+
+const forth = { bond: "bond0", from: "active-backup", to: "balance-rr", ports: ["eth1", "eth2"], primary: null } as const;
+const back = { ...forth, from: "balance-rr", to: "active-backup", primary: "eth1" } as const;
+const netdev = "[NetDev]\nName=bond0\nKind=bond\n\n[Bond]\nMode=active-backup\n";
+
+/** `prefix` begins the paths of the units. */
+function hostWith(prefix: string, more: Readonly<Record<string, string>> = {}): string {
+  const root = mkdtempSync(join(tmpdir(), "aether-bond-"));
+  onTestFinished(() => rmSync(root, { recursive: true }));
+  const files: Record<string, string> = { [`${prefix}bond0.netdev`]: netdev, "sys/class/net/bond0/ifindex": "9\n" };
+  for (const [at, port] of forth.ports.entries()) {
+    files[`${prefix}${port}.network`] = `[Match]\nName=${port}\n[Network]\nBond=bond0\n`;
+    files[`sys/class/net/${port}/ifindex`] = `${at}\n`;
+    files[`run/systemd/netif/links/${at}`] = `ADMIN_STATE=configured\nNETWORK_FILE=/${prefix}${port}.network\n`;
+  }
+  for (const [path, text] of Object.entries({ ...files, ...more })) {
+    mkdirSync(dirname(join(root, path)), { recursive: true });
+    writeFileSync(join(root, path), text);
+  }
+  return root;
+}
+
+/** The files that it has written, without their comments. */
+async function flip(root: string, wanted: Parameters<typeof planBootConfig>[1]): Promise<Record<string, string>> {
+  const { files } = await planBootConfig(root, wanted);
+  for (const { path, after } of files) await writeConfigFile(path, after);
+  return Object.fromEntries(files.map(({ path }) => [relative(root, path), readFileSync(path, "utf8").replace(/^#.*\n/, "")]));
+}
+
+const [networkd, netplan] = ["etc/systemd/network/", "run/systemd/network/10-netplan-"];
+
+describe("the files of a flip", () => {
+  it("override the mode for systemd-networkd, also in a unit with CRLF, and name the primary on the way back", async () => {
+    const root = hostWith(networkd, { [`${networkd}bond0.netdev`]: netdev.replaceAll("\n", "\r\n").replace("Mode=", "Mode = ") });
+    expect(await flip(root, forth)).toEqual({ [`${networkd}bond0.netdev.d/zz-aether-flip.conf`]: "[Bond]\nMode=balance-rr\n" });
+    expect(await flip(root, back)).toEqual({
+      [`${networkd}bond0.netdev.d/zz-aether-flip.conf`]: "[Bond]\nMode=active-backup\n",
+      [`${networkd}eth1.network.d/zz-aether-flip.conf`]: "[Network]\nPrimarySlave=true\n",
+    });
+  });
+
+  it("are one private file for netplan, which counts before a boot has rendered it", async () => {
+    const [root, path] = [hostWith(netplan), "etc/netplan/zz-aether-bond0.yaml"];
+    expect((await flip(root, forth))[path]).toContain('mode: "balance-rr"');
+    expect((await flip(root, back))[path]).toContain('mode: "active-backup"\n        primary: "eth1"');
+    expect(statSync(join(root, path)).mode & 0o777).toBe(0o600);
+    await writeConfigFile(join(root, path), null);
+    expect(existsSync(join(root, path))).toBe(false);
+  });
+
+  it.each([
+    [networkd, "run/NetworkManager/devices/9", "[device]\nmanaged=true\n", /NetworkManager configures bond0/],
+    [networkd, "etc/network/interfaces.d/storage", "iface bond0 inet static\n", /ifupdown configures bond0/],
+    [networkd, `${networkd}bond0.netdev`, "[NetDev]\nName=bond1\n", /no file of systemd-networkd or netplan makes bond0/],
+    [networkd, `${networkd}bond0.netdev.d/10.conf`, "[Bond]\nMode=802.3ad\n", /its next boot would make it 802.3ad/],
+    [networkd, `${networkd}bond0.netdev.d/zzz.conf`, "", /zzz.conf would override the new mode/],
+    [netplan, "etc/netplan/zzz.yaml", "", /zzz.yaml would override the new mode/],
+  ])("are refused where the next boot would not keep the mode: %s with %s", async (prefix, path, text, why) => {
+    await expect(planBootConfig(hostWith(prefix, { [path]: text }), forth)).rejects.toThrow(why);
+  });
+});
