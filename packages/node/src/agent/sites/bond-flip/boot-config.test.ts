@@ -1,6 +1,6 @@
 import { existsSync, mkdirSync, mkdtempSync, readFileSync, rmSync, statSync, writeFileSync } from "node:fs";
 import { tmpdir } from "node:os";
-import { dirname, join, relative } from "node:path";
+import { basename, dirname, join, relative } from "node:path";
 import { describe, expect, it, onTestFinished } from "vitest";
 import { planBootConfig, writeConfigFile } from "./boot-config.ts";
 
@@ -40,14 +40,29 @@ describe("the files of a flip", () => {
     expect(await flip(root, forth)).toEqual({ [`${networkd}bond0.netdev.d/zz-aether-flip.conf`]: "[Bond]\nMode=balance-rr\n" });
     expect(await flip(root, back)).toEqual({
       [`${networkd}bond0.netdev.d/zz-aether-flip.conf`]: "[Bond]\nMode=active-backup\n",
-      [`${networkd}eth1.network.d/zz-aether-flip.conf`]: "[Network]\nPrimarySlave=true\n",
+      [`${networkd}eth1.network.d/zz-aether-flip.conf`]: "[Network]\nPrimarySlave=true\nActiveSlave=false\n",
     });
   });
+
+  it.each([networkd, netplan])(
+    "take back a primary that the new mode cannot have, or that is another port: %s",
+    async (prefix) => {
+      const unit = `${prefix}eth2.network`;
+      const root = hostWith(prefix, { [unit]: "[Network]\nBond=bond0\nPrimarySlave=yes\n" });
+      const dropInOf = (name: string) => `${networkd}${basename(name)}.d/zz-aether-flip.conf`;
+      expect((await flip(root, forth))[dropInOf(unit)]).toContain("PrimarySlave=false");
+      const written = await flip(root, back);
+      expect([written[dropInOf(unit)], written[dropInOf(`${prefix}eth1.network`)]]).toEqual([
+        undefined,
+        expect.stringContaining("=true"),
+      ]);
+    },
+  );
 
   it("are one private file for netplan, which counts before a boot has rendered it", async () => {
     const [root, path] = [hostWith(netplan), "etc/netplan/zz-aether-bond0.yaml"];
     expect((await flip(root, forth))[path]).toContain('mode: "balance-rr"');
-    expect((await flip(root, back))[path]).toContain('mode: "active-backup"\n        primary: "eth1"');
+    expect((await flip(root, back))[path]).toContain('mode: "active-backup"');
     expect(statSync(join(root, path)).mode & 0o777).toBe(0o600);
     await writeConfigFile(join(root, path), null);
     expect(existsSync(join(root, path))).toBe(false);

@@ -14,6 +14,7 @@ export interface BootConfig {
 }
 
 type Wanted = Pick<FlipOrder, "bond" | "from" | "to" | "ports" | "primary">;
+type Planned = readonly [path: string, text: string];
 
 /** A file of one name hides those in later folders. */
 const unitFolders = ["etc", "run", "usr/local/lib", "usr/lib"].map((top) => `${top}/systemd/network`);
@@ -22,7 +23,7 @@ const heading = "# Written by `aether site bond flip`. It overrides the other fi
 
 /** Reads only. Throws, with the name of the cause, if a flip could not make the next boot come up in the new mode. */
 export async function planBootConfig(root: string, wanted: Wanted): Promise<BootConfig> {
-  const { bond, from, to, primary } = wanted;
+  const { bond, from, to } = wanted;
   const other = await findOtherManager(root, bond);
   if (other !== null) throw new Error(`${other} configures ${bond}, and only systemd-networkd and netplan can keep a new mode`);
   const netdev = await findNetdev(root, bond);
@@ -34,19 +35,14 @@ export async function planBootConfig(root: string, wanted: Wanted): Promise<Boot
   const ownYaml = (manager === "netplan" && (await readIfThere(yaml))) || "";
   const configured = /^ +mode: "(.*)"$/m.exec(ownYaml)?.[1] ?? valueOf(netdev.text, "Bond", "Mode") ?? "balance-rr";
   if (configured !== from) throw new Error(`${bond} runs as ${from}, but its next boot would make it ${configured}`);
-  const ownPrimary = /^ +primary: "(.*)"$/m.exec(ownYaml)?.[1];
-  const unit = to === "active-backup" && primary !== null ? await unitToMark(root, wanted, primary, ownPrimary) : undefined;
-  const planned =
-    manager === "netplan" ? await netplanFile(yaml, wanted, netplanId(unit) ?? ownPrimary) : dropIns(netdev.name, unit);
+  const ofMode: Planned =
+    manager === "netplan" ? await netplanFile(yaml, wanted) : [dropInOf(root, netdev.name), `[Bond]\nMode=${to}\n`];
+  const planned = [...(await portFiles(root, wanted)), ofMode];
   const files = planned.map(async ([path, text]) => ({ path, before: await readIfThere(path), after: `${heading}${text}` }));
   return { manager, files: await Promise.all(files) };
-
-  function dropIns(netdevName: string, network: string | undefined): readonly (readonly [string, string])[] {
-    const pathOf = (name: string): string => join(root, "etc/systemd/network", `${name}.d`, dropIn);
-    const mark = network === undefined ? [] : [[pathOf(network), "[Network]\nPrimarySlave=true\n"] as const];
-    return [...mark, [pathOf(netdevName), `[Bond]\nMode=${to}\n`]];
-  }
 }
+
+const dropInOf = (root: string, unit: string): string => join(root, "etc/systemd/network", `${unit}.d`, dropIn);
 
 /** Does nothing if the file is so already, which also holds on a full disk. Null removes it. */
 export async function writeConfigFile(path: string, text: string | null): Promise<void> {
@@ -58,41 +54,33 @@ export async function writeConfigFile(path: string, text: string | null): Promis
   await syncFolder(dirname(dirname(path)));
 }
 
-async function netplanFile(path: string, { bond, to }: Wanted, primary: string | undefined) {
+async function netplanFile(path: string, { bond, to }: Wanted): Promise<Planned> {
   const later = (await listFolder(dirname(path))).find((name) => /^(?!zz-aether-).*\.yaml$/.test(name) && name > basename(path));
   if (later !== undefined) throw new Error(`netplan's file ${later} would override the new mode; give it an earlier name`);
-  const parameters = [`mode: "${to}"`, ...(primary === undefined ? [] : [`primary: "${primary}"`])];
-  const lines = ["network:", "  version: 2", "  bonds:", `    "${bond}":`, "      parameters:"];
-  return [[path, [...lines, ...parameters.map((line) => `        ${line}`), ""].join("\n")] as const];
+  return [path, `network:\n  version: 2\n  bonds:\n    "${bond}":\n      parameters:\n        mode: "${to}"\n`];
 }
 
-const netplanId = (unit: string | undefined): string | undefined => /^10-netplan-(.*)\.network$/.exec(unit ?? "")?.[1];
-
 /**
- * The .network file that must name its port the primary, or undefined if it does. Without a primary, two hosts on direct cables can choose
- * different ones at a boot, and then nothing passes.
+ * Drop-ins that leave exactly the wanted port the primary, or none. Without one, two hosts on direct cables can choose different ports at a
+ * boot, and then nothing passes. In the other modes the kernel refuses a primary. They are for netplan's units too, since a later file of
+ * netplan cannot take a primary back.
  */
-async function unitToMark(
-  root: string,
-  { ports }: Wanted,
-  primary: string,
-  ownId: string | undefined,
-): Promise<string | undefined> {
-  const units = await Promise.all(
-    ports.map(async (port) => {
-      const name = basename(/^NETWORK_FILE="?([^"\n]*)/m.exec(await readState(root, "systemd/netif/links", port))?.[1] ?? "");
-      const isMarked = /^(?:1|y|yes|t|true|on)$/i.test(valueOf(await readUnit(root, name), "Network", "PrimarySlave") ?? "");
-      return { port, name, isMarked: isMarked || (ownId !== undefined && ownId === netplanId(name)) };
-    }),
-  );
-  const [own, others] = [units.find(({ port }) => port === primary), units.filter(({ port }) => port !== primary)];
-  if (own === undefined || own.name === "") throw new Error(`systemd-networkd does not tell which file configures ${primary}`);
-  if (others.some(({ name }) => name === own.name))
-    throw new Error(`${own.name} configures several ports, so it cannot make ${primary} the primary; give each port a file`);
-  // netplan refuses all its files if they name two primaries.
-  const rival = others.find(({ isMarked }) => isMarked);
-  if (rival !== undefined) throw new Error(`the host's files make ${rival.port} the primary, not ${primary}`);
-  return own.isMarked ? undefined : own.name;
+async function portFiles(root: string, { ports, primary }: Wanted): Promise<readonly Planned[]> {
+  const units = new Map<string, string>();
+  for (const port of ports)
+    units.set(port, basename(/^NETWORK_FILE="?([^"\n]*)/m.exec(await readState(root, "systemd/netif/links", port))?.[1] ?? ""));
+  const own = primary === null ? null : (units.get(primary) ?? "");
+  if (own === "") throw new Error(`systemd-networkd does not tell which file configures ${primary}`);
+  if ([...units.values()].filter((name) => name === own).length > 1)
+    throw new Error(`${own} configures several ports, so it cannot make ${primary} the primary; give each port a file`);
+  const planned: Planned[] = [];
+  for (const name of new Set(units.values())) {
+    const text = await readUnit(root, name);
+    const isSet = (key: string): boolean => /^(?:1|y|yes|t|true|on)$/i.test(valueOf(text, "Network", key) ?? "");
+    if (isSet("PrimarySlave") !== (name === own) || isSet("ActiveSlave"))
+      planned.push([dropInOf(root, name), `[Network]\nPrimarySlave=${name === own}\nActiveSlave=false\n`]);
+  }
+  return planned;
 }
 
 async function findOtherManager(root: string, bond: string): Promise<string | null> {
