@@ -4,11 +4,11 @@ import { prebuildLab } from "../packages/cli/src/metal/lab/testing/prebuild.ts";
 import { labObstacle as machinesObstacle } from "../packages/cli/src/metal/lab/testing/tutorial.ts";
 import { debianRoot } from "../packages/cloud/src/testing/hosts/debian-root.ts";
 import { labObstacle } from "../packages/cloud/src/testing/hosts/lab.ts";
-import { drbdArchive, guestImage, guestObstacle, openZfsArchive } from "../packages/node/src/testing/guest/guest.ts";
+import { dockerDisk, drbdArchive, guestImage, guestObstacle, openZfsArchive } from "../packages/node/src/testing/guest/guest.ts";
 
 const [image] = process.argv.slice(2);
 if (image === "hosts" && labObstacle() === null) await debianRoot();
-if (image === "guest" && guestObstacle() === null) await guestImage();
+if (image === "guest" && guestObstacle() === null) await Promise.all([guestImage(), dockerDisk()]);
 if (image === "openzfs" && guestObstacle() === null) await openZfsArchive();
 if (image === "drbd" && guestObstacle() === null) await Promise.all([guestImage(), drbdArchive()]);
 if (image === "lab" && machinesObstacle() === null) await prebuildLab();

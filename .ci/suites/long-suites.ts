@@ -27,6 +27,14 @@ export const longSuites: readonly Suite[] = [
     ],
   },
   {
+    name: "compose-guest",
+    about: "a Compose project of three services in an emulated Debian, under podman and under Docker",
+    cost: "core",
+    image: "guest",
+    process: ["packages/cli/src/delivery/compose/guest.process.test.ts"],
+    covers: ["packages/cli/src/delivery/compose", "packages/node/src/agent/workloads/runtime/container"],
+  },
+  {
     name: "openzfs",
     about: "disk drivers on real OpenZFS, LVM and NFS",
     cost: "core",

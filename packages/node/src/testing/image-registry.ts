@@ -40,6 +40,16 @@ export async function startRegistry(folder: string, auth?: object): Promise<Imag
   };
 }
 
+/** The login of {@link withPassword}. */
+export const registryLogin = "reader:pä:ss word";
+
+/** The section `auth` of a registry that wants a password. */
+export function withPassword(folder: string): object {
+  const path = join(folder, "htpasswd");
+  writeFileSync(path, "reader:$2b$04$Zg0UuNR/7kYAEEBZ.dcx5OvL6hFC.4HjrQyqr1.S8gkSSLxSIDgM6\n");
+  return { htpasswd: { realm: "test", path } };
+}
+
 export function buildExampleImage(archive: string): void {
   execFileSync("sh", [join(import.meta.dirname, "../../../../fixtures/workloads/container-image.sh"), archive]);
 }

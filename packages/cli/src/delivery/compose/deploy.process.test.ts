@@ -1,6 +1,6 @@
 /** On a real cluster. Its node need not run containers: what counts is what the cluster is given. */
-import { readFileSync, writeFileSync } from "node:fs";
-import { join } from "node:path";
+import { existsSync, readFileSync, writeFileSync } from "node:fs";
+import { dirname, join } from "node:path";
 import type { WorkloadShown } from "@aether/core/internal/workloads/scheduler/shapes";
 import { afterAll, expect, it } from "vitest";
 import { expectExit } from "../../testing/expect-exit.ts";
@@ -74,3 +74,17 @@ it(
     expect(await operator.json("app", "deployment", "list", "--all")).toMatchObject({ deployments: [{ id: "web.1" }] });
   },
 );
+
+it("Ctrl-C while an image is saved leaves no archive behind", { timeout: 200_000 }, async () => {
+  const folder = projectWith({ "compose.yaml": "services: { slow: { build: . } }", Dockerfile: "" });
+  const engine = join(operator.folder, "slow-engine");
+  const save = 'echo layers >"${2#--output=}"; echo "$2 saving" >&2; exec sleep 20';
+  writeFileSync(engine, `#!/bin/sh\ncase $1 in save) ${save};; esac\n`, { mode: 0o755 });
+  const deploying = operator.begin(["deploy", join(folder, "compose.yaml")], { AETHER_BUILD_ENGINE: engine });
+  await deploying.sees("saving");
+  const archive = /--output=(\S+)/.exec(deploying.stderr())?.[1] ?? "";
+  expect(existsSync(archive)).toBe(true);
+  deploying.process.kill("SIGINT");
+  expectExit(await deploying.ended, 130);
+  expect(existsSync(dirname(archive))).toBe(false);
+});

@@ -11,6 +11,7 @@ import {
   hasRegistry,
   pushArchive,
   startRegistry,
+  withPassword,
   type ImageRegistry,
 } from "@aether/node/internal/testing/image-registry";
 import { SignJWT } from "jose";
@@ -91,9 +92,7 @@ describe.skipIf(!hasRegistry())("pinning at docker-registry", () => {
   });
 
   it("logs in with what podman, docker or a credential helper has stored", async () => {
-    const path = join(folder, "htpasswd");
-    writeFileSync(path, "reader:$2b$04$Zg0UuNR/7kYAEEBZ.dcx5OvL6hFC.4HjrQyqr1.S8gkSSLxSIDgM6\n");
-    const host = await guarded({ htpasswd: { realm: "test", path } });
+    const host = await guarded(withPassword(folder));
     const pin = (env: NodeJS.ProcessEnv) => pinImage(`${host}/team/web`, env);
     const wrong = { [host]: { auth: "YTpi" } };
     for (const env of [

@@ -1,4 +1,5 @@
 import { beforeEach, expect, it } from "vitest";
+import { ArtifactTagged } from "../../workloads/artifact/events.ts";
 import { bidVersion } from "../../workloads/bid/protocol.ts";
 import { PlacementMade } from "../../workloads/placement/events.ts";
 import { computeReservation } from "../../workloads/scheduler/ledger.ts";
@@ -58,6 +59,14 @@ it("knows constraints, programs, ports, spreads and quotas", () => {
   expect(waiting({ "a.toml": workloadText('replicas = 3\ntenant = "t"'), "t.toml": "[tenants.t]\ninstances = 2" })).toEqual([
     "a 2/3 instances-quota: tenant t would hold 3 of 2",
   ]);
+});
+
+it("counts each instance's copy of its assets against the tenant's disk", () => {
+  const file = 'image = "app:1"\nkind = "container"\ntenant = "t"\nreplicas = 3\nassets = [{ source = "site:1", path = "/www" }]';
+  const tag = { name: "site", version: "1", file: "site", temporary: false, uploaded: 1, by: "operator:ops", bytes: 2 ** 30 };
+  bench.apply([ArtifactTagged.of(`sha256:${"3".repeat(64)}`, tag)]);
+  const texts = { "a.toml": file, "t.toml": '[tenants.t]\ndisk = "2560MiB"' };
+  expect(waiting(texts)).toEqual([expect.stringMatching(/^a 2\/3 disk-quota/)]);
 });
 
 it("gives a changed workload the room and the port that it holds", () => {

@@ -117,6 +117,9 @@ export async function openZfsArchive(): Promise<string> {
 /** drbd-utils and iputils' ping, as an archive to unpack at the guest's root. */
 export const drbdArchive = (): Promise<string> => buildOnce(["drbd.sh"], "", "");
 
+/** Docker, systemd and nft, as a disk to lay over /usr. */
+export const dockerDisk = (): Promise<string> => buildOnce(["docker.sh"], "", "");
+
 /** Runs the first file with a place in the cache and the argument. The place follows from the files and `version`. */
 async function buildOnce(files: readonly [string, ...string[]], version: string, argument: string): Promise<string> {
   const cache = join(process.env["XDG_CACHE_HOME"] || join(homedir(), ".cache"), "aether-guest");
