@@ -100,7 +100,11 @@ const versions = withCheck(
 );
 
 export const profileFile = table({
-  name: required(keys.objectName, '"two-boxes"', "Shown in the fleet view."),
+  name: required(
+    keys.objectName,
+    '"two-boxes"',
+    "Shown in the fleet view. Only an admin adopts one of another name than the site has.",
+  ),
   version: required(whole(1, 1_000_000_000), "7", "A site adopts only a higher one than it has, whatever the name."),
   sites: optional(
     list(word(/^!?[a-z0-9*?-]{1,40}$/, "a cluster's name, with * and ?, or ! before it"), 64),

@@ -1,5 +1,6 @@
 /** What adopting a profile would change, or why the site refuses it. */
 import { hash } from "node:crypto";
+import { isRestricted, notAdmin } from "../../cluster/cluster/access.ts";
 import { theCluster } from "../../cluster/cluster/state.ts";
 import { nothing, reject, type Rejection } from "../../kernel/command.ts";
 import type { World } from "../../kernel/world.ts";
@@ -78,6 +79,9 @@ export const profileRules = [
     const planned = planAdoption(world, { text, signatures }, lacks, at);
     if ("rejected" in planned) return planned;
     const [{ profile, plan }, before] = [planned, world.get(siteProfiles, profileId)?.row];
+    // Signers also sign profiles for other kinds of site, which may have no gates.
+    if (before !== undefined && before.profile.name !== profile.name && isRestricted(world, by))
+      return notAdmin(world, by, `replace profile ${before.profile.name} with ${profile.name}`);
     // The same text with other signatures is how a profile outlives its signer's key.
     if (plan.isAdopted && before?.signatures.join() === signatures.join()) return nothing;
     if (!plan.isAdopted && digest !== plan.digest)

@@ -40,11 +40,15 @@ class Site extends OperationBench {
   }
 
   /** "adopted", or the refusal. */
-  adopt(text: string, signatures = [ada.sign(profileNamespace, text)], { lacks = [] as string[], digest = "" } = {}): string {
+  adopt(
+    text: string,
+    signatures = [ada.sign(profileNamespace, text)],
+    { lacks = [] as string[], digest = "", by = "ops" } = {},
+  ): string {
     const planned = planAdoption(this.world, { text, signatures }, [], this.now);
     const quoted = digest || ("rejected" in planned ? "0".repeat(16) : planned.plan.digest);
     const done = this.try(
-      { type: "AdoptSiteProfile", id: profileId, text, signatures, digest: quoted, by: "ops", lacks },
+      { type: "AdoptSiteProfile", id: profileId, text, signatures, digest: quoted, by, lacks },
       memberOf("n1"),
     );
     return "rejected" in done ? done.message : done.events.length > 0 ? "adopted" : "unchanged";
@@ -96,6 +100,16 @@ describe("a site adopts a profile", () => {
     const [{ restore }, now] = [siteProfile.backup!, site.world.get(siteProfiles, profileId)!.row];
     expect([restore(profileId, now, row), restore(profileId, now, undefined)]).toEqual([expect.any(String), expect.any(String)]);
     expect(restore(profileId, undefined, row)).toMatchObject([{ adoption: row }]);
+  });
+
+  it("of another name only from an admin, since one for another kind of site may have no gates", () => {
+    const [site, lab] = [new Site(), profileText("", 9).replace("boxes", "lab")];
+    site.must({ type: "AddOperator", id: "oncall", role: "operator" });
+    const byOncall = (signed: string) => site.adopt(signed, undefined, { by: "oncall" });
+    expect([text, profileText('operations.rollout = "two-people"', 7)].map(byOncall)).toEqual(["adopted", "adopted"]);
+    expect(byOncall(lab)).toBe("only an admin may replace profile boxes with lab, and oncall is not an admin");
+    expect(profileOf(site.world)?.operations.rollout).toBe("two-people");
+    expect(site.adopt(lab)).toBe("adopted");
   });
 
   it("only by the plan that was shown, which lists the difference", () => {
