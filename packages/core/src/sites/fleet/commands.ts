@@ -1,6 +1,7 @@
 import * as Schema from "effect/Schema";
 import { defineCommand } from "../../kernel/define.ts";
-import { ClusterName, Index, listOf, text, Timestamp } from "../../kernel/fields.ts";
+import { ClusterName, Index, listOf, text } from "../../kernel/fields.ts";
+import { lastHeardFields } from "./events.ts";
 import { Envelope } from "./statement.ts";
 
 const byPerson = { roles: ["operator"], id: ClusterName } as const;
@@ -26,5 +27,5 @@ export const RecordSilentSites = defineCommand({
   type: "RecordSilentSites",
   roles: ["member"],
   id: text(16),
-  fields: { sites: listOf(Schema.Struct({ name: ClusterName, asOf: Timestamp }), silentAtOnce) },
+  fields: { sites: listOf(Schema.Struct({ name: ClusterName, ...lastHeardFields }), silentAtOnce) },
 });

@@ -75,10 +75,12 @@ export const reportRules = [
       : nothing,
   ),
   commands.RecordSilentSites.decidedBy((world, command) => ({
-    events: command.sites.flatMap(({ name, asOf }) => {
+    events: command.sites.flatMap(({ name, position, asOf }) => {
       const row = world.get(siteReports, name)?.row;
       // A report that has come meanwhile is newer than `asOf`.
-      return row?.via === "network" && !row.isSilent && row.asOf <= asOf ? events.SiteFellSilent.of(name, { asOf }) : [];
+      return row?.via === "network" && !row.isSilent && row.asOf <= asOf
+        ? events.SiteFellSilent.of(name, { position, asOf })
+        : [];
     }),
   })),
 ];

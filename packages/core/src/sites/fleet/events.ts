@@ -19,8 +19,9 @@ export const SiteReported = defineEvent({
   type: "SiteReported",
   fields: { position: Position, summary: Summary, via: Schema.Literals(["network", "file"]), asOf: Timestamp },
 });
-/** `asOf`: its last heartbeat. */
-export const SiteFellSilent = defineEvent({ ...first, type: "SiteFellSilent", fields: { asOf: Timestamp } });
+/** Both fields are those of its last heartbeat, so that no earlier file counts as newer. */
+export const lastHeardFields = { position: Position, asOf: Timestamp };
+export const SiteFellSilent = defineEvent({ ...first, type: "SiteFellSilent", fields: lastHeardFields });
 export const SiteConflictFound = defineEvent({ ...first, type: "SiteConflictFound", fields: { why: text(400) } });
 export const SiteReportForgotten = defineEvent({ ...first, type: "SiteReportForgotten", fields: {} });
 

@@ -21,7 +21,7 @@ export function evolveReport(row: ReportRow | undefined, event: ReportEvent, { a
       return { position, summary, via, asOf, receivedAt: at, isSilent: false, conflict: row?.conflict ?? null };
     }
     case "SiteFellSilent":
-      return row && { ...row, isSilent: true, asOf: event.asOf };
+      return row && { ...row, isSilent: true, position: event.position, asOf: event.asOf, receivedAt: at };
     case "SiteConflictFound":
       return row && { ...row, conflict: event.why };
     case "SiteReportForgotten":

@@ -149,6 +149,20 @@ describe("a replay", () => {
     }
   });
 
+  it("of a file from before the last heartbeat leaves a dead site silent, and a later file counts", async () => {
+    const pass = hub.elect(1);
+    await pass();
+    site.index++;
+    const earlier = site.seal(null, hub.now);
+    site.index++;
+    await hub.hear(site);
+    const asOf = hub.now;
+    hub.now += silentMs + 1;
+    await pass();
+    expect([hub.file("ImportSiteSummary", earlier), await hub.list()]).toMatchObject(["", { contact: "silent", asOf }]);
+    expect(hub.file("ImportSiteSummary", site.seal(null, hub.now))).toBe("SiteReported");
+  });
+
   it("of a file changes nothing, and a file is no heartbeat", async () => {
     const earlier = site.seal(null, (hub.now += dayMs));
     site.change({ health: "warning" });

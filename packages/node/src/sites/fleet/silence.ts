@@ -46,10 +46,10 @@ export const silenceController = (heartbeats: Pick<Heartbeats, "of" | "fetch">):
         const silent = [];
         for (const [name, at] of dueAt) {
           if (at > now) continue;
-          const [row, asOf = 0] = [world.get(siteReports, name)?.row, latestOf(world, name, heartbeats.of(name))?.asOf];
-          if (row?.via !== "network" || row.isSilent) dueAt.delete(name);
-          else if (now > asOf + silentMs) silent.push({ name, asOf });
-          else dueAt.set(name, asOf + silentMs);
+          const [row, latest] = [world.get(siteReports, name)?.row, latestOf(world, name, heartbeats.of(name))];
+          if (latest === undefined || row?.via !== "network" || row.isSilent) dueAt.delete(name);
+          else if (now > latest.asOf + silentMs) silent.push({ name, position: latest.position, asOf: latest.asOf });
+          else dueAt.set(name, latest.asOf + silentMs);
         }
         const batches = Map.groupBy(silent, (_site, at) => Math.floor(at / silentAtOnce));
         return Array.from(batches.values(), (batch) => RecordSilentSites.of("all", { sites: batch }));

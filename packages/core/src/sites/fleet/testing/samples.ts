@@ -2,6 +2,7 @@ import { SiteConflictFound, SiteFellSilent, SiteRemoved, SiteReported, SiteRepor
 import type { Summary } from "../statement.ts";
 
 const at = 1_795_261_500_000;
+const position = { index: 42, chain: "cd".repeat(32), at };
 const summary: Summary = {
   health: "warning",
   phase: "degraded",
@@ -15,8 +16,8 @@ const summary: Summary = {
 export const samples = [
   SiteTrusted.of("shop-17", { clusterId: "ab".repeat(16), keys: ["A".repeat(124)] }),
   SiteRemoved.of("shop-17", {}),
-  SiteReported.of("shop-17", { position: { index: 42, chain: "cd".repeat(32), at }, summary, via: "network", asOf: at }),
-  SiteFellSilent.of("shop-17", { asOf: at }),
+  SiteReported.of("shop-17", { position, summary, via: "network", asOf: at }),
+  SiteFellSilent.of("shop-17", { position, asOf: at }),
   SiteConflictFound.of("shop-17", { why: "its log went back from entry 42 to 7" }),
   SiteReportForgotten.of("shop-17", {}),
 ];
