@@ -23,7 +23,7 @@ export const Summary = Struct({
   nodes: Struct({ total: Index, reachable: Index }),
   /** Of Aether, the oldest first. */
   versions: listOf(text(64), summaryLimits.versions),
-  /** Those that are open, or need an operator. */
+  /** Those that are open, or need an operator. First come those that wait for a person, then the newest. */
   operations: listOf(
     Struct({ id: hex(8, 8), kind: Word, title: Line, state: Word, done: Index, total: Index }),
     summaryLimits.operations,
