@@ -1,9 +1,11 @@
 /** The nouns `site` and `site-report` (docs/internals/sites/fleet.md). */
-import type { Condition } from "../../kernel/condition.ts";
+import type { Finding } from "../../kernel/condition.ts";
 import { decoded } from "../../kernel/declared-backup.ts";
 import { defineNoun } from "../../kernel/noun.ts";
+import type { World } from "../../kernel/world.ts";
 import { reportRules, siteRules } from "./decide.ts";
 import { reportEvents, SiteIdentity, SiteRemoved, SiteTrusted } from "./events.ts";
+import { fileValidMs, silentMs } from "./protocol.ts";
 import { fleetRoutes } from "./routes.ts";
 import { evolveReport, siteReports, sites, type ReportRow } from "./state.ts";
 
@@ -28,18 +30,32 @@ const site = defineNoun({
 });
 
 /** `state` completes "site NAME …", or is null while all is well. */
-const condition = (name: string, about: string, state: (row: ReportRow) => string | null): Condition<ReportRow> => ({
+const condition = <R>(name: string, about: string, state: (row: R, id: string, world: World, now: number) => string | null) => ({
   name,
   about,
-  severity: "warning",
+  severity: "warning" as const,
   forMs: 0,
-  check(row, id) {
-    const found = state(row);
+  check: (row: R, id: string, world: World, now: number): Finding | null => {
+    const found = state(row, id, world, now);
     return found === null
       ? null
       : { summary: `site ${id} ${found}`, next: { when: "to see more", command: `aether site show ${id}` } };
   },
 });
+
+function silenceOf(_row: unknown, id: string, world: World, now: number): string | null {
+  const row = world.get(siteReports, id)?.row;
+  // A backup holds sites, but no reports.
+  if (row === undefined)
+    return now - (world.get(sites, id)?.at ?? now) > silentMs ? "has not reported since the hub's restore" : null;
+  if (row.via === "file") return now - row.asOf > fileValidMs ? "has sent no recent file" : null;
+  return row.isSilent ? "has stopped reporting" : null;
+}
+
+export const siteSilent = {
+  ...condition("site-silent", "a site has stopped reporting to this hub", silenceOf),
+  alsoOf: sites.name,
+};
 
 const siteReport = defineNoun({
   ...siteReports,
@@ -47,13 +63,11 @@ const siteReport = defineNoun({
   commands: reportRules,
   evolve: evolveReport,
   conditions: [
-    condition("site-silent", "a site has stopped reporting to this hub", ({ isSilent }) =>
-      isSilent ? "has stopped reporting" : null,
-    ),
-    condition("site-suspect", "a site was cloned, or restored to an earlier state", ({ conflict }) =>
+    siteSilent,
+    condition("site-suspect", "a site was cloned, or restored to an earlier state", ({ conflict }: ReportRow) =>
       conflict === null ? null : `is suspect: ${conflict}`,
     ),
-    condition("site-critical", "a site reports that its health is critical", ({ summary }) =>
+    condition("site-critical", "a site reports that its health is critical", ({ summary }: ReportRow) =>
       summary.health === "critical" ? "has reported critical health" : null,
     ),
   ],

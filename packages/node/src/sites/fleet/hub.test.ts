@@ -5,7 +5,9 @@ import type { Command } from "@aether/core/internal/kernel/command";
 import type { Identity } from "@aether/core/internal/kernel/event";
 import { makePlainWorld } from "@aether/core/internal/kernel/plain-world";
 import { registry } from "@aether/core/internal/registry";
-import { heartbeatMs, silentMs } from "@aether/core/internal/sites/fleet/protocol";
+import { SiteReportForgotten } from "@aether/core/internal/sites/fleet/events";
+import { siteSilent } from "@aether/core/internal/sites/fleet/nouns";
+import { fileValidMs, heartbeatMs, silentMs } from "@aether/core/internal/sites/fleet/protocol";
 import { listedSite, showSite } from "@aether/core/internal/sites/fleet/show";
 import { siteReports } from "@aether/core/internal/sites/fleet/state";
 import type { Envelope } from "@aether/core/internal/sites/fleet/statement";
@@ -131,6 +133,31 @@ describe("heartbeats", () => {
     }
     expect(hub.events.length).toBeLessThanOrEqual(changesInBurst + 10);
     expect(hub.events.length).toBeGreaterThan(changesInBurst);
+  });
+});
+
+describe("the alert site-silent", () => {
+  const alertAfter = (ms: number) =>
+    siteSilent.check(hub.world.get(siteReports, "shop-1")?.row, "shop-1", hub.world, hub.now + ms)?.summary;
+
+  it("fires when the leader has recorded the silence, and not from the row's age, which heartbeats do not renew", async () => {
+    const pass = hub.elect(1);
+    await pass();
+    expect(alertAfter(2 * dayMs)).toBeUndefined();
+    hub.now += silentMs + 1;
+    await pass();
+    expect(alertAfter(0)).toBe("site shop-1 has stopped reporting");
+  });
+
+  it("fires when the last file is too old, as after a connection whose first summary never came", () => {
+    hub.file("AddSite", site.seal(null, hub.now), true);
+    expect([fileValidMs, fileValidMs + 1].map(alertAfter)).toEqual([undefined, "site shop-1 has sent no recent file"]);
+  });
+
+  it("fires for a site that a hub knows only from its backup", () => {
+    hub.file("AddSite", site.seal(null, hub.now), true);
+    hub.world.apply([SiteReportForgotten.of("shop-1", {})], { at: hub.now });
+    expect([silentMs, silentMs + 1].map(alertAfter)).toEqual([undefined, "site shop-1 has not reported since the hub's restore"]);
   });
 });
 
