@@ -4,6 +4,7 @@ import { resolve } from "node:path";
 import { pathToFileURL } from "node:url";
 import * as Result from "effect/Result";
 import * as Schema from "effect/Schema";
+import { withoutUndefined } from "@aether/core/internal/config/toml/defaults";
 import { formatIssues } from "@aether/core/internal/kernel/define";
 import { validateSpec } from "@aether/core/internal/sources/git-source/decide";
 import { SourceSpec } from "@aether/core/internal/sources/git-source/spec";
@@ -82,12 +83,10 @@ export async function readSettings(call: Invocation, name: string, before: Parti
     ageKey: await credential("age-key"),
     webhookSecret: await credential("webhook-secret"),
   };
-  const spec: Partial<SourceSpec> = { ...defaults, ...before, ...defined(given) };
+  const spec: Partial<SourceSpec> = { ...defaults, ...before, ...withoutUndefined(given) };
   const forge = chooseForge(call, spec, await credential("forge-token"));
-  return { spec: parseSpec({ ...spec, ...defined({ forge }) }), secrets };
+  return { spec: parseSpec({ ...spec, ...withoutUndefined({ forge }) }), secrets };
 }
-
-const defined = (values: object): object => Object.fromEntries(Object.entries(values).filter(([, value]) => value !== undefined));
 
 export function withoutFlags(spec: SourceSpec, unset: readonly string[]): Partial<SourceSpec> {
   const possible: readonly string[] = Object.values(flags).filter((flag) => flag !== "url" && flag !== "tenant");

@@ -42,7 +42,7 @@ function flattened(value: unknown, path: readonly string[]): readonly (readonly 
   return Object.entries(value).flatMap(([key, inner]) => flattened(inner, [...path, key]));
 }
 
-const tomlKey = (key: string): string => (/^[\w-]+$/.test(key) ? key : JSON.stringify(key));
+export const tomlKey = (key: string): string => (/^[\w-]+$/.test(key) ? key : JSON.stringify(key));
 
 export function inlineToml(value: unknown): string {
   if (Array.isArray(value)) return `[${value.map(inlineToml).join(", ")}]`;

@@ -2,11 +2,12 @@
  * The way back from the cluster to git: a patch after which the files declare what others have made of the source's objects. It changes
  * single lines where it can, so comments and paths stay. Each edit is read back, and counts only if it gives the cluster's object.
  */
+import { valueAt } from "@aether/core/internal/config/cluster-reader";
 import { isTable, type Table } from "@aether/core/internal/config/toml/file";
 import type { Path } from "@aether/core/internal/config/toml/positions";
 import { isSameJson } from "@aether/core/internal/kernel/canonical-json";
 import type { World } from "@aether/core/internal/kernel/world";
-import { inlineToml } from "@aether/core/internal/metal/fleet-file/write";
+import { inlineToml, tomlKey } from "@aether/core/internal/metal/fleet-file/write";
 import { kindOf, type FileObject, type TextDocument } from "@aether/core/internal/sources/file/read";
 import { exportObjects, writeObject } from "@aether/core/internal/sources/file/write";
 import { driftOf } from "@aether/core/internal/sources/git-source/progress";
@@ -82,10 +83,7 @@ function listEdits(before: unknown, after: unknown, path: Path): readonly Edit[]
   return [[path, after]];
 }
 
-const valueAt = (tree: unknown, path: Path): unknown =>
-  path.reduce((inner, key) => (inner as Record<string | number, unknown> | undefined)?.[key], tree);
-
-const keyText = (path: Path): string => path.map((key) => (/^[\w-]+$/.test(String(key)) ? key : JSON.stringify(key))).join(".");
+const keyText = (path: Path): string => path.map(String).map(tomlKey).join(".");
 
 /** Sets a key on the line that has it or its inline table, or adds a line below the header of its table. */
 function editLine(file: string, text: string, [path, value]: Edit): string | undefined {
