@@ -4,13 +4,14 @@ import type { World } from "../../kernel/world.ts";
 import { agents } from "../agent/state.ts";
 import { volumes } from "../../storage/volume/state.ts";
 import { placements } from "../../workloads/placement/state.ts";
+import { isLastCurrent } from "../../storage/drbd/state.ts";
 
-/** The volumes whose data may be only on this node: its own, and its replicas of volumes whose primary is silent or has left. */
+/** The volumes whose data may be only on this node: its own, and its replicas of volumes whose primary is silent, has left or is behind. */
 export function volumesOn(world: World, node: string): readonly string[] {
   if (world.count(volumes) === 0) return [];
   const orphans = world.by(volumes, "copied", node).filter(({ row }) => {
     const primary = world.get(agents, row.node)?.row;
-    return primary?.contact !== "reachable" || primary.left;
+    return primary?.contact !== "reachable" || primary.left || isLastCurrent(row, node);
   });
   return [...world.by(volumes, "kept", node), ...orphans].map(({ id }) => id);
 }

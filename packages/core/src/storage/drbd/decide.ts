@@ -13,7 +13,7 @@ import { volumes, type Volume } from "../volume/state.ts";
 import { RemoveVolumeCopy, ResyncVolumeCopy, ReviewDrbd } from "./commands.ts";
 import * as events from "./events.ts";
 import type { DrbdReport } from "./order.ts";
-import { isPresent, isPrimaryOff, reviewDrbd } from "./review.ts";
+import { hasLeft, isPresent, isPrimaryOff, reviewDrbd } from "./review.ts";
 import { copyOn, isCurrent, reportOf, type DrbdCopy } from "./state.ts";
 
 export const drbdRules = [
@@ -74,11 +74,17 @@ function orderResync(world: World, volume: Volume, { node, state, trial }: DrbdC
   return { events: [events.DrbdCopyMarked.of(id, { node, state: "preparing" })] };
 }
 
-/** A silent node's copy is given up and not deleted, since its node could obey when that is the last one. */
+/**
+ * A silent node's copy is given up and not deleted, since its node could obey when that is the last one. The cluster could never go back
+ * to it, so that needs a good primary too, unless the node has left.
+ */
 function orderRemoval(world: World, volume: Volume, copy: DrbdCopy): Decision {
   const [{ id }, { node }, why] = [volume, copy, whyPrimaryUnsure(world, volume)];
-  if (!isPresent(world, copy)) return { events: [events.DrbdCopyRemoved.of(id, { node })] };
-  if (why !== null) return reject("conflict", `the copy of ${id} on ${node} must stay: ${why}`, showHint(id));
+  const isSilent = !isPresent(world, copy);
+  if (isSilent && (why === null || copy.state === "leaving" || hasLeft(world, copy)))
+    return { events: [events.DrbdCopyRemoved.of(id, { node })] };
+  const hint = isSilent ? `if that node is dead, first: aether node shutdown ${node} --force --reason TEXT` : showHint(id);
+  if (why !== null) return reject("conflict", `the copy of ${id} on ${node} must stay: ${why}`, hint);
   return copy.state === "leaving" ? nothing : { events: [events.DrbdCopyMarked.of(id, { node, state: "leaving" })] };
 }
 

@@ -23,7 +23,7 @@ import { volumeJobs } from "../job/state.ts";
 import { writerOf, type Volume, type VolumeRow } from "../volume/state.ts";
 import * as events from "./events.ts";
 import { isAwaited, type CopyState } from "./order.ts";
-import { copyOn, isCurrent, linkTo, peersOf, reportOf, type DrbdCopy, type DrbdSet } from "./state.ts";
+import { copyOn, isCurrent, isLastCurrent, linkTo, peersOf, reportOf, type DrbdCopy, type DrbdSet } from "./state.ts";
 
 type Events = readonly DomainEvent[];
 
@@ -42,7 +42,7 @@ export function reviewDrbd(world: World, volume: Volume): Events {
 }
 
 export const isPresent = (world: World, { node, incarnation }: DrbdCopy): boolean => isResponding(world, node, incarnation);
-const hasLeft = (world: World, { node, incarnation }: DrbdCopy): boolean =>
+export const hasLeft = (world: World, { node, incarnation }: DrbdCopy): boolean =>
   findCandidate(world, node)?.incarnation !== incarnation;
 
 /** Whether the primary's host is proven off, or is no node any more. Its instance's end is proven apart from this. */
@@ -56,7 +56,8 @@ export const promotion = (world: World, id: string, node: string, isForced = fal
 
 function reviewCopy(world: World, { id, row }: Volume, copy: DrbdCopy): DomainEvent | null {
   const { node } = copy;
-  if (hasLeft(world, copy)) return node === row.node ? null : events.DrbdCopyRemoved.of(id, { node });
+  // Without its last current copy the row would forget that the primary's is behind, and the instance would start on that.
+  if (hasLeft(world, copy)) return node === row.node || isLastCurrent(row, node) ? null : events.DrbdCopyRemoved.of(id, { node });
   const own = reportOf(world, row, node);
   if (copy.state === "leaving") return own?.disk === "missing" ? events.DrbdCopyRemoved.of(id, { node }) : null;
   const address = world.get(agents, node)?.row.report?.state.drbd?.address ?? copy.address;

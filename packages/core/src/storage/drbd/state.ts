@@ -32,6 +32,10 @@ export const copiesOf = (row: VolumeRow): number => 1 + peersOf(row).filter(({ t
 export const isCurrent = (world: World, copy: DrbdCopy | undefined): boolean =>
   copy?.state === "current" && !isInherited(world, copy.since);
 
+/** Whether only this node's copy has every acknowledged write. */
+export const isLastCurrent = ({ drbd }: VolumeRow, node: string): boolean =>
+  drbd?.copies.every((copy) => (copy.state === "current") === (copy.node === node)) === true;
+
 /** The node's answer to the volume's present order. */
 export function reportOf(world: World, row: VolumeRow, node: string): DrbdReport | undefined {
   const { stamp, state } = copyOn(row, node)?.report ?? {};

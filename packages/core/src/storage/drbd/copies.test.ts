@@ -1,0 +1,131 @@
+/** What keeps a volume's last good copy. The simulator has neither failing disks nor reboots in turn. */
+import { describe, expect, it } from "vitest";
+import { agents } from "../../cluster/agent/state.ts";
+import { MigrationBench, nodeNames, type NodeName } from "../../maintenance/migration/testing/migration-bench.ts";
+import { memberOf } from "../../testing/rules-bench.ts";
+import { GiB } from "../../workloads/spec/testing/specs.ts";
+import { VolumeBound, VolumeUsed } from "../volume/events.ts";
+import { volumes } from "../volume/state.ts";
+import { volumeDegraded } from "./conditions.ts";
+import * as events from "./events.ts";
+import type { CopyState, DrbdReport } from "./order.ts";
+
+const id = "shop.0.data";
+const limits = { bytesPerSecond: 2 ** 25, maxLatencyMs: 50 };
+const leader = memberOf("n1");
+
+/** The volume's primary is a2, and a3 has a current copy. */
+class Site extends MigrationBench {
+  #sequence = 1_000;
+
+  constructor() {
+    super();
+    this.apply([VolumeBound.of(id, { node: "a2", driver: "drbd", sizeBytes: GiB, tenant: null }), VolumeUsed.of(id, {})]);
+    this.addCopy("a3");
+    this.tell("a2", "usable");
+  }
+
+  get row() {
+    return this.world.get(volumes, id)!.row;
+  }
+
+  get copies(): readonly string[] | undefined {
+    return this.row.drbd?.copies.map(({ node, state }) => `${node} ${state}`);
+  }
+
+  get alert(): string | undefined {
+    const finding = volumeDegraded.check(this.row, id, this.world, this.now);
+    return finding === null || finding === "unknown" ? undefined : finding.summary;
+  }
+
+  /** "ok", or the refusal. */
+  ask(type: string, thing: string, fields: object): string {
+    const decision = this.try({ type, id: thing, ...fields });
+    return "rejected" in decision ? decision.message : "ok";
+  }
+
+  /** To a volume that has one. */
+  addCopy(node: NodeName): void {
+    this.apply([
+      events.DrbdConfigured.of(id, { ...this.#hostOf("a2"), port: 17_000, limits }),
+      events.DrbdCopyAdded.of(id, { node, ...this.#hostOf(node), slot: 1, limits }),
+      events.DrbdCopyAdopted.of(id, { node }),
+    ]);
+    this.mark(node, "current");
+  }
+
+  mark(node: NodeName, state: CopyState): void {
+    this.apply([events.DrbdCopyMarked.of(id, { node, state })]);
+  }
+
+  /** The node reports its disk, and the leader reviews the volume. */
+  tell(node: NodeName, disk: DrbdReport["disk"]): void {
+    const links = nodeNames.flatMap((other) => (other === node ? [] : ({ node: other, state: "in-sync" } as const)));
+    const state = {
+      index: this.row.index,
+      isPrimary: false,
+      needsToBeAlone: false,
+      disk,
+      type: "device",
+      links,
+      fault: null,
+    } as const;
+    const stamp = { epoch: { generation: 1, index: 1 }, boot: "boot", sequence: ++this.#sequence };
+    this.apply([events.DrbdCopyReported.of(id, { node, stamp, state })]);
+    this.reviewVolume();
+  }
+
+  reviewVolume(): void {
+    this.try({ type: "ReviewDrbd", id }, leader);
+  }
+
+  giveUp(node: NodeName): void {
+    this.contact(node, "lost");
+    this.ask("ShutDownAgent", node, { force: true, reason: "burnt" });
+    this.reviewVolume();
+  }
+
+  #hostOf(node: NodeName) {
+    return { incarnation: this.world.get(agents, node)!.row.incarnation, address: `10.0.0.${node[1]}` };
+  }
+}
+
+describe("a silent node's copy", () => {
+  it("is given up while the primary has all the data", () => {
+    const site = new Site();
+    site.contact("a3", "lost");
+    expect([site.ask("RemoveVolumeCopy", id, { node: "a3" }), site.copies, site.alert]).toEqual(["ok", undefined, undefined]);
+  });
+
+  it.for([
+    ["has a failed disk", (site: Site) => site.tell("a2", "missing")],
+    ["is silent too", (site: Site) => site.contact("a2", "lost")],
+  ] as const)("stays while the primary %s", ([, harm]) => {
+    const site = new Site();
+    harm(site);
+    site.contact("a3", "lost");
+    expect(site.ask("RemoveVolumeCopy", id, { node: "a3" })).toContain("must stay");
+    expect(site.copies).toContain("a3 current");
+  });
+});
+
+describe("the only current copy", () => {
+  it("keeps its node from being shut down", () => {
+    const site = new Site();
+    site.tell("a2", "missing");
+    site.ask("DrainAgent", "a3", {});
+    const obeys = site.world.get(agents, "a3")!.row.since.index;
+    const state = { version: "0.6.0", level: 6, running: 0, strays: [], refused: [], obeys };
+    const stamp = { epoch: { generation: 1, index: 1 }, boot: "boot", sequence: 5_000 };
+    site.try({ type: "ReportAgent", id: "a3", stamp, state }, { name: "a3", role: "agent" });
+    expect(site.ask("ShutDownAgent", "a3", {})).toBe(`only a3 has the data of ${id}`);
+  });
+
+  it("stays in the row after its node has left, until a person accepts the loss", () => {
+    const site = new Site();
+    site.tell("a2", "missing");
+    site.giveUp("a3");
+    expect(site.copies).toEqual(["a2 outdated", "a3 current"]);
+    expect([site.ask("RemoveVolumeCopy", id, { node: "a3" }), site.copies]).toEqual(["ok", undefined]);
+  });
+});
