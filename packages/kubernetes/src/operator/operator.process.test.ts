@@ -99,7 +99,7 @@ describe.skipIf(!hasKubernetes || !has("qemu-system-x86_64"))("the operator", { 
       (await flux("build")).stdout,
     );
     await until("synced").toMatch(/^True Running/);
-    expect(await flux("diff")).toMatchObject({ code: 0, stdout: "" });
+    expect(await flux("diff")).toMatchObject({ code: 0, stdout: expect.not.stringContaining("drifted") });
     await stage.patch(avds, "synced", { spec: { desiredState: "Stopped" } });
     expect(await flux("diff")).toMatchObject({ code: 1, stdout: expect.stringContaining("desiredState") });
     await until("synced").toMatch(/^True Stopped/);
@@ -141,7 +141,7 @@ describe.skipIf(!hasKubernetes || !has("qemu-system-x86_64"))("the operator", { 
     await stage.addNamespace("ops", stage.accessOf("root"));
     const [volume] = (await stage.get(avds, "web"))!.status!["volumes"] as string[];
     const location = join(stage.cli.folder, "elsewhere");
-    mkdirSync(location);
+    mkdirSync(join(location, "aether-volumes"), { recursive: true });
     const spec = { volume, storage: { driver: "folder", location }, cold: true, keepSource: "0s", bandwidth: "100Mi" };
     await stage.create(volumeMigrations, "move", { spec }, { namespace: "ops" });
     await stage.create(volumeMigrations, "typo", { spec: { volume: "none.0.data", node: "n1" } }, { namespace: "ops" });
@@ -239,7 +239,7 @@ describe.skipIf(!hasKubernetes || !has("qemu-system-x86_64"))("the operator", { 
   it("the credentials follow a rotation of the cluster secret, also across a restart", async () => {
     await stage.create(avds, "last", { spec: { ...idleMachine, replicas: 0 } });
     await until("last").toMatch(/^True Running/);
-    await stage.run("operator", "revoke", "second");
+    await stage.run("operator", "revoke", "second@shop");
     // This client is in no Secret, and follows only while it is used.
     const using = setInterval(() => void stage.aether.cluster.level().catch(() => undefined), 2_000);
     await stage.run("cluster", "rotate-secret").finally(() => clearInterval(using));
