@@ -51,6 +51,9 @@ spec:
             {{- with .Values.operator.namespace }}
             - --namespace={{ . }}
             {{- end }}
+          env:
+            # V8 would let the young generation grow to 128 MiB under a burst of objects, and keep it.
+            - { name: NODE_OPTIONS, value: --max-semi-space-size=4 }
           ports:
             - { name: health, containerPort: 9440 }
           livenessProbe:

@@ -2,7 +2,7 @@
 import type { MachineShown } from "@aether/core/internal/metal/machine/shapes";
 import { ifFound, isRefused, type Aether } from "../aether/client.ts";
 import { metalProviderId } from "../base/provider-id.ts";
-import { marksOf } from "../deployment/marks.ts";
+import { digestOf, marksOf } from "../deployment/marks.ts";
 import { hasUserData, readUserData, removeUserData } from "../deployment/user-data.ts";
 import type { AetherMachine, MachineSpec } from "../kinds/provider.ts";
 import type { Pass } from "../reconcile/controller.ts";
@@ -10,18 +10,24 @@ import { Interruption, ready, refusalText, stalled, unknown, working, type Outco
 import { topic } from "../reconcile/topics.ts";
 import type { MachineWork, Observation } from "./machine-work.ts";
 
+const claimKey = "aether.infra/claim";
+
 export async function observeBareMetal(
   { pass, prepare }: MachineWork,
   wanted: NonNullable<MachineSpec["bareMetal"]>,
 ): Promise<Observation> {
   const [aether, { metadata, spec }] = [connect(pass), pass.object];
-  const { name, userData } = marksOf(metadata, aether.access());
+  const { name, userData } = claimOf(pass.object, aether);
+  const note = async (): Promise<void> => {
+    if (pass.object.metadata.annotations?.[claimKey] !== name) await pass.patch({ metadata: { annotations: { [claimKey]: name } } });
+  };
   let machine = await ifFound(aether.machineClaims.get(name));
   if (machine === undefined && spec.providerID !== undefined)
     return { outcome: stalled("MachineLost", "its machine was released or retired; delete the Machine") };
   if (machine === undefined) {
     const { secretName, domain } = await prepare();
     const base64 = await readUserData(pass.context.kube, metadata.namespace, { name: secretName });
+    await note();
     if (!(await hasUserData(aether, userData))) await aether.secrets.set(userData, { body: { base64 } });
     await aether.machineClaims.claim(name, {
       body: { class: wanted.class, labels: { ...wanted.labels, ...domain?.labels }, userData },
@@ -29,6 +35,9 @@ export async function observeBareMetal(
     machine = await aether.machineClaims.get(name);
   }
   const node = machine.node ?? machine.name;
+  // An object that was restored from a file finds its claim, but lacks the finalizer and the annotation.
+  await pass.addFinalizer();
+  await note();
   const ip = machine.address === null ? [] : [{ type: "InternalIP", address: machine.address } as const];
   return {
     outcome: describe(machine),
@@ -40,10 +49,10 @@ export async function observeBareMetal(
 
 /** The finalizer stays until the disks are wiped. */
 export async function releaseBareMetal(pass: Pass<AetherMachine>): Promise<Outcome | undefined> {
-  // A tenant has never had a claim, unless the credentials were replaced.
-  if (pass.connect().access().tenant !== undefined && pass.object.status?.node === undefined) return pass.removeFinalizer();
+  if (pass.object.metadata.annotations?.[claimKey] === undefined && pass.object.spec.providerID === undefined)
+    return pass.removeFinalizer();
   const aether = connect(pass);
-  const { name, userData } = marksOf(pass.object.metadata, aether.access());
+  const { name, userData } = claimOf(pass.object, aether);
   const refusal = await ifFound(aether.machineClaims.end(name)).then(
     () => undefined,
     (error: unknown) =>
@@ -53,6 +62,16 @@ export async function releaseBareMetal(pass: Pass<AetherMachine>): Promise<Outco
   if (machine !== undefined) return working("Deleting", refusal ?? waitText(machine), { again: 30_000 });
   await removeUserData(aether, userData);
   return pass.removeFinalizer();
+}
+
+/**
+ * A claim has no owner, so its name is its mark. That holds the person, or an object of this name in another cluster of Kubernetes would wipe
+ * the machine. The annotation keeps the name through a move and new credentials; one that was copied from another object does not count.
+ */
+function claimOf({ metadata }: AetherMachine, aether: Aether): { readonly name: string; readonly userData: string } {
+  const [stem, noted] = [`${marksOf(metadata, aether.access()).name}-`, metadata.annotations?.[claimKey]];
+  const name = noted?.startsWith(stem) === true ? noted : stem + digestOf(aether.access().name);
+  return { name, userData: `kubernetes/${name}/user-data` };
 }
 
 function connect(pass: Pass<AetherMachine>): Aether {

@@ -149,6 +149,7 @@ const nodeStatus: Definition = {
     pool: text("Of its agent."),
     version: text("Of its agent."),
     labels: textMap("Of its agent."),
+    facts: { type: "object", description: "bonds and drbd, as aether site status -o json has them.", "x-kubernetes-preserve-unknown-fields": true },
   },
   columns: { Duty: ".status.duty", Pool: ".status.pool", Version: ".status.version", "Address+": ".status.address" },
 };
@@ -254,6 +255,9 @@ const machineTemplate: Definition = {
   },
 };
 
+/** clusterctl guesses each CRD's plural from its kind, unless it is told that Cluster API never refers to that kind. */
+const unreferenced = { "clusterctl.cluster.x-k8s.io/skip-crd-name-preflight-check": "" };
+
 const customResourceDefinitions: readonly Json[] = [
   define(resources.virtualDeployments, virtualDeployment),
   define(resources.volumeMigrations, volumeMigration),
@@ -311,7 +315,7 @@ function define(resource: Resource, { about, shortName, isGlobal, spec, status, 
   return {
     apiVersion: "apiextensions.k8s.io/v1",
     kind: "CustomResourceDefinition",
-    metadata: { name: `${plural}.${group}`, labels },
+    metadata: { name: `${plural}.${group}`, labels, ...(isGlobal && { annotations: unreferenced }) },
     spec: {
       group,
       names: { ...names, categories: isProvider ? ["aether", "cluster-api"] : ["aether"] },

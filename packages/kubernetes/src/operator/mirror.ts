@@ -11,6 +11,7 @@ import { Interruption, ready, unknown, working, type Outcome } from "../reconcil
 import { topic } from "../reconcile/topics.ts";
 
 type Node = Answer<"nodes", "get">;
+type Site = Answer<"siteStatus", "get">;
 type Outcomes = ReadonlyMap<string, Outcome>;
 
 const [refreshMs, gapMs, alertsMax] = [15_000, 200, 20];
@@ -29,8 +30,10 @@ export function mirrorCluster(context: Context, namespace: string) {
         (after) => aether.nodes.list({ query: { role: "all", after, limit: 1_000 } }),
         (page) => page.nodes.filter(({ left }) => !left),
       );
-      await mirrors.cluster.show(await describeCluster(aether, nodes));
-      await mirrors.nodes.show(new Map(nodes.map((node) => [node.name, describeNode(node)])));
+      const site = await aether.siteStatus.get();
+      const facts = new Map(site.nodes.map((each) => [each.name, each]));
+      await mirrors.cluster.show(await describeCluster(aether, nodes, site));
+      await mirrors.nodes.show(new Map(nodes.map((node) => [node.name, describeNode(node, facts.get(node.name))])));
     } catch (error) {
       if (!(error instanceof Interruption)) throw error;
       if (error.outcome !== undefined) for (const mirror of Object.values(mirrors)) mirror.doubt(error.outcome);
@@ -87,11 +90,12 @@ class Mirror {
   }
 }
 
-async function describeCluster(aether: Aether, nodes: readonly Node[]): Promise<Outcomes> {
+async function describeCluster(aether: Aether, nodes: readonly Node[], { phase, problems }: Site): Promise<Outcomes> {
   const [cluster, { alerts: firing }] = await Promise.all([aether.cluster.get(), aether.alerts.list()]);
   const alerts = firing.filter(({ silenced }) => !silenced).map(({ id, severity, summary }) => ({ id, severity, summary }));
   const silent = nodes.filter(({ contact }) => contact !== "reachable");
   const status = {
+    phase,
     leader: cluster.leader?.node,
     featureLevel: cluster.featureLevel,
     members: nodes.filter(({ roles }) => roles.includes("member")).length,
@@ -102,6 +106,7 @@ async function describeCluster(aether: Aether, nodes: readonly Node[]): Promise<
   const [problem] = [
     ...(cluster.state === "ready" ? [] : ["the cluster is still forming"]),
     ...silent.filter(({ roles }) => roles.includes("member")).map(({ name }) => `member ${name} is not heard`),
+    ...(phase === "degraded" ? problems.map(({ node, text }) => `${node}: ${text}`) : []),
     ...alerts.filter(({ severity }) => severity === "critical").map(({ summary }) => summary),
   ];
   const outcome =
@@ -110,7 +115,7 @@ async function describeCluster(aether: Aether, nodes: readonly Node[]): Promise<
 }
 
 /** A node that is not heard may well run. */
-function describeNode({ name, roles, contact, duty, address, agent }: Node): Outcome {
+function describeNode({ name, roles, contact, duty, address, agent }: Node, facts: Site["nodes"][number] | undefined): Outcome {
   const { class: nodeClass, pool, labels, version } = agent ?? {};
   const status = {
     roles,
@@ -121,6 +126,8 @@ function describeNode({ name, roles, contact, duty, address, agent }: Node): Out
     pool,
     labels,
     version: version ?? undefined,
+    // Without the samples, which change all the time.
+    facts: facts && { bonds: facts.bonds, drbd: facts.drbd },
   };
   const isHeard = contact === "reachable" && (agent?.contact ?? contact) === "reachable";
   return isHeard ? ready("Reachable", "", { status }) : unknown("NotHeard", `see: aether node show ${name}`, { status });

@@ -18,9 +18,6 @@ describe.skipIf(!hasKubernetes || !has("qemu-system-x86_64"))("the operator", { 
     return expect.poll(() => stage.readiness(resource, key), patience);
   };
   const withData = { ...idleMachine, volumes: [{ name: "data", size: "4Mi" }] };
-  /** Its placement and how often that has started: a restart changes one of them. */
-  const startsOf = async (key: string) =>
-    (await stage.workload(key))?.instances.map(({ placement, run, restarts }) => [placement, run, restarts]);
   const eventsOf = (name: string) =>
     kube.kubectl(["-n", "shop", "get", "events", `--field-selector=involvedObject.name=${name}`]);
 
@@ -31,7 +28,7 @@ describe.skipIf(!hasKubernetes || !has("qemu-system-x86_64"))("the operator", { 
     writeFileSync(policy, JSON.stringify({ apiVersion: "audit.k8s.io/v1", kind: "Policy", rules }));
     await stage.start([], { apiServerFlags: [`--audit-policy-file=${policy}`, `--audit-log-path=${audit}`] });
     await stage.setCredentials("aether-system", await stage.addPerson("status", "--role", "viewer"));
-    stage.startOperator();
+    await stage.startOperator();
   }, 600_000);
   afterAll(() => stage.dispose(), 200_000);
 
@@ -65,14 +62,14 @@ describe.skipIf(!hasKubernetes || !has("qemu-system-x86_64"))("the operator", { 
   });
 
   it("scaling restarts nothing, not even after a newer image was uploaded, and nobody else changes the workload", async () => {
-    const [before, disk] = [await startsOf("web"), join(stage.cli.folder, "newer.raw")];
+    const [before, disk] = [await stage.startsOf("web"), join(stage.cli.folder, "newer.raw")];
     writeFileSync(disk, Buffer.alloc(2 ** 21));
     await stage.run("artifact", "upload", disk, "--name", "blank@shop");
     for (const replicas of [2, 1]) {
       await kube.kubectl(["-n", "shop", "scale", "avd/web", `--replicas=${replicas}`]);
       await until("web").toBe(`True Running: ${replicas} of ${replicas} instances are ready`);
     }
-    await expect.poll(() => startsOf("web"), patience).toEqual(before);
+    await expect.poll(() => stage.startsOf("web"), patience).toEqual(before);
     await expect(stage.aether.workloads.remove(stage.workloadName("web"), { body: {} })).rejects.toThrow("belongs to the owner");
   });
 
@@ -127,7 +124,7 @@ describe.skipIf(!hasKubernetes || !has("qemu-system-x86_64"))("the operator", { 
 
   it("the status objects show the cluster and its nodes, whatever others write there", async () => {
     await until("/under-k8s", clusterStatuses).toMatch(/^True Healthy/);
-    expect((await stage.get(clusterStatuses, "/under-k8s"))?.status).toMatchObject({ leader: "n1", nodes: 1, featureLevel: 6 });
+    expect((await stage.get(clusterStatuses, "/under-k8s"))?.status).toMatchObject({ phase: expect.any(String), leader: "n1", nodes: 1, featureLevel: 6 });
     const labels = async () => (await stage.get(nodeStatuses, "/n1"))?.status?.["labels"] as unknown;
     await stage.run("node", "label", "n1", "rack=r7");
     await expect.poll(labels, patience).toEqual({ disk: "ssd", rack: "r7" });
@@ -189,21 +186,21 @@ describe.skipIf(!hasKubernetes || !has("qemu-system-x86_64"))("the operator", { 
   });
 
   it("an object that has merely gone missing deletes nothing, and is reported", async () => {
-    const [{ spec }, before] = [(await stage.get(avds, "synced"))!, await startsOf("synced")];
+    const [{ spec }, before] = [(await stage.get(avds, "synced"))!, await stage.startsOf("synced")];
     await stage.operators.at(-1)?.stop();
     await stage.remove(avds, "synced");
     await stage.patch(avds, "synced", { metadata: { finalizers: [] } });
-    stage.startOperator();
+    await stage.startOperator();
     await expect
       .poll(() => eventsOf("aether-credentials"), patience)
       .toMatch(/Warning +Orphan .* runs on without its object synced/);
     await stage.create(avds, "synced", { spec });
     await until("synced").toMatch(/^True Running/);
-    expect(await startsOf("synced")).toEqual(before);
+    expect(await stage.startsOf("synced")).toEqual(before);
   });
 
   it("new credentials take over what the object had, and those of another tenant or cluster of Kubernetes touch nothing", async () => {
-    const [{ spec }, before] = [(await stage.get(avds, "synced"))!, await startsOf("synced")];
+    const [{ spec }, before] = [(await stage.get(avds, "synced"))!, await stage.startsOf("synced")];
     await stage.setCredentials("shop", stage.accessOf("root"));
     await until("synced").toMatch(/^False CredentialsChanged/);
     await stage.setCredentials("shop", Buffer.from("-----BEGIN CERTIFICATE-----\n"));
@@ -219,10 +216,10 @@ describe.skipIf(!hasKubernetes || !has("qemu-system-x86_64"))("the operator", { 
     await stage.patch(avds, "synced", { metadata: { finalizers: [] } });
     await stage.setCredentials("shop", stage.accessOf("k8s"));
     await stage.create(avds, "synced", { spec: { ...spec, memory: "64Mi" } });
-    stage.startOperator();
+    await stage.startOperator();
     await until("synced").toMatch(/^False Conflict: .* belongs to the owner .*second@shop/);
     await kube.kubectl(["-n", "shop", "delete", "avd/synced"]);
-    expect(await startsOf("synced")).toEqual(before);
+    expect(await stage.startsOf("synced")).toEqual(before);
   });
 
   it("a namespace is deleted with its machines, although its credentials go at the same time", async () => {
@@ -245,7 +242,7 @@ describe.skipIf(!hasKubernetes || !has("qemu-system-x86_64"))("the operator", { 
     await stage.run("cluster", "rotate-secret").finally(() => clearInterval(using));
     expect((await stage.get(secrets, "aether-credentials")) as Secret | undefined).toHaveProperty(["data", "renewed.pem"]);
     await stage.operators.at(-1)?.stop();
-    stage.startOperator();
+    await stage.startOperator();
     await stage.patch(avds, "last", { spec: { priority: 10 } });
     await until("last").toMatch(/^True Running/);
   });

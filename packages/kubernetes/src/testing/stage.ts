@@ -4,9 +4,9 @@ import { once } from "node:events";
 import { readFileSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
 import { Operator } from "@aether/cli/internal/testing/operator";
+import { freePorts } from "@aether/node/internal/agent/delivery/dns/testing/servers";
 import { parseAccess } from "../aether/access.ts";
 import { connectAether, ifFound, type Aether } from "../aether/client.ts";
-import { nodeOptions } from "../base/node-options.ts";
 import { marksOf } from "../deployment/marks.ts";
 import { readyOf, type Status } from "../kinds/resources.ts";
 import type { Written } from "../kube/client.ts";
@@ -15,15 +15,19 @@ import { builtProgram, KubeCluster, type KubeClusterOptions } from "./kube-clust
 
 export const chart = join(import.meta.dirname, "../../chart");
 export const namespaces: Resource = { apiVersion: "v1", kind: "Namespace", plural: "namespaces" };
+const deployments: Resource = { apiVersion: "apps/v1", kind: "Deployment", plural: "deployments" };
 export const patience = { timeout: 120_000, interval: 200 };
 
-const clusterFile = '[cluster]\nname = "{name}"\nsize = 1\n[cloud]\nprovider = "local"\n[local]\nmember_agents = true\n';
+const clusterFile = (size: number): string =>
+  `[cluster]\nname = "{name}"\nsize = ${size}\n[cloud]\nprovider = "local"\n[local]\nmember_agents = true\n`;
 
 /** A machine whose disk is blank: QEMU runs, and nothing boots, so it costs next to nothing. */
 export const idleMachine = { image: "blank", cpu: "100m", memory: "32Mi", stop: { grace: "0s" } };
 
 export interface RunningOperator {
   readonly process: ChildProcess;
+  /** Of its probes. */
+  readonly port: number;
   log(): string;
   stop(signal?: NodeJS.Signals): Promise<void>;
 }
@@ -33,15 +37,21 @@ export type Read = KubeObject<any, Status & Record<string, any>>;
 
 export class Stage {
   readonly kube = new KubeCluster();
-  readonly cli = new Operator("under-k8s", clusterFile);
+  readonly cli: Operator;
   /** As an operator of the whole cluster. */
   aether!: Aether;
   /** Of the chart's service account. */
   kubeconfig = "";
   readonly operators: RunningOperator[] = [];
+  #container = { args: [] as string[], env: [] as { name: string; value: string }[] };
 
-  /** The namespace `shop` has the credentials of the tenant shop, who has the artifact `blank`. `values` are the chart's. */
-  async start(values: readonly string[] = [], options: KubeClusterOptions = {}): Promise<void> {
+  /** `size`: Aether's nodes. */
+  constructor(size = 1) {
+    this.cli = new Operator("under-k8s", clusterFile(size));
+  }
+
+  /** The namespace `shop` has the credentials of the tenant shop, who has the artifact `blank`. `source`: the chart's values, or manifests in its place. */
+  async start(source: readonly string[] | string = [], options: KubeClusterOptions = {}): Promise<void> {
     this.cli.env["AETHER_VM_NETWORK"] = "isolated";
     const disk = join(this.cli.folder, "blank.raw");
     writeFileSync(disk, Buffer.alloc(2 ** 20));
@@ -53,16 +63,12 @@ export class Stage {
     };
     const startKubernetes = async (): Promise<void> => {
       await this.kube.start({ controllers: ["garbagecollector", "namespace"], ...options });
-      const words = [
-        "install",
-        "aether",
-        chart,
-        "--namespace=aether-system",
-        "--create-namespace",
-        ...values.map((each) => `--set=${each}`),
-      ];
-      const { code, stderr } = await this.kube.run("helm", words);
+      const helm = ["install", "aether", chart, "--namespace=aether-system", "--create-namespace"];
+      const { code, stderr } = await (typeof source === "string"
+        ? this.kube.run("kubectl", ["apply", "-f", "-"], source)
+        : this.kube.run("helm", [...helm, ...source.map((each) => `--set=${each}`)]));
       if (code !== 0) throw new Error(stderr);
+      this.#container = (await this.get(deployments, "aether-system/aether-operator"))?.spec.template.spec.containers[0];
       this.kubeconfig = await this.kube.kubeconfigOf("aether-system", "aether-operator");
     };
     await Promise.all([startAether(), startKubernetes()]);
@@ -100,15 +106,18 @@ export class Stage {
       : client.create(secrets, { metadata, data }));
   }
 
-  startOperator(...flags: readonly string[]): RunningOperator {
-    const words = [...nodeOptions, builtProgram, "operator", `--kubeconfig=${this.kubeconfig}`, ...flags];
-    const child = spawn(process.execPath, words, { stdio: ["ignore", "ignore", "pipe"] });
+  /** As its Deployment says, but with a free port. `nodeFlags` are for Node.js. */
+  async startOperator(...nodeFlags: readonly string[]): Promise<RunningOperator> {
+    const [{ args, env }, [port = 0]] = [this.#container, await freePorts(1)];
+    const words = [...nodeFlags, builtProgram, ...args, `--health-port=${port}`, `--kubeconfig=${this.kubeconfig}`];
+    const variables = Object.fromEntries(env.map(({ name, value }) => [name, value]));
+    const child = spawn(process.execPath, words, { stdio: ["ignore", "ignore", "pipe"], env: variables });
     let log = "";
     child.stderr.setEncoding("utf8").on("data", (text: string) => (log += text));
     const stop = async (signal: NodeJS.Signals = "SIGTERM"): Promise<void> => {
       if (child.exitCode === null && child.signalCode === null && child.kill(signal)) await once(child, "exit");
     };
-    const running = { process: child, log: () => log, stop };
+    const running = { process: child, port, log: () => log, stop };
     this.operators.push(running);
     return running;
   }
@@ -146,6 +155,11 @@ export class Stage {
   /** Of an object in a namespace of the tenant shop. */
   workloadName(key: string): string {
     return marksOf(refOf(key), { name: "k8s@shop", tenant: "shop" }).name;
+  }
+
+  /** Its placements and how often they have started: a restart changes one of them. */
+  async startsOf(key: string) {
+    return (await this.workload(key))?.instances.map(({ placement, run, restarts }) => [placement, run, restarts]);
   }
 
   workload(key: string) {

@@ -1,0 +1,221 @@
+/** The rows of Cluster API's contract v1beta2, with the provider installed from clusterctl's components. The tests follow one another. */
+import { writeFileSync } from "node:fs";
+import { join } from "node:path";
+import { setTimeout as sleep } from "node:timers/promises";
+import { fleetIn } from "@aether/core/internal/metal/fleet-file/testing/files";
+import { anInventory } from "@aether/core/internal/metal/hardware/testing/inventories";
+import { fleetWith } from "@aether/core/internal/metal/machine/testing/machine-bench";
+import { makeToken } from "@aether/node/internal/agent/link/keys";
+import { has } from "@aether/node/internal/agent/workloads/runtime/vm/testing/guests";
+import { bootFakeInstaller, type FakeBox } from "@aether/node/internal/metal/installs/testing/fake-installer";
+import { bootFakeSystem } from "@aether/node/internal/metal/installs/testing/fake-system";
+import { afterAll, beforeAll, describe, expect, it, onTestFailed, onTestFinished } from "vitest";
+import { parseAllDocuments } from "yaml";
+import { clusters, machines } from "../kinds/provider.ts";
+import { clusterctlFiles } from "../kinds/release-files.ts";
+import { aetherClusters, aetherClusterTemplates, aetherMachines, aetherMachineTemplates, virtualDeployments as avds } from "../kinds/resources.ts";
+import { secrets } from "../kube/objects.ts";
+import { addCluster, addMachine, bootstrapData, definitions, installClusterApi, moveMachine, ownedBy, virtualMachine } from "../testing/cluster-api.ts";
+import { hasKubernetes } from "../testing/kube-cluster.ts";
+import { patience, Stage, type Read } from "../testing/stage.ts";
+
+const files = clusterctlFiles("0.6.0");
+const filled = (text: string, values: Record<string, string> = {}): string =>
+  text.replaceAll(/\$\{(\w+)(?::=(.*?))?\}/g, (_all, name: string, otherwise?: string) => values[name] ?? otherwise ?? "1");
+
+describe.skipIf(!hasKubernetes || !has("qemu-system-x86_64"))("the Cluster API provider", { timeout: 400_000 }, () => {
+  const stage = new Stage(3);
+  const until = (key: string, resource = aetherMachines) => {
+    onTestFailed(() => console.error(stage.operators.at(-1)?.log().slice(-2_000)));
+    return expect.poll(() => stage.readiness(resource, key), patience);
+  };
+  const statusOf = async (key: string, resource = aetherMachines) => (await stage.get(resource, key))?.status;
+  const pausedOf = (key: string, resource = aetherMachines) =>
+    expect.poll(async () => (await statusOf(key, resource))?.conditions?.find(({ type }) => type === "Paused")?.status, patience);
+  const storedSecrets = async () => (await stage.aether.secrets.list()).secrets.filter(({ state }) => state !== "removed");
+  const endpoint = { host: "192.0.2.10", port: 6443 };
+  /** Long enough for a pass that should not happen. */
+  const settle = () => sleep(1_500);
+
+  beforeAll(async () => {
+    await stage.start(filled(files["infrastructure-components.yaml"]));
+    for (const [node, chassis] of Object.entries({ n1: "c1", n2: "c1", n3: "c2" }))
+      await stage.run("node", "label", node, `chassis=${chassis}`, `slot=${node.slice(1)}`);
+    // The operator may be there before Cluster API is.
+    const operator = await stage.startOperator();
+    await expect.poll(() => operator.log(), patience).toContain("controllers-started");
+    await installClusterApi(stage);
+  }, 600_000);
+  afterAll(() => stage.dispose(), 200_000);
+
+  it.each([aetherClusters, aetherClusterTemplates, aetherMachines, aetherMachineTemplates])(
+    "$kind is namespaced, has a list kind, and is labelled for the contract and for a move",
+    async ({ kind }) => {
+      expect(await stage.get(definitions, `/${kind.toLowerCase()}s.infrastructure.cluster.x-k8s.io`)).toMatchObject({
+        metadata: { labels: { "cluster.x-k8s.io/v1beta2": "v1alpha1", "clusterctl.cluster.x-k8s.io": "" } },
+        spec: { scope: "Namespaced", names: { kind, listKind: `${kind}List` } },
+      });
+    },
+  );
+
+  it("the cluster template's objects are taken, and a template tells its capacity and may change", async () => {
+    const text = filled(files["cluster-template.yaml"], { CLUSTER_NAME: "made", AETHER_MACHINE_IMAGE: "blank", AETHER_NETWORK: "lan" });
+    const own = parseAllDocuments(text).map((each) => each.toJS() as Read).filter(({ kind }) => kind.startsWith("Aether"));
+    await stage.kube.kubectl(["-n", "shop", "create", "-f", "-"], own.map((each) => JSON.stringify(each)).join("\n"));
+    await expect
+      .poll(() => statusOf("made-workers", aetherMachineTemplates), patience)
+      .toEqual({ capacity: { cpu: "2", memory: "4096Mi" }, nodeInfo: { architecture: "amd64", operatingSystem: "linux" } });
+    // As the topology controller finds out whether a template differs.
+    const template = { metadata: { labels: { a: "b" } }, spec: { virtualMachine } };
+    const changed = { ...own.at(-1), spec: { template } };
+    const dryRun = ["-n", "shop", "apply", "--server-side", "--force-conflicts", "--dry-run=server", "-f", "-"];
+    await stage.kube.kubectl(dryRun, JSON.stringify(changed));
+    await stage.create(aetherClusterTemplates, "class", { spec: { template: { spec: {} } } });
+  });
+
+  it("an AetherCluster waits for its owner and an endpoint, and is then provisioned, with chassis or slots as failure domains", async () => {
+    await stage.create(aetherClusters, "one", {});
+    await until("one", aetherClusters).toMatch(/^False WaitingForCluster/);
+    await stage.patch(aetherClusters, "one", { metadata: ownedBy(await addCluster(stage, "shop", false)) });
+    await until("one", aetherClusters).toMatch(/^False WaitingForEndpoint/);
+    expect(await statusOf("one", aetherClusters)).not.toHaveProperty("initialization");
+    await stage.patch(clusters, "one", { spec: { controlPlaneEndpoint: endpoint } });
+    await until("one", aetherClusters).toMatch(/^True Provisioned/);
+    const domains = () => expect.poll(async () => (await statusOf("one", aetherClusters))?.["failureDomains"] as unknown, patience);
+    expect(await statusOf("one", aetherClusters)).toMatchObject({ initialization: { provisioned: true } });
+    await stage.patch(aetherClusters, "one", { spec: { failureDomains: { by: "Slot" } } });
+    await domains().toMatchObject([{ name: "c1-1" }, { name: "c1-2" }, { name: "c2-3" }]);
+    await stage.patch(aetherClusters, "one", { spec: { failureDomains: { by: "None" } } });
+    await domains().toBeUndefined();
+    await stage.patch(aetherClusters, "one", { spec: { failureDomains: null } });
+    await domains().toEqual(["c1", "c2"].map((name) => ({ name, controlPlane: true, attributes: { chassis: name } })));
+  });
+
+  it("an AetherCluster that another manages is left alone", async () => {
+    const metadata = { annotations: { "cluster.x-k8s.io/managed-by": "" }, ...ownedBy((await stage.get(clusters, "one"))!) };
+    await stage.create(aetherClusters, "foreign", { spec: { controlPlaneEndpoint: endpoint } }, metadata);
+    await settle();
+    expect(await statusOf("foreign", aetherClusters)).toEqual({ observedGeneration: -1 });
+  });
+
+  it("an AetherMachine waits for its owner, the infrastructure and the bootstrap data, and then runs in the Machine's domain", async () => {
+    await stage.create(aetherMachines, "alone", { spec: { virtualMachine } });
+    await until("alone").toMatch(/^False WaitingForMachine/);
+    await addMachine(stage, "cp", { virtualMachine }, { failureDomain: "c2", bootstrap: {} });
+    await until("cp").toMatch(/^False WaitingForClusterInfrastructure/);
+    await stage.patch(clusters, "one", { status: { initialization: { infrastructureProvisioned: true } } });
+    await until("cp").toMatch(/^False WaitingForBootstrapData/);
+    expect(await stage.workload("cp")).toBeUndefined();
+    await stage.patch(machines, "cp", { spec: { bootstrap: { dataSecretName: "boot" } } });
+    await until("cp").toMatch(/^True Running/);
+    const host = `${stage.workloadName("cp")}-0`;
+    expect(await stage.get(aetherMachines, "cp")).toMatchObject({
+      spec: { providerID: `aether://vm/${host}` },
+      status: { initialization: { provisioned: true }, failureDomain: "c2", node: "n3", addresses: [{ type: "Hostname", address: host }] },
+    });
+    await expect(stage.patch(aetherMachines, "cp", { spec: { virtualMachine: { cpu: 1 } } })).rejects.toThrow("cannot change");
+  });
+
+  it("its deployment is in the owner chain and has no label of Flux; its root disk is a volume, and its bootstrap data a secret", async () => {
+    const { metadata } = (await stage.get(avds, "cp"))!;
+    expect(metadata.labels).toEqual({ "cluster.x-k8s.io/cluster-name": "one" });
+    expect(metadata.ownerReferences).toMatchObject([{ kind: "AetherMachine", name: "cp" }]);
+    const workload = await stage.workload("cp");
+    expect(workload?.spec.template.volumes).toMatchObject([{ path: "/" }]);
+    expect(JSON.stringify(workload)).toContain(`\${secrets:kubernetes/${workload?.name}/user-data}`);
+    expect(JSON.stringify(workload) + (await stage.run("events", "-o", "json"))).not.toContain("the-join-token");
+    expect(await storedSecrets()).toMatchObject([{ bytes: bootstrapData.length }]);
+  });
+
+  it("machines that name no domain are spread, and one that cannot be made says why", async () => {
+    await Promise.all(["w1", "w2", "w3"].map((name) => addMachine(stage, name)));
+    for (const name of ["w1", "w2", "w3"]) await until(name).toMatch(/^True Running/);
+    const domains = await Promise.all(["cp", "w1", "w2", "w3"].map(async (name) => String((await statusOf(name))?.["failureDomain"])));
+    expect(domains.toSorted()).toEqual(["c1", "c1", "c2", "c2"]);
+    await addMachine(stage, "nowhere", { virtualMachine }, { failureDomain: "c9" });
+    await until("nowhere").toBe("False UnknownFailureDomain: no node is in the failure domain c9; there are c1, c2");
+    await stage.create(secrets, "ignition", { stringData: { value: "{}", format: "ignition" } });
+    await addMachine(stage, "flatcar", { virtualMachine }, { bootstrap: { dataSecretName: "ignition" } });
+    await until("flatcar").toMatch(/^False UserDataInvalid: .*Ignition/);
+  });
+
+  it("a pause holds up even a deletion, and a move restarts nothing, although the bootstrap data is gone", async () => {
+    const before = await stage.startsOf("cp");
+    await stage.patch(aetherMachines, "w1", { metadata: { annotations: { "cluster.x-k8s.io/paused": "" } } });
+    await pausedOf("w1").toBe("True");
+    await pausedOf("cp").toBe("False");
+    await stage.patch(clusters, "one", { spec: { paused: true } });
+    await Promise.all([pausedOf("cp").toBe("True"), pausedOf("cp", avds).toBe("True"), pausedOf("one", aetherClusters).toBe("True")]);
+    for (const name of ["w1", "w2"]) await stage.remove(aetherMachines, name);
+    await stage.remove(secrets, "boot");
+    await moveMachine(stage, "cp", settle);
+    expect([(await stage.workload("w1"))?.state, (await stage.workload("w2"))?.state]).toEqual(["running", "running"]);
+    await stage.patch(clusters, "one", { spec: { paused: null } });
+    await until("cp").toMatch(/^True Running/);
+    expect(await statusOf("cp")).toMatchObject({ initialization: { provisioned: true }, failureDomain: "c2" });
+    expect(await stage.startsOf("cp")).toEqual(before);
+    await until("w2").toBe("gone");
+    expect((await stage.workload("w1"))?.state).toBe("running");
+  });
+
+  it("a virtual machine that is gone is not made again, and deletion ends without it or its Machine, and leaves nothing", async () => {
+    const name = stage.workloadName("w3");
+    await stage.run("fleet", "owner", "remove", `workload/${name}`);
+    await stage.aether.workloads.remove(name, { body: {} }).catch(() => undefined);
+    await stage.patch(aetherMachines, "w1", { metadata: { annotations: null } });
+    await stage.remove(avds, "w3");
+    await until("w3").toMatch(/^False MachineLost/);
+    // The garbage collector deletes an AetherMachine whose Machine is gone.
+    for (const key of ["w3", "cp", "nowhere", "flatcar"]) await stage.remove(machines, key);
+    for (const key of ["w1", "w3", "cp", "nowhere", "flatcar"]) await until(key).toBe("gone");
+    await expect.poll(async () => (await stage.aether.workloads.list()).workloads, patience).toEqual([]);
+    expect(await storedSecrets()).toEqual([]);
+  });
+
+  it("a bare-metal machine is claimed, installed with its bootstrap data, moved, and wiped before its object goes", async () => {
+    const [{ aether }, stopping, system] = [stage, new AbortController(), join(stage.cli.folder, "debian.raw")];
+    onTestFinished(() => stopping.abort());
+    writeFileSync(system, "a system");
+    await stage.run("artifact", "upload", system, "--name", "debian:12");
+    const fleet = fleetWith('labels = { chassis = "m1" }', "runs_workloads = false");
+    const body = { objects: fleetIn(fleet.replace('artifact = "debian:12"', '$&, contents = "cloud-init"')), prune: false };
+    await aether.declarations.apply({ body: { ...body, revision: (await aether.declarations.plan({ body })).revision } });
+    const { clusterId, cas, endpoints: addresses } = aether.access();
+    const token = makeToken(clusterId, cas.join(""));
+    await aether.imageTokens.create({ body: { hash: token.hash } });
+    const [box, orders] = [{ facts: anInventory(1) } as FakeBox, [] as unknown[]];
+    const stopAt = (order: object): boolean => orders.push(order) < 0;
+    const boot = () => bootFakeInstaller(box, { addresses, token: token.text, signal: stopping.signal, stopAt });
+
+    const spec = { bareMetal: { class: "worker" } };
+    await addMachine(stage, "refused", spec);
+    await until("refused").toMatch(/^False Refused: a tenant cannot claim/);
+    await stage.addNamespace("metal", stage.accessOf("root"));
+    await addCluster(stage, "metal", true);
+    await addMachine(stage, "metal/blade", spec);
+    await until("metal/blade").toMatch(/^False Waiting: no machine of class worker is free/);
+    await boot();
+    expect(JSON.stringify(orders)).toContain(Buffer.from(bootstrapData).toString("base64"));
+    const recalled = Promise.withResolvers<void>();
+    const agent = bootFakeSystem(box, addresses, recalled.resolve);
+    onTestFinished(() => agent.stop());
+    await until("metal/blade").toMatch(/^True Running/);
+    const { node, address } = await aether.machines.get("m-000001");
+    const status = { initialization: { provisioned: true }, failureDomain: "m1", addresses: [{ address: node }, { type: "InternalIP", address }] };
+    expect(await stage.get(aetherMachines, "metal/blade")).toMatchObject({ spec: { providerID: `aether://metal/${node}` }, status });
+
+    await stage.patch(clusters, "metal/one", { spec: { paused: true } });
+    await moveMachine(stage, "metal/blade", settle);
+    await stage.setCredentials("metal", await stage.addPerson("target"));
+    await stage.patch(clusters, "metal/one", { spec: { paused: null } });
+    await until("metal/blade").toMatch(/^True Running/);
+
+    await stage.remove(aetherMachines, "metal/blade");
+    await recalled.promise;
+    await agent.stop();
+    await until("metal/blade").toMatch(/^False Deleting/);
+    void boot().catch(() => undefined);
+    await until("metal/blade").toBe("gone");
+    expect([box.system, await storedSecrets(), stage.denials]).toEqual([undefined, [], []]);
+  });
+});
