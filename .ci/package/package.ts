@@ -11,6 +11,7 @@ import { makeMachineBundle } from "./bundle.ts";
 import { listContents } from "./contents.ts";
 import { makeDebianPackage } from "./debian.ts";
 import { findMissingTool, imageArch, makeImage } from "./image.ts";
+import { writeKubernetesFiles } from "./kubernetes.ts";
 import { packNpmPackage } from "./npm.ts";
 import type { Arch } from "./platform.ts";
 
@@ -63,6 +64,7 @@ if (wanted.includes(imageArch)) {
   if (missing === undefined) makeImage(root, version, file, values.quick ? 0 : 6);
   else process.stderr.write(`warning: the image for Kubernetes is left out, because this computer has no ${missing}\n`);
 }
+writeKubernetesFiles(root, version, out);
 const digests = listContents(out, ["."]).replaceAll("  ./", "  ");
 writeFileSync(join(out, "SHA256SUMS"), digests);
 for (const name of digests.matchAll(/ {2}(.+)$/gm)) {

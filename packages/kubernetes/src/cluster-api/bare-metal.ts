@@ -19,7 +19,8 @@ export async function observeBareMetal(
   const [aether, { metadata, spec }] = [connect(pass), pass.object];
   const { name, userData } = claimOf(pass.object, aether);
   const note = async (): Promise<void> => {
-    if (pass.object.metadata.annotations?.[claimKey] !== name) await pass.patch({ metadata: { annotations: { [claimKey]: name } } });
+    if (pass.object.metadata.annotations?.[claimKey] !== name)
+      await pass.patch({ metadata: { annotations: { [claimKey]: name } } });
   };
   let machine = await ifFound(aether.machineClaims.get(name));
   if (machine === undefined && spec.providerID !== undefined)

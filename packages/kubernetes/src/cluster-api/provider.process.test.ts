@@ -13,9 +13,24 @@ import { afterAll, beforeAll, describe, expect, it, onTestFailed, onTestFinished
 import { parseAllDocuments } from "yaml";
 import { clusters, machines } from "../kinds/provider.ts";
 import { clusterctlFiles } from "../kinds/release-files.ts";
-import { aetherClusters, aetherClusterTemplates, aetherMachines, aetherMachineTemplates, virtualDeployments as avds } from "../kinds/resources.ts";
+import {
+  aetherClusters,
+  aetherClusterTemplates,
+  aetherMachines,
+  aetherMachineTemplates,
+  virtualDeployments as avds,
+} from "../kinds/resources.ts";
 import { secrets } from "../kube/objects.ts";
-import { addCluster, addMachine, bootstrapData, definitions, installClusterApi, moveMachine, ownedBy, virtualMachine } from "../testing/cluster-api.ts";
+import {
+  addCluster,
+  addMachine,
+  bootstrapData,
+  definitions,
+  installClusterApi,
+  moveMachine,
+  ownedBy,
+  virtualMachine,
+} from "../testing/cluster-api.ts";
 import { hasKubernetes } from "../testing/kube-cluster.ts";
 import { patience, Stage, type Read } from "../testing/stage.ts";
 
@@ -30,8 +45,12 @@ describe.skipIf(!hasKubernetes || !has("qemu-system-x86_64"))("the Cluster API p
     return expect.poll(() => stage.readiness(resource, key), patience);
   };
   const statusOf = async (key: string, resource = aetherMachines) => (await stage.get(resource, key))?.status;
-  const pausedOf = (key: string, resource = aetherMachines) =>
-    expect.poll(async () => (await statusOf(key, resource))?.conditions?.find(({ type }) => type === "Paused")?.status, patience);
+  const pausedOf = (key: string, resource = aetherMachines) => {
+    return expect.poll(
+      async () => (await statusOf(key, resource))?.conditions?.find(({ type }) => type === "Paused")?.status,
+      patience,
+    );
+  };
   const storedSecrets = async () => (await stage.aether.secrets.list()).secrets.filter(({ state }) => state !== "removed");
   const endpoint = { host: "192.0.2.10", port: 6443 };
   /** Long enough for a pass that should not happen. */
@@ -59,8 +78,14 @@ describe.skipIf(!hasKubernetes || !has("qemu-system-x86_64"))("the Cluster API p
   );
 
   it("the cluster template's objects are taken, and a template tells its capacity and may change", async () => {
-    const text = filled(files["cluster-template.yaml"], { CLUSTER_NAME: "made", AETHER_MACHINE_IMAGE: "blank", AETHER_NETWORK: "lan" });
-    const own = parseAllDocuments(text).map((each) => each.toJS() as Read).filter(({ kind }) => kind.startsWith("Aether"));
+    const text = filled(files["cluster-template.yaml"], {
+      CLUSTER_NAME: "made",
+      AETHER_MACHINE_IMAGE: "blank",
+      AETHER_NETWORK: "lan",
+    });
+    const own = parseAllDocuments(text)
+      .map((each) => each.toJS() as Read)
+      .filter(({ kind }) => kind.startsWith("Aether"));
     await stage.kube.kubectl(["-n", "shop", "create", "-f", "-"], own.map((each) => JSON.stringify(each)).join("\n"));
     await expect
       .poll(() => statusOf("made-workers", aetherMachineTemplates), patience)
@@ -81,7 +106,9 @@ describe.skipIf(!hasKubernetes || !has("qemu-system-x86_64"))("the Cluster API p
     expect(await statusOf("one", aetherClusters)).not.toHaveProperty("initialization");
     await stage.patch(clusters, "one", { spec: { controlPlaneEndpoint: endpoint } });
     await until("one", aetherClusters).toMatch(/^True Provisioned/);
-    const domains = () => expect.poll(async () => (await statusOf("one", aetherClusters))?.["failureDomains"] as unknown, patience);
+    const domains = () => {
+      return expect.poll(async () => (await statusOf("one", aetherClusters))?.["failureDomains"] as unknown, patience);
+    };
     expect(await statusOf("one", aetherClusters)).toMatchObject({ initialization: { provisioned: true } });
     await stage.patch(aetherClusters, "one", { spec: { failureDomains: { by: "Slot" } } });
     await domains().toMatchObject([{ name: "c1-1" }, { name: "c1-2" }, { name: "c2-3" }]);
@@ -111,7 +138,12 @@ describe.skipIf(!hasKubernetes || !has("qemu-system-x86_64"))("the Cluster API p
     const host = `${stage.workloadName("cp")}-0`;
     expect(await stage.get(aetherMachines, "cp")).toMatchObject({
       spec: { providerID: `aether://vm/${host}` },
-      status: { initialization: { provisioned: true }, failureDomain: "c2", node: "n3", addresses: [{ type: "Hostname", address: host }] },
+      status: {
+        initialization: { provisioned: true },
+        failureDomain: "c2",
+        node: "n3",
+        addresses: [{ type: "Hostname", address: host }],
+      },
     });
     await expect(stage.patch(aetherMachines, "cp", { spec: { virtualMachine: { cpu: 1 } } })).rejects.toThrow("cannot change");
   });
@@ -130,7 +162,9 @@ describe.skipIf(!hasKubernetes || !has("qemu-system-x86_64"))("the Cluster API p
   it("machines that name no domain are spread, and one that cannot be made says why", async () => {
     await Promise.all(["w1", "w2", "w3"].map((name) => addMachine(stage, name)));
     for (const name of ["w1", "w2", "w3"]) await until(name).toMatch(/^True Running/);
-    const domains = await Promise.all(["cp", "w1", "w2", "w3"].map(async (name) => String((await statusOf(name))?.["failureDomain"])));
+    const domains = await Promise.all(
+      ["cp", "w1", "w2", "w3"].map(async (name) => String((await statusOf(name))?.["failureDomain"])),
+    );
     expect(domains.toSorted()).toEqual(["c1", "c1", "c2", "c2"]);
     await addMachine(stage, "nowhere", { virtualMachine }, { failureDomain: "c9" });
     await until("nowhere").toBe("False UnknownFailureDomain: no node is in the failure domain c9; there are c1, c2");
@@ -145,7 +179,11 @@ describe.skipIf(!hasKubernetes || !has("qemu-system-x86_64"))("the Cluster API p
     await pausedOf("w1").toBe("True");
     await pausedOf("cp").toBe("False");
     await stage.patch(clusters, "one", { spec: { paused: true } });
-    await Promise.all([pausedOf("cp").toBe("True"), pausedOf("cp", avds).toBe("True"), pausedOf("one", aetherClusters).toBe("True")]);
+    await Promise.all([
+      pausedOf("cp").toBe("True"),
+      pausedOf("cp", avds).toBe("True"),
+      pausedOf("one", aetherClusters).toBe("True"),
+    ]);
     for (const name of ["w1", "w2"]) await stage.remove(aetherMachines, name);
     await stage.remove(secrets, "boot");
     await moveMachine(stage, "cp", settle);
@@ -160,10 +198,14 @@ describe.skipIf(!hasKubernetes || !has("qemu-system-x86_64"))("the Cluster API p
 
   it("a virtual machine that is gone is not made again, and deletion ends without it or its Machine, and leaves nothing", async () => {
     const name = stage.workloadName("w3");
+    const setPause = (key: string, value: "" | null) =>
+      stage.patch(aetherMachines, key, { metadata: { annotations: { "cluster.x-k8s.io/paused": value } } });
+    await setPause("w3", "");
+    await pausedOf("w3", avds).toBe("True");
     await stage.run("fleet", "owner", "remove", `workload/${name}`);
-    await stage.aether.workloads.remove(name, { body: {} }).catch(() => undefined);
-    await stage.patch(aetherMachines, "w1", { metadata: { annotations: null } });
-    await stage.remove(avds, "w3");
+    await stage.aether.workloads.remove(name, { body: {} });
+    await expect.poll(async () => (await stage.workload("w3"))?.state, patience).toBe("removed");
+    for (const key of ["w1", "w3"]) await setPause(key, null);
     await until("w3").toMatch(/^False MachineLost/);
     // The garbage collector deletes an AetherMachine whose Machine is gone.
     for (const key of ["w3", "cp", "nowhere", "flatcar"]) await stage.remove(machines, key);
@@ -201,8 +243,15 @@ describe.skipIf(!hasKubernetes || !has("qemu-system-x86_64"))("the Cluster API p
     onTestFinished(() => agent.stop());
     await until("metal/blade").toMatch(/^True Running/);
     const { node, address } = await aether.machines.get("m-000001");
-    const status = { initialization: { provisioned: true }, failureDomain: "m1", addresses: [{ address: node }, { type: "InternalIP", address }] };
-    expect(await stage.get(aetherMachines, "metal/blade")).toMatchObject({ spec: { providerID: `aether://metal/${node}` }, status });
+    const status = {
+      initialization: { provisioned: true },
+      failureDomain: "m1",
+      addresses: [{ address: node }, { type: "InternalIP", address }],
+    };
+    expect(await stage.get(aetherMachines, "metal/blade")).toMatchObject({
+      spec: { providerID: `aether://metal/${node}` },
+      status,
+    });
 
     await stage.patch(clusters, "metal/one", { spec: { paused: true } });
     await moveMachine(stage, "metal/blade", settle);
@@ -212,7 +261,7 @@ describe.skipIf(!hasKubernetes || !has("qemu-system-x86_64"))("the Cluster API p
 
     await stage.remove(aetherMachines, "metal/blade");
     await recalled.promise;
-    await agent.stop();
+    agent.stop();
     await until("metal/blade").toMatch(/^False Deleting/);
     void boot().catch(() => undefined);
     await until("metal/blade").toBe("gone");

@@ -149,7 +149,11 @@ const nodeStatus: Definition = {
     pool: text("Of its agent."),
     version: text("Of its agent."),
     labels: textMap("Of its agent."),
-    facts: { type: "object", description: "bonds and drbd, as aether site status -o json has them.", "x-kubernetes-preserve-unknown-fields": true },
+    facts: {
+      type: "object",
+      description: "bonds and drbd, as aether site status -o json has them.",
+      "x-kubernetes-preserve-unknown-fields": true,
+    },
   },
   columns: { Duty: ".status.duty", Pool: ".status.pool", Version: ".status.version", "Address+": ".status.address" },
 };

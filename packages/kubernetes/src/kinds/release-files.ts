@@ -29,7 +29,9 @@ export function clusterctlFiles(version: string) {
   });
   return {
     "metadata.yaml": stringify({ apiVersion: "clusterctl.cluster.x-k8s.io/v1alpha3", kind: "Metadata", releaseSeries }),
-    "infrastructure-components.yaml": components.join("").replace("localhost/aether-kubernetes", "${AETHER_IMAGE_REPOSITORY:=$&}"),
+    "infrastructure-components.yaml": components
+      .join("")
+      .replace("localhost/aether-kubernetes", "${AETHER_IMAGE_REPOSITORY:=$&}"),
     "cluster-template.yaml": read("clusterctl/cluster-template.yaml"),
   };
 }

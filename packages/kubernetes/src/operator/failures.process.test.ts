@@ -9,7 +9,9 @@ import { idleMachine, patience, Stage, type RunningOperator } from "../testing/s
 
 describe.skipIf(!hasKubernetes || !has("qemu-system-x86_64"))("an operator under failures", { timeout: 600_000 }, () => {
   const stage = new Stage();
-  const until = (key: string) => expect.poll(() => stage.readiness(avds, key), patience);
+  const until = (key: string) => {
+    return expect.poll(() => stage.readiness(avds, key), patience);
+  };
   const names = async () => (await stage.aether.workloads.list()).workloads.map(({ name }) => name).toSorted();
   const isUp = ({ process }: RunningOperator): boolean => process.exitCode === null && process.signalCode === null;
   const leading = () => stage.operators.filter((each) => isUp(each) && each.log().includes("lease-acquired"));
@@ -48,7 +50,7 @@ describe.skipIf(!hasKubernetes || !has("qemu-system-x86_64"))("an operator under
     const placements = new Set<string>();
     const following = new AbortController();
     const note = ({ events }: { readonly events: readonly unknown[] }): void => {
-      for (const { type, id } of events as { type: string; id: string }[]) if (type.startsWith("Placement")) placements.add(id);
+      for (const { type, id } of events as { type: string; id: string }[]) if (type === "PlacementMade") placements.add(id);
     };
     await new Promise<void>((onOpen) => void stage.aether.follow(onOpen, note, following.signal).catch(() => undefined));
     await addMachine(stage, "m");

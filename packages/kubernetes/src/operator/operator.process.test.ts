@@ -124,7 +124,12 @@ describe.skipIf(!hasKubernetes || !has("qemu-system-x86_64"))("the operator", { 
 
   it("the status objects show the cluster and its nodes, whatever others write there", async () => {
     await until("/under-k8s", clusterStatuses).toMatch(/^True Healthy/);
-    expect((await stage.get(clusterStatuses, "/under-k8s"))?.status).toMatchObject({ phase: expect.any(String), leader: "n1", nodes: 1, featureLevel: 6 });
+    expect((await stage.get(clusterStatuses, "/under-k8s"))?.status).toMatchObject({
+      phase: expect.any(String),
+      leader: "n1",
+      nodes: 1,
+      featureLevel: 6,
+    });
     const labels = async () => (await stage.get(nodeStatuses, "/n1"))?.status?.["labels"] as unknown;
     await stage.run("node", "label", "n1", "rack=r7");
     await expect.poll(labels, patience).toEqual({ disk: "ssd", rack: "r7" });

@@ -36,7 +36,12 @@ export async function addCluster(stage: Stage, namespace: string, isProvisioned:
 }
 
 /** A Machine of that Cluster and its AetherMachine. `wanted` goes into the Machine's spec. */
-export async function addMachine(stage: Stage, key: string, spec: object = { virtualMachine }, wanted: object = {}): Promise<void> {
+export async function addMachine(
+  stage: Stage,
+  key: string,
+  spec: object = { virtualMachine },
+  wanted: object = {},
+): Promise<void> {
   const [name = "", namespace = "shop"] = key.split("/").toReversed();
   const metadata = { namespace, labels: { [clusterNameLabel]: "one", "kustomize.toolkit.fluxcd.io/name": "git" } };
   const own = { clusterName: "one", bootstrap: { dataSecretName: "boot" }, ...wanted };
@@ -64,6 +69,11 @@ export async function moveMachine(stage: Stage, key: string, between: () => Prom
   let owner: Read | undefined;
   for (const [resource, { metadata, spec }] of copies) {
     const { name, namespace, labels, annotations, finalizers } = metadata;
-    owner = await stage.create(resource, name, { spec }, { namespace, labels, annotations, finalizers, ...(owner && ownedBy(owner)) });
+    owner = await stage.create(
+      resource,
+      name,
+      { spec },
+      { namespace, labels, annotations, finalizers, ...(owner && ownedBy(owner)) },
+    );
   }
 }

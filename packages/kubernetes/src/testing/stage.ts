@@ -4,7 +4,7 @@ import { once } from "node:events";
 import { readFileSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
 import { Operator } from "@aether/cli/internal/testing/operator";
-import { freePorts } from "@aether/node/internal/agent/delivery/dns/testing/servers";
+import { freePorts } from "@aether/node/internal/delivery/dns/testing/servers";
 import { parseAccess } from "../aether/access.ts";
 import { connectAether, ifFound, type Aether } from "../aether/client.ts";
 import { marksOf } from "../deployment/marks.ts";
