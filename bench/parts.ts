@@ -13,6 +13,7 @@ import { measureFailover } from "./failover.ts";
 import { measureFencing } from "./fencing/measure.ts";
 import { measureGrowth } from "./growth.ts";
 import { measureGuards } from "./guards.ts";
+import { measureOperator } from "./kubernetes/measure.ts";
 import { measureLists } from "./lists.ts";
 import { measureMachines } from "./machines/measure.ts";
 import { measureRollouts } from "./rollouts/measure.ts";
@@ -137,6 +138,14 @@ export const parts: readonly Part[] = [
     quickMinutes: 1,
     scene: null,
     measure: measureSites,
+  }),
+  part({
+    name: "operator",
+    about: "the operator for Kubernetes: latencies, 1,000 objects, memory, idle writes (needs npm run test:tools)",
+    minutes: 3,
+    quickMinutes: 1,
+    scene: null,
+    measure: measureOperator,
   }),
   part({
     name: "telemetry",

@@ -10,6 +10,7 @@ import type { MachinesData } from "./machines/tables.ts";
 import type { RolloutsData } from "./rollouts/tables.ts";
 import type { DashboardData } from "./dashboard/tables.ts";
 import type { SitesData } from "./sites/tables.ts";
+import type { OperatorData } from "./kubernetes/tables.ts";
 import type { SecretsData } from "./secrets/tables.ts";
 import type { TelemetryData } from "./telemetry/tables.ts";
 import type { StartupData } from "./startup/figures.ts";
@@ -244,6 +245,7 @@ export interface Results {
   readonly startup: StartupData;
   readonly secrets: SecretsData;
   readonly sites: SitesData;
+  readonly operator: OperatorData;
   readonly telemetry: TelemetryData;
   readonly fencing: FencingData;
   readonly names: NamesData;

@@ -5,8 +5,8 @@ export const kubernetesSuites: readonly Suite[] = [
   {
     name: "kubernetes",
     about: "the operator, the Cluster API provider and the CSI driver, against a real API server",
-    process: ["packages/kubernetes/src"],
-    covers: ["packages/kubernetes", "packages/core/src/sources", "packages/core/src/workloads/file"],
+    process: ["packages/kubernetes/src", ".ci/package/kubernetes.process.test.ts"],
+    covers: ["packages/kubernetes", ".ci/package/kubernetes.ts", "packages/core/src/sources", "packages/core/src/workloads/file"],
   },
   {
     name: "csi",

@@ -12,7 +12,6 @@ import { idleMachine, namespaces, patience, Stage } from "../testing/stage.ts";
 describe.skipIf(!hasKubernetes || !has("qemu-system-x86_64"))("the operator", { timeout: 400_000 }, () => {
   const stage = new Stage();
   const { kube } = stage;
-  const audit = join(kube.folder, "audit.log");
   const until = (key: string, resource = avds) => {
     onTestFailed(() => console.error(stage.operators.at(-1)?.log().slice(-3_000)));
     return expect.poll(() => stage.readiness(resource, key), patience);
@@ -22,11 +21,7 @@ describe.skipIf(!hasKubernetes || !has("qemu-system-x86_64"))("the operator", { 
     kube.kubectl(["-n", "shop", "get", "events", `--field-selector=involvedObject.name=${name}`]);
 
   beforeAll(async () => {
-    const policy = join(kube.folder, "audit.json");
-    const users = ["system:serviceaccount:aether-system:aether-operator"];
-    const rules = [{ level: "Metadata", users, verbs: ["create", "update", "patch", "delete"], omitStages: ["RequestReceived"] }];
-    writeFileSync(policy, JSON.stringify({ apiVersion: "audit.k8s.io/v1", kind: "Policy", rules }));
-    await stage.start([], { apiServerFlags: [`--audit-policy-file=${policy}`, `--audit-log-path=${audit}`] });
+    await stage.start();
     await stage.setCredentials("aether-system", await stage.addPerson("status", "--role", "viewer"));
     await stage.startOperator();
   }, 600_000);
@@ -139,6 +134,15 @@ describe.skipIf(!hasKubernetes || !has("qemu-system-x86_64"))("the operator", { 
     await until("/ghost", nodeStatuses).toBe("gone");
   });
 
+  it("the tutorial's object runs", async () => {
+    const page = readFileSync(join(import.meta.dirname, "../../../../docs/start/machines-from-kubernetes.md"), "utf8");
+    const small = (/```yaml\n(.*?)```/s.exec(page)?.[1] ?? "").replace("name: web", "name: tutorial").replace("8Gi", "4Mi");
+    await kube.kubectl(["apply", "-f", "-"], `${small.replace("debian", "blank").replace("1Gi", "32Mi")}  stop: { grace: 0s }`);
+    await until("tutorial").toMatch(/^True Running/);
+    expect(await kube.kubectl(["-n", "shop", "get", "avd/tutorial", "-o", "wide"])).toMatch(/ n1 +\S+:\d+ +tutorial-\w+ /);
+    await kube.kubectl(["-n", "shop", "delete", "avd/tutorial"]);
+  });
+
   it("a migration moves a volume once, and its spec cannot change", async () => {
     await stage.addNamespace("ops", stage.accessOf("root"));
     const [volume] = (await stage.get(avds, "web"))!.status!["volumes"] as string[];
@@ -161,9 +165,7 @@ describe.skipIf(!hasKubernetes || !has("qemu-system-x86_64"))("the operator", { 
 
   it("nothing is written while nothing changes, and a stop by hand is reported", async () => {
     const writes = async () => ({
-      kubernetes: readFileSync(audit, "utf8")
-        .split("\n")
-        .filter((line) => !line.includes("/leases")).length,
+      kubernetes: stage.countWrites(),
       aether: (await stage.workload("web"))?.version,
     });
     await sleep(3_000);

@@ -11,7 +11,7 @@ import { marksOf } from "../deployment/marks.ts";
 import { readyOf, type Status } from "../kinds/resources.ts";
 import type { Written } from "../kube/client.ts";
 import { secrets, type KubeObject, type Resource } from "../kube/objects.ts";
-import { builtProgram, KubeCluster, type KubeClusterOptions } from "./kube-cluster.ts";
+import { builtProgram, KubeCluster } from "./kube-cluster.ts";
 
 export const chart = join(import.meta.dirname, "../../chart");
 export const namespaces: Resource = { apiVersion: "v1", kind: "Namespace", plural: "namespaces" };
@@ -43,6 +43,7 @@ export class Stage {
   /** Of the chart's service account. */
   kubeconfig = "";
   readonly operators: RunningOperator[] = [];
+  readonly #auditLog = join(this.kube.folder, "audit.log");
   #container = { args: [] as string[], env: [] as { name: string; value: string }[] };
 
   /** `size`: Aether's nodes. */
@@ -51,7 +52,7 @@ export class Stage {
   }
 
   /** The namespace `shop` has the credentials of the tenant shop, who has the artifact `blank`. `source`: the chart's values, or manifests in its place. */
-  async start(source: readonly string[] | string = [], options: KubeClusterOptions = {}): Promise<void> {
+  async start(source: readonly string[] | string = []): Promise<void> {
     this.cli.env["AETHER_VM_NETWORK"] = "isolated";
     const disk = join(this.cli.folder, "blank.raw");
     writeFileSync(disk, Buffer.alloc(2 ** 20));
@@ -62,7 +63,12 @@ export class Stage {
       this.aether = connectAether(parseAccess(await this.addPerson("root"), "root"));
     };
     const startKubernetes = async (): Promise<void> => {
-      await this.kube.start({ controllers: ["garbagecollector", "namespace"], ...options });
+      const policy = join(this.kube.folder, "audit.json");
+      const users = ["system:serviceaccount:aether-system:aether-operator"];
+      const rules = [{ level: "Metadata", users, verbs: ["create", "update", "patch", "delete"], omitStages: ["RequestReceived"] }];
+      writeFileSync(policy, JSON.stringify({ apiVersion: "audit.k8s.io/v1", kind: "Policy", rules }));
+      const apiServerFlags = [`--audit-policy-file=${policy}`, `--audit-log-path=${this.#auditLog}`];
+      await this.kube.start({ controllers: ["garbagecollector", "namespace"], apiServerFlags });
       const helm = ["install", "aether", chart, "--namespace=aether-system", "--create-namespace"];
       const { code, stderr } = await (typeof source === "string"
         ? this.kube.run("kubectl", ["apply", "-f", "-"], source)
@@ -120,6 +126,11 @@ export class Stage {
     const running = { process: child, port, log: () => log, stop };
     this.operators.push(running);
     return running;
+  }
+
+  /** Of all operators to Kubernetes, without those to the Lease. */
+  countWrites(): number {
+    return readFileSync(this.#auditLog, "utf8").split("\n").filter((line) => line !== "" && !line.includes("/leases")).length;
   }
 
   /** The lines in which Kubernetes has refused any operator something. */
