@@ -31,14 +31,14 @@ describe.skipIf(!existsSync(programs.helm))("a release's files for Kubernetes", 
     expect(read("aether-operator-0.7.1.yaml")).toContain("localhost/aether-kubernetes:0.7.1");
   });
 
-  it("so are clusterctl's components, with one namespace, the provider's label and one variable", () => {
+  it("so are clusterctl's components, with one namespace, the provider's label and nothing that reads as a variable", () => {
     const text = read("infrastructure-aether/v0.7.1/infrastructure-components.yaml");
-    expect(text.match(/\$[^\s"]*/g)).toEqual(["${AETHER_IMAGE_REPOSITORY:=localhost/aether-kubernetes}:0.7.1"]);
+    expect(text).not.toContain("$");
     const labelled = [namespace, ...rendered(true)].map(({ metadata, ...rest }: Manifest) => ({
       ...rest,
       metadata: { ...metadata, labels: { ...metadata.labels, "cluster.x-k8s.io/provider": "infrastructure-aether" } },
     }));
-    expect(objectsIn(text.replace(/\$\{\w+:=(.*?)\}/, "$1")), stale).toEqual(labelled);
+    expect(objectsIn(text), stale).toEqual(labelled);
     expect(text).toContain("- name: manager\n");
   });
 

@@ -35,7 +35,7 @@ import { hasKubernetes } from "../testing/kube-cluster.ts";
 import { patience, Stage, type Read } from "../testing/stage.ts";
 
 const files = clusterctlFiles("0.6.0");
-const filled = (text: string, values: Record<string, string> = {}): string =>
+const filled = (text: string, values: Record<string, string>): string =>
   text.replaceAll(/\$\{(\w+)(?::=(.*?))?\}/g, (_all, name: string, otherwise?: string) => values[name] ?? otherwise ?? "1");
 
 describe.skipIf(!hasKubernetes || !has("qemu-system-x86_64"))("the Cluster API provider", { timeout: 400_000 }, () => {
@@ -57,7 +57,7 @@ describe.skipIf(!hasKubernetes || !has("qemu-system-x86_64"))("the Cluster API p
   const settle = () => sleep(1_500);
 
   beforeAll(async () => {
-    await stage.start(filled(files["infrastructure-components.yaml"]));
+    await stage.start(files["infrastructure-components.yaml"]);
     for (const [node, chassis] of Object.entries({ n1: "c1", n2: "c1", n3: "c2" }))
       await stage.run("node", "label", node, `chassis=${chassis}`, `slot=${node.slice(1)}`);
     // The operator may be there before Cluster API is.

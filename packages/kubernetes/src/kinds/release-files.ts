@@ -29,9 +29,8 @@ export function clusterctlFiles(version: string) {
   });
   return {
     "metadata.yaml": stringify({ apiVersion: "clusterctl.cluster.x-k8s.io/v1alpha3", kind: "Metadata", releaseSeries }),
-    "infrastructure-components.yaml": components
-      .join("")
-      .replace("localhost/aether-kubernetes", "${AETHER_IMAGE_REPOSITORY:=$&}"),
+    // The image is no variable: clusterctl parses it also where it substitutes nothing, and has its own overrides.
+    "infrastructure-components.yaml": components.join(""),
     "cluster-template.yaml": read("clusterctl/cluster-template.yaml"),
   };
 }
