@@ -25,22 +25,46 @@ export async function measureOperator({ options: { quick } }: Stage): Promise<Op
     await stage.setCredentials("aether-system", await stage.addPerson("status", "--role", "viewer"));
     const operator = await stage.startOperator();
     const seen = await watchBoth(stage, ending.signal);
-    await msUntil("the operator", () => seen.informer.synced, () => operator.log().includes("controllers-started"));
+    await msUntil(
+      "the operator",
+      () => seen.informer.synced,
+      () => operator.log().includes("controllers-started"),
+    );
 
     const objects = quick ? 100 : 1_000;
     const names = Array.from({ length: objects }, (_, at) => `burst-${at}`).values();
     const create = async (): Promise<void> => {
       for (const name of names) await stage.create(avds, name, { spec: waiting });
     };
-    const burstMs = await msUntil("the burst", () => Promise.all(Array.from({ length: 8 }, create)), () => seen.settled.size === objects);
+    const burstMs = await msUntil(
+      "the burst",
+      () => Promise.all(Array.from({ length: 8 }, create)),
+      () => seen.settled.size === objects,
+    );
 
     const [applyMs, statusMs] = [new Array<number>(), new Array<number>()];
     for (let round = 0; round < (quick ? 10 : 100); round++) {
       const [name, workload] = [`one-${round}`, stage.workloadName(`one-${round}`)];
       const state = (): unknown => seen.informer.get({ namespace: "shop", name })?.status?.["state"];
-      applyMs.push(await msUntil(name, () => stage.create(avds, name, { spec: waiting }), () => seen.things.has(workload)));
-      await msUntil(name, () => Promise.resolve(), () => seen.settled.has(name));
-      statusMs.push(await msUntil(name, () => stage.aether.workloads.stop(workload), () => state() === "stopped"));
+      applyMs.push(
+        await msUntil(
+          name,
+          () => stage.create(avds, name, { spec: waiting }),
+          () => seen.things.has(workload),
+        ),
+      );
+      await msUntil(
+        name,
+        () => Promise.resolve(),
+        () => seen.settled.has(name),
+      );
+      statusMs.push(
+        await msUntil(
+          name,
+          () => stage.aether.workloads.stop(workload),
+          () => state() === "stopped",
+        ),
+      );
     }
 
     // The last events of Kubernetes are still being written, ten a second.

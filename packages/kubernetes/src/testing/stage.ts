@@ -65,7 +65,9 @@ export class Stage {
     const startKubernetes = async (): Promise<void> => {
       const policy = join(this.kube.folder, "audit.json");
       const users = ["system:serviceaccount:aether-system:aether-operator"];
-      const rules = [{ level: "Metadata", users, verbs: ["create", "update", "patch", "delete"], omitStages: ["RequestReceived"] }];
+      const rules = [
+        { level: "Metadata", users, verbs: ["create", "update", "patch", "delete"], omitStages: ["RequestReceived"] },
+      ];
       writeFileSync(policy, JSON.stringify({ apiVersion: "audit.k8s.io/v1", kind: "Policy", rules }));
       const apiServerFlags = [`--audit-policy-file=${policy}`, `--audit-log-path=${this.#auditLog}`];
       await this.kube.start({ controllers: ["garbagecollector", "namespace"], apiServerFlags });
@@ -130,7 +132,9 @@ export class Stage {
 
   /** Of all operators to Kubernetes, without those to the Lease. */
   countWrites(): number {
-    return readFileSync(this.#auditLog, "utf8").split("\n").filter((line) => line !== "" && !line.includes("/leases")).length;
+    return readFileSync(this.#auditLog, "utf8")
+      .split("\n")
+      .filter((line) => line !== "" && !line.includes("/leases")).length;
   }
 
   /** The lines in which Kubernetes has refused any operator something. */
