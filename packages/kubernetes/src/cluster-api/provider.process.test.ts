@@ -9,7 +9,7 @@ import { makeToken } from "@aether/node/internal/agent/link/keys";
 import { has } from "@aether/node/internal/agent/workloads/runtime/vm/testing/guests";
 import { bootFakeInstaller, type FakeBox } from "@aether/node/internal/metal/installs/testing/fake-installer";
 import { bootFakeSystem } from "@aether/node/internal/metal/installs/testing/fake-system";
-import { afterAll, beforeAll, describe, expect, it, onTestFailed, onTestFinished } from "vitest";
+import { afterAll, beforeAll, describe, expect, it, onTestFailed, onTestFinished, vi } from "vitest";
 import { parseAllDocuments } from "yaml";
 import { clusters, machines } from "../kinds/provider.ts";
 import { clusterctlFiles } from "../kinds/release-files.ts";
@@ -62,7 +62,7 @@ describe.skipIf(!hasKubernetes || !has("qemu-system-x86_64"))("the Cluster API p
       await stage.run("node", "label", node, `chassis=${chassis}`, `slot=${node.slice(1)}`);
     // The operator may be there before Cluster API is.
     const operator = await stage.startOperator();
-    await expect.poll(() => operator.log(), patience).toContain("controllers-started");
+    await vi.waitUntil(() => operator.log().includes("controllers-started"), patience);
     await installClusterApi(stage);
   }, 600_000);
   afterAll(() => stage.dispose(), 200_000);

@@ -1,6 +1,6 @@
 /** Kills of the operator, two replicas, and an API server that restarts. Aether's log is the witness of what was made and removed. */
 import { has } from "@aether/node/internal/agent/workloads/runtime/vm/testing/guests";
-import { afterAll, beforeAll, describe, expect, it } from "vitest";
+import { afterAll, beforeAll, describe, expect, it, vi } from "vitest";
 import { aetherMachines, virtualDeployments as avds } from "../kinds/resources.ts";
 import { leases } from "../kube/objects.ts";
 import { addCluster, addMachine, installClusterApi } from "../testing/cluster-api.ts";
@@ -24,7 +24,7 @@ describe.skipIf(!hasKubernetes || !has("qemu-system-x86_64"))("an operator under
     await addCluster(stage, "shop", true);
     const first = await stage.startOperator();
     await stage.create(avds, "bystander", { spec: idleMachine });
-    await until("bystander").toMatch(/^True Running/);
+    await vi.waitUntil(async () => (await stage.readiness(avds, "bystander")).startsWith("True"), patience);
     bystander = await stage.startsOf("bystander");
     await first.stop();
   }, 600_000);

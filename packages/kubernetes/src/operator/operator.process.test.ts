@@ -246,7 +246,7 @@ describe.skipIf(!hasKubernetes || !has("qemu-system-x86_64"))("the operator", { 
     await stage.run("operator", "revoke", "second@shop");
     // This client is in no Secret, and follows only while it is used.
     const using = setInterval(() => void stage.aether.cluster.level().catch(() => undefined), 2_000);
-    await stage.run("cluster", "rotate-secret").finally(() => clearInterval(using));
+    await stage.run("cluster", "rotate-secret", "--yes").finally(() => clearInterval(using));
     expect((await stage.get(secrets, "aether-credentials")) as Secret | undefined).toHaveProperty(["data", "renewed.pem"]);
     await stage.operators.at(-1)?.stop();
     await stage.startOperator();
