@@ -156,7 +156,7 @@ describe.skipIf(!hasKubernetes || !has("qemu-system-x86_64"))("the Cluster API p
     expect(workload?.spec.template.volumes).toMatchObject([{ path: "/" }]);
     expect(JSON.stringify(workload)).toContain(`\${secrets:kubernetes/${workload?.name}/user-data}`);
     expect(JSON.stringify(workload) + (await stage.run("events", "-o", "json"))).not.toContain("the-join-token");
-    expect(await storedSecrets()).toMatchObject([{ bytes: bootstrapData.length }]);
+    expect(await storedSecrets()).toMatchObject([{ usedBy: [`workload ${workload?.name}`] }]);
   });
 
   it("machines that name no domain are spread, and one that cannot be made says why", async () => {
@@ -202,7 +202,7 @@ describe.skipIf(!hasKubernetes || !has("qemu-system-x86_64"))("the Cluster API p
       stage.patch(aetherMachines, key, { metadata: { annotations: { "cluster.x-k8s.io/paused": value } } });
     await setPause("w3", "");
     await pausedOf("w3", avds).toBe("True");
-    await stage.run("fleet", "owner", "remove", `workload/${name}`);
+    await stage.run("fleet", "owner", "remove", `workload/${name}`, "--yes");
     await stage.aether.workloads.remove(name, { body: {} });
     await expect.poll(async () => (await stage.workload("w3"))?.state, patience).toBe("removed");
     for (const key of ["w1", "w3"]) await setPause(key, null);
@@ -218,7 +218,7 @@ describe.skipIf(!hasKubernetes || !has("qemu-system-x86_64"))("the Cluster API p
     const [{ aether }, stopping, system] = [stage, new AbortController(), join(stage.cli.folder, "debian.raw")];
     onTestFinished(() => stopping.abort());
     writeFileSync(system, "a system");
-    await stage.run("artifact", "upload", system, "--name", "debian:12");
+    await stage.run("artifact", "upload", system, "--name", "debian", "--version", "12");
     const fleet = fleetWith('labels = { chassis = "m1" }', "runs_workloads = false");
     const body = { objects: fleetIn(fleet.replace('artifact = "debian:12"', '$&, contents = "cloud-init"')), prune: false };
     await aether.declarations.apply({ body: { ...body, revision: (await aether.declarations.plan({ body })).revision } });
