@@ -1,7 +1,7 @@
 /** Profiles and the fleet view on a member. A module of its own, because it has an endpoint on the port for agents. */
 import { fleetRoutes } from "@aether/core/internal/sites/fleet/routes";
 import { clientTls } from "../base/pki/tls.ts";
-import { submitCommand } from "../cluster/gateway/operations.ts";
+import { submitAsMember } from "../cluster/gateway/operations.ts";
 import { makePeerHttp } from "../cluster/member/peer-http.ts";
 import { defineModule } from "../cluster/module-contract.ts";
 import type { ClusterServices } from "../cluster/module.ts";
@@ -21,7 +21,7 @@ const [peerMs, peerLimits] = [1_000, { replyBytesMax: 8 * 1024 * 1024, connectio
 
 export const fleetModule = defineModule({
   start: (s: ClusterServices & Pick<AuctionPorts, "askAgents">) => {
-    const { daemon, store, member, node, timers } = s;
+    const { daemon, store, member, timers } = s;
     const now = (): number => Math.floor(daemon.clock.now());
     const http = makePeerHttp(clientTls(daemon.tls, { clusterId: s.cluster.id }), undefined, peerLimits);
     const heartbeats = new Heartbeats({
@@ -38,14 +38,13 @@ export const fleetModule = defineModule({
       },
     });
     const [authorities, sealer] = [announcedAuthorities(daemon.tls, store), makeSealer(s)];
-    const asked = { caller: { name: node, role: "member" }, requestKey: null, ifMatch: null } as const;
     const intake = new Intake({
       store,
       heartbeats,
       now,
       hasLeader: () => store.role.leader !== 0,
       ca: () => pemOf(authorities()),
-      submit: (command) => submitCommand(s.operations, asked, command).then((done) => ("rejected" in done ? done : null)),
+      submit: (command) => submitAsMember(s.operations, command).then((done) => ("rejected" in done ? done : null)),
     });
     return {
       gives: { fleet: { heartbeats, seal: sealer.seal } },

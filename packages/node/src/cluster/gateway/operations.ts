@@ -57,6 +57,10 @@ export async function submitCommand(d: OperationDeps, asked: Asked, input: Comma
   return written(await d.gateway.settle({ command, actor: asked.caller, request }, writeDeadlineMs));
 }
 
+/** For a command that this member issues in its own name. */
+export const submitAsMember = (d: OperationDeps, command: Command): Promise<Written | Rejection> =>
+  submitCommand(d, { caller: { name: d.node, role: "member" }, requestKey: null, ifMatch: null }, command);
+
 const written = (a: Answer): Written | Rejection => {
   if (!a.ok) return a.rejection;
   const { index, version, changed, replayed } = a;

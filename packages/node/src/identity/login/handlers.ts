@@ -3,7 +3,7 @@ import { reject } from "@aether/core/internal/kernel/command";
 import { EndLogins } from "@aether/core/internal/identity/login/commands";
 import { loginRoutes, oidcRoutes } from "@aether/core/internal/identity/login/routes";
 import { loginIdOf } from "@aether/core/internal/kernel/person";
-import { submitCommand, type OperationDeps } from "../../cluster/gateway/operations.ts";
+import { submitAsMember, type OperationDeps } from "../../cluster/gateway/operations.ts";
 import { identityOf } from "../../base/pki/guard.ts";
 import { handle, type Handler } from "../../cluster/server/handler.ts";
 import { checkProvider } from "./check.ts";
@@ -20,7 +20,6 @@ export const loginHandlers: readonly Handler<OperationDeps & Pick<LoginParts, "l
     if (id === undefined)
       return reject("conflict", `${name} has an access file, not a login`, "see: aether context remove --help");
     // Submitted as this member, because viewers may issue no command.
-    const asked = { caller: { name: d.node, role: "member" }, requestKey: null, ifMatch: null } as const;
-    return submitCommand(d, asked, EndLogins.unparsed(id, { issue, reason: "logout" }));
+    return submitAsMember(d, EndLogins.unparsed(id, { issue, reason: "logout" }));
   }),
 ];

@@ -17,7 +17,7 @@ import { providerOf } from "@aether/core/internal/identity/login/provider";
 import type { Session } from "@aether/core/internal/identity/login/state";
 import { PersonRole } from "@aether/core/internal/identity/operator/events";
 import { errorText } from "@aether/core/internal/kernel/text/error-text";
-import { readPoint, submitCommand, type OperationDeps } from "../../cluster/gateway/operations.ts";
+import { readPoint, submitAsMember, type OperationDeps } from "../../cluster/gateway/operations.ts";
 import { sendProblem } from "../../base/http/problem.ts";
 import type { ClusterCa } from "../../base/pki/cluster-ca.ts";
 import { authenticate, authorizationUrl, beginDeviceFlow } from "./flows.ts";
@@ -106,7 +106,7 @@ export class LoginService {
   }
 
   async #certify(request: typeof CertificateRequest.Type, from: string): Promise<LoginSteps["certificate"]["answer"]> {
-    const { cluster, node, tls } = this.#p;
+    const { cluster, tls } = this.#p;
     const key = parsePublicKey(request.publicKey);
     // The proof can be redeemed only once. So the quorum and the CA are checked first: a member that cannot finish must leave it to another.
     const [provider, discovery] = await this.#provider();
@@ -118,12 +118,7 @@ export class LoginService {
     const grant = chooseGrant(provider.grants, account, groups, request);
     if ("rejected" in grant) throw new LoginRefused(grant.reason, grant.message, grant.hint);
     const id = hash("sha256", `${issuer}\n${subject}`).slice(0, 10);
-    const asked = { caller: { name: node, role: "member" }, requestKey: null, ifMatch: null } as const;
-    const written = await submitCommand(
-      this.#p,
-      asked,
-      RecordLogin.unparsed(id, { issuer, clientId, subject, account, grant, from }),
-    );
+    const written = await submitAsMember(this.#p, RecordLogin.unparsed(id, { issuer, clientId, subject, account, grant, from }));
     if ("rejected" in written) throw new LoginRefused(written.reason, written.message, written.hint);
     // A member refuses a login that it has not applied, and the person's next command may come here.
     await readPoint(this.#p, "linearizable");

@@ -11,7 +11,7 @@ import { identityOf } from "../../base/pki/guard.ts";
 import { reissue } from "../../base/pki/reissue.ts";
 import { checkValidity } from "../../base/pki/validity.ts";
 import { handle, type Handler } from "../../cluster/server/handler.ts";
-import { readPoint, submitCommand, type Asked, type OperationDeps } from "../../cluster/gateway/operations.ts";
+import { readPoint, submitAsMember, submitCommand, type Asked, type OperationDeps } from "../../cluster/gateway/operations.ts";
 
 interface Deps extends OperationDeps {
   readonly cluster: { readonly id: string };
@@ -57,9 +57,8 @@ async function renew(o: Deps, socket: TLSSocket): Issued {
   if (theCluster(o.store.world)?.row.featureLevel === 1) return { index, certificate };
   const { name, role, issue = 0 } = identityOf(socket);
   const until = new X509Certificate(certificate).validToDate.getTime();
-  const asked = { caller: { name: o.node, role: "member" }, requestKey: null, ifMatch: null } as const;
   // The route admits operators and viewers only.
-  const written = await submitCommand(o, asked, RecordCertificate.unparsed(name, { role: role as PersonRole, issue, until }));
+  const written = await submitAsMember(o, RecordCertificate.unparsed(name, { role: role as PersonRole, issue, until }));
   if ("rejected" in written) return written;
   return { index: written.index, certificate };
 }

@@ -16,7 +16,7 @@ import { dashboards, isValid, type DashboardRow } from "@aether/core/internal/id
 import { reject, type Command, type Rejection } from "@aether/core/internal/kernel/command";
 import type { Stored } from "@aether/core/internal/kernel/world";
 import type { PersonRole } from "@aether/core/internal/kernel/person";
-import { submitCommand, type OperationDeps } from "../../cluster/gateway/operations.ts";
+import { submitAsMember, type OperationDeps } from "../../cluster/gateway/operations.ts";
 import { StrangerLimits } from "../../identity/login/limits.ts";
 
 /** What a certificate says of its holder. */
@@ -142,7 +142,7 @@ export class Sessions {
     return store.applied >= index;
   }
 
-  #submit(command: Command): ReturnType<typeof submitCommand> {
-    return submitCommand(this.#p, { caller: { name: this.#p.node, role: "member" }, requestKey: null, ifMatch: null }, command);
+  #submit(command: Command): ReturnType<typeof submitAsMember> {
+    return submitAsMember(this.#p, command);
   }
 }

@@ -9,7 +9,7 @@ import { siteProfileRoutes } from "@aether/core/internal/sites/profile/routes";
 import { profileId } from "@aether/core/internal/sites/profile/state";
 import { isBidAnswer } from "@aether/core/internal/workloads/bid/answer";
 import { bidTopic, bidVersion, noReservation, type Announcement } from "@aether/core/internal/workloads/bid/protocol";
-import { readPoint, submitCommand, type OperationDeps } from "../../cluster/gateway/operations.ts";
+import { readPoint, submitAsMember, type OperationDeps } from "../../cluster/gateway/operations.ts";
 import { handle, type Handler } from "../../cluster/server/handler.ts";
 import { bidRulesOf } from "../../workloads/scheduler/announcement.ts";
 import type { AuctionPorts } from "../../workloads/scheduler/controller.ts";
@@ -28,8 +28,7 @@ export const profileHandlers: readonly Handler<Parts>[] = [
   handle(adopt, async (p: Parts, { payload, caller }) => {
     const lacks = await findLacks(p, payload);
     if ("rejected" in lacks) return lacks;
-    const asked = { caller: { name: p.node, role: "member" }, requestKey: null, ifMatch: null } as const;
-    return submitCommand(p, asked, AdoptSiteProfile.unparsed(profileId, { ...payload, by: caller.name, lacks }));
+    return submitAsMember(p, AdoptSiteProfile.unparsed(profileId, { ...payload, by: caller.name, lacks }));
   }),
 ];
 

@@ -17,7 +17,7 @@ import { holderOfNumber } from "@aether/core/internal/cluster/member/state";
 import type { EventStore } from "@aether/store/internal/types";
 import { errorText } from "@aether/core/internal/kernel/text/error-text";
 import { DigestMismatch, NoRoom } from "../../agent/workloads/artifacts/folder.ts";
-import { readPoint, submitCommand } from "../../cluster/gateway/operations.ts";
+import { readPoint, submitAsMember } from "../../cluster/gateway/operations.ts";
 import type { ArtifactService } from "./service.ts";
 
 /** Takes an upload as far as it can go now. */
@@ -95,7 +95,7 @@ async function record(
   { bytes, tag }: UploadRequest,
   caller: Identity,
 ): Promise<Upload | Rejection> {
-  const { store, node, clock } = service.parts;
+  const { store, clock } = service.parts;
   // The rule refuses a `heldAt` that is too far behind the log's time. That time stands still while it is ahead of the clock, so the later
   // of the two counts.
   const heldAt = Math.floor(Math.max(clock(), store.moment().at));
@@ -108,11 +108,7 @@ async function record(
   if (!isQuorum(store, copies, ["held"])) return { state: "copying", received: bytes, copies };
   if (tag !== undefined) {
     const command = TagArtifact.of(digest, { bytes, tag, heldAt, by: `${caller.role}:${caller.name}` });
-    const written = await submitCommand(
-      service.parts,
-      { caller: { role: "member", name: node }, requestKey: null, ifMatch: null },
-      command,
-    );
+    const written = await submitAsMember(service.parts, command);
     if ("rejected" in written) return written;
   }
   return { state: "stored", received: bytes, copies };
