@@ -125,17 +125,24 @@ export class KernelDevice implements Device {
     if (found === undefined && wanted === undefined) throw noData(id);
     if (found !== undefined && wanted !== undefined) checkType(id, found.type, wanted.type);
     const isTooSmall = (found?.bytes ?? 0) < wholeMiB(wanted?.sizeBytes ?? 0);
-    if (isTooSmall || (await this.#notes.values("seed")).length > 0) {
+    const isSeed = (await this.#notes.values("seed")).length > 0;
+    // New metadata would forget that the data is incomplete.
+    if (found !== undefined && !isSeed) await this.#attachUsable();
+    if (isTooSmall || isSeed) {
       await this.takeDownOnlyCopy();
       await lvm.provide(dataOf(id), wanted?.sizeBytes ?? 0, wanted?.type ?? "device");
       await this.#makeMetadata();
+      await this.#attach(0);
     }
-    if (((await this.read())?.disk ?? "missing") === "missing") await this.#attach(0);
-    const [state, isSeed] = [await this.read(), (await this.#notes.values("seed")).length > 0];
-    if (state?.disk !== "usable" && !isSeed)
-      throw new Error(`DRBD calls this copy of ${id} ${state?.disk}; restore a backup, or choose another node's copy`);
-    if (state?.isPrimary !== true) await this.perform({ do: "promote", isAlone: true, epoch: null });
+    if ((await this.read())?.isPrimary !== true) await this.perform({ do: "promote", isAlone: true, epoch: null });
     await this.#notes.set("seed", null);
+  }
+
+  async #attachUsable(): Promise<void> {
+    if (((await this.read())?.disk ?? "missing") === "missing") await this.#attach(0);
+    const disk = (await this.read())?.disk;
+    if (disk !== "usable")
+      throw new Error(`DRBD calls this copy of ${this.#id} ${disk}; restore a backup, or choose another node's copy`);
   }
 
   /** Before its logical volume is replaced or grows. */
