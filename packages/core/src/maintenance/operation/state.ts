@@ -13,6 +13,8 @@ export interface OperationRow extends Omit<typeof OperationRequested.Type, "type
   readonly approved: { readonly at: number; readonly by: string } | null;
   /** Where two people must approve: the first, and then both. */
   readonly approvals?: readonly { readonly at: number; readonly by: string }[];
+  /** Of the entry with the first of these. */
+  readonly firstApprovalIndex?: number;
   readonly paused: { readonly by: string; readonly reason: string } | null;
   /** The wave that runs or soaks, from 0. */
   readonly wave: number;
@@ -50,7 +52,8 @@ export function evolveOperation(
     case "OperationApproved": {
       const approval = { at, by: actor.name };
       // A member that starts an operation for a file is no person.
-      if (event.isFirst === true) return { ...row, approvals: actor.role === "operator" ? [approval] : [] };
+      if (event.isFirst === true)
+        return { ...row, approvals: actor.role === "operator" ? [approval] : [], firstApprovalIndex: index };
       return { ...row, approved: approval, ...(row.approvals && { approvals: [...row.approvals, approval] }) };
     }
     case "OperationPaused":

@@ -99,6 +99,18 @@ describe("an operation that needs two people", () => {
     expect([bench.approve("bob"), bench.approve("ops")]).toEqual(["unapproved", "completed"]);
   });
 
+  it("does not count an approval again when its name gets new access", () => {
+    const bench = started("bob", "mallory");
+    const replaceBob = (by: string): void => {
+      bench.must({ type: "RevokeOperator", id: "bob" }, as(by));
+      bench.add(`bob<${by}`);
+    };
+    replaceBob("mallory");
+    bench.approve("bob");
+    replaceBob("ops");
+    expect([bench.approve("mallory"), bench.approve("bob")]).toEqual(["unapproved", "completed"]);
+  });
+
   it("is refused where there is only one operator", () => {
     expect(new Bench().start(risky, request)).toMatchObject({ reason: "forbidden", hint: /aether operator add NAME/ });
   });

@@ -47,9 +47,20 @@ function whySamePerson(world: World, first: string, second: string, index: numbe
   return isMadeFor(other, one) || isMadeFor(one, other) ? "one has issued the other's access since the request" : null;
 }
 
-/** Those who have approved so far, and still have access. */
-export const approversOf = (world: World, { approvals = [] }: OperationRow): readonly string[] =>
-  approvals.flatMap(({ by }) => (operatorOf(world, by)?.revoked || personOf(world, by) === null ? [] : by));
+/**
+ * Whether another key may have this name than at `index`. A row does not tell which event was its last, so a renewal counts too.
+ * Bootstrap's issue is given only once.
+ */
+function mayBeReissued(world: World, name: string, index: number): boolean {
+  const stored = world.get(operators, name);
+  return stored !== undefined && stored.row.issue > 0 && stored.index > index;
+}
+
+/** Those who have approved so far, and still have the access with which they did. */
+export const approversOf = (world: World, { approvals = [], firstApprovalIndex = 0 }: OperationRow): readonly string[] =>
+  approvals.flatMap(({ by }) =>
+    operatorOf(world, by)?.revoked || mayBeReissued(world, by, firstApprovalIndex) || personOf(world, by) === null ? [] : by,
+  );
 
 /** Why `name` cannot be the second who approves, or null. */
 export function secondApproverRefusal(world: World, id: string, row: OperationRow, name: string): Rejection | null {
