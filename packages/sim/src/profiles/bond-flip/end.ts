@@ -106,6 +106,7 @@ export class End {
         this.#p.onArm(this);
         return host.write(() => this.#setNote(note));
       },
+      syncNote: async () => undefined,
       command: (operation, command) => host.write(() => (this.#command = { operation, command })),
       startTrial: async () => this.#startTrial(),
       killTrial: async () => void (this.trial = null),

@@ -5,7 +5,7 @@ import { constants, existsSync, readFileSync } from "node:fs";
 import { access, rm, statfs } from "node:fs/promises";
 import { isIPv6 } from "node:net";
 import { dirname, join } from "node:path";
-import { errnoOf, listFolder, readIfThere, writeAtomically } from "@aether/cloud/internal/local/durable-file";
+import { errnoOf, listFolder, readIfThere, syncFolder, writeAtomically } from "@aether/cloud/internal/local/durable-file";
 import { bondFault, type FlipOrder } from "@aether/core/internal/sites/bond-flip/protocol";
 import type { Bond } from "@aether/core/internal/sites/facts/events";
 import { readBonds } from "../../../host/bonds.ts";
@@ -37,6 +37,7 @@ export async function openFlipSteps(host: OperationHost): Promise<FlipSteps> {
     boot,
     readNote: () => readNote(folder),
     saveNote: (note) => saveNote(folder, note),
+    syncNote: () => syncFolder(folder),
     command: (operation, command) => writeAtomically(join(folder, commandFile), `${operation} ${command}`),
     startTrial: () => processes.start("trial", { words: [...host.program, "bond-trial", folder] }),
     killTrial: () => processes.kill("trial"),

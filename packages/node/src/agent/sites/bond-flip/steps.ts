@@ -12,6 +12,8 @@ export interface FlipPorts extends Pick<AgentPorts, "clock" | "log" | "boot"> {
   readonly signal: AbortSignal;
   readonly readNote: () => Promise<FlipNote | null>;
   readonly saveNote: (note: FlipNote) => Promise<void>;
+  /** Makes the note that was read survive a power cut. A note can be read before its writer has done so. */
+  readonly syncNote: () => Promise<void>;
   readonly command: (operation: string, command: FlipCommand) => Promise<void>;
   /** Does nothing while the trial's process runs. */
   readonly startTrial: () => Promise<void>;
@@ -106,6 +108,8 @@ export class FlipSteps implements StepHandler<FlipOrder> {
 
   async #verdictOnTrial({ phase, probe, replicated }: FlipNote): Promise<StepResult | string> {
     if (phase !== "verified") return "it flips, and tests the link";
+    // The coordinator may commit on this report, and a participant that boots with an earlier note would go back alone.
+    await this.#p.syncNote();
     return replicationFault(await this.#p.readDrbd(), replicated) ?? { ...done, facts: probe };
   }
 
