@@ -3,6 +3,7 @@ import { mkdtempSync, readdirSync, readFileSync, rmSync, writeFileSync } from "n
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { afterEach, beforeEach, expect, it, vi } from "vitest";
+import { buildFilter } from "../drivers/lvm-command.ts";
 import { LvmDriver } from "../drivers/lvm.ts";
 import { KernelDevice } from "./kernel-device.ts";
 
@@ -33,4 +34,25 @@ it("does not take an incomplete copy for whole when it is to grow", async () => 
   await expect(device.promoteOnlyCopy({ sizeBytes: 2 ** 25, type: "device" })).rejects.toThrow("inconsistent");
   expect(calls()).not.toMatch(/lvextend|create-md|primary/);
   expect(readdirSync(folder, { recursive: true }).join()).not.toContain("seed");
+});
+
+it("keeps LVM from scanning DRBD's devices", async () => {
+  vi.stubEnv("AETHER_DRBD", "10.0.0.1");
+  install("lvm", "if [ $1 = lvmconfig ]; then echo '  Configuration node devices/global_filter not found' >&2; exit 5; fi");
+  await new LvmDriver("data").has(id);
+  expect(calls()).toContain('lvm lvs --config devices/global_filter=["r|^/dev/drbd|","r|^/dev/block/147:|"] --noheadings');
+});
+
+it.for([
+  ['"r|/dev/zd.*|"', '"r|/dev/zd.*|"'],
+  ['["a|/dev/sd[ab]|","r|.*|"]', '"a|/dev/sd[ab]|","r|.*|"'],
+])("keeps the host's own filter %s", async ([own, patterns]) => {
+  install("lvm", `echo 'global_filter=${own}'`);
+  expect(await buildFilter()).toBe(`devices/global_filter=["r|^/dev/drbd|","r|^/dev/block/147:|",${patterns}]`);
+});
+
+it("leaves LVM's filter alone on a node whose DRBD is not Aether's", async () => {
+  install("lvm", "");
+  await new LvmDriver("data").has(id);
+  expect(calls()).not.toContain("config");
 });

@@ -19,6 +19,7 @@ import {
   type Room,
   type Snapshot,
 } from "./content.ts";
+import { lvm } from "./lvm-command.ts";
 import { checkType, copyDevice, wholeMiB } from "./shape.ts";
 
 interface LogicalVolume {
@@ -32,7 +33,6 @@ interface LogicalVolume {
   readonly isInvalid: boolean;
 }
 
-const lvm = (...words: readonly string[]) => runTool("lvm", words);
 const report = (command: "lvs" | "vgs", columns: string, of: string) =>
   lvm(command, "--noheadings", "--units", "b", "--separator", "|", "--options", columns, of);
 const numbersOf = async (...asked: Parameters<typeof report>) => (await report(...asked)).split("|").map(Number.parseFloat);
