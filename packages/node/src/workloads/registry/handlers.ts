@@ -1,8 +1,10 @@
 import { isLoopback } from "@aether/cloud/internal/http/endpoints";
 import { reject } from "@aether/core/internal/kernel/command";
 import { tenantOf } from "@aether/core/internal/kernel/tenancy";
+import type { World } from "@aether/core/internal/kernel/world";
 import { imageRoutes } from "@aether/core/internal/workloads/secret/image-routes";
 import { loginPath } from "@aether/core/internal/workloads/secret/registry-login";
+import { secrets } from "@aether/core/internal/workloads/secret/state";
 import { readPoint, type OperationDeps } from "../../cluster/gateway/operations.ts";
 import { handle, type Handler } from "../../cluster/server/handler.ts";
 import type { MemberSecrets } from "../secrets/service.ts";
@@ -22,8 +24,14 @@ export const imageHandlers: readonly Handler<OperationDeps & { readonly secrets:
       const { host } = parseImageName(query.image);
       if (tenantOf(caller) !== undefined && isLoopback(new URL(`https://${host}`)))
         return reject("forbidden", "a member asks no registry on its own machine for a tenant", "name the image by its digest");
-      // Without this, whoever may read could send a member to any host.
       const path = loginPath(host, tenant);
+      if (tenantOf(caller) !== undefined && !isSetByOperator(d.store.world, path))
+        return reject(
+          "forbidden",
+          `a member asks ${host} for a tenant only if an operator of the cluster has set ${path}`,
+          `run \`podman login ${host}\` on this computer, or name the image by its digest`,
+        );
+      // Without this, whoever may read could send a member to any host.
       if ((await readLogin(d.secrets, path)) === null)
         return reject("not_found", `the cluster has no login for ${host}`, `aether secret set ${path} -`);
       return { reference: await resolveImage(d.secrets, query.image, tenant, AbortSignal.timeout(resolveMs)) };
@@ -33,3 +41,9 @@ export const imageHandlers: readonly Handler<OperationDeps & { readonly secrets:
     }
   }),
 ];
+
+/** A tenant's people can store a login for any host, and no tenant chooses where a member connects. Who wrote to an outside store is unknown. */
+function isSetByOperator(world: World, path: string): boolean {
+  const change = world.get(secrets, path)?.row.changes[0];
+  return change?.action === "set" && tenantOf({ name: change.by }) === undefined;
+}
