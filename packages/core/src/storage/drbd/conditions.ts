@@ -1,5 +1,5 @@
 /** What can be wrong with a volume's DRBD copies. */
-import type { Condition } from "../../kernel/condition.ts";
+import type { Condition, Finding } from "../../kernel/condition.ts";
 import type { World } from "../../kernel/world.ts";
 import { volumes, type VolumeRow } from "../volume/state.ts";
 import { isPrimaryOff } from "./review.ts";
@@ -9,13 +9,13 @@ const volumesAt = (world: World, node: string) => world.by(volumes, "is", `drbd/
 
 export const volumeDegraded: Condition<VolumeRow> = {
   name: "volume-degraded",
-  about: "a synchronous copy of a volume is behind, or has diverged",
+  about: "a synchronous copy of a volume is behind, has diverged, or was lost with its node",
   severity: "warning",
   forMs: 60_000,
   wokenBy: { fence: volumesAt, agent: volumesAt },
   check(row, id, world) {
     const why = whyDegraded(world, { row });
-    if (why === null) return null;
+    if (why === null) return findLoss(id, row);
     const [summary, peers] = [`volume ${id}: ${why}`, peersOf(row)];
     const urgent = { severity: "critical", needsPerson: true } as const;
     if (isPrimaryOff(world, row) && !peers.some((copy) => isCurrent(world, copy)))
@@ -30,3 +30,12 @@ export const volumeDegraded: Condition<VolumeRow> = {
     return { ...urgent, summary, next };
   },
 };
+
+function findLoss(id: string, { wanted, driver, lostCopies: [node] = [] }: VolumeRow): Finding | null {
+  if (node === undefined || wanted !== "kept" || driver !== "drbd") return null;
+  return {
+    summary: `volume ${id}: its copy on ${node} was lost with that node`,
+    next: { when: "to add another", command: `aether site replicate ${id}` },
+    needsPerson: true,
+  };
+}

@@ -129,3 +129,16 @@ describe("the only current copy", () => {
     expect([site.ask("RemoveVolumeCopy", id, { node: "a3" }), site.copies]).toEqual(["ok", undefined]);
   });
 });
+
+describe("a copy that is lost with its node", () => {
+  it.for([
+    ["another is adopted", (site: Site) => site.addCopy("a1")],
+    ["a person does without it", (site: Site) => site.ask("RemoveVolumeCopy", id, { node: "a3" })],
+  ] as const)("raises an alert until %s", ([, end]) => {
+    const site = new Site();
+    site.giveUp("a3");
+    expect([site.copies, site.alert]).toEqual([undefined, `volume ${id}: its copy on a3 was lost with that node`]);
+    end(site);
+    expect(site.alert).toBeUndefined();
+  });
+});

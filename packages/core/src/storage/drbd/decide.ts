@@ -22,7 +22,11 @@ export const drbdRules = [
     return volume === undefined ? nothing : { events: reviewDrbd(world, volume) };
   }),
   ResyncVolumeCopy.decidedBy((world, { id, node }) => withPeer(world, id, node, orderResync)),
-  RemoveVolumeCopy.decidedBy((world, { id, node }) => withPeer(world, id, node, orderRemoval)),
+  RemoveVolumeCopy.decidedBy((world, { id, node }) => {
+    const row = world.get(volumes, id)?.row;
+    const isLost = row?.lostCopies?.includes(node) === true && copyOn(row, node) === undefined;
+    return isLost ? { events: [events.DrbdCopyRemoved.of(id, { node })] } : withPeer(world, id, node, orderRemoval);
+  }),
 ];
 
 const showHint = (id: string): string => `see: aether volume show ${id}`;

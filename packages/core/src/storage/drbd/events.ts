@@ -53,8 +53,12 @@ export const DrbdCopyReported = defineEvent({
 export const DrbdVerificationOrdered = defineEvent({ ...sixth, type: "DrbdVerificationOrdered", fields: { node } });
 /** Its trial is over. */
 export const DrbdCopyAdopted = defineEvent({ ...sixth, type: "DrbdCopyAdopted", fields: { node } });
-/** It is deleted, or given up with its node. */
-export const DrbdCopyRemoved = defineEvent({ ...sixth, type: "DrbdCopyRemoved", fields: { node } });
+/** It is deleted or given up. `isLost`: it counted, and nobody has asked for that; its node has left. */
+export const DrbdCopyRemoved = defineEvent({
+  ...sixth,
+  type: "DrbdCopyRemoved",
+  fields: { node, isLost: Schema.optionalKey(Schema.Literal(true)) },
+});
 export const DrbdHandoverOrdered = defineEvent({
   ...sixth,
   type: "DrbdHandoverOrdered",

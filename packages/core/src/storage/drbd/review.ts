@@ -56,8 +56,12 @@ export const promotion = (world: World, id: string, node: string, isForced = fal
 
 function reviewCopy(world: World, { id, row }: Volume, copy: DrbdCopy): DomainEvent | null {
   const { node } = copy;
-  // Without its last current copy the row would forget that the primary's is behind, and the instance would start on that.
-  if (hasLeft(world, copy)) return node === row.node || isLastCurrent(row, node) ? null : events.DrbdCopyRemoved.of(id, { node });
+  if (hasLeft(world, copy)) {
+    // Without its last current copy the row would forget that the primary's is behind, and the instance would start on that.
+    if (node === row.node || isLastCurrent(row, node)) return null;
+    const hasCounted = copy.trial === undefined && copy.state !== "leaving";
+    return events.DrbdCopyRemoved.of(id, { node, ...(hasCounted && { isLost: true }) });
+  }
   const own = reportOf(world, row, node);
   if (copy.state === "leaving") return own?.disk === "missing" ? events.DrbdCopyRemoved.of(id, { node }) : null;
   const address = world.get(agents, node)?.row.report?.state.drbd?.address ?? copy.address;

@@ -71,7 +71,8 @@ export function evolveDrbd(row: VolumeRow, event: DrbdEvent, { index, at }: Even
       drbd: { port, type: null, copies: [own], limits, handover: null, secondPrimary: null, isForced: false },
     };
   }
-  const { drbd, ...rest } = row;
+  const { drbd, ...rest } = withLostCopies(row, event);
+  if (event.type === "DrbdCopyRemoved" && copyOn(row, event.node) === undefined) return { ...rest, ...(drbd && { drbd }) };
   if (drbd === undefined) throw new Error(`${event.type} of volume ${event.id}, which has one copy`);
   const next = evolveSet(drbd, event, row.node, index);
   const changed = { ...rest, ...(next.copies.length > 1 && { drbd: next }) };
@@ -79,6 +80,14 @@ export function evolveDrbd(row: VolumeRow, event: DrbdEvent, { index, at }: Even
   if (event.type !== "DrbdPromoted") return { ...changed, index };
   const promoted = { epoch: { generation: event.generation, index }, from: row.node, at, lossMs: event.isForced ? null : 0 };
   return { ...changed, index, node: event.node, promoted };
+}
+
+function withLostCopies({ lostCopies: before = [], ...row }: VolumeRow, event: DrbdEvent): VolumeRow {
+  let lostCopies = event.type === "DrbdCopyAdopted" ? before.slice(1) : before;
+  if (event.type === "DrbdCopyRemoved" && event.isLost === true) lostCopies = [...before, event.node];
+  else if (event.type === "DrbdCopyRemoved" && copyOn(row, event.node) === undefined)
+    lostCopies = before.filter((node) => node !== event.node);
+  return { ...row, ...(lostCopies.length > 0 && { lostCopies }) };
 }
 
 function evolveSet(set: DrbdSet, event: Exclude<DrbdEvent, { type: "DrbdConfigured" }>, primary: string, index: number): DrbdSet {

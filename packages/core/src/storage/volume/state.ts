@@ -51,6 +51,8 @@ export interface VolumeRow extends Binding, Pick<VolumeOrder, "wanted" | "index"
   } | null;
   /** Its synchronous copies, if it has more than one. */
   readonly drbd?: DrbdSet;
+  /** The nodes that have left with a synchronous copy, until another is adopted or a person does without. */
+  readonly lostCopies?: readonly string[];
   /** Why the last copy failed, or why there is no replica. */
   readonly fault: string | null;
   /** The copies of earlier replicas are not needed. */
