@@ -122,6 +122,7 @@ export class End {
     return {
       oldPrimary: link.bondOf(this).active,
       files: [{ path: "bond0", before: this.file, after: `${to} ${primary}` }],
+      routes: [],
       facts: { addresses: [`10.77.0.${link.ends.indexOf(this) + 1}/24`], manager: "systemd-networkd", files: ["bond0"] },
     };
   }
@@ -173,6 +174,7 @@ export class End {
       saveNote: (note) => write(() => this.#setNote(note)),
       command: () => (this.#command?.operation === operation ? this.#command.command : null),
       readBond: async () => link.bondOf(this),
+      readRoutes: async () => [],
       prepare: async (mode, primary) => async () => {
         const { flaw } = link;
         const ms = this.#draw.between(20, 200);

@@ -24,6 +24,8 @@ export interface FlipNote {
   /** The active port of an active-backup bond. Both ends must go back to the same cable, or nothing passes. */
   readonly oldPrimary: string | null;
   readonly files: readonly ConfigFile[];
+  /** The static routes over the bond before the flip, as `ip route` takes them. Each change of the mode puts them back. */
+  readonly routes: readonly string[];
   /** The DRBD resources that replicated before the flip, and so must after it. */
   readonly replicated: readonly string[];
   readonly phase: Phase;

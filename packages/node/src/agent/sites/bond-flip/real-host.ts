@@ -16,7 +16,7 @@ import { bootId } from "../../workloads/runtime/processes.ts";
 import { DrbdReader } from "../facts/drbd-reader.ts";
 import { planBootConfig, writeConfigFile } from "./boot-config.ts";
 import { flipFolder, readNote, saveNote, type FlipCommand } from "./note.ts";
-import { deviceTowards, prepareChange, readDevices } from "./running-mode.ts";
+import { deviceTowards, prepareChange, readDevices, readRoutes } from "./running-mode.ts";
 import { FlipSteps, type FlipPorts } from "./steps.ts";
 import { Trial } from "./trial.ts";
 import { peerSocket } from "./udp-socket.ts";
@@ -60,6 +60,10 @@ async function inspect(root: string, order: FlipOrder): ReturnType<FlipPorts["in
     throw new Error(`${name} monitors its ports by ARP, which the kernel would switch off for ${to}; use miimon`);
   const [{ manager, files }, devices] = [await planBootConfig(root, order), await readDevices(name)];
   for (const file of files) await checkLasting(file.path);
+  const routes = await readRoutes(devices);
+  const byNexthop = routes.find((route) => route.includes(" nhid "));
+  if (byNexthop !== undefined)
+    throw new Error(`the route ${byNexthop} uses a nexthop object, which a flip would delete; give the route its own gateway`);
   if (path !== null) {
     const device = await deviceTowards(path.own, path.peer);
     if (devices.every(({ ifname }) => ifname !== device)) throw new Error(`it reaches ${path.peer} by ${device}, not by ${name}`);
@@ -69,7 +73,7 @@ async function inspect(root: string, order: FlipOrder): ReturnType<FlipPorts["in
     .flatMap(({ addr_info }) => addr_info.filter(({ scope }) => scope === "global"))
     .map(({ local, prefixlen }) => `${local}/${prefixlen}`);
   const facts = { addresses: addresses.slice(0, 64), manager, files: files.map((file) => file.path) };
-  return { oldPrimary: from === "active-backup" ? (bond?.active ?? null) : null, files, facts };
+  return { oldPrimary: from === "active-backup" ? (bond?.active ?? null) : null, files, routes, facts };
 }
 
 async function checkLasting(file: string): Promise<void> {
@@ -112,8 +116,9 @@ export async function runTrial(folder: string): Promise<void> {
     saveNote: (newer) => saveNote(folder, newer),
     command: () => readCommand(folder, note.operation),
     readBond: async () => readBond(bond),
+    readRoutes: async () => readRoutes(await readDevices(bond)),
     async prepare(mode, primary) {
-      const apply = await prepareChange({ bond, ports, mode, primary });
+      const apply = await prepareChange({ bond, ports, mode, primary, routes: note.routes });
       return async () => {
         const complaints = await apply();
         if (complaints !== "") write("ip", { complaints });

@@ -25,8 +25,7 @@ export interface Device {
 export interface BondSetup {
   /** The bond, and then the VLANs and bridges on it. */
   readonly devices: readonly Device[];
-  /** As `ip -oneline route show table all` prints them. */
-  readonly routes: { readonly 4: string; readonly 6: string };
+  readonly routes: readonly string[];
 }
 
 export interface ModeChange {
@@ -34,6 +33,8 @@ export interface ModeChange {
   readonly ports: readonly string[];
   readonly mode: FlipMode;
   readonly primary: string | null;
+  /** To put back besides those that are there: an earlier change may have lost some. */
+  readonly routes: readonly string[];
 }
 
 const ip = (...words: readonly string[]): Promise<string> => runTool("ip", words, { timeout: 30_000 });
@@ -47,6 +48,19 @@ export async function readDevices(bond: string): Promise<readonly Device[]> {
   return [...names].flatMap((name) => all.filter(({ ifname }) => ifname === name));
 }
 
+/** The static routes over these devices, as `ip route append` takes them. The kernel and routing daemons put back their own. */
+export async function readRoutes(devices: readonly Device[]): Promise<readonly string[]> {
+  const routesOf = (family: string) => ip("-oneline", family, "route", "show", "table", "all");
+  const [v4, v6] = await Promise.all([routesOf("-4"), routesOf("-6").catch(() => "")]);
+  return `${v4}\n${v6.replaceAll(/^default /gm, "::/0 ")}`
+    .split("\n")
+    .map((line) => `${line.replaceAll(/[\\\s]+/g, " ").trim()} `)
+    .filter(
+      (line) => devices.some(({ ifname }) => line.includes(` dev ${ifname} `)) && !/ proto (?!static |dhcp |boot )/.test(line),
+    )
+    .map((line) => line.replaceAll(/ (?:linkdown|dead|(?:rt_)?(?:offload|trap)|expires \S+)(?= )/g, "").trim());
+}
+
 /** The device by which packets from `own` to `peer` leave. */
 export async function deviceTowards(own: string, peer: string): Promise<string> {
   return / dev (\S+)/.exec(await ip("route", "get", peer, "from", own))?.[1] ?? "no device";
@@ -57,9 +71,8 @@ export async function deviceTowards(own: string, peer: string): Promise<string> 
  * program, and runs to its end if the caller is killed. `-force` goes on after a command that fails, so that the bond comes up again.
  */
 export async function prepareChange(change: ModeChange): Promise<() => Promise<string>> {
-  const routesOf = (family: string) => ip("-oneline", family, "route", "show", "table", "all");
-  const [devices, v4, v6] = await Promise.all([readDevices(change.bond), routesOf("-4"), routesOf("-6").catch(() => "")]);
-  const lines = batchLines(change, { devices, routes: { 4: v4, 6: v6 } });
+  const devices = await readDevices(change.bond);
+  const lines = batchLines(change, { devices, routes: [...new Set([...(await readRoutes(devices)), ...change.routes])] });
   const child = spawn("ip", ["-force", "-batch", "-"], {
     env: toolEnvironment(),
     detached: true,
@@ -79,7 +92,6 @@ export function batchLines({ bond, ports, mode, primary }: ModeChange, { devices
   if (own === undefined) throw new Error(`${bond} does not exist`);
   // The first port becomes the active one, before the primary can be named.
   const ordered = ports.toSorted((a, b) => Number(b === primary) - Number(a === primary));
-  const names = devices.map(({ ifname }) => ifname);
   return [
     `link set dev ${bond} down`,
     ...ports.flatMap((port) => [`link set dev ${port} nomaster`, `link set dev ${port} down`]),
@@ -95,16 +107,9 @@ export function batchLines({ bond, ports, mode, primary }: ModeChange, { devices
         .filter(({ family, scope, dynamic }) => family === "inet6" && scope === "global" && dynamic !== true)
         .map(({ local, prefixlen }) => `address replace ${local}/${prefixlen} dev ${ifname} nodad`),
     ),
-    ...routeLines(routes[4], names),
-    ...routeLines(routes[6].replaceAll(/^default /gm, "::/0 "), names),
+    // A route with a gateway follows the one that leads to the gateway.
+    ...routes
+      .toSorted((a, b) => Number(a.includes(" via ")) - Number(b.includes(" via ")))
+      .map((route) => `route append ${route}`),
   ];
 }
-
-/** The kernel and routing daemons put back their own. A route with a gateway follows the one that leads to the gateway. */
-const routeLines = (table: string, devices: readonly string[]): readonly string[] =>
-  table
-    .split("\n")
-    .map((line) => `${line.replaceAll(/[\\\s]+/g, " ").trim()} `)
-    .filter((line) => devices.some((name) => line.includes(` dev ${name} `)) && !/ proto (?!static |dhcp |boot )/.test(line))
-    .map((line) => `route append ${line.replaceAll(/ (?:linkdown|dead|(?:rt_)?(?:offload|trap)|expires \S+)(?= )/g, "").trim()}`)
-    .toSorted((a, b) => Number(a.includes(" via ")) - Number(b.includes(" via ")));

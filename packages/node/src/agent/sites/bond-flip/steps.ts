@@ -19,7 +19,9 @@ export interface FlipPorts extends Pick<AgentPorts, "clock" | "log" | "boot"> {
   readonly startTrial: () => Promise<void>;
   readonly killTrial: () => Promise<void>;
   /** Changes nothing. Throws why this host cannot flip the bond, or could not keep the new mode. */
-  readonly inspect: (order: FlipOrder) => Promise<Pick<FlipNote, "oldPrimary" | "files"> & { readonly facts: StageFacts }>;
+  readonly inspect: (
+    order: FlipOrder,
+  ) => Promise<Pick<FlipNote, "oldPrimary" | "files" | "routes"> & { readonly facts: StageFacts }>;
   readonly readDrbd: () => Promise<readonly DrbdDevice[]>;
 }
 

@@ -21,6 +21,7 @@ export interface TrialPorts extends Pick<AgentPorts, "clock" | "log" | "boot"> {
   /** The newest that the agent has passed on. */
   readonly command: () => FlipCommand | null;
   readonly readBond: () => Promise<Bond | null>;
+  readonly readRoutes: () => Promise<readonly string[]>;
   /** Does all that can be done ahead, and returns the function that changes the running mode. */
   readonly prepare: (mode: FlipMode, primary: string | null) => Promise<() => Promise<void>>;
   /** Null removes the file. */
@@ -108,13 +109,15 @@ export class Trial {
   }
 
   async #verify(deadline: number): Promise<void> {
-    const { bond, to, ports, linkTimeoutMs } = this.#note.order;
+    const { bond, to, linkTimeoutMs } = this.#note.order;
     const linkDeadline = Math.min(deadline, this.#now + linkTimeoutMs);
     // A mode takes effect at once or never, and ends in different modes lose packets for as long as they wait.
     if ((await this.#p.readBond())?.mode !== to) throw new Error(`${bond} does not take the mode ${to}`);
-    const findFault = async () => bondFault(await this.#p.readBond(), to, ports);
-    for (let fault = await findFault(); fault !== null; fault = await findFault())
-      await this.#tick(`after the flip ${bond} ${fault}`, linkDeadline);
+    for (let fault = await this.#findFault(); fault !== null; fault = await this.#findFault())
+      await this.#tick("its time is up", linkDeadline).catch((error: unknown) => {
+        // The peer has the same deadline, and must not hide the cause by going back first.
+        throw new Error(`after the flip ${bond} ${fault}, and ${errorText(error)}`);
+      });
     this.#state = "probing";
     this.#tell();
     await this.#until("the other end was not heard in the new mode", linkDeadline, () => this.#peer.is("probing", "verified"));
@@ -126,12 +129,12 @@ export class Trial {
   }
 
   async #commit(deadline: number): Promise<Outcome> {
-    const { bond, to, ports, linkTimeoutMs, confirmWithinMs } = this.#note.order;
+    const { bond, linkTimeoutMs, confirmWithinMs } = this.#note.order;
     while (this.#p.command() !== "confirm") {
       if (this.#silenceMs > linkTimeoutMs) throw new Error("the other end has fallen silent in the new mode");
       await this.#tick(`no confirmation has come within ${confirmWithinMs / 1_000} s`, deadline);
     }
-    const fault = bondFault(await this.#p.readBond(), to, ports);
+    const fault = await this.#findFault();
     if (fault !== null) throw new Error(`at the confirmation ${bond} ${fault}`);
     for (const { path, after } of this.#note.files) await this.#p.writeFile(path, after);
     await this.#save({ phase: "flipped" }).catch(async (error: unknown) => {
@@ -193,6 +196,16 @@ export class Trial {
     } finally {
       this.#switchedAt = this.#now;
     }
+  }
+
+  /** Of the new mode. The probe needs no route, but the way to the members may. */
+  async #findFault(): Promise<string | null> {
+    const { order, routes } = this.#note;
+    const fault = bondFault(await this.#p.readBond(), order.to, order.ports);
+    if (fault !== null) return fault;
+    const present = new Set(await this.#p.readRoutes());
+    const lost = routes.find((route) => !present.has(route));
+    return lost === undefined ? null : `lacks the route ${lost}`;
   }
 
   /** Null if few enough packets are lost. It tries twice, because a port can have its link a moment before it carries packets. */

@@ -1,0 +1,73 @@
+import type { FlipMode, FlipRole } from "@aether/core/internal/sites/bond-flip/protocol";
+import { afterEach, beforeEach, expect, it, vi } from "vitest";
+import type { FlipCommand, FlipNote } from "./note.ts";
+import { Trial, type TrialPorts } from "./trial.ts";
+
+const [from, to, ports] = ["active-backup", "balance-rr", ["eth1", "eth2"]] as const;
+const route = "10.9.0.0/16 via 10.0.0.254 dev bond0";
+
+/** One of two hosts. Packets pass while both have the same mode. */
+class End {
+  mode: FlipMode = from;
+  command: FlipCommand | null = "flip";
+  losesRoute = false;
+  note: FlipNote;
+  #onText: ((text: string) => void) | undefined;
+
+  constructor(role: FlipRole, change: Partial<FlipNote> = {}) {
+    const limits = { udpPort: 7_479, confirmWithinMs: 60_000, linkTimeoutMs: 8_000, maxLossPercent: 1 };
+    const order = { bond: "bond0", from, to, role, ports, primary: null, path: null, ...limits };
+    const found = { oldPrimary: "eth1", files: [], routes: [route], replicated: [] };
+    const start = { phase: "staged", hasTried: false, why: "", isSettled: false, isClosed: false } as const;
+    this.note = { operation: "5f0c1e7a", order, boot: "first", ...found, ...start, ...change };
+  }
+
+  run(peer: End): Promise<void> {
+    const bond = { name: "bond0", up: true, mtu: 1_500, primary: null, active: null, lacp: null };
+    const p: TrialPorts = {
+      clock: { now: () => Date.now(), after: (ms, f) => clearTimeout.bind(null, setTimeout(f, ms)) },
+      boot: "first",
+      log: { info: () => undefined, warn: () => undefined },
+      socket: {
+        send: (text) => void (peer.mode === this.mode && peer.#onText?.(text)),
+        listen: (onText) => void (this.#onText = onText),
+      },
+      readNote: async () => this.note,
+      saveNote: async (note) => void (this.note = note),
+      command: () => this.command,
+      readBond: async () => ({ ...bond, mode: this.mode, ports: ports.map((name) => ({ name, up: true })) }),
+      readRoutes: async () => (this.losesRoute && this.mode === to ? [] : [route]),
+      prepare: async (mode) => async () => void (this.mode = mode),
+      writeFile: async () => undefined,
+    };
+    return new Trial(this.note, p).run();
+  }
+}
+
+/** Each end's phase and mode after 30 s. */
+async function outcomeOf(a: End, b: End): Promise<readonly string[]> {
+  void Promise.all([a.run(b), b.run(a)]);
+  await vi.advanceTimersByTimeAsync(30_000);
+  return [a, b].map(({ note, mode }) => `${note.phase} ${mode}`);
+}
+
+beforeEach(() => void vi.useFakeTimers());
+afterEach(() => void vi.useRealTimers());
+
+it("verifies a mode that works at both ends", async () => {
+  expect(await outcomeOf(new End("coordinator"), new End("participant"))).toEqual([`verified ${to}`, `verified ${to}`]);
+});
+
+it("takes both ends back when one has lost a route", async () => {
+  const [a, b] = [new End("coordinator"), new End("participant")];
+  b.losesRoute = true;
+  expect(await outcomeOf(a, b)).toEqual([`reverted ${from}`, `reverted ${from}`]);
+  expect(b.note.why).toContain(`after the flip bond0 lacks the route ${route}`);
+});
+
+it("lets a participant that has verified and rebooted find a coordinator that has flipped", async () => {
+  const a = new End("coordinator", { phase: "flipped", hasTried: true, isSettled: true });
+  const b = new End("participant", { phase: "verified", hasTried: true, boot: "earlier" });
+  a.mode = to;
+  expect(await outcomeOf(a, b)).toEqual([`flipped ${to}`, `flipped ${to}`]);
+});
