@@ -8,8 +8,9 @@ import { describeDisruption, disruptionOf } from "../../cluster/disruption/state
 import { allMembers } from "../../cluster/member/state.ts";
 import type { World } from "../../kernel/world.ts";
 import { nodeReboots, reboots } from "../reboot/state.ts";
+import { copyConflict } from "./copy-conflict.ts";
 import { TargetStepBegun } from "./events.ts";
-import type { Conflict } from "./kind.ts";
+import { drains, type Conflict } from "./kind.ts";
 import { beginTarget, type Move, type Pass } from "./move-target.ts";
 import { isMember, leaderOf } from "./node-state.ts";
 import { activeNodesOf, operations, pageSize, type TargetRow } from "./state.ts";
@@ -46,7 +47,7 @@ export function admitTargets(pass: Pass, freed?: string): Admitted {
   const admit = (target: TargetRow): void => {
     const [first = target] = underWay;
     if (underWay.length >= activeMax || first.domain !== target.domain) return;
-    conflicts ??= operation.kind.conflicts?.(world, operation.row.spec) ?? [];
+    conflicts ??= conflictsOf(pass);
     const conflict = conflicts.reduce<string | null>((found, next) => found ?? next(target.node, busy), null);
     // With no node under way, the conflict may not end by itself.
     if (conflict !== null && busy.size === 0) return void blockers.push(nodeBlocker(target, conflict));
@@ -81,6 +82,11 @@ export function admitTargets(pass: Pass, freed?: string): Admitted {
   const isOverBudget = others.length > 0 && !hasRoom();
   return { moves, blocker: blockers[0] ?? (isOverBudget ? budgetBlocker(pass, others) : null) };
 }
+
+const conflictsOf = ({ world, operation: { kind, row } }: Pass): readonly Conflict[] => [
+  ...(kind.conflicts?.(world, row.spec) ?? []),
+  ...(drains(kind) && kind.staysUp?.(row.spec) !== true ? [copyConflict(world)] : []),
+];
 
 /** All of them, or none. One that ends instead of beginning does so alone, and takes the others with it in the next pass. */
 function admitTogether(pass: Pass): Admitted {

@@ -4,6 +4,7 @@ import { disruptions } from "../../cluster/disruption/state.ts";
 import type { Controller } from "../../kernel/controller.ts";
 import { defineNoun } from "../../kernel/noun.ts";
 import { members } from "../../cluster/member/state.ts";
+import { volumes } from "../../storage/volume/state.ts";
 import { placements } from "../../workloads/placement/state.ts";
 import { workloads } from "../../workloads/workload/state.ts";
 import { targets } from "../operation/state.ts";
@@ -27,6 +28,7 @@ const controller: Controller = {
     workloads.name,
     disruptions.name,
     targets.name,
+    volumes.name,
   ],
   reconcile: (world, { due }, now) =>
     [

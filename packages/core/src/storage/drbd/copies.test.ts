@@ -142,3 +142,30 @@ describe("a copy that is lost with its node", () => {
     expect(site.alert).toBeUndefined();
   });
 });
+
+describe("a rolling reboot", () => {
+  /** The nodes that are off duty after a pass. */
+  function reboot(site: Site, nodes: readonly NodeName[]): readonly string[] {
+    const [request, stamp] = ["0000abcd", { epoch: { generation: 1, index: 1 }, boot: "boot", sequence: 5_000 }];
+    site.ask("RequestReboot", request, { nodes, atOnce: 2 });
+    for (const name of nodes)
+      site.try({ type: "ReportNodeReboot", id: name, stamp, state: { reboot: request, refusal: null } }, { name, role: "agent" });
+    site.try({ type: "AdvanceReboot", id: request }, leader);
+    return nodes.filter((name) => site.world.get(agents, name)?.row.duty !== "on-duty");
+  }
+
+  it("takes the nodes of one volume one at a time", () => {
+    expect(reboot(new Site(), ["a2", "a3"])).toEqual(["a2"]);
+  });
+
+  it.for([
+    ["a2", "a3"],
+    ["a3", "a2"],
+  ] as const)("leaves %s alone until the copy on %s has caught up", ([node, other]) => {
+    const site = new Site();
+    site.mark(other, "outdated");
+    expect(reboot(site, [node])).toEqual([]);
+    site.mark(other, "current");
+    expect(reboot(site, [node])).toEqual([node]);
+  });
+});
