@@ -14,7 +14,7 @@ import { bondFlip } from "./kind.ts";
 import { flipModes } from "./protocol.ts";
 import type { FlipPlan, FlipSpec } from "./spec.ts";
 
-/** The link's timeout is about half a lease: where the members are reached over the bond, a flip that fails stops no singleton. */
+/** The link's timeout is about half a lease: where the members are reached over the bond, a link that fails stops no singleton. */
 const defaults = { udpPort: 7_479, confirmWithinMs: 60_000, linkTimeoutMs: 8_000, maxLossPercent: 1 };
 const refusal = (why: string, hint = "see: aether site status"): Rejection => reject("conflict", why, hint);
 
