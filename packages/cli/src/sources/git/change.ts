@@ -1,13 +1,13 @@
 /** `aether git add|set|remove`. */
 import { agentAddressOf } from "@aether/core/internal/cluster/agent-protocol/endpoint";
-import type { SourceSpec } from "@aether/core/internal/sources/git-source/spec";
+import { movedTokenRefusal } from "@aether/core/internal/sources/git-source/decide";
 import { webhookPath } from "@aether/core/internal/sources/git-source/state";
 import { isName, name as nameValue } from "@aether/core/internal/workloads/file/values";
 import { clientOf, once, type Api } from "../../base/context/api.ts";
 import type { Invocation, Run } from "../../base/terminal/command.ts";
 import { confirm } from "../../base/terminal/confirm.ts";
 import { counted } from "../../base/terminal/counted.ts";
-import { exit, Failure, usage } from "../../base/terminal/failure.ts";
+import { exit, Failure, refused, usage } from "../../base/terminal/failure.ts";
 import { printResult } from "../../base/terminal/result.ts";
 import type { Shell } from "../../base/terminal/shell.ts";
 import { withGit, withSource } from "./connection.ts";
@@ -38,24 +38,12 @@ export const set: Run = (call, shell) =>
     const url = call.text("url");
     const before = { ...withoutFlags(spec, call.texts("unset")), ...(url !== undefined && { url: normaliseUrl(url) }) };
     const settings = await readSettings(call, name, before);
-    refuseMovedTokens(call, spec, settings.spec);
+    // The cluster refuses it too, but only after the credentials are stored.
+    const refusal = movedTokenRefusal(spec, settings.spec);
+    if (refusal !== null) throw refused(refusal);
     const isChanged = await store(api, name, settings, undefined, call, shell);
     return followSource(api, name, isChanged ? `changed git source ${name}` : `git source ${name} is so already`, call, shell);
   });
-
-/** A token goes to another server only when the same command names it. */
-function refuseMovedTokens(call: Invocation, before: SourceSpec, after: SourceSpec): void {
-  const isMoved = (from: string, to: string): boolean => URL.parse(from)?.origin !== URL.parse(to)?.origin;
-  const refusal = (flag: string, token: string) =>
-    usage(`--${flag} names another server, which would get the old token`, `give --${token} again, or another one`);
-  if (after.token !== undefined && call.text("token") === undefined && isMoved(before.url, after.url))
-    throw refusal("url", "token");
-  if (before.forge === undefined || after.forge === undefined || call.text("forge-token") !== undefined) return;
-  if (isMoved(before.forge.url, after.forge.url)) throw refusal("forge-url", "forge-token");
-  // The forge's token is by default the repository's, which the new one replaces.
-  if (after.forge.token === after.token && isMoved(before.url, after.url) && isMoved(after.url, after.forge.url))
-    throw usage("the old forge would get the new --token", "give --forge-url and --forge-token too, or --unset forge");
-}
 
 /** Resolves with whether anything has changed. */
 async function store(

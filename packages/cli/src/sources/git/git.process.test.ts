@@ -11,7 +11,7 @@ import { FakeForge } from "@aether/node/internal/sources/git/testing/fake-forge"
 import { encryptWithSops, hasSops, Upstream } from "@aether/node/internal/sources/git/testing/upstream";
 import { serveGit } from "@aether/store/internal/git/testing/git-server";
 import { generateX25519Identity, identityToRecipient } from "age-encryption";
-import { afterAll, beforeAll, describe, expect, it, vi } from "vitest";
+import { afterAll, beforeAll, describe, expect, it, onTestFinished, vi } from "vitest";
 import { exit } from "../../base/terminal/failure.ts";
 import { Operator } from "../../testing/operator.ts";
 import { restartDaemon } from "../../testing/restart-daemon.ts";
@@ -83,8 +83,16 @@ describe.skipIf(!hasSops)("a git source", { timeout: 600_000 }, () => {
   });
 
   it("sends its token to no other server", async () => {
+    const other = await serveGit(at("served"), { user: "aether", token: "another" });
+    onTestFinished(() => other.close());
     for (const flag of ["url", "forge-url"])
-      expect(await aether(`git set --${flag} https://127.0.0.1:1/ops/fleet`, exit.usage)).toContain("would get the old token");
+      expect(await aether(`git set --${flag} ${other.url}ops/fleet`, exit.usage)).toContain("would get the old token");
+    expect(other.asked).toEqual([]);
+    const { token } = (await status()).spec;
+    writeFileSync(at("another"), "another");
+    await aether(`git set --url ${other.url}ops/fleet --token @${at("another")}`);
+    // The old server's token was not overwritten, so that server never got the new one.
+    await aether(`git set --url ${server.url}ops/fleet --token ${token}`);
   });
 
   it("is woken by a signed webhook at any member, and by no other", async () => {

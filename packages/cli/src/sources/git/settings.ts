@@ -22,6 +22,9 @@ export interface Settings {
   readonly secrets: ReadonlyMap<string, string>;
 }
 
+/** Gives the reference to the flag's credential. `server`: the address that it is sent to. */
+type StoreCredential = (flag: string, server?: string) => Promise<string | undefined>;
+
 export const defaults = { ref: "main", paths: ["."], intervalMs: 60_000, prune: false, drift: "refuse" } as const;
 
 /** The flag of each key. */
@@ -54,11 +57,14 @@ export const normaliseUrl = (url: string): string =>
 /** `before`: the settings that stay unless a flag changes them. Throws a Failure. */
 export async function readSettings(call: Invocation, name: string, before: Partial<SourceSpec>): Promise<Settings> {
   const secrets = new Map<string, string>();
-  const credential = async (flag: string): Promise<string | undefined> => {
+  const credential: StoreCredential = async (flag, server) => {
     const given = call.text(flag);
     if (given === undefined || given.startsWith("${")) return given;
-    secrets.set(`aether-git/${name}/${flag}`, await readCredential(flag, given));
-    return `\${secrets:aether-git/${name}/${flag}}`;
+    // A token's path has its server, so that the token for another one does not overwrite it, and reach the old one.
+    const host = URL.parse(server ?? "")?.host.replaceAll(/[^\w.-]/g, "_");
+    const path = `aether-git/${name}/${host ? `${host}/` : ""}${flag}`;
+    secrets.set(path, await readCredential(flag, given));
+    return `\${secrets:${path}}`;
   };
   const ofFile = <A>(flag: string, read: (path: string) => Promise<A>) => {
     const path = call.text(flag);
@@ -78,13 +84,13 @@ export async function readSettings(call: Invocation, name: string, before: Parti
     ca: await ofFile("ca", readAuthorities),
     knownHosts: await ofFile("known-hosts", readKnownHosts),
     signers: await ofFile("signers", (path) => readSigners(path, "to accept unsigned commits: --unset signers")),
-    token: await credential("token"),
+    token: await credential("token", before.url),
     sshKey: await credential("ssh-key"),
     ageKey: await credential("age-key"),
     webhookSecret: await credential("webhook-secret"),
   };
   const spec: Partial<SourceSpec> = { ...defaults, ...before, ...withoutUndefined(given) };
-  const forge = chooseForge(call, spec, await credential("forge-token"));
+  const forge = await chooseForge(call, spec, credential);
   return { spec: parseSpec({ ...spec, ...withoutUndefined({ forge }) }), secrets };
 }
 
@@ -95,21 +101,22 @@ export function withoutFlags(spec: SourceSpec, unset: readonly string[]): Partia
   return Object.fromEntries(Object.entries(spec).filter(([key]) => !unset.includes(flags[key as keyof SourceSpec])));
 }
 
-function chooseForge(
+async function chooseForge(
   call: Invocation,
   { url = "", token, forge }: Partial<SourceSpec>,
-  ownToken: string | undefined,
-): object | undefined {
+  credential: StoreCredential,
+): Promise<object | undefined> {
   const [type, page] = [call.text("forge")?.toLowerCase().replace("gitea", "forgejo") ?? forge?.type, call.text("forge-url")];
-  if (type === undefined && (page ?? ownToken) !== undefined)
+  if (type === undefined && (page ?? call.text("forge-token")) !== undefined)
     throw usage("--forge-url and --forge-token need --forge", "add --forge TYPE");
   if (type === undefined) return undefined;
-  const chosen = ownToken ?? forge?.token ?? token;
-  if (chosen === undefined) throw usage("commit statuses need a token", "give --forge-token @FILE");
   const derived = url
     .replace(/^(?:ssh:\/\/(?:[^@/]+@)?([^:/]+)(?::\d+)?\/|[^@/]+@([^:/]+):\/?)/, "https://$1$2/")
     .replace(/\.git\/?$/, "");
-  return { type, url: page ?? forge?.url ?? derived, token: chosen };
+  const server = page ?? forge?.url ?? derived;
+  const chosen = (await credential("forge-token", server)) ?? forge?.token ?? token;
+  if (chosen === undefined) throw usage("commit statuses need a token", "give --forge-token @FILE");
+  return { type, url: server, token: chosen };
 }
 
 function parseSpec(given: object): SourceSpec {

@@ -52,15 +52,33 @@ export function validateSpec({ url, token, user, sshKey, knownHosts, tenant, reg
   return null;
 }
 
+/**
+ * A token stays with its server. Its secret is set apart from the settings, so a new value under the same name would reach the old server
+ * first: another server needs another secret.
+ */
+export function movedTokenRefusal(before: SourceSpec, after: SourceSpec): Rejection | null {
+  type Server = Pick<SourceSpec, "url" | "token"> | undefined;
+  const isMoved = (from: Server, to: Server): boolean =>
+    from?.token !== undefined && from.token === to?.token && URL.parse(from.url)?.origin !== URL.parse(to.url)?.origin;
+  const refusal = (url: string, token: string, unset: string) =>
+    reject(
+      "invalid",
+      `--${url} names another server, which would get the old token`,
+      `give --${token} @FILE, or a reference to another secret; to keep the reference, first: --unset ${unset}`,
+    );
+  if (isMoved(before, after)) return refusal("url", "token", "token");
+  return isMoved(before.forge, after.forge) ? refusal("forge-url", "forge-token", "forge") : null;
+}
+
 function decideSet(world: World, id: string, spec: SourceSpec, context: DecideContext): Decision {
-  const fault = settingsFault(world, spec);
+  const [fault, row] = [settingsFault(world, spec), world.get(gitSources, id)?.row];
   const refusal =
     actorRefusal(world, context) ??
     loginActorRefusal(context, "set up a git source, which would outlast the login") ??
     validateSpec(spec) ??
+    (row && movedTokenRefusal(row.spec, spec)) ??
     (fault === null ? null : reject("conflict", fault, "see: aether git add --help"));
   if (refusal !== null) return refusal;
-  const row = world.get(gitSources, id)?.row;
   if (row === undefined && world.count(gitSources) >= sourcesMax)
     return reject("too_large", `a cluster has at most ${sourcesMax} git sources`, "one source can read several paths");
   // Its objects would be left to an owner that no longer exists.

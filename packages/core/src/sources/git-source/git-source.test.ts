@@ -232,6 +232,18 @@ describe("access", () => {
     expect(bench.set({ tenant: "other" })).toMatchObject({ reason: "conflict" });
   });
 
+  it("to a token ends where the server changes, for the repository and for the forge", () => {
+    const [bench, other] = [new SourceBench(), "https://other.example.org/ops/fleet"];
+    const [{ token }, second] = [forge, "${secrets:aether-git/second}"];
+    const refusal = { reason: "invalid", message: expect.stringContaining("would get the old token") };
+    bench.set({ token, forge });
+    for (const url of [other, "https://git.example.org:8443/ops/fleet.git"])
+      expect(bench.set({ url, token, forge })).toMatchObject(refusal);
+    expect(bench.set({ token, forge: { ...forge, url: other } })).toMatchObject(refusal);
+    expect(bench.set({ url: "https://git.example.org/ops/renamed.git", token, forge })).not.toHaveProperty("rejected");
+    expect(bench.set({ url: other, token: second, forge })).not.toHaveProperty("rejected");
+  });
+
   it.each([
     "https://ada:token@git.example.org/a",
     "https://token@git.example.org/a",
