@@ -8,6 +8,7 @@ import type { Path } from "@aether/core/internal/config/toml/positions";
 import { isSameJson } from "@aether/core/internal/kernel/canonical-json";
 import type { World } from "@aether/core/internal/kernel/world";
 import { inlineToml, tomlKey } from "@aether/core/internal/metal/fleet-file/write";
+import { withPasswordsApart } from "@aether/core/internal/sources/file/password-files";
 import { kindOf, type FileObject, type TextDocument } from "@aether/core/internal/sources/file/read";
 import { exportObjects, writeObject } from "@aether/core/internal/sources/file/write";
 import { driftOf } from "@aether/core/internal/sources/git-source/progress";
@@ -35,6 +36,11 @@ export async function makeDriftPatch(world: World, source: GitSource, parts: Par
   for (const { id } of driftOf(world, source).toSorted((a, b) => (a.id < b.id ? -1 : 1))) {
     const [object, live] = [declared.get(id), showObject(world, actorOf(source.id, source.row.spec), parseId(id))];
     if (object === undefined) continue;
+    const password = live && findNewPassword(await parts.pinner.pin(object), live);
+    if (password !== undefined) {
+      notes.push(`${objectText(object)} is left out: its variable ${password} looks like a password; make it a secret first`);
+      continue;
+    }
     const { file } = object.document;
     const before = files.get(file)?.before ?? String(await parts.tree.read(parts.tree.find(`./${file}`) as TreeEntry));
     const text = files.get(file)?.after ?? before;
@@ -47,6 +53,19 @@ export async function makeDriftPatch(world: World, source: GitSource, parts: Par
       notes.push(`${file} is written again as a whole, without its comments`);
   }
   return { patch: Array.from(files, ([file, { before, after }]) => formatDiff(file, before, after)).join(""), notes };
+}
+
+/** A patch is made to be committed. Gives the name of a variable whose password the commit does not have already. */
+function findNewPassword(declared: DeclaredObject, live: DeclaredObject): string | undefined {
+  const listPasswords = (object: DeclaredObject): readonly string[] => {
+    const envFiles = new Map<string, string>();
+    withPasswordsApart(writeObject(object, { nameOf: ({ digest }) => digest }), "", envFiles);
+    return [...envFiles.values()].flatMap((text) => text.trimEnd().split("\n"));
+  };
+  const known = listPasswords(declared);
+  return listPasswords(live)
+    .find((line) => !known.includes(line))
+    ?.split("=")[0];
 }
 
 const parse = (file: string, text: string): TextDocument | undefined => {

@@ -376,3 +376,19 @@ it(
     ]);
   },
 );
+
+it("a patch leaves out an object that has got a password, and says so", { timeout: 60_000 }, async () => {
+  const leader = new Leader({ drift: "record" });
+  const known = 'environment = { DB_PASSWORD = "committed" }';
+  await leader.push("one", { ...web, "live/db.toml": workloadText(known) });
+  leader.applyFiles({
+    "web.toml": workloadText('environment = { API_TOKEN = "planted" }'),
+    "db.toml": workloadText(`${known}\nreplicas = 2`),
+  });
+  const made = await leader.repository.makePatch(sourceIn(leader.world), leader.shown.applied?.commit.id ?? "", signal);
+  expect(JSON.stringify(made)).not.toContain("planted");
+  expect(made).toMatchObject({
+    patch: expect.stringContaining("+replicas = 2"),
+    notes: [expect.stringMatching(/^workload web is left out: .*API_TOKEN/)],
+  });
+});
