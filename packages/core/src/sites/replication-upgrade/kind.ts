@@ -21,7 +21,7 @@ import { parentOf, restoreOf, volumeJobs } from "../../storage/job/state.ts";
 import { volumes, type Volume } from "../../storage/volume/state.ts";
 import { findCandidate } from "../../workloads/scheduler/eligibility.ts";
 import { auditGate } from "../audit-sink/state.ts";
-import { drbdOfNode, whyNotPeer } from "./plan.ts";
+import { drbdOfNode, whyNotPeer, whyOverQuota } from "./plan.ts";
 import { UpgradeSpec, type PlannedVolume } from "./spec.ts";
 import { protections, whyProtected } from "../../maintenance/protection/state.ts";
 
@@ -115,7 +115,9 @@ function addCopies({ world, spec: { limits, copies }, planned, volume }: Turn): 
   const { id, row } = volume;
   const [obstacle] = planned.to.flatMap((node) => whyNotPeer(world, volume, node, copies) ?? []);
   const [flip] = [row.node, ...planned.to].flatMap((node) => whyProtected(world, node) ?? []);
-  const why = obstacle ?? flip ?? whyPrimaryUnsure(world, volume) ?? (restoreOf(world, parentOf(id)) && "it is being restored");
+  const excess = whyOverQuota(world, row.tenant, row.sizeBytes * planned.to.length);
+  const why =
+    obstacle ?? flip ?? excess ?? whyPrimaryUnsure(world, volume) ?? (restoreOf(world, parentOf(id)) && "it is being restored");
   if (why !== undefined) return `${id}: ${why}`;
   const hostOf = (node: string) => ({
     incarnation: findCandidate(world, node)?.incarnation ?? 0,

@@ -53,14 +53,20 @@ export function planUpgrade(world: World, request: UpgradeRequest): UpgradePlan 
     if (tenant !== null) added.set(tenant, (added.get(tenant) ?? 0) + sizeBytes * to.length);
   }
   for (const [tenant, diskBytes] of added) {
-    const { reserved, instances } = sumAccount(world, "tenant", tenant);
-    const excess = quotaExcess(world, tenant, { reserved: plus(reserved, { diskBytes }), instances });
-    if (excess !== null) return reject("conflict", `with these copies, ${excess.detail}`, `see: aether tenant show ${tenant}`);
+    const excess = whyOverQuota(world, tenant, diskBytes);
+    if (excess !== null) return reject("conflict", `with these copies, ${excess}`, `see: aether tenant show ${tenant}`);
   }
   const { syncBytesPerSecond = 50 * 2 ** 20, syncMaxLatencyMs = 50 } = thresholdsOf(world);
   const { bytesPerSecond = clamp(syncBytesPerSecond, 250 * 1_024, 2 ** 32), maxLatencyMs = clamp(syncMaxLatencyMs, 1, 60_000) } =
     request;
   return { spec: { copies, limits: { bytesPerSecond, maxLatencyMs }, volumes: planned }, notes: listNotes(world, ids.length) };
+}
+
+/** Why the tenant may not have so much more disk, as a clause, or null. */
+export function whyOverQuota(world: World, tenant: string | null, diskBytes: number): string | null {
+  if (tenant === null) return null;
+  const { reserved, instances } = sumAccount(world, "tenant", tenant);
+  return quotaExcess(world, tenant, { reserved: plus(reserved, { diskBytes }), instances })?.detail ?? null;
 }
 
 function listNotes(world: World, count: number): readonly string[] {

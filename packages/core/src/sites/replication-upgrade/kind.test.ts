@@ -1,0 +1,28 @@
+import { expect, it } from "vitest";
+import { MigrationBench, nodeNames } from "../../maintenance/migration/testing/migration-bench.ts";
+import { newTarget } from "../../maintenance/operation/state.ts";
+import { VolumeBound, VolumeUsed } from "../../storage/volume/events.ts";
+import { GiB } from "../../workloads/spec/testing/specs.ts";
+import { replicationUpgrade } from "./kind.ts";
+import { planUpgrade } from "./plan.ts";
+
+it("adds no copy beyond a quota that has filled since the plan", () => {
+  const bench = new MigrationBench();
+  const bind = (id: string): void =>
+    bench.apply([VolumeBound.of(id, { node: "a2", driver: "drbd", sizeBytes: GiB, tenant: "shop" }), VolumeUsed.of(id, {})]);
+  for (const name of nodeNames) {
+    const stamp = { epoch: { generation: 1, index: 1 }, boot: "boot", sequence: 5_000 };
+    const drbd = { address: `10.0.0.${name[1]}`, version: "8.4.11" };
+    const state = { version: "0.6.0", level: 6, running: 0, strays: [], refused: [], obeys: null, drbd };
+    bench.try({ type: "ReportAgent", id: name, stamp, state }, { name, role: "agent" });
+  }
+  bench.try({ type: "SetTenant", id: "shop", tenant: { vlan: null, quota: { diskBytes: 2 * GiB } } });
+  bind("till.0.data");
+  const plan = planUpgrade(bench.world, { copies: 2 });
+  if ("rejected" in plan) throw new Error(plan.message);
+  const context = { world: bench.world, now: bench.now, spec: plan.spec, target: newTarget("0000abcd", "a2", 0), isLate: false };
+  const add = () => replicationUpgrade.steps.find(({ name }) => name === "add")?.begin?.(context);
+  expect(add()?.is).toBe("beginning");
+  bind("stock.0.data");
+  expect(add()).toEqual({ is: "waiting", why: "till.0.data: tenant shop would hold 3 GiB of 2 GiB" });
+});
