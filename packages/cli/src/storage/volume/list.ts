@@ -28,17 +28,7 @@ const columns: readonly Column<VolumeShown & { readonly backup: CatalogShown | n
         .map(({ node }) => node)
         .join() ?? (replication === null ? "-" : (replication.node ?? "none")),
   },
-  {
-    title: "MAY LOSE",
-    cell: ({ driver, replication, copies }) =>
-      isShared(driver)
-        ? "-"
-        : copies?.slice(1).some(({ state }) => state === "current") === true
-          ? "nothing"
-          : replication?.lossMs == null
-            ? "all"
-            : spanText(replication.lossMs),
-  },
+  { title: "MAY LOSE", cell: mayLoseText },
   { title: "LAST BACKUP", cell: ({ backup }) => backup?.backups.map(({ at }) => momentText(at)).at(-1) ?? "-", spare: 2 },
   { title: "SNAPSHOTS", cell: ({ backup }) => String(backup?.snapshots.length ?? 0), right: true, wide: true },
   { title: "TENANT", cell: ({ tenant }) => tenant ?? "-", wide: true },
@@ -65,3 +55,9 @@ export const run: Run = (call, shell) =>
     for (const catalog of catalogs.values()) shell.err(warningsOf(catalog));
     return exit.done;
   });
+
+function mayLoseText({ driver, replication, copies = [] }: VolumeShown): string {
+  if (isShared(driver)) return "-";
+  if (copies.slice(1).some(({ state }) => state === "current")) return "nothing";
+  return replication?.lossMs == null ? "all" : spanText(replication.lossMs);
+}
