@@ -124,11 +124,11 @@ export function whyNotTarget(world: World, workload: Workload, source: Placement
   const kept = volumesOfPlacement(world, source.row).find(({ id }) => spareCopyHolders(world, id).includes(node));
   if (kept !== undefined)
     return `${node} keeps a former copy of a volume (to remove it: aether volume remove ${kept.id} --kept-copy)`;
-  // Such a node would set the arriving data aside.
   const absent = volumesOfPlacement(world, source.row).find(
     ({ row }) => row.driver === "drbd" && !isCurrent(world, copyOn(row, node)),
   );
   if (absent !== undefined) return `${node} has no current copy of the volume ${absent.id}`;
+  // Such a node would set the arriving data aside.
   const held = volumesOfPlacement(world, source.row).find(
     ({ row }) => row.replica?.node === node || row.leftovers.some((each) => each.node === node),
   );
