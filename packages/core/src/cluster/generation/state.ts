@@ -4,6 +4,7 @@
  */
 import { agents } from "../agent/state.ts";
 import { theCluster } from "../cluster/state.ts";
+import { reject, type Rejection } from "../../kernel/command.ts";
 import type { Table, World } from "../../kernel/world.ts";
 import type { GenerationEvent } from "./events.ts";
 
@@ -28,6 +29,8 @@ export function currentGeneration(world: World): GenerationRow | undefined {
 
 /** Whether work may be placed, stopped and deleted. */
 export const isSettled = (world: World): boolean => currentGeneration(world)?.settled === true;
+export const unsettledRefusal = (): Rejection =>
+  reject("conflict", "not all agents have reported since the recovery", "see: aether cluster status");
 
 /** How many agents have sent no receipt in this generation. */
 export const unreported = (world: World, generation: number): number =>

@@ -1,7 +1,7 @@
 /** The start of a migration: the request, and the auction that finds its target. */
 import { hash } from "node:crypto";
 import { agents } from "../../cluster/agent/state.ts";
-import { currentGeneration, isSettled } from "../../cluster/generation/state.ts";
+import { currentGeneration, isSettled, unsettledRefusal } from "../../cluster/generation/state.ts";
 import { nothing, reject, type DecideContext, type Decision } from "../../kernel/command.ts";
 import type { DomainEvent } from "../../kernel/event.ts";
 import type { World } from "../../kernel/world.ts";
@@ -56,8 +56,7 @@ export function decideMigrate(world: World, command: typeof MigrateInstance.Type
   if (source === undefined || source.ended !== null) return noPlacement(placement);
   const limits = { pauseMs, bytesPerSecond, ...(verify === true && { verify }), ...(keepMs > 0 && { keepMs }) };
   const spec: MigrationSpec = { placement, from: source.node, to, cause, limits };
-  if (!isSettled(world))
-    return reject("conflict", "not all agents have reported since the recovery", "see: aether cluster status");
+  if (!isSettled(world)) return unsettledRefusal();
   const fault = sourceFault(world, spec);
   if (fault !== null) return reject("conflict", fault, sourceHint(world, source));
   if (to === source.node) return reject("conflict", `${instanceOf(placement)} is on ${to} already`, "name another node, or none");

@@ -1,6 +1,6 @@
 /** What a request to migrate a volume would do, or why it cannot. The command, its auction and `--dry-run` all ask this. */
 import { agentLevelOf } from "../../cluster/agent/state.ts";
-import { isSettled } from "../../cluster/generation/state.ts";
+import { isSettled, unsettledRefusal } from "../../cluster/generation/state.ts";
 import { reject, type Rejection } from "../../kernel/command.ts";
 import type { World } from "../../kernel/world.ts";
 import { listSnapshots } from "../../storage/backup/target.ts";
@@ -131,8 +131,7 @@ function requestRefusal(
   storage: Storage,
   to: string | null,
 ): Rejection | null {
-  if (!isSettled(world))
-    return reject("conflict", "not all agents have reported since the recovery", "see: aether cluster status");
+  if (!isSettled(world)) return unsettledRefusal();
   if (to !== null && findCandidate(world, to) === undefined)
     return reject("not_found", `there is no node ${to} with an agent`, "see: aether node list");
   if (to === row.node && isSamePlace(storage, row))

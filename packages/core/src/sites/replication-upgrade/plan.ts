@@ -1,6 +1,6 @@
 /** Which volumes a replication upgrade takes, and which nodes get their copies. */
 import { agents } from "../../cluster/agent/state.ts";
-import { isSettled } from "../../cluster/generation/state.ts";
+import { isSettled, unsettledRefusal } from "../../cluster/generation/state.ts";
 import { mayVote } from "../../cluster/member/quorum.ts";
 import { joinedMembers } from "../../cluster/member/state.ts";
 import { reject, type Rejection } from "../../kernel/command.ts";
@@ -29,8 +29,7 @@ const clamp = (value: number, least: number, most: number): number => Math.min(m
 export const drbdOfNode = (world: World, node: string) => world.get(agents, node)?.row.report?.state.drbd;
 
 export function planUpgrade(world: World, request: UpgradeRequest): UpgradePlan | Rejection {
-  if (!isSettled(world))
-    return reject("conflict", "not all agents have reported since the recovery", "see: aether cluster status");
+  if (!isSettled(world)) return unsettledRefusal();
   const stranger = request.to?.find((node) => findCandidate(world, node) === undefined);
   if (stranger !== undefined) return reject("not_found", `there is no node ${stranger} with an agent`, "see: aether node list");
   const { copies } = request;

@@ -6,7 +6,7 @@
 import { agents } from "../../cluster/agent/state.ts";
 import { isBidAnswer } from "../../workloads/bid/answer.ts";
 import { noReservation, plus } from "../../workloads/bid/protocol.ts";
-import { isSettled } from "../../cluster/generation/state.ts";
+import { isSettled, unsettledRefusal } from "../../cluster/generation/state.ts";
 import { reject, nothing, type Rejection } from "../../kernel/command.ts";
 import type { DomainEvent } from "../../kernel/event.ts";
 import { sees } from "../../kernel/tenancy.ts";
@@ -167,8 +167,7 @@ export function taskRefusal(world: World, workload: Workload | undefined, id: st
   if (workload.row.wanted === "purged") return reject("conflict", `workload ${workload.id} is being purged`);
   if (usesRepository(task) && resolveBackupPolicy(world, id, task).repository === undefined)
     return reject("conflict", `workload ${workload.id} has no repository`, "add repository and password to [backup] in its file");
-  if (replacesData(task) && !isSettled(world))
-    return reject("conflict", "not all agents have reported since the recovery", "see: aether cluster status");
+  if (replacesData(task) && !isSettled(world)) return unsettledRefusal();
   const readers = replacesData(task) ? readerRefusal(world, [world.get(volumes, id) ?? []].flat()) : null;
   if (readers !== null) return readers;
   const old = replacesData(task) && isShared(row?.driver ?? "") ? oldAgentRefusal(world, workload, id) : null;

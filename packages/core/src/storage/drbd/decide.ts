@@ -1,5 +1,5 @@
 /** What persons may do with a volume's DRBD copies, and their nodes' reports. Invariant: data is discarded only while the primary has it all. */
-import { isSettled } from "../../cluster/generation/state.ts";
+import { isSettled, unsettledRefusal } from "../../cluster/generation/state.ts";
 import { isSameJson } from "../../kernel/canonical-json.ts";
 import { nothing, reject, type Decision, type Rejection } from "../../kernel/command.ts";
 import { isNewer, type Stamp } from "../../kernel/view.ts";
@@ -96,8 +96,7 @@ function orderRemoval(world: World, volume: Volume, copy: DrbdCopy): Decision {
 export function chooseCopy(world: World, volume: Volume, node: string): Decision {
   const [{ id, row }, copy, user] = [volume, findCopy(volume, node), userOfVolume(world, volume.id)];
   if ("rejected" in copy) return copy;
-  if (!isSettled(world))
-    return reject("conflict", "not all agents have reported since the recovery", "see: aether cluster status");
+  if (!isSettled(world)) return unsettledRefusal();
   if (node === row.node && isCurrent(world, copy) && copy.report?.state.disk === "usable")
     return row.drbd?.handover?.isChosen === true ? { events: [events.DrbdHandoverAbandoned.of(id, {})] } : nothing;
   if (!isPresent(world, copy)) return reject("conflict", `${node} does not answer`, `see: aether node show ${node}`);

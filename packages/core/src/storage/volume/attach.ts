@@ -5,7 +5,7 @@
  * Invariant: at most one live placement has the disk. It loses it by its node's answer to the order to unplug, or by its own end.
  */
 import { actorRefusal } from "../../cluster/cluster/access.ts";
-import { currentGeneration, isSettled } from "../../cluster/generation/state.ts";
+import { currentGeneration, isSettled, unsettledRefusal } from "../../cluster/generation/state.ts";
 import { nothing, reject, type DecideContext, type Decision, type Rejection } from "../../kernel/command.ts";
 import { sees } from "../../kernel/tenancy.ts";
 import type { World } from "../../kernel/world.ts";
@@ -51,8 +51,7 @@ export const activePlacementsOf = (world: World, instance: string): readonly Pla
 
 /** An operation counts on the machine's devices, and on the volume's place, staying as they are. */
 export function busyRefusal(world: World, id: string, instance: string | undefined): Rejection | null {
-  if (!isSettled(world))
-    return reject("conflict", "not all agents have reported since the recovery", "see: aether cluster status");
+  if (!isSettled(world)) return unsettledRefusal();
   for (const thing of [`volume/${id}`, `instance/${instance}`]) {
     const operation = holderOfThing(world, thing);
     if (operation !== undefined)

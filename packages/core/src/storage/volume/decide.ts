@@ -14,7 +14,7 @@ import { isBidAnswer } from "../../workloads/bid/answer.ts";
 import { noReservation, plus } from "../../workloads/bid/protocol.ts";
 import { computeScore } from "../../workloads/bid/score.ts";
 import { isInherited } from "../../cluster/cluster/state.ts";
-import { isSettled } from "../../cluster/generation/state.ts";
+import { isSettled, unsettledRefusal } from "../../cluster/generation/state.ts";
 import { isSameJson } from "../../kernel/canonical-json.ts";
 import { reject, nothing, type Decision } from "../../kernel/command.ts";
 import type { DomainEvent } from "../../kernel/event.ts";
@@ -113,8 +113,7 @@ function recordDeletion(world: World, { id, row }: Volume, reporter: string): De
 function orderPromotion(world: World, volume: Volume, acceptedLossMs: number, now: number): Decision {
   if (volume.row.promotion !== null) return nothing;
   // An agent that has not reported yet may have newer data than the recovered rows know of.
-  if (!isSettled(world))
-    return reject("conflict", "not all agents have reported since the recovery", "see: aether cluster status");
+  if (!isSettled(world)) return unsettledRefusal();
   const refusal = promotionRefusal(world, volume);
   if (refusal !== null) return refusal;
   const lossMs = estimateLossMs(world, volume, now) ?? Infinity;
