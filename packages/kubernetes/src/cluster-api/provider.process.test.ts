@@ -32,7 +32,7 @@ import {
   virtualMachine,
 } from "../testing/cluster-api.ts";
 import { hasKubernetes } from "../testing/kube-cluster.ts";
-import { patience, Stage, type Read } from "../testing/stage.ts";
+import { idleMachine, patience, Stage, type Read } from "../testing/stage.ts";
 
 const files = clusterctlFiles("0.6.0");
 const filled = (text: string, values: Record<string, string>): string =>
@@ -266,5 +266,19 @@ describe.skipIf(!hasKubernetes || !has("qemu-system-x86_64"))("the Cluster API p
     void boot().catch(() => undefined);
     await until("metal/blade").toBe("gone");
     expect([box.system, await storedSecrets(), stage.denials]).toEqual([undefined, [], []]);
+  });
+
+  it("deleting the CRDs, as an uninstallation may, deletes no machine", async () => {
+    await stage.addNamespace("kept", stage.accessOf("k8s"));
+    await addCluster(stage, "kept", true);
+    await addMachine(stage, "kept/node");
+    await stage.create(avds, "plain", { spec: { ...idleMachine, deletionPolicy: "DeleteVolumes" } }, { namespace: "kept" });
+    await until("kept/node").toMatch(/^True Running/);
+    await until("kept/plain", avds).toMatch(/^True Running/);
+    const starts = () => Promise.all(["kept/node", "kept/plain"].map((key) => stage.startsOf(key)));
+    const before = await starts();
+    await stage.kube.kubectl(["delete", "crd", "aethermachines.infrastructure.cluster.x-k8s.io"]);
+    await stage.kube.kubectl(["delete", "crd", "aethervirtualdeployments.aether.infra"]);
+    expect([await starts(), stage.denials]).toEqual([before, []]);
   });
 });

@@ -110,6 +110,13 @@ export class KubeClient {
     await this.request("DELETE", pathOf(resource, ref), { preconditions: { uid: ref.uid } }).catch(ignoreMissing);
   }
 
+  /** Whether its CRD is being deleted. Discovery then omits `create`, and unlike the CRD it may be read without a role. */
+  async isTerminating({ apiVersion, plural }: Resource): Promise<boolean> {
+    type Discovery = { readonly resources: readonly { readonly name: string; readonly verbs: readonly string[] }[] };
+    const { resources } = await this.request<Discovery>("GET", `/apis/${apiVersion}`);
+    return resources.find(({ name }) => name === plural)?.verbs.includes("create") === false;
+  }
+
   /** Any request with JSON. Throws a {@link KubeError}. */
   async request<T>(method: string, path: string, body?: object, type = "application/json"): Promise<T> {
     const answer = await this.#open(method, path, { ...(body && { body: JSON.stringify(body) }), type, silenceMs: answerMs });

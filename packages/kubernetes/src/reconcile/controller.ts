@@ -124,11 +124,18 @@ export class Pass<T extends Reconciled> {
     return informer.get(ref);
   }
 
-  /** Before anything is destroyed: ends the pass if the server has another object than the informer, whose change then wakes it. */
+  /**
+   * Before anything is destroyed: ends the pass if the server has another object than the informer, whose change then wakes it. An object
+   * that only goes with its CRD is let go: whoever uninstalls the operator has not asked for the end of every machine and its disks.
+   */
   async confirm(): Promise<void> {
-    const { metadata } = this.object;
-    const stored = await this.context.kube.get(this.#informer.resource, metadata);
+    const [{ kube, recorder }, { resource }, { metadata }] = [this.context, this.#informer, this.object];
+    const stored = await kube.get(resource, metadata);
     if (stored?.metadata.resourceVersion !== metadata.resourceVersion) throw new Interruption();
+    if (!(await kube.isTerminating(resource))) return;
+    recorder.record(this.object, "Warning", "MachineLeft", "its CRD is being deleted, so what it has in Aether stays");
+    await this.removeFinalizer();
+    throw new Interruption();
   }
 
   /** Before anything is made in Aether. */
