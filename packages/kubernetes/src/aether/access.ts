@@ -55,6 +55,15 @@ export function withCertificates(access: Access, pem: string): Access {
   return isSame && cas.some(({ publicKey }) => certificate.verify(publicKey)) ? { ...access, certificate, cas } : access;
 }
 
+/** The key of the Secret under which the operator and the CSI driver keep what was renewed. */
+export const renewedKey = "renewed.pem";
+
+/** With the certificates that were kept from a renewal, unless the file has a later one. */
+export function withRenewal(given: Access, pem: string): Access {
+  const kept = withCertificates(given, pem);
+  return kept.certificate.validFromDate >= given.certificate.validFromDate ? kept : given;
+}
+
 /** All that a renewal or a rotation changes. It is no secret. */
 export const formatCertificates = ({ certificate, cas }: Access): string => [certificate, ...cas].join("");
 

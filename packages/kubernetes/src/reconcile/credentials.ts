@@ -1,7 +1,7 @@
 /** A namespace acts in Aether as the person whose access file its Secret holds, and has no other rights there. */
 import { hash } from "node:crypto";
 import { errorText } from "@aether/core/internal/kernel/text/error-text";
-import { formatCertificates, parseAccess, withCertificates, type Access } from "../aether/access.ts";
+import { formatCertificates, parseAccess, renewedKey, withRenewal, type Access } from "../aether/access.ts";
 import type { Aether } from "../aether/client.ts";
 import type { KubeClient } from "../kube/client.ts";
 import { Informer } from "../kube/informer.ts";
@@ -11,7 +11,7 @@ import { Interruption, stalled, working, type Outcome } from "./outcome.ts";
 import { Session } from "./session.ts";
 import { topic, type Topics } from "./topics.ts";
 
-const [name, accessKey, renewedKey] = ["aether-credentials", "access.pem", "renewed.pem"];
+const [name, accessKey] = ["aether-credentials", "access.pem"];
 
 export interface CredentialsOptions {
   readonly kube: KubeClient;
@@ -81,8 +81,7 @@ export class Credentials {
     if (known !== undefined) return known;
     try {
       const given = parseAccess(Buffer.from(file, "base64"), `${accessKey} of the Secret ${name}`);
-      const kept = withCertificates(given, Buffer.from(renewed, "base64").toString());
-      const access = kept.certificate.validFromDate >= given.certificate.validFromDate ? kept : given;
+      const access = withRenewal(given, Buffer.from(renewed, "base64").toString());
       const session: Session = new Session(access, this.#o.topics, (next) => this.#keep(session, next));
       this.sessions.set(digest, session);
       return session;

@@ -1,12 +1,10 @@
 /** The tenant's access file, in a mounted Secret. A renewed certificate is kept beside it, as the operator keeps it. */
 import { readFile } from "node:fs/promises";
 import { dirname, join } from "node:path";
-import { formatCertificates, parseAccess, withCertificates, type Access } from "../../aether/access.ts";
+import { formatCertificates, parseAccess, renewedKey, withRenewal, type Access } from "../../aether/access.ts";
 import { connectAether, type Aether } from "../../aether/client.ts";
 import type { KubeClient } from "../../kube/client.ts";
 import { secrets } from "../../kube/objects.ts";
-
-const renewedKey = "renewed.pem";
 
 /** Gives the client for the file as it is now: the kubelet replaces it when its Secret changes. Rejects if the file is unusable. */
 export async function followAccess(path: string, secret?: { kube: KubeClient; name: string }): Promise<() => Promise<Aether>> {
@@ -18,12 +16,7 @@ export async function followAccess(path: string, secret?: { kube: KubeClient; na
   async function connect(): Promise<Aether> {
     const [file, renewed] = [await readFile(path), await readFile(join(dirname(path), renewedKey), "utf8").catch(() => "")];
     if (current?.file.equals(file) === true) return current.aether;
-    const given = parseAccess(file, path);
-    const kept = withCertificates(given, renewed);
-    current = {
-      file,
-      aether: connectAether(kept.certificate.validFromDate >= given.certificate.validFromDate ? kept : given, keep),
-    };
+    current = { file, aether: connectAether(withRenewal(parseAccess(file, path), renewed), keep) };
     return current.aether;
   }
   await connect();
