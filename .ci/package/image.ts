@@ -12,6 +12,8 @@ import { nodeOf, type Arch } from "./platform.ts";
 
 /** What the CSI driver runs. Debian's packages mount and e2fsprogs have them. */
 const diskTools = ["/bin/mount", "/bin/umount", "/sbin/mke2fs", "/sbin/e2fsck", "/sbin/resize2fs"];
+/** Flags with which tar makes the same bytes of the same files. */
+export const reproducible = ["--sort=name", "--mtime=@0", "--owner=0", "--group=0", "--numeric-owner", "--mode=u+rw,go=rX"];
 export const imageArch = process.arch === "arm64" ? "arm64" : "amd64";
 export const findMissingTool = (): string | undefined => diskTools.find((path) => !existsSync(path));
 
@@ -66,7 +68,6 @@ interface ImageFacts {
 export function writeOciArchive(file: string, { name, config, level }: ImageFacts, fill: (folder: string) => void): void {
   const work = mkdtempSync(join(tmpdir(), "aether-image-"));
   const [files, layout] = [join(work, "files"), join(work, "layout")];
-  const fixed = ["--sort=name", "--mtime=@0", "--owner=0", "--group=0", "--numeric-owner", "--mode=u+rw,go=rX"];
   const add = (type: string, content: Buffer | object) => {
     const bytes = Buffer.isBuffer(content) ? content : Buffer.from(JSON.stringify(content));
     writeFileSync(join(layout, "blobs/sha256", hash("sha256", bytes)), bytes);
@@ -75,7 +76,7 @@ export function writeOciArchive(file: string, { name, config, level }: ImageFact
   try {
     for (const folder of [files, join(layout, "blobs/sha256")]) mkdirSync(folder, { recursive: true });
     fill(files);
-    const layer = execFileSync("tar", ["-c", ...fixed, "-C", files, "."], { maxBuffer: 2 ** 30 });
+    const layer = execFileSync("tar", ["-c", ...reproducible, "-C", files, "."], { maxBuffer: 2 ** 30 });
     const platform = { architecture: imageArch, os: "linux" };
     const rootfs = { type: "layers", diff_ids: [`sha256:${hash("sha256", layer)}`] };
     const parts = {
@@ -96,7 +97,7 @@ export function writeOciArchive(file: string, { name, config, level }: ImageFact
     // `docker load` reads only this file, unless Docker keeps its images in containerd.
     const [Config, ...Layers] = [parts.config, ...parts.layers].map(({ digest }) => `blobs/${digest.replace(":", "/")}`);
     writeFileSync(join(layout, "manifest.json"), JSON.stringify([{ Config, RepoTags: [name], Layers }]));
-    execFileSync("tar", ["-cf", file, ...fixed, "-C", layout, "oci-layout", "index.json", "manifest.json", "blobs"]);
+    execFileSync("tar", ["-cf", file, ...reproducible, "-C", layout, "oci-layout", "index.json", "manifest.json", "blobs"]);
   } finally {
     rmSync(work, { recursive: true, force: true });
   }

@@ -5,6 +5,7 @@ import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { gzipSync } from "node:zlib";
 import { clusterctlFiles, operatorManifests, withVersion } from "../../packages/kubernetes/src/kinds/release-files.ts";
+import { reproducible } from "./image.ts";
 
 export function writeKubernetesFiles(root: string, version: string, out: string): void {
   writeFileSync(join(out, `aether-operator-${version}.yaml`), operatorManifests(version));
@@ -17,8 +18,7 @@ export function writeKubernetesFiles(root: string, version: string, out: string)
     const about = join(work, "aether/Chart.yaml");
     cpSync(join(root, "packages/kubernetes/chart"), join(work, "aether"), { recursive: true });
     writeFileSync(about, withVersion(readFileSync(about, "utf8"), version));
-    const fixed = ["--sort=name", "--mtime=@0", "--owner=0", "--group=0", "--numeric-owner", "--mode=u+rw,go=rX"];
-    const archive = execFileSync("tar", ["-c", ...fixed, "-C", work, "aether"], { maxBuffer: 2 ** 26 });
+    const archive = execFileSync("tar", ["-c", ...reproducible, "-C", work, "aether"], { maxBuffer: 2 ** 26 });
     writeFileSync(join(out, `aether-chart-${version}.tgz`), gzipSync(archive));
   } finally {
     rmSync(work, { recursive: true, force: true });
