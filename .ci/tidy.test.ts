@@ -101,6 +101,7 @@ describe("source files", () => {
         file === "packages/cli/src/metal/lab/testing/installer-trial.ts" ||
         file.startsWith("packages/node/page/console/") ||
         file === "packages/kubernetes/src/aether-kubernetes.ts" ||
+        file === "packages/kubernetes/src/testing/die-after-write.ts" ||
         file === "packages/node/src/aetherd.ts" ||
         file === "packages/node/src/daemon/aetherd-agent.ts" ||
         file === "packages/node/src/installer/aether-installer.ts" ||

@@ -51,7 +51,10 @@ export class Stage {
     this.cli = new Operator("under-k8s", clusterFile(size));
   }
 
-  /** The namespace `shop` has the credentials of the tenant shop, who has the artifact `blank`. `source`: the chart's values, or manifests in its place. */
+  /**
+   * The namespace `shop` has the credentials of the tenant shop, who has the artifact `blank`.
+   * `source`: the chart's values, or manifests in its place.
+   */
   async start(source: readonly string[] | string = []): Promise<void> {
     this.cli.env["AETHER_VM_NETWORK"] = "isolated";
     const disk = join(this.cli.folder, "blank.raw");
