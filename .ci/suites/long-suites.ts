@@ -48,7 +48,7 @@ export const longSuites: readonly Suite[] = [
   },
   {
     name: "sites",
-    about: "two guests with real DRBD and bonds get a second copy of a volume",
+    about: "two guests with real DRBD and bonds get a second copy, lose their link, and fail over",
     cost: "alone",
     image: "drbd",
     process: ["packages/cli/src/sites/site.process.test.ts"],

@@ -11,4 +11,6 @@ describe.skipIf(guestObstacle() !== null)("a site of two boxes", { timeout: 1_80
 
   it("begins with one copy, and is healthy", () => drbd.oneCopy(site));
   it("gets a second copy, although both agents and the leader are killed on the way", () => drbd.secondCopy(site));
+  it("holds writes without its link, until the log has outdated the other copy", () => drbd.pulledCables(site));
+  it("promotes the other copy only after a dead box is fenced, and takes that box back", () => drbd.death(site));
 });

@@ -1,4 +1,4 @@
-/** What befalls the writer's DRBD volume in an emulated site. */
+/** What befalls the writer's DRBD volume in an emulated site. From `secondCopy` on, each part begins and ends with two current copies. */
 import assert from "node:assert/strict";
 import type { OperationAnswer } from "@aether/core/internal/maintenance/operation/routes";
 import type { SiteStatus } from "@aether/core/internal/sites/status/status";
@@ -21,6 +21,10 @@ const untilCopy = (site: EmulatedSite, { name }: Box, state: string) =>
   site.until(`the copy on ${name} is ${state}`, async () =>
     (await showVolume(site)).copies?.some((copy) => copy.node === name && copy.state === state),
   );
+
+async function setCables(site: EmulatedSite, arePlugged: boolean): Promise<void> {
+  for (const cable of [1, 2] as const) await site.setCable(cable, arePlugged);
+}
 
 async function untilWhole(site: EmulatedSite, secondary: Box): Promise<void> {
   await untilCopy(site, secondary, "current");
@@ -67,4 +71,36 @@ export async function secondCopy(site: EmulatedSite): Promise<void> {
     ["C UpToDate", "C UpToDate"],
   );
   assert.equal(site.writes.starts, starts);
+}
+
+/** Without its agent the primary cannot learn that the log has outdated the peer, so it must hold the writes. */
+export async function pulledCables(site: EmulatedSite): Promise<void> {
+  const [primary, secondary] = await boxesOf(site);
+  await primary.killAgent();
+  await setCables(site, false);
+  await site.until("DRBD freezes", async () => (await primary.run("drbdsetup events2 --now")).includes("suspended:fencing"));
+  const frozenAt = site.writes.acknowledged;
+  await primary.run("sleep 3");
+  assert.equal(site.writes.acknowledged, frozenAt);
+  await primary.startAgent();
+  await site.writesGoOn();
+  assert.equal((await showVolume(site)).copies?.[1]?.state, "outdated");
+  await setCables(site, true);
+  await untilWhole(site, secondary);
+}
+
+/** The primary's box dies with the leading member. The other box's member and the witness are a quorum. */
+export async function death(site: EmulatedSite): Promise<void> {
+  const [[primary, secondary], { starts }, leader] = [await boxesOf(site), site.writes, await site.leader()];
+  await Promise.all([primary.powerOff(), site.operator.killMember(leader)]);
+  await site.until("the box is lost", async () => /\blost\b/.test(await site.aether("node", "show", primary.name)));
+  assert.equal((await showVolume(site)).node, primary.name);
+  assert.match(await secondary.run("cat /proc/drbd"), /ro:Secondary\/Unknown/);
+  await site.aether("fence", "confirm", primary.name, "--reason", "unplugged");
+  await site.until("the writer starts again", () => site.writes.starts > starts);
+  await site.writesGoOn();
+  assert.equal((await showVolume(site)).node, secondary.name);
+  await Promise.all([primary.powerOn().then(() => primary.startAgent()), site.aether("cluster", "start")]);
+  await untilCopy(site, primary, "current");
+  await site.writesGoOn();
 }
