@@ -198,6 +198,26 @@ function operations(): void {
   });
 }
 
+function commits(): void {
+  step("commits release the API, hold a release that failed, and take a good one back", async () => {
+    // The restore has brought that release back, but not its file.
+    journey.editFile("api/app.py", 'VERSION = "4"', 'VERSION = "2"');
+    const repository = journey.makeRepository();
+    await journey.aether(`git add ${journey.folder} --path blueprint.toml --drift correct`);
+    journey.editFile("api/app.py", 'VERSION = "2"', 'VERSION = "5"');
+    const good = repository.commit("Release 5");
+    await journey.aether("git sync");
+    await untilAll(({ version }) => version === "5");
+    journey.editFile("api/schema.sql", /$/, "alter table nowhere add column x text;\n");
+    const bad = repository.commit("A migration that fails");
+    expect(await journey.aether("git sync", 1)).toContain("until a new commit");
+    repository.git("revert", "--no-edit", bad, good);
+    await journey.aether("git sync");
+    await untilAll(({ version }) => version === "2");
+    await journey.aether("git remove guestbook --yes");
+  });
+}
+
 function machines(): void {
   const disks = new Map<string, DebianRoot>();
   const updated = (): readonly string[] => [...disks].filter(([, disk]) => disk.versionOf("base") === "2").map(([node]) => node);
@@ -310,6 +330,7 @@ describe.skipIf(!canRunGuestbook)("the guestbook's journey", () => {
   });
   releases();
   operations();
+  commits();
   machines();
   failures();
 });

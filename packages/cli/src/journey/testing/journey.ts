@@ -9,6 +9,7 @@ import { ProxyFolder } from "@aether/node/internal/agent/delivery/ingress/proxy-
 import { DebianRoot } from "@aether/node/internal/agent/maintenance/rollout/packages/testing/debian-root";
 import { isAlive, parseProcess, signalGroup } from "@aether/node/internal/agent/workloads/runtime/processes";
 import { endWorkIn } from "@aether/node/internal/cluster/configuration/agent-folder";
+import { Upstream } from "@aether/node/internal/sources/git/testing/upstream";
 import { parse, stringify } from "smol-toml";
 import { expect } from "vitest";
 import { Operator } from "../../testing/operator.ts";
@@ -51,6 +52,15 @@ export class Journey {
     const text = readFileSync(join(this.folder, path), "utf8");
     expect(text).toMatch(from);
     writeFileSync(join(this.folder, path), text.replace(from, to));
+  }
+
+  /** Commits the application's folder. A git source has no environment, so the blueprint gets the values. */
+  makeRepository(): Upstream {
+    this.editFile("blueprint.toml", /\$\{env:DB_USER\}/g, this.operator.env["DB_USER"] ?? "");
+    this.editFile("blueprint.toml", /\$\{env:DB_PROGRAMS\}/g, postgresPrograms);
+    const repository = new Upstream(this.folder);
+    repository.commit("The guestbook");
+    return repository;
   }
 
   /** Sets keys of a service or job in the blueprint. */
