@@ -50,7 +50,7 @@ async function pause(events: Running): Promise<void> {
 /** An entry's time is from before it is committed, so the time at which a follower of the log prints it is taken instead. */
 async function measure(what: string, wake: () => Promise<unknown>): Promise<void> {
   const times: number[] = [];
-  const events = operator.begin(["events", "--follow", "--for", "git-source/fleet", "-o", "json"]);
+  const events = operator.begin(["events", "--from-index", "1", "--follow", "--for", "git-source/fleet", "-o", "json"]);
   while (!events.stdout().includes("GitCommitApplied")) await pause(events);
   for (let round = 0; round < rounds; round++) {
     // Pushes come at any point of the interval.
