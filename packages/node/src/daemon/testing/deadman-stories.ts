@@ -1,13 +1,15 @@
-/** Runs in the guest of deadman-guest.ts. */
+/** Runs in the guest of deadman-guest.ts, and in that of the runtimes' test. */
 import assert from "node:assert/strict";
-import { copyFileSync, mkdtempSync } from "node:fs";
+import { chmodSync, copyFileSync, existsSync, mkdtempSync } from "node:fs";
 import { hostname } from "node:os";
 import { join } from "node:path";
 import { setTimeout as sleep } from "node:timers/promises";
 import { stopMs } from "@aether/core/internal/cluster/agent-protocol/times";
 import { DeadmanProcess } from "../../agent/fencing/deadman/deadman-process.ts";
+import { findFirstProcess } from "../../agent/workloads/runtime/container/docker/cgroup.ts";
+import { readLaunch } from "../../agent/workloads/runtime/launcher.ts";
 import { pidFile } from "../../agent/workloads/runtime/container/podman.ts";
-import { isAlive, processOf, signalGroup } from "../../agent/workloads/runtime/processes.ts";
+import { isAlive, processOf, sendSignal, signalGroup } from "../../agent/workloads/runtime/processes.ts";
 import { assignmentOf } from "../../agent/workloads/runtime/testing/task.ts";
 import { textIn } from "../../agent/monitoring/telemetry/reading.ts";
 import { clock, openWork, order } from "./open-work.ts";
@@ -18,6 +20,10 @@ const dataDir = mkdtempSync("/var/tmp/agent-");
 const folder = join(dataDir, "tasks/db");
 const [work, deadman] = [await openWork(dataDir, watchdog), new DeadmanProcess(dataDir)];
 const state = (): string => textIn("/sys/class/watchdog/watchdog0/state").trim();
+// Not in its log: a daemon that hangs copies no output.
+const asked = mkdtempSync("/var/tmp/asked-");
+chmodSync(asked, 0o777);
+const wasAsked = (): boolean => existsSync(join(asked, "it"));
 const output = (): string => textIn(join(folder, "output.log"));
 
 async function until(holds: () => boolean): Promise<void> {
@@ -30,9 +36,13 @@ assert.equal(state(), "inactive");
 copyFileSync("/payload/image.tar", join(dataDir, "cached"));
 const assignment = assignmentOf({
   singleton: true,
-  command: ["/bin/busybox", "sh", "-c", "trap 'echo asked' USR1; echo ready; while :; do /bin/busybox sleep 1; done"],
+  command: ["/bin/busybox", "sh", "-c", "trap 'echo >/asked/it' USR1; echo ready; while :; do /bin/busybox sleep 1; done"],
   stop: { signal: "SIGUSR1", graceMs: 5_000 },
-  ...(story === "container" && { kind: "container", image: { digest: `sha256:${"a".repeat(64)}`, name: "image.tar" } }),
+  ...(story === "container" && {
+    kind: "container",
+    mounts: [{ source: asked, path: "/asked", readOnly: false }],
+    image: { digest: `sha256:${"a".repeat(64)}`, name: "image.tar" },
+  }),
 });
 order(work, { "placement/db": assignment }, clock.now() + 600_000);
 await until(() => output().includes("ready"));
@@ -41,13 +51,19 @@ await work.close();
 
 if (story === "killed") signalGroup(deadman.id, "SIGKILL");
 else {
-  const [first, guard, leaseUntil] = [processOf(Number(textIn(pidFile({ folder })))), deadman.id, clock.now()];
+  const { daemonCgroup } = readLaunch({ id: "db", folder });
+  const pid = daemonCgroup === undefined ? Number(textIn(pidFile({ folder }))) : (findFirstProcess(daemonCgroup) ?? 0);
+  // The deadman must not need Docker's daemon.
+  const daemon = daemonCgroup === undefined ? 0 : Number(textIn("/var/run/docker.pid"));
+  sendSignal(daemon, "SIGSTOP");
+  process.once("exit", () => sendSignal(daemon, "SIGCONT"));
+  const [first, guard, leaseUntil] = [processOf(pid), deadman.id, clock.now()];
   assert.ok(isAlive(first));
   deadman.write("lease", `${leaseUntil} 0\n`);
   await until(() => !isAlive(first));
   const tookMs = clock.now() - leaseUntil;
   await until(() => !isAlive(guard));
-  assert.deepEqual([output().includes("asked"), tookMs < stopMs, state()], [true, true, "inactive"]);
+  assert.deepEqual([wasAsked(), tookMs < stopMs, state()], [true, true, "inactive"]);
   process.stdout.write(`a container of user ${process.getuid?.()} got its signal, and was killed ${tookMs} ms after the lease\n`);
 }
 process.exit(0);

@@ -30,7 +30,8 @@ export async function startDockerd(guest: Guest): Promise<void> {
  */
 export async function startSystemd(guest: Guest): Promise<Guest> {
   const units = `for unit in docker containerd; do mkdir -p /etc/systemd/system/$unit.service.d
-    printf '[Service]\\nEnvironment=GOGC=400\\nTimeoutSec=0\\nStandardOutput=append:/var/log/docker.log\\n' >/etc/systemd/system/$unit.service.d/test.conf
+    printf '[Service]\\nEnvironment=GOGC=400\\nTimeoutSec=0\\nStandardOutput=append:/var/log/docker.log\\n' \\
+      >/etc/systemd/system/$unit.service.d/test.conf
   done`;
   await guest.run(`${units}
     echo 0123456789abcdef0123456789abcdef >/etc/machine-id; echo ID=debian >/etc/os-release

@@ -3,11 +3,38 @@ import { readdirSync, readFileSync, writeFileSync } from "node:fs";
 import { buffer, text } from "node:stream/consumers";
 import { rewriteFile } from "../../../resources/rewrite-file.ts";
 import { textIn } from "../../../../monitoring/telemetry/reading.ts";
-import { Images } from "../../container/images.ts";
 import { ContainerRuntime } from "../../container/runtime.ts";
 import { noInputs } from "../task.ts";
-import { archiveDigest, containers, dataDir, exitOf, launch, launcher, logOf, MiB, sh, taskNamed, untilMatch } from "./stage.ts";
+import {
+  archiveDigest,
+  containers,
+  dataDir,
+  engine,
+  exitOf,
+  images,
+  launch,
+  launcher,
+  logOf,
+  MiB,
+  sh,
+  taskNamed,
+  untilMatch,
+} from "./stage.ts";
 
+const { records, storage, leftovers, removeImages } = {
+  podman: {
+    records: "images",
+    storage: "/var/lib/containers",
+    leftovers: "podman ps -aq; podman secret ls -q",
+    removeImages: "podman rmi --all",
+  },
+  docker: {
+    records: "docker-images",
+    storage: "/var/lib/docker /var/lib/containerd",
+    leftovers: "docker ps -aq",
+    removeImages: "docker rmi --force $(docker images -aq)",
+  },
+}[engine];
 const odd = '/tmp/a b,ro=false:"c"';
 const environment = { TOKEN: ` hidden "$x" #ü\\`, KEY: "hidden\r\nlines\n", CONTAINERS_CONF: "/nowhere" };
 const ofAllProcesses = (file: string): string =>
@@ -73,15 +100,21 @@ export async function exec(): Promise<void> {
 }
 
 export async function stop(): Promise<void> {
-  sh(`touch -d '2 hours ago' '${dataDir}'/images/*`);
-  await new Images(dataDir).removeUnused();
+  sh(`touch -d '2 hours ago' '${dataDir}'/${records}/*`);
+  await images().removeUnused();
   assert.equal((await containers.observe(web())).state, "running");
   await containers.stop(web(), 300_000);
   assert.deepEqual(await exitOf(web()), { code: 0, signal: null, oom: false });
   await containers.remove(web());
   assert.equal(readFileSync("/tmp/volume/file", "utf8"), "kept\n");
-  assert.equal(sh("iptables -t nat -S | grep 18080 || :; podman ps -aq; podman secret ls -q"), "");
+  assert.equal(sh(`iptables -t nat -S | grep 18080 || :; ${leftovers}`), "");
 }
+
+/** What a workload prints is in its log. The layers are not searched: an image is large, and mounts show in them. */
+const findPlanted = (): string =>
+  sh(
+    `grep -rlsa planted- ${storage} '${dataDir}' --exclude=output.log -D skip --exclude-dir='overlay' --exclude-dir=overlay2 || :`,
+  );
 
 export async function reload(): Promise<void> {
   const script = "trap 'echo hup $(cat /key)' HUP; echo start $(cat /key); while :; do sleep 600 & wait $!; done";
@@ -93,10 +126,7 @@ export async function reload(): Promise<void> {
   await rewriteFile(source, Buffer.from("planted-2"), true);
   containers.signal(task, "SIGHUP");
   await untilMatch(() => logOf(task), /hup planted-2\n/);
-  assert.equal(
-    sh("grep -rls planted- /var/lib/containers/storage/overlay-containers /var/lib/containers/storage/libpod || :"),
-    "",
-  );
+  assert.equal(findPlanted(), "");
   await containers.stop(task, 0);
   await containers.remove(task);
 }
@@ -105,14 +135,12 @@ export async function secretVariables(): Promise<void> {
   const template = { KEY: "${secrets:key}", EMPTY: "${secrets:empty}" };
   const script = 'trap "exit 7" TERM; echo "has $KEY,$EMPTY"; sleep 600 & wait';
   const task = taskNamed("keeper", { user: "4321", command: ["sh", "-c", script], environment: template });
-  const onDisk = () =>
-    sh(`grep -rlsa planted- /var/lib/containers '${dataDir}' --exclude=output.log -D skip --exclude-dir=overlay || :`);
   await launch(task, { ...noInputs, environment: { KEY: "planted-one", EMPTY: "" } });
   await untilMatch(() => logOf(task), /has planted-one,\n/);
   const shell = await containers.exec(task, noInputs, { command: ["sh", "-c", 'echo "$KEY"; cat /sys/fs/cgroup/memory.max'] });
   shell.stdin.end();
   assert.equal(await text(shell.stdout), `planted-one\n${32 * MiB}\n`);
-  assert.equal(onDisk(), "");
+  assert.equal(findPlanted(), "");
   await containers.stop(task, 300_000);
   assert.equal((await exitOf(task)).code, 7);
   // As after a boot.
@@ -120,7 +148,7 @@ export async function secretVariables(): Promise<void> {
   await containers.start(task, { ...noInputs, environment: { KEY: "planted-two", EMPTY: "" } });
   await untilMatch(() => logOf(task), /has planted-two,\n/);
   await containers.remove(task);
-  assert.equal(onDisk() + sh("podman ps -aq; podman secret ls -q"), "");
+  assert.equal(findPlanted() + sh(leftovers), "");
 }
 
 const hungry = () => taskNamed("hungry", { command: ["sh", "-c", 'echo up; eval "$DO"'] });
@@ -147,18 +175,18 @@ export async function killed(): Promise<void> {
 export async function unusedImages(): Promise<void> {
   assert.deepEqual(await exitOf(hungry()), { code: 7, signal: null, oom: false });
   await containers.remove(hungry());
-  await new Images(dataDir).removeUnused();
-  assert.equal(readdirSync(`${dataDir}/images`).length, 1);
-  sh(`touch -d '2 hours ago' '${dataDir}'/images/*`);
-  await new Images(dataDir).removeUnused();
-  assert.equal(sh("podman images -aq"), "");
+  await images().removeUnused();
+  assert.equal(readdirSync(`${dataDir}/${records}`).length, 1);
+  sh(`touch -d '2 hours ago' '${dataDir}'/${records}/*`);
+  await images().removeUnused();
+  assert.equal(sh(`${engine} images -aq`), "");
 }
 
 export async function registry(): Promise<void> {
   const image = { reference: readFileSync("/payload/reference", "utf8") };
   const task = taskNamed("pulled", { image, command: ["cat", "/www/index.html"] });
   await containers.prepare(task, new AbortController().signal);
-  sh("podman rmi --all");
+  sh(removeImages);
   await containers.start(task, noInputs);
   assert.equal((await exitOf(task)).code, 0);
   assert.match(logOf(task), /Hello from a container\n$/);

@@ -6,6 +6,11 @@ import { setTimeout as sleep } from "node:timers/promises";
 import type { Exit } from "@aether/core/internal/workloads/placement/report";
 import type { Template } from "@aether/core/internal/workloads/spec/spec";
 import { textIn } from "../../../../monitoring/telemetry/reading.ts";
+import { DockerEngine } from "../../container/docker/engine.ts";
+import { dockerImages } from "../../container/docker/images.ts";
+import { Images } from "../../container/images.ts";
+import { PodmanEngine } from "../../container/podman-engine.ts";
+import { podmanImages } from "../../container/podman-images.ts";
 import { ContainerRuntime } from "../../container/runtime.ts";
 import { Launcher } from "../../launcher.ts";
 import type { Runtime, Task } from "../../runtime.ts";
@@ -16,6 +21,11 @@ export const archiveDigest = `sha256:${"a".repeat(64)}`;
 export const dataDir = "/var/tmp/Agent data";
 export const launcher = new Launcher(dataDir);
 export const containers = new ContainerRuntime(dataDir, launcher);
+
+/** The test names it. */
+export const engine = process.env["AETHER_CONTAINER_ENGINE"] === "docker" ? "docker" : "podman";
+export const images = () => new Images(dataDir, engine === "docker" ? dockerImages : podmanImages);
+export const pidOf = (task: Task) => new (engine === "docker" ? DockerEngine : PodmanEngine)(dataDir, launcher).pidOf(task);
 
 export const sh = (script: string): string => execSync(`set -e; ${script}`, { encoding: "utf8", stdio: "pipe" }).trim();
 export const logOf = (task: Task): string => textIn(`${task.folder}/output.log`);

@@ -3,11 +3,13 @@ import { addresses } from "./addresses.ts";
 import { bridges } from "./bridges.ts";
 import * as containers from "./containers.ts";
 import { lvm, zfs } from "./disks.ts";
+import * as docker from "./docker.ts";
+import * as images from "./images.ts";
 import { names } from "./names.ts";
 import { processLimits } from "./process-limits.ts";
 import { vlans } from "./vlans.ts";
 
-const stories = { ...containers, addresses, bridges, lvm, zfs, names, processLimits, vlans };
+const stories = { ...containers, ...docker, ...images, addresses, bridges, lvm, zfs, names, processLimits, vlans };
 export type Story = keyof typeof stories;
 
 // The launcher does not keep a process alive.
