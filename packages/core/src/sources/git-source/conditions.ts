@@ -1,4 +1,4 @@
-import { post, type Condition } from "../../kernel/condition.ts";
+import type { Condition } from "../../kernel/condition.ts";
 import type { World } from "../../kernel/world.ts";
 import { ownerships } from "../ownership/state.ts";
 import { driftOf, whyStopped } from "./progress.ts";
@@ -34,12 +34,12 @@ export const gitSourceConditions: readonly Condition<GitSourceRow>[] = [
     wokenBy: { operator: allSources },
     check(row, name, world, now) {
       const stopped = whyStopped(world, row, now);
+      // It has no button: resuming runs new code, which a browser's session may not.
       if (stopped !== null)
         return {
           summary: `git source ${name} has stopped: ${stopped}`,
           next: { when: "if the cluster should follow that repository", command: `aether git resume ${name}` },
           needsPerson: true,
-          action: post("Resume", `/v1/git-sources/${name}/resume`),
         };
       const { blocked, suspended } = row;
       if (suspended !== null || blocked?.gate?.approvedBy !== null) return null;
