@@ -25,7 +25,16 @@ export const checks: Readonly<Record<string, readonly string[]>> = {
   lint: ["node_modules/oxlint/bin/oxlint", "-c", ".ci/oxlintrc.json", "--type-aware", ...trees],
   types: ["node_modules/typescript/bin/tsc", "-p", "."],
   "page-types": ["node_modules/typescript/bin/tsc", "-p", "packages/node/page"],
-  format: ["node_modules/oxfmt/bin/oxfmt", "-c", ".ci/oxfmtrc.json", "--check", ...trees, "!**/*.md", "!**/results/**"],
+  format: [
+    "node_modules/oxfmt/bin/oxfmt",
+    "-c",
+    ".ci/oxfmtrc.json",
+    "--check",
+    ...trees,
+    "!**/*.md",
+    "!**/results/**",
+    "!**/chart/templates/**",
+  ],
 };
 
 /** For what the record does not know. An image is not recorded, because it is cached on the computer that writes the record. */

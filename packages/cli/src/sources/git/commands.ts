@@ -155,7 +155,7 @@ export const gitCommands: readonly CommandSpec[] = [
   {
     path: ["git", "patch"],
     summary: "Print what others have changed, as a patch to the applied commit",
-    examples: [{ line: "aether git patch fleet | git apply", about: "at the top of your clone" }],
+    examples: [{ line: "aether git patch fleet > drift.patch", about: "for git apply, at the top of your clone" }],
     args: [name],
     flags: [],
     outputs: tableAndJson,

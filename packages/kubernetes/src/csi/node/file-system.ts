@@ -68,7 +68,8 @@ async function readSuperblock(handle: FileHandle): Promise<{ readonly bytes: num
   if (block.readUInt16LE(0x38) !== 0xef_53) return undefined;
   const is64Bit = (block.readUInt32LE(0x60) & 0x80) !== 0;
   const blocks = block.readUInt32LE(0x4) + (is64Bit ? block.readUInt32LE(0x1_50) * 2 ** 32 : 0);
-  return { bytes: blocks * 1_024 * 2 ** block.readUInt32LE(0x18), wasMounted: block.readUInt32LE(0x2c) !== 0 };
+  const bytesPerBlock = 2 ** (10 + block.readUInt32LE(0x18));
+  return { bytes: blocks * bytesPerBlock, wasMounted: block.readUInt32LE(0x2c) !== 0 };
 }
 
 async function read(handle: FileHandle, at: number, length: number): Promise<Buffer> {

@@ -7,7 +7,11 @@ const env = { PATH: `${process.env["PATH"] ?? ""}:/usr/bin:/usr/sbin:/bin:/sbin`
 const timeout = 3_600_000;
 
 /** Rejects with the program's last words unless `isFine` holds for its exit code. Its arguments may be secret, and are not repeated. */
-export function runProgram(program: string, words: readonly string[], isFine = (code: number): boolean => code === 0): Promise<void> {
+export function runProgram(
+  program: string,
+  words: readonly string[],
+  isFine = (code: number): boolean => code === 0,
+): Promise<void> {
   return new Promise((resolve, reject) => {
     execFile(program, words, { env, timeout, maxBuffer: 16 * 2 ** 20 }, (error, stdout, stderr) => {
       const code = error === null ? 0 : (error.code ?? error.signal);

@@ -20,6 +20,6 @@ export async function loadDriver(dataDir: string, { driver, location, options }:
     case "lvm":
       return new (await import("./lvm.ts")).LvmDriver();
     default:
-      throw new Error(`this agent does not know ${String(driver)}; upgrade it`);
+      throw new Error(`this agent does not know ${driver}; upgrade it`);
   }
 }
