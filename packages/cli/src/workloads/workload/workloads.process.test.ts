@@ -225,10 +225,11 @@ describe("workloads", { timeout: 180_000 }, () => {
     const record = join(operator.folder, "due-times");
     const times = (): number[] =>
       existsSync(record) ? readFileSync(record, "utf8").split("\n").slice(0, -1).map(Date.parse) : [];
+    // Counted before the schedule exists, whose own state changes each second.
+    await expect.poll(() => operator.json("cluster", "status"), soon).toMatchObject({ workloads: { stopped: 1, succeeded: 2 } });
     await run("tick", `schedule = "* * * * * *"\ncommand = 'echo $AETHER_DUE_AT >> ${record}'`);
     await expect.poll(() => times().length, soon).toBeGreaterThan(0);
     const status = await operator.json<{ leader: string }>("cluster", "status");
-    expect(status).toMatchObject({ workloads: { stopped: 1, succeeded: 2 } });
     await operator.killMember(status.leader);
     await expect.poll(() => times().at(-1), soon).toBeGreaterThan(Date.now() + 2_000);
     const ran = times();
