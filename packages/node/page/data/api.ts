@@ -1,6 +1,6 @@
 /** Requests to the member that the page is talking to. */
 import type * as protocol from "@aether/core/internal/identity/dashboard-login/protocol";
-import { state, update, type Problem } from "./state.ts";
+import { may, state, update, type Problem } from "./state.ts";
 
 const tokenKey = "aether-token";
 const socketProtocol: typeof protocol.socketProtocol = "aether";
@@ -54,6 +54,8 @@ interface Asking {
 /** Rejects with what {@link problemOf} reads. */
 export async function request(path: string, { method = "GET", body, signal, anonymous = false }: Asking): Promise<Response> {
   const used = anonymous ? null : token;
+  // A member would record the refusal in the log, where it looks like an attempt to get in.
+  if (state.session !== null && path.startsWith("/v1/") && !may(path, method)) throw refusal(notAllowed);
   const response = await fetch(origin + path, {
     method,
     headers: {
@@ -68,8 +70,11 @@ export async function request(path: string, { method = "GET", body, signal, anon
   const unread = { reason: "unknown", message: `the member answered with status ${response.status}`, hint: "" };
   const problem: Problem = { ...unread, ...((await response.json().catch(() => null)) as Problem | null) };
   if (response.status === 401 && used !== null && used === token) endSession("Your session has ended.");
-  throw Object.assign(new Error(problem.message), { problem });
+  throw refusal(problem);
 }
+
+const notAllowed = { reason: "forbidden", message: "this is not open to you", hint: "ask an operator of the cluster" };
+const refusal = (problem: Problem): Error => Object.assign(new Error(problem.message), { problem });
 
 export const call = async <T>(path: string, asking: Asking = {}): Promise<T> => (await (await request(path, asking)).json()) as T;
 

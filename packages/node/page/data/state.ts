@@ -1,5 +1,6 @@
 /** All that the page knows outside its components. Every change draws the page again. */
 import type { SessionAnswer } from "@aether/core/internal/identity/dashboard-login/protocol";
+import { pathPattern } from "@aether/core/internal/kernel/route";
 import type { Overview } from "@aether/core/internal/monitoring/overview/shapes";
 import { parsePlace, type Place } from "../text/place.ts";
 
@@ -54,6 +55,21 @@ export const isPast = (): boolean => state.place.at !== null;
 /** The moment that is shown. Views are drawn only once there is one. */
 export const shown = (): Overview => (isPast() ? state.past : null) ?? state.live!;
 
-/** False where a write would be refused: for a viewer, in the past, and without a quorum. */
-export const mayChange = (): boolean =>
-  state.session?.role === "operator" && !isPast() && !state.isOffline && state.live?.status.stale === false;
+const patterns = new WeakMap<SessionAnswer, readonly RegExp[]>();
+
+/** Whether the member lets this session call a path, which may have a query. It only keeps the page from offering what would be refused. */
+export function may(path: string, method = "GET"): boolean {
+  const { session } = state;
+  if (session === null) return false;
+  if (!patterns.has(session)) patterns.set(session, session.routes.map(pathPattern));
+  const line = `${method} ${path.split("?")[0]}`;
+  return patterns.get(session)!.some((pattern) => pattern.test(line));
+}
+
+/** False where a write would be refused: for a viewer, in the past, without a quorum, or on a path that the session may not call. */
+export const mayChange = (path?: string, method = "POST"): boolean =>
+  state.session?.role === "operator" &&
+  !isPast() &&
+  !state.isOffline &&
+  state.live?.status.stale === false &&
+  (path === undefined || may(path, method));

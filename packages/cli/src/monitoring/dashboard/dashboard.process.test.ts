@@ -154,7 +154,7 @@ describe("the dashboard of three members", { timeout: 120_000 }, () => {
     const viewer = await sessionOf(admin.home, { role: "viewer" });
     expect(await ask(`${origin}/v1/settings/colour`, { token: viewer })).toMatchObject({ status: 200 });
     expect(await ask(`${origin}/v1/nodes/n3/drain`, { method: "POST", token: viewer, body: {} })).toMatchObject({ status: 403 });
-    for (const path of ["/v1/dashboard/links", "/v1/operators", "/v1/agent-tokens", "/v1/commands", "/v1/peer/agents/ask"])
+    for (const path of ["/v1/dashboard/links", "/v1/operators", "/v1/image-tokens", "/v1/commands", "/v1/peer/agents/ask"])
       expect(await ask(origin + path, { method: "POST", token, body: {} })).toMatchObject({ status: 403 });
     await admin.json("tenant", "set", "shop");
     await expect(linkOf(await homeOf("bob", "--tenant", "shop"))).rejects.toThrow("tenant shop may not");

@@ -27,6 +27,10 @@ export const socketProtocol = "aether";
 export interface SessionAnswer {
   readonly name: string;
   readonly role: "operator" | "viewer";
+  /** Null for a person of the whole cluster. */
+  readonly tenant: string | null;
+  /** What the session may call, as "POST /v1/workloads/{name}/stop". */
+  readonly routes: readonly string[];
   /** Unix milliseconds. */
   readonly expires: number;
   readonly cluster: string;

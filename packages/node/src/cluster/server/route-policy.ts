@@ -17,14 +17,14 @@ export type Verdict =
 
 const compiled = allRoutes.map((route) => ({ route, pattern: pathPattern(route.path) }));
 
+export const isOpenTo = (route: RoutePolicy, role: Role, tenant: string | undefined): boolean =>
+  route.roles.includes(role) && (tenant === undefined || route.tenants !== undefined);
+
 /** `path` is the request's path without its query. HEAD counts as GET. `tenant` is the caller's. */
 export function authorize(role: Role, method: string, path: string, tenant?: string): Verdict {
   const asked = method === "HEAD" ? "GET" : method;
   const here = compiled.filter(({ pattern }) => pattern.test(path)).map(({ route }) => route);
   const route = here.find((one) => one.method === asked);
-  if (route !== undefined) {
-    const isOpen = route.roles.includes(role) && (tenant === undefined || route.tenants !== undefined);
-    return { v: isOpen ? "open" : "forbidden", route, door: route };
-  }
+  if (route !== undefined) return { v: isOpenTo(route, role, tenant) ? "open" : "forbidden", route, door: route };
   return here.length === 0 ? { v: "noSuchPath" } : { v: "noSuchMethod", allowed: here.map((one) => one.method) };
 }

@@ -1,23 +1,44 @@
 /**
- * The routes that a browser's session may call, if its role allows them too. A token is easier to steal than a certificate's key, so it gets
- * the page's buttons and nothing that makes a credential, sends a secret elsewhere, or runs new code.
+ * The routes that a browser's session may call, if its person's role and tenant allow them too. A token is easier to steal than a
+ * certificate's key. So it gets the page's buttons, and nothing that lets somebody in as a person, reads the cluster's backups, or changes
+ * what members run and whom they trust.
  */
 import { allRoutes, routeGroups } from "@aether/core/internal/api/routes";
+import type { Identity } from "@aether/core/internal/kernel/event";
 import type { RoutePolicy } from "@aether/core/internal/kernel/route";
+import { tenantOf } from "@aether/core/internal/kernel/tenancy";
+import { isOpenTo } from "../../cluster/server/route-policy.ts";
 
 /** The routes behind the page's buttons: their keys, by their group. */
 const buttons: Readonly<Record<string, readonly string[]>> = {
+  access: ["exec"],
+  // A join token outlives the session. It makes no person, expires, and is listed with its author.
+  agentTokens: ["create", "revoke"],
   alerts: ["acknowledge", "silence", "unsilence"],
+  applications: ["deploy", "scale", "revert", "remove"],
+  artifacts: ["upload", "append", "remove"],
   backups: ["trigger", "push", "plan", "restore"],
+  dashboard: ["revoke"],
   deployments: ["promote", "pause", "resume", "rollback", "complete"],
   fences: ["request", "confirm", "cancel", "unlock"],
   generation: ["settle"],
+  git: ["suspend", "resume", "approve", "sync", "patch"],
+  imageTokens: ["revoke"],
+  logins: ["revoke"],
   machines: ["approve"],
+  migrations: ["start"],
   nodes: ["drain", "undrain"],
+  operations: ["approve", "pause", "resume", "cancel"],
+  operators: ["revoke"],
+  plans: ["make", "apply"],
   power: ["set"],
   receivers: ["resume", "test"],
+  secrets: ["set", "remove"],
   tls: ["renew"],
-  workloads: ["start", "stop", "restart"],
+  vmSnapshots: ["take", "remove", "revert", "clone"],
+  volumeBackups: ["request", "cancel"],
+  volumeMigrations: ["start"],
+  workloads: ["declare", "start", "stop", "restart", "recover", "remove", "move", "growVolume"],
 };
 
 /** Of a viewer's websockets only logs are allowed: the others carry commands or further connections. */
@@ -28,3 +49,9 @@ export const sessionRoutes: ReadonlySet<RoutePolicy> = new Set([
   ...allRoutes.filter(isViewersRead),
   ...routeGroups.flatMap(({ name, routes }) => (buttons[name] ?? []).flatMap((key) => routes[key] ?? [])),
 ]);
+
+/** What a session of this person may call, as "METHOD PATH". */
+export const listRoutes = (person: Identity): string[] =>
+  [...sessionRoutes]
+    .filter((route) => isOpenTo(route, person.role, tenantOf(person)))
+    .map(({ method, path }) => `${method} ${path}`);

@@ -4,6 +4,7 @@ import type { Duplex } from "node:stream";
 import { sessionPath, type SessionAnswer, type SignInAnswer } from "@aether/core/internal/identity/dashboard-login/protocol";
 import type { DashboardRow } from "@aether/core/internal/identity/dashboard-login/state";
 import { reject, type Rejection } from "@aether/core/internal/kernel/command";
+import { tenantOf } from "@aether/core/internal/kernel/tenancy";
 import { refuseUpgrade, sendProblem } from "../../base/http/problem.ts";
 import { admitCaller, type Call, type HttpsServerOptions } from "../../cluster/server/https-server.ts";
 import {
@@ -15,7 +16,7 @@ import {
   readToken,
   type Entry,
 } from "./browser-rules.ts";
-import { sessionRoutes } from "./session-routes.ts";
+import { listRoutes, sessionRoutes } from "./session-routes.ts";
 import type { Session, Sessions } from "./sessions.ts";
 
 export interface SiteParts extends Pick<HttpsServerOptions, "onRequest" | "onUpgrade" | "onRefused"> {
@@ -129,7 +130,8 @@ export class Site {
   }
 
   #describe({ name, role, until }: DashboardRow, { origins }: Entry): SessionAnswer {
-    return { name, role, expires: until, cluster: this.#p.cluster, origins: origins() };
+    const [tenant, routes] = [tenantOf({ name }) ?? null, listRoutes({ name, role })];
+    return { name, role, tenant, routes, expires: until, cluster: this.#p.cluster, origins: origins() };
   }
 
   async #sendFile(
