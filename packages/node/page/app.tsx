@@ -2,40 +2,18 @@
  * The frame around every view: navigation, the state of the connection, the slider for the past, and the outcome of an action. `state.live`
  * is the overview that the stream keeps current, and `shown()` is that or the overview of a past moment.
  */
-import type { FunctionComponent } from "preact";
 import { useEffect, useErrorBoundary, useLayoutEffect, useRef, useState } from "preact/hooks";
 import { adjust, href, readPast } from "./data/navigation.ts";
 import { signOut } from "./data/session.ts";
-import { isPast, shown, state, stateListeners, update } from "./data/state.ts";
+import { isPast, state, stateListeners, update } from "./data/state.ts";
+import { loadAllViews, loadedViews, loadView } from "./data/views.ts";
+import { Overview } from "./overview.tsx";
 import { Callout, Command, Empty, Failure, Heading, Loading, Mark, Status } from "./parts/basics.tsx";
-import { loadPlot } from "./parts/charts.tsx";
+import { Navigation } from "./parts/navigation.tsx";
 import { Slider } from "./parts/slider.tsx";
 import { isDown } from "./parts/verdict.tsx";
+import { viewLines } from "./text/views.ts";
 import { momentText } from "./text/words.ts";
-import { Alert, Alerts } from "./views/alerts.tsx";
-import { Backup, Backups } from "./views/backups.tsx";
-import { Deployment, Deployments } from "./views/deployments.tsx";
-import { Log } from "./views/log.tsx";
-import { Machine, Machines } from "./views/machines.tsx";
-import { Node, Nodes } from "./views/nodes.tsx";
-import { Overview } from "./views/overview.tsx";
-import { Site, Sites } from "./views/sites.tsx";
-import { Workload, Workloads } from "./views/workloads.tsx";
-
-type View = FunctionComponent<{ readonly id: string }>;
-
-/** By the first part of the address: its title, its list, and the view of one thing. */
-const views = new Map<string, readonly [string, View, View?]>([
-  ["", ["Overview", Overview]],
-  ["nodes", ["Nodes", Nodes, Node]],
-  ["workloads", ["Workloads", Workloads, Workload]],
-  ["deployments", ["Deployments", Deployments, Deployment]],
-  ["machines", ["Machines", Machines, Machine]],
-  ["sites", ["Sites", Sites, Site]],
-  ["alerts", ["Alerts", Alerts, Alert]],
-  ["backups", ["Backups", Backups, Backup]],
-  ["log", ["Log", Log]],
-]);
 
 export function App() {
   const [, redraw] = useState(state);
@@ -69,9 +47,10 @@ function Frame() {
   const { view, id, at } = state.place;
   const { cluster } = state.live!;
   const [main, isFirst] = [useRef<HTMLElement>(null), useRef(true)];
+  const [isMenuOpen, setMenuOpen] = useState(false);
   // A layout effect, because after the next frame the focus may already be in a field of the new view.
   useLayoutEffect(() => {
-    document.title = `${id || (views.get(view)?.[0] ?? "Not found")} · ${cluster.name} · Aether`;
+    document.title = `${id || (view === "" ? "Overview" : (viewLines.get(view)?.title ?? "Not found"))} · ${cluster.name} · Aether`;
     // As when a page is loaded: reading begins at the top of what is new.
     if (!isFirst.current) {
       main.current?.focus({ preventScroll: true });
@@ -81,17 +60,21 @@ function Frame() {
     isFirst.current = false;
   }, [view, id]);
   useEffect(() => void readPast(), [at]);
-  // The chart library is loaded ahead of need, because the member that serves the files may be gone when a chart is wanted.
-  useEffect(() => void setTimeout(() => void loadPlot().catch(Boolean), 300), []);
+  // Views and charts are loaded ahead of need, because the member that serves the files may be gone when they are wanted.
+  useEffect(() => {
+    const load = (): void => void Promise.all([loadAllViews(), import("./parts/plot.ts")]).catch(Boolean);
+    setTimeout(load, view === "" ? 300 : 0);
+  }, []);
   return (
     <>
       <button class="skip" onClick={() => main.current?.focus()}>
         Skip to the content
       </button>
       <header class="top">
-        <TopBar />
+        <TopBar isMenuOpen={isMenuOpen} onMenu={() => setMenuOpen(!isMenuOpen)} />
         {isPast() && <Slider />}
       </header>
+      <Navigation isOpen={isMenuOpen} onLeave={() => setMenuOpen(false)} />
       <main ref={main} tabIndex={-1}>
         <Staleness />
         <AwayFromHome />
@@ -108,11 +91,9 @@ function Frame() {
   );
 }
 
-function TopBar() {
+function TopBar({ isMenuOpen, onMenu }: { readonly isMenuOpen: boolean; readonly onMenu: () => void }) {
   const { cluster, status, index } = state.live!;
   const { name, role } = state.session!;
-  const { alerts } = shown().verdict;
-  const firing = alerts.critical + alerts.warning;
   const online = status.stale
     ? (["warn", `Stale, from ${status.member}`] as const)
     : (["good", `Live from ${status.member}`] as const);
@@ -122,13 +103,9 @@ function TopBar() {
       <a class="brand" href={href({})}>
         <Logo size={18} /> {cluster.name}
       </a>
-      <nav aria-label="Views">
-        {[...views].map(([view, [title]]) => (
-          <a key={view} href={href({ view })} aria-current={view === state.place.view ? "page" : undefined}>
-            {title} {view === "alerts" && firing > 0 && <span class="count">{firing}</span>}
-          </a>
-        ))}
-      </nav>
+      <button class="menu" aria-expanded={isMenuOpen} aria-controls="views" onClick={onMenu}>
+        Menu
+      </button>
       <div class="tools">
         {!isPast() && <Status of={connection} tone={tone} children={connection} />}
         <button onClick={() => adjust({ at: isPast() ? null : index })}>{isPast() ? "Back to now" : "Look back"}</button>
@@ -180,14 +157,17 @@ function AwayFromHome() {
 function Content() {
   const [error] = useErrorBoundary() as [unknown, unknown];
   const { view, id } = state.place;
-  const [, List, One] = views.get(view) ?? [];
-  const Chosen = id === "" ? List : One;
-  if (Chosen !== undefined && error === undefined) return <Chosen id={id} />;
+  useLayoutEffect(() => void (viewLines.has(view) && loadView(view)), []);
+  const loaded = view === "" ? { List: Overview, One: undefined } : loadedViews.get(view);
+  if (loaded === undefined && viewLines.has(view)) return <Loading />;
+  const Chosen = loaded === "failed" ? undefined : id === "" ? loaded?.List : loaded?.One;
+  const isBroken = error !== undefined || loaded === "failed";
+  if (Chosen !== undefined && !isBroken) return <Chosen id={id} />;
   return (
     <>
-      <Heading title={error === undefined ? "There is no such page" : "This view cannot be drawn"} />
+      <Heading title={isBroken ? "This view cannot be drawn" : "There is no such page"} />
       <Empty>
-        {error !== undefined && "The cluster may run a newer release than this page: load the page again. "}
+        {isBroken && "The cluster may run a newer release than this page: load the page again. "}
         <a href={href({})}>Go to the overview</a>
       </Empty>
     </>

@@ -28,6 +28,8 @@ interface State {
   /** The outcome of the last action, or that it takes long. */
   readonly notice: { readonly text: string; readonly hint?: string; readonly tone: "good" | "busy" | "bad" } | null;
   readonly isDark: boolean | null;
+  /** How many views' files have arrived. */
+  readonly viewsLoaded: number;
 }
 
 export let state: State = {
@@ -41,6 +43,7 @@ export let state: State = {
   pastProblem: null,
   notice: null,
   isDark: null,
+  viewsLoaded: 0,
 };
 
 export const stateListeners = new Set<() => void>();

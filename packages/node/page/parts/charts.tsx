@@ -11,7 +11,7 @@ import { momentText, numberText } from "../text/words.ts";
 import { Card, Choice, Empty, Loaded } from "./basics.tsx";
 import type { Plot } from "./plot.ts";
 
-export const loadPlot = () => import("./plot.ts");
+const loadPlot = () => import("./plot.ts");
 
 const minutesOf = new Map([
   ["15m", 15],

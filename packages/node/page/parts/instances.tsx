@@ -19,9 +19,10 @@ interface InstancesProps {
   readonly onNode?: boolean;
   /** The placement whose output and auction are shown. */
   readonly chosen?: string | undefined;
+  readonly tools?: (instance: InstanceShown) => ComponentChildren;
 }
 
-export const Instances = ({ rows, empty, onNode = false, chosen }: InstancesProps) => (
+export const Instances = ({ rows, empty, onNode = false, chosen, tools }: InstancesProps) => (
   <Table
     label="Instances"
     rows={rows}
@@ -39,6 +40,7 @@ export const Instances = ({ rows, empty, onNode = false, chosen }: InstancesProp
       Restarts: ({ restarts }) => restarts > 0 && restarts,
       Since: ({ since }) => <Time at={since} />,
       Message: ({ message }) => message,
+ Actions: (instance) => tools && <div class="tools">{tools(instance)}</div>,
     }}
   />
 );

@@ -1,4 +1,6 @@
 /** Addresses within the page: `#/nodes/n1?at=42`. */
+import { viewLines } from "./views.ts";
+
 export interface Place {
   readonly view: string;
   /** Empty for a list. */
@@ -34,23 +36,7 @@ function decoded(text: string): string {
   }
 }
 
-const viewsOfNouns = new Map([
-  ["node", "nodes"],
-  ["agent", "nodes"],
-  ["fence", "nodes"],
-  ["fencing", "nodes"],
-  ["power", "nodes"],
-  ["entrance", "nodes"],
-  ["instance", "nodes"],
-  ["workload", "workloads"],
-  ["auction", "workloads"],
-  ["access", "workloads"],
-  ["deployment", "deployments"],
-  ["machine", "machines"],
-  ["site", "sites"],
-  ["site-report", "sites"],
-  ["alert", "alerts"],
-]);
+const viewsOfNouns = new Map([...viewLines].flatMap(([view, { nouns = [] }]) => nouns.map((noun) => [noun, view] as const)));
 
 /** Where "noun/id" is shown. What has no view of its own has its entries in the log. */
 export function placeOfThing(thing: string): Omit<Place, "at"> {

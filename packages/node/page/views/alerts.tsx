@@ -10,6 +10,7 @@ import type {
 } from "@aether/core/internal/monitoring/alert/shapes";
 import { apiPaths } from "@aether/core/internal/api/client-paths";
 import { useWorld } from "../data/use-read.ts";
+import type { View } from "../data/views.ts";
 import { Action, Field } from "../parts/action.tsx";
 import { Card, Empty, Heading, Loaded, Status, ThingLink, Time } from "../parts/basics.tsx";
 import { Timeline } from "../parts/events.tsx";
@@ -19,7 +20,9 @@ import { durationText } from "../text/words.ts";
 
 const shownMax = 100;
 
-export function Alerts() {
+export const view: View = { List: Alerts, One: Alert };
+
+function Alerts() {
   const firing = useWorld<AlertList>(apiPaths.alerts.list, ["alert"]);
   const silences = useWorld<SilenceList>(apiPaths.alerts.silences, ["silence"]);
   const history = useWorld<AlertHistory>(apiPaths.alerts.history, ["alert"]);
@@ -56,7 +59,7 @@ export function Alerts() {
   );
 }
 
-export function Alert({ id }: { readonly id: string }) {
+function Alert({ id }: { readonly id: string }) {
   const read = useWorld<AlertDetail>(apiPaths.alerts.get(id), ["alert", "silence"]);
   return (
     <>

@@ -4,6 +4,7 @@ import type { BackupsAnswer, RestorePlan } from "@aether/core/internal/cluster/b
 import { href } from "../data/navigation.ts";
 import { isPast, mayChange, shown } from "../data/state.ts";
 import { useRead } from "../data/use-read.ts";
+import type { View } from "../data/views.ts";
 import { Action } from "../parts/action.tsx";
 import { Callout, Card, Empty, Facts, Heading, Loaded, Status, Time } from "../parts/basics.tsx";
 import { Table } from "../parts/table.tsx";
@@ -12,7 +13,9 @@ import { counted, cut, durationText, shellWord, sizeText, valueText } from "../t
 type Answer = typeof BackupsAnswer.Type;
 type Plan = Omit<typeof RestorePlan.Type, "source">;
 
-export function Backups() {
+export const view: View = { List: Backups, One: Backup };
+
+function Backups() {
   const read = useRead<Answer>(`${apiPaths.backups.list}?limit=1000`, { nouns: ["backup"] });
   return (
     <>
@@ -69,7 +72,7 @@ const BackupStatus = ({ answer: { schedule, repository, failed, pushFailed, dril
 );
 
 /** A restore's plan is read only while the person may change things. Otherwise the backup's differences are read, and reversed. */
-export function Backup({ id }: { readonly id: string }) {
+function Backup({ id }: { readonly id: string }) {
   const mayPlan = mayChange();
   const read = useRead<Plan>(mayPlan ? apiPaths.backups.plan : apiPaths.backups.diff(id), {
     nouns: ["restoration"],

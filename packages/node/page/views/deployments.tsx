@@ -4,6 +4,7 @@ import type { DeploymentShown, DeploymentSummary, SideShown } from "@aether/core
 import type { Counts, Judgement } from "@aether/core/internal/delivery/deployment/canary-analysis";
 import { isPast, shown } from "../data/state.ts";
 import { useRead, useWorld } from "../data/use-read.ts";
+import type { View } from "../data/views.ts";
 import { Action, Field } from "../parts/action.tsx";
 import { Callout, Card, Empty, Facts, Heading, Loaded, Mark, Status, ThingLink, Time } from "../parts/basics.tsx";
 import { Steps } from "../parts/steps.tsx";
@@ -12,7 +13,9 @@ import { allowedVerbs } from "../text/steering.ts";
 import { toneOf } from "../text/tones.ts";
 import { durationText, numberText, sentenceCase, shareText } from "../text/words.ts";
 
-export function Deployments() {
+export const view: View = { List: Deployments, One: Deployment };
+
+function Deployments() {
   const read = useWorld<{ readonly deployments: readonly DeploymentSummary[] }>(apiPaths.deployments.list, ["deployment"]);
   return (
     <>
@@ -52,7 +55,7 @@ export function Deployments() {
   );
 }
 
-export function Deployment({ id }: { readonly id: string }) {
+function Deployment({ id }: { readonly id: string }) {
   const read = useWorld<DeploymentShown>(apiPaths.deployments.get(id), ["deployment", "placement", "routing"]);
   const { value } = read;
   const isMeasured = !isPast() && ["observing", "waiting", "holding"].includes(value?.state ?? "");

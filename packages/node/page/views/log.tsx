@@ -1,10 +1,13 @@
 /** The log, with search. */
 import { state } from "../data/state.ts";
+import type { View } from "../data/views.ts";
 import { Heading } from "../parts/basics.tsx";
 import { LogPage } from "../parts/events.tsx";
 import { Filters, Search } from "../parts/table.tsx";
 
-export function Log() {
+export const view: View = { List: Log };
+
+function Log() {
   const { query, at } = state.place;
   return (
     <>

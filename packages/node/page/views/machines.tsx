@@ -4,6 +4,7 @@ import type { Explanation, MachineDetail, MachineShown } from "@aether/core/inte
 import type { Phase } from "@aether/core/internal/metal/machine/transitions";
 import { isPast } from "../data/state.ts";
 import { useWorld } from "../data/use-read.ts";
+import type { View } from "../data/views.ts";
 import { Callout, Card, Command, Empty, Facts, Heading, Loaded, Status, ThingLink, Time } from "../parts/basics.tsx";
 import { Timeline } from "../parts/events.tsx";
 import { Steps } from "../parts/steps.tsx";
@@ -29,7 +30,9 @@ const PhaseStatus = ({ of }: { readonly of: MachineShown }) => (
   <Status of={of.held ? `${of.phase}, held` : of.phase} tone={toneOf(machineStatus(of))} />
 );
 
-export function Machines() {
+export const view: View = { List: Machines, One: Machine };
+
+function Machines() {
   const read = useWorld<{ readonly machines: readonly MachineShown[] }>(apiPaths.machines.list, ["machine", "agent"]);
   return (
     <>
@@ -78,7 +81,7 @@ export function Machines() {
   );
 }
 
-export function Machine({ id }: { readonly id: string }) {
+function Machine({ id }: { readonly id: string }) {
   const read = useWorld<MachineDetail>(apiPaths.machines.get(id), ["machine", "agent"]);
   const thing = `machine/${read.value?.name ?? id}`;
   return (

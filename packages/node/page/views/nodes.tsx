@@ -9,18 +9,22 @@ import type { NodeInstances } from "@aether/core/internal/workloads/workload/rou
 import { useMemo } from "preact/hooks";
 import { shown, state } from "../data/state.ts";
 import { useWorld } from "../data/use-read.ts";
+import type { View } from "../data/views.ts";
 import { Action, Field } from "../parts/action.tsx";
 import { Callout, Card, Empty, Facts, Heading, Loaded, Status, ThingLink } from "../parts/basics.tsx";
 import { Charts } from "../parts/charts.tsx";
 import { Timeline } from "../parts/events.tsx";
 import { groupings, groupOf, roleOf } from "../parts/fleet-map.tsx";
 import { Instances, resourcesText } from "../parts/instances.tsx";
+import { Slot } from "../parts/slot.tsx";
 import { Filters, matching, Search, Table } from "../parts/table.tsx";
 import { FindingsAbout } from "../parts/verdict.tsx";
 import { worstFirst } from "../text/tones.ts";
 import { numberText } from "../text/words.ts";
 
-export function Nodes() {
+export const view: View = { List: Nodes, One: Node };
+
+function Nodes() {
   const [{ nodes }, { query }] = [shown(), state.place];
   const rows = useMemo(() => {
     const [health, asked] = [query["health"], groupings.filter((by) => by in query)];
@@ -40,6 +44,7 @@ export function Nodes() {
       >
         <Filters keys={[...groupings, "health"]} />
         <Search label="Filter nodes" />
+<Slot name="nodes.tools" of={{}} />
       </Heading>
       <div class="card">
         <Table
@@ -60,7 +65,7 @@ export function Nodes() {
   );
 }
 
-export function Node({ id }: { readonly id: string }) {
+function Node({ id }: { readonly id: string }) {
   const read = useWorld<NodeAnswer>(apiPaths.nodes.get(id), ["node", "agent", "pool"]);
   const health = shown().nodes.find(([name]) => name === id)?.[4];
   // All these nouns use the node's name as their id. `instance` is its machine at a cloud.
@@ -68,7 +73,8 @@ export function Node({ id }: { readonly id: string }) {
   return (
     <>
       <Heading title={id} status={health && <Status of={health} />}>
-        {read.value && <Duty node={read.value} />}
+        {read.value && <Slot name="node.tools" of={{ node: read.value }} />}
+{read.value && <Duty node={read.value} />}
       </Heading>
       <FindingsAbout things={things} />
       {read.value?.agent && <Fence node={id} />}
@@ -94,6 +100,7 @@ export function Node({ id }: { readonly id: string }) {
         )}
       </Loaded>
       {read.value?.agent && <Charts node={id} />}
+{read.value && <Slot name="node.cards" of={{ node: read.value }} />}
       <div class={read.value?.agent && "columns"}>
         {read.value?.agent && <Work node={id} />}
         <Timeline things={[...things, `alert/*:${id}`]} />

@@ -3,6 +3,7 @@ import { apiPaths } from "@aether/core/internal/api/client-paths";
 import type { SiteListed, SiteShown } from "@aether/core/internal/sites/fleet/routes";
 import { isPast } from "../data/state.ts";
 import { useRead } from "../data/use-read.ts";
+import type { View } from "../data/views.ts";
 import { Callout, Card, Command, Empty, Facts, Heading, Loaded, Status, ThingLink, Time } from "../parts/basics.tsx";
 import { matching, Search, Table } from "../parts/table.tsx";
 import { toneOf, worstFirst } from "../text/tones.ts";
@@ -40,7 +41,9 @@ const Age = ({ of: { asOf, contact } }: { readonly of: SiteListed }) =>
     </>
   );
 
-export function Sites() {
+export const view: View = { List: Sites, One: Site };
+
+function Sites() {
   const read = useSites<{ readonly sites: readonly SiteListed[] }>(apiPaths.sites.list);
   const all = worstFirst(read.value?.sites ?? [], rankOf);
   const counts = [...Map.groupBy(all, labelOf)].map(([label, some]) => `${numberText(some.length)} ${label}`);
@@ -80,7 +83,7 @@ export function Sites() {
   );
 }
 
-export function Site({ id }: { readonly id: string }) {
+function Site({ id }: { readonly id: string }) {
   const read = useSites<SiteShown>(apiPaths.sites.get(id));
   return (
     <>

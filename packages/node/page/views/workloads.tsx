@@ -4,11 +4,13 @@ import type { WorkloadsAnswer } from "@aether/core/internal/workloads/workload/r
 import type { WorkloadShown } from "@aether/core/internal/workloads/scheduler/shapes";
 import { isPast, state } from "../data/state.ts";
 import { useWorld } from "../data/use-read.ts";
+import type { View } from "../data/views.ts";
 import { Action } from "../parts/action.tsx";
 import { Callout, Card, Command, Empty, Facts, Heading, Loaded, Status, ThingLink, Time } from "../parts/basics.tsx";
 import { Timeline } from "../parts/events.tsx";
 import { Auction, Instances, resourcesText } from "../parts/instances.tsx";
 import { Output } from "../parts/output.tsx";
+import { Slot } from "../parts/slot.tsx";
 import { matching, Search, Table } from "../parts/table.tsx";
 import { FindingsAbout } from "../parts/verdict.tsx";
 import { worstFirst } from "../text/tones.ts";
@@ -16,12 +18,15 @@ import { counted, cut, shellWord } from "../text/words.ts";
 
 const nouns = ["workload", "placement", "auction", "agent"];
 
-export function Workloads() {
+export const view: View = { List: Workloads, One: Workload };
+
+function Workloads() {
   const read = useWorld<typeof WorkloadsAnswer.Type>(apiPaths.workloads.list, nouns);
   return (
     <>
       <Heading title="Workloads">
         <Search label="Filter workloads" />
+<Slot name="workloads.tools" of={{}} />
       </Heading>
       <div class="card">
         <Loaded read={read}>
@@ -56,12 +61,13 @@ export function Workloads() {
   );
 }
 
-export function Workload({ id }: { readonly id: string }) {
+function Workload({ id }: { readonly id: string }) {
   const read = useWorld<WorkloadShown>(apiPaths.workloads.get(id), nouns);
   return (
     <>
       <Heading title={id} status={read.value && <Status of={read.value.state} />}>
-        {read.value && <Steering workload={read.value} />}
+        {read.value && <Slot name="workload.tools" of={{ workload: read.value }} />}
+{read.value && <Steering workload={read.value} />}
       </Heading>
       <FindingsAbout things={[`workload/${id}`]} />
       <Loaded read={read}>{(workload) => <Details workload={workload} />}</Loaded>
@@ -103,13 +109,14 @@ function Details({ workload }: { readonly workload: WorkloadShown }) {
       <div class="columns">
         <div>
           <Card title="Instances">
-            <Instances rows={all} chosen={chosen?.placement} empty={<Empty>It has no instance.</Empty>} />
+            <Instances rows={all} chosen={chosen?.placement} tools={(instance) => <Slot name="instance.tools" of={{ workload, instance }} />} empty={<Empty>It has no instance.</Empty>} />
           </Card>
           {chosen !== undefined && !isPast() && (
             <Card title={`Output of ${chosen.name}`}>
               <Output key={chosen.state === "placed" ? "placed" : "started"} instance={chosen} />
             </Card>
           )}
+<Slot name="workload.cards" of={{ workload }} />
         </div>
         <div>
           {auction !== undefined && <Auction id={auction} />}

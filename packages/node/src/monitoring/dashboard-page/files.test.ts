@@ -1,6 +1,7 @@
 import { readdirSync, readFileSync } from "node:fs";
 import { join } from "node:path";
 import { expect, it } from "vitest";
+import { viewLines } from "../../../page/text/views.ts";
 import { bundlePage } from "./bundle.ts";
 import { pageFiles } from "./files.ts";
 
@@ -12,12 +13,21 @@ it("every file that the page names is served", async () => {
   expect(files.get("/page.js")?.type).toBe("text/javascript; charset=utf-8");
 });
 
-it("the first screen parses under 100 KB of JavaScript, and all of it is sent in under 60 KB", async () => {
-  const files = await pageFiles();
-  const scripts = [...files].filter(([path]) => path.endsWith(".js"));
-  const first = scripts.filter(([path]) => !path.startsWith("/plot-"));
-  expect(first.reduce((sum, [, { body }]) => sum + body.length, 0)).toBeLessThan(100_000);
-  expect(scripts.reduce((sum, [, { gzip }]) => sum + gzip.length, 0)).toBeLessThan(60_000);
+it("the first screen parses under 100 KB of JavaScript, which is sent in under 40 KB and at most 6 files", async () => {
+  const [files, outputs] = [await pageFiles(), (await bundlePage()).metafile!.outputs];
+  const first = new Set(["page/page.js"]);
+  for (const output of first) for (const { path, kind } of outputs[output]!.imports) if (kind === "import-statement") first.add(path);
+  const scripts = [...first].map((output) => files.get(output.slice("page".length))!);
+  expect(scripts.length).toBeLessThanOrEqual(6);
+  expect(scripts.reduce((sum, { body }) => sum + body.length, 0)).toBeLessThan(100_000);
+  expect(scripts.reduce((sum, { gzip }) => sum + gzip.length, 0)).toBeLessThan(40_000);
+});
+
+it("each file of the folder views has its line in the table, and exports a view", () => {
+  const folder = join(import.meta.dirname, "../../../page/views");
+  const files = readdirSync(folder);
+  expect(files.toSorted()).toEqual([...viewLines.keys()].map((name) => `${name}.tsx`).toSorted());
+  expect(files.filter((file) => !readFileSync(join(folder, file), "utf8").includes("export const view: View"))).toEqual([]);
 });
 
 it("the page takes no code from other packages than the paths of the API", async () => {

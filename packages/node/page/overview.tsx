@@ -1,14 +1,14 @@
 /** The first screen: is the fleet well, what waits for a person, and what is going on. All of it comes from the stream. */
 import type { Verdict } from "@aether/core/internal/monitoring/health/shapes";
 import type { Operation } from "@aether/core/internal/monitoring/overview/shapes";
-import { href } from "../data/navigation.ts";
-import { isPast, shown, state } from "../data/state.ts";
-import { Bar, Card, Command, Empty, Mark, Status, ThingLink, Time } from "../parts/basics.tsx";
-import { Events } from "../parts/events.tsx";
-import { FleetMap } from "../parts/fleet-map.tsx";
-import { FindingLine, isDown, thingOf } from "../parts/verdict.tsx";
-import { shapes, toneOf, type Tone } from "../text/tones.ts";
-import { counted, openingCase } from "../text/words.ts";
+import { href } from "./data/navigation.ts";
+import { isPast, shown, state } from "./data/state.ts";
+import { Bar, Card, Command, Empty, Mark, Status, ThingLink, Time } from "./parts/basics.tsx";
+import { Events } from "./parts/events.tsx";
+import { FleetMap } from "./parts/fleet-map.tsx";
+import { FindingLine, isDown, thingOf } from "./parts/verdict.tsx";
+import { shapes, toneOf, type Tone } from "./text/tones.ts";
+import { counted, openingCase } from "./text/words.ts";
 
 const titles = { healthy: "All is well", warning: "Needs attention", critical: "Critical", down: "No quorum" };
 

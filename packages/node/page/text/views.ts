@@ -1,0 +1,34 @@
+/** The table of views. Each is the file `views/NAME.tsx`, which exports a `view` (`data/views.ts`), and is at the address `#/NAME`. */
+import { apiPaths } from "@aether/core/internal/api/client-paths";
+
+export const groups = ["Run", "Data", "Fleet", "Cluster"] as const;
+
+export interface ViewLine {
+  readonly title: string;
+  /** Its place in the navigation. Without one, only links and the search lead to it. */
+  readonly group?: (typeof groups)[number];
+  /** A path that it reads. The navigation and the search leave it out for somebody who may not. */
+  readonly needs?: string;
+  /** A link to "noun/id" of one of these nouns leads to `#/NAME/id`. */
+  readonly nouns?: readonly string[];
+}
+
+export const viewLines: ReadonlyMap<string, ViewLine> = new Map<string, ViewLine>([
+  // Run
+  ["workloads", { title: "Workloads", group: "Run", needs: apiPaths.workloads.list, nouns: ["workload", "auction", "access"] }],
+  ["deployments", { title: "Deployments", group: "Run", needs: apiPaths.deployments.list, nouns: ["deployment"] }],
+
+  // Data
+  ["backups", { title: "Backups", group: "Data", needs: apiPaths.backups.list }],
+
+  // Fleet
+  ["nodes", { title: "Nodes", group: "Fleet", needs: apiPaths.nodes.list, nouns: ["node", "agent", "fence", "fencing", "power", "entrance", "instance"] }],
+  ["machines", { title: "Machines", group: "Fleet", needs: apiPaths.machines.list, nouns: ["machine"] }],
+  ["sites", { title: "Sites", group: "Fleet", needs: apiPaths.sites.list, nouns: ["site", "site-report"] }],
+
+  // Cluster
+  ["alerts", { title: "Alerts", group: "Cluster", needs: apiPaths.alerts.list, nouns: ["alert"] }],
+  ["log", { title: "Log", group: "Cluster", needs: apiPaths.overview.search }],
+
+  // Outside the navigation
+]);
