@@ -40,7 +40,7 @@ export const Instances = ({ rows, empty, onNode = false, chosen, tools }: Instan
       Restarts: ({ restarts }) => restarts > 0 && restarts,
       Since: ({ since }) => <Time at={since} />,
       Message: ({ message }) => message,
- Actions: (instance) => tools && <div class="tools">{tools(instance)}</div>,
+      Actions: (instance) => tools && <div class="tools">{tools(instance)}</div>,
     }}
   />
 );

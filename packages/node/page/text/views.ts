@@ -22,7 +22,15 @@ export const viewLines: ReadonlyMap<string, ViewLine> = new Map<string, ViewLine
   ["backups", { title: "Backups", group: "Data", needs: apiPaths.backups.list }],
 
   // Fleet
-  ["nodes", { title: "Nodes", group: "Fleet", needs: apiPaths.nodes.list, nouns: ["node", "agent", "fence", "fencing", "power", "entrance", "instance"] }],
+  [
+    "nodes",
+    {
+      title: "Nodes",
+      group: "Fleet",
+      needs: apiPaths.nodes.list,
+      nouns: ["node", "agent", "fence", "fencing", "power", "entrance", "instance"],
+    },
+  ],
   ["machines", { title: "Machines", group: "Fleet", needs: apiPaths.machines.list, nouns: ["machine"] }],
   ["sites", { title: "Sites", group: "Fleet", needs: apiPaths.sites.list, nouns: ["site", "site-report"] }],
 

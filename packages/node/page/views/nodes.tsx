@@ -44,7 +44,7 @@ function Nodes() {
       >
         <Filters keys={[...groupings, "health"]} />
         <Search label="Filter nodes" />
-<Slot name="nodes.tools" of={{}} />
+        <Slot name="nodes.tools" of={{}} />
       </Heading>
       <div class="card">
         <Table
@@ -74,7 +74,7 @@ function Node({ id }: { readonly id: string }) {
     <>
       <Heading title={id} status={health && <Status of={health} />}>
         {read.value && <Slot name="node.tools" of={{ node: read.value }} />}
-{read.value && <Duty node={read.value} />}
+        {read.value && <Duty node={read.value} />}
       </Heading>
       <FindingsAbout things={things} />
       {read.value?.agent && <Fence node={id} />}
@@ -100,7 +100,7 @@ function Node({ id }: { readonly id: string }) {
         )}
       </Loaded>
       {read.value?.agent && <Charts node={id} />}
-{read.value && <Slot name="node.cards" of={{ node: read.value }} />}
+      {read.value && <Slot name="node.cards" of={{ node: read.value }} />}
       <div class={read.value?.agent && "columns"}>
         {read.value?.agent && <Work node={id} />}
         <Timeline things={[...things, `alert/*:${id}`]} />

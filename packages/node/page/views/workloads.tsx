@@ -26,7 +26,7 @@ function Workloads() {
     <>
       <Heading title="Workloads">
         <Search label="Filter workloads" />
-<Slot name="workloads.tools" of={{}} />
+        <Slot name="workloads.tools" of={{}} />
       </Heading>
       <div class="card">
         <Loaded read={read}>
@@ -67,7 +67,7 @@ function Workload({ id }: { readonly id: string }) {
     <>
       <Heading title={id} status={read.value && <Status of={read.value.state} />}>
         {read.value && <Slot name="workload.tools" of={{ workload: read.value }} />}
-{read.value && <Steering workload={read.value} />}
+        {read.value && <Steering workload={read.value} />}
       </Heading>
       <FindingsAbout things={[`workload/${id}`]} />
       <Loaded read={read}>{(workload) => <Details workload={workload} />}</Loaded>
@@ -109,14 +109,19 @@ function Details({ workload }: { readonly workload: WorkloadShown }) {
       <div class="columns">
         <div>
           <Card title="Instances">
-            <Instances rows={all} chosen={chosen?.placement} tools={(instance) => <Slot name="instance.tools" of={{ workload, instance }} />} empty={<Empty>It has no instance.</Empty>} />
+            <Instances
+              rows={all}
+              chosen={chosen?.placement}
+              tools={(instance) => <Slot name="instance.tools" of={{ workload, instance }} />}
+              empty={<Empty>It has no instance.</Empty>}
+            />
           </Card>
           {chosen !== undefined && !isPast() && (
             <Card title={`Output of ${chosen.name}`}>
               <Output key={chosen.state === "placed" ? "placed" : "started"} instance={chosen} />
             </Card>
           )}
-<Slot name="workload.cards" of={{ workload }} />
+          <Slot name="workload.cards" of={{ workload }} />
         </div>
         <div>
           {auction !== undefined && <Auction id={auction} />}

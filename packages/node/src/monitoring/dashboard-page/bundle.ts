@@ -6,12 +6,15 @@ import type { Metafile, Plugin } from "esbuild";
 const at = (file: string): string => join(import.meta.dirname, "../../../page", file);
 
 export const bundlePage = () =>
-  bundleFiles([
-    { in: join(import.meta.dirname, "../../../page/main.ts"), out: "page" },
-    { in: at("styles/page.css"), out: "page" },
-    { in: at("index.html"), out: "index" },
-    { in: at("icon.svg"), out: "icon" },
-  ], [allStyles, oneFirstChunk]);
+  bundleFiles(
+    [
+      { in: join(import.meta.dirname, "../../../page/main.ts"), out: "page" },
+      { in: at("styles/page.css"), out: "page" },
+      { in: at("index.html"), out: "index" },
+      { in: at("icon.svg"), out: "icon" },
+    ],
+    [allStyles, oneFirstChunk],
+  );
 
 /** A new style sheet needs no line in page.css. */
 const allStyles: Plugin = {
@@ -20,7 +23,15 @@ const allStyles: Plugin = {
     build.onLoad({ filter: /styles[\\/]page\.css$/ }, ({ path }) => {
       const first = readFileSync(path, "utf8");
       const others = readdirSync(dirname(path)).filter((file) => file !== "page.css" && !first.includes(`"./${file}"`));
-      return { contents: first + others.toSorted().map((file) => `@import "./${file}";\n`).join(""), loader: "css" };
+      return {
+        contents:
+          first +
+          others
+            .toSorted()
+            .map((file) => `@import "./${file}";\n`)
+            .join(""),
+        loader: "css",
+      };
     });
   },
 };

@@ -16,7 +16,8 @@ it("every file that the page names is served", async () => {
 it("the first screen parses under 100 KB of JavaScript, which is sent in under 40 KB and at most 6 files", async () => {
   const [files, outputs] = [await pageFiles(), (await bundlePage()).metafile!.outputs];
   const first = new Set(["page/page.js"]);
-  for (const output of first) for (const { path, kind } of outputs[output]!.imports) if (kind === "import-statement") first.add(path);
+  for (const output of first)
+    for (const { path, kind } of outputs[output]!.imports) if (kind === "import-statement") first.add(path);
   const scripts = [...first].map((output) => files.get(output.slice("page".length))!);
   expect(scripts.length).toBeLessThanOrEqual(6);
   expect(scripts.reduce((sum, { body }) => sum + body.length, 0)).toBeLessThan(100_000);
