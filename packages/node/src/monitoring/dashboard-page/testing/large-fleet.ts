@@ -6,6 +6,7 @@ import { apiPaths } from "@aether/core/internal/api/client-paths";
 import { linkOf, sessionPath, type SignInAnswer } from "@aether/core/internal/identity/dashboard-login/protocol";
 import { withStatus } from "@aether/core/internal/monitoring/health/wording";
 import type { NodeHealth, NodeLine, OverviewFrame } from "@aether/core/internal/monitoring/overview/shapes";
+import { listRoutes } from "../../dashboard/session-routes.ts";
 import { pageFiles } from "../files.ts";
 
 export interface LargeFleet {
@@ -31,6 +32,8 @@ export async function serveLargeFleet(size: number): Promise<LargeFleet> {
     token: "t",
     name: "admin",
     role: "viewer",
+    tenant: null,
+    routes: listRoutes({ name: "admin", role: "viewer" }),
     expires: Date.now() + 3_600_000,
     cluster: "large",
     origins: [],
