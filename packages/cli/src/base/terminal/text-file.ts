@@ -1,5 +1,5 @@
 /** Files that people write, and standard input: read whole, in any encoding that can be told, or refused by name and cause. */
-import { open } from "node:fs/promises";
+import { createReadStream, readFileSync, statSync } from "node:fs";
 import { homedir } from "node:os";
 import { isAbsolute, join } from "node:path";
 import { decodeText, plainLines, type DecodedText } from "@aether/core/internal/kernel/text/decode-text";
@@ -59,8 +59,7 @@ export async function readBytes(path: string, file: TextFile): Promise<Uint8Arra
   const chunks: Uint8Array[] = [];
   let length = 0;
   try {
-    const source = path === "-" ? process.stdin : (await open(path, "r")).createReadStream();
-    for await (const chunk of source as AsyncIterable<Uint8Array>) {
+    for await (const chunk of chunksOf(path, bytesMax)) {
       length += chunk.length;
       if (length > bytesMax) throw fail(file, `${what} ${displayName(path)} is longer than ${bytesMax} bytes`, hint);
       chunks.push(chunk);
@@ -71,6 +70,14 @@ export async function readBytes(path: string, file: TextFile): Promise<Uint8Arra
     throw fail(file, unreadable(`${what} ${displayName(path)}`, error).message, machineFault(error)?.hint ?? hint);
   }
   return Buffer.concat(chunks);
+}
+
+/** A stream costs ten times as much as reading a small file at once, and a plan may read a thousand. */
+function chunksOf(path: string, bytesMax: number): Iterable<Uint8Array> | AsyncIterable<Uint8Array> {
+  if (path === "-") return process.stdin;
+  const found = statSync(path);
+  // The files of /proc claim to be empty, and some have no end.
+  return found.isFile() && found.size > 0 && found.size <= bytesMax ? [readFileSync(path)] : createReadStream(path);
 }
 
 /** "cannot read …", in words for the usual faults of a file. */

@@ -1,5 +1,6 @@
 /** From the paths of `aether apply FILE` to parsed files. */
-import { readdir, realpath, stat } from "node:fs/promises";
+import { realpathSync } from "node:fs";
+import { readdir, stat } from "node:fs/promises";
 import { join } from "node:path";
 import { decodeToml } from "@aether/core/internal/config/toml/text";
 import { parseDocument, type Document, type PlacedFault } from "@aether/core/internal/metal/fleet-file/read";
@@ -9,33 +10,32 @@ import { printable } from "../../base/terminal/printable.ts";
 import { homePath, readTextFile, unreadable } from "../../base/terminal/text-file.ts";
 
 const [filesMax, bytesMax, faultsShown] = [2_500, 2 * 2 ** 20, 20];
-const filesAtOnce = 16;
 
 export async function readDocuments(paths: readonly string[]): Promise<readonly (Document & { readonly text: string })[]> {
   // By its real path, so that a file that is named twice is read once.
   const files = new Map<string, string>();
-  for (const path of paths)
-    for (const file of await filesAt(homePath(path))) files.set(await realpath(file).catch(() => file), file);
+  for (const path of paths) for (const file of await filesAt(homePath(path))) files.set(realPathOf(file), file);
   if (files.size > filesMax) throw usage(`these are ${files.size} files`, `name at most ${filesMax}`);
   const parsed: ((Document | PlacedFault) & { readonly text: string })[] = [];
   let characters = 0;
   const how = { what: "the file", hint: "see docs/concepts/files.md", bytesMax, decode: decodeToml };
-  const all = [...files.values()];
-  const reads: Promise<string>[] = [];
-  for (const [at, file] of all.entries()) {
-    for (const ahead of all.slice(reads.length, at + filesAtOnce)) {
-      const read = readTextFile(ahead, how);
-      // Its failure is thrown below, in the order of the files.
-      read.catch(() => undefined);
-      reads.push(read);
-    }
-    const text = (await reads[at]) ?? "";
+  for (const file of files.values()) {
+    const text = await readTextFile(file, how);
     if ((characters += text.length) > bytesMax) throw usage(`the files are longer than ${bytesMax} bytes together`, "name fewer");
     parsed.push({ ...parseDocument(file === "-" ? "standard input" : file, text), text });
   }
   const faults = parsed.filter((each) => "message" in each);
   if (faults.length > 0) throw faultsFailure(faults);
   return parsed.filter((each) => "tree" in each);
+}
+
+function realPathOf(file: string): string {
+  try {
+    return realpathSync.native(file);
+  } catch {
+    // Reading it will name the cause.
+    return file;
+  }
 }
 
 /** Of a folder: its TOML and JSON files, but no hidden ones, no SOPS files, and none of folders in it. */
