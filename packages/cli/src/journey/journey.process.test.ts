@@ -3,7 +3,7 @@
  * reads back through an entrance. Only what that visitor or a program inside a workload sees is asserted. The steps build on each other.
  */
 import { createHash, createHmac } from "node:crypto";
-import { readFileSync, writeFileSync } from "node:fs";
+import { mkdirSync, readFileSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
 import { setTimeout as sleep } from "node:timers/promises";
 import { afterAll, beforeAll, describe, expect, it } from "vitest";
@@ -30,6 +30,7 @@ let visitor: Visitor;
 /** It has the database's volume, and the visitor's entrance. */
 let home = "";
 let hasFailed = false;
+const auditCopy = (): string => join(journey.operator.folder, "audit");
 
 /** The next visits that succeed. */
 async function nextVisits(count: number): Promise<readonly Visit[]> {
@@ -74,6 +75,8 @@ function step(title: string, act: () => Promise<void>): void {
 
 function releases(): void {
   step("the first deployment brings all services up in their order", async () => {
+    mkdirSync(auditCopy());
+    await journey.aether(`cluster audit sink set archive ${auditCopy()}`);
     await journey.setSecret("db", "a pass'word $1");
     await journey.setSecret("key", "first");
     // Without root the name depends on the machine's user namespaces, so the example has the reference.
@@ -313,6 +316,14 @@ function failures(): void {
     // The members come back with the real date.
     clock.set("+0");
     await journey.aether("cluster start");
+  });
+
+  step("the audit sink has all of this, unbroken and signed", async () => {
+    const { index } = await journey.operator.json<{ index: number }>("workload", "list");
+    const ca = join(journey.operator.home, "clusters", journey.operator.cluster, "pki", "ca.pem");
+    const verify = () =>
+      journey.operator.run(...`cluster audit verify ${auditCopy()} --ca ${ca} --from-index 1 --to-index ${index}`.split(" "));
+    await expect.poll(verify, { ...patiently, interval: 5_000 }).toMatchObject({ code: 0 });
   });
 
   step("the members are upgraded one after another, and then their agents", async () => {
