@@ -6,7 +6,7 @@ import type { DomainEvent } from "../../kernel/event.ts";
 import type { World } from "../../kernel/world.ts";
 import * as commands from "./commands.ts";
 import * as events from "./events.ts";
-import { asOfStatement, orderOf } from "./order.ts";
+import { asOfStatement, identityAfter, isFromSite, orderOf } from "./order.ts";
 import { sitesMax } from "./protocol.ts";
 import { siteReports, sites } from "./state.ts";
 import { isSignedBy, readStatement, type Envelope, type Statement } from "./statement.ts";
@@ -25,10 +25,11 @@ function openEnvelope(id: string, envelope: Envelope, via: "network" | "file"): 
 }
 
 function reportEvents(world: World, statement: Statement, now: number): readonly DomainEvent[] {
-  const { site, clusterId, keys, position, summary, hubTime } = statement;
-  const [identity, via] = [{ clusterId, keys }, hubTime === null ? "file" : "network"] as const;
+  const { site, position, summary, hubTime } = statement;
+  const known = world.get(sites, site)?.row;
+  const [identity, via] = [identityAfter(known, statement), hubTime === null ? "file" : "network"] as const;
   return [
-    ...(isSameJson(identity, world.get(sites, site)?.row) ? [] : [events.SiteTrusted.of(site, identity)]),
+    ...(isSameJson(identity, known) ? [] : [events.SiteTrusted.of(site, identity)]),
     events.SiteReported.of(site, { position, summary, via, asOf: asOfStatement(statement, now) }),
   ];
 }
@@ -37,7 +38,7 @@ function decideReport(world: World, id: string, envelope: Envelope, via: "networ
   const [statement, site] = [openEnvelope(id, envelope, via), world.get(sites, id)?.row];
   if ("rejected" in statement) return statement;
   if (site === undefined) return reject("not_found", `there is no site ${id}`, "to trust it: aether site add FILE");
-  if (!isSignedBy(envelope, site.keys)) return reject("forbidden", `the key of site ${id} has not signed this`, replaceHint);
+  if (!isFromSite(envelope, site)) return reject("forbidden", `the key of site ${id} has not signed this`, replaceHint);
   const order = orderOf(site, world.get(siteReports, id)?.row, statement);
   if (order.is === "conflict") return reject("conflict", `site ${id}: ${order.why}`, replaceHint);
   return order.is === "old" ? nothing : { events: reportEvents(world, statement, now) };
@@ -52,7 +53,7 @@ function decideAdd(world: World, { id, envelope, replace }: typeof commands.AddS
   if (isKnown === undefined && world.count(sites) >= sitesMax)
     return reject("too_many", `a hub has at most ${sitesMax} sites`, "connect this one to another hub");
   // The identity is written even if it stays: its new index voids the heartbeats that members remember.
-  const trusted = events.SiteTrusted.of(id, { clusterId: statement.clusterId, keys: statement.keys });
+  const trusted = events.SiteTrusted.of(id, identityAfter(undefined, statement));
   return { events: [trusted, ...forgetReport(world, id), ...reportEvents(world, statement, context.at).slice(-1)] };
 }
 

@@ -8,7 +8,7 @@ import type { World } from "../../kernel/world.ts";
 import type { SiteIdentity } from "./events.ts";
 import { clockSlackMs } from "./protocol.ts";
 import { siteReports, sites, type ReportRow } from "./state.ts";
-import { Position, type Statement } from "./statement.ts";
+import { isSignedBy, Position, type Envelope, type Statement } from "./statement.ts";
 
 /** A heartbeat, as members keep it in memory. It counts only while the site's row has the log index `trustedAt`. */
 export const Heartbeat = Schema.Struct({
@@ -28,6 +28,16 @@ export function latestOf(world: World, site: string, heartbeat: Heartbeat | unde
   if (row === undefined || heartbeat === undefined || heartbeat.trustedAt !== world.get(sites, site)?.index) return row;
   return heartbeat.asOf >= row.asOf && heartbeat.position.index >= row.position.index ? heartbeat : row;
 }
+
+/** What the hub pins once it takes this statement: its keys, the newest first. */
+export function identityAfter(known: SiteIdentity | undefined, { clusterId, keys }: Statement): SiteIdentity {
+  const ageOf = (key: string): number => known?.keys.indexOf(key) ?? -1;
+  return { clusterId, keys: keys.toSorted((a, b) => ageOf(a) - ageOf(b)) };
+}
+
+/** Only the newest key counts. A secret is rotated when it has leaked, and whoever has the older key must not name others. */
+export const isFromSite = (envelope: Envelope, known: SiteIdentity | undefined): boolean =>
+  isSignedBy(envelope, known?.keys.slice(0, 1) ?? []);
 
 /** `old`: a replay, or one that was overtaken on its way. */
 export type Order = { readonly is: "newer" | "old" } | { readonly is: "conflict"; readonly why: string };

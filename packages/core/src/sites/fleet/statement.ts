@@ -40,7 +40,7 @@ export const Position = Struct({ index: Index, chain: hex(64, 64), at: Timestamp
 
 export const Statement = Struct({
   site: ClusterName,
-  /** `keys` are those of the site's CA: two while its secret is rotated. */
+  /** `keys` are those of the site's CA: two while its secret is rotated, the signing one first. */
   ...identityFields,
   /** The clusters that it was recovered from. */
   ancestors: listOf(ClusterId, 16),

@@ -233,6 +233,20 @@ describe("a site that is not what it was", () => {
     expect(await hub.hear(old)).toMatch(/knows no site of this name and key/);
   });
 
+  it("is not lost to whoever has its old key, once the hub knows the new one", async () => {
+    const [[old], next] = [site.keys, makeSiteKey()];
+    const thief = site.copy({ keys: [makeSiteKey(), old!], index: site.index + 50 });
+    for (const keys of [
+      [next, old!],
+      [old!, next],
+    ]) {
+      expect(await hub.hear(Object.assign(site, { keys }))).toBe("ok");
+      expect(await hub.hear(thief)).toMatch(/knows no site of this name and key/);
+      expect(hub.file("ImportSiteSummary", thief.seal(null))).toMatch(/has not signed/);
+    }
+    expect(await hub.hear(Object.assign(site, { keys: [next] }))).toBe("ok");
+  });
+
   it.each([-400 * dayMs, 400 * dayMs])("in its clock, by %d ms, has the right age, and the error is shown", async (offsetMs) => {
     await hub.hear(site, 0, offsetMs);
     expect(await hub.list()).toMatchObject({ contact: "reporting", asOf: hub.now, clockOffsetMs: offsetMs });

@@ -4,10 +4,10 @@ import { isSameJson } from "@aether/core/internal/kernel/canonical-json";
 import { reject, type Command, type Rejection } from "@aether/core/internal/kernel/command";
 import type { World } from "@aether/core/internal/kernel/world";
 import { RecordSiteConflict, RecordSiteSummary } from "@aether/core/internal/sites/fleet/commands";
-import { asOfStatement, latestOf, orderOf } from "@aether/core/internal/sites/fleet/order";
+import { asOfStatement, identityAfter, isFromSite, latestOf, orderOf } from "@aether/core/internal/sites/fleet/order";
 import { clockSlackMs, freshMs, heartbeatMs, type HubAnswer } from "@aether/core/internal/sites/fleet/protocol";
 import { siteReports, sites } from "@aether/core/internal/sites/fleet/state";
-import { Envelope, isSignedBy, readStatement, type Statement } from "@aether/core/internal/sites/fleet/statement";
+import { Envelope, readStatement, type Statement } from "@aether/core/internal/sites/fleet/statement";
 import type { Heartbeats } from "./heartbeats.ts";
 
 export interface IntakePorts {
@@ -48,7 +48,7 @@ export class Intake {
     if (!this.#p.hasLeader()) return reject("no_leader", "this member of the hub knows no leader", "");
     const { hubTime, site } = statement;
     // The same words for both, so that a stranger learns no site's name.
-    if (!isSignedBy(body, store.world.get(sites, site)?.row.keys ?? []))
+    if (!isFromSite(body, store.world.get(sites, site)?.row))
       return reject("forbidden", "the hub knows no site of this name and key", "see: aether site connect --help");
     if (hubTime === null) return reject("invalid", "an exported summary is no sign of life", "see: aether site import --help");
     const isStale = hubTime < now() - freshMs || hubTime > now() + clockSlackMs;
@@ -57,7 +57,7 @@ export class Intake {
   }
 
   async #takeFresh(envelope: Envelope, statement: Statement): Promise<Rejection | null> {
-    const [{ store, heartbeats, submit }, { site: name, clusterId, keys, position }] = [this.#p, statement];
+    const [{ store, heartbeats, submit }, { site: name, position }] = [this.#p, statement];
     const [site, row, now] = [store.world.get(sites, name), store.world.get(siteReports, name)?.row, this.#p.now()];
     if (site === undefined) return null;
     const order = orderOf(site.row, latestOf(store.world, name, heartbeats.of(name)), statement);
@@ -67,7 +67,7 @@ export class Intake {
     }
     if (order.is === "old") return null;
     const isAsKnown = row?.via === "network" && !row.isSilent && isSameJson(row.summary, statement.summary);
-    if (isAsKnown && isSameJson(site.row, { clusterId, keys })) {
+    if (isAsKnown && isSameJson(site.row, identityAfter(site.row, statement))) {
       heartbeats.note({ site: name, trustedAt: site.index, position, asOf: asOfStatement(statement, now), receivedAt: now });
       return null;
     }

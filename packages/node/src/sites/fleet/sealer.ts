@@ -27,9 +27,7 @@ export function makeSealer({ daemon: { tls, clock }, store, cluster, operations,
       const statement = {
         site: cluster.name,
         clusterId: cluster.id,
-        keys: authorities()
-          .map(({ publicKey }) => keyText(publicKey))
-          .toSorted(),
+        keys: authorities().map(({ publicKey }) => keyText(publicKey)),
         ancestors: (theCluster(store.world)?.row.recoveries ?? []).map(({ clusterId }) => clusterId),
         position: { ...store.auditHead(), at: Math.floor(clock.now()) },
         hubTime,
