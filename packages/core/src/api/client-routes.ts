@@ -76,6 +76,7 @@ export const clientRoutes = {
   },
   agentTokens: {
     list: "GET /v1/agent-tokens",
+    joinParameters: "GET /v1/join-parameters",
     create: "POST /v1/agent-tokens",
     revoke: "POST /v1/agent-tokens/{id}/revoke",
   },

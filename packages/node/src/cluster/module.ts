@@ -29,6 +29,7 @@ import { backupHandlers } from "./server/backup-handlers.ts";
 import { logHandlers } from "./server/log-handlers.ts";
 import { restartAfterAnswer } from "./server/member-handlers.ts";
 import { raftHandlers, streamHandlers } from "./server/socket-handlers.ts";
+import { tokenHandlers } from "./server/token-handlers.ts";
 import { upgradeHandlers, type UpgradeParts } from "./server/upgrade-handlers.ts";
 import { returnController } from "./upgrade/own-disruption.ts";
 
@@ -128,6 +129,7 @@ export const clusterModule = defineModule({
     serve(backupHandlers(), (s) => s.operations);
     serve(upgradeHandlers, (s) => upgradeParts(s, peerStatusMs));
     serve(streamHandlers(), (s) => s.streams);
+    serve(tokenHandlers, (s) => s);
     serve(raftHandlers, (s) => s.member.transport);
   },
 });

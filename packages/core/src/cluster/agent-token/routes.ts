@@ -22,6 +22,13 @@ export const TokenAnswer = named(
 );
 export type TokenAnswer = typeof TokenAnswer.Type;
 
+/** `pin`: the start of the SHA-256 of the CA's public key. `addresses`: the members' ports for agents, the answering member's first. */
+const JoinParameters = named(
+  "JoinParameters",
+  Schema.Struct({ clusterId: Schema.String, pin: Schema.String, addresses: Schema.Array(Schema.String) }),
+);
+export type JoinParameters = typeof JoinParameters.Type;
+
 export const tokenRoutes = routeGroup("agentTokens", "Tokens that let hosts join as agents.", {
   list: route({
     method: "GET",
@@ -41,6 +48,14 @@ export const tokenRoutes = routeGroup("agentTokens", "Tokens that let hosts join
         return { id, state: tokenState(row, now), name, uses, used, expires, createdBy, ...profile };
       },
     },
+  }),
+  joinParameters: route({
+    method: "GET",
+    path: "/v1/join-parameters",
+    roles: readers,
+    summary: "What a host needs to join, besides a token's secret",
+    description: "A token's text is `aether1.CLUSTER_ID.PIN.SECRET`, where the secret is 32 random hex digits. From 0.6.0 on.",
+    success: JoinParameters,
   }),
   create: route({
     method: "POST",

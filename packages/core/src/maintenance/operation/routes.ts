@@ -71,6 +71,11 @@ const OperationAnswer = named(
     approved: Schema.NullOr(Schema.Struct({ at: Count, by: Text })),
     /** Where two people must approve: those who have. */
     approvals: Schema.optionalKey(Schema.Array(Schema.Struct({ at: Count, by: Text }))),
+    /** What each target goes through, in order; it leaves out those that do not apply to it. After `commitPoint` there is no way back. */
+    steps: Schema.Array(Text),
+    commitPoint: Text,
+    /** The steps of a target that has failed after a change. */
+    wayBack: Schema.Array(Text),
     /** The wave that runs or soaks, from 1. */
     wave: Count,
     waves: Schema.Array(Schema.Struct({ total: Count, counts: Counts })),

@@ -16,3 +16,13 @@ it("only operators read the logs of a host", () => {
   expect(readAs("viewer")).toContain("fetch broke");
   expect(readAs("viewer")).not.toContain("oops");
 });
+
+it("an operation names its steps, its commit point and its way back, so that a client can draw any kind", () => {
+  const bench = new PatchBench("a");
+  bench.patch();
+  expect(bench.show()).toMatchObject({
+    steps: ["fetch", "drain", "boot", "commit", "settle", "undrain"],
+    commitPoint: "commit",
+    wayBack: ["revert"],
+  });
+});

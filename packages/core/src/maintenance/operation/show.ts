@@ -79,6 +79,7 @@ const countsOf = (operation: Operation, wave?: number) =>
 export function showOperation(pass: Pass, limit = targetsMax): OperationAnswer {
   const { operation } = pass;
   const { digest, spec, policy, approved, approvals, wave, waves } = operation.row;
+  const steps = operation.kind.steps.map(({ name }) => name);
   return {
     ...summariseOperation(operation),
     digest,
@@ -86,6 +87,9 @@ export function showOperation(pass: Pass, limit = targetsMax): OperationAnswer {
     policy,
     approved,
     ...(approvals && { approvals }),
+    steps,
+    commitPoint: operation.kind.commitPoint ?? steps.at(-1) ?? "",
+    wayBack: (operation.kind.wayBack ?? []).map(({ name }) => name),
     wave: wave + 1,
     waves: waves.map((total, number) => ({ total, counts: countsOf(operation, number) })),
     blocker: blockerOf(pass),
