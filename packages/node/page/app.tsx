@@ -178,7 +178,7 @@ function Content() {
 function Notice() {
   const { notice } = state;
   useEffect(() => {
-    const timer = setTimeout(() => notice?.tone === "good" && update({ notice: null }), 6_000);
+    const timer = setTimeout(() => notice?.tone === "good" && update({ notice: null }), 12_000);
     return () => clearTimeout(timer);
   }, [notice]);
   return (
@@ -188,6 +188,7 @@ function Notice() {
           <Mark tone={notice.tone} />
           <p>
             {notice.text} <span class="quiet">{notice.hint}</span>
+            {notice.command !== undefined && <Command text={notice.command} />}
           </p>
           <button class="plain" onClick={() => update({ notice: null })}>
             Close

@@ -26,7 +26,12 @@ interface State {
   readonly past: Overview | null;
   readonly pastProblem: Problem | null;
   /** The outcome of the last action, or that it takes long. */
-  readonly notice: { readonly text: string; readonly hint?: string; readonly tone: "good" | "busy" | "bad" } | null;
+  readonly notice: {
+    readonly text: string;
+    readonly hint?: string;
+    readonly command?: string;
+    readonly tone: "good" | "busy" | "bad";
+  } | null;
   readonly isDark: boolean | null;
   /** How many views' files have arrived. */
   readonly viewsLoaded: number;

@@ -1,31 +1,78 @@
-/** A button that changes something. It is not drawn where a write would be refused: for a viewer, in the past, or without a quorum. */
+/** A button that changes something, with the command that does the same. It is not drawn where a write would be refused. */
 import type { ComponentChildren } from "preact";
-import { useId, useLayoutEffect, useRef, useState } from "preact/hooks";
+import { useLayoutEffect, useRef, useState } from "preact/hooks";
 import { problemOf, request } from "../data/api.ts";
-import { mayChange, update } from "../data/state.ts";
+import { adjust } from "../data/navigation.ts";
+import { isPast, mayChange, state, update, type Problem } from "../data/state.ts";
 import { hintText } from "../text/words.ts";
-import type { Children } from "./basics.tsx";
+import { Command, Failure } from "./basics.tsx";
+import { answersOf, CloseButton, Dialog, ProgressLine, type Answers, type Progress } from "./form.tsx";
 
-type Answers = Readonly<Record<string, string>>;
+export { Field } from "./form.tsx";
 
-interface ActionProps extends Children {
-  readonly label: string;
-  readonly path: string;
-  readonly method?: string;
-  /** Makes the request's body from the answers to the fields in `children`. */
-  readonly body?: (answers: Answers) => unknown;
-  /** What is said when it is done. */
-  readonly done: string;
-  /** Asked first, with `children` below it. */
-  readonly question?: string | undefined;
-  readonly kind?: "primary" | "danger" | undefined;
+export interface Running {
+  /** Null for an action without a question. */
+  readonly form: HTMLFormElement | null;
+  /** Aborted when the person closes the dialog. */
+  readonly signal: AbortSignal;
+  readonly report: (progress: Progress) => void;
 }
 
-export function Action({ label, path, method = "POST", body = () => ({}), done, question, kind, children }: ActionProps) {
+type ByAnswers<T> = T | ((answers: Answers) => T);
+
+interface ActionProps {
+  readonly label: string;
+  /** Written with aether`…` of text/command.ts. */
+  readonly command: ByAnswers<string>;
+  readonly path: ByAnswers<string>;
+  readonly method?: string;
+  readonly body?: (answers: Answers) => unknown;
+  /** In place of the one request to `path`. What it returns stays in the dialog until that is closed, as a new token must. */
+  readonly run?: (answers: Answers, running: Running) => Promise<ComponentChildren | void>;
+  /** The notice when it is done. */
+  readonly done: ByAnswers<string>;
+  /** Asked first, with `children` below it. */
+  readonly question?: string | undefined;
+  readonly children?: ByAnswers<ComponentChildren>;
+  readonly kind?: "primary" | "danger" | undefined;
+  readonly wide?: boolean;
+  /** An address with `?do=ID` opens the question. */
+  readonly id?: string;
+}
+
+const given = <T,>(value: ByAnswers<T>, answers: Answers): T =>
+  typeof value === "function" ? (value as (answers: Answers) => T)(answers) : value;
+
+/** A request that got no answer may have been carried out. */
+export function problemOfWrite(error: unknown): Problem {
+  const problem = problemOf(error);
+  const isUnknown = problem.reason === "unreachable" || problem.reason === "ambiguous";
+  return isUnknown ? { ...problem, hint: "it may have been done all the same: look at the log before you try again" } : problem;
+}
+
+function notifyOfFailure(label: string, { message, hint }: Problem): void {
+  update({ notice: { text: `${label}: ${message}.`, hint: hintText(hint), tone: "bad" } });
+}
+
+async function perform({ path, method = "POST", body, run, done, command }: ActionProps, answers: Answers, running: Running) {
+  const send = async () => void (await request(given(path, answers), { method, body: body?.(answers) ?? {} }));
+  const result = await (run ?? send)(answers, running);
+  update({ notice: { text: given(done, answers), command: given(command, answers), tone: "good" } });
+  return result;
+}
+
+export function Action(props: ActionProps) {
+  const { label, path, command, question, kind, id } = props;
   const [phase, setPhase] = useState<"idle" | "asking" | "busy">("idle");
-  const isAllowed = mayChange();
-  // A question must not outlast what it was asked about.
-  useLayoutEffect(() => setPhase((old) => (old === "asking" ? "idle" : old)), [path, isAllowed]);
+  const isAllowed = mayChange(given(path, {}), props.method);
+  // A question must not outlast what it was asked about. It does outlast an election, so that nothing typed is lost.
+  useLayoutEffect(() => setPhase((old) => (old === "asking" ? "idle" : old)), [given(path, {}), isPast()]);
+  const isCalled = isAllowed && question !== undefined && id !== undefined && state.place.query["do"] === id;
+  useLayoutEffect(() => {
+    if (!isCalled) return;
+    setPhase("asking");
+    adjust({ query: Object.fromEntries(Object.entries(state.place.query).filter(([key]) => key !== "do")) });
+  }, [isCalled]);
   const button = useRef<HTMLButtonElement>(null);
   // A button often disappears once it has done its work. The focus then moves to the content, and not to the top of the page.
   useLayoutEffect(
@@ -34,20 +81,14 @@ export function Action({ label, path, method = "POST", body = () => ({}), done, 
     },
     [],
   );
-  if (!isAllowed) return null;
-  const act = async (answers: Answers): Promise<void> => {
-    if (phase === "busy") return;
+  if (!isAllowed && phase !== "asking") return null;
+  const act = async (): Promise<void> => {
     setPhase("busy");
-    const slow = setTimeout(() => update({ notice: { text: `${label}: waiting for the cluster…`, tone: "busy" } }), 1_000);
-    try {
-      await request(path, { method, body: body(answers) });
-      update({ notice: { text: done, tone: "good" } });
-    } catch (error) {
-      const { reason, message, hint } = problemOf(error);
-      const isUnknown = reason === "unreachable" || reason === "ambiguous";
-      const next = isUnknown ? "It may have been done all the same: look at the log before you try again." : hintText(hint);
-      update({ notice: { text: `${label}: ${message}.`, hint: next, tone: "bad" } });
-    }
+    const report = ({ text }: Progress): void => update({ notice: { text: `${label}: ${text}`, tone: "busy" } });
+    const slow = setTimeout(() => report({ text: "waiting for the cluster…" }), 1_000);
+    await perform(props, {}, { form: null, signal: new AbortController().signal, report }).catch((error: unknown) =>
+      notifyOfFailure(label, problemOfWrite(error)),
+    );
     clearTimeout(slow);
     setPhase("idle");
   };
@@ -55,65 +96,75 @@ export function Action({ label, path, method = "POST", body = () => ({}), done, 
     <>
       <button
         ref={button}
+        type="button"
         class={kind}
+        title={question === undefined ? given(command, {}) : undefined}
         aria-disabled={phase === "busy"}
-        onClick={() => (question === undefined || phase === "busy" ? void act({}) : setPhase("asking"))}
+        onClick={() => phase === "idle" && (question === undefined ? void act() : setPhase("asking"))}
       >
         {label}
         {question !== undefined && "…"}
       </button>
-      {phase === "asking" && (
-        <Question title={question!} onClose={(answers) => (answers === null ? setPhase("idle") : void act(answers))}>
-          {children}
-          <div class="tools">
-            <button type="button" onClick={(event) => event.currentTarget.closest("dialog")!.close()}>
-              Cancel
-            </button>
-            <button class={kind === "danger" ? "primary danger" : "primary"} value="yes">
-              {label}
-            </button>
-          </div>
-        </Question>
-      )}
+      {phase === "asking" && <Question {...props} onClose={() => setPhase((old) => (old === "asking" ? "idle" : old))} />}
     </>
   );
 }
 
-interface QuestionProps {
-  readonly title: string;
-  readonly children: ComponentChildren;
-  readonly onClose: (answers: Answers | null) => void;
+interface Attempt {
+  readonly progress?: Progress;
+  readonly problem?: Problem;
+  readonly result?: ComponentChildren;
 }
 
-/** A modal dialog. `onClose` gets its fields, or null if it was cancelled. Focus goes to its first field, or else to Cancel. */
-function Question({ title, children, onClose }: QuestionProps) {
-  const [dialog, id] = [useRef<HTMLDialogElement>(null), useId()];
-  useLayoutEffect(() => dialog.current?.showModal(), []);
-  const close = (): void => {
-    const answers = Object.fromEntries(new FormData(dialog.current!.querySelector("form")!)) as Answers;
-    onClose(dialog.current!.returnValue === "yes" ? answers : null);
+/** Stays open until the action is done, so that a refusal stands beside the fields that caused it. */
+function Question({ onClose, ...props }: ActionProps & { readonly onClose: () => void }) {
+  const { label, question, kind, wide, command, children } = props;
+  const [answers, setAnswers] = useState<Answers>({});
+  const [{ progress, problem, result }, setAttempt] = useState<Attempt>({});
+  const [form, closed, isDrawn] = [useRef<HTMLFormElement>(null), useRef(new AbortController()).current, useRef(true)];
+  useLayoutEffect(() => () => void (isDrawn.current = false), []);
+  const read = (): void => {
+    const now = form.current === null ? answers : answersOf(form.current);
+    if (JSON.stringify(now) !== JSON.stringify(answers)) setAnswers(now);
+  };
+  // Fields come and go with the answers, and with what a view reads.
+  useLayoutEffect(read);
+  const submit = async (event: Event): Promise<void> => {
+    event.preventDefault();
+    if (progress !== undefined) return;
+    const report = (next: Progress): void => setAttempt({ progress: next });
+    report({ text: "Waiting for the cluster…" });
+    try {
+      const shown = await perform(props, answersOf(form.current!), { form: form.current, signal: closed.signal, report });
+      if (shown != null) setAttempt({ result: shown });
+      else if (isDrawn.current) onClose();
+    } catch (error) {
+      if (isDrawn.current) setAttempt({ problem: problemOfWrite(error) });
+      else if (error !== closed.signal.reason) notifyOfFailure(label, problemOfWrite(error));
+    }
   };
   return (
-    <dialog ref={dialog} aria-labelledby={id} onClose={close}>
-      <form method="dialog">
-        <h2 id={id}>{title}</h2>
-        {children}
+    <Dialog title={question!} wide={wide} onClose={() => isDrawn.current && (closed.abort(), onClose())}>
+      <form ref={form} class="fields" onInput={read} onChange={read} onSubmit={(event) => void submit(event)}>
+        {result ?? given(children, answers)}
+        {problem !== undefined && <Failure problem={problem} />}
+        {progress !== undefined && <ProgressLine of={progress} />}
+        <div class="tools">
+          <CloseButton>{result == null ? "Cancel" : "Close"}</CloseButton>
+          {result == null && (
+            <button class={kind === "danger" ? "primary danger" : "primary"} aria-disabled={progress !== undefined}>
+              {label}
+            </button>
+          )}
+        </div>
+        {result == null && <SameCommand text={given(command, answers)} />}
       </form>
-    </dialog>
+    </Dialog>
   );
 }
 
-export const Field = ({
-  label,
-  name,
-  required = false,
-}: {
-  readonly label: string;
-  readonly name: string;
-  readonly required?: boolean;
-}) => (
-  <label>
-    {label}
-    <input name={name} required={required} maxLength={200} autocomplete="off" />
-  </label>
+export const SameCommand = ({ text }: { readonly text: string }) => (
+  <p class="same">
+    <span class="quiet">The same in a terminal</span> <Command text={text} />
+  </p>
 );

@@ -6,8 +6,9 @@ import type { Reason } from "@aether/core/internal/monitoring/health/shapes";
 import type { Overview } from "@aether/core/internal/monitoring/overview/shapes";
 import { isPast, shown } from "../data/state.ts";
 import { useWorld } from "../data/use-read.ts";
+import { aether } from "../text/command.ts";
 import { toneOf } from "../text/tones.ts";
-import { openingCase, sentenceCase } from "../text/words.ts";
+import { openingCase, sentenceCase, shellWord } from "../text/words.ts";
 import { Action, Field } from "./action.tsx";
 import { Command, Mark, ThingLink, Time, type Children } from "./basics.tsx";
 
@@ -18,6 +19,12 @@ export const isDown = ({ name, heard }: Overview["members"][number], { nodes }: 
   heard === null ? nodes.some((node) => node[0] === name && ["suspected", "lost", "fenced"].includes(node[4])) : !heard;
 
 type Finding = Statement & Pick<Reason, "thing" | "since" | "count">;
+
+/** A finding's button does what its next step does, except that it switches on one member where the step starts them all. */
+function commandOfFinding({ next, action, thing }: Finding, reason = ""): string {
+  if (action?.path.endsWith("/power") && thing !== null) return aether`node power ${thing.id} on`;
+  return reason === "" ? next.command : next.command.replace("--reason TEXT", () => `--reason=${shellWord(reason)}`);
+}
 
 export function FindingLine({ of, children }: { readonly of: Finding } & Children) {
   const { severity, next, action, since } = of;
@@ -42,6 +49,7 @@ export function FindingLine({ of, children }: { readonly of: Finding } & Childre
         {action !== null && (
           <Action
             label={sentenceCase(action.label)}
+            command={(answers) => commandOfFinding(of, answers[action.asks ?? ""])}
             path={action.path}
             body={(answers) => ({ ...action.body, ...answers })}
             kind={action.asks === null ? "primary" : "danger"}

@@ -14,8 +14,10 @@ import type { View } from "../data/views.ts";
 import { Action, Field } from "../parts/action.tsx";
 import { Card, Empty, Heading, Loaded, Status, ThingLink, Time } from "../parts/basics.tsx";
 import { Timeline } from "../parts/events.tsx";
+import { Select } from "../parts/form.tsx";
 import { matching, Search, Table } from "../parts/table.tsx";
 import { FindingLine } from "../parts/verdict.tsx";
+import { aether } from "../text/command.ts";
 import { durationText } from "../text/words.ts";
 
 const shownMax = 100;
@@ -92,7 +94,12 @@ function Firing({ alert }: { readonly alert: AlertShown }) {
   return (
     <FindingLine of={alert}>
       {acknowledged === null ? (
-        <Action label="Acknowledge" path={apiPaths.alerts.acknowledge(id)} done={`${id} is acknowledged: reminders stop.`} />
+        <Action
+          label="Acknowledge"
+          command={aether`alert ack ${id}`}
+          path={apiPaths.alerts.acknowledge(id)}
+          done={`${id} is acknowledged: reminders stop.`}
+        />
       ) : (
         <span class="quiet">
           acknowledged by {acknowledged.by}
@@ -104,6 +111,9 @@ function Firing({ alert }: { readonly alert: AlertShown }) {
       ) : (
         <Action
           label="Silence"
+          command={({ forMs, because }) =>
+            aether`alert silence add ${id} --for ${Number(forMs) / 3_600_000}h --reason ${because}`
+          }
           method="PUT"
           path={apiPaths.alerts.silence(id)}
           body={({ forMs, because }) => ({ forMs: Number(forMs), because })}
@@ -112,14 +122,11 @@ function Firing({ alert }: { readonly alert: AlertShown }) {
         >
           <p>Nobody is told of it, and it leaves the verdict.</p>
           <Field label="Reason, for the log" name="because" required />
-          <label>
-            For
-            <select name="forMs">
-              {[2, 8, 24, 168].map((hours) => (
-                <option value={hours * 3_600_000}>{durationText(hours * 3_600_000)}</option>
-              ))}
-            </select>
-          </label>
+          <Select
+            label="For"
+            name="forMs"
+            options={[2, 8, 24, 168].map((hours) => [String(hours * 3_600_000), durationText(hours * 3_600_000)])}
+          />
         </Action>
       )}
     </FindingLine>
@@ -142,6 +149,7 @@ const Silences = ({ rows }: { readonly rows: readonly SilenceShown[] }) =>
               <Time at={until} />
               <Action
                 label="End now"
+                command={aether`alert silence remove ${pattern}`}
                 method="DELETE"
                 path={apiPaths.alerts.unsilence(pattern)}
                 done={`The silence of ${pattern} has ended.`}

@@ -8,6 +8,7 @@ import type { View } from "../data/views.ts";
 import { Action } from "../parts/action.tsx";
 import { Callout, Card, Empty, Facts, Heading, Loaded, Status, Time } from "../parts/basics.tsx";
 import { Table } from "../parts/table.tsx";
+import { aether } from "../text/command.ts";
 import { counted, cut, durationText, shellWord, sizeText, valueText } from "../text/words.ts";
 
 type Answer = typeof BackupsAnswer.Type;
@@ -20,7 +21,12 @@ function Backups() {
   return (
     <>
       <Heading title="Backups">
-        <Action label="Back up now" path={apiPaths.backups.trigger} done="The newest backup holds the present state." />
+        <Action
+          label="Back up now"
+          command={aether`backup create`}
+          path={apiPaths.backups.trigger}
+          done="The newest backup holds the present state."
+        />
       </Heading>
       <Loaded read={read}>
         {(answer) => (
@@ -96,6 +102,7 @@ function Backup({ id }: { readonly id: string }) {
         {plan !== undefined && count > 0 && (
           <Action
             label="Restore"
+            command={aether`backup restore ${id}`}
             path={apiPaths.backups.restore}
             body={() => ({ commit: id, plan: plan.digest })}
             kind="danger"

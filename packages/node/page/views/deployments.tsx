@@ -9,6 +9,7 @@ import { Action, Field } from "../parts/action.tsx";
 import { Callout, Card, Empty, Facts, Heading, Loaded, Mark, Status, ThingLink, Time } from "../parts/basics.tsx";
 import { Steps } from "../parts/steps.tsx";
 import { matching, Search, Table } from "../parts/table.tsx";
+import { aether } from "../text/command.ts";
 import { allowedVerbs } from "../text/steering.ts";
 import { toneOf } from "../text/tones.ts";
 import { durationText, numberText, sentenceCase, shareText } from "../text/words.ts";
@@ -175,11 +176,16 @@ function Steering({ deployment, isWorse }: { readonly deployment: DeploymentShow
   const [verbs, paths] = [allowedVerbs(deployment), apiPaths.deployments];
   return (
     <>
-      {verbs.includes("pause") && <Action label="Pause" path={paths.pause(id)} done={`${id} is paused.`} />}
-      {verbs.includes("resume") && <Action label="Resume" path={paths.resume(id)} done={`${id} goes on.`} />}
+      {verbs.includes("pause") && (
+        <Action label="Pause" command={aether`app pause ${id}`} path={paths.pause(id)} done={`${id} is paused.`} />
+      )}
+      {verbs.includes("resume") && (
+        <Action label="Resume" command={aether`app resume ${id}`} path={paths.resume(id)} done={`${id} goes on.`} />
+      )}
       {verbs.includes("rollback") && (
         <Action
           label="Roll back"
+          command={({ reason }) => aether`app cancel ${id} --reason ${reason}`}
           path={paths.rollback(id)}
           body={(answers) => answers}
           kind="danger"
@@ -191,11 +197,18 @@ function Steering({ deployment, isWorse }: { readonly deployment: DeploymentShow
         </Action>
       )}
       {verbs.includes("promote") && !isWorse && (
-        <Action label="Promote" path={paths.promote(id)} kind="primary" done={`${id} goes to its next step.`} />
+        <Action
+          label="Promote"
+          command={aether`app promote ${id}`}
+          path={paths.promote(id)}
+          kind="primary"
+          done={`${id} goes to its next step.`}
+        />
       )}
       {verbs.includes("complete") && (
         <Action
           label="Complete"
+          command={aether`app complete ${id}`}
           path={paths.complete(id)}
           kind="primary"
           question={`Complete ${id}?`}

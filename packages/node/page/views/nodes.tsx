@@ -19,6 +19,7 @@ import { Instances, resourcesText } from "../parts/instances.tsx";
 import { Slot } from "../parts/slot.tsx";
 import { Filters, matching, Search, Table } from "../parts/table.tsx";
 import { FindingsAbout } from "../parts/verdict.tsx";
+import { aether } from "../text/command.ts";
 import { worstFirst } from "../text/tones.ts";
 import { numberText } from "../text/words.ts";
 
@@ -112,10 +113,18 @@ function Node({ id }: { readonly id: string }) {
 function Duty({ node: { name, duty, left, member } }: { readonly node: NodeAnswer }) {
   if (left) return null;
   if (duty === "draining" || duty === "decommissioned")
-    return <Action label="Put back on duty" path={apiPaths.nodes.undrain(name)} done={`${name} goes back on duty.`} />;
+    return (
+      <Action
+        label="Put back on duty"
+        command={aether`node undrain ${name}`}
+        path={apiPaths.nodes.undrain(name)}
+        done={`${name} goes back on duty.`}
+      />
+    );
   return duty !== "on-duty" ? null : (
     <Action
       label="Drain"
+      command={({ reason }) => aether`node drain ${name} --reason ${reason}`}
       path={apiPaths.nodes.drain(name)}
       body={(answers) => answers}
       question={`Drain ${name}?`}

@@ -13,6 +13,7 @@ import { Output } from "../parts/output.tsx";
 import { Slot } from "../parts/slot.tsx";
 import { matching, Search, Table } from "../parts/table.tsx";
 import { FindingsAbout } from "../parts/verdict.tsx";
+import { aether } from "../text/command.ts";
 import { worstFirst } from "../text/tones.ts";
 import { counted, cut, shellWord } from "../text/words.ts";
 
@@ -143,14 +144,29 @@ function Steering({ workload: { name, state: workloadState, spec } }: { readonly
   const paths = apiPaths.workloads;
   if (workloadState === "removed") return null;
   if (workloadState === "stopped" || workloadState === "stopping")
-    return <Action label="Start" path={paths.start(name)} done={`${name} is starting.`} />;
+    return (
+      <Action label="Start" command={aether`workload start ${name}`} path={paths.start(name)} done={`${name} is starting.`} />
+    );
   return (
     <>
-      <Action label="Restart" path={paths.restart(name)} question={`Restart ${name}?`} done={`${name} is restarting.`}>
+      <Action
+        label="Restart"
+        command={aether`workload restart ${name}`}
+        path={paths.restart(name)}
+        question={`Restart ${name}?`}
+        done={`${name} is restarting.`}
+      >
         <p>Its instances are stopped and started again where they are.</p>
       </Action>
       {spec.service === undefined && (
-        <Action label="Stop" path={paths.stop(name)} question={`Stop ${name}?`} kind="danger" done={`${name} is stopping.`}>
+        <Action
+          label="Stop"
+          command={aether`workload stop ${name}`}
+          path={paths.stop(name)}
+          question={`Stop ${name}?`}
+          kind="danger"
+          done={`${name} is stopping.`}
+        >
           <p>All its instances end, and give up their places. Its volumes stay.</p>
         </Action>
       )}

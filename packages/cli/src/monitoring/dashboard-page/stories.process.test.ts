@@ -24,7 +24,7 @@ async function typed(line: string): Promise<string> {
 
 const newLink = (flags = ""): Promise<string> => typed(`aether dashboard --print ${flags} 2>/dev/null`);
 const heading = () => tab.page.getByRole("heading", { level: 1 });
-const confirm = (label: string) => tab.page.getByRole("dialog").getByRole("button", { name: label }).click();
+const confirm = (label: string) => tab.page.getByRole("dialog").getByRole("button", { name: label, exact: true }).click();
 
 describe.skipIf(chromiumPath === undefined)("the dashboard", { timeout: 240_000 }, () => {
   beforeAll(async () => {

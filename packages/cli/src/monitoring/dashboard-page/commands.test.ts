@@ -1,0 +1,38 @@
+/** The commands that the dashboard shows beside its buttons can be typed. */
+import { globSync, readFileSync } from "node:fs";
+import { basename, join } from "node:path";
+import { errorText } from "@aether/core/internal/kernel/text/error-text";
+import { expect, it } from "vitest";
+import { parseCommandLine } from "../../base/terminal/parse.ts";
+import { commands, groups } from "../../commands.ts";
+
+const value = /\$\{(?:[^{}]|\{[^{}]*\})*\}/g;
+
+/** Every value becomes 3, which is a name, a number and a time. Where it is none of a flag's choices, that is no fault of the page. */
+function faultOf(template: string): string | null {
+  const [line = ""] = template
+    .replaceAll(value, "3")
+    .replaceAll("?3", "")
+    .split(/ [<>|&]/);
+  try {
+    const parsed = parseCommandLine(line.split(" "), commands, groups);
+    if (parsed.kind !== "run") return null;
+    const path = parsed.call.command.path.join(" ");
+    return line.startsWith(path) ? null : `an old spelling of ${path}`;
+  } catch (error) {
+    return /"3": .* is expected/.test(errorText(error)) ? null : errorText(error);
+  }
+}
+
+it("every command of the page is in the grammar, in today's spelling", () => {
+  const uses = globSync(join(import.meta.dirname, "../../../../node/page/**/*.ts*")).flatMap((file) =>
+    [...readFileSync(file, "utf8").matchAll(/\baether`([a-z][^`]*)`/g)].map(([, template = ""]) => ({ file, template })),
+  );
+  expect(uses.length).toBeGreaterThan(15);
+  expect(["node drain ${a} --because-of ${b}", "node drain", "alerts ack ${a}"].map(faultOf)).not.toContain(null);
+  const wrong = uses.flatMap(({ file, template }) => {
+    const fault = faultOf(template);
+    return fault === null ? [] : [`${basename(file)}: aether ${template}: ${fault}`];
+  });
+  expect(wrong).toEqual([]);
+});

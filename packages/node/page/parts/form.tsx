@@ -1,0 +1,165 @@
+/** Dialogs and their fields. A field keeps its own text; the form reads all of them into {@link Answers}. */
+import type { ComponentChildren } from "preact";
+import { useId, useLayoutEffect, useRef } from "preact/hooks";
+import type { Children } from "./basics.tsx";
+
+/** By the fields' names. A box that is not ticked is missing. */
+export type Answers = Readonly<Record<string, string>>;
+
+export const answersOf = (form: HTMLFormElement): Answers =>
+  Object.fromEntries([...new FormData(form)].map(([name, value]) => [name, typeof value === "string" ? value : value.name]));
+
+interface DialogProps extends Children {
+  readonly title: string;
+  readonly wide?: boolean | undefined;
+  /** After Escape or a {@link CloseButton}. */
+  readonly onClose: () => void;
+}
+
+/** Modal while it is drawn. The focus goes to its first control, and afterwards back to where it was, or else to the content. */
+export function Dialog({ title, wide = false, onClose, children }: DialogProps) {
+  const [dialog, id] = [useRef<HTMLDialogElement>(null), useId()];
+  useLayoutEffect(() => {
+    const [element, main] = [dialog.current!, document.querySelector("main")];
+    element.showModal();
+    return () => {
+      element.close();
+      queueMicrotask(() => document.activeElement === document.body && main?.focus({ preventScroll: true }));
+    };
+  }, []);
+  return (
+    <dialog ref={dialog} class={wide ? "wide" : undefined} aria-labelledby={id} onClose={onClose}>
+      <h2 id={id}>{title}</h2>
+      {children}
+    </dialog>
+  );
+}
+
+export const CloseButton = ({ children }: Children) => (
+  <button type="button" onClick={(event) => event.currentTarget.closest("dialog")!.close()}>
+    {children}
+  </button>
+);
+
+interface Named {
+  readonly label: string;
+  readonly name: string;
+  /** Shown below the control. */
+  readonly hint?: ComponentChildren;
+}
+
+type Control = (attributes: {
+  readonly id: string;
+  readonly name: string;
+  readonly "aria-describedby"?: string;
+}) => ComponentChildren;
+
+function Labelled({ label, name, hint, children }: Named & { readonly children: Control }) {
+  const id = useId();
+  return (
+    <div class="field">
+      <label for={id}>{label}</label>
+      {children({ id, name, ...(hint !== undefined && { "aria-describedby": `${id}-hint` }) })}
+      {hint !== undefined && (
+        <small id={`${id}-hint`} class="quiet">
+          {hint}
+        </small>
+      )}
+    </div>
+  );
+}
+
+interface FieldProps extends Named {
+  /** `lines` is a text of several lines. The answer of a `file` is its name; the file itself is in the form. */
+  readonly type?: "text" | "number" | "password" | "file" | "lines";
+  /** At first. */
+  readonly value?: string | number | undefined;
+  readonly required?: boolean;
+  readonly placeholder?: string;
+  readonly pattern?: string;
+  readonly min?: number;
+  readonly max?: number;
+  readonly maxLength?: number;
+  /** Offered while typing. Other texts are allowed too. */
+  readonly suggestions?: readonly string[] | undefined;
+}
+
+export function Field({ label, name, hint, type = "text", value = "", suggestions, ...limits }: FieldProps) {
+  // Only the first value counts: a row that changes meanwhile must not replace what is being typed.
+  const defaultValue = useRef(String(value)).current;
+  const plain = { autocomplete: "off", autocapitalize: "off", spellcheck: false, defaultValue } as const;
+  return (
+    <Labelled label={label} name={name} hint={hint}>
+      {(own) =>
+        type === "lines" ? (
+          <textarea rows={3} {...own} {...plain} {...limits} />
+        ) : (
+          <>
+            <input
+              {...({ type } as object)}
+              list={suggestions && `${own.id}-list`}
+              maxLength={200}
+              {...own}
+              {...plain}
+              {...limits}
+            />
+            {suggestions && (
+              <datalist id={`${own.id}-list`}>
+                {suggestions.slice(0, 500).map((one) => (
+                  <option key={one} value={one} />
+                ))}
+              </datalist>
+            )}
+          </>
+        )
+      }
+    </Labelled>
+  );
+}
+
+interface SelectProps extends Named {
+  /** Values, or pairs of a value and its text. */
+  readonly options: readonly (string | readonly [string, string])[];
+  readonly value?: string | undefined;
+}
+
+export function Select({ options, value, ...named }: SelectProps) {
+  const select = useRef<HTMLSelectElement>(null);
+  useLayoutEffect(() => void (value !== undefined && (select.current!.value = value)), []);
+  return (
+    <Labelled {...named}>
+      {(own) => (
+        <select ref={select} {...own}>
+          {options.map((option) => {
+            const [key, text] = typeof option === "string" ? [option, option] : option;
+            return (
+              <option key={key} value={key}>
+                {text}
+              </option>
+            );
+          })}
+        </select>
+      )}
+    </Labelled>
+  );
+}
+
+/** Its answer is "on", or missing. */
+export const Check = ({ label, name, checked = false }: Omit<Named, "hint"> & { readonly checked?: boolean }) => (
+  <label class="check">
+    <input type="checkbox" name={name} defaultChecked={checked} /> {label}
+  </label>
+);
+
+export interface Progress {
+  readonly text: string;
+  /** From 0 to 1, where it is known. */
+  readonly part?: number;
+}
+
+export const ProgressLine = ({ of: { text, part } }: { readonly of: Progress }) => (
+  <label class="field">
+    <span class="quiet">{text}</span>
+    {part === undefined ? <progress /> : <progress value={part} />}
+  </label>
+);
