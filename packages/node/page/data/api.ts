@@ -74,7 +74,7 @@ export async function request(path: string, { method = "GET", body, signal, anon
 }
 
 const notAllowed = { reason: "forbidden", message: "this is not open to you", hint: "ask an operator of the cluster" };
-const refusal = (problem: Problem): Error => Object.assign(new Error(problem.message), { problem });
+export const refusal = (problem: Problem): Error => Object.assign(new Error(problem.message), { problem });
 
 export const call = async <T>(path: string, asking: Asking = {}): Promise<T> => (await (await request(path, asking)).json()) as T;
 

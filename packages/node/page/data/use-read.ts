@@ -27,8 +27,8 @@ interface Reading<T> {
 const restMs = 500;
 
 /** Rows of the world at the moment that is shown. The stream's member has applied what it announced, so no quorum is asked. */
-export const useWorld = <T>(path: string | null, nouns: readonly string[]): Read<T> =>
-  useRead<T>(path && withQuery(path, isPast() ? { at: shown().index } : { consistency: "stale" }), { nouns });
+export const useWorld = <T>(path: string | null, nouns: readonly string[], maxAgeMs = Infinity): Read<T> =>
+  useRead<T>(path && withQuery(path, isPast() ? { at: shown().index } : { consistency: "stale" }), { nouns, maxAgeMs });
 
 export function useRead<T>(path: string | null, { nouns = [], maxAgeMs = Infinity, body, renew }: Reading<T> = {}): Read<T> {
   const [read, setRead] = useState<Read<T> & { readonly of?: string }>({});

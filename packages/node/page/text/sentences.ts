@@ -27,7 +27,12 @@ const subjects: readonly (readonly [RegExp, string, string])[] = [
   [/^NodeSystem/, "The system of", "agent"],
   [/^NodeTrial/, "The trial of", "agent"],
   [/^Node(?=Pinned|Unpinned)/, "Node", "agent"],
-  [/^Target(?!s)/, "Target", ""],
+  [/^Target(?!s)/, "Target", "operation-target"],
+  [/^Operation/, "Operation", "operation"],
+  [/^VolumeJob/, "Job", "volume-job"],
+  [/^VolumeMigration/, "Migration", "volume-migration"],
+  [/^Volume/, "Volume", "volume"],
+  [/^Secret(?!Store|Version)/, "Secret", "secret"],
   [/^(Node(?!Class)|Leader)/, "Member", "node"],
   [/^Agent(?!Token)/, "Node", "agent"],
   [/^Placement/, "Instance", "placement"],
@@ -102,6 +107,16 @@ const phraseBuilders: Readonly<Record<string, (event: LogEvent) => Phrase>> = {
   MachineFailed: ({ evidence }) => [`has failed${because(evidence)}`, "bad"],
   OperationEnded: ({ as }) => [`has ended: ${String(as).replace("-", " ")}`, as === "completed" ? "good" : "warn"],
   TargetStepBegun: ({ step }) => [`is at the step ${step}`, "busy"],
+  OperationRequested: ({ kind, title }) => [`was requested: ${kind}, ${title}`, "busy"],
+  OperationStopped: ({ why }) => [`has stopped${because(why)}`, "warn"],
+  OperationWaveBegun: ({ wave }) => [`begins wave ${wave + 1}`, "busy"],
+  TargetEnded: ({ outcome, why }) => [
+    `has ended: ${String(outcome).replace("-", " ")}${because(why)}`,
+    outcome === "done" ? "good" : "warn",
+  ],
+  VolumeJobRequested: ({ task }) => `was requested: ${task?.kind}`,
+  VolumeJobEnded: ({ state, outcome }) =>
+    state === "cancelled" ? "was cancelled" : [`has ${state}${because(outcome?.fault)}`, state === "failed" ? "bad" : "good"],
   AlertRaised: ({ summary, severity }) => [`fires${because(summary)}`, severity === "critical" ? "bad" : "warn"],
   AlertChanged: ({ summary, severity }) => [`has changed${because(summary)}`, severity === "critical" ? "bad" : "warn"],
   AlertResolved: () => ["is resolved", "good"],
@@ -162,7 +177,8 @@ function spelledOut(rest: string, { why, reason }: LogEvent): Phrase {
 
 const routine =
   /^(Checkpoint|Dashboard|Endpoint|Routing|MemberMinted|ArtifactRoot|BackupRequested|Generation|AuctionClosed|AccessClosed|CertificateRecorded)/;
-const steps = /^(NotificationOrdered|Power(Ordered|Observed|Settled))$/;
+const steps =
+  /^(NotificationOrdered|Power(Ordered|Observed|Settled)|Target(Planned|Prepared)|VolumeJob(Ordered|Staged|SwapOrdered)|Volume\w+Listed)$/;
 
 /** Bookkeeping, which the first screen leaves to the log. */
 export function isRoutine({ type, state }: LogEvent): boolean {

@@ -17,8 +17,14 @@ export const viewLines: ReadonlyMap<string, ViewLine> = new Map<string, ViewLine
   // Run
   ["workloads", { title: "Workloads", group: "Run", needs: apiPaths.workloads.list, nouns: ["workload", "auction", "access"] }],
   ["deployments", { title: "Deployments", group: "Run", needs: apiPaths.deployments.list, nouns: ["deployment"] }],
+  ["routes", { title: "Routes", group: "Run", needs: apiPaths.routings.list }],
 
   // Data
+  [
+    "volumes",
+    { title: "Volumes", group: "Data", needs: apiPaths.workloads.volumes, nouns: ["volume", "volume-backup", "volume-job"] },
+  ],
+  ["secrets", { title: "Secrets", group: "Data", needs: apiPaths.secrets.list, nouns: ["secret"] }],
   ["backups", { title: "Backups", group: "Data", needs: apiPaths.backups.list }],
 
   // Fleet
@@ -32,10 +38,21 @@ export const viewLines: ReadonlyMap<string, ViewLine> = new Map<string, ViewLine
     },
   ],
   ["machines", { title: "Machines", group: "Fleet", needs: apiPaths.machines.list, nouns: ["machine"] }],
+  [
+    "operations",
+    {
+      title: "Operations",
+      group: "Fleet",
+      needs: apiPaths.operations.list,
+      nouns: ["operation", "operation-target", "reboot", "volume-migration"],
+    },
+  ],
+  ["tokens", { title: "Join tokens", group: "Fleet", needs: apiPaths.agentTokens.list }],
   ["sites", { title: "Sites", group: "Fleet", needs: apiPaths.sites.list, nouns: ["site", "site-report"] }],
 
   // Cluster
   ["alerts", { title: "Alerts", group: "Cluster", needs: apiPaths.alerts.list, nouns: ["alert"] }],
+  ["people", { title: "People", group: "Cluster", needs: apiPaths.operators.list }],
   ["log", { title: "Log", group: "Cluster", needs: apiPaths.overview.search }],
 
   // Outside the navigation

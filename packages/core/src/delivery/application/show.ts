@@ -4,7 +4,7 @@ import { allows } from "../deployment/transitions.ts";
 import type { World } from "../../kernel/world.ts";
 import { workloadName } from "../release/release.ts";
 import { whole } from "../release/rollout.ts";
-import { routeAddresses } from "./addresses.ts";
+import { routeAddresses } from "../routing/addresses.ts";
 import { preparationDeadline, findBlocker, preparationText } from "./candidate-health.ts";
 import { summariseWorkload } from "../../workloads/scheduler/show.ts";
 import type { Workload } from "../../workloads/scheduler/instances.ts";

@@ -2,6 +2,7 @@ import * as Schema from "effect/Schema";
 import { Count, listQuery, named, nextPage, paging } from "../../kernel/route-shapes.ts";
 import { readers, route, routeGroup } from "../../kernel/route.ts";
 import { sees } from "../../kernel/tenancy.ts";
+import { routeAddresses } from "./addresses.ts";
 import { entrancesBehind } from "./confirmation.ts";
 import { Routing } from "./spec.ts";
 import { routings } from "./state.ts";
@@ -13,6 +14,8 @@ export const RoutingShown = named(
     revision: Count,
     /** The live entrances that have not confirmed this revision. */
     behind: Schema.Array(Schema.String),
+    /** Where each of `routes` is reached. Empty while no entrance serves. From 0.6.0 on. */
+    addresses: Schema.optionalKey(Schema.Array(Schema.String)),
     ...Routing.fields,
   }),
 );
@@ -34,7 +37,8 @@ export const routingRoutes = routeGroup("routings", "How the entrances send traf
       show: (rows, service, { caller }, world): RoutingShown | undefined => {
         const row = rows.get(routings, service)?.row;
         if (row === undefined || !sees(caller, row.routing.tenant)) return undefined;
-        return { service, revision: row.revision, behind: entrancesBehind(world, service, row.revision), ...row.routing };
+        const [behind, addresses] = [entrancesBehind(world, service, row.revision), routeAddresses(world, row.routing.routes)];
+        return { service, revision: row.revision, behind, addresses, ...row.routing };
       },
     },
   }),

@@ -1,7 +1,7 @@
 /** The addresses at which visitors reach a service, for showing to people. */
 import { entrances, liveEntrances } from "../ingress/state.ts";
 import type { World } from "../../kernel/world.ts";
-import { anyHost, isHttp, type Route } from "../routing/spec.ts";
+import { anyHost, isHttp, type Route } from "./spec.ts";
 
 /** The routes as they are reached through the first entrance that serves. None without one. */
 export function routeAddresses(world: World, routes: readonly Route[]): readonly string[] {

@@ -1,0 +1,203 @@
+/** What a person can do to a whole volume. */
+import { apiPaths } from "@aether/core/internal/api/client-paths";
+import type { MovePlanShown } from "@aether/core/internal/maintenance/volume-migration/routes";
+import type { CatalogShown } from "@aether/core/internal/storage/backup/shapes";
+import type { JobTask } from "@aether/core/internal/storage/job/shapes";
+import type { VolumeShown } from "@aether/core/internal/storage/volume/shapes";
+import { request } from "../../data/api.ts";
+import { href } from "../../data/navigation.ts";
+import { shown } from "../../data/state.ts";
+import { useRead } from "../../data/use-read.ts";
+import { randomHex } from "../../text/bytes.ts";
+import { aether } from "../../text/command.ts";
+import { withQuery } from "../../text/place.ts";
+import { snapshotNamePattern } from "../../text/volumes.ts";
+import { counted, durationText, sizeText } from "../../text/words.ts";
+import { Action } from "../action.tsx";
+import { Loaded } from "../basics.tsx";
+import { Field, Select, type Answers } from "../form.tsx";
+import { TypedName } from "../guards.tsx";
+
+export interface VolumeProps {
+  /** Undefined for one that is gone, and has only backups. */
+  readonly volume: VolumeShown | undefined;
+  readonly catalog: CatalogShown;
+}
+
+/** The request of an action that starts a job. */
+export const jobOf = (id: string, task: (answers: Answers) => JobTask) => ({
+  path: apiPaths.volumeBackups.request(id),
+  body: (answers: Answers) => ({ task: task(answers) }),
+});
+
+export function VolumeTools({ volume, catalog }: VolumeProps) {
+  const { volume: id, repository } = catalog;
+  if (volume?.deleting === true) return null;
+  if (volume === undefined) return <Restore volume={volume} catalog={catalog} />;
+  return (
+    <>
+      <Action
+        label="Take a snapshot"
+        question={`Take a snapshot of ${id}?`}
+        command={({ name }) => aether`volume snapshot ${id} --name ${name}`}
+        {...jobOf(id, ({ name }) => ({ kind: "snapshot", ...(name && { name }) }))}
+        done="The snapshot is being taken."
+      >
+        <Field
+          label="Name"
+          name="name"
+          pattern={snapshotNamePattern}
+          hint="Up to 32 lower-case letters, digits and inner hyphens. Without one it is named after the time."
+        />
+      </Action>
+      {repository !== null && (
+        <Action
+          label="Back up now"
+          command={aether`volume backup create ${id}`}
+          {...jobOf(id, () => ({ kind: "backup" }))}
+          done="The backup has begun."
+        />
+      )}
+      <Restore volume={volume} catalog={catalog} />
+      <Migrate volume={volume} />
+      {volume.standalone && <Grow volume={volume} />}
+      {!volume.inUse && volume.standalone?.attachment == null && <Delete catalog={catalog} />}
+    </>
+  );
+}
+
+/** `source` is "snapshot NAME" or "backup ID". Without it the person chooses one. */
+export function Restore({ volume, catalog, source }: VolumeProps & { readonly source?: string }) {
+  const { volume: id, snapshots, backups } = catalog;
+  const sources = [
+    ...snapshots.map(({ name, at }) => [`snapshot ${name}`, at] as const),
+    ...backups.map((backup) => [`backup ${backup.id}`, backup.at] as const),
+  ].toSorted((a, b) => b[1] - a[1]);
+  if (sources.length === 0) return null;
+  const chosen = (answers: Answers) => (source ?? answers["source"] ?? "").split(" ") as [kind: string, name: string];
+  return (
+    <Action
+      label="Restore"
+      question={source === undefined ? `Restore ${id}?` : `Restore ${id} from ${source}?`}
+      kind="danger"
+      command={(answers) => {
+        const [kind, name] = chosen(answers);
+        return kind === "backup"
+          ? aether`volume restore ${id} --backup ${name}`
+          : aether`volume restore ${id} --snapshot ${name}`;
+      }}
+      {...jobOf(id, (answers) => {
+        const [kind, name] = chosen(answers);
+        return kind === "backup" ? { kind: "restore", from: id, backup: name } : { kind: "rollback", name };
+      })}
+      done="The restore has begun."
+    >
+      {source === undefined && (
+        <Select
+          label="From"
+          name="source"
+          options={sources.map(([name, at]) => [name, `${name}, ${durationText(shown().now - at)} ago`])}
+        />
+      )}
+      <p>
+        All that was written since then is lost.{volume?.inUse === true && " Its instance stops for the swap, and starts again."}
+      </p>
+      <TypedName name={id} />
+    </Action>
+  );
+}
+
+function Migrate({ volume: { id, node } }: { readonly volume: VolumeShown }) {
+  const start = async ({ to }: Answers): Promise<void> => {
+    const operation = randomHex(4);
+    await request(apiPaths.volumeMigrations.start(operation), { method: "PUT", body: { volume: id, ...(to && { to }) } });
+    location.hash = href({ view: "operations", id: operation });
+  };
+  return node === "" ? null : (
+    <Action
+      label="Migrate"
+      question={`Move ${id} to another node?`}
+      command={({ to }) => aether`volume migrate ${id} --to ${to}`}
+      path={apiPaths.volumeMigrations.start("new")}
+      method="PUT"
+      run={start}
+      done={`${id} migrates.`}
+    >
+      {({ to = "" }) => {
+        const others = shown().nodes.flatMap(([name, pool]) => (name === node || pool === "" ? [] : name));
+        return (
+          <>
+            <Field label="To node" name="to" placeholder="the best bidder" suggestions={others} />
+            {(to === "" || others.includes(to)) && <MovePlan key={to} id={id} to={to} />}
+          </>
+        );
+      }}
+    </Action>
+  );
+}
+
+function MovePlan({ id, to }: { readonly id: string; readonly to: string }) {
+  const read = useRead<MovePlanShown>(withQuery(apiPaths.volumeMigrations.plan(id), { to: to || null }));
+  return (
+    <Loaded read={read}>
+      {({ mode, from, volumes, instance }) => (
+        <p>
+          {volumes.map((one) => `${one.id} (${sizeText(one.sizeBytes)})`).join(", ")} {volumes.length === 1 ? "leaves" : "leave"}{" "}
+          {from}.{" "}
+          {
+            {
+              cold: `${instance === null ? "Nothing can use it" : `${instance} does not run`} until all is copied.`,
+              precopy: `${instance} runs while most is copied, and then stops for the rest.`,
+              mirror: `${instance} runs on, and pauses for the switch.`,
+              live: `${instance} migrates live, with its memory, and pauses for the switch.`,
+            }[mode]
+          }
+        </p>
+      )}
+    </Loaded>
+  );
+}
+
+const inGiB = (size: string | number): string => `${size}GiB`;
+
+function Grow({ volume: { id, sizeBytes } }: { readonly volume: VolumeShown }) {
+  const least = Math.floor(sizeBytes / 2 ** 30) + 1;
+  return (
+    <Action
+      label="Grow"
+      question={`Make ${id} larger?`}
+      command={({ size = least }) => aether`volume grow ${id} --size ${inGiB(size)}`}
+      path={apiPaths.workloads.growVolume(id)}
+      body={({ size }) => ({ sizeBytes: Number(size) * 2 ** 30 })}
+      done={`${id} grows.`}
+    >
+      <Field
+        label="New size, in GiB"
+        name="size"
+        type="number"
+        value={least}
+        min={least}
+        required
+        hint="It cannot shrink again."
+      />
+    </Action>
+  );
+}
+
+const Delete = ({ catalog: { volume: id, snapshots, backups } }: Pick<VolumeProps, "catalog">) => (
+  <Action
+    label="Delete"
+    question={`Delete ${id} and its data?`}
+    kind="danger"
+    command={aether`volume remove ${id}`}
+    path={apiPaths.workloads.deleteVolume(id)}
+    method="DELETE"
+    done={`${id} is being deleted.`}
+  >
+    <p>
+      {snapshots.length > 0 && `It goes with its ${counted(snapshots.length, "snapshot")}. `}
+      {backups.length === 0 ? "No backup of it is known." : "Its backups stay."}
+    </p>
+    <TypedName name={id} />
+  </Action>
+);

@@ -1,0 +1,170 @@
+/** What a volume could be brought back from: its snapshots, its backups and its replicas. */
+import { apiPaths } from "@aether/core/internal/api/client-paths";
+import type { VolumeShown } from "@aether/core/internal/storage/volume/shapes";
+import { aether } from "../../text/command.ts";
+import { consistencyText } from "../../text/volumes.ts";
+import { durationText, sizeText } from "../../text/words.ts";
+import { Action } from "../action.tsx";
+import { Callout, Card, Command, Empty, Facts, Status, Time } from "../basics.tsx";
+import { rowTools, TypedName } from "../guards.tsx";
+import { Table } from "../table.tsx";
+import { jobOf, Restore, type VolumeProps } from "./actions.tsx";
+
+const Next = ({ at }: { readonly at: number | null }) =>
+  at === null ? null : (
+    <span class="quiet">
+      Next: <Time at={at} />
+    </span>
+  );
+
+export function Snapshots({ volume, catalog }: VolumeProps) {
+  const { volume: id, snapshots, nextSnapshotAt } = catalog;
+  return volume === undefined ? null : (
+    <Card title="Snapshots" tools={<Next at={nextSnapshotAt} />}>
+      <Table
+        label="Snapshots, the newest first"
+        rows={snapshots.toReversed()}
+        keyOf={({ name }) => name}
+        empty={<Empty>It has no snapshots. They undo a mistake, and are lost with the volume's disk.</Empty>}
+        columns={{
+          Snapshot: ({ name }) => name,
+          Taken: ({ at, scheduled }) => [<Time at={at} />, scheduled && ", scheduled"],
+          Holds: ({ consistency, blank }) => (blank ? "no data" : consistencyText[consistency]),
+          Actions: ({ name }) =>
+            rowTools(
+              <>
+                <Restore volume={volume} catalog={catalog} source={`snapshot ${name}`} />
+                <Action
+                  label="Remove"
+                  question={`Remove snapshot ${name}?`}
+                  kind="danger"
+                  command={aether`volume remove ${id} --snapshot ${name}`}
+                  {...jobOf(id, () => ({ kind: "remove-snapshot", name }))}
+                  done={`Snapshot ${name} is being removed.`}
+                >
+                  <p>The volume's present data stays as it is.</p>
+                </Action>
+              </>,
+            ),
+        }}
+      />
+    </Card>
+  );
+}
+
+export function Backups({ volume, catalog }: VolumeProps) {
+  const { volume: id, backups, repository, verified, nextBackupAt } = catalog;
+  const tools = repository !== null && (
+    <>
+      <Next at={nextBackupAt} />
+      <Action
+        label="Read the repository"
+        command={aether`volume backup list ${id} --refresh`}
+        {...jobOf(id, () => ({ kind: "list", from: id }))}
+        done="A node lists the backups in the repository."
+      />
+      {backups.length > 0 && (
+        <Action
+          label="Verify"
+          command={aether`volume verify ${id}`}
+          {...jobOf(id, () => ({ kind: "verify" }))}
+          done="The whole repository is being read back."
+        />
+      )}
+    </>
+  );
+  return (
+    <Card title="Backups" tools={tools}>
+      {repository !== null && (
+        <Facts
+          of={{
+            Repository: <code>{repository}</code>,
+            Verified: verified === null ? "never" : [<Time at={verified.at} />, `, with ${verified.percent}% of the data`],
+          }}
+        />
+      )}
+      <Table
+        label="Backups, the newest first"
+        rows={backups.toReversed()}
+        keyOf={(backup) => backup.id}
+        empty={<Empty>{repository === null ? "Its workload's file has no [backup] section." : "No backup is known yet."}</Empty>}
+        columns={{
+          Backup: (backup) => <code>{backup.id}</code>,
+          Made: ({ at }) => <Time at={at} />,
+          Size: ({ bytes }) => bytes !== null && sizeText(bytes),
+          Holds: ({ consistency }) => consistencyText[consistency],
+          Actions: (backup) => rowTools(<Restore volume={volume} catalog={catalog} source={`backup ${backup.id}`} />),
+        }}
+      />
+    </Card>
+  );
+}
+
+export function Replicas({ volume }: { readonly volume: VolumeShown }) {
+  const { id, node, replication, copies, handover } = volume;
+  if (replication === null && copies === undefined) return null;
+  const diverged = copies?.find(
+    (copy) => copy.node !== node && !copy.onTrial && (copy.state === "diverged" || copy.link === "differs"),
+  );
+  return (
+    <Card
+      title="Replicas"
+      tools={replication?.promotable && !replication.promoting && <Promote id={id} replication={replication} />}
+    >
+      {replication?.fault != null && <Callout tone="warn" text={`The last copy failed: ${replication.fault}`} />}
+      {diverged && (
+        <Callout tone="bad" text={`The copy on ${diverged.node} differs. To discard it and fill it again:`}>
+          <Command text={aether`volume resync ${id} ${diverged.node}`} />
+        </Callout>
+      )}
+      {replication !== null && (
+        <Facts
+          of={{
+            Replica: replication.node ?? "none",
+            Copied: replication.everyMs === null ? "no longer" : `every ${durationText(replication.everyMs)}`,
+            "Last copy":
+              replication.asOf === null ? "none" : [<Time at={replication.asOf} />, `, ${sizeText(replication.bytes ?? 0)}`],
+            "After a fence":
+              replication.maxLossMs === null
+                ? "an operator promotes it"
+                : `it takes over if at most ${durationText(replication.maxLossMs)} are lost`,
+          }}
+        />
+      )}
+      {copies && (
+        <Table
+          label="Synchronous copies"
+          rows={copies}
+          columns={{
+            Node: (copy) => copy.node,
+            Role: (copy) => (copy.node === node ? "primary" : copy.node === handover ? "next primary" : "secondary"),
+            State: ({ state, onTrial }) =>
+              onTrial ? (
+                <Status of="not verified yet" tone="busy" />
+              ) : (
+                <Status of={state} tone={state === "current" ? "good" : "warn"} />
+              ),
+            Link: ({ link, percent }) => (link === "syncing" ? `syncing, ${percent ?? 0}%` : link),
+            Problem: ({ fault }) => fault,
+          }}
+        />
+      )}
+    </Card>
+  );
+}
+
+/** The request names the loss that was shown, so that the leader refuses a greater one. */
+const Promote = ({ id, replication }: { readonly id: string; readonly replication: NonNullable<VolumeShown["replication"]> }) => (
+  <Action
+    label="Promote"
+    question={`Go on with the replica on ${replication.node}?`}
+    kind="danger"
+    command={aether`volume promote ${id}`}
+    path={apiPaths.workloads.promoteVolume(id)}
+    body={() => ({ maxLossMs: replication.lossMs ?? 0 })}
+    done={`${replication.node} unpacks and verifies its copy.`}
+  >
+    <p>Up to {durationText(replication.lossMs ?? 0)} of writes are lost. If the old node returns, it sets its data aside.</p>
+    <TypedName name={id} />
+  </Action>
+);

@@ -1,0 +1,92 @@
+/** Volumes and their jobs in words. */
+import type { CatalogShown, JobShown } from "@aether/core/internal/storage/backup/shapes";
+import type { Consistency, JobTask } from "@aether/core/internal/storage/job/shapes";
+import type { VolumeShown } from "@aether/core/internal/storage/volume/shapes";
+import type { Tone } from "./tones.ts";
+import { durationText, sizeText } from "./words.ts";
+
+/** What is gone for good if the disk of the volume's node fails now. */
+export interface Loss {
+  readonly tone: Tone;
+  /** "nothing", "5 min of writes" or "everything". */
+  readonly text: string;
+  readonly why: string;
+}
+
+/** The better of the replica and the newest backup counts. Snapshots do not: they are on the same disk. */
+export function estimateLoss(volume: VolumeShown, catalog: CatalogShown | undefined, now: number): Loss {
+  const { driver, node, copies = [], replication } = volume;
+  if (driver === "shared" || driver === "nfs") return { tone: "idle", text: "nothing", why: "its data is on shared storage" };
+  const copy = copies.find((each) => each.node !== node && each.state === "current" && !each.onTrial);
+  if (copy !== undefined) return { tone: "good", text: "nothing", why: `${copy.node} has a synchronous copy` };
+  const backup = catalog?.backups.at(-1);
+  const [backupMs, replicaMs] = [backup === undefined ? Infinity : now - backup.at, replication?.lossMs ?? Infinity];
+  const ms = Math.min(backupMs, replicaMs);
+  if (ms === Infinity) return { tone: "warn", text: "everything", why: "it has no backup, and no replica has a copy" };
+  const [why, isFailing] =
+    replicaMs <= backupMs
+      ? [`its replica is on ${replication?.node}`, replication?.fault != null]
+      : ["the rest is in its newest backup", catalog!.problems.length > 0];
+  return { tone: isFailing ? "warn" : "good", text: ms === 0 ? "nothing" : `${durationText(ms)} of writes`, why };
+}
+
+const prepositions = { reserved: "for", attaching: "to", attached: "to", detaching: "from" };
+
+export function volumeState({ deleting, inUse, replication, standalone }: VolumeShown): readonly [string, Tone] {
+  const attachment = standalone?.attachment;
+  if (attachment != null) {
+    const { state, instance } = attachment;
+    return [
+      `${state} ${prepositions[state]} ${instance}`,
+      state === "attached" ? "good" : state === "reserved" ? "idle" : "busy",
+    ];
+  }
+  if (deleting) return ["deleting", "busy"];
+  if (replication?.promoting === true) return ["promoting", "busy"];
+  return inUse ? ["in use", "good"] : ["idle", "idle"];
+}
+
+export const consistencyText: Readonly<Record<Consistency, string>> = {
+  stopped: "no instance ran",
+  snapshot: "one moment",
+  frozen: "one moment, frozen",
+  hook: "live files, after the hook",
+  none: "live files",
+};
+
+export function taskText(task: JobTask): string {
+  switch (task.kind) {
+    case "snapshot":
+      return `Snapshot ${task.name ?? ""}`.trim();
+    case "remove-snapshot":
+      return `Removal of snapshot ${task.name}`;
+    case "rollback":
+      return `Restore of snapshot ${task.name}`;
+    case "restore":
+      return `Restore of backup ${task.backup}`;
+    case "clone":
+      return `Clone of snapshot ${task.name}`;
+    default:
+      return { backup: "Backup", verify: "Verification", list: "Listing of the repository" }[task.kind];
+  }
+}
+
+/** What an open job does, or what one has come to. */
+export function activityText({ state, cancelling, waiting, progress, node, outcome, endedAt }: JobShown): string {
+  if (endedAt !== null) {
+    const { fault, backup } = outcome;
+    return fault ?? (backup === undefined ? "" : `${backup.id}, ${sizeText(backup.addedBytes)} new`);
+  }
+  if (waiting !== null) return `waits: ${waiting}`;
+  if (cancelling) return "is being cancelled";
+  if (state === "swapping") return `${node} swaps the data`;
+  if (progress === null) return "";
+  const { step, doneBytes = 0, totalBytes = 0 } = progress;
+  return `${step} on ${node}${doneBytes > 0 ? `: ${sizeText(doneBytes)}${totalBytes > 0 ? ` of ${sizeText(totalBytes)}` : ""}` : ""}`;
+}
+
+/** "20261225-183000", in UTC as the command names a snapshot. */
+export const timeName = (at: number): string => new Date(at).toISOString().replaceAll(/[-:]/g, "").replace("T", "-").slice(0, 15);
+
+/** For the attribute `pattern` of a field. */
+export const snapshotNamePattern = String.raw`[a-z0-9]([a-z0-9\-]{0,30}[a-z0-9])?`;

@@ -1,0 +1,210 @@
+/** Who may use the cluster, who is signed in, and the tenants. */
+import { apiPaths } from "@aether/core/internal/api/client-paths";
+import type { SessionLine } from "@aether/core/internal/identity/dashboard-login/routes";
+import type { LoginAnswer } from "@aether/core/internal/identity/login/routes";
+import type { OperatorsAnswer } from "@aether/core/internal/identity/operator/routes";
+import type { TenantShown } from "@aether/core/internal/workloads/tenant/routes";
+import { call } from "../data/api.ts";
+import { mayChange, shown, state } from "../data/state.ts";
+import { useWorld } from "../data/use-read.ts";
+import type { View } from "../data/views.ts";
+import { Action, Field } from "../parts/action.tsx";
+import { Card, Command, Heading, Loaded, Status, Time } from "../parts/basics.tsx";
+import { rowTools } from "../parts/guards.tsx";
+import { matching, Search, Table } from "../parts/table.tsx";
+import { aether } from "../text/command.ts";
+import { cut, numberText, sizeText } from "../text/words.ts";
+
+type People = typeof OperatorsAnswer.Type;
+
+export const view: View = {
+  List: () => (
+    <>
+      <Heading title="People">
+        <Search label="Filter people" />
+      </Heading>
+      <AccessFiles />
+      <Logins />
+      <Sessions />
+      <Tenants />
+    </>
+  ),
+  search: async () => {
+    const [{ operators }, { tenants }] = await Promise.all([
+      call<People>(`${apiPaths.operators.list}?consistency=stale`),
+      call<{ readonly tenants: readonly TenantShown[] }>(`${apiPaths.tenants.list}?consistency=stale`),
+    ]);
+    const hit = (kind: string, name: string) => ({ kind, name, to: { view: "people", query: { q: name } } });
+    return [...operators.map(({ name }) => hit("Person", name)), ...tenants.map(({ name }) => hit("Tenant", name))];
+  },
+};
+
+const named = (name: string) => [name, name === state.session?.name && <span class="quiet"> (you)</span>];
+
+function AccessFiles() {
+  const read = useWorld<People>(apiPaths.operators.list, ["operator"]);
+  return (
+    <Card title="Access files">
+      <Loaded read={read}>
+        {({ operators }) => {
+          const isValid = ({ revoked, until }: (typeof operators)[number]): boolean => revoked === null && until > shown().now;
+          const found = matching(operators, ({ name, role, addedBy }) => [name, role, addedBy]);
+          return (
+            <Table
+              label="People with an access file, the valid ones first"
+              rows={[...found.filter(isValid), ...found.filter((one) => !isValid(one))]}
+              keyOf={({ name }) => name}
+              columns={{
+                Person: ({ name }) => named(name),
+                State: (one) =>
+                  isValid(one) ? <Status of="valid" tone="good" /> : <Status of={one.revoked ? "revoked" : "expired"} />,
+                Role: ({ role, admin }) => (admin ? "admin" : role),
+                Ends: (one) => (one.renews && isValid(one) ? "renews itself" : <Time at={one.revoked?.at ?? one.until} />),
+                "Added by": ({ addedBy }) => addedBy,
+                Revoked: ({ revoked }) => revoked && `by ${revoked.by}${revoked.reason && `: ${revoked.reason}`}`,
+                Actions: (one) => {
+                  const added = operators.filter((other) => other.addedBy === one.name && isValid(other)).map(({ name }) => name);
+                  return rowTools(
+                    isValid(one) && <Revoke name={one.name} path={apiPaths.operators.revoke(one.name)} added={added} />,
+                  );
+                },
+              }}
+            />
+          );
+        }}
+      </Loaded>
+      {mayChange() && (
+        <p class="more next">
+          A browser cannot issue an access file. To add a person: <Command text="aether operator add NAME" />
+        </p>
+      )}
+    </Card>
+  );
+}
+
+/** `added`: the people whom they have given access. */
+const Revoke = ({
+  name,
+  path,
+  added = [],
+}: {
+  readonly name: string;
+  readonly path: string;
+  readonly added?: readonly string[];
+}) => (
+  <Action
+    label="Revoke"
+    question={`Revoke the access of ${name}?`}
+    kind="danger"
+    command={({ reason }) => aether`operator revoke ${name} --reason ${reason}`}
+    path={path}
+    body={(answers) => answers}
+    done={`${name} is revoked.`}
+  >
+    <p>
+      Their connections, dashboard sessions and join tokens end at once.
+      {name === state.session?.name && <b> This is your own access.</b>}
+      {added.length > 0 && ` Those whom they have added keep their access: ${cut(added.join(", "), 300)}.`}
+    </p>
+    <Field label="Reason, for the log" name="reason" />
+  </Action>
+);
+
+function Logins() {
+  const all = useWorld<{ readonly logins: readonly LoginAnswer[] }>(apiPaths.logins.list, ["login"]).value?.logins ?? [];
+  const logins = all.filter(({ until }) => until > shown().now);
+  return logins.length === 0 ? null : (
+    <Card title="Logins at the identity provider">
+      <Table
+        label="Logins"
+        rows={matching(logins, ({ name, account, role, group }) => [name, account, role, group])}
+        keyOf={({ name, issue }) => `${name} ${issue}`}
+        columns={{
+          Account: ({ account }) => account,
+          Name: ({ name }) => named(name),
+          Role: ({ role }) => role,
+          Group: ({ group }) => group,
+          From: ({ from }) => from,
+          Ends: ({ until }) => <Time at={until} />,
+          // The name is NAME+ID or NAME+ID@TENANT.
+          Actions: ({ name }) => rowTools(<Revoke name={name} path={apiPaths.logins.revoke(name.split(/[+@]/)[1]!)} />),
+        }}
+      />
+    </Card>
+  );
+}
+
+const isOwn = ({ name, expires }: Pick<SessionLine, "name" | "expires">): boolean =>
+  name === state.session?.name && expires === state.session.expires;
+
+function Sessions() {
+  const read = useWorld<{ readonly sessions: readonly SessionLine[] }>(apiPaths.dashboard.list, [
+    "dashboard",
+    "operator",
+    "login",
+  ]);
+  return (
+    <Card title="Dashboard sessions">
+      <Loaded read={read}>
+        {({ sessions }) => (
+          <Table
+            label="Sessions and unused links"
+            rows={matching(sessions, ({ name, role, from }) => [name, role, from]).filter(({ expires }) => expires > shown().now)}
+            keyOf={({ id }) => id}
+            columns={{
+              Person: ({ name }) => name,
+              Is: (one) => (isOwn(one) ? "this browser" : one.state === "link" ? "an unused link" : "signed in"),
+              Role: ({ role }) => role,
+              From: ({ from }) => from,
+              Ends: ({ expires }) => <Time at={expires} />,
+              Actions: ({ id, name, expires }) =>
+                rowTools(
+                  !isOwn({ name, expires }) && (
+                    <Action
+                      label="End"
+                      command={aether`dashboard session revoke ${id}`}
+                      path={apiPaths.dashboard.revoke(id)}
+                      method="DELETE"
+                      done={`The session of ${name} has ended.`}
+                    />
+                  ),
+                ),
+            }}
+          />
+        )}
+      </Loaded>
+    </Card>
+  );
+}
+
+const cores = (millis: number): string => numberText(millis / 1_000);
+
+function Tenants() {
+  const tenants = useWorld<{ readonly tenants: readonly TenantShown[] }>(apiPaths.tenants.list, [
+    "tenant",
+    "placement",
+    "volume",
+    "operator",
+  ]).value?.tenants;
+  const share =
+    (key: keyof TenantShown["used"], text: (amount: number) => string) =>
+    ({ used, quota }: TenantShown) =>
+      text(used[key]) + (quota[key] == null ? "" : ` of ${text(quota[key])}`);
+  return !tenants?.length ? null : (
+    <Card title="Tenants">
+      <Table
+        label="Tenants, with what they use of their quotas"
+        rows={matching(tenants, ({ name, people }) => [name, ...people])}
+        keyOf={({ name }) => name}
+        columns={{
+          Tenant: ({ name }) => name,
+          People: ({ people }) => cut(people.join(", "), 120),
+          Instances: share("instances", numberText),
+          Cores: share("cpuMillis", cores),
+          Memory: share("memoryBytes", sizeText),
+          Disk: share("diskBytes", sizeText),
+        }}
+      />
+    </Card>
+  );
+}

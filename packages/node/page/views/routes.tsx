@@ -1,0 +1,197 @@
+/** How visitors get in: the routes with their URLs, the certificates of their hosts, and the entrances. */
+import { apiPaths } from "@aether/core/internal/api/client-paths";
+import type { HostCertificate } from "@aether/core/internal/delivery/certificate/routes";
+import type { EntranceShown } from "@aether/core/internal/delivery/ingress/routes";
+import type { RoutingShown } from "@aether/core/internal/delivery/routing/routes";
+import type { Route } from "@aether/core/internal/delivery/routing/spec";
+import { call } from "../data/api.ts";
+import { may, shown } from "../data/state.ts";
+import { useWorld } from "../data/use-read.ts";
+import type { View } from "../data/views.ts";
+import { Action } from "../parts/action.tsx";
+import { Card, Empty, Heading, Loaded, Status, ThingLink, Time } from "../parts/basics.tsx";
+import { rowTools } from "../parts/guards.tsx";
+import { matching, Search, Table } from "../parts/table.tsx";
+import { aether } from "../text/command.ts";
+import type { Tone } from "../text/tones.ts";
+import { counted, shareText } from "../text/words.ts";
+
+type Routings = { readonly routings: readonly RoutingShown[] };
+type Certificates = { readonly acme: string | null; readonly certificates: readonly HostCertificate[] };
+
+const routeText = (route: Route): string => ("port" in route ? `TCP port ${route.port}` : route.host + route.path);
+
+export const view: View = {
+  List: () => (
+    <>
+      <Heading title="Routes">
+        <Search label="Filter routes" />
+      </Heading>
+      <RouteTable />
+      <CertificateCard />
+      <Entrances />
+    </>
+  ),
+  search: async () =>
+    (await call<Routings>(`${apiPaths.routings.list}?consistency=stale`)).routings.flatMap(({ service, routes, addresses }) =>
+      routes.map((route, at) => ({
+        kind: "Route",
+        name: addresses?.[at] ?? routeText(route),
+        detail: service,
+        to: { view: "routes", query: { q: service } },
+      })),
+    ),
+};
+
+function RouteTable() {
+  const read = useWorld<Routings>(apiPaths.routings.list, ["routing", "entrance"]);
+  return (
+    <div class="card">
+      <Loaded read={read}>
+        {({ routings }) => {
+          const rows = routings.flatMap((routing) =>
+            routing.routes.map((route, at) => ({ ...routing, route, url: routing.addresses?.[at] })),
+          );
+          return (
+            <Table
+              label="Routes"
+              rows={matching(rows, ({ url, route, service, tenant }) => [url, routeText(route), service, tenant])}
+              keyOf={({ service, route }) => `${service} ${routeText(route)}`}
+              empty={rows.length === 0 ? <Empty>No service has a route. An application declares them in its file.</Empty> : null}
+              columns={{
+                Address: ({ url, route }) =>
+                  url === undefined || "port" in route || url.includes("*") ? (
+                    (url ?? routeText(route))
+                  ) : (
+                    <a href={url} target="_blank" rel="noreferrer">
+                      {url}
+                    </a>
+                  ),
+                State: (row) => <RouteStatus routing={row} hasEntrance={row.url !== undefined} />,
+                Service: ({ service }) => <ThingLink thing={`app-service/${service}`} />,
+                Traffic: ({ sides }) =>
+                  sides.map(({ name, weight, instances }) => (
+                    <div key={name}>
+                      {shareText(weight)} to {name} <span class="quiet">({counted(instances.length, "instance")})</span>
+                    </div>
+                  )),
+                Redirects: ({ route }) => "host" in route && (route.redirectHost ?? (route.redirectHttps && "to HTTPS")),
+                Tenant: ({ tenant }) => tenant,
+              }}
+            />
+          );
+        }}
+      </Loaded>
+    </div>
+  );
+}
+
+function RouteStatus({
+  routing: { sides, behind },
+  hasEntrance,
+}: {
+  readonly routing: RoutingShown;
+  readonly hasEntrance: boolean;
+}) {
+  if (!hasEntrance) return <Status of="no entrance serves" tone="bad" />;
+  if (sides.every(({ instances }) => instances.length === 0)) return <Status of="no instance" tone="warn" />;
+  return behind.length > 0 ? (
+    <Status of="" tone="busy" children={`waits for ${behind.join(", ")}`} />
+  ) : (
+    <Status of="routed" tone="good" />
+  );
+}
+
+const certificateTones: Readonly<Record<HostCertificate["state"], Tone>> = {
+  given: "idle",
+  pending: "busy",
+  issued: "good",
+  renewing: "busy",
+  failed: "bad",
+};
+
+function CertificateCard() {
+  const read = useWorld<Certificates>(apiPaths.tls.list, ["certificate", "acme"]);
+  return (
+    <Card title="Certificates">
+      <Loaded read={read}>
+        {({ certificates, acme }) => (
+          <Table
+            label="Certificates"
+            rows={matching(certificates, ({ host, state }) => [host, state])}
+            keyOf={({ host }) => host}
+            empty={certificates.length === 0 ? <Empty>No route has TLS.</Empty> : null}
+            columns={{
+              Host: ({ host }) => host,
+              State: ({ state, notAfter }) =>
+                (notAfter ?? Infinity) < shown().now ? (
+                  <Status of="expired" tone="bad" />
+                ) : (
+                  <Status of={state} tone={certificateTones[state]} />
+                ),
+              Expires: ({ notAfter }) => notAfter !== null && <Time at={notAfter} />,
+              From: ({ source, secret }) =>
+                source === "secret" ? (
+                  <ThingLink thing={`secret/${secret}`} />
+                ) : source === "acme" ? (
+                  (acme ?? "ACME")
+                ) : (
+                  "the cluster's CA"
+                ),
+              Problem: ({ message }) => message,
+              Actions: ({ host, source }) =>
+                may(apiPaths.tls.renew(host), "POST") &&
+                rowTools(
+                  <Action
+                    label={source === "secret" ? "Read again" : "Renew"}
+                    command={aether`ingress tls renew ${host}`}
+                    path={apiPaths.tls.renew(host)}
+                    done={`The certificate of ${host} is being renewed.`}
+                  />,
+                ),
+            }}
+          />
+        )}
+      </Loaded>
+    </Card>
+  );
+}
+
+const entranceTones: Readonly<Record<EntranceShown["state"], Tone>> = {
+  starting: "busy",
+  serving: "good",
+  waiting: "warn",
+  failed: "bad",
+  closing: "busy",
+  silent: "warn",
+  lost: "bad",
+};
+
+function Entrances() {
+  const read = useWorld<{ readonly entrances: readonly EntranceShown[] }>(apiPaths.entrances.list, ["entrance", "agent"]);
+  return (
+    <Card title="Entrances">
+      <Loaded read={read}>
+        {({ entrances }) => (
+          <Table
+            label="Entrances"
+            rows={entrances}
+            keyOf={({ node }) => node}
+            empty={
+              <Empty command="aether ingress open --help">No node takes the traffic of visitors. To learn how to open one:</Empty>
+            }
+            columns={{
+              Node: ({ node }) => (may(apiPaths.nodes.get(node)) ? <ThingLink thing={`node/${node}`} /> : node),
+              State: ({ state }) => <Status of={state} tone={entranceTones[state]} />,
+              Address: ({ host }) => host,
+              "Virtual address": ({ settings }) => settings.virtual?.address,
+              Ports: ({ settings }) => `${settings.httpPort}, ${settings.httpsPort}`,
+              Proxy: ({ proxy }) => proxy,
+              Problem: ({ message }) => message,
+            }}
+          />
+        )}
+      </Loaded>
+    </Card>
+  );
+}

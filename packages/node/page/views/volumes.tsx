@@ -1,0 +1,173 @@
+/** The list of volumes with what each could lose, and one with its snapshots, backups, replicas and jobs. */
+import { apiPaths } from "@aether/core/internal/api/client-paths";
+import type { CatalogShown } from "@aether/core/internal/storage/backup/shapes";
+import type { VolumeShown } from "@aether/core/internal/storage/volume/shapes";
+import { call } from "../data/api.ts";
+import { href } from "../data/navigation.ts";
+import { may, shown } from "../data/state.ts";
+import { useWorld } from "../data/use-read.ts";
+import type { View } from "../data/views.ts";
+import { Callout, Command, Empty, Facts, Heading, Loaded, Status, ThingLink, Time } from "../parts/basics.tsx";
+import { matching, Search, Table } from "../parts/table.tsx";
+import { VolumeTools } from "../parts/volumes/actions.tsx";
+import { Backups, Replicas, Snapshots } from "../parts/volumes/copies.tsx";
+import { JobHistory, OpenJobs, useJobs } from "../parts/volumes/jobs.tsx";
+import { MachineSnapshots } from "../parts/volumes/machine-snapshots.tsx";
+import { aether } from "../text/command.ts";
+import { estimateLoss, volumeState } from "../text/volumes.ts";
+import { sentenceCase, sizeText } from "../text/words.ts";
+
+type List<T> = { readonly volumes: readonly T[] };
+
+const nouns = ["volume", "volume-migration", "placement", "agent"];
+const catalogNouns = ["volume-backup", "volume-job", "volume", "workload"];
+/** A replica that gets no copies falls behind without any event. */
+const lossAgeMs = 10_000;
+
+export const view: View = {
+  List: Volumes,
+  One: Volume,
+  search: async () =>
+    (await call<List<VolumeShown>>(`${apiPaths.workloads.volumes}?consistency=stale`)).volumes.map(({ id, node }) => ({
+      kind: "Volume",
+      name: id,
+      to: { view: "volumes", id },
+      detail: node,
+      actions: ["Take a snapshot", "Restore", "Migrate"],
+    })),
+  slots: { "workload.cards": MachineSnapshots },
+};
+
+const VolumeStatus = ({ of }: { readonly of: VolumeShown | undefined }) => {
+  const [text, tone] = of === undefined ? (["removed", "idle"] as const) : volumeState(of);
+  return <Status of={text} tone={tone} children={text} />;
+};
+
+function Volumes() {
+  const read = useWorld<List<VolumeShown>>(apiPaths.workloads.volumes, nouns, lossAgeMs);
+  const catalogs = useWorld<List<CatalogShown>>(apiPaths.volumeBackups.list, catalogNouns);
+  return (
+    <>
+      <Heading title="Volumes">
+        <Search label="Filter volumes" />
+      </Heading>
+      <div class="card">
+        <Loaded read={read}>
+          {({ volumes }) => <Loaded read={catalogs}>{(all) => <VolumeTable volumes={volumes} catalogs={all.volumes} />}</Loaded>}
+        </Loaded>
+      </div>
+    </>
+  );
+}
+
+function VolumeTable({ volumes, catalogs }: List<VolumeShown> & { readonly catalogs: readonly CatalogShown[] }) {
+  const [byId, present] = [new Map(catalogs.map((one) => [one.volume, one])), new Set(volumes.map(({ id }) => id))];
+  const rows: readonly { id: string; volume?: VolumeShown; catalog: CatalogShown | undefined }[] = [
+    ...volumes.map((volume) => ({ id: volume.id, volume, catalog: byId.get(volume.id) })),
+    // A volume that is gone can still be restored from its backups.
+    ...catalogs.flatMap((catalog) => (present.has(catalog.volume) || !catalog.backups[0] ? [] : { id: catalog.volume, catalog })),
+  ];
+  const faultOf = ({ volume, catalog }: (typeof rows)[number]) => volume?.replication?.fault ?? catalog?.problems[0];
+  const found = matching(rows, ({ id, volume }) => [id, volume?.node, volume?.driver, volume?.tenant, volume?.workload]);
+  return (
+    <Table
+      label="Volumes, those with a problem first"
+      rows={[...found.filter(faultOf), ...found.filter((row) => !faultOf(row))]}
+      keyOf={({ id }) => id}
+      empty={rows.length === 0 ? <Empty>There are no volumes. A workload declares its own in its file.</Empty> : null}
+      columns={{
+        Volume: ({ id }) => <ThingLink thing={`volume/${id}`} />,
+        "Could lose": ({ volume, catalog }) => {
+          const loss = volume && estimateLoss(volume, catalog, shown().now);
+          return loss && <Status of={loss.text} tone={loss.tone} />;
+        },
+        State: ({ volume }) => <VolumeStatus of={volume} />,
+        Node: ({ volume }) => volume?.node,
+        Size: ({ volume }) => volume && `${sizeText(volume.sizeBytes)}, ${volume.driver}`,
+        Replica: ({ volume }) =>
+          volume?.copies?.flatMap(({ node }) => (node === volume.node ? [] : node)).join(", ") ?? volume?.replication?.node,
+        "Last backup": ({ catalog }) => catalog?.backups[0] && <Time at={catalog.backups.at(-1)!.at} />,
+        Snapshots: ({ catalog }) => catalog?.snapshots.length || null,
+        Tenant: ({ volume }) => volume?.tenant,
+        Problem: faultOf,
+      }}
+    />
+  );
+}
+
+/** A link to a job leads to its volume. A volume's id has one part or three, and a job's has one more. */
+function Volume({ id: address }: { readonly id: string }) {
+  const id = address.split(".").length % 2 === 0 ? address.replace(/\.[^.]*$/, "") : address;
+  const read = useWorld<VolumeShown>(apiPaths.workloads.volume(id), nouns, lossAgeMs);
+  const catalogRead = useWorld<CatalogShown>(apiPaths.volumeBackups.get(id), catalogNouns);
+  const [volume, catalog, jobs] = [read.value, catalogRead.value, useJobs((job) => job.volume === id, id)];
+  const isGone = read.problem?.reason === "not_found";
+  return (
+    <>
+      <Heading title={id} status={(volume ?? (isGone && catalog)) && <VolumeStatus of={volume} />}>
+        {catalog && (volume ?? isGone) && <VolumeTools volume={volume} catalog={catalog} />}
+      </Heading>
+      <Loaded read={catalogRead}>
+        {(all) => (
+          <>
+            <OpenJobs jobs={jobs} />
+            {all.problems.map((problem) => (
+              <Callout key={problem} tone="warn" text={sentenceCase(problem)} />
+            ))}
+            {!isGone && <Loaded read={read}>{(one) => <Summary volume={one} catalog={all} />}</Loaded>}
+            <Snapshots volume={volume} catalog={all} />
+            <Backups volume={volume} catalog={all} />
+            {volume && <Replicas volume={volume} />}
+            <JobHistory jobs={jobs} />
+          </>
+        )}
+      </Loaded>
+    </>
+  );
+}
+
+function Summary({ volume, catalog }: { readonly volume: VolumeShown; readonly catalog: CatalogShown }) {
+  const { id, node, driver, sizeBytes, location, tenant, workload, standalone, rival, spareCopy, promoted, leftovers } = volume;
+  const [loss, waits] = [estimateLoss(volume, catalog, shown().now), standalone?.attachment?.why ?? standalone?.delay];
+  return (
+    <>
+      {rival !== undefined && (
+        <Callout tone="bad" text={`${rival} may have newer data than ${node}. Say which node's data counts:`}>
+          <Command text={aether`volume choose ${id} ${rival}`} />
+        </Callout>
+      )}
+      {waits != null && <Callout tone="busy" text={`It waits: ${waits}`} />}
+      <div class="card">
+        <p class="loss">
+          <Status of="" tone={loss.tone}>
+            <span>
+              If its node's disk fails now, it could lose <b>{loss.text}</b>: {loss.why}.
+            </span>
+          </Status>
+        </p>
+        <Facts
+          of={{
+            Workload: workload && <ThingLink thing={`workload/${workload}`} />,
+            Node: node !== "" && may(apiPaths.nodes.get(node)) ? <ThingLink thing={`node/${node}`} /> : node,
+            Size: sizeText(sizeBytes) + (standalone?.growingTo ? `, growing to ${sizeText(standalone.growingTo)}` : ""),
+            Driver: driver,
+            Location: location,
+            Tenant: tenant,
+            "Read by": volume.readers?.join(", "),
+            Serial: standalone?.serial,
+            "Last refusal": standalone?.refusal,
+            "Copy of":
+              standalone?.origin && `${standalone.origin.volume}@${standalone.origin.snapshot} (${standalone.origin.state})`,
+            Promoted: promoted && [<Time at={promoted.at} />, ` from ${promoted.from}`],
+            "Earlier data on": leftovers.map((one) => one.node).join(", "),
+            Migration: spareCopy && [
+              <a href={href({ view: "operations", id: spareCopy.migration })}>{spareCopy.phase}</a>,
+              `; ${spareCopy.node} has a copy${spareCopy.why && `: ${spareCopy.why}`}`,
+              spareCopy.keptUntil !== null && [", deleted ", <Time at={spareCopy.keptUntil} />],
+            ],
+          }}
+        />
+      </div>
+    </>
+  );
+}
