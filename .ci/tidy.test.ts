@@ -99,7 +99,7 @@ describe("source files", () => {
         file === "packages/cli/src/delivery/deploy/testing/main.ts" ||
         file === "packages/cli/src/metal/lab/testing/main.ts" ||
         file === "packages/cli/src/metal/lab/testing/installer-trial.ts" ||
-        file.startsWith("packages/node/page/console/") ||
+        /^packages\/node\/page\/(console|views)\//.test(file) ||
         file === "packages/kubernetes/src/aether-kubernetes.ts" ||
         file === "packages/kubernetes/src/testing/die-after-write.ts" ||
         file === "packages/node/src/aetherd.ts" ||

@@ -2,18 +2,20 @@
  * The frame around every view: navigation, the state of the connection, the slider for the past, and the outcome of an action. `state.live`
  * is the overview that the stream keeps current, and `shown()` is that or the overview of a past moment.
  */
+import { apiPaths } from "@aether/core/internal/api/client-paths";
 import { useEffect, useErrorBoundary, useLayoutEffect, useRef, useState } from "preact/hooks";
+import { clockText, zoneText } from "./data/clock.ts";
 import { adjust, href, readPast } from "./data/navigation.ts";
 import { signOut } from "./data/session.ts";
-import { isPast, state, stateListeners, update } from "./data/state.ts";
+import { isPast, may, state, stateListeners, update } from "./data/state.ts";
 import { loadAllViews, loadedViews, loadView } from "./data/views.ts";
 import { Overview } from "./overview.tsx";
 import { Callout, Command, Empty, Failure, Heading, Loading, Mark, Status } from "./parts/basics.tsx";
 import { Navigation } from "./parts/navigation.tsx";
+import { loadPalette, SearchButton } from "./parts/search-button.tsx";
 import { Slider } from "./parts/slider.tsx";
 import { isDown } from "./parts/verdict.tsx";
 import { viewLines } from "./text/views.ts";
-import { momentText } from "./text/words.ts";
 
 export function App() {
   const [, redraw] = useState(state);
@@ -62,7 +64,7 @@ function Frame() {
   useEffect(() => void readPast(), [at]);
   // Views and charts are loaded ahead of need, because the member that serves the files may be gone when they are wanted.
   useEffect(() => {
-    const load = (): void => void Promise.all([loadAllViews(), import("./parts/plot.ts")]).catch(Boolean);
+    const load = (): void => void Promise.all([loadAllViews(), loadPalette(), import("./parts/plot.ts")]).catch(Boolean);
     setTimeout(load, view === "" ? 300 : 0);
   }, []);
   return (
@@ -103,12 +105,13 @@ function TopBar({ isMenuOpen, onMenu }: { readonly isMenuOpen: boolean; readonly
       <a class="brand" href={href({})}>
         <Logo size={18} /> {cluster.name}
       </a>
+      <SearchButton />
       <button class="menu" aria-expanded={isMenuOpen} aria-controls="views" onClick={onMenu}>
         Menu
       </button>
       <div class="tools">
         {!isPast() && <Status of={connection} tone={tone} children={connection} />}
-        <button onClick={() => adjust({ at: isPast() ? null : index })}>{isPast() ? "Back to now" : "Look back"}</button>
+        {(isPast() || may(apiPaths.overview.moments)) && <button onClick={() => adjust({ at: isPast() ? null : index })}>{isPast() ? "Back to now" : "Look back"}</button>}
         <span class="quiet person">{role === "viewer" ? `${name} (viewer)` : name}</span>
         <button class="plain" onClick={() => void signOut()}>
           Sign out
@@ -125,7 +128,10 @@ function Staleness() {
   return (
     <div role="alert">
       {state.isOffline ? (
-        <Callout tone="bad" text={`No member answers. You see the fleet as of ${momentText(now)} UTC. This page keeps trying.`}>
+        <Callout
+          tone="bad"
+          text={`No member answers. You see the fleet as of ${clockText(now)} ${zoneText(now)}. This page keeps trying.`}
+        >
           <Command text={cluster.provider === "local" ? "aether cluster start" : "aether cluster status"} />
         </Callout>
       ) : (

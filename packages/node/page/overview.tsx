@@ -1,11 +1,13 @@
-/** The first screen: is the fleet well, what waits for a person, and what is going on. All of it comes from the stream. */
+/** The first screen: is the fleet well, what waits for a person, and what is going on. All but the applications comes from the stream. */
 import type { Verdict } from "@aether/core/internal/monitoring/health/shapes";
 import type { Operation } from "@aether/core/internal/monitoring/overview/shapes";
 import { href } from "./data/navigation.ts";
 import { isPast, shown, state } from "./data/state.ts";
+import { isOffered } from "./data/views.ts";
 import { Bar, Card, Command, Empty, Mark, Status, ThingLink, Time } from "./parts/basics.tsx";
 import { Events } from "./parts/events.tsx";
 import { FleetMap } from "./parts/fleet-map.tsx";
+import { Running } from "./parts/running.tsx";
 import { FindingLine, isDown, thingOf } from "./parts/verdict.tsx";
 import { shapes, toneOf, type Tone } from "./text/tones.ts";
 import { counted, openingCase } from "./text/words.ts";
@@ -34,7 +36,7 @@ export function Overview() {
     <>
       <VerdictBand />
       {reasons.length + waiting.length > 0 && (
-        <Card title={isPast() ? "What was wrong" : "What to do"} tools={<a href={href({ view: "alerts" })}>All alerts</a>}>
+        <Card title={isPast() ? "What was wrong" : "What to do"} tools={isOffered("alerts") && <a href={href({ view: "alerts" })}>All alerts</a>}>
           <ul class="lines findings">
             {reasons.map((reason) => (
               <FindingLine key={`${reason.rule}:${thingOf(reason)}`} of={reason}>
@@ -47,9 +49,10 @@ export function Overview() {
           </ul>
         </Card>
       )}
+      <Running />
       <div class="columns">
         <div>
-          <FleetMap />
+          {isOffered("nodes") && <FleetMap />}
           {!isLarge && <Operations />}
         </div>
         <div>

@@ -478,6 +478,9 @@ export const clientRoutes = {
   },
   telemetry: {
     series: "GET /v1/nodes/{name}/series",
+    loads: "GET /v1/node-loads",
+    instances: "GET /v1/workloads/{name}/series",
+    traffic: "GET /v1/app-services/{name}/series",
     samples: "STREAM /v1/peer/samples",
   },
   objects: {

@@ -33,6 +33,8 @@ interface State {
     readonly tone: "good" | "busy" | "bad";
   } | null;
   readonly isDark: boolean | null;
+  /** Times are shown in UTC, and not in the browser's zone. */
+  readonly isUtc: boolean;
   /** How many views' files have arrived. */
   readonly viewsLoaded: number;
 }
@@ -48,6 +50,7 @@ export let state: State = {
   pastProblem: null,
   notice: null,
   isDark: null,
+  isUtc: false,
   viewsLoaded: 0,
 };
 

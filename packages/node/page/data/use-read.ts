@@ -17,6 +17,8 @@ interface Reading<T> {
   readonly nouns?: readonly string[] | "all";
   /** Measurements are not in the log: the first frame after so long has them read again. */
   readonly maxAgeMs?: number;
+  /** So many times as long is the rest between two requests. */
+  readonly restFactor?: number;
   /** Sent by POST. */
   readonly body?: unknown;
   /** For an answer that is dear: asks only for what is newer than it. */
@@ -27,10 +29,13 @@ interface Reading<T> {
 const restMs = 500;
 
 /** Rows of the world at the moment that is shown. The stream's member has applied what it announced, so no quorum is asked. */
-export const useWorld = <T>(path: string | null, nouns: readonly string[], maxAgeMs = Infinity): Read<T> =>
-  useRead<T>(path && withQuery(path, isPast() ? { at: shown().index } : { consistency: "stale" }), { nouns, maxAgeMs });
+export const useWorld = <T>(path: string | null, nouns: readonly string[], maxAgeMs = Infinity, restFactor = 1): Read<T> =>
+  useRead<T>(path && withQuery(path, isPast() ? { at: shown().index } : { consistency: "stale" }), { nouns, maxAgeMs, restFactor });
 
-export function useRead<T>(path: string | null, { nouns = [], maxAgeMs = Infinity, body, renew }: Reading<T> = {}): Read<T> {
+export function useRead<T>(
+  path: string | null,
+  { nouns = [], maxAgeMs = Infinity, restFactor = 1, body, renew }: Reading<T> = {},
+): Read<T> {
   const [read, setRead] = useState<Read<T> & { readonly of?: string }>({});
   // Another query of the same thing shows the old answer until the new one is there.
   const of = path?.split("?")[0] ?? "";
@@ -53,7 +58,9 @@ export function useRead<T>(path: string | null, { nouns = [], maxAgeMs = Infinit
         const kept = (old: typeof read) => (old.of === of && isLive && problem.reason !== "not_found" ? old.value : undefined);
         if (!isOver) setRead((old) => ({ of, value: kept(old), problem, again }));
       }
-      await new Promise((resolve) => setTimeout(resolve, Math.min(5_000, Math.max(restMs, 4 * (performance.now() - askedAt)))));
+      await new Promise((resolve) =>
+        setTimeout(resolve, restFactor * Math.min(5_000, Math.max(restMs, 4 * (performance.now() - askedAt)))),
+      );
       isBusy = false;
       if (isWanted) void ask();
     };

@@ -5,7 +5,7 @@ import type { WorkloadShown } from "@aether/core/internal/workloads/scheduler/sh
 import type { FunctionComponent } from "preact";
 import type { Hit } from "../text/search.ts";
 import { viewLines } from "../text/views.ts";
-import { state, update } from "./state.ts";
+import { may, state, update } from "./state.ts";
 
 export interface View {
   /** At `#/NAME`. */
@@ -14,6 +14,8 @@ export interface View {
   readonly One?: FunctionComponent<{ readonly id: string }>;
   /** Its objects and actions. It is called each time the search opens, and a refusal counts as none. */
   readonly search?: () => readonly Hit[] | Promise<readonly Hit[]>;
+  /** The labels of the buttons that its `slots` put on the page of another view's hit. */
+  readonly actionsOn?: (hit: Hit) => readonly string[];
   /** What it adds to other views. */
   readonly slots?: { readonly [Name in keyof Slots]?: FunctionComponent<Slots[Name]> };
 }
@@ -66,3 +68,9 @@ export const availableViews = (): readonly (readonly [string, View])[] =>
     const view = loadedViews.get(name);
     return typeof view === "object" ? [[name, view] as const] : [];
   });
+
+/** Whether this session may read what the view shows. */
+export function isOffered(name: string): boolean {
+  const needs = viewLines.get(name)?.needs;
+  return needs === undefined || may(needs);
+}

@@ -1,6 +1,7 @@
 /** The small pieces of every view. */
 import type { ComponentChildren } from "preact";
 import { useState } from "preact/hooks";
+import { clockText, zoneText } from "../data/clock.ts";
 import { href } from "../data/navigation.ts";
 import { isPast, shown, type Problem } from "../data/state.ts";
 import type { Read } from "../data/use-read.ts";
@@ -33,11 +34,11 @@ export const ThingLink = ({ thing, children }: { readonly thing: string } & Chil
 
 /** A time, relative to now unless it is `exact`. While the page shows the past it is exact, because "ago" would mislead there. */
 export function Time({ at, exact = isPast() }: { readonly at: number; readonly exact?: boolean }) {
-  const [text, { now }] = [momentText(at), shown()];
-  const isToday = text.slice(0, 10) === momentText(Date.now()).slice(0, 10);
+  const [text, utc, { now }] = [clockText(at), momentText(at), shown()];
+  const isToday = text.slice(0, 10) === clockText(Date.now()).slice(0, 10);
   const relative = at > now + 2_000 ? `in ${durationText(at - now)}` : `${durationText(now - at)} ago`;
   return (
-    <time dateTime={`${text}Z`} title={`${text} UTC`}>
+    <time dateTime={`${utc}Z`} title={text === utc ? `${utc} UTC` : `${text} ${zoneText(at)}\n${utc} UTC`}>
       {exact ? text.slice(isToday ? 11 : 0) : relative}
     </time>
   );

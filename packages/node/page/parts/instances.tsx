@@ -5,13 +5,19 @@ import type { InstanceShown } from "@aether/core/internal/workloads/scheduler/sh
 import type { Resources } from "@aether/core/internal/workloads/spec/spec";
 import type { ComponentChildren } from "preact";
 import { href } from "../data/navigation.ts";
+import { may } from "../data/state.ts";
 import { useRead } from "../data/use-read.ts";
 import { counted, sizeText } from "../text/words.ts";
+import { Address } from "./applications.tsx";
 import { Bar, Card, Empty, Loaded, Status, ThingLink, Time } from "./basics.tsx";
 import { Table } from "./table.tsx";
 
 export const resourcesText = ({ cpuMillis, memoryBytes }: typeof Resources.Type): string =>
   `${cpuMillis / 1_000} CPU, ${sizeText(memoryBytes)}`;
+
+/** A tenant's people have no page of a node. */
+export const NodeLink = ({ name }: { readonly name: string }) =>
+  may(apiPaths.nodes.get(name)) ? <ThingLink thing={`node/${name}`} /> : <>{name}</>;
 
 interface InstancesProps {
   readonly rows: readonly InstanceShown[];
@@ -25,6 +31,7 @@ interface InstancesProps {
 export const Instances = ({ rows, empty, onNode = false, chosen, tools }: InstancesProps) => (
   <Table
     label="Instances"
+    pageRows={onNode ? 50 : 20}
     rows={rows}
     empty={empty}
     keyOf={({ placement }) => placement}
@@ -35,8 +42,8 @@ export const Instances = ({ rows, empty, onNode = false, chosen, tools }: Instan
         </a>
       ),
       State: ({ state, health }) => <Status of={state === "running" && health === "unhealthy" ? health : state} />,
-      Node: ({ node }) => !onNode && <ThingLink thing={`node/${node}`} />,
-      Address: ({ address }) => address,
+      Node: ({ node }) => !onNode && <NodeLink name={node} />,
+      Address: ({ address }) => address && <Address of={address} />,
       Restarts: ({ restarts }) => restarts > 0 && restarts,
       Since: ({ since }) => <Time at={since} />,
       Message: ({ message }) => message,

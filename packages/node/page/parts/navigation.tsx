@@ -1,7 +1,10 @@
 /** The links to all views, in groups: beside the view on a wide screen, and behind the button Menu on a narrow one. */
+import { chooseUtc } from "../data/clock.ts";
 import { href } from "../data/navigation.ts";
 import { shown, state } from "../data/state.ts";
+import { isOffered } from "../data/views.ts";
 import { groups, viewLines } from "../text/views.ts";
+import { Choice } from "./basics.tsx";
 
 export function Navigation({ isOpen, onLeave }: { readonly isOpen: boolean; readonly onLeave: () => void }) {
   const { alerts } = shown().verdict;
@@ -15,7 +18,7 @@ export function Navigation({ isOpen, onLeave }: { readonly isOpen: boolean; read
     <nav id="views" class={isOpen ? "views open" : "views"} aria-label="Views">
       {link("", "Overview")}
       {groups.map((group) => {
-        const lines = [...viewLines].filter(([, line]) => line.group === group);
+        const lines = [...viewLines].filter(([view, line]) => line.group === group && isOffered(view));
         return (
           lines.length > 0 && (
             <div key={group} role="group" aria-label={group}>
@@ -25,6 +28,12 @@ export function Navigation({ isOpen, onLeave }: { readonly isOpen: boolean; read
           )
         );
       })}
+      <Choice
+        label="Time zone"
+        options={["Local time", "UTC"]}
+        value={state.isUtc ? "UTC" : "Local time"}
+        onChoose={(zone) => chooseUtc(zone === "UTC")}
+      />
     </nav>
   );
 }

@@ -1,38 +1,93 @@
-/** The output of an instance, live (docs/internals/cluster/streams.md). */
-import type { LogsRequest } from "@aether/core/internal/workloads/exec/routes";
-import { apiPaths } from "@aether/core/internal/api/client-paths";
+/** The output of instances, live. A search reads their whole logs, and keeps the lines that match. */
 import type { InstanceShown } from "@aether/core/internal/workloads/scheduler/shapes";
-import { useEffect, useLayoutEffect, useRef, useState } from "preact/hooks";
-import { openSocket } from "../data/api.ts";
+import { useEffect, useLayoutEffect, useMemo, useRef, useState } from "preact/hooks";
+import { readLog } from "../data/logs.ts";
 import { state, type Problem } from "../data/state.ts";
-import { Failure } from "./basics.tsx";
+import { phrasePattern, plainText, splitLines } from "../text/log-lines.ts";
+import { counted, numberText } from "../text/words.ts";
+import { Card, Failure } from "./basics.tsx";
+import { Download } from "./download.tsx";
+import { Search } from "./table.tsx";
 
-const keptChars = 100_000;
-/** Credit is given at this pace, so that a program that floods its log cannot freeze the page. */
+/** Each has a websocket, of which a member serves 512. */
+const followedMax = 20;
+const kept = { lines: 1_000, chars: 200_000 };
 const drawMs = 100;
-// oxlint-disable-next-line no-control-regex -- colours and cursor movements of terminals
-const escapes = /\u001B\[[0-?]*[ -/]*[@-~]/g;
 
-export function Output({ instance: { workload, placement, name, run } }: { readonly instance: InstanceShown }) {
-  const [text, setText] = useState("");
-  const [problem, setProblem] = useState<Problem | null>(null);
-  const [attempt, setAttempt] = useState(0);
+interface Line {
+  readonly key: number;
+  readonly placement: string;
+  readonly name: string;
+  readonly text: string;
+}
+
+/** The lines of all instances in the order of their arrival, since logs have no times. */
+class Transcript {
+  lines: readonly Line[] = [];
+  /** By placement: a last line without its end, such as a prompt. */
+  readonly open = new Map<string, Line>();
+  /** By placement: how many lines have come, including those that are no longer kept. */
+  readonly counts = new Map<string, number>();
+  readonly #onChange: () => void;
+  #keys = 0;
+  #timer = 0;
+
+  constructor(onChange: () => void) {
+    this.#onChange = onChange;
+  }
+
+  add({ placement, name }: InstanceShown, texts: readonly string[], rest: string): void {
+    const lineOf = (text: string): Line => ({ key: this.#keys++, placement, name, text });
+    const all = [...this.lines, ...texts.slice(-kept.lines).map(lineOf)].slice(-kept.lines);
+    let chars = 0;
+    this.lines = all.slice(all.findLastIndex(({ text }) => (chars += text.length) > kept.chars) + 1);
+    this.counts.set(placement, (this.counts.get(placement) ?? 0) + texts.length);
+    if (rest === "") this.open.delete(placement);
+    else this.open.set(placement, lineOf(rest));
+    this.#changed();
+  }
+
+  forget(placement: string): void {
+    this.lines = this.lines.filter((line) => line.placement !== placement);
+    this.open.delete(placement);
+    this.counts.delete(placement);
+    this.#changed();
+  }
+
+  #changed(): void {
+    if (this.#timer !== 0) return;
+    this.#timer = window.setTimeout(() => {
+      this.#timer = 0;
+      this.#onChange();
+    }, drawMs);
+  }
+}
+
+export function Output({ name, instances }: { readonly name: string; readonly instances: readonly InstanceShown[] }) {
+  const [version, setVersion] = useState(0);
+  const transcript = useMemo(() => new Transcript(() => setVersion((old) => old + 1)), []);
   const [box, isAtEnd] = [useRef<HTMLPreElement>(null), useRef(true)];
-  useEffect(() => {
-    setText("");
-    setProblem(null);
-    return follow(workload, placement, (more) => setText((old) => (old + more).slice(-keptChars)), setProblem);
-  }, [placement, run, attempt, state.live?.status.member]);
+  const [phrase, followed] = [state.place.query["q"] ?? "", instances.slice(0, followedMax)];
   useLayoutEffect(() => {
     if (isAtEnd.current) box.current!.scrollTop = box.current!.scrollHeight;
-  }, [text]);
+  }, [version]);
+  const lines = useMemo(() => {
+    const pattern = phrase === "" ? null : phrasePattern(phrase);
+    return [...transcript.lines, ...transcript.open.values()].map(({ key, name: source, text }) => (
+      <span key={key}>
+        {followed.length > 1 && <span class="quiet">{source} </span>}
+        {pattern === null ? text : text.split(pattern).map((part, at) => (at % 2 === 1 ? <mark>{part}</mark> : part))}
+        {"\n"}
+      </span>
+    ));
+  }, [version, followed.length > 1]);
+  const found = [...transcript.counts.values()].reduce((sum, count) => sum + count, transcript.open.size);
+  const tools = [<Search label="Search the output" />, <Download name={name} instances={instances} />];
   return (
-    <>
-      {problem !== null && (
-        <Failure problem={problem}>
-          <button onClick={() => setAttempt(attempt + 1)}>Try again</button>
-        </Failure>
-      )}
+    <Card title={`Output of ${name}`} tools={tools}>
+      {followed.map((instance) => (
+        <Follower key={instance.placement} {...{ instance, transcript, phrase }} lines={Math.ceil(200 / followed.length)} />
+      ))}
       <pre
         ref={box}
         class="output"
@@ -44,52 +99,57 @@ export function Output({ instance: { workload, placement, name, run } }: { reado
           (isAtEnd.current = scrollHeight - scrollTop - clientHeight < 20)
         }
       >
-        {text === "" ? problem === null && <span class="quiet">No output yet.</span> : text.replaceAll(escapes, "")}
+        {lines.length > 0 ? lines : <span class="quiet">{phrase === "" ? "No output yet." : "No line matches yet."}</span>}
       </pre>
-    </>
+      {phrase !== "" && (
+        <p class="more" role="status">
+          Found {counted(found, "line")}.{found > lines.length && ` These are the last ${numberText(lines.length)}.`}
+        </p>
+      )}
+      {instances.length > followedMax && (
+        <p class="more">
+          This is the output of the first {followedMax} instances. Choose any other in the list; the download has all.
+        </p>
+      )}
+    </Card>
   );
 }
 
-/** Returns what ends it. */
-function follow(
-  workload: string,
-  placement: string,
-  onText: (text: string) => void,
-  onEnd: (problem: Problem) => void,
-): () => void {
-  const socket = openSocket(apiPaths.access.logs(workload));
-  const [decoder, credits] = [new TextDecoder(), new Map<number, number>()];
-  const send = (frame: object): void => (socket.readyState === socket.OPEN ? socket.send(JSON.stringify(frame)) : undefined);
-  let [text, isOver, timer] = ["", false, 0];
-  const draw = (): void => {
-    onText(text);
-    for (const [channel, bytes] of credits) send({ t: "credit", channel, bytes });
-    credits.clear();
-    [text, timer] = ["", 0];
-  };
-  const end = (problem: Problem | null): void => {
-    if (!isOver && problem !== null) onEnd(problem);
-    isOver = true;
-  };
-  socket.binaryType = "arraybuffer";
-  socket.addEventListener("open", () => send({ t: "logs", placement, lines: 200, follow: true } satisfies LogsRequest));
-  socket.addEventListener("close", () =>
-    end({ reason: "unreachable", message: "the connection to this output has ended", hint: "" }),
+interface FollowerProps {
+  readonly instance: InstanceShown;
+  readonly transcript: Transcript;
+  readonly phrase: string;
+  /** How many earlier lines it begins with. */
+  readonly lines: number;
+}
+
+/** Writes one instance's lines into the transcript, and draws only why it cannot. */
+function Follower({ instance, transcript, phrase, lines }: FollowerProps) {
+  const [problem, onEnd] = useState<Problem | null>(null);
+  const [attempt, setAttempt] = useState(0);
+  const hasStarted = instance.state !== "placed";
+  useEffect(() => {
+    onEnd(null);
+    if (!hasStarted) return;
+    const [decoder, pattern] = [new TextDecoder(), phrasePattern(phrase)];
+    const matching = (texts: readonly string[]): readonly string[] => texts.map(plainText).filter((text) => pattern.test(text));
+    let rest = "";
+    const onBytes = (bytes: Uint8Array): void => {
+      const split = splitLines(rest + decoder.decode(bytes, { stream: true }));
+      rest = split.rest;
+      transcript.add(instance, matching(split.lines), matching([rest])[0] ?? "");
+    };
+    const stop = readLog(instance, { lines: phrase === "" ? lines : undefined, follow: true, onBytes, onEnd });
+    return () => {
+      stop();
+      transcript.forget(instance.placement);
+    };
+  }, [instance.run, hasStarted, phrase, attempt, state.live?.status.member]);
+  return (
+    problem && (
+      <Failure problem={{ ...problem, message: `the output of ${instance.name} is missing: ${problem.message}` }}>
+        <button onClick={() => setAttempt(attempt + 1)}>Try again</button>
+      </Failure>
+    )
   );
-  socket.addEventListener("message", ({ data }: MessageEvent<string | ArrayBuffer>) => {
-    if (typeof data === "string") {
-      const frame = JSON.parse(data) as Problem & { readonly t: string };
-      if (frame.t === "fault" || frame.t === "exit") end(frame.t === "fault" ? frame : null);
-      return;
-    }
-    const bytes = new Uint8Array(data);
-    text += decoder.decode(bytes.subarray(1), { stream: true });
-    if (bytes.length > 1) credits.set(bytes[0]!, (credits.get(bytes[0]!) ?? 0) + bytes.length - 1);
-    timer ||= window.setTimeout(draw, drawMs);
-  });
-  return () => {
-    end(null);
-    clearTimeout(timer);
-    socket.close();
-  };
 }

@@ -3,11 +3,12 @@ import { apiPaths } from "@aether/core/internal/api/client-paths";
 import type { Moments } from "@aether/core/internal/monitoring/overview/shapes";
 import { useEffect, useState } from "preact/hooks";
 import { call, problemOf } from "../data/api.ts";
+import { clockText, parseClock, zoneText } from "../data/clock.ts";
 import { adjust } from "../data/navigation.ts";
 import { state, update } from "../data/state.ts";
 import { useRead } from "../data/use-read.ts";
 import { withQuery } from "../text/place.ts";
-import { hintText, momentText, sentenceCase } from "../text/words.ts";
+import { hintText, sentenceCase } from "../text/words.ts";
 
 export function Slider() {
   const at = state.place.at ?? 0;
@@ -19,7 +20,7 @@ export function Slider() {
     const timer = setTimeout(() => held !== at && adjust({ at: held }), 100);
     return () => clearTimeout(timer);
   }, [held]);
-  const moment = state.past === null ? "" : momentText(state.past.now);
+  const [moment, zone] = [state.past === null ? "" : clockText(state.past.now), zoneText(state.past?.now ?? Date.now())];
   return (
     <section class="past" aria-label="The past">
       <p>
@@ -28,7 +29,7 @@ export function Slider() {
       <input
         type="range"
         aria-label="Moment"
-        aria-valuetext={`entry ${held}${held === state.past?.index ? `, ${moment} UTC` : ""}`}
+        aria-valuetext={`entry ${held}${held === state.past?.index ? `, ${moment} ${zone}` : ""}`}
         min={oldest}
         max={state.live!.index}
         value={held}
@@ -39,10 +40,11 @@ export function Slider() {
         class="tools"
         onSubmit={(event) => {
           event.preventDefault();
-          void goTo(event.currentTarget.querySelector("input")!.valueAsNumber);
+          void goTo(parseClock(event.currentTarget.querySelector("input")!.value));
         }}
       >
-        <input type="datetime-local" aria-label="Time in UTC" step={1} required defaultValue={moment.replace(" ", "T")} /> UTC
+        <input type="datetime-local" aria-label={`Time in ${zone}`} step={1} required defaultValue={moment.replace(" ", "T")} />{" "}
+        {zone}
         <button>Go</button>
       </form>
     </section>

@@ -6,19 +6,18 @@ import { state } from "../data/state.ts";
 import { numberText } from "../text/words.ts";
 import { Empty } from "./basics.tsx";
 
-const pageRows = 50;
-
 interface TableProps<R> {
   readonly label: string;
   readonly rows: readonly R[];
-  /** By title. The first names the row. A column that is empty in every row is left out. */
+  /** By title. The first names the row. A column that is empty in every row is left out. The title "Actions" is for screen readers only. */
   readonly columns: Readonly<Record<string, (row: R) => ComponentChildren>>;
   readonly empty?: ComponentChildren;
   /** Keeps focus in its row when the order changes. */
   readonly keyOf?: (row: R) => string;
+  readonly pageRows?: number;
 }
 
-export function Table<R>({ label, rows, columns, empty, keyOf }: TableProps<R>) {
+export function Table<R>({ label, rows, columns, empty, keyOf, pageRows = 50 }: TableProps<R>) {
   const [limit, setLimit] = useState(pageRows);
   const [box, slots] = [useRef<HTMLDivElement>(null), useRef<ReadonlyMap<string, object>>(new Map())];
   if (rows.length === 0) return <>{empty ?? <Empty>Nothing matches.</Empty>}</>;
@@ -36,7 +35,7 @@ export function Table<R>({ label, rows, columns, empty, keyOf }: TableProps<R>) 
           <tr>
             {filled.map(({ title }) => (
               <th key={title} scope="col">
-                {title}
+                {title === "Actions" ? <span class="unseen">{title}</span> : title}
               </th>
             ))}
           </tr>

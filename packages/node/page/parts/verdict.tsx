@@ -75,11 +75,11 @@ export function FindingsAbout({ things }: { readonly things: readonly string[] }
   const isWhole = single.length === verdict.reasons.length && verdict.alerts.silenced === 0;
   const alerts = useWorld<AlertList>(isWhole ? null : apiPaths.alerts.list, ["alert"]).value?.alerts ?? [];
   const about = [...alerts, ...single].filter((reason) => things.includes(thingOf(reason) ?? ""));
-  const reasons = [...new Map(about.map((reason) => [reason.rule, reason])).values()];
+  const reasons = [...new Map(about.map((reason) => [`${reason.rule} ${thingOf(reason)}`, reason])).values()];
   return reasons.length === 0 ? null : (
     <ul class="card lines findings" aria-label="What is wrong">
       {reasons.map((reason) => (
-        <FindingLine key={reason.rule} of={reason} />
+        <FindingLine key={`${reason.rule} ${thingOf(reason)}`} of={reason} />
       ))}
     </ul>
   );

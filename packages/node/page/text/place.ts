@@ -45,6 +45,6 @@ export function placeOfThing(thing: string): Omit<Place, "at"> {
   if (view !== undefined) return { view, id, query: {} };
   if (noun === "placement") return { view: "workloads", id: id.split(".")[0] ?? "", query: {} };
   if (noun === "backup") return { view: "backups", id: "", query: {} };
-  if (noun === "app-service") return { view: "deployments", id: "", query: { q: id } };
+  if (noun === "app-service") return { view: "applications", id: "", query: { q: id } };
   return { view: "log", id: "", query: noun === "" ? { q: id } : { for: thing } };
 }

@@ -15,6 +15,7 @@ export interface ViewLine {
 
 export const viewLines: ReadonlyMap<string, ViewLine> = new Map<string, ViewLine>([
   // Run
+  ["applications", { title: "Applications", group: "Run", needs: apiPaths.applications.list, nouns: ["application"] }],
   ["workloads", { title: "Workloads", group: "Run", needs: apiPaths.workloads.list, nouns: ["workload", "auction", "access"] }],
   ["deployments", { title: "Deployments", group: "Run", needs: apiPaths.deployments.list, nouns: ["deployment"] }],
   ["routes", { title: "Routes", group: "Run", needs: apiPaths.routings.list }],

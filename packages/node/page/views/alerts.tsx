@@ -9,6 +9,7 @@ import type {
   SilenceShown,
 } from "@aether/core/internal/monitoring/alert/shapes";
 import { apiPaths } from "@aether/core/internal/api/client-paths";
+import { call } from "../data/api.ts";
 import { useWorld } from "../data/use-read.ts";
 import type { View } from "../data/views.ts";
 import { Action, Field } from "../parts/action.tsx";
@@ -18,11 +19,24 @@ import { Select } from "../parts/form.tsx";
 import { matching, Search, Table } from "../parts/table.tsx";
 import { FindingLine } from "../parts/verdict.tsx";
 import { aether } from "../text/command.ts";
+import type { Hit } from "../text/search.ts";
 import { durationText } from "../text/words.ts";
 
 const shownMax = 100;
 
-export const view: View = { List: Alerts, One: Alert };
+export const view: View = { List: Alerts, One: Alert, search };
+
+async function search(): Promise<readonly Hit[]> {
+  const { alerts } = await call<AlertList>(`${apiPaths.alerts.list}?consistency=stale`);
+  return alerts.map(({ id, severity, summary }) => ({
+    kind: "Alert",
+    name: id,
+    to: { view: "alerts", id },
+    state: severity,
+    detail: summary,
+    actions: ["Acknowledge", "Silence"],
+  }));
+}
 
 function Alerts() {
   const firing = useWorld<AlertList>(apiPaths.alerts.list, ["alert"]);

@@ -1,6 +1,7 @@
 /** The backups, and what a restore of one would change. */
 import { apiPaths } from "@aether/core/internal/api/client-paths";
 import type { BackupsAnswer, RestorePlan } from "@aether/core/internal/cluster/backup-job/shapes";
+import { call } from "../data/api.ts";
 import { href } from "../data/navigation.ts";
 import { isPast, mayChange, shown } from "../data/state.ts";
 import { useRead } from "../data/use-read.ts";
@@ -9,12 +10,27 @@ import { Action } from "../parts/action.tsx";
 import { Callout, Card, Empty, Facts, Heading, Loaded, Status, Time } from "../parts/basics.tsx";
 import { Table } from "../parts/table.tsx";
 import { aether } from "../text/command.ts";
+import type { Hit } from "../text/search.ts";
 import { counted, cut, durationText, shellWord, sizeText, valueText } from "../text/words.ts";
 
 type Answer = typeof BackupsAnswer.Type;
 type Plan = Omit<typeof RestorePlan.Type, "source">;
 
-export const view: View = { List: Backups, One: Backup };
+export const view: View = { List: Backups, One: Backup, search };
+
+async function search(): Promise<readonly Hit[]> {
+  const { backups } = await call<Answer>(`${apiPaths.backups.list}?limit=100`);
+  return [
+    { kind: "Action", name: "Back up now", to: { view: "backups" }, button: "Back up now" },
+    ...backups.map(({ commit, cause }) => ({
+      kind: "Backup",
+      name: commit.slice(0, 8),
+      to: { view: "backups", id: commit.slice(0, 12) },
+      detail: cause,
+      actions: ["Restore"],
+    })),
+  ];
+}
 
 function Backups() {
   const read = useRead<Answer>(`${apiPaths.backups.list}?limit=1000`, { nouns: ["backup"] });

@@ -2,6 +2,7 @@
 import { apiPaths } from "@aether/core/internal/api/client-paths";
 import type { DeploymentShown, DeploymentSummary, SideShown } from "@aether/core/internal/delivery/application/shapes";
 import type { Counts, Judgement } from "@aether/core/internal/delivery/deployment/canary-analysis";
+import { call } from "../data/api.ts";
 import { isPast, shown } from "../data/state.ts";
 import { useRead, useWorld } from "../data/use-read.ts";
 import type { View } from "../data/views.ts";
@@ -11,10 +12,25 @@ import { Steps } from "../parts/steps.tsx";
 import { matching, Search, Table } from "../parts/table.tsx";
 import { aether } from "../text/command.ts";
 import { allowedVerbs } from "../text/steering.ts";
+import type { Hit } from "../text/search.ts";
 import { toneOf } from "../text/tones.ts";
 import { durationText, numberText, sentenceCase, shareText } from "../text/words.ts";
 
-export const view: View = { List: Deployments, One: Deployment };
+export const view: View = { List: Deployments, One: Deployment, search };
+
+async function search(): Promise<readonly Hit[]> {
+  const { deployments } = await call<{ readonly deployments: readonly DeploymentSummary[] }>(
+    `${apiPaths.deployments.list}?consistency=stale`,
+  );
+  return deployments.map((one) => ({
+    kind: "Deployment",
+    name: one.id,
+    to: { view: "deployments", id: one.id },
+    state: one.state,
+    detail: `${one.application} ${one.version}`,
+    actions: allowedVerbs(one).map((verb) => (verb === "rollback" ? "Roll back" : sentenceCase(verb))),
+  }));
+}
 
 function Deployments() {
   const read = useWorld<{ readonly deployments: readonly DeploymentSummary[] }>(apiPaths.deployments.list, ["deployment"]);

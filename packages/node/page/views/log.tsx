@@ -1,4 +1,5 @@
 /** The log, with search. */
+import { zoneText } from "../data/clock.ts";
 import { state } from "../data/state.ts";
 import type { View } from "../data/views.ts";
 import { Heading } from "../parts/basics.tsx";
@@ -11,7 +12,7 @@ function Log() {
   const { query, at } = state.place;
   return (
     <>
-      <Heading title="Log" status={<span class="quiet">Newest first; times in UTC</span>}>
+      <Heading title="Log" status={<span class="quiet">Newest first; times in {zoneText(Date.now())}</span>}>
         <Filters keys={["for"]} />
         <Search label="Search the log" />
       </Heading>

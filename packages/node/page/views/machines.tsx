@@ -2,6 +2,7 @@
 import { apiPaths } from "@aether/core/internal/api/client-paths";
 import type { Explanation, MachineDetail, MachineShown } from "@aether/core/internal/metal/machine/shapes";
 import type { Phase } from "@aether/core/internal/metal/machine/transitions";
+import { call } from "../data/api.ts";
 import { isPast } from "../data/state.ts";
 import { useWorld } from "../data/use-read.ts";
 import type { View } from "../data/views.ts";
@@ -10,6 +11,7 @@ import { Timeline } from "../parts/events.tsx";
 import { Steps } from "../parts/steps.tsx";
 import { matching, Search, Table } from "../parts/table.tsx";
 import { FindingsAbout } from "../parts/verdict.tsx";
+import type { Hit } from "../text/search.ts";
 import { toneOf, worstFirst } from "../text/tones.ts";
 
 /** The way into service. The other phases are shown after the last step that leads to them. */
@@ -30,7 +32,18 @@ const PhaseStatus = ({ of }: { readonly of: MachineShown }) => (
   <Status of={of.held ? `${of.phase}, held` : of.phase} tone={toneOf(machineStatus(of))} />
 );
 
-export const view: View = { List: Machines, One: Machine };
+export const view: View = { List: Machines, One: Machine, search };
+
+async function search(): Promise<readonly Hit[]> {
+  const { machines } = await call<{ readonly machines: readonly MachineShown[] }>(`${apiPaths.machines.list}?consistency=stale`);
+  return machines.map(({ name, phase, node, address }) => ({
+    kind: "Machine",
+    name,
+    to: { view: "machines", id: name },
+    state: phase,
+    detail: [node, address].filter(Boolean).join(", "),
+  }));
+}
 
 function Machines() {
   const read = useWorld<{ readonly machines: readonly MachineShown[] }>(apiPaths.machines.list, ["machine", "agent"]);

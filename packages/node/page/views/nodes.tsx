@@ -5,13 +5,15 @@
 import { apiPaths } from "@aether/core/internal/api/client-paths";
 import type { FenceShown } from "@aether/core/internal/fencing/fence/shapes";
 import type { NodeAnswer } from "@aether/core/internal/maintenance/nodes/node";
+import type { NodeLoad } from "@aether/core/internal/monitoring/telemetry/routes";
 import type { NodeInstances } from "@aether/core/internal/workloads/workload/routes";
 import { useMemo } from "preact/hooks";
-import { shown, state } from "../data/state.ts";
-import { useWorld } from "../data/use-read.ts";
+import { setFilter } from "../data/navigation.ts";
+import { isPast, shown, state } from "../data/state.ts";
+import { useRead, useWorld } from "../data/use-read.ts";
 import type { View } from "../data/views.ts";
 import { Action, Field } from "../parts/action.tsx";
-import { Callout, Card, Empty, Facts, Heading, Loaded, Status, ThingLink } from "../parts/basics.tsx";
+import { Bar, Callout, Card, Choice, Empty, Facts, Heading, Loaded, Status, ThingLink } from "../parts/basics.tsx";
 import { Charts } from "../parts/charts.tsx";
 import { Timeline } from "../parts/events.tsx";
 import { groupings, groupOf, roleOf } from "../parts/fleet-map.tsx";
@@ -20,23 +22,42 @@ import { Slot } from "../parts/slot.tsx";
 import { Filters, matching, Search, Table } from "../parts/table.tsx";
 import { FindingsAbout } from "../parts/verdict.tsx";
 import { aether } from "../text/command.ts";
+import type { Hit } from "../text/search.ts";
 import { worstFirst } from "../text/tones.ts";
-import { numberText } from "../text/words.ts";
+import { counted, numberText } from "../text/words.ts";
 
-export const view: View = { List: Nodes, One: Node };
+export const view: View = { List: Nodes, One: Node, search };
+
+function search(): readonly Hit[] {
+  return state.live!.nodes.map(([name, pool, zone, rack, health]) => ({
+    kind: "Node",
+    name,
+    to: { view: "nodes", id: name },
+    state: health,
+    detail: [pool, zone, rack].filter(Boolean).join(", "),
+    actions: health === "draining" || health === "drained" ? ["Put back on duty"] : ["Drain"],
+  }));
+}
+
+const orders = ["health", "CPU", "memory"];
 
 function Nodes() {
   const [{ nodes }, { query }] = [shown(), state.place];
+  const { value } = useRead<{ readonly nodes: readonly NodeLoad[] }>(isPast() ? null : apiPaths.telemetry.loads, {
+    maxAgeMs: 10_000,
+  });
+  const loads = useMemo(() => new Map(value?.nodes.map((load) => [load.name, load])), [value]);
+  const order = orders.find((each) => each === query["order"]) ?? "health";
   const rows = useMemo(() => {
     const [health, asked] = [query["health"], groupings.filter((by) => by in query)];
     const chosen = nodes.filter(
       (node) => (health ?? node[4]) === node[4] && asked.every((by) => query[by] === groupOf(node, by)),
     );
-    return worstFirst(
-      matching(chosen, (node) => [...node, roleOf(node[0])]),
-      (node) => node[4],
-    );
-  }, [nodes, query]);
+    const found = matching(chosen, (node) => [...node, roleOf(node[0])]);
+    if (order === "health") return worstFirst(found, (node) => node[4]);
+    const used = found.map((node) => ({ node, percent: loads.get(node[0])?.[order === "CPU" ? "cpu" : "memory"] ?? -1 }));
+    return used.sort((a, b) => b.percent - a.percent).map(({ node }) => node);
+  }, [nodes, query, loads]);
   return (
     <>
       <Heading
@@ -44,6 +65,7 @@ function Nodes() {
         status={<span class="quiet" role="status">{`${numberText(rows.length)} of ${numberText(nodes.length)}`}</span>}
       >
         <Filters keys={[...groupings, "health"]} />
+        {!isPast() && <Choice label="Order by" options={orders} value={order} onChoose={(next) => setFilter("order", next)} />}
         <Search label="Filter nodes" />
         <Slot name="nodes.tools" of={{}} />
       </Heading>
@@ -55,6 +77,9 @@ function Nodes() {
           columns={{
             Node: ([name]) => <ThingLink thing={`node/${name}`} />,
             Health: (node) => <Status of={node[4]} />,
+            CPU: ([name]) => percentOf(loads.get(name)?.cpu),
+            Memory: ([name]) => percentOf(loads.get(name)?.memory),
+            Runs: ([name]) => runsOf(loads.get(name)),
             Role: ([name]) => roleOf(name),
             Pool: (node) => node[1],
             Zone: (node) => node[2],
@@ -64,6 +89,20 @@ function Nodes() {
       </div>
     </>
   );
+}
+
+const percentOf = (percent: number | null | undefined) =>
+  percent != null && (
+    <span class="status">
+      <Bar part={percent / 100} tone={percent >= 90 ? "warn" : "busy"} /> {Math.round(percent)}%
+    </span>
+  );
+
+/** One text, since a table of these is drawn four times a second while a large fleet changes. */
+function runsOf(load: NodeLoad | undefined): string {
+  if (load === undefined || load.instances === 0) return load === undefined ? "" : "nothing";
+  const { instances, workloads, otherWorkloads } = load;
+  return `${counted(instances, "instance")}: ${workloads.join(", ")}${otherWorkloads > 0 ? ` and ${otherWorkloads} more` : ""}`;
 }
 
 function Node({ id }: { readonly id: string }) {

@@ -1,11 +1,13 @@
 /** The sites that report to this cluster. A hub cannot change a site, so there are commands here, and no buttons. */
 import { apiPaths } from "@aether/core/internal/api/client-paths";
 import type { SiteListed, SiteShown } from "@aether/core/internal/sites/fleet/routes";
+import { call } from "../data/api.ts";
 import { isPast } from "../data/state.ts";
 import { useRead } from "../data/use-read.ts";
 import type { View } from "../data/views.ts";
 import { Callout, Card, Command, Empty, Facts, Heading, Loaded, Status, ThingLink, Time } from "../parts/basics.tsx";
 import { matching, Search, Table } from "../parts/table.tsx";
+import type { Hit } from "../text/search.ts";
 import { toneOf, worstFirst } from "../text/tones.ts";
 import { counted, durationText, numberText } from "../text/words.ts";
 
@@ -41,7 +43,12 @@ const Age = ({ of: { asOf, contact } }: { readonly of: SiteListed }) =>
     </>
   );
 
-export const view: View = { List: Sites, One: Site };
+export const view: View = { List: Sites, One: Site, search };
+
+async function search(): Promise<readonly Hit[]> {
+  const { sites } = await call<{ readonly sites: readonly SiteListed[] }>(`${apiPaths.sites.list}?consistency=stale`);
+  return sites.map((site) => ({ kind: "Site", name: site.name, to: { view: "sites", id: site.name }, state: labelOf(site) }));
+}
 
 function Sites() {
   const read = useSites<{ readonly sites: readonly SiteListed[] }>(apiPaths.sites.list);

@@ -1,31 +1,64 @@
-/** The list of workloads, and one with its instances, an auction and its output. */
+/** The list of workloads, and one with its instances, their usage and output, and its definition. */
 import { apiPaths } from "@aether/core/internal/api/client-paths";
 import type { WorkloadsAnswer } from "@aether/core/internal/workloads/workload/routes";
 import type { WorkloadShown } from "@aether/core/internal/workloads/scheduler/shapes";
-import { isPast, state } from "../data/state.ts";
+import { useMemo } from "preact/hooks";
+import { call } from "../data/api.ts";
+import { href } from "../data/navigation.ts";
+import { isPast, may, state } from "../data/state.ts";
 import { useWorld } from "../data/use-read.ts";
 import type { View } from "../data/views.ts";
 import { Action } from "../parts/action.tsx";
+import { RunNow } from "../parts/application/jobs.tsx";
+import { Address, ApplicationLink } from "../parts/applications.tsx";
 import { Callout, Card, Command, Empty, Facts, Heading, Loaded, Status, ThingLink, Time } from "../parts/basics.tsx";
 import { Timeline } from "../parts/events.tsx";
 import { Auction, Instances, resourcesText } from "../parts/instances.tsx";
 import { Output } from "../parts/output.tsx";
 import { Slot } from "../parts/slot.tsx";
-import { matching, Search, Table } from "../parts/table.tsx";
+import { Filters, matching, Search, Table } from "../parts/table.tsx";
 import { FindingsAbout } from "../parts/verdict.tsx";
+import { Definition, Secrets, Volumes } from "../parts/workload/definition.tsx";
+import { Usage } from "../parts/workload/usage.tsx";
 import { aether } from "../text/command.ts";
+import type { Hit } from "../text/search.ts";
 import { worstFirst } from "../text/tones.ts";
-import { counted, cut, shellWord } from "../text/words.ts";
+import { counted } from "../text/words.ts";
 
 const nouns = ["workload", "placement", "auction", "agent"];
 
-export const view: View = { List: Workloads, One: Workload };
+export const view: View = { List: Workloads, One: Workload, search };
+
+async function search(): Promise<readonly Hit[]> {
+  const { workloads } = await call<typeof WorkloadsAnswer.Type>(`${apiPaths.workloads.list}?consistency=stale`);
+  return workloads.map(({ name, state: now, kind, type, application, nextRunAt }) => {
+    const whileRunning = [
+      nextRunAt === null ? "Restart" : "Run now",
+      ...(application === undefined || type === "job" ? ["Stop"] : []),
+    ];
+    return {
+      kind: "Workload",
+      name,
+      to: { view: "workloads", id: name },
+      state: now,
+      detail: `${kind} ${type}${application === undefined ? "" : ` of ${application}`}`,
+      actions: now === "stopped" || now === "stopping" ? ["Start"] : whileRunning,
+    };
+  });
+}
 
 function Workloads() {
   const read = useWorld<typeof WorkloadsAnswer.Type>(apiPaths.workloads.list, nouns);
+  const { query } = state.place;
+  const rows = useMemo(() => {
+    const chosen = read.value?.workloads.filter((one) => (query["state"] ?? one.state) === one.state) ?? [];
+    const found = matching(chosen, (one) => [one.name, one.application, one.state, one.kind, one.type, one.tenant, one.node]);
+    return worstFirst(found, (one) => one.state);
+  }, [read.value, query]);
   return (
     <>
       <Heading title="Workloads">
+        <Filters keys={["state"]} />
         <Search label="Filter workloads" />
         <Slot name="workloads.tools" of={{}} />
       </Heading>
@@ -34,10 +67,7 @@ function Workloads() {
           {({ workloads }) => (
             <Table
               label="Workloads, the worst first"
-              rows={worstFirst(
-                matching(workloads, (one) => [one.name, one.state, one.kind, one.type, one.tenant, one.node]),
-                (one) => one.state,
-              )}
+              rows={rows}
               keyOf={({ name }) => name}
               empty={
                 workloads.length === 0 ? (
@@ -49,8 +79,10 @@ function Workloads() {
                 State: (one) => <Status of={one.state} />,
                 Ready: ({ ready, desired }) => `${ready} of ${desired}`,
                 Kind: ({ kind, type }) => `${kind} ${type}`,
+                Application: ({ application }) => application && <ApplicationLink name={application} />,
                 Tenant: ({ tenant }) => tenant,
-                Address: ({ address }) => address,
+                // Visitors reach a release by its application's address, not by that of one instance.
+                Address: ({ address, application }) => application === undefined && address && <Address of={address} />,
                 Since: ({ since }) => <Time at={since} />,
                 "Waits for": ({ waiting }) => waiting?.reasons[0]?.text,
               }}
@@ -77,12 +109,15 @@ function Workload({ id }: { readonly id: string }) {
 }
 
 function Details({ workload }: { readonly workload: WorkloadShown }) {
-  const { name, kind, type, ready, desired, revision, tenant, nextRunAt, waiting, instances, earlier, spec } = workload;
+  const { name, waiting, instances, earlier } = workload;
   const all = [...instances, ...earlier];
   const asked = all.find(({ placement }) => placement === state.place.query["instance"]);
   const chosen = asked ?? all[0];
+  // Without current instances, as after a stop, the last one still has its output.
+  const watched = asked === undefined && instances.length > 0 ? instances : all.filter((each) => each === chosen);
   // The auction of the instance that the address names comes first, then the one that has failed, then that of the first instance.
   const auction = asked?.auction ?? waiting?.auction ?? chosen?.auction;
+  const things = [`workload/${name}`, `auction/${name}`, `alert/*:${name}`, ...(chosen ? [`placement/${chosen.placement}`] : [])];
   return (
     <>
       {waiting !== null && (
@@ -90,55 +125,60 @@ function Details({ workload }: { readonly workload: WorkloadShown }) {
           tone="warn"
           text={`${counted(waiting.instances, "instance")} without a node. ${waiting.reasons.map(({ text }) => text).join("; ")}`}
         >
-          {!isPast() && <Command text={`aether workload show ${shellWord(name)}`} />}
+          {!isPast() && <Command text={aether`workload show ${name}`} />}
         </Callout>
       )}
-      <div class="card">
-        <Facts
-          of={{
-            Kind: `${kind} ${type}`,
-            Ready: `${ready} of ${desired}`,
-            "Each needs": resourcesText(spec.template.resources),
-            Pool: spec.constraints.pool,
-            Revision: revision,
-            Tenant: tenant,
-            "Next run": nextRunAt !== null && <Time at={nextRunAt} />,
-            Command: spec.template.command.length > 0 && <code>{cut(spec.template.command.map(shellWord).join(" "), 200)}</code>,
-          }}
+      <Summary workload={workload} />
+      <Card
+        title="Instances"
+        tools={asked && all.length > 1 && <a href={href({ view: "workloads", id: name })}>Show all instances below</a>}
+      >
+        <Instances
+          rows={all}
+          chosen={asked?.placement}
+          tools={(instance) => <Slot name="instance.tools" of={{ workload, instance }} />}
+          empty={<Empty>It has no instance.</Empty>}
         />
-      </div>
+      </Card>
       <div class="columns">
         <div>
-          <Card title="Instances">
-            <Instances
-              rows={all}
-              chosen={chosen?.placement}
-              tools={(instance) => <Slot name="instance.tools" of={{ workload, instance }} />}
-              empty={<Empty>It has no instance.</Empty>}
-            />
-          </Card>
-          {chosen !== undefined && !isPast() && (
-            <Card title={`Output of ${chosen.name}`}>
-              <Output key={chosen.state === "placed" ? "placed" : "started"} instance={chosen} />
-            </Card>
+          {watched.length > 0 && !isPast() && (
+            <>
+              {watched.some((each) => instances.includes(each)) && <Usage workload={workload} instances={watched} />}
+              <Output name={asked?.name ?? name} instances={watched} />
+            </>
           )}
+          <Volumes workload={workload} />
+          <Secrets workload={workload} />
           <Slot name="workload.cards" of={{ workload }} />
+          {may(apiPaths.overview.search) && <Timeline things={things} />}
         </div>
         <div>
-          {auction !== undefined && <Auction id={auction} />}
-          <Timeline
-            things={[
-              `workload/${name}`,
-              `auction/${name}`,
-              `alert/*:${name}`,
-              ...(chosen ? [`placement/${chosen.placement}`] : []),
-            ]}
-          />
+          <Definition workload={workload} />
+          {auction !== undefined && may(apiPaths.log.auction(auction)) && <Auction id={auction} />}
         </div>
       </div>
     </>
   );
 }
+
+const Summary = ({ workload }: { readonly workload: WorkloadShown }) => (
+  <div class="card">
+    <Facts
+      of={{
+        Application: workload.application && <ApplicationLink name={workload.application} />,
+        Kind: `${workload.kind} ${workload.type}`,
+        Ready: `${workload.ready} of ${workload.desired}`,
+        "Each needs": resourcesText(workload.spec.template.resources),
+        Revision: workload.revision,
+        Tenant: workload.tenant,
+        Owner: workload.owner,
+        "Last run": workload.outcome && <Status of={workload.outcome} />,
+        "Next run": workload.nextRunAt !== null && <Time at={workload.nextRunAt} />,
+      }}
+    />
+  </div>
+);
 
 function Steering({ workload: { name, state: workloadState, spec } }: { readonly workload: WorkloadShown }) {
   const paths = apiPaths.workloads;
@@ -149,15 +189,19 @@ function Steering({ workload: { name, state: workloadState, spec } }: { readonly
     );
   return (
     <>
-      <Action
-        label="Restart"
-        command={aether`workload restart ${name}`}
-        path={paths.restart(name)}
-        question={`Restart ${name}?`}
-        done={`${name} is restarting.`}
-      >
-        <p>Its instances are stopped and started again where they are.</p>
-      </Action>
+      {spec.schedule === undefined ? (
+        <Action
+          label="Restart"
+          command={aether`workload restart ${name}`}
+          path={paths.restart(name)}
+          question={`Restart ${name}?`}
+          done={`${name} is restarting.`}
+        >
+          <p>Its instances are stopped and started again where they are.</p>
+        </Action>
+      ) : (
+        <RunNow job={name} />
+      )}
       {spec.service === undefined && (
         <Action
           label="Stop"

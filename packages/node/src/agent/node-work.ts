@@ -98,7 +98,7 @@ export class NodeWork implements Work {
   readonly #store: TaskStore;
   readonly #needs: Needs;
   readonly #risks: Risks;
-  readonly #meter: Meter;
+  readonly meter: Meter;
   readonly #pressure: DiskPressure;
   readonly #resources: Resources;
   readonly #deadman: Deadman;
@@ -128,7 +128,7 @@ export class NodeWork implements Work {
     await work.names.open();
     void work.#repeat(everyMs.use, 1, () => work.names.check());
     void work.#repeat(everyMs.use, 1, () => work.#bridged.check());
-    const measure = (): Promise<void> => work.#meter.measure(work.#supervisor.tasks, work.#view);
+    const measure = (): Promise<void> => work.meter.measure(work.#supervisor.tasks, work.#view);
     await sleep(firstSampleMs).then(measure);
     void work.#repeat(everyMs.use, 1, measure);
     void work.#repeat(everyMs.folders, restFactor, () => work.checkDiskUse());
@@ -145,7 +145,7 @@ export class NodeWork implements Work {
     this.runtimes = runtimes;
     this.#needs = new Needs(o.clock, (need) => probeNeed(need, runtimes, readSecret, this.#supervisor.tasks));
     this.#risks = new Risks({ ...o, labels: () => ownView(this.#view, o.node)?.labels ?? {}, things: () => this.#view.things });
-    this.#meter = new Meter(o.folder.path, runtimes.launcher);
+    this.meter = new Meter(o.folder.path, runtimes.launcher);
     this.pools = new StoragePools({ ...o, driver: runtimes.driver, volumes: () => volumesOf(this.#view) });
     this.#pressure = new DiskPressure(
       o.folder.path,
@@ -277,18 +277,18 @@ export class NodeWork implements Work {
     const needs = announcement.requests.flatMap((request) => request.needs);
     const [probed, pools] = await Promise.all([this.#needs.lacks(needs, withinMs / 2), this.pools.offer(needs, withinMs / 2)]);
     const lacks = await this.#risks.lacks(announcement.requests, probed);
-    const offer = { ...this.#meter.supplies, ...pools, ...summariseHardwareHealth(this.#o.sensors()) };
+    const offer = { ...this.meter.supplies, ...pools, ...summariseHardwareHealth(this.#o.sensors()) };
     const limits = ownView(this.#view, this.#o.node)?.limits ?? {};
     return buildBidAnswer(announcement, { offer, reserved: reservedIn(this.#view, this.#o.node), limits }, lacks);
   }
 
   cpuOf(workloads: readonly string[]): CpuAnswer {
-    return this.#meter.cpuOf(this.#supervisor.tasks.filter(({ workload }) => workloads.includes(workload)));
+    return this.meter.cpuOf(this.#supervisor.tasks.filter(({ workload }) => workloads.includes(workload)));
   }
 
   usageOf(workloads: readonly string[] | null): ReturnType<Meter["usageOf"]> {
     const { tasks } = this.#supervisor;
-    return this.#meter.usageOf(workloads === null ? tasks : tasks.filter(({ workload }) => workloads.includes(workload)), tasks);
+    return this.meter.usageOf(workloads === null ? tasks : tasks.filter(({ workload }) => workloads.includes(workload)), tasks);
   }
 
   /** The file appears with the first start. */
@@ -318,7 +318,7 @@ export class NodeWork implements Work {
   }
 
   async checkDiskUse(): Promise<void> {
-    for (const { task, bytes } of await this.#meter.measureFolders(this.#supervisor.tasks, this.#view))
+    for (const { task, bytes } of await this.meter.measureFolders(this.#supervisor.tasks, this.#view))
       this.#supervisor.evict(task.id, `it has written ${Math.ceil(bytes / 2 ** 20)} MiB, more than its disk reservation`);
   }
 

@@ -23,7 +23,7 @@ export const monitoringModule = defineModule({
     const { daemon: d, gateway, agents, secrets, log } = s;
     const observer = new PeerObserver(s.node, s.store);
     s.onRound((statuses) => observer.heard([s.ownStatus(), ...statuses]));
-    const watching = startWatching(d, s.member, gateway, agents.hub, observer);
+    const watching = startWatching(d, s.member, gateway, agents, observer);
     const metrics = new MetricsService({ ...d.configuration, secrets, log, read: () => memberMetrics(d) });
     const alerts = alertControllers({
       ...d.configuration,

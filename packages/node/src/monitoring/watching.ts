@@ -16,7 +16,7 @@ import { alsoInThePast } from "./history/handlers.ts";
 import { Past } from "./history/past.ts";
 import { declaredHandlers, type WorldParts } from "../cluster/server/declared-handlers.ts";
 import { provide, type Handler } from "../cluster/server/handler.ts";
-import type { Hub } from "../cluster/agent-sessions/hub.ts";
+import type { AgentService } from "../cluster/agent-sessions/service.ts";
 import { telemetryHandlers, TelemetryService } from "./telemetry/service.ts";
 import type { Daemon } from "../cluster/module-contract.ts";
 
@@ -34,7 +34,7 @@ export function startWatching(
   d: Daemon,
   { member, store }: RunningMember,
   gateway: Gateway,
-  hub: Hub,
+  agents: AgentService,
   observer: PeerObserver,
 ): Watching {
   const { cluster, node, dataDir, listen, advertise } = d.configuration;
@@ -42,8 +42,9 @@ export function startWatching(
   const telemetry = new TelemetryService({
     ...shared,
     dataDir,
-    names: () => hub.names,
-    newest: (names) => hub.questions.ask({ names, topic: "telemetry", withinMs: 0 }),
+    names: () => agents.hub.names,
+    newest: (names) => agents.hub.questions.ask({ names, topic: "telemetry", withinMs: 0 }),
+    ask: (question) => agents.ask(question),
     http: makePeerHttp(clientTls(d.tls, { clusterId: cluster.id }), undefined, peerLimits),
     others: () =>
       [...store.membership.voters, ...store.membership.learners].flatMap((id) =>

@@ -60,11 +60,14 @@ describe.skipIf(chromiumPath === undefined)("the dashboard", { timeout: 240_000 
     await tab.picture("overview", 470);
   });
 
-  it("the first screen is kept current by one stream, and asks nothing else", async () => {
+  it("the first screen is kept current by one stream, and asks besides only for what runs", async () => {
     const asked = tab.requests
       .map((request) => request.replace(/http:\/\/[^/]+/, ""))
       .filter((path) => /\/v1\/|session/.test(path));
-    expect(asked).toEqual(["POST /session", "GET /v1/overview/stream"]);
+    expect(asked.filter((path) => !/app-services|workload-states/.test(path))).toEqual([
+      "POST /session",
+      "GET /v1/overview/stream",
+    ]);
   });
 
   it("the used link still opens the page in the browser that used it", async () => {
@@ -144,7 +147,7 @@ describe.skipIf(chromiumPath === undefined)("the dashboard", { timeout: 240_000 
     await tab.button("Start").waitFor();
     // Typing begins before the view's first frame is drawn, as on a busy computer. Neither the text nor the focus may be lost.
     await tab.page.evaluate(`new MutationObserver((_, observer) => {
-      const box = document.querySelector("input[type=search]");
+      const box = document.querySelector("input[aria-label='Search the log']");
       if (box === null) return;
       observer.disconnect();
       box.focus();
@@ -258,7 +261,7 @@ describe.skipIf(chromiumPath === undefined)("the dashboard", { timeout: 240_000 
       await viewer.goTo(`#/${view}`);
       const buttons = await viewer.page.locator("main button:not([aria-pressed], [aria-expanded])").allTextContents();
       // The instance may have run on the dead member, which has no output to give.
-      const harmless = view === "workloads/odd" ? /^(Copy|Try again)/ : /^(Copy|Compare again|Search older)/;
+      const harmless = view === "workloads/odd" ? /^(Copy|Try again|Download)/ : /^(Copy|Compare again|Search older)/;
       expect(
         buttons.filter((label) => !harmless.test(label)),
         view,

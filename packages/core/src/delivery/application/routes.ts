@@ -4,8 +4,10 @@ import * as steering from "../deployment/commands.ts";
 import { Judgement } from "../deployment/canary-analysis.ts";
 import { deployments } from "../deployment/state.ts";
 import type { Command } from "../../kernel/command.ts";
+import type { Identity } from "../../kernel/event.ts";
 import { consistency, Count, listQuery, named, nextPage, Written, writtenWith } from "../../kernel/route-shapes.ts";
 import { readers, route, routeGroup } from "../../kernel/route.ts";
+import type { World } from "../../kernel/world.ts";
 import { serviceOf } from "../release/release.ts";
 import * as commands from "./commands.ts";
 import { noService } from "./service-rules.ts";
@@ -18,6 +20,12 @@ import { noDeployment } from "./steering-rules.ts";
 const read = { method: "GET", roles: readers, tenants: "own" } as const;
 const write = { method: "POST", roles: ["operator"], tenants: "own", success: Written } as const;
 const [byName, byId] = [{ name: Schema.String }, { id: Schema.String }];
+const ofApplication = { ...listQuery, application: Schema.optionalKey(Schema.String) };
+
+function listedService(world: World, caller: Identity, name: string, { application }: { readonly application?: string }) {
+  const service = visibleService(world, caller, name);
+  return application === undefined || service?.row.application === application ? service : undefined;
+}
 
 export const applicationRoutes = routeGroup("applications", "The services that blueprints describe.", {
   deploy: route({
@@ -34,14 +42,14 @@ export const applicationRoutes = routeGroup("applications", "The services that b
   list: route({
     ...read,
     path: "/v1/app-services",
-    summary: "The services of all applications",
-    query: listQuery,
+    summary: "The services of all applications, or of one",
+    query: ofApplication,
     success: named("ApplicationServices", Schema.Struct({ index: Count, services: Schema.Array(ServiceShown), ...nextPage })),
     list: {
       name: "services",
       tables: [services],
-      show: (_rows, id, { caller, now }, world) => {
-        const service = visibleService(world, caller, id);
+      show: (_rows, id, { caller, query, now }, world) => {
+        const service = listedService(world, caller, id, query);
         return service && showService(world, service, now);
       },
     },
@@ -100,14 +108,14 @@ export const deploymentRoutes = routeGroup("deployments", "Releases on their way
   list: route({
     ...read,
     path: "/v1/deployments",
-    summary: "The deployments",
-    query: listQuery,
+    summary: "The deployments of all applications, or of one",
+    query: ofApplication,
     success: named("Deployments", Schema.Struct({ index: Count, deployments: Schema.Array(DeploymentSummary), ...nextPage })),
     list: {
       name: "deployments",
       tables: [deployments],
-      show: (rows, id, { caller }, world) => {
-        const [service, deployment] = [visibleService(world, caller, serviceOf(id)), rows.get(deployments, id)];
+      show: (rows, id, { caller, query }, world) => {
+        const [service, deployment] = [listedService(world, caller, serviceOf(id), query), rows.get(deployments, id)];
         return service && deployment && summarise(service, deployment);
       },
     },

@@ -30,6 +30,7 @@ const JobShown = Schema.Struct({
   overdueSince: maybe(Count),
   /** Deployments under way that bring a change of it. */
   changesWith: Texts,
+  uses: Schema.optionalKey(Texts),
 });
 export type JobShown = typeof JobShown.Type;
 
@@ -145,6 +146,8 @@ export const ServiceShown = named(
     /** Its routes as they are reached through the first entrance. */
     addresses: Texts,
     sides: Schema.Array(SideShown),
+    /** The services that its running releases use. Absent if there are none. */
+    uses: Schema.optionalKey(Texts),
     /** Of its application. Absent if there are none. */
     jobs: Schema.optionalKey(Schema.Array(JobShown)),
     /** The newest. */

@@ -22,6 +22,7 @@ export function showService(world: World, service: Service, now: number): Servic
   const shortSide = sides.running.find(({ ready, size }) => ready.length < size);
   const routes = sides.running[0]?.release.routes ?? [];
   const jobs = jobsOf(world, service.row).map((job) => showJob(world, job, now));
+  const uses = [...new Set(sides.running.flatMap(({ release }) => release.spec.template.uses ?? []))];
   const isDeploying = deploymentsOf(world, service.id, "open").length > 0;
   return {
     name: service.id,
@@ -40,6 +41,7 @@ export function showService(world: World, service: Service, now: number): Servic
     routes,
     addresses: routeAddresses(world, routes),
     sides: sides.running.map((side) => showSide(side, sides)),
+    ...(uses.length > 0 && { uses }),
     ...(jobs.length > 0 && { jobs }),
     deployment: newest === undefined ? null : summarise(service, newest),
   };
@@ -54,9 +56,23 @@ function serviceState({ row }: Service, isDeploying: boolean, lacksInstances: bo
 
 function showJob(world: World, job: Workload, now: number): JobShown {
   const { name, state, outcome, nextRunAt, overdueSince = null } = summariseWorkload(world, job, now);
-  const { schedule, before = [] } = job.row.spec;
+  const {
+    schedule,
+    before = [],
+    template: { uses },
+  } = job.row.spec;
   const changesWith = job.row.staged?.deployments ?? [];
-  return { name, schedule: schedule?.cron ?? null, before, state, outcome, nextRunAt, overdueSince, changesWith };
+  return {
+    name,
+    schedule: schedule?.cron ?? null,
+    before,
+    state,
+    outcome,
+    nextRunAt,
+    overdueSince,
+    changesWith,
+    ...(uses && { uses }),
+  };
 }
 
 export function summarise(service: Service, { id, row }: Deployment): DeploymentSummary {

@@ -2,9 +2,10 @@
 import * as Schema from "effect/Schema";
 import { Count, named, TrueOrFalse, wholeNumber } from "../../kernel/route-shapes.ts";
 import { readers, route, routeGroup } from "../../kernel/route.ts";
+import { seriesPerQuestion } from "../../workloads/scheduler/usage-topic.ts";
 import { keptMeasureNames, type KeptMeasure } from "./measures.ts";
 
-const Column = Schema.Array(Schema.NullOr(Schema.Number));
+export const Column = Schema.Array(Schema.NullOr(Schema.Number));
 const columns = Object.fromEntries(keptMeasureNames.map((name) => [name, Column])) as Record<KeptMeasure, typeof Column>;
 
 /** Each column has a value for each of `times`: the mean from then until `stepMs` later, or null. */
@@ -14,9 +15,50 @@ export const Series = named(
 );
 export type Series = typeof Series.Type;
 
+const steps = { stepMs: Count, times: Schema.Array(Count) };
+
+/** `cpuMillis`: 1,000 is one core. `memoryBytes` is without caches of files. */
+export const InstanceSeries = named(
+  "InstanceSeries",
+  Schema.Struct({
+    workload: Schema.String,
+    ...steps,
+    instances: Schema.Array(
+      Schema.Struct({ placement: Schema.String, name: Schema.String, cpuMillis: Column, memoryBytes: Column }),
+    ),
+  }),
+);
+export type InstanceSeries = typeof InstanceSeries.Type;
+
+export const trafficColumns = ["requests", "errors", "p50Ms", "p95Ms"] as const;
+
+/** Requests and errors are per second. A latency is the upper bound of its bucket, and null in a step without answers. */
+export const TrafficSeries = named(
+  "TrafficSeries",
+  Schema.Struct({ service: Schema.String, ...steps, requests: Column, errors: Column, p50Ms: Column, p95Ms: Column }),
+);
+export type TrafficSeries = typeof TrafficSeries.Type;
+
+const Percent = Schema.NullOr(Schema.Number);
+const NodeLoad = named(
+  "NodeLoad",
+  Schema.Struct({
+    name: Schema.String,
+    cpu: Percent,
+    memory: Percent,
+    instances: Count,
+    workloads: Schema.Array(Schema.String),
+    otherWorkloads: Count,
+  }),
+);
+export type NodeLoad = typeof NodeLoad.Type;
+
+const recent =
+  "For `lastMs` (default: an hour), in steps of 10 s up to two hours, and else of 5 min, for a day. It needs no quorum.";
+
 const time = Schema.optionalKey(wholeNumber(0, Number.MAX_SAFE_INTEGER));
 
-export const telemetryRoutes = routeGroup("telemetry", "What nodes have measured.", {
+export const telemetryRoutes = routeGroup("telemetry", "What nodes and entrances have measured.", {
   series: route({
     method: "GET",
     path: "/v1/nodes/{name}/series",
@@ -28,6 +70,39 @@ export const telemetryRoutes = routeGroup("telemetry", "What nodes have measured
     params: { name: Schema.String },
     query: { from: time, to: time, lastMs: time, own: Schema.optionalKey(TrueOrFalse) },
     success: Series,
+  }),
+  loads: route({
+    method: "GET",
+    path: "/v1/node-loads",
+    roles: readers,
+    summary: "The CPU and memory in use at each agent, and what runs there",
+    description:
+      "In percent, from the newest round of samples. `workloads` names the first three, and `otherWorkloads` counts the rest. It needs no quorum.",
+    success: named("NodeLoads", Schema.Struct({ nodes: Schema.Array(NodeLoad) })),
+  }),
+  instances: route({
+    method: "GET",
+    path: "/v1/workloads/{name}/series",
+    roles: readers,
+    tenants: "own",
+    summary: "The CPU and memory of instances over time",
+    description:
+      `\`placements\`: at most ${seriesPerQuestion}, separated by commas. ${recent} ` +
+      "The values are in the memory of each instance's agent, from 0.6.0 on.",
+    params: { name: Schema.String },
+    query: { placements: Schema.String, lastMs: time },
+    success: InstanceSeries,
+  }),
+  traffic: route({
+    method: "GET",
+    path: "/v1/app-services/{name}/series",
+    roles: readers,
+    tenants: "own",
+    summary: "A service's requests, errors and latency at the entrances over time",
+    description: `${recent} Gaps are filled from the other members, unless \`own\` is true.`,
+    params: { name: Schema.String },
+    query: { lastMs: time, own: Schema.optionalKey(TrueOrFalse) },
+    success: TrafficSeries,
   }),
   samples: route({
     method: "GET",

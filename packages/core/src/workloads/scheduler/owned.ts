@@ -25,6 +25,13 @@ function findOwningApplication(world: World, { row: { spec, wanted } }: Workload
   return owner?.row.tenant === (spec.tenant ?? null) ? owner : undefined;
 }
 
+/** The name of the application that the workload is a release or a job of. */
+export function findApplication(world: World, workload: Workload): string | undefined {
+  const owner = (findOwningService(world, workload) ?? findOwningApplication(world, workload))?.row;
+  // Another tenant may have taken the service's name since.
+  return owner?.tenant === (workload.row.spec.tenant ?? null) ? owner.application : undefined;
+}
+
 /** Refuses a command on a workload that an application manages, whose controller would undo it at once. A release may still be restarted. */
 export function ownerRefusal(world: World, workload: Workload, command: string): Rejection | null {
   if (command === RemoveWorkload.type && findOwningApplication(world, workload) !== undefined)

@@ -90,6 +90,8 @@ const summary = {
   kind: Kind,
   type: WorkloadType,
   tenant: TextOrNull,
+  /** Of which it is a release or a job. */
+  application: Schema.optionalKey(Text),
   labels: Schema.Record(Text, Text),
   /** The node and the address of the first ready instance, or else of the first one. */
   node: TextOrNull,
@@ -126,6 +128,8 @@ export const WorkloadShown = named(
     /** Other placements that have ended, newest first. Their nodes still have their logs. */
     earlier: Schema.Array(InstanceShown),
     volumes: Schema.Array(Schema.Struct(volumeFields)),
+    /** The names of the secrets that its instances get, if there are any. */
+    secrets: Schema.optionalKey(Schema.Array(Text)),
     /** Standalone volumes that are attached to its machines, if there are any. */
     attachedVolumes: Schema.optionalKey(Schema.Array(Schema.Struct({ id: Text, instance: Text }))),
   }),

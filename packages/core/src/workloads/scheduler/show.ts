@@ -14,8 +14,10 @@ import { isRemoved } from "../workload/transitions.ts";
 import { placementPresence } from "./eligibility.ts";
 import { isReady, type Workload } from "./instances.ts";
 import { hasScratchRoot, holdsUpDrain, migrationOf, whyImmovable } from "./migratable.ts";
+import { findApplication } from "./owned.ts";
 import { planWorkload, type Plan } from "./plan.ts";
 import type { InstanceShown, Waiting, WorkloadShown, WorkloadSummary } from "./shapes.ts";
+import { secretPathsOf } from "../spec/secrets.ts";
 import { showNic } from "../network/show.ts";
 
 /** A failed auction is repeated this often, because a node's load, programs and temperature change without any change of the rows. */
@@ -28,6 +30,7 @@ export function showWorkload(world: World, workload: Workload, now: number): Wor
   const attachedVolumes = world
     .by(volumes, "user", workload.id)
     .flatMap(({ id, row }) => (row.attachedTo === undefined ? [] : { id, instance: row.attachedTo }));
+  const secrets = secretPathsOf(workload.row.spec.template, workload.row.spec.tenant);
   // The row may be left from another tenant's workload of this name.
   const ownership = world.get(ownerships, `${workloads.name}/${workload.id}`)?.row;
   return {
@@ -48,6 +51,7 @@ export function showWorkload(world: World, workload: Workload, now: number): Wor
       sizeBytes,
       deleting: wanted === "deleted",
     })),
+    ...(secrets.length > 0 && { secrets }),
     ...(attachedVolumes.length > 0 && { attachedVolumes }),
   };
 }
@@ -78,6 +82,7 @@ export function summariseWorkload(
   const current = currentOf(plan);
   const first = current.find((each) => isReady(world, each)) ?? current[0];
   const waiting = explainWait(world, workload, plan, now);
+  const application = findApplication(world, workload);
   const overdue = overdueSince(workload.row, now);
   return {
     name: workload.id,
@@ -85,6 +90,7 @@ export function summariseWorkload(
     kind: spec.template.kind,
     type: spec.type,
     tenant: spec.tenant ?? null,
+    ...(application !== undefined && { application }),
     labels: spec.labels,
     node: first?.row.node ?? null,
     address: first === undefined ? null : showInstance(world, first).address,

@@ -13,3 +13,14 @@ export interface InstanceUsage {
   /** Its own folder, and its volumes on the node. */
   readonly diskBytes: number | null;
 }
+
+/** The answer has, by placement, a column of `cpuMillis` and one of `memoryBytes`, for the steps of `recentTimes`. */
+export const usageSeriesTopic = "usage-series";
+
+/** The longest series of so many placements fit into one frame. */
+export const seriesPerQuestion = 10;
+
+export interface UsageSeriesQuestion {
+  readonly placements: readonly string[];
+  readonly lastMs: number;
+}

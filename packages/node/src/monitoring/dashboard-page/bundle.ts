@@ -1,6 +1,6 @@
 /** Bundles the dashboard's page from packages/node/page. In the shipped daemon, .ci/build.ts puts the result in place of this file. */
 import { readdirSync, readFileSync } from "node:fs";
-import { basename, dirname, join } from "node:path";
+import { basename, dirname, join, relative } from "node:path";
 import type { Metafile, Plugin } from "esbuild";
 
 const at = (file: string): string => join(import.meta.dirname, "../../../page", file);
@@ -14,7 +14,14 @@ export const bundlePage = () =>
       { in: at("icon.svg"), out: "icon" },
     ],
     [allStyles, oneFirstChunk],
-  );
+  ).then(withPreloads);
+
+/** page.js only imports the first screen's chunk, which the browser would ask for one round trip later. */
+function withPreloads({ texts, metafile }: Awaited<ReturnType<typeof bundleFiles>>): Awaited<ReturnType<typeof bundleFiles>> {
+  const chunks = metafile!.outputs["page/page.js"]!.imports.filter(({ kind }) => kind === "import-statement");
+  const links = chunks.map(({ path }) => `<link rel="modulepreload" href="/${basename(path)}" />`).join("");
+  return { texts: { ...texts, "index.html": texts["index.html"]!.replace("</head>", `${links}</head>`) }, metafile: metafile! };
+}
 
 /** A new style sheet needs no line in page.css. */
 const allStyles: Plugin = {
@@ -36,6 +43,8 @@ const allStyles: Plugin = {
   },
 };
 
+const importOfMain = `import ${JSON.stringify(at("main.ts"))};`;
+
 /**
  * esbuild makes a chunk for each set of views that share some code, which would cut the first screen into dozens of requests. If every view
  * imports all of the first screen, that stays in one piece.
@@ -44,8 +53,16 @@ const oneFirstChunk: Plugin = {
   name: "one-first-chunk",
   setup(build) {
     build.onLoad({ filter: /page[\\/]views[\\/][^\\/]+\.tsx$/ }, ({ path }) => ({
-      contents: `import "../main.ts";${readFileSync(path, "utf8")}`,
+      contents: `${importOfMain}${readFileSync(path, "utf8")}`,
       loader: "tsx",
+    }));
+    // The same for what the page's own files load by name. No hook sees the imports that a pattern makes.
+    build.onResolve({ filter: /^\.\.?\/.*\.tsx?$/ }, ({ kind, path, resolveDir }) =>
+      kind === "dynamic-import" ? { namespace: "later", path: relative(at(""), join(resolveDir, path)) } : undefined,
+    );
+    build.onLoad({ namespace: "later", filter: /./ }, ({ path }) => ({
+      contents: `${importOfMain} export * from ${JSON.stringify(`./${path}`)};`,
+      resolveDir: at(""),
     }));
   },
 };

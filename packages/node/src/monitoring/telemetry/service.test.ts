@@ -59,6 +59,7 @@ function member(name: "x" | "y", replies: readonly Reply[]): TelemetryService {
     store: { world },
     names: () => replies.map((reply) => reply.name),
     newest: (names) => Promise.resolve(replies.filter((reply) => names.includes(reply.name))),
+    ask: () => Promise.resolve([]),
     http: { ask, close: () => undefined },
     others: () => [name === "x" ? "y" : "x"],
     clock: () => t0 + 20_000,

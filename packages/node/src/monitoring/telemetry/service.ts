@@ -4,19 +4,30 @@
  */
 import { join } from "node:path";
 import { agents } from "@aether/core/internal/cluster/agent/state";
+import { noService } from "@aether/core/internal/delivery/application/service-rules";
+import { visibleService } from "@aether/core/internal/delivery/application/state";
 import { reject, type Rejection } from "@aether/core/internal/kernel/command";
+import type { Identity } from "@aether/core/internal/kernel/event";
 import { fillPath } from "@aether/core/internal/kernel/route";
 import { keptMeasureNames, roundMs, type SampleRound } from "@aether/core/internal/monitoring/telemetry/measures";
-import { telemetryRoutes, type Series } from "@aether/core/internal/monitoring/telemetry/routes";
+import {
+  telemetryRoutes,
+  trafficColumns,
+  type Series,
+  type TrafficSeries,
+} from "@aether/core/internal/monitoring/telemetry/routes";
 import type { EventStore } from "@aether/store/internal/types";
 import type { PeerHttp } from "../../cluster/member/peer-http.ts";
 import type { Log } from "../../base/process/log.ts";
 import { growthLeft } from "../../base/process/spare-disk.ts";
-import { handle, handleRaw, type Handler } from "../../cluster/server/handler.ts";
+import { trafficReader } from "../../delivery/routing/read-traffic.ts";
+import { handle, handleRaw, provide, type Handler } from "../../cluster/server/handler.ts";
 import { Collector, type CollectorPorts } from "./collector.ts";
 import { History } from "./history.ts";
+import { TrafficHistory } from "./traffic-history.ts";
+import { usageSeriesHandlers, type UsageParts } from "./usage-handlers.ts";
 
-export interface TelemetryParts extends Pick<CollectorPorts, "names" | "newest"> {
+export interface TelemetryParts extends Pick<CollectorPorts, "names" | "newest">, Pick<UsageParts, "ask"> {
   readonly dataDir: string;
   readonly store: Pick<EventStore, "world">;
   /** It is closed with the service. */
@@ -45,6 +56,7 @@ export class TelemetryService {
   readonly feed: Collector;
   readonly #p: TelemetryParts;
   readonly #history: History;
+  readonly #traffic: TrafficHistory;
   #timer: NodeJS.Timeout | undefined;
   /** Null while nothing is being written. */
   #writing: Promise<void> | null;
@@ -62,6 +74,7 @@ export class TelemetryService {
       askOthers: () => this.#askOthers(telemetryRoutes.routes.samples.path, askMs.samples),
     });
     this.#history = new History(join(p.dataDir, "telemetry"), { growthLeft, onFault: (error) => this.#warn(error) });
+    this.#traffic = new TrafficHistory(p.store.world, trafficReader(p.store.world, p.ask));
     this.#reading = this.#writing = this.#write(this.#history.open());
     this.feed.onRound((round) => this.#record(round));
     this.#schedule();
@@ -82,7 +95,23 @@ export class TelemetryService {
     // The last step may be waiting for its round.
     if (query.own === "true" || !own.cpu.slice(0, -1).includes(null)) return own;
     const path = `${fillPath(telemetryRoutes.routes.series.path, () => encodeURIComponent(name))}?own=true&from=${from}&to=${to}`;
-    return ((await this.#askOthers(path, askMs.series)) as readonly (Series | null)[]).reduce(filledFrom, own);
+    return ((await this.#askOthers(path, askMs.series)) as readonly (Series | null)[]).reduce(filledFrom(keptMeasureNames), own);
+  }
+
+  /** A member that has restarted has the time before from the others. */
+  async traffic(name: string, { lastMs = 3_600_000, own }: SeriesQuery, caller: Identity): Promise<TrafficSeries | Rejection> {
+    const { world } = this.#p.store;
+    if (visibleService(world, caller, name) === undefined) return noService(world, caller, name);
+    const series = this.#traffic.series(name, this.#p.clock(), lastMs);
+    if (own === "true" || !series.requests.slice(0, -1).includes(null)) return series;
+    const path = `${fillPath(telemetryRoutes.routes.traffic.path, () => encodeURIComponent(name))}?own=true&lastMs=${lastMs}`;
+    const others = (await this.#askOthers(path, askMs.series)) as readonly (TrafficSeries | null)[];
+    return others.reduce(filledFrom(trafficColumns), series);
+  }
+
+  get usage(): UsageParts {
+    const { store, ask, clock } = this.#p;
+    return { world: store.world, ask, latest: this.feed.latest, now: clock() };
   }
 
   async stop(): Promise<void> {
@@ -97,7 +126,7 @@ export class TelemetryService {
     const { clock, store } = this.#p;
     const run = async (): Promise<void> => {
       if (store.world.countBy(agents, "standing", "active") > 0)
-        await this.feed.round(clock()).catch((error: Error) => this.#warn(error));
+        await Promise.all([this.feed.round(clock()), this.#traffic.round(clock())]).catch((error: Error) => this.#warn(error));
       if (!this.#stopped) this.#schedule();
     };
     this.#timer = setTimeout(() => void run(), roundMs + roundOffsetMs - (clock() % roundMs)).unref();
@@ -130,17 +159,19 @@ export class TelemetryService {
 }
 
 /** Fills the gaps of `own` with another member's values. */
-function filledFrom(own: Series, other: Series | null): Series {
-  if (other?.stepMs !== own.stepMs) return own;
-  const shift = ((own.times[0] ?? 0) - (other.times[0] ?? 0)) / own.stepMs;
-  const columns = keptMeasureNames.map(
-    (name) => [name, own[name].map((value, at) => value ?? other[name][at + shift] ?? null)] as const,
-  );
-  return { ...own, ...Object.fromEntries(columns) };
-}
+const filledFrom =
+  <Name extends string>(names: readonly Name[]) =>
+  <S extends Pick<Series, "stepMs" | "times"> & Record<Name, Series["cpu"]>>(own: S, other: S | null): S => {
+    if (other?.stepMs !== own.stepMs) return own;
+    const shift = ((own.times[0] ?? 0) - (other.times[0] ?? 0)) / own.stepMs;
+    const columns = names.map((name) => [name, own[name].map((value, at) => value ?? other[name][at + shift] ?? null)] as const);
+    return { ...own, ...Object.fromEntries(columns) };
+  };
 
 export const telemetryHandlers: readonly Handler<TelemetryService>[] = [
   handle(telemetryRoutes.routes.series, (telemetry, { params, query }) => telemetry.series(params.name, query)),
+  handle(telemetryRoutes.routes.traffic, (telemetry, { params, query, caller }) => telemetry.traffic(params.name, query, caller)),
+  ...provide(usageSeriesHandlers, (telemetry: TelemetryService) => telemetry.usage),
   handleRaw(telemetryRoutes.routes.samples, async ({ feed }, { res }) => {
     res.setHeader("content-type", "application/json").end(JSON.stringify(await feed.own()));
   }),

@@ -4,7 +4,8 @@ import { join } from "node:path";
 import { setImmediate as nextTurn, setTimeout as sleep } from "node:timers/promises";
 import type { Amounts, Offer } from "@aether/core/internal/workloads/bid/protocol";
 import type { CpuAnswer } from "@aether/core/internal/delivery/scaling/cpu-topic";
-import type { InstanceUsage } from "@aether/core/internal/workloads/scheduler/usage-topic";
+import { RecentSeries, type Column } from "@aether/core/internal/kernel/recent-series";
+import type { InstanceUsage, UsageSeriesQuestion } from "@aether/core/internal/workloads/scheduler/usage-topic";
 import { isShared } from "@aether/core/internal/workloads/spec/storage";
 import { runToEnd } from "../../../host/run-to-end.ts";
 import type { View } from "../../ports.ts";
@@ -35,6 +36,8 @@ export class Meter {
   #folderBytes = new Map<string, number>();
   /** The folder sizes that `usageOf` shows, measured only while somebody asks. `dueAt` is Infinity while `du` runs. */
   #shown = { bytes: new Map<string, number>(), dueAt: 0, measured: Promise.resolve() };
+  /** The CPU and memory of each task. It outlasts the task's runs, so that it shows what led to a crash. */
+  readonly #series = new Map<string, RecentSeries>();
 
   constructor(dataDir: string, launcher: Launcher) {
     this.#dataDir = dataDir;
@@ -51,10 +54,17 @@ export class Meter {
     for (const { task, cpuMs, memoryBytes } of this.#usesOf(tasks)) {
       const cpuMillis = (1_000 * Math.max(0, cpuMs - (this.#latest.cpuMs.get(task.id) ?? 0))) / (now.at - this.#latest.at);
       now.cpuMs.set(task.id, cpuMs);
+      // Without an earlier sample of the same run, the counter holds the time of more than this interval.
+      const isSameRun = (this.#latest.cpuMs.get(task.id) ?? Infinity) <= cpuMs;
+      if (!this.#series.has(task.id)) this.#series.set(task.id, new RecentSeries(2));
+      if (this.#isMeasurable(task))
+        this.#series.get(task.id)!.add(this.#latest.at, now.at, [isSameRun ? cpuMillis : null, memoryBytes]);
       ours.cpuMillis += Math.min(cpuMillis, task.reservation.cpuMillis);
       ours.memoryBytes += Math.min(memoryBytes, task.reservation.memoryBytes);
       await nextTurn();
     }
+    const ids = new Set(tasks.map(({ id }) => id));
+    for (const id of this.#series.keys()) if (!ids.has(id)) this.#series.delete(id);
     for (const [folder, reserved] of this.#reservedFolders(tasks, view))
       ours.diskBytes += Math.min(reserved, this.#folderBytes.get(folder) ?? 0);
     this.supplies = {
@@ -83,15 +93,22 @@ export class Meter {
     const usages = Array.from(this.#usesOf(tasks), ({ task, cpuMs, memoryBytes }) => {
       const [own, ...volumes] = listMeteredFolders(task).map((folder) => this.#shown.bytes.get(folder));
       const diskBytes = own === undefined ? null : volumes.reduce((sum: number, bytes = 0) => sum + bytes, own);
-      // A container's processes are no children of podman, so without a cgroup only podman would be counted.
-      if (task.template.kind === "container" && this.#launcher.locate(task).cgroups.length === 0)
-        return [task.id, { cpuMillis: null, memoryBytes: null, diskBytes }] as const;
+      if (!this.#isMeasurable(task)) return [task.id, { cpuMillis: null, memoryBytes: null, diskBytes }] as const;
       // Measure from the older sample if possible. One with a higher counter than now belongs to an earlier start of the task.
       const since = [this.#previous, this.#latest].find((sample) => (sample.cpuMs.get(task.id) ?? Infinity) <= cpuMs);
       const cpuMillis = since && (1_000 * (cpuMs - (since.cpuMs.get(task.id) ?? 0))) / (performance.now() - since.at);
       return [task.id, { cpuMillis: cpuMillis === undefined ? null : Math.round(cpuMillis), memoryBytes, diskBytes }] as const;
     });
     return Object.fromEntries(usages);
+  }
+
+  seriesOf({ placements, lastMs }: UsageSeriesQuestion): Readonly<Record<string, readonly Column[]>> {
+    return Object.fromEntries(placements.map((id) => [id, this.#series.get(id)?.read(performance.now(), lastMs) ?? []]));
+  }
+
+  /** A container's processes are no children of podman, so without a cgroup only podman would be counted. */
+  #isMeasurable(task: Task): boolean {
+    return task.template.kind !== "container" || this.#launcher.locate(task).cgroups.length > 0;
   }
 
   async #measureShown(tasks: readonly Task[]): Promise<void> {

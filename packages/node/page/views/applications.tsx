@@ -1,0 +1,213 @@
+/** The list of applications, and one with its services, traffic, jobs and releases. */
+import { apiPaths } from "@aether/core/internal/api/client-paths";
+import type { DeploymentSummary, ServiceShown } from "@aether/core/internal/delivery/application/shapes";
+import { useMemo } from "preact/hooks";
+import { call } from "../data/api.ts";
+import { isPast } from "../data/state.ts";
+import { useWorld } from "../data/use-read.ts";
+import type { View } from "../data/views.ts";
+import { Graph } from "../parts/application/graph.tsx";
+import { Jobs } from "../parts/application/jobs.tsx";
+import { Traffic } from "../parts/application/traffic.tsx";
+import { Addresses, ApplicationLink, serviceNouns, ServiceState, stateToRank, type ServiceList } from "../parts/applications.tsx";
+import { Callout, Card, Empty, Facts, Heading, Loaded, Status, ThingLink, Time } from "../parts/basics.tsx";
+import { Slot } from "../parts/slot.tsx";
+import { matching, Search, Table } from "../parts/table.tsx";
+import { FindingsAbout } from "../parts/verdict.tsx";
+import { groupApplications, type Application } from "../text/applications.ts";
+import { withQuery } from "../text/place.ts";
+import type { Hit } from "../text/search.ts";
+import { worstFirst } from "../text/tones.ts";
+import { cut, shareText } from "../text/words.ts";
+
+export const view: View = { List: Applications, One: OneApplication, search };
+
+async function search(): Promise<readonly Hit[]> {
+  const { services } = await call<ServiceList>(`${apiPaths.applications.list}?consistency=stale`);
+  return groupApplications(services).flatMap(({ name, state, addresses, services: own }) => {
+    const to = { view: "applications", id: name };
+    return [
+      { kind: "Application", name, to, state, detail: addresses.join(" ") },
+      ...own.map((service) => ({
+        kind: "Service",
+        name: service.name,
+        to,
+        state: service.state,
+        detail: `of ${name}`,
+        isRow: true,
+      })),
+    ];
+  });
+}
+
+const wordsOf = ({ name, state, tenant, addresses, services }: Application): readonly unknown[] => [
+  name,
+  state,
+  tenant,
+  ...addresses,
+  ...services.map((service) => service.name),
+];
+
+function Applications() {
+  const read = useWorld<ServiceList>(apiPaths.applications.list, serviceNouns);
+  const all = useMemo(() => groupApplications(read.value?.services ?? []), [read.value]);
+  return (
+    <>
+      <Heading title="Applications">
+        <Search label="Filter applications" />
+        <Slot name="applications.tools" of={{}} />
+      </Heading>
+      <div class="card">
+        <Loaded read={read}>
+          {() => (
+            <Table
+              label="Applications, the worst first"
+              rows={worstFirst(matching(all, wordsOf), stateToRank)}
+              keyOf={({ name }) => name}
+              empty={
+                all.length === 0 ? <Empty command="aether deploy --help">No application is deployed. To learn how:</Empty> : null
+              }
+              columns={{
+                Application: ({ name }) => <ApplicationLink name={name} />,
+                State: ({ state }) => <ServiceState of={state} />,
+                Address: (one) => <Addresses of={one} max={2} />,
+                Ready: ({ ready, total }) => `${ready} of ${total}`,
+                Services: ({ services }) => cut(services.map(({ name }) => name).join(", "), 60),
+                Version: ({ versions }) => cut(versions.join(", "), 40),
+                Tenant: ({ tenant }) => tenant,
+              }}
+            />
+          )}
+        </Loaded>
+      </div>
+    </>
+  );
+}
+
+function OneApplication({ id }: { readonly id: string }) {
+  const read = useWorld<ServiceList>(withQuery(apiPaths.applications.list, { application: id }), serviceNouns);
+  // A member of 0.5.0 ignores the filter.
+  const application = groupApplications(read.value?.services ?? []).find(({ name }) => name === id);
+  return (
+    <>
+      <Heading title={id} status={application && <ServiceState of={application.state} />}>
+        {application && <Slot name="application.tools" of={{ name: id, services: application.services }} />}
+      </Heading>
+      <Loaded read={read}>
+        {() => (application ? <Details application={application} /> : <Empty>There is no application {id}.</Empty>)}
+      </Loaded>
+    </>
+  );
+}
+
+function Details({ application }: { readonly application: Application }) {
+  const { name, services, versions, ready, total, tenant } = application;
+  const [jobs, routed] = [services[0]?.jobs ?? [], services.filter(({ routes }) => routes.length > 0)];
+  const things = [
+    ...services.flatMap((service) => [
+      ...["app-service", "routing"].map((noun) => `${noun}/${service.name}`),
+      `deployment/${service.deployment?.id}`,
+      ...service.sides.map(({ workload }) => `workload/${workload}`),
+    ]),
+    ...jobs.map((job) => `workload/${job.name}`),
+  ];
+  return (
+    <>
+      <FindingsAbout things={things} />
+      {services.map(
+        (service) =>
+          service.state === "degraded" && <Callout key={service.name} tone="warn" text={`${service.name}: ${service.trouble}`} />,
+      )}
+      <div class="card">
+        <Facts
+          of={{
+            Address: <Addresses of={application} max={10} />,
+            Ready: `${ready} of ${total}`,
+            Version: versions.join(", "),
+            Stage: services[0]?.stage,
+            Tenant: tenant,
+          }}
+        />
+      </div>
+      {routed.length > 0 && !isPast() && <Traffic services={routed.map((service) => service.name)} />}
+      <div class="columns">
+        <div>
+          <Services services={services} />
+          {jobs.length > 0 && <Jobs jobs={jobs} />}
+        </div>
+        <Graph application={application} />
+      </div>
+      <Slot name="application.cards" of={{ name, services }} />
+      <Releases application={application} />
+    </>
+  );
+}
+
+const Services = ({ services }: { readonly services: readonly ServiceShown[] }) => (
+  <Card title="Services">
+    <Table
+      label="Services"
+      rows={services}
+      keyOf={({ name }) => name}
+      columns={{
+        Service: ({ name, sides: [first] }) =>
+          first ? <ThingLink thing={`workload/${first.workload}`}>{name}</ThingLink> : name,
+        State: ({ state, deployment }) =>
+          state === "deploying" && deployment !== null ? (
+            <ThingLink thing={`deployment/${deployment.id}`}>
+              <ServiceState of={state} />
+            </ThingLink>
+          ) : (
+            <ServiceState of={state} />
+          ),
+        Ready: ({ ready, total }) => `${ready} of ${total}`,
+        Release: ({ sides }) =>
+          sides.map(({ workload, release, share }) => (
+            <div key={release}>
+              <ThingLink thing={`workload/${workload}`}>r{release}</ThingLink>
+              {sides.length > 1 && <span class="quiet"> {shareText(share)}</span>}
+            </div>
+          )),
+        Actions: (service) => (
+          <div class="tools">
+            <Slot name="service.tools" of={{ service }} />
+          </div>
+        ),
+      }}
+    />
+  </Card>
+);
+
+function Releases({ application: { name, services } }: { readonly application: Application }) {
+  const path = withQuery(apiPaths.deployments.list, { application: name });
+  const read = useWorld<{ readonly deployments: readonly DeploymentSummary[] }>(path, ["deployment"]);
+  const isStable = ({ service, release }: DeploymentSummary): boolean =>
+    services.some((one) => one.name === service && one.release === release);
+  return (
+    <Card title="Releases">
+      <Loaded read={read}>
+        {({ deployments }) => (
+          <Table
+            label="Releases, the newest first"
+            rows={deployments.filter(({ application }) => application === name).toSorted((a, b) => b.requestedAt - a.requestedAt)}
+            pageRows={10}
+            keyOf={({ id }) => id}
+            empty={<Empty>No deployment of it is on record.</Empty>}
+            columns={{
+              Deployment: (one) => [
+                <ThingLink thing={`deployment/${one.id}`} />,
+                isStable(one) && <span class="count">stable</span>,
+              ],
+              State: ({ state }) => <Status of={state} />,
+              Version: ({ version }) => version,
+              Strategy: ({ strategy }) => strategy,
+              Requested: ({ requestedAt }) => <Time at={requestedAt} />,
+              By: ({ by }) => by,
+              Reason: ({ reason }) => reason,
+            }}
+          />
+        )}
+      </Loaded>
+    </Card>
+  );
+}

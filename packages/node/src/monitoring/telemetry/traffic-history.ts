@@ -1,0 +1,94 @@
+/** The requests, errors and latency of each service at the entrances, over the last day. Every member keeps its own, in memory. */
+import { routings } from "@aether/core/internal/delivery/routing/state";
+import {
+  addTraffic,
+  latencyBoundsMs,
+  latencyQuantileMs,
+  noTraffic,
+  TrafficMeter,
+  type ReadTraffic,
+  type Traffic,
+} from "@aether/core/internal/delivery/routing/traffic";
+import { RecentSeries, recentTimes } from "@aether/core/internal/kernel/recent-series";
+import type { World } from "@aether/core/internal/kernel/world";
+import { trafficColumns, type TrafficSeries } from "@aether/core/internal/monitoring/telemetry/routes";
+import { readTurns } from "@aether/store/internal/turns";
+
+/** With the most routings that a cluster can have, each is read in every fourth round. */
+const routingsPerRound = 250;
+
+interface Kept {
+  /** Tells the routing from an earlier one of its name, which may have been another tenant's. */
+  readonly created: number;
+  readonly meter: TrafficMeter;
+  readonly series: RecentSeries;
+  /** When each entrance was last read. */
+  readonly readAt: Map<string, number>;
+}
+
+export class TrafficHistory {
+  readonly #world: World;
+  readonly #read: ReadTraffic;
+  readonly #kept = new Map<string, Kept>();
+  /** The routings that have not been read in this pass over all of them. */
+  #waiting: string[] = [];
+
+  constructor(world: World, read: ReadTraffic) {
+    this.#world = world;
+    this.#read = read;
+  }
+
+  async round(at: number): Promise<void> {
+    if (this.#waiting.length === 0) await readTurns.run(this.#beginPass());
+    const names = this.#waiting.splice(0, routingsPerRound);
+    const readings = await this.#read(names);
+    for (const name of names) {
+      if (readTurns.due) await readTurns.next();
+      const kept = this.#kept.get(name);
+      if (kept === undefined) continue;
+      // Each entrance has its own rate, so that what one has counted while it did not answer makes no peak.
+      let [perSecond, since] = [noTraffic, -Infinity];
+      for (const reading of readings) {
+        const [before, sides] = [kept.readAt.get(reading.entrance) ?? at, kept.meter.advance([reading])];
+        kept.readAt.set(reading.entrance, at);
+        if (before >= at) continue;
+        for (const side of sides.values()) perSecond = addTraffic(perSecond, side, 1_000 / (at - before));
+        since = Math.max(since, before);
+      }
+      if (since > -Infinity) kept.series.add(since, at, figuresOf(perSecond));
+    }
+  }
+
+  series(service: string, now: number, lastMs: number): TrafficSeries {
+    const [kept, { stepMs, times }] = [this.#kept.get(service), recentTimes(now, lastMs)];
+    const isCurrent = kept !== undefined && kept.created === this.#world.get(routings, service)?.row.created;
+    const columns = isCurrent ? kept.series.read(now, lastMs) : [];
+    const named = trafficColumns.map((name, at) => [name, columns[at] ?? times.map(() => null)]);
+    return { service, stepMs, times, ...Object.fromEntries(named) } as TrafficSeries;
+  }
+
+  *#beginPass(): Generator<void, void, undefined> {
+    for (const name of new Set([...this.#kept.keys(), ...Array.from(this.#world.all(routings), ({ id }) => id)])) {
+      const row = this.#world.get(routings, name)?.row;
+      if (row === undefined || row.routing.routes.length === 0) this.#kept.delete(name);
+      else if (this.#kept.get(name)?.created !== row.created)
+        this.#kept.set(name, {
+          created: row.created,
+          meter: new TrafficMeter(name),
+          series: new RecentSeries(trafficColumns.length),
+          readAt: new Map(),
+        });
+      yield;
+    }
+    this.#waiting = [...this.#kept.keys()];
+  }
+}
+
+/** In the order of `trafficColumns`. */
+function figuresOf(perSecond: Traffic): readonly (number | null)[] {
+  const quantile = (share: number): number | null => {
+    const ms = latencyQuantileMs(perSecond, share);
+    return ms === Infinity ? latencyBoundsMs.at(-1)! : ms;
+  };
+  return [perSecond.requests, perSecond.errors, quantile(0.5), quantile(0.95)];
+}
