@@ -111,7 +111,9 @@ function TopBar({ isMenuOpen, onMenu }: { readonly isMenuOpen: boolean; readonly
       </button>
       <div class="tools">
         {!isPast() && <Status of={connection} tone={tone} children={connection} />}
-        {(isPast() || may(apiPaths.overview.moments)) && <button onClick={() => adjust({ at: isPast() ? null : index })}>{isPast() ? "Back to now" : "Look back"}</button>}
+        {(isPast() || may(apiPaths.overview.moments)) && (
+          <button onClick={() => adjust({ at: isPast() ? null : index })}>{isPast() ? "Back to now" : "Look back"}</button>
+        )}
         <span class="quiet person">{role === "viewer" ? `${name} (viewer)` : name}</span>
         <button class="plain" onClick={() => void signOut()}>
           Sign out

@@ -36,7 +36,10 @@ export function Overview() {
     <>
       <VerdictBand />
       {reasons.length + waiting.length > 0 && (
-        <Card title={isPast() ? "What was wrong" : "What to do"} tools={isOffered("alerts") && <a href={href({ view: "alerts" })}>All alerts</a>}>
+        <Card
+          title={isPast() ? "What was wrong" : "What to do"}
+          tools={isOffered("alerts") && <a href={href({ view: "alerts" })}>All alerts</a>}
+        >
           <ul class="lines findings">
             {reasons.map((reason) => (
               <FindingLine key={`${reason.rule}:${thingOf(reason)}`} of={reason}>

@@ -30,7 +30,11 @@ const restMs = 500;
 
 /** Rows of the world at the moment that is shown. The stream's member has applied what it announced, so no quorum is asked. */
 export const useWorld = <T>(path: string | null, nouns: readonly string[], maxAgeMs = Infinity, restFactor = 1): Read<T> =>
-  useRead<T>(path && withQuery(path, isPast() ? { at: shown().index } : { consistency: "stale" }), { nouns, maxAgeMs, restFactor });
+  useRead<T>(path && withQuery(path, isPast() ? { at: shown().index } : { consistency: "stale" }), {
+    nouns,
+    maxAgeMs,
+    restFactor,
+  });
 
 export function useRead<T>(
   path: string | null,

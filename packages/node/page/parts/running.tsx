@@ -16,7 +16,12 @@ const [servicesMax, linesMax] = [300, 8];
 const restFactor = 4;
 
 export function Running() {
-  const read = useWorld<ServiceList>(withQuery(apiPaths.applications.list, { limit: servicesMax }), serviceNouns, Infinity, restFactor);
+  const read = useWorld<ServiceList>(
+    withQuery(apiPaths.applications.list, { limit: servicesMax }),
+    serviceNouns,
+    Infinity,
+    restFactor,
+  );
   const tools = [<Slot name="overview.tools" of={{}} />, <a href={href({ view: "applications" })}>All applications</a>];
   return (
     <Card title="Applications" tools={tools}>
