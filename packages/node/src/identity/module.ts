@@ -18,7 +18,7 @@ export const identityModule = defineModule({
     const lookUpSecret = (text: string) => secrets.lookUp(text, "login");
     const logins = new LoginService({ cluster, node, registry, store, gateway, tls, onRefused, lookUpSecret });
     return {
-      gives: { rotation, lookUpSecret },
+      gives: { rotation, lookUpSecret, logins },
       agentEndpoints: {
         onConfirmed: agentMoves(
           rotation,

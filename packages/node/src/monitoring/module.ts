@@ -2,6 +2,7 @@
 import { AgentService } from "../cluster/agent-sessions/service.ts";
 import { defineModule, type Daemon } from "../cluster/module-contract.ts";
 import type { ClusterServices } from "../cluster/module.ts";
+import type { LoginService } from "../identity/login/service.ts";
 import { PeerObserver } from "./alerts/peer-observer.ts";
 import { alertControllers } from "./alerts/service.ts";
 import { verdictHandlers } from "./alerts/verdict-handlers.ts";
@@ -16,6 +17,7 @@ interface Needs extends ClusterServices {
   readonly daemon: Daemon & MetricSources;
   readonly agents: AgentService;
   readonly secrets: MemberSecrets;
+  readonly logins: LoginService;
 }
 
 export const monitoringModule = defineModule({
@@ -23,7 +25,7 @@ export const monitoringModule = defineModule({
     const { daemon: d, gateway, agents, secrets, log } = s;
     const observer = new PeerObserver(s.node, s.store);
     s.onRound((statuses) => observer.heard([s.ownStatus(), ...statuses]));
-    const watching = startWatching(d, s.member, gateway, agents, observer);
+    const watching = startWatching(d, s.member, gateway, agents, observer, s.logins);
     const metrics = new MetricsService({ ...d.configuration, secrets, log, read: () => memberMetrics(d) });
     const alerts = alertControllers({
       ...d.configuration,

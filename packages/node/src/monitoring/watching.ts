@@ -11,7 +11,9 @@ import { clientTls } from "../base/pki/tls.ts";
 import type { RunningMember } from "../cluster/member/member.ts";
 import { makePeerHttp } from "../cluster/member/peer-http.ts";
 import { overviewHandlers } from "./overview/handlers.ts";
-import { LiveOverview } from "./overview/live.ts";
+import { LiveOverview, type LiveParts } from "./overview/live.ts";
+import { TenantOverviews } from "./overview/tenant-overviews.ts";
+import type { LoginService } from "../identity/login/service.ts";
 import { alsoInThePast } from "./history/handlers.ts";
 import { Past } from "./history/past.ts";
 import { declaredHandlers, type WorldParts } from "../cluster/server/declared-handlers.ts";
@@ -23,6 +25,7 @@ import type { Daemon } from "../cluster/module-contract.ts";
 export interface Watching {
   readonly telemetry: TelemetryService;
   readonly overview: LiveOverview;
+  readonly tenantOverviews: TenantOverviews;
   readonly past: Past;
   readonly dashboard: DashboardService;
   stop(): Promise<void>;
@@ -36,6 +39,7 @@ export function startWatching(
   gateway: Gateway,
   agents: AgentService,
   observer: PeerObserver,
+  logins: LoginService,
 ): Watching {
   const { cluster, node, dataDir, listen, advertise } = d.configuration;
   const shared = { store, registry, log: d.log, clock: d.clock.now };
@@ -51,11 +55,12 @@ export function startWatching(
         id === member ? [] : (d.dialAddressOf(store, id) ?? []),
       ),
   });
-  const overview = new LiveOverview({
+  const liveParts: LiveParts = {
     ...shared,
     sight: () => observer.now(),
     onError: (error) => d.log.warn("overview-failed", { why: String(error) }),
-  });
+  };
+  const [overview, tenantOverviews] = [new LiveOverview(liveParts), new TenantOverviews(liveParts)];
   const past = new Past({
     ...shared,
     dir: join(dataDir, "past"),
@@ -71,6 +76,7 @@ export function startWatching(
     advertise,
     tls: d.tls,
     files: pageFiles,
+    logins,
     refusalOf: (person) => d.revocations.refusalOf(person),
     onRefused: (what, identity, address) => d.refusals.note(what, identity, address),
     onRequest: (...request) => d.router?.onRequest(...request),
@@ -79,9 +85,10 @@ export function startWatching(
   const stop = async (): Promise<void> => {
     dashboard.stop();
     overview.stop();
+    tenantOverviews.stop();
     await Promise.all([telemetry.stop(), past.stop()]);
   };
-  return { telemetry, overview, past, dashboard, stop };
+  return { telemetry, overview, tenantOverviews, past, dashboard, stop };
 }
 
 /** The declared routes are among them, because they can be asked about the past. */

@@ -63,6 +63,7 @@ export const loginCommands: readonly CommandSpec[] = [
       { name: "groups-claim", kind: "text", placeholder: "CLAIM", about: "default groups; or a path, realm_access.roles" },
       texts("scope", "SCOPE", "besides openid (default email, profile, and groups if listed)"),
       { name: "lifetime", kind: "duration", placeholder: "TIME", about: "of a login, 5s to 12h (default 12h)" },
+      { name: "dashboard", kind: "switch", about: "people log in on the dashboard too; members keep its port open" },
       { name: "force", kind: "switch", about: "save it although a check fails" },
     ],
     outputs: tableAndJson,

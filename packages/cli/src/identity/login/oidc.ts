@@ -1,4 +1,5 @@
 /** `aether operator oidc set`, `show`, `check` and `remove`. */
+import { callbackPath, dashboardOriginOf } from "@aether/core/internal/identity/dashboard-login/protocol";
 import { roleText } from "@aether/core/internal/identity/login/group-roles";
 import { lifetimeMsMax, lifetimeMsMin } from "@aether/core/internal/identity/login/protocol";
 import { isSecureUrl, type Grant, type OidcProvider } from "@aether/core/internal/identity/login/provider";
@@ -23,8 +24,9 @@ import { certificatesOf, pinsOf } from "./pins.ts";
 export const set: Run = async (call, shell) => {
   let provider = await parseProvider(call);
   return withOidc(call, shell, async (connection) => {
-    // This comes before the first check, because an older member would not know the key `clientSecret`.
-    if (provider.clientSecret !== undefined) await requireClientSecrets(connection);
+    // This comes before the first check, because an older member would not know these keys.
+    if (provider.clientSecret !== undefined) await requireLevel6(connection, "--client-secret");
+    if (provider.dashboard === true) await requireLevel6(connection, "--dashboard");
     let { findings } = await checkProvider(connection, provider);
     // Entra ID refuses a login that asks for this scope, and sends the claim without it.
     if (call.texts("scope").length === 0 && findings.some(({ unlistedScopes }) => unlistedScopes?.includes("groups") === true)) {
@@ -41,7 +43,8 @@ export const set: Run = async (call, shell) => {
     const { index, answer } = await clientOf(connection.api).oidc.set(options);
     const command = await loginLine(connection);
     const ended = answer.ended === 0 ? "" : `ended ${counted(answer.ended, "login")} whose grant is gone\n`;
-    printResult(call, shell, { index, ...answer, findings, command }, `${ended}${handOut(command)}`);
+    const dashboard = dashboardAddresses(connection, provider);
+    printResult(call, shell, { index, ...answer, findings, command, dashboard }, `${ended}${handOut(command, dashboard)}`);
     return exit.done;
   });
 };
@@ -60,7 +63,8 @@ export const show: Run = (call, shell) =>
       ["lifetime", humanDuration(provider.lifetimeMs)],
       ...provider.grants.map((grant) => ["grant", `${roleText(grant)}=${grant.group}`]),
     ].map(([label = "", value = ""]) => `${label.padEnd(14)}${printable(value)}\n`);
-    printResult(call, shell, { provider, command }, `${facts.join("")}\n${handOut(command)}`);
+    const dashboard = dashboardAddresses(connection, provider);
+    printResult(call, shell, { provider, command, dashboard }, `${facts.join("")}\n${handOut(command, dashboard)}`);
     return exit.done;
   });
 
@@ -105,6 +109,7 @@ async function parseProvider(call: Invocation): Promise<OidcProvider> {
     groupsClaim: call.text("groups-claim") ?? "groups",
     grants,
     lifetimeMs,
+    ...(call.switched("dashboard") && { dashboard: true }),
   };
 }
 
@@ -128,10 +133,10 @@ async function readAuthorities(path: string): Promise<string> {
   throw usage(`${path} is no certificate in PEM`, "to convert one: openssl x509 -inform der -in FILE");
 }
 
-async function requireClientSecrets({ api }: Connection): Promise<void> {
+async function requireLevel6({ api }: Connection, flag: string): Promise<void> {
   const { featureLevel = 1 } = await clientOf(api).health.member();
   if (featureLevel < 6)
-    throw new Failure(exit.rejected, "--client-secret needs feature level 6", "see: aether cluster upgrade --help");
+    throw new Failure(exit.rejected, `${flag} needs feature level 6`, "see: aether cluster upgrade --help");
 }
 
 const savedProvider = async ({ api }: Connection): Promise<OidcProvider> => (await clientOf(api).oidc.get()).provider;
@@ -156,7 +161,15 @@ async function loginLine({ context }: Connection): Promise<string> {
   return ["aether login", ...addresses, ...pins].join(" ");
 }
 
-const handOut = (command: string): string => `people log in with this line, which holds no secret:\n\n  ${command}\n`;
+const dashboardAddresses = ({ context }: Connection, { dashboard }: OidcProvider): readonly string[] =>
+  dashboard === true ? context.endpoints.flatMap((address) => dashboardOriginOf(address) ?? []) : [];
+
+function handOut(command: string, addresses: readonly string[]): string {
+  const line = `people log in with this line, which holds no secret:\n\n  ${command}\n`;
+  if (addresses.length === 0) return line;
+  const list = addresses.map((address) => `  ${address}\n`).join("");
+  return `${line}\nor in a browser; the provider needs each address with ${callbackPath} as a redirect URI:\n\n${list}`;
+}
 
 const withOidc = (call: Invocation, shell: Shell, use: (connection: Connection) => Promise<number>): Promise<number> =>
   withFeature("logins", call, shell, use, 4);

@@ -51,7 +51,14 @@ export const run: Run = async (call, shell) => {
 
 /** Revokes the session on exit: the open page keeps sending its token to this port, which any local user could bind next. */
 async function endSession(call: Invocation, shell: Shell, id: string): Promise<void> {
-  const revoke = ({ api }: Connection) => clientOf(api).dashboard.revoke(id, { idempotencyKey: randomUUID() });
+  // Members before 0.6.0 have only the route for operators.
+  const revoke = ({ api }: Connection): Promise<unknown> =>
+    clientOf(api)
+      .dashboard.end(id, { idempotencyKey: randomUUID() })
+      .catch((error: unknown) => {
+        if (!(error instanceof Failure) || error.reason !== "not_found") throw error;
+        return clientOf(api).dashboard.revoke(id, { idempotencyKey: randomUUID() });
+      });
   const isEnded = withFeature("dashboards", call, shell, revoke, 5).then(
     () => true,
     (error: unknown) => error instanceof Failure && error.reason === "not_found",

@@ -1,12 +1,20 @@
 /** The rules of links and sessions. */
 import { reject } from "../../kernel/command.ts";
+import type { DomainEvent } from "../../kernel/event.ts";
+import { loginIdOf } from "../../kernel/person.ts";
+import { tenantOf } from "../../kernel/tenancy.ts";
+import type { Stored, World } from "../../kernel/world.ts";
+import { LoginsEnded } from "../login/events.ts";
+import { logins } from "../login/state.ts";
 import { actorRefusal } from "../../cluster/cluster/access.ts";
 import { CreateDashboardLink, EndDashboardSession, ExpireDashboardSession, OpenDashboardSession } from "./commands.ts";
 import { DashboardLinkCreated, DashboardSessionEnded, DashboardSessionOpened } from "./events.ts";
 import { linkMs } from "./protocol.ts";
-import { dashboards, isValid } from "./state.ts";
+import { dashboards, isValid, type DashboardRow } from "./state.ts";
 
 const rowsMax = 5_000;
+/** The rest is kept for the people of the whole cluster, so that tenants cannot lock them out. */
+const rowsForTenantsMax = 4_500;
 const ofPersonMax = 20;
 
 export const linkRefusal = reject(
@@ -16,7 +24,7 @@ export const linkRefusal = reject(
 );
 
 export const dashboardRules = [
-  CreateDashboardLink.decidedBy((world, { id, name, role, issue, notAfter, ttlMs, direct, hash }, { at }) => {
+  CreateDashboardLink.decidedBy((world, { id, name, role, issue, notAfter, ttlMs, direct, hash, ownLogin }, { at }) => {
     if (world.get(dashboards, id) !== undefined) return reject("conflict", `the id ${id} is taken`, "try again");
     // At a person's limit, their oldest unused link is displaced; without one, their oldest session.
     const own = world
@@ -25,11 +33,12 @@ export const dashboardRules = [
         ({ row: a }, { row: b }) => Number(a.state === "session") - Number(b.state === "session") || a.created - b.created,
       );
     const displaced = own.length < ofPersonMax ? [] : own.slice(0, 1);
-    if (world.count(dashboards) - displaced.length >= rowsMax)
-      return reject("too_many", `the dashboard has ${rowsMax} links and sessions`, "end some: aether dashboard session list");
+    const max = tenantOf({ name }) === undefined ? rowsMax : rowsForTenantsMax;
+    if (world.count(dashboards) - displaced.length >= max)
+      return reject("too_many", `the dashboard has ${max} links and sessions`, "end some: aether dashboard session list");
     const until = Math.min(at + linkMs, notAfter);
-    const ended = displaced.map((one) => DashboardSessionEnded.of(one.id, { name, why: "displaced" }));
-    const created = DashboardLinkCreated.of(id, { name, role, issue, notAfter, ttlMs, direct, hash, until });
+    const ended = displaced.flatMap((one) => endSession(world, one, "displaced"));
+    const created = DashboardLinkCreated.of(id, { name, role, issue, notAfter, ttlMs, direct, hash, until, ...(ownLogin && { ownLogin }) });
     return { events: [...ended, created], answer: { until } };
   }),
   OpenDashboardSession.decidedBy((world, { id, linkHash, hash, from }, { at }) => {
@@ -39,11 +48,11 @@ export const dashboardRules = [
     return { events: [DashboardSessionOpened.of(id, { name: link.row.name, from, until, hash })], answer: { until } };
   }),
   EndDashboardSession.decidedBy((world, { id }, context) => {
-    const name = world.get(dashboards, id)?.row.name;
-    if (name === undefined)
+    const stored = world.get(dashboards, id);
+    if (stored === undefined)
       return reject("not_found", `there is no dashboard session ${id}`, "aether dashboard session list lists them");
     const why = context.actor.role === "member" ? "signed-out" : "revoked";
-    return actorRefusal(world, context) ?? { events: [DashboardSessionEnded.of(id, { name, why })] };
+    return actorRefusal(world, context) ?? { events: endSession(world, stored, why) };
   }),
   ExpireDashboardSession.decidedBy((world, { id }, { at }) => {
     const row = world.get(dashboards, id)?.row;
@@ -52,3 +61,10 @@ export const dashboardRules = [
     };
   }),
 ];
+
+/** A login that was made for the session ends too: it would count among the few that an account may have. */
+function endSession(world: World, { id, row }: Stored<DashboardRow>, why: "signed-out" | "revoked" | "displaced"): DomainEvent[] {
+  const [ended, account] = [DashboardSessionEnded.of(id, { name: row.name, why }), loginIdOf(row.name) ?? ""];
+  const hasLogin = row.ownLogin === true && world.get(logins, account)?.row.sessions.some(({ issue }) => issue === row.issue) === true;
+  return hasLogin ? [ended, LoginsEnded.of(account, { issues: [row.issue], reason: "its dashboard session ended" })] : [ended];
+}

@@ -19,6 +19,8 @@ export const linkFields = {
   ttlMs: Ttl,
   direct: Schema.Boolean,
   hash: Hash,
+  /** The login `issue` was made in the browser for this session alone, and ends with it. Level 6. */
+  ownLogin: Schema.optionalKey(Schema.Literal(true)),
 };
 
 export const DashboardLinkCreated = defineEvent({

@@ -21,6 +21,23 @@ export const linkOf = (origin: string, code: string): string => `${origin}/#code
 /** POST `{code}` signs in, GET tells the session, DELETE signs out. */
 export const sessionPath = "/session";
 
+/** GET answers `{issuer}` if people may log in at a provider here. POST begins that, and answers a {@link LoginStart}. */
+export const loginStartPath = "/session/login";
+/** POST a {@link LoginProof} signs in. */
+export const loginEndPath = "/session/callback";
+/** The page to which the provider sends the browser back. */
+export const callbackPath = "/callback";
+
+/** The page keeps the last three, and goes to `url`. Members keep nothing, so any of them can end the login. */
+export type LoginStart = Readonly<Record<"url" | "issuer" | "state" | "verifier", string>>;
+
+export interface LoginProof {
+  readonly code: string;
+  readonly verifier: string;
+  /** Chooses among the person's grants. */
+  readonly tenant?: string | undefined;
+}
+
 /** A websocket offers this and `bearer.TOKEN` as its subprotocols, in this order. */
 export const socketProtocol = "aether";
 

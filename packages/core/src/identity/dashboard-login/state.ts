@@ -14,6 +14,7 @@ export interface DashboardRow {
   readonly notAfter: number;
   readonly ttlMs: number;
   readonly direct: boolean;
+  readonly ownLogin?: true;
   /** The hash of the link's secret; once the session is open, that of its token. */
   readonly hash: string;
   readonly until: number;
@@ -40,8 +41,9 @@ export function evolveDashboard(
 ): DashboardRow | undefined {
   switch (event.type) {
     case "DashboardLinkCreated": {
-      const { name, role, issue, notAfter, ttlMs, direct, hash, until } = event;
-      return { state: "link", name, role, issue, notAfter, ttlMs, direct, hash, until, created: index, from: null };
+      const { name, role, issue, notAfter, ttlMs, direct, hash, until, ownLogin } = event;
+      const terms = { name, role, issue, notAfter, ttlMs, direct, hash, until };
+      return { state: "link", ...terms, created: index, from: null, ...(ownLogin && { ownLogin }) };
     }
     case "DashboardSessionOpened":
       if (row?.state !== "link") throw new Error(`dashboard ${event.id} is no link`);

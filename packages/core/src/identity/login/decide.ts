@@ -21,8 +21,9 @@ export const oidcRules = [
   SetOidcProvider.decidedBy((world, { id, provider }, context) => {
     const refused = actorRefusal(world, context) ?? loginActorRefusal(context, "change the provider");
     if (refused !== null) return refused;
-    if (provider.clientSecret !== undefined && featureLevelOf(world) < 6)
-      return reject("feature_level", "a client secret needs feature level 6", "see: aether cluster upgrade --help");
+    const newer = provider.dashboard === true ? "a login on the dashboard" : provider.clientSecret && "a client secret";
+    if (newer !== undefined && featureLevelOf(world) < 6)
+      return reject("feature_level", `${newer} needs feature level 6`, "see: aether cluster upgrade --help");
     const missing = provider.grants.find(
       ({ tenant }) => tenant !== undefined && world.get(tenants, tenant) === undefined,
     )?.tenant;

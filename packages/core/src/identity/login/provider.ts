@@ -41,6 +41,8 @@ export const OidcProvider = Schema.Struct({
   /** The first one that fits counts. */
   grants: listOf(Grant, 256).check(Schema.isMinLength(1, { expected: "at least one grant" })),
   lifetimeMs: between(lifetimeMsMin, lifetimeMsMax),
+  /** People may log in on the dashboard's page, whose port every member then keeps open. From feature level 6 on. */
+  dashboard: Schema.optionalKey(Schema.Literal(true)),
 }).annotate({ identifier: "OidcProvider" });
 export type OidcProvider = typeof OidcProvider.Type;
 

@@ -63,17 +63,24 @@ export function evaluateHealth(world: World, index: number, observation?: Member
       observedReason(world, memberDown, { noun: members.name, id }, downFinding(id, cluster?.provider ?? "local", quorum.holds)),
     ),
     ...(margin === null ? [] : observedReason(world, quorumMargin, { noun: clusters.name, id: name }, margin)),
-    ...[...Map.groupBy(audible, ({ rule }) => rule).values()].flatMap(summariseAlerts),
+    ...reasonsOfAlerts(audible),
   ];
+  const alerts = countAlerts(firing);
+  const notes = [...signingNotes(world), ...oldAgentNotes(world)];
+  const member = observation?.member ?? null;
+  return withStatus({ index, cluster: name, member, leader, quorum, reasons, alerts, ...(notes.length > 0 && { notes }) });
+}
+
+export const reasonsOfAlerts = (audible: readonly AlertShown[]): readonly Reason[] =>
+  [...Map.groupBy(audible, ({ rule }) => rule).values()].flatMap(summariseAlerts);
+
+export function countAlerts(firing: readonly AlertShown[]): Verdict["alerts"] {
   const count = (pick: (alert: AlertShown) => boolean) => firing.filter(pick).reduce((sum, alert) => sum + alert.count, 0);
-  const alerts = {
+  return {
     critical: count(({ silenced, severity }) => !silenced && severity === "critical"),
     warning: count(({ silenced, severity }) => !silenced && severity === "warning"),
     silenced: count(({ silenced }) => silenced),
   };
-  const notes = [...signingNotes(world), ...oldAgentNotes(world)];
-  const member = observation?.member ?? null;
-  return withStatus({ index, cluster: name, member, leader, quorum, reasons, alerts, ...(notes.length > 0 && { notes }) });
 }
 
 function signingNotes(world: World): readonly string[] {

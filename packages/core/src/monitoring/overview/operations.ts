@@ -20,7 +20,7 @@ import { restorations } from "../../cluster/restoration/state.ts";
 import { rotations } from "../../identity/rotation/state.ts";
 import { isRunning } from "../../identity/rotation/transitions.ts";
 import { upgrades } from "../../cluster/upgrade/state.ts";
-import type { Operation } from "./shapes.ts";
+import type { Operation, OverviewParts } from "./shapes.ts";
 
 type Line = Pick<Operation, "state" | "text"> & Partial<Pick<Operation, "since" | "progress" | "command">>;
 type Source = (world: World, id: string) => Operation | null;
@@ -149,5 +149,15 @@ export const operationInputs: Readonly<Record<string, readonly string[]>> = {
   [operations.name]: [targets.name],
   [machines.name]: [enrollmentRules, fixedNodes, nodeClasses, diskPolicies, installProfiles, networks].map(({ name }) => name),
 };
+
+const operationsMax = 200;
+
+/** Those that wait for a person first, then the oldest. */
+export function listOperations(all: Iterable<Operation>): Pick<OverviewParts, "operations" | "operationsOmitted"> {
+  const sorted = [...all].toSorted(
+    (a, b) => Number(a.command === null) - Number(b.command === null) || a.since - b.since || (a.thing < b.thing ? -1 : 1),
+  );
+  return { operations: sorted.slice(0, operationsMax), operationsOmitted: Math.max(0, sorted.length - operationsMax) };
+}
 
 const draining = (node: string, reason: string): string => `${node} is draining${reason === "" ? "" : `: ${reason}`}`;

@@ -9,7 +9,7 @@ import { byName, type World } from "../../kernel/world.ts";
 import { joinedMembers, members } from "../../cluster/member/state.ts";
 import { poolOf, pools } from "../../workloads/pool/state.ts";
 import { showNode, type NodeAnswer } from "../../maintenance/nodes/node.ts";
-import { operationInputs, operationSources } from "./operations.ts";
+import { listOperations, operationInputs, operationSources } from "./operations.ts";
 import type { NodeHealth, NodeLine, Operation, OverviewParts } from "./shapes.ts";
 
 /** The member that shows the overview, and the log index that it shows. */
@@ -23,9 +23,10 @@ export interface Viewpoint {
 export interface NodeChanges {
   readonly nodes: NodeLine[];
   readonly removedNodes: string[];
+  /** For a tenant: none of the changed things is theirs. */
+  readonly isOthersOnly?: boolean;
 }
 
-const operationsMax = 200;
 const nodeNouns: ReadonlySet<string> = new Set([members.name, agents.name, fences.name]);
 
 export class OverviewBuilder {
@@ -88,9 +89,6 @@ export class OverviewBuilder {
   parts({ member, index, sight }: Viewpoint): OverviewParts {
     const cluster = theCluster(this.#world)?.row;
     const verdict = evaluateHealth(this.#world, index, sight);
-    const operations = [...this.#operations.values()].toSorted(
-      (a, b) => Number(a.command === null) - Number(b.command === null) || a.since - b.since || (a.thing < b.thing ? -1 : 1),
-    );
     const { name = "", provider = "", size = 0, featureLevel = 0 } = cluster ?? {};
     return {
       cluster: { name, provider, size, featureLevel },
@@ -100,8 +98,7 @@ export class OverviewBuilder {
         voter: row.duty !== "joining",
         heard: sight === undefined ? null : !sight.unheard.includes(row.name),
       })),
-      operations: operations.slice(0, operationsMax),
-      operationsOmitted: Math.max(0, operations.length - operationsMax),
+      ...listOperations(this.#operations.values()),
       verdict,
     };
   }
@@ -139,7 +136,7 @@ export class OverviewBuilder {
   }
 }
 
-function splitThing(thing: string): readonly [noun: string, id: string] {
+export function splitThing(thing: string): readonly [noun: string, id: string] {
   const slash = thing.indexOf("/");
   return [thing.slice(0, slash), thing.slice(slash + 1)];
 }

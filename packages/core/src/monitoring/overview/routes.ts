@@ -13,8 +13,9 @@ export const overviewRoutes = routeGroup("overview", "The fleet at a glance, now
     method: "GET",
     path: "/v1/overview",
     roles: readers,
+    tenants: "own",
     summary: "The verdict, all nodes, running operations and the newest entries",
-    description: "With `at`, as it was after that entry.",
+    description: "With `at`, as it was after that entry. A tenant's people get only what is theirs, and no nodes or members.",
     raw: "application/json",
     query: { at: whole },
     success: Overview,
@@ -23,6 +24,7 @@ export const overviewRoutes = routeGroup("overview", "The fleet at a glance, now
     method: "GET",
     path: "/v1/overview/stream",
     roles: readers,
+    tenants: "own",
     summary: "The overview, then its changes, one a line",
     description:
       '{"t": "overview", …} replaces all that the reader knows; {"t": "changes", …} has what differs, and comes at least every 2 s. ' +
@@ -44,6 +46,7 @@ export const overviewRoutes = routeGroup("overview", "The fleet at a glance, now
     method: "GET",
     path: "/v1/events/search",
     roles: readers,
+    tenants: "own",
     summary: "Search the log, newest first",
     description:
       "All filters must match. `q`: words in the event, actor or cause, in any letter case. `for`: things (node/n2), separated by commas; " +

@@ -25,7 +25,7 @@ describe("role × route", () => {
     for (const route of allRoutes) {
       const may = `${route.method} ${route.path}: ${route.roles.join(" ")}`;
       expect(may).not.toMatch(
-        /^(PUT|POST|DELETE) (?!\/v1\/(?:certificate\/renew|rotation\/certificate|logout|dashboard\/links|objects\/plan):).*: .*viewer/,
+        /^(PUT|POST|DELETE) (?!\/v1\/(?:certificate\/renew|rotation\/certificate|logout|dashboard\/(?:links|sessions\/\{id\}\/end)|objects\/plan):).*: .*viewer/,
       );
       expect(may).not.toMatch(/^GET \/v1\/(?!health\/).*: .*agent/);
       expect(may).not.toMatch(/ \/v1\/peer\/.*: .*(operator|viewer|agent)/);
@@ -54,9 +54,9 @@ describe("role × route", () => {
         "tenants: list get; workloads: list usage get volumes volume; " +
         "volumeBackups: list get jobs job; services: list get; secrets: list get; logins: logout; " +
         "entrances: list; routings: list; tls: list; " +
-        "applications: list get; scaling: get model; deployments: list get traffic; " +
+        "applications: list get; scaling: get model; deployments: list get traffic; dashboard: link end tunnel; " +
         "git: list get; migrations: get; operations: list get target; siteProfile: gates; vmSnapshots: list; volumeMigrations: plan get; " +
-        "owners: list; images: resolve; failureDomains: list; objects: list get; plans: make; log: history auction; feeds: events",
+        "owners: list; images: resolve; failureDomains: list; overview: get stream search; objects: list get; plans: make; log: history auction; feeds: events",
     );
     expect(open("operator")).toBe(
       "cluster: level; operators: renew; rotation: certificate; access: logs exec; artifacts: list get remove copies upload append; " +
@@ -65,11 +65,11 @@ describe("role × route", () => {
         "volumeBackups: list get request jobs job cancel; services: list get; secrets: list get set remove; logins: logout; " +
         "entrances: list; routings: list; tls: list; " +
         "applications: deploy list get scale revert remove; scaling: get model; " +
-        "deployments: list get traffic promote pause resume rollback complete; " +
+        "deployments: list get traffic promote pause resume rollback complete; dashboard: link end tunnel; " +
         "git: list get suspend resume approve sync patch; " +
         "migrations: start get; operations: list get target cancel; siteProfile: gates; " +
         "vmSnapshots: list take remove revert clone; volumeMigrations: plan start get; " +
-        "owners: list remove; images: resolve; failureDomains: list; objects: list get; plans: make apply; log: history auction; feeds: events",
+        "owners: list remove; images: resolve; failureDomains: list; overview: get stream search; objects: list get; plans: make apply; log: history auction; feeds: events",
     );
   });
 

@@ -1,5 +1,6 @@
 /** The authorization code flow with PKCE (RFC 7636) and the device flow (RFC 8628), as far as a member takes part. It keeps no state. */
 import { hash, randomBytes, type KeyObject } from "node:crypto";
+import { callbackPath } from "@aether/core/internal/identity/dashboard-login/protocol";
 import { redirectUri, type LoginSteps, type Proof } from "@aether/core/internal/identity/login/protocol";
 import { isSecureUrl, type OidcProvider } from "@aether/core/internal/identity/login/provider";
 import { readAccount, readClaim, readGroups, verifyIdToken } from "./id-token.ts";
@@ -11,23 +12,30 @@ export interface Authenticated {
   readonly groups: readonly string[];
 }
 
-/** Ties the ID token to the key that the certificate is for. */
-const nonceOf = (key: KeyObject): string => hash("sha256", key.export({ type: "spki", format: "der" }), "base64url");
+/** Who has begun a login: a command with the key that its certificate is for, or the dashboard's page at this origin. */
+export type Requester = KeyObject | { readonly origin: string; readonly verifier: string };
 
+/** Ties the ID token to who asked for it, so that a code which was meant for a page gives no certificate. */
+const nonceOf = (requester: Requester): string =>
+  hash("sha256", "origin" in requester ? `dashboard\n${requester.verifier}` : requester.export({ type: "spki", format: "der" }), "base64url");
+
+const redirectOf = (requester: Requester, port = 0): string => ("origin" in requester ? requester.origin + callbackPath : redirectUri(port));
+
+/** `port` is that of a command. */
 export function authorizationUrl(
   provider: OidcProvider,
   discovery: Discovery,
-  key: KeyObject,
-  { port, challenge, state }: Omit<LoginSteps["browser"]["request"], "publicKey">,
+  requester: Requester,
+  { port, challenge, state }: { readonly port?: number; readonly challenge: string; readonly state: string },
 ): string {
   const url = new URL(discovery.authorization);
   const query = {
     response_type: "code",
     client_id: provider.clientId,
-    redirect_uri: redirectUri(port),
+    redirect_uri: redirectOf(requester, port),
     scope: scopeOf(provider),
     state,
-    nonce: nonceOf(key),
+    nonce: nonceOf(requester),
     code_challenge: challenge,
     code_challenge_method: "S256",
   };
@@ -69,8 +77,8 @@ const msOf = (seconds: unknown, otherwise: number): number => 1_000 * Math.min(1
 export async function authenticate(
   provider: Client,
   discovery: Discovery,
-  key: KeyObject,
-  proof: Proof,
+  requester: Requester,
+  proof: Proof | { readonly code: string; readonly verifier: string; readonly port?: undefined },
 ): Promise<Authenticated | { readonly pending: true; readonly slowDown: boolean }> {
   const form =
     "code" in proof
@@ -78,7 +86,7 @@ export async function authenticate(
           grant_type: "authorization_code",
           code: proof.code,
           code_verifier: proof.verifier,
-          redirect_uri: redirectUri(proof.port),
+          redirect_uri: redirectOf(requester, proof.port),
         }
       : deviceForm(proof.deviceCode);
   const reply = await post(provider, discovery.token, form);
@@ -92,7 +100,7 @@ export async function authenticate(
   // Read for each login, so a new key counts at once and a withdrawn one no longer.
   const keys = await read(provider, discovery.keys);
   // The device flow has no nonce to check.
-  const claims = await verifyIdToken(provider, keys, token, "code" in proof ? nonceOf(key) : null);
+  const claims = await verifyIdToken(provider, keys, token, "code" in proof ? nonceOf(requester) : null);
   const has = (name: string): boolean => readClaim(claims, name) !== undefined;
   const hasName = has(provider.nameClaim) && (provider.nameClaim !== "email" || has("email_verified"));
   const hasGroups = has(provider.groupsClaim);

@@ -1,18 +1,20 @@
 /**
  * Serves `aether login` on the port for agents. No certificate leaves before its entry is committed. A login has two steps: `browser` or
- * `device` sends the person to the OpenID Connect provider, and `certificate` redeems the proof that comes back for a certificate.
+ * `device` sends the person to the OpenID Connect provider, and `certificate` redeems the proof that comes back for a certificate. The
+ * dashboard's page takes the same two steps, and gets no certificate.
  */
-import { createPublicKey, hash, type KeyObject } from "node:crypto";
+import { createPublicKey, hash, randomBytes, type KeyObject } from "node:crypto";
 import type { IncomingMessage, ServerResponse } from "node:http";
 import * as Result from "effect/Result";
 import * as Schema from "effect/Schema";
-import { reject } from "@aether/core/internal/kernel/command";
+import type { LoginProof, LoginStart } from "@aether/core/internal/identity/dashboard-login/protocol";
+import { reject, type Rejection } from "@aether/core/internal/kernel/command";
 import { formatIssues } from "@aether/core/internal/kernel/define";
 import { between, text } from "@aether/core/internal/kernel/fields";
 import { RecordLogin } from "@aether/core/internal/identity/login/commands";
 import { noProvider } from "@aether/core/internal/identity/login/decide";
 import { chooseGrant } from "@aether/core/internal/identity/login/group-roles";
-import { loginPath, type LoginSteps } from "@aether/core/internal/identity/login/protocol";
+import { loginPath, type LoginSteps, type RequestedGrant } from "@aether/core/internal/identity/login/protocol";
 import { providerOf } from "@aether/core/internal/identity/login/provider";
 import type { Session } from "@aether/core/internal/identity/login/state";
 import { PersonRole } from "@aether/core/internal/identity/operator/events";
@@ -20,7 +22,7 @@ import { errorText } from "@aether/core/internal/kernel/text/error-text";
 import { readPoint, submitAsMember, type OperationDeps } from "../../cluster/gateway/operations.ts";
 import { sendProblem } from "../../base/http/problem.ts";
 import type { ClusterCa } from "../../base/pki/cluster-ca.ts";
-import { authenticate, authorizationUrl, beginDeviceFlow } from "./flows.ts";
+import { authenticate, authorizationUrl, beginDeviceFlow, type Authenticated } from "./flows.ts";
 import { StrangerLimits } from "./limits.ts";
 import {
   loadClient,
@@ -57,6 +59,12 @@ const CertificateRequest = Schema.Struct({
   tenant: Schema.optional(text(64)),
 });
 
+const PageProof = Schema.Struct({ code: text(8192), verifier: text(128), tenant: Schema.optional(text(64)) });
+
+export type LoginTerms = Pick<Session, "name" | "role" | "issue" | "until">;
+
+const notOnDashboard = reject("not_found", "people cannot log in on this dashboard", "an operator allows it: aether operator oidc set --help");
+
 export class LoginService {
   readonly #p: LoginParts;
   /** Rate limits for callers who are not authenticated. */
@@ -73,16 +81,48 @@ export class LoginService {
     const address = (socket.remoteAddress ?? "").replace(/^::ffff:/, "");
     const timer = setTimeout(() => socket.destroy(), answerMs).unref();
     socket.once("close", () => clearTimeout(timer));
+    const answer = await this.#guarded(address, async () => this.#step(`${request.method} ${request.url}`, await readBody(request), address));
+    if ("rejected" in answer) sendProblem(response, answer);
+    else response.writeHead(200, { "content-type": "application/json" }).end(`${JSON.stringify(answer)}\n`);
+  }
+
+  /** The provider at which people may log in on the dashboard, by this member's own rows. */
+  pageProvider(): { readonly issuer: string } | Rejection {
+    const provider = providerOf(this.#p.store.world);
+    return provider?.dashboard === true ? { issuer: provider.issuer } : notOnDashboard;
+  }
+
+  /** `origin` is the page's. The provider checks that its redirect URI is registered. */
+  beginOnPage(origin: string, address: string): Promise<LoginStart | Rejection> {
+    return this.#guarded(address, async () => {
+      const [provider, discovery] = await this.#provider(true);
+      const [verifier, state] = [randomBytes(32).toString("base64url"), randomBytes(16).toString("base64url")];
+      const url = authorizationUrl(provider, discovery, { origin, verifier }, { challenge: hash("sha256", verifier, "base64url"), state });
+      return { url, issuer: provider.issuer, state, verifier };
+    });
+  }
+
+  endOnPage(origin: string, body: unknown, address: string): Promise<LoginTerms | Rejection> {
+    return this.#guarded(address, async () => {
+      const { code, verifier, tenant }: LoginProof = parse(PageProof, body);
+      const [provider, discovery] = await this.#provider(true);
+      const person = await authenticate(provider, discovery, { origin, verifier }, { code, verifier });
+      if ("pending" in person) throw new LoginRefused("unauthenticated", "the provider has not finished the login");
+      return this.#record(provider, person, { tenant }, address);
+    });
+  }
+
+  /** Runs a step within the limits for strangers, and counts its refusal. */
+  async #guarded<A>(address: string, step: () => Promise<A>): Promise<A | Rejection> {
     try {
       if (!this.#limits.admits(address, performance.now()))
         throw new LoginRefused("too_many", "this member gets too many login requests", "try again in a minute");
-      const answer = await this.#step(`${request.method} ${request.url}`, await readBody(request), address);
-      response.writeHead(200, { "content-type": "application/json" }).end(`${JSON.stringify(answer)}\n`);
+      return await step();
     } catch (error) {
       const failed = reject("not_ready", `${this.#p.node} cannot log people in: ${errorText(error)}`, "ask another member");
       const rejection = error instanceof LoginRefused ? error.rejection : failed;
       this.#p.onRefused(`login: ${rejection.reason}`, "", address);
-      sendProblem(response, rejection);
+      return rejection;
     }
   }
 
@@ -113,26 +153,30 @@ export class LoginService {
     const ca = await tls.authority();
     const person = await authenticate(provider, discovery, key, request.proof);
     if ("pending" in person) return person;
+    const terms = await this.#record(provider, person, request, from);
+    const pem = key.export({ type: "spki", format: "pem" }).toString();
+    const certificate = await ca.certify({ clusterId: cluster.id, hosts: [], days: 1, ...terms }, pem);
+    return { cluster: cluster.name, account: person.account, certificate, ca: ca.trusted ?? ca.certificate };
+  }
+
+  async #record({ issuer, clientId, grants }: Client, person: Authenticated, wanted: RequestedGrant, from: string): Promise<LoginTerms> {
     const { subject, account, groups } = person;
-    const { issuer, clientId } = provider;
-    const grant = chooseGrant(provider.grants, account, groups, request);
+    const grant = chooseGrant(grants, account, groups, wanted);
     if ("rejected" in grant) throw new LoginRefused(grant.reason, grant.message, grant.hint);
     const id = hash("sha256", `${issuer}\n${subject}`).slice(0, 10);
     const written = await submitAsMember(this.#p, RecordLogin.unparsed(id, { issuer, clientId, subject, account, grant, from }));
     if ("rejected" in written) throw new LoginRefused(written.reason, written.message, written.hint);
     // A member refuses a login that it has not applied, and the person's next command may come here.
     await readPoint(this.#p, "linearizable");
-    const terms = written.answer as Pick<Session, "name" | "role" | "issue" | "until">;
-    const pem = key.export({ type: "spki", format: "pem" }).toString();
-    const certificate = await ca.certify({ clusterId: cluster.id, hosts: [], days: 1, ...terms }, pem);
-    return { cluster: cluster.name, account, certificate, ca: ca.trusted ?? ca.certificate };
+    return written.answer as LoginTerms;
   }
 
   /** The provider's settings as of a read barrier, and its metadata, which is cached for `discoveryKeptMs`. */
-  async #provider(): Promise<[Client, Discovery]> {
+  async #provider(isForPage = false): Promise<[Client, Discovery]> {
     const index = await readPoint(this.#p, "linearizable");
     if (typeof index !== "number") throw new LoginRefused(index.reason, index.message, index.hint);
     const settings = providerOf(this.#p.store.world);
+    if (isForPage && settings?.dashboard !== true) throw new LoginRefused(notOnDashboard.reason, notOnDashboard.message, notOnDashboard.hint);
     if (settings === undefined) throw new LoginRefused(noProvider.reason, noProvider.message, noProvider.hint);
     // The caller is not authenticated yet, so the error reveals nothing of the member's files.
     const provider = await loadClient(settings, this.#p.lookUpSecret).catch(() => {

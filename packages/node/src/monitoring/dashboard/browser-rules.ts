@@ -24,7 +24,7 @@ export function browserRefusal({ host = "", origin }: IncomingHttpHeaders, { sch
 export const corsHeaders = ({ origin }: IncomingHttpHeaders): Record<string, string> =>
   origin === undefined
     ? {}
-    : { "access-control-allow-origin": origin, "access-control-expose-headers": "aether-index, aether-first, etag" };
+    : { "access-control-allow-origin": origin, "access-control-expose-headers": "aether-index, aether-first, etag, content-security-policy" };
 
 export const preflightHeaders = {
   "access-control-allow-methods": "GET, POST, PUT, DELETE",
@@ -49,12 +49,14 @@ export const pagePolicy = (origins: readonly string[]): string =>
     "default-src 'none'",
     "script-src 'self'",
     "style-src 'self'",
-    "img-src 'self'",
+    // noVNC draws a machine's pointer, and parts of its screen, from data: URLs.
+    "img-src 'self' data:",
     ["connect-src 'self'", ...origins.flatMap((origin) => [origin, origin.replace(/^http/, "ws")])].join(" "),
     "base-uri 'none'",
     "form-action 'none'",
     "frame-ancestors 'none'",
     "require-trusted-types-for 'script'",
+    "trusted-types aether-worker",
   ].join("; ");
 
 /** Browsers cannot give a websocket any other header than its subprotocols. "" when there is no token. */

@@ -14,5 +14,6 @@ export const dashboardHandlers: readonly Handler<DashboardService>[] = [
     const link = await dashboard.sessions.createLink({ name, role: role as PersonRole, issue, notAfter }, payload);
     return "rejected" in link ? link : { ...link, ...(await dashboard.place()) };
   }),
+  handle(dashboardRoutes.routes.end, ({ sessions }, { params, caller }) => sessions.endOwn(params.id, caller.name)),
   handleSocket(dashboardRoutes.routes.tunnel, (dashboard, request) => dashboard.tunnel(request)),
 ];

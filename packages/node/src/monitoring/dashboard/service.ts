@@ -11,11 +11,14 @@ import { dashboardOriginOf, dashboardPortOf } from "@aether/core/internal/identi
 import { dashboards } from "@aether/core/internal/identity/dashboard-login/state";
 import { isLoopback, parseAddress, type HostPort } from "@aether/core/internal/kernel/address";
 import { reject, type Rejection } from "@aether/core/internal/kernel/command";
+import { tenantOf } from "@aether/core/internal/kernel/tenancy";
+import { providerOf } from "@aether/core/internal/identity/login/provider";
 import { joinedMembers } from "@aether/core/internal/cluster/member/state";
 import { errorText } from "@aether/core/internal/kernel/text/error-text";
 import { WebSocketServer } from "ws";
 import { hopOptions, keepAlive } from "../../agent/workloads/streams/hop.ts";
 import { tunnelStream } from "../../cluster/client/tunnel-stream.ts";
+import { TenantShares } from "../../base/http/tenant-shares.ts";
 import { serverTls, watchMaterial, type TlsMaterial } from "../../base/pki/tls.ts";
 import type { Log } from "../../base/process/log.ts";
 import { readOpenFilesMax } from "../../base/process/usage.ts";
@@ -49,6 +52,7 @@ export class DashboardService {
   readonly #loopback: string | null;
   readonly #websockets = new WebSocketServer({ ...hopOptions, noServer: true });
   readonly #tunnelled = createHttpServer(limits);
+  readonly #tenantsTunnels = new TenantShares("tunnels to the dashboard", { each: 128, all: connectionsMax - 128 });
   readonly #timer: NodeJS.Timeout;
   /** Closes the browsers' port. It is null while that port is not open. */
   #close: (() => void) | null = null;
@@ -72,7 +76,7 @@ export class DashboardService {
     void this.place();
   }
 
-  /** Opens the port while a link or a session needs it, and closes it otherwise. Returns its origin if it is open, or why it failed to open. */
+  /** Opens the port while a link, a session or logins on the page need it, and closes it otherwise. Returns its origin if it is open, or why it failed to open. */
   async place(): Promise<{ readonly origin: string | null; readonly fault: string | null }> {
     await (this.#portChanges = this.#portChanges.then(() => this.#openOrClosePort()));
     return { origin: this.#close === null ? null : dashboardOriginOf(this.#p.advertise), fault: this.#fault };
@@ -85,6 +89,9 @@ export class DashboardService {
   tunnel({ req, socket, head, call }: SocketRequest): Rejection | void {
     if (this.#websockets.clients.size >= connectionsMax)
       return reject("too_many", `this member has ${connectionsMax} tunnels to the dashboard`, "ask another member");
+    const tenant = tenantOf(call.caller);
+    const refusal = tenant === undefined ? null : this.#tenantsTunnels.takeUntilClose(tenant, socket);
+    if (refusal !== null) return refusal;
     this.#websockets.handleUpgrade(req, socket, head, (ws) => {
       this.#tunnelled.emit("connection", Object.assign(tunnelStream(keepAlive(ws)), { remoteAddress: call.address }));
     });
@@ -101,9 +108,10 @@ export class DashboardService {
   async #openOrClosePort(): Promise<void> {
     const { world } = this.#p.store;
     const isNeeded = (): boolean =>
-      this.#loopback === null
+      providerOf(world)?.dashboard === true ||
+      (this.#loopback === null
         ? world.by(dashboards, "is", "direct").some((stored) => this.sessions.isLive(stored))
-        : this.#close !== null || world.count(dashboards) > 0;
+        : this.#close !== null || world.count(dashboards) > 0);
     if (this.#stopped || !isNeeded()) {
       this.#close?.();
       [this.#close, this.#fault] = [null, null];

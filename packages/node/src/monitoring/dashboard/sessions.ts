@@ -14,10 +14,12 @@ import { ttlMsDefault } from "@aether/core/internal/identity/dashboard-login/pro
 import type { LinkAnswer, LinkRequest } from "@aether/core/internal/identity/dashboard-login/routes";
 import { dashboards, isValid, type DashboardRow } from "@aether/core/internal/identity/dashboard-login/state";
 import { reject, type Command, type Rejection } from "@aether/core/internal/kernel/command";
+import { tenantOf } from "@aether/core/internal/kernel/tenancy";
 import type { Stored } from "@aether/core/internal/kernel/world";
 import type { PersonRole } from "@aether/core/internal/kernel/person";
-import { submitAsMember, type OperationDeps } from "../../cluster/gateway/operations.ts";
+import { readPoint, submitAsMember, type OperationDeps } from "../../cluster/gateway/operations.ts";
 import { StrangerLimits } from "../../identity/login/limits.ts";
+import type { LoginTerms } from "../../identity/login/service.ts";
 
 /** What a certificate says of its holder. */
 export interface Person {
@@ -25,6 +27,8 @@ export interface Person {
   readonly role: PersonRole;
   readonly issue: number;
   readonly notAfter: number;
+  /** There is no certificate: the person has logged in on the page. */
+  readonly ownLogin?: true;
 }
 
 export interface SessionParts extends OperationDeps {
@@ -35,6 +39,11 @@ export interface SessionParts extends OperationDeps {
 }
 
 export type Session = Stored<DashboardRow>;
+
+export interface Opened {
+  readonly token: string;
+  readonly row: DashboardRow;
+}
 
 /** ID.INDEX.SECRET. The index is that of the entry with the secret's hash: a member that has not applied it cannot verify the credential yet. */
 const credentialPattern = /^([0-9a-f]{12})\.(\d{1,15})\.([\w-]{43})$/;
@@ -68,6 +77,8 @@ export class Sessions {
       return reject("forbidden", `${person.name} is a viewer, and cannot make an operator's link`, "leave out --role");
     if (direct && person.role !== "operator")
       return reject("forbidden", `${person.name} is a viewer, and cannot have the members open a port`, "leave out --direct");
+    if (direct && tenantOf(person) !== undefined)
+      return reject("forbidden", "a tenant's people cannot have the members open a port", "leave out --direct");
     if (!this.#limits.admits(person.name, performance.now()))
       return reject("too_many", "too many links were asked for", "wait a minute");
     const [id, secret] = [randomBytes(6).toString("hex"), drawSecret()];
@@ -79,7 +90,7 @@ export class Sessions {
   }
 
   /** Only a code that this member's own rows accept reaches the leader, which decides who was first. */
-  async signIn(code: string, from: string): Promise<{ readonly token: string; readonly row: DashboardRow } | Rejection> {
+  async signIn(code: string, from: string): Promise<Opened | Rejection> {
     const link = await this.#find(code, "link");
     if ("rejected" in link) return link === signedOut ? linkRefusal : link;
     const secret = drawSecret();
@@ -91,6 +102,12 @@ export class Sessions {
       token: `${link.id}.${written.index}.${secret}`,
       row: { ...link.row, ...(written.answer as { readonly until: number }) },
     };
+  }
+
+  /** For somebody who has just logged in on the page. The link never leaves this member. */
+  async signInAs({ until, ...person }: LoginTerms, from: string): Promise<Opened | Rejection> {
+    const link = await this.createLink({ ...person, notAfter: until, ownLogin: true }, {});
+    return "rejected" in link ? link : this.signIn(link.code, from);
   }
 
   authenticate(token: string): Promise<Session | Rejection> {
@@ -115,6 +132,14 @@ export class Sessions {
     if ("rejected" in written) return written.reason === "not_found" ? null : written;
     await this.#catchUp(written.index);
     return null;
+  }
+
+  /** To anybody but its person, a session does not exist. */
+  async endOwn(id: string, name: string): Promise<{ readonly ended: boolean } | Rejection> {
+    const index = await readPoint(this.#p, "linearizable");
+    if (typeof index !== "number") return index;
+    const session = this.#p.store.world.get(dashboards, id);
+    return session?.row.name === name ? ((await this.signOut(session)) ?? { ended: true }) : { ended: false };
   }
 
   /** The link or the session that a code or a token stands for. */

@@ -1,11 +1,14 @@
 /** Answers browsers: the page's files, sign-in, and those of the API's routes that `sessionRoutes` allows, as the session's person. */
 import type { IncomingMessage, Server, ServerResponse } from "node:http";
 import type { Duplex } from "node:stream";
-import { sessionPath, type SessionAnswer, type SignInAnswer } from "@aether/core/internal/identity/dashboard-login/protocol";
+import { callbackPath, loginEndPath, loginStartPath, sessionPath, type SessionAnswer, type SignInAnswer } from "@aether/core/internal/identity/dashboard-login/protocol";
 import type { DashboardRow } from "@aether/core/internal/identity/dashboard-login/state";
 import { reject, type Rejection } from "@aether/core/internal/kernel/command";
 import { tenantOf } from "@aether/core/internal/kernel/tenancy";
 import { refuseUpgrade, sendProblem } from "../../base/http/problem.ts";
+import { objectOf, type JsonObject } from "../../identity/login/provider-client.ts";
+import type { LoginService } from "../../identity/login/service.ts";
+import { isRefusal } from "../../cluster/server/handler.ts";
 import { admitCaller, type Call, type HttpsServerOptions } from "../../cluster/server/https-server.ts";
 import {
   browserRefusal,
@@ -17,11 +20,12 @@ import {
   type Entry,
 } from "./browser-rules.ts";
 import { listRoutes, sessionRoutes } from "./session-routes.ts";
-import type { Session, Sessions } from "./sessions.ts";
+import type { Opened, Session, Sessions } from "./sessions.ts";
 
 export interface SiteParts extends Pick<HttpsServerOptions, "onRequest" | "onUpgrade" | "onRefused"> {
   readonly cluster: string;
   readonly sessions: Sessions;
+  readonly logins: Pick<LoginService, "pageProvider" | "beginOnPage" | "endOnPage">;
   /** The page's files, by the paths of their URLs. */
   readonly files: () => Promise<
     ReadonlyMap<string, { readonly type: string; readonly etag: string } & Record<"body" | "gzip", Uint8Array>>
@@ -29,7 +33,8 @@ export interface SiteParts extends Pick<HttpsServerOptions, "onRequest" | "onUpg
   readonly onError: (error: unknown) => void;
 }
 
-const signInBytesMax = 1_024;
+/** Room for a provider's code. */
+const signInBytesMax = 16 * 1024;
 /** How often the sessions of open answers and websockets are checked. */
 const checkMs = 250;
 
@@ -73,7 +78,8 @@ export class Site {
     if (req.method === "OPTIONS") return void res.writeHead(204, preflightHeaders).end();
     const [path = ""] = (req.url ?? "").split("?");
     if (path === sessionPath && req.method === "POST") return this.#signIn(req, res, entry);
-    if (path !== sessionPath && !path.startsWith("/v1/")) return this.#sendFile(path, req, res, entry);
+    if (path === loginStartPath || path === loginEndPath) return this.#logIn(path, req, res, entry);
+    if (path !== sessionPath && !path.startsWith("/v1/")) return this.#sendFile(path === callbackPath ? "/" : path, req, res, entry);
     const session = await this.#p.sessions.authenticate(readToken(req.headers));
     if ("rejected" in session) return session;
     if (path === sessionPath) {
@@ -119,14 +125,28 @@ export class Site {
   }
 
   async #signIn(req: IncomingMessage, res: ServerResponse, entry: Entry): Promise<Rejection | void> {
-    const code = await codeIn(req);
-    if (code === null) return reject("invalid", `send {"code": "…"} as application/json, in at most ${signInBytesMax} bytes`);
-    const from = (req.socket.remoteAddress ?? "").replace(/^::ffff:/, "");
-    const opened = await this.#p.sessions.signIn(code, from);
-    if (!("rejected" in opened))
-      return sendJson(res, { ...this.#describe(opened.row, entry), token: opened.token } satisfies SignInAnswer);
-    if (opened.reason === "unauthenticated") this.#p.onRefused("dashboard: invalid link", "", from);
-    return opened;
+    const code = (await readJson(req))?.["code"];
+    if (typeof code !== "string") return reject("invalid", `send {"code": "…"} as application/json, in at most ${signInBytesMax} bytes`);
+    const opened = await this.#p.sessions.signIn(code, addressOf(req));
+    if ("rejected" in opened && opened.reason === "unauthenticated") this.#p.onRefused("dashboard: invalid link", "", addressOf(req));
+    return this.#welcome(opened, res, entry);
+  }
+
+  /** A login at the OpenID Connect provider. It sends the browser back to the page's origin, which need not be this member's. */
+  async #logIn(path: string, req: IncomingMessage, res: ServerResponse, entry: Entry): Promise<Rejection | void> {
+    const [{ logins, sessions }, { origin }, from] = [this.#p, req.headers, addressOf(req)];
+    const send = (answer: object | Rejection) => (isRefusal(answer) ? answer : sendJson(res, answer));
+    if (req.method === "GET" && path === loginStartPath) return send(logins.pageProvider());
+    const body = req.method === "POST" ? await readJson(req) : null;
+    if (body === null || origin === undefined) return reject("invalid", `${path} takes a POST of JSON from the dashboard's page`);
+    if (path === loginStartPath) return send(await logins.beginOnPage(origin, from));
+    const terms = await logins.endOnPage(origin, body, from);
+    return "rejected" in terms ? terms : this.#welcome(await sessions.signInAs(terms, from), res, entry);
+  }
+
+  #welcome(opened: Opened | Rejection, res: ServerResponse, entry: Entry): Rejection | void {
+    if ("rejected" in opened) return opened;
+    sendJson(res, { ...this.#describe(opened.row, entry), token: opened.token } satisfies SignInAnswer);
   }
 
   #describe({ name, role, until }: DashboardRow, { origins }: Entry): SessionAnswer {
@@ -157,16 +177,13 @@ export class Site {
   }
 }
 
-async function codeIn(req: IncomingMessage): Promise<string | null> {
+const addressOf = ({ socket }: IncomingMessage): string => (socket.remoteAddress ?? "").replace(/^::ffff:/, "");
+
+async function readJson(req: IncomingMessage): Promise<JsonObject | null> {
   const isShort = Number(req.headers["content-length"]) <= signInBytesMax;
   const isJson = /^application\/json\b/i.test(req.headers["content-type"] ?? "");
   if (!isShort || !isJson) return null;
-  try {
-    const { code } = JSON.parse(Buffer.concat((await req.toArray()) as Buffer[]).toString()) as { readonly code?: unknown };
-    return typeof code === "string" ? code : null;
-  } catch {
-    return null;
-  }
+  return objectOf(Buffer.concat((await req.toArray().catch(() => [])) as Buffer[]).toString());
 }
 
 function sendJson(res: ServerResponse, body: object): void {

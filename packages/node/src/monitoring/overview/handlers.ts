@@ -1,20 +1,24 @@
 /** Handlers of the overview, its stream, and the search in the log. */
 import type { ServerResponse } from "node:http";
 import { reject, type Rejection } from "@aether/core/internal/kernel/command";
+import { tenantOf } from "@aether/core/internal/kernel/tenancy";
 import { OverviewBuilder } from "@aether/core/internal/monitoring/overview/overview-builder";
 import { overviewRoutes } from "@aether/core/internal/monitoring/overview/routes";
 import type { Overview } from "@aether/core/internal/monitoring/overview/shapes";
 import { readTurns } from "@aether/store/internal/turns";
 import type { OperationDeps } from "../../cluster/gateway/operations.ts";
 import { wholeNumber } from "../../base/http/events-feed.ts";
+import { TenantShares } from "../../base/http/tenant-shares.ts";
 import { loadPastWorld } from "../history/handlers.ts";
 import type { Past, PastWorld } from "../history/past.ts";
-import { handle, handleRaw, type Handler } from "../../cluster/server/handler.ts";
+import { handle, handleRaw, type Handler, type RawRequest } from "../../cluster/server/handler.ts";
 import { liveLimits, type LiveOverview } from "./live.ts";
 import { newestEntries, searchLog } from "./search.ts";
+import type { TenantOverviews } from "./tenant-overviews.ts";
 
 export interface OverviewHandlerParts extends OperationDeps {
   readonly overview: LiveOverview;
+  readonly tenantOverviews: TenantOverviews;
   readonly past: Past;
 }
 
@@ -23,22 +27,38 @@ const { routes } = overviewRoutes;
 
 export function overviewHandlers(): Handler<OverviewHandlerParts>[] {
   let searches = 0;
+  const tenantsSearches = new TenantShares("searches", { each: 4, all: searchesMax });
   return [
     handleRaw(routes.get, async (d, request) => {
+      const overview = overviewFor(d, request);
+      if ("rejected" in overview) return overview;
       const then = await loadPastWorld(d.past, request);
       if (then !== null && "rejected" in then) return then;
-      const body = then === null ? await d.overview.read() : JSON.stringify(await buildOverview(d, then));
+      const body = then === null ? await overview.read() : JSON.stringify(await buildOverview(d, then));
       request.res.setHeader("content-type", "application/json").end(body);
       return undefined;
     }),
-    handleRaw(routes.stream, ({ overview }, { res, call }) => follow(overview, res, call.url.searchParams)),
+    handleRaw(routes.stream, (d, request) => {
+      const overview = overviewFor(d, request);
+      return "rejected" in overview ? overview : follow(overview, request.res, request.call.url.searchParams);
+    }),
     handle(routes.moments, ({ past }, { query }) => past.moments(query)),
-    handle(routes.search, async ({ store, registry }, { query }) => {
+    handle(routes.search, async ({ store, registry }, { query, caller }) => {
+      const tenant = tenantOf(caller);
+      if (tenant !== undefined) {
+        const release = tenantsSearches.take(tenant);
+        return "rejected" in release ? release : searchLog(store, registry, query, caller).finally(release);
+      }
       if (searches >= searchesMax) return reject("too_many", `${searchesMax} searches run at this member`, "try again");
       searches++;
       return searchLog(store, registry, query).finally(() => searches--);
     }),
   ];
+}
+
+function overviewFor(d: OverviewHandlerParts, { res, call }: RawRequest): LiveOverview | Rejection {
+  const tenant = tenantOf(call.caller);
+  return tenant === undefined ? d.overview : d.tenantOverviews.openFor(tenant, res);
 }
 
 function follow(overview: LiveOverview, res: ServerResponse, query: URLSearchParams): Rejection | void {

@@ -3,6 +3,7 @@
  * summary of the cluster. A reader gets it whole once, and after that one line of JSON for each batch of changes.
  */
 import type { Writable } from "node:stream";
+import type { Identity } from "@aether/core/internal/kernel/event";
 import type { MemberObservation } from "@aether/core/internal/monitoring/health/verdict";
 import { OverviewBuilder } from "@aether/core/internal/monitoring/overview/overview-builder";
 import {
@@ -12,12 +13,15 @@ import {
   type Overview,
   type OverviewParts,
 } from "@aether/core/internal/monitoring/overview/shapes";
+import { nounsOfTenants, TenantOverviewBuilder } from "@aether/core/internal/monitoring/overview/tenant-overview";
 import { readTurns } from "@aether/store/internal/turns";
 import type { EventStore } from "@aether/store/internal/types";
 import { newestEntries, type LogSource } from "./search.ts";
 
 export interface LiveParts {
-  readonly store: LogSource & Pick<EventStore, "world" | "onApplied">;
+  readonly store: LogSource & Pick<EventStore, "onApplied">;
+  /** For the overview of a tenant: any of its people. */
+  readonly reader?: Identity;
   /** What this member knows besides its rows, such as which members it does not hear. */
   readonly sight: () => MemberObservation;
   /** Cluster time. */
@@ -48,13 +52,14 @@ interface Reader {
   behindSince: number | null;
 }
 
+type Builder = OverviewBuilder | TenantOverviewBuilder;
 type State = Omit<Overview, "now" | "nodes">;
 
 export class LiveOverview {
   readonly #p: LiveParts;
   readonly #limits: typeof liveLimits;
   readonly #readers = new Map<Writable, Reader>();
-  #run: { readonly view: OverviewBuilder; readonly stop: () => void } | null = null;
+  #run: { readonly view: Builder; readonly stop: () => void } | null = null;
   #state: State | null = null;
   /** The nodes as JSON, made when the first reader needs them. */
   #nodesJson: Buffer | null = null;
@@ -96,8 +101,8 @@ export class LiveOverview {
     [this.#run, this.#state, this.#nodesJson, this.#changed] = [null, null, null, null];
   }
 
-  #start(): OverviewBuilder {
-    const { store } = this.#p;
+  #start(): Builder {
+    const { store, reader } = this.#p;
     const unsubscribe = store.onApplied((changed) => {
       if (changed === null || (this.#changed?.size ?? 0) + changed.size > changedMax) this.#changed = null;
       else if (this.#changed !== null) for (const thing of changed) this.#changed.add(thing);
@@ -110,7 +115,7 @@ export class LiveOverview {
       unsubscribe();
       clearInterval(timer);
     };
-    this.#run = { view: new OverviewBuilder(store.world), stop };
+    this.#run = { view: reader === undefined ? new OverviewBuilder(store.world) : new TenantOverviewBuilder(store.world, reader), stop };
     return this.#run.view;
   }
 
@@ -129,21 +134,21 @@ export class LiveOverview {
       .finally(() => (this.#refreshing = null)));
   }
 
-  async #step(view: OverviewBuilder): Promise<void> {
-    const { store } = this.#p;
+  async #step(view: Builder): Promise<void> {
+    const { store, reader: person } = this.#p;
     const [before, changed, index, observation] = [this.#state, this.#changed, store.applied, this.#p.sight()];
     this.#changed = new Set();
     const isQuiet = changed?.size === 0 && index === before?.index && JSON.stringify(observation) === this.#observation;
     if (isQuiet) return this.#send({}, index);
     this.#observation = JSON.stringify(observation);
-    const { nodes, removedNodes } = await readTurns.run(view.update(changed, observation.unheard));
-    const entries = await newestEntries(store, before?.index ?? 0, index);
+    const { nodes, removedNodes, isOthersOnly = false } = await readTurns.run(view.update(changed, observation.unheard));
+    const entries = isOthersOnly ? [] : await newestEntries(store, before?.index ?? 0, index, person);
     // The overview was stopped while this step waited.
     if (this.#run?.view !== view) return;
     const parts = differing(before, view.parts({ member: observation.member, index, sight: observation }));
     this.#state = { ...before, ...parts, index, entries: [...(before?.entries ?? []), ...entries].slice(-entriesKept) } as State;
     if (nodes.length + removedNodes.length > 0) this.#nodesJson = null;
-    const nouns = [...new Set(Array.from(changed ?? [], (thing) => thing.slice(0, thing.indexOf("/"))))];
+    const nouns = [...new Set(Array.from(changed ?? [], (thing) => thing.slice(0, thing.indexOf("/"))))].filter((noun) => person === undefined || nounsOfTenants.has(noun));
     const lists = Object.entries({ nodes, removedNodes, entries, nouns }).filter(([, list]) => list.length > 0);
     if (changed === null) for (const reader of this.#readers.values()) reader.behindSince ??= performance.now();
     this.#send({ ...parts, ...Object.fromEntries(lists) }, index);

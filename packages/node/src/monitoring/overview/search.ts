@@ -1,6 +1,8 @@
 /** Reads the log backwards, a bounded part at a time. */
 import { isCovered } from "@aether/core/internal/monitoring/alert/state";
-import type { DomainEvent, RecordedEntry } from "@aether/core/internal/kernel/event";
+import type { DomainEvent, Identity, RecordedEntry } from "@aether/core/internal/kernel/event";
+import { tenantOf } from "@aether/core/internal/kernel/tenancy";
+import { ownEvents } from "@aether/core/internal/workloads/scheduler/tenant-visibility";
 import type { Registry } from "@aether/core/internal/kernel/registry";
 import { withoutEvidence } from "@aether/core/internal/maintenance/operation/evidence";
 import type { BriefEntry, Found } from "@aether/core/internal/monitoring/overview/shapes";
@@ -8,7 +10,7 @@ import { readTurns } from "@aether/store/internal/turns";
 import type { EventStore } from "@aether/store/internal/types";
 import { firstAfter } from "../history/times.ts";
 
-export type LogSource = Pick<EventStore, "applied" | "entries" | "stats">;
+export type LogSource = Pick<EventStore, "applied" | "entries" | "stats" | "world">;
 
 /** The events of an entry that are wanted; null when the entry is not. */
 type Filter = (entry: RecordedEntry) => readonly DomainEvent[] | null;
@@ -33,19 +35,30 @@ const newestMax = 50;
 /** The most pages of the log that are read for one search, and for one list of the newest entries. */
 const pagesMax = { search: 400, newest: 8 };
 
-export async function searchLog(store: LogSource, registry: Registry, query: SearchQuery): Promise<Found> {
+export async function searchLog(store: LogSource, registry: Registry, query: SearchQuery, reader?: Identity): Promise<Found> {
   const [index, { first }] = [store.applied, store.stats()];
   const from = query.since === undefined ? first : await firstAfter(store, query.since - 1, first, index);
   const end = query.until === undefined ? index + 1 : await firstAfter(store, query.until, first, index);
   const range = { from: Math.max(from, (query.after ?? 0) + 1), before: Math.min(end, query.before ?? end) };
-  return { index, first, ...(await scan(store, range, buildFilter(registry, query), query.limit ?? newestMax, pagesMax.search)) };
+  const filter = confined(store, reader, buildFilter(registry, query));
+  return { index, first, ...(await scan(store, range, filter, query.limit ?? newestMax, pagesMax.search)) };
 }
 
 /** The newest entries after `after` and up to `upTo`, oldest first. Entries that only record a checkpoint are left out. */
-export async function newestEntries(store: LogSource, after: number, upTo: number): Promise<readonly BriefEntry[]> {
+export async function newestEntries(store: LogSource, after: number, upTo: number, reader?: Identity): Promise<readonly BriefEntry[]> {
   const isNoteworthy: Filter = ({ events }) => (events.some(({ type }) => type !== "CheckpointRecorded") ? events : null);
-  const { entries } = await scan(store, { from: after + 1, before: upTo + 1 }, isNoteworthy, newestMax, pagesMax.newest);
+  const filter = confined(store, reader, isNoteworthy);
+  const { entries } = await scan(store, { from: after + 1, before: upTo + 1 }, filter, newestMax, pagesMax.newest);
   return entries.toReversed();
+}
+
+/** For a tenant's people the filter gets only their events, so that no search for words can probe those of others. */
+function confined({ world }: LogSource, reader: Identity | undefined, filter: Filter): Filter {
+  if (reader === undefined || tenantOf(reader) === undefined) return filter;
+  return (entry) => {
+    const events = ownEvents(world, reader, entry.index, entry.events);
+    return events.length === 0 ? null : filter({ ...entry, events });
+  };
 }
 
 async function scan(store: LogSource, range: Record<"from" | "before", number>, filter: Filter, limit: number, pages: number) {

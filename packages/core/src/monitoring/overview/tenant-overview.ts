@@ -1,0 +1,101 @@
+/**
+ * The overview as a tenant's people see it: their deployments and operations, and the alerts about their things. It has no nodes and no
+ * members. What is not known to be theirs is left out.
+ */
+import { theCluster } from "../../cluster/cluster/state.ts";
+import { visibleService } from "../../delivery/application/state.ts";
+import { serviceOf } from "../../delivery/release/release.ts";
+import type { Identity } from "../../kernel/event.ts";
+import { tenantOf } from "../../kernel/tenancy.ts";
+import { byName, type World } from "../../kernel/world.ts";
+import { maySeeOperation } from "../../maintenance/operation/state.ts";
+import { gitSources } from "../../sources/git-source/state.ts";
+import { ownedSince } from "../../workloads/scheduler/tenant-visibility.ts";
+import { showFiring } from "../alert/show.ts";
+import type { Verdict } from "../health/shapes.ts";
+import { countAlerts, reasonsOfAlerts } from "../health/verdict.ts";
+import { buildReason, withStatus } from "../health/wording.ts";
+import { listOperations, operationSources } from "./operations.ts";
+import { splitThing, type NodeChanges, type Viewpoint } from "./overview-builder.ts";
+import type { NodeLine, Operation, OverviewParts } from "./shapes.ts";
+
+/**
+ * The nouns behind what a tenant's people may read. They hear that a row of these has changed, whoever's it is: one that is gone has no
+ * owner any more.
+ */
+export const nounsOfTenants: ReadonlySet<string> = new Set(
+  (
+    "access app-service artifact auction certificate deployment endpoint entrance git-source migration operation operation-target " +
+    "ownership placement routing secret tenant vm-snapshot volume volume-backup volume-job volume-migration workload"
+  ).split(" "),
+);
+
+const operationNouns = ["deployment", "operation"];
+
+export class TenantOverviewBuilder {
+  readonly nodes: readonly NodeLine[] = [];
+  readonly #world: World;
+  readonly #reader: Identity;
+  /** By thing. */
+  readonly #operations = new Map<string, Operation>();
+
+  /** `reader` is any of the tenant's people. */
+  constructor(world: World, reader: Identity) {
+    this.#world = world;
+    this.#reader = reader;
+  }
+
+  /** As {@link OverviewBuilder.update}. */
+  *update(changed: Iterable<string> | null): Generator<void, NodeChanges, undefined> {
+    const all = () => operationNouns.flatMap((noun) => Array.from(this.#world.all(byName(noun)), ({ id }) => `${noun}/${id}`));
+    let isOthersOnly = changed !== null;
+    // Those that run are described again: they are few, and read rows of other nouns.
+    for (const thing of [...(changed ?? all()), ...this.#operations.keys()]) {
+      const [noun, id] = splitThing(thing);
+      const isOwn = this.#owns(noun, id);
+      const operation = isOwn && operationNouns.includes(noun) ? operationSources.get(noun)?.(this.#world, id) : null;
+      if (operation == null) this.#operations.delete(thing);
+      else this.#operations.set(thing, operation);
+      isOthersOnly &&= !isOwn;
+      yield;
+    }
+    return { nodes: [], removedNodes: [], isOthersOnly };
+  }
+
+  parts({ member, index, sight }: Viewpoint): OverviewParts {
+    const { name = "", featureLevel = 0 } = theCluster(this.#world)?.row ?? {};
+    const leader = sight?.leader ?? null;
+    return {
+      cluster: { name, provider: "", size: 0, featureLevel },
+      status: { member, leader, term: 0, stale: leader === null },
+      members: [],
+      ...listOperations(this.#operations.values()),
+      verdict: this.#verdict({ index, cluster: name, member, leader }),
+    };
+  }
+
+  #verdict(head: Pick<Verdict, "index" | "cluster" | "member" | "leader">): Verdict {
+    const firing = showFiring(this.#world).filter(({ thing }) => thing !== null && this.#owns(thing.noun, thing.id));
+    const holds = head.leader !== null;
+    const verdict = withStatus({
+      ...head,
+      quorum: { voters: 0, needed: 0, answering: 0, holds },
+      reasons: [...(holds ? [] : [noLeader]), ...reasonsOfAlerts(firing.filter(({ silenced }) => !silenced))],
+      alerts: countAlerts(firing),
+    });
+    return verdict.status === "healthy" ? { ...verdict, headline: `tenant ${tenantOf(this.#reader)} has no alert` } : verdict;
+  }
+
+  #owns(noun: string, id: string): boolean {
+    const [world, reader] = [this.#world, this.#reader];
+    if (noun === "deployment") return visibleService(world, reader, serviceOf(id)) !== undefined;
+    if (noun === "operation") return maySeeOperation(world, reader, id);
+    if (noun === gitSources.name) return world.get(gitSources, id)?.row.spec.tenant === tenantOf(reader);
+    return ownedSince(world, reader, noun, id) !== undefined;
+  }
+}
+
+const noLeader = buildReason("no-quorum", "critical", {
+  summary: "the cluster has no leader, so nothing can be changed; if it stays so, tell its operators",
+  next: { when: "", command: "" },
+});
