@@ -13,6 +13,7 @@ import { Overview } from "./overview.tsx";
 import { Callout, Command, Empty, Failure, Heading, Loading, Mark, Status } from "./parts/basics.tsx";
 import { Navigation } from "./parts/navigation.tsx";
 import { loadPalette, SearchButton } from "./parts/search-button.tsx";
+import { SignIn } from "./parts/sign-in.tsx";
 import { Slider } from "./parts/slider.tsx";
 import { isDown } from "./parts/verdict.tsx";
 import { viewLines } from "./text/views.ts";
@@ -31,7 +32,7 @@ export function App() {
       <Logo size={32} />
       <h1>Aether</h1>
       {isSignedOut ? (
-        <Empty command="aether dashboard">{state.signedOut} To get a link that signs you in, run this in a terminal:</Empty>
+        <SignIn why={state.signedOut!} />
       ) : (
         <Empty command="aether cluster status">No member answers. This page keeps trying. See which members run:</Empty>
       )}
@@ -150,11 +151,11 @@ function Staleness() {
   );
 }
 
-/** Warns when the member at the page's own address (`state.home`) is down: a reload would end on the browser's error page. */
+/** Warns when the member at the page's own address (`state.home`) is down: without the service worker, a reload ends on an error page. */
 function AwayFromHome() {
   const { members, status } = state.live!;
   const isAway = status.member !== state.home && members.some((one) => one.name === state.home && isDown(one, state.live!));
-  return !isAway || state.isOffline ? null : (
+  return !isAway || state.isOffline || state.survivesReload ? null : (
     <p class="quiet aside">
       This page's address is that of {state.home}, so do not reload it now.{" "}
       {!status.stale && [<code>aether dashboard</code>, " gives a new link."]}

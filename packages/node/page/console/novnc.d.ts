@@ -1,9 +1,11 @@
 /** What the page uses of noVNC's API. The package has no types. */
 declare module "@novnc/novnc" {
   export default class RFB extends EventTarget {
-    constructor(target: Element, channel: WebSocket);
+    /** `channel` is a websocket, or has the same properties. */
+    constructor(target: Element, channel: object);
+    background: string;
     scaleViewport: boolean;
-    focus(): void;
+    focus(options?: FocusOptions): void;
     sendCtrlAltDel(): void;
   }
 }

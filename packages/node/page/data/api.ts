@@ -2,9 +2,10 @@
 import type * as protocol from "@aether/core/internal/identity/dashboard-login/protocol";
 import { may, state, update, type Problem } from "./state.ts";
 
-const tokenKey = "aether-token";
+const [tokenKey, originsKey] = ["aether-token", "aether-origins"];
 const socketProtocol: typeof protocol.socketProtocol = "aether";
 const answerMs = 30_000;
+const silenceMs = 6_000;
 
 let origin = location.origin;
 /** Where the browser keeps nothing, the session lasts as long as the page. */
@@ -29,7 +30,12 @@ function stored<T>(use: () => T): T | null {
   }
 }
 
-export const origins = (): readonly string[] => [...new Set([location.origin, ...(state.session?.origins ?? [])])];
+/** They are kept for a page that is loaded while the member at its address is dead. */
+export const keepOrigins = (all: readonly string[]): void => void stored(() => localStorage.setItem(originsKey, all.join(" ")));
+
+export const origins = (): readonly string[] => [
+  ...new Set([location.origin, ...(state.session?.origins ?? stored(() => localStorage.getItem(originsKey)?.match(/\S+/g)) ?? [])]),
+];
 
 export const isAtHome = (): boolean => origin === location.origin;
 
@@ -77,6 +83,20 @@ const notAllowed = { reason: "forbidden", message: "this is not open to you", hi
 export const refusal = (problem: Problem): Error => Object.assign(new Error(problem.message), { problem });
 
 export const call = async <T>(path: string, asking: Asking = {}): Promise<T> => (await (await request(path, asking)).json()) as T;
+
+/** For signing in, before a stream has found a member that answers. */
+export async function callAny<T>(path: string, asking: Asking = {}): Promise<T> {
+  for (let left = origins().length; ; ) {
+    try {
+      // A code works once, so its answer is waited for.
+      return await call<T>(path, asking.method === undefined ? { ...asking, signal: AbortSignal.timeout(silenceMs) } : asking);
+    } catch (error) {
+      if (!["unreachable", "not_ready", "no_leader"].includes(problemOf(error).reason)) throw error;
+      turnToNextMember();
+      if (--left === 0) throw error;
+    }
+  }
+}
 
 export const problemOf = (error: unknown): Problem =>
   (error as { problem?: Problem }).problem ?? {

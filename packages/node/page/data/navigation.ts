@@ -4,7 +4,8 @@ import type { Overview } from "@aether/core/internal/monitoring/overview/shapes"
 import { merged } from "../text/merge.ts";
 import { formatHash, parsePlace, withQuery, type Place } from "../text/place.ts";
 import { call, problemOf } from "./api.ts";
-import { signIn } from "./session.ts";
+import { takeCallback } from "./login.ts";
+import { byLink, signIn } from "./session.ts";
 import { state, update } from "./state.ts";
 
 let hasBegun = false;
@@ -13,10 +14,11 @@ let isReadingPast = false;
 export function followAddress(): void {
   const code = /^#code=([^&]*)/.exec(location.hash)?.[1] ?? null;
   // The code stays neither in the address nor in the history.
-  if (code !== null) history.replaceState(null, "", "#/");
+  if (code !== null) history.replaceState(null, "", "/#/");
+  const entrance = code === null ? takeCallback() : byLink(code);
   const place = parsePlace(location.hash);
   update({ place, ...(place.at === null && { past: null, pastProblem: null }) });
-  if (code !== null || !hasBegun) void signIn(code);
+  if (entrance !== null || !hasBegun) void signIn(entrance);
   hasBegun = true;
 }
 

@@ -1,33 +1,53 @@
-/** Signing in by a link's code or a kept token, and signing out. */
+/** Signing in by a link's code, a login or a kept token, and signing out. */
 import type * as protocol from "@aether/core/internal/identity/dashboard-login/protocol";
 import { sentenceCase } from "../text/words.ts";
-import { call, endSession, hasToken, keepToken, problemOf, request } from "./api.ts";
+import { callAny, endSession, hasToken, isAtHome, keepOrigins, keepToken, problemOf, request } from "./api.ts";
+import { installWorker } from "./install-worker.ts";
 import { update } from "./state.ts";
 import { followStream, openStream } from "./stream.ts";
 
 const sessionPath: typeof protocol.sessionPath = "/session";
+const againMs = 2_000;
+
+/** Gets a new session. */
+export type Entrance = () => Promise<protocol.SignInAnswer>;
+
+export const byLink =
+  (code: string): Entrance =>
+  () =>
+    callAny(sessionPath, { method: "POST", body: { code }, anonymous: true });
+
+let attempts = 0;
 
 /** A link that was used before still opens the page in the browser that used it. */
-export async function signIn(code: string | null): Promise<void> {
+export async function signIn(entrance: Entrance | null): Promise<void> {
+  const attempt = ++attempts;
   let why = "You are not signed in.";
   const refused = (error: unknown): null => {
     why = `${sentenceCase(problemOf(error).message)}.`;
     return null;
   };
-  let session: protocol.SessionAnswer | null = null;
-  if (code !== null) {
-    const answer = await call<protocol.SignInAnswer>(sessionPath, { method: "POST", body: { code }, anonymous: true }).catch(
-      refused,
-    );
-    if (answer !== null) keepToken(answer.token);
-    session = answer;
-  }
+  const answer = (await entrance?.().catch(refused)) ?? null;
+  if (answer !== null) keepToken(answer.token);
   // A kept token asks for both at once.
-  const stream = hasToken() ? openStream() : null;
-  if (session === null && hasToken()) session = await call<protocol.SessionAnswer>(sessionPath).catch(refused);
-  update({ session, signedOut: session === null ? why : null });
-  if (session === null) stream?.end.abort();
-  else await followStream(session, stream);
+  const stream = hasToken() && isAtHome() ? openStream() : null;
+  let session: protocol.SessionAnswer | null = answer;
+  // A refusal drops the token. Any other failure says nothing about the session.
+  while (session === null && hasToken() && attempt === attempts) {
+    session = await callAny<protocol.SessionAnswer>(sessionPath).catch(refused);
+    // A member of 0.5.0, during an upgrade, does not say what the session may call.
+    if (session !== null && !Object.hasOwn(session, "routes")) session = { ...session, tenant: null, routes: ["GET /{any...}"] };
+    if (session !== null || !hasToken()) break;
+    update({ isOffline: true });
+    await new Promise((resolve) => setTimeout(resolve, againMs));
+  }
+  if (session === null || attempt !== attempts || !isAtHome()) stream?.end.abort();
+  if (attempt !== attempts) return;
+  update({ session, signedOut: session === null ? why : null, isOffline: false });
+  if (session === null) return;
+  keepOrigins(session.origins);
+  installWorker(session.origins);
+  await followStream(session, isAtHome() ? stream : null);
 }
 
 export async function signOut(): Promise<void> {

@@ -22,6 +22,8 @@ interface State {
   readonly isOffline: boolean;
   /** The member at the page's own address; null behind a forwarder, which outlives members. */
   readonly home: string | null;
+  /** The page can be loaded again while that member is dead. */
+  readonly survivesReload: boolean;
   /** The overview at `place.at`, or at the moment before that while it is read. */
   readonly past: Overview | null;
   readonly pastProblem: Problem | null;
@@ -46,6 +48,7 @@ export let state: State = {
   live: null,
   isOffline: false,
   home: null,
+  survivesReload: false,
   past: null,
   pastProblem: null,
   notice: null,

@@ -57,4 +57,7 @@ export const viewLines: ReadonlyMap<string, ViewLine> = new Map<string, ViewLine
   ["log", { title: "Log", group: "Cluster", needs: apiPaths.overview.search }],
 
   // Outside the navigation
+  ["terminal", { title: "Terminal" }],
+  ["files", { title: "Files" }],
+  ["screen", { title: "Screen" }],
 ]);

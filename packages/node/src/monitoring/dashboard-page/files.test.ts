@@ -35,7 +35,7 @@ it("the page takes no code from other packages than the paths of the API", async
   const inputs = Object.keys((await bundlePage()).metafile?.inputs ?? {}).filter((path) => !path.startsWith("later:"));
   expect(inputs).toContain("packages/node/page/main.ts");
   const allowed =
-    /^packages\/node\/page\/|^packages\/core\/src\/(api\/client-(paths|routes)|kernel\/route)\.ts$|node_modules\/(preact|uplot)\//;
+    /^packages\/node\/page\/|^packages\/core\/src\/(api\/client-(paths|routes)|kernel\/route)\.ts$|node_modules\/(preact|uplot|@xterm|@novnc)\//;
   expect(inputs.filter((path) => !allowed.test(path))).toEqual([]);
 });
 
