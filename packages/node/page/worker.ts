@@ -54,6 +54,10 @@ async function fetchFrom(origin: string, request: Request, path: string): Promis
   const [type, policy] = [answer.headers.get("content-type"), answer.headers.get(policyHeader)];
   if (!answer.ok || type === null || policy === null) throw new Error(`status ${answer.status}`);
   // A new response, so that the file has the page's origin. Other origins' headers are hidden, so those that guard a page are set here.
-  const guards = { "referrer-policy": "no-referrer", "x-content-type-options": "nosniff", "cross-origin-opener-policy": "same-origin" };
+  const guards = {
+    "referrer-policy": "no-referrer",
+    "x-content-type-options": "nosniff",
+    "cross-origin-opener-policy": "same-origin",
+  };
   return new Response(await answer.blob(), { headers: { "content-type": type, [policyHeader]: policy, ...guards } });
 }

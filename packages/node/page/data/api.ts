@@ -34,7 +34,10 @@ function stored<T>(use: () => T): T | null {
 export const keepOrigins = (all: readonly string[]): void => void stored(() => localStorage.setItem(originsKey, all.join(" ")));
 
 export const origins = (): readonly string[] => [
-  ...new Set([location.origin, ...(state.session?.origins ?? stored(() => localStorage.getItem(originsKey)?.match(/\S+/g)) ?? [])]),
+  ...new Set([
+    location.origin,
+    ...(state.session?.origins ?? stored(() => localStorage.getItem(originsKey)?.match(/\S+/g)) ?? []),
+  ]),
 ];
 
 export const isAtHome = (): boolean => origin === location.origin;
@@ -86,7 +89,7 @@ export const call = async <T>(path: string, asking: Asking = {}): Promise<T> => 
 
 /** For signing in, before a stream has found a member that answers. */
 export async function callAny<T>(path: string, asking: Asking = {}): Promise<T> {
-  for (let left = origins().length; ; ) {
+  for (let left = origins().length; ;) {
     try {
       // A code works once, so its answer is waited for.
       return await call<T>(path, asking.method === undefined ? { ...asking, signal: AbortSignal.timeout(silenceMs) } : asking);

@@ -16,7 +16,10 @@ export const readProvider = (): Promise<{ readonly issuer: string }> => callAny(
 
 export async function beginLogin(tenant: string): Promise<void> {
   const start = await callAny<protocol.LoginStart>(startPath, { method: "POST", body: {}, anonymous: true });
-  sessionStorage.setItem(key, JSON.stringify({ ...start, hash: location.hash, ...(tenant !== "" && { tenant }) } satisfies Begun));
+  sessionStorage.setItem(
+    key,
+    JSON.stringify({ ...start, hash: location.hash, ...(tenant !== "" && { tenant }) } satisfies Begun),
+  );
   location.assign(start.url);
 }
 

@@ -9,7 +9,8 @@ export function SignIn({ why }: { readonly why: string }) {
   const [issuer, setIssuer] = useState<string | null>(null);
   const [problem, setProblem] = useState<Problem | null>(null);
   useEffect(() => void readProvider().then((provider) => setIssuer(provider.issuer), Boolean), []);
-  if (issuer === null) return <Empty command="aether dashboard">{why} To get a link that signs you in, run this in a terminal:</Empty>;
+  if (issuer === null)
+    return <Empty command="aether dashboard">{why} To get a link that signs you in, run this in a terminal:</Empty>;
   const submit = (event: SubmitEvent): void => {
     event.preventDefault();
     const tenant = new FormData(event.currentTarget as HTMLFormElement).get("tenant") as string;

@@ -52,7 +52,13 @@ const padded = (size: number): number => Math.ceil(size / block) * block;
 
 /** The archive of an upload (docs/internals/cluster/streams.md). `file` has less than 8 GiB. */
 export const packFile = (file: Blob, changedAt: number): Blob =>
-  new Blob([header("item", file.size, changedAt), file, new Uint8Array(padded(file.size) - file.size), header("complete", 0, changedAt), new Uint8Array(2 * block)]);
+  new Blob([
+    header("item", file.size, changedAt),
+    file,
+    new Uint8Array(padded(file.size) - file.size),
+    header("complete", 0, changedAt),
+    new Uint8Array(2 * block),
+  ]);
 
 /** Of POSIX's ustar format. */
 function header(name: string, size: number, changedAt: number): Uint8Array<ArrayBuffer> {
@@ -60,15 +66,31 @@ function header(name: string, size: number, changedAt: number): Uint8Array<Array
   const put = (at: number, text: string): void => bytes.set(new TextEncoder().encode(text), at);
   const octal = (number: number, digits: number): string => number.toString(8).padStart(digits, "0");
   put(0, name);
-  put(100, [octal(0o644, 7), octal(0, 7), octal(0, 7), octal(size, 11), octal(Math.max(0, Math.floor(changedAt / 1_000)), 11), `${" ".repeat(8)}0`].join("\0"));
+  put(
+    100,
+    [
+      octal(0o644, 7),
+      octal(0, 7),
+      octal(0, 7),
+      octal(size, 11),
+      octal(Math.max(0, Math.floor(changedAt / 1_000)), 11),
+      `${" ".repeat(8)}0`,
+    ].join("\0"),
+  );
   put(257, "ustar\u000000");
-  put(148, `${octal(bytes.reduce((sum, byte) => sum + byte, 0), 6)}\0`);
+  put(
+    148,
+    `${octal(
+      bytes.reduce((sum, byte) => sum + byte, 0),
+      6,
+    )}\0`,
+  );
   return bytes;
 }
 
 /** The content of a download of one file. Null for the archive of a folder. */
 export async function unpackFile(archive: Blob): Promise<Blob | null> {
-  for (let at = 0; at + block <= archive.size; ) {
+  for (let at = 0; at + block <= archive.size;) {
     const head = new TextDecoder("latin1").decode(await archive.slice(at, at + block).arrayBuffer());
     const [size, type] = [Number.parseInt(head.slice(124, 136), 8), head[156]!];
     if (!(size >= 0 && at + block + size <= archive.size)) return null;

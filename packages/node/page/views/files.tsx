@@ -20,9 +20,13 @@ export const view: View = {
       way="files"
       id={id}
       command={(instance) => `aether workload cp ${shellWord(`${instance}:${pathShown()}`)} .`}
-      atRest={({ spec }, name) => <AtRest target={{ workload: id, placement: name, atRest: true }} paths={spec.template.volumes.map(({ path }) => path)} />}
+      atRest={({ spec }, name) => (
+        <AtRest target={{ workload: id, placement: name, atRest: true }} paths={spec.template.volumes.map(({ path }) => path)} />
+      )}
     >
-      {({ name, placement }) => <Folder key={placement} target={{ workload: id, placement }} instance={name} path={pathShown()} />}
+      {({ name, placement }) => (
+        <Folder key={placement} target={{ workload: id, placement }} instance={name} path={pathShown()} />
+      )}
     </InstancePage>
   ),
   slots: { "workload.tools": (props) => <AccessLink way="files" {...props} /> },
@@ -30,14 +34,19 @@ export const view: View = {
 
 /** One copy at a time, with its progress. It ends when the view is left. */
 function useCopy() {
-  const [copy, setCopy] = useState<{ readonly text: string; readonly end?: AbortController; readonly problem?: Problem } | null>(null);
+  const [copy, setCopy] = useState<{ readonly text: string; readonly end?: AbortController; readonly problem?: Problem } | null>(
+    null,
+  );
   useEffect(() => () => copy?.end?.abort(), [copy?.end]);
   const start = async (what: string, done: string, run: (watch: Watch) => Promise<void>): Promise<void> => {
     if (copy?.end !== undefined) return;
     const end = new AbortController();
     setCopy({ text: `${what}…`, end });
     try {
-      await run({ signal: end.signal, onBytes: (bytes) => setCopy((old) => (old?.end === end ? { text: `${what}: ${sizeText(bytes)}`, end } : old)) });
+      await run({
+        signal: end.signal,
+        onBytes: (bytes) => setCopy((old) => (old?.end === end ? { text: `${what}: ${sizeText(bytes)}`, end } : old)),
+      });
       setCopy({ text: done });
     } catch (error) {
       setCopy(end.signal.aborted ? null : { text: what, problem: problemOf(error) });
@@ -45,7 +54,9 @@ function useCopy() {
   };
   const progress = (
     <div role="status" aria-busy={copy?.end !== undefined}>
-      {copy?.problem !== undefined && <Failure problem={{ ...copy.problem, message: `${copy.text} failed: ${copy.problem.message}` }} />}
+      {copy?.problem !== undefined && (
+        <Failure problem={{ ...copy.problem, message: `${copy.text} failed: ${copy.problem.message}` }} />
+      )}
       {copy !== null && copy.problem === undefined && (
         <Callout tone={copy.end === undefined ? "good" : "busy"} text={copy.text}>
           {copy.end !== undefined && <button onClick={() => copy.end?.abort()}>Cancel</button>}
@@ -80,12 +91,15 @@ function Folder({ target, instance, path }: { readonly target: Target; readonly 
   const to = (folder: string): string => href({ view: "files", id: target.workload, query: { instance, path: folder } });
   const send = (file: File): void => {
     setReplacing(null);
-    void start(`Uploading ${file.name}`, `${file.name} is uploaded.`, (watch) => upload(target, read.value!.path, file, watch).then(again));
+    void start(`Uploading ${file.name}`, `${file.name} is uploaded.`, (watch) =>
+      upload(target, read.value!.path, file, watch).then(again),
+    );
   };
   const choose = (): void => {
     const [file] = chooser.current!.files ?? [];
     chooser.current!.value = "";
-    if (file !== undefined) (read.value!.isCut || read.value!.files.some(({ name }) => name === file.name) ? setReplacing : send)(file);
+    if (file !== undefined)
+      (read.value!.isCut || read.value!.files.some(({ name }) => name === file.name) ? setReplacing : send)(file);
   };
   return (
     <>
@@ -109,7 +123,9 @@ function Folder({ target, instance, path }: { readonly target: Target; readonly 
             <input ref={chooser} type="file" hidden onChange={choose} />
           </div>
         </header>
-        <Loaded read={{ ...read, again }}>{(listing) => <Lines listing={listing} to={to} button={(file, name) => downloadButton(target, file, name)} />}</Loaded>
+        <Loaded read={{ ...read, again }}>
+          {(listing) => <Lines listing={listing} to={to} button={(file, name) => downloadButton(target, file, name)} />}
+        </Loaded>
       </section>
     </>
   );
@@ -161,7 +177,12 @@ function AtRest({ target, paths }: { readonly target: Target; readonly paths: re
     <>
       {progress}
       <Card title={`${target.placement} is not running, so only its volumes can be downloaded`}>
-        <Table label="Volumes" rows={paths} empty={<Empty>It has no volume.</Empty>} columns={{ Path: (path) => path, Copy: (path) => downloadButton(target, path, path) }} />
+        <Table
+          label="Volumes"
+          rows={paths}
+          empty={<Empty>It has no volume.</Empty>}
+          columns={{ Path: (path) => path, Copy: (path) => downloadButton(target, path, path) }}
+        />
       </Card>
     </>
   );

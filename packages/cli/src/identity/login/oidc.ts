@@ -135,8 +135,7 @@ async function readAuthorities(path: string): Promise<string> {
 
 async function requireLevel6({ api }: Connection, flag: string): Promise<void> {
   const { featureLevel = 1 } = await clientOf(api).health.member();
-  if (featureLevel < 6)
-    throw new Failure(exit.rejected, `${flag} needs feature level 6`, "see: aether cluster upgrade --help");
+  if (featureLevel < 6) throw new Failure(exit.rejected, `${flag} needs feature level 6`, "see: aether cluster upgrade --help");
 }
 
 const savedProvider = async ({ api }: Connection): Promise<OidcProvider> => (await clientOf(api).oidc.get()).provider;

@@ -38,7 +38,17 @@ export const dashboardRules = [
       return reject("too_many", `the dashboard has ${max} links and sessions`, "end some: aether dashboard session list");
     const until = Math.min(at + linkMs, notAfter);
     const ended = displaced.flatMap((one) => endSession(world, one, "displaced"));
-    const created = DashboardLinkCreated.of(id, { name, role, issue, notAfter, ttlMs, direct, hash, until, ...(ownLogin && { ownLogin }) });
+    const created = DashboardLinkCreated.of(id, {
+      name,
+      role,
+      issue,
+      notAfter,
+      ttlMs,
+      direct,
+      hash,
+      until,
+      ...(ownLogin && { ownLogin }),
+    });
     return { events: [...ended, created], answer: { until } };
   }),
   OpenDashboardSession.decidedBy((world, { id, linkHash, hash, from }, { at }) => {
@@ -65,6 +75,7 @@ export const dashboardRules = [
 /** A login that was made for the session ends too: it would count among the few that an account may have. */
 function endSession(world: World, { id, row }: Stored<DashboardRow>, why: "signed-out" | "revoked" | "displaced"): DomainEvent[] {
   const [ended, account] = [DashboardSessionEnded.of(id, { name: row.name, why }), loginIdOf(row.name) ?? ""];
-  const hasLogin = row.ownLogin === true && world.get(logins, account)?.row.sessions.some(({ issue }) => issue === row.issue) === true;
+  const hasLogin =
+    row.ownLogin === true && world.get(logins, account)?.row.sessions.some(({ issue }) => issue === row.issue) === true;
   return hasLogin ? [ended, LoginsEnded.of(account, { issues: [row.issue], reason: "its dashboard session ended" })] : [ended];
 }

@@ -22,7 +22,8 @@ const copyBytesMax = 2 ** 30;
 const listBytesMax = 2 ** 20;
 const pieceBytes = 256 * 1024;
 
-const tooLarge = (max: number) => refusal({ reason: "too_large", message: `the page takes at most ${sizeText(max)}`, hint: "aether workload cp --help" });
+const tooLarge = (max: number) =>
+  refusal({ reason: "too_large", message: `the page takes at most ${sizeText(max)}`, hint: "aether workload cp --help" });
 
 export async function listFolder({ workload, placement }: Target, path: string, watch: Watch): Promise<Listing> {
   const request = { t: "exec", placement, command: ["sh", "-c", listScript, "sh", path] } as const;
@@ -41,11 +42,23 @@ export async function download({ workload, ...where }: Target, path: string, wat
 
 export async function upload({ workload, ...where }: Target, folder: string, file: File, watch: Watch): Promise<void> {
   if (file.size > copyBytesMax) throw tooLarge(copyBytesMax);
-  await exchange(workload, { t: "upload", ...where, path: folder, name: file.name }, packFile(file, file.lastModified), listBytesMax, watch);
+  await exchange(
+    workload,
+    { t: "upload", ...where, path: folder, name: file.name },
+    packFile(file, file.lastModified),
+    listBytesMax,
+    watch,
+  );
 }
 
 /** Resolves with the output of a command that has succeeded. */
-async function exchange(workload: string, request: AccessRequest, input: Blob, bytesMax: number, { signal, onBytes }: Watch): Promise<Blob> {
+async function exchange(
+  workload: string,
+  request: AccessRequest,
+  input: Blob,
+  bytesMax: number,
+  { signal, onBytes }: Watch,
+): Promise<Blob> {
   const output: Blob[] = [];
   let [bytes, errors] = [0, ""];
   const stream = new InstanceStream(workload, request, (piece, channel) => {
@@ -67,7 +80,12 @@ async function exchange(workload: string, request: AccessRequest, input: Blob, b
   };
   try {
     const code = await Promise.race([stream.exited, send().then(() => stream.exited, unreadable)]);
-    if (code !== 0) throw refusal({ reason: "conflict", message: errors.replace(/^sh: (line )?\d+: (cd: )?/, "").trim() || `it ended with exit code ${code}`, hint: "" });
+    if (code !== 0)
+      throw refusal({
+        reason: "conflict",
+        message: errors.replace(/^sh: (line )?\d+: (cd: )?/, "").trim() || `it ended with exit code ${code}`,
+        hint: "",
+      });
     if (bytes <= bytesMax) return new Blob(output);
   } catch (error) {
     if (bytes <= bytesMax) throw error;

@@ -14,7 +14,8 @@ type Way = keyof typeof titles;
 /** It needs no quorum, unlike other changes. */
 const mayEnter = (workload: string): boolean => !isPast() && may(apiPaths.access.exec(workload));
 
-const waysInto = ({ spec }: WorkloadShown): Way[] => (spec.template.vm?.display === true ? ["screen", "terminal", "files"] : ["terminal", "files"]);
+const waysInto = ({ spec }: WorkloadShown): Way[] =>
+  spec.template.vm?.display === true ? ["screen", "terminal", "files"] : ["terminal", "files"];
 
 interface LinkProps {
   readonly way: Way;
@@ -52,20 +53,26 @@ export function InstancePage({ way, id, command, children, atRest }: PageProps) 
   const last = useRef<InstanceShown | undefined>(undefined);
   const name = state.place.query["instance"] ?? last.current?.name ?? running[0]?.name ?? `${id}.0`;
   const found = running.find((one) => one.name === name);
-  last.current = found ?? (last.current?.name === name && atRest === undefined ? { ...last.current, state: "unknown" } : undefined);
+  last.current =
+    found ?? (last.current?.name === name && atRest === undefined ? { ...last.current, state: "unknown" } : undefined);
   const chosen = last.current;
   const names = [...new Set([name, ...running.map((one) => one.name)])].toSorted();
   return (
     <>
       <Heading title={`${titles[way]} of ${name}`} status={<ThingLink thing={`workload/${id}`}>Back to {id}</ThingLink>}>
         {names.length > 1 && (
-          <select aria-label="Instance" value={name} onChange={({ currentTarget }) => adjust({ query: { instance: currentTarget.value } })}>
+          <select
+            aria-label="Instance"
+            value={name}
+            onChange={({ currentTarget }) => adjust({ query: { instance: currentTarget.value } })}
+          >
             {names.map((each) => (
               <option key={each}>{each}</option>
             ))}
           </select>
         )}
-        {read.value && waysInto(read.value).map((other) => <AccessLink key={other} way={other} workload={read.value!} instance={chosen} />)}
+        {read.value &&
+          waysInto(read.value).map((other) => <AccessLink key={other} way={other} workload={read.value!} instance={chosen} />)}
       </Heading>
       {mayEnter(id) ? (
         <Loaded read={read}>

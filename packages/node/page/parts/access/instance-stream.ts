@@ -7,7 +7,11 @@ import { state, type Problem } from "../../data/state.ts";
 type Bytes = Uint8Array<ArrayBuffer>;
 /** Channel 1 is output, 2 error output. More comes only as the promises resolve, so a flood cannot fill the page. */
 export type Consumer = (bytes: Bytes, channel: number) => void | Promise<void>;
-type Frame = { readonly t: "opened" } | { readonly t: "credit"; readonly bytes: number } | { readonly t: "exit"; readonly code: number } | ({ readonly t: "fault" } & Problem);
+type Frame =
+  | { readonly t: "opened" }
+  | { readonly t: "credit"; readonly bytes: number }
+  | { readonly t: "exit"; readonly code: number }
+  | ({ readonly t: "fault" } & Problem);
 
 const windowBytes = 512 * 1024;
 const frameBytesMax = 64 * 1024;
@@ -37,7 +41,8 @@ export class InstanceStream {
     socket.addEventListener("message", ({ data }: MessageEvent<string | ArrayBuffer>) => {
       if (typeof data !== "string") {
         const [channel, bytes] = [new Uint8Array(data)[0]!, new Uint8Array(data, 1)];
-        if (bytes.length > 0) void Promise.resolve(consume(bytes, channel)).then(() => this.tell({ t: "credit", channel, bytes: bytes.length }));
+        if (bytes.length > 0)
+          void Promise.resolve(consume(bytes, channel)).then(() => this.tell({ t: "credit", channel, bytes: bytes.length }));
         return;
       }
       const frame = JSON.parse(data) as Frame;

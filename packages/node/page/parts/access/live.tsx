@@ -82,7 +82,9 @@ export function Live<Controls>({ label, instance, load, exitText, follows = fals
           ) : (
             <>
               {tools(connection.controls)}
-              {document.fullscreenEnabled && <button onClick={() => void box.current!.requestFullscreen().then(connection.focus)}>Full screen</button>}
+              {document.fullscreenEnabled && (
+                <button onClick={() => void box.current!.requestFullscreen().then(connection.focus)}>Full screen</button>
+              )}
             </>
           )}
         </div>
@@ -90,7 +92,9 @@ export function Live<Controls>({ label, instance, load, exitText, follows = fals
       <div class="glass" onKeyDownCapture={leave}>
         <div ref={box} />
       </div>
-      <p class="more">Ctrl-F6 moves the keyboard back to the page. The log records that you opened this, and not what you type.</p>
+      <p class="more">
+        Ctrl-F6 moves the keyboard back to the page. The log records that you opened this, and not what you type.
+      </p>
     </section>
   );
 }

@@ -30,5 +30,10 @@ export const connect: Connect<ScreenControls> = (box, { name, placement }, open)
     channel.onclose?.({ code: 1_000, reason: "" });
   };
   stream.exited.then(end, end);
-  return { stream, focus: () => viewer.focus({ preventScroll: true }), controls: { sendCtrlAltDel: () => viewer.sendCtrlAltDel() }, dispose: end };
+  return {
+    stream,
+    focus: () => viewer.focus({ preventScroll: true }),
+    controls: { sendCtrlAltDel: () => viewer.sendCtrlAltDel() },
+    dispose: end,
+  };
 };

@@ -9,7 +9,9 @@ export function styleFreeDocument(): { readonly document: Document; readonly dis
     const sheet = new CSSStyleSheet();
     sheets.push(sheet);
     document.adoptedStyleSheets = [...document.adoptedStyleSheets, sheet];
-    return Object.defineProperty(document.createElement("template"), "textContent", { set: (css: string) => sheet.replaceSync(css) });
+    return Object.defineProperty(document.createElement("template"), "textContent", {
+      set: sheet.replaceSync.bind(sheet),
+    });
   };
   const get = (real: Document, key: string | symbol): unknown => {
     const value: unknown = key === "createElement" ? createElement : Reflect.get(real, key);

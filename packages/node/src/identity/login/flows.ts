@@ -17,9 +17,14 @@ export type Requester = KeyObject | { readonly origin: string; readonly verifier
 
 /** Ties the ID token to who asked for it, so that a code which was meant for a page gives no certificate. */
 const nonceOf = (requester: Requester): string =>
-  hash("sha256", "origin" in requester ? `dashboard\n${requester.verifier}` : requester.export({ type: "spki", format: "der" }), "base64url");
+  hash(
+    "sha256",
+    "origin" in requester ? `dashboard\n${requester.verifier}` : requester.export({ type: "spki", format: "der" }),
+    "base64url",
+  );
 
-const redirectOf = (requester: Requester, port = 0): string => ("origin" in requester ? requester.origin + callbackPath : redirectUri(port));
+const redirectOf = (requester: Requester, port = 0): string =>
+  "origin" in requester ? requester.origin + callbackPath : redirectUri(port);
 
 /** `port` is that of a command. */
 export function authorizationUrl(

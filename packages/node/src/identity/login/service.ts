@@ -63,7 +63,11 @@ const PageProof = Schema.Struct({ code: text(8192), verifier: text(128), tenant:
 
 export type LoginTerms = Pick<Session, "name" | "role" | "issue" | "until">;
 
-const notOnDashboard = reject("not_found", "people cannot log in on this dashboard", "an operator allows it: aether operator oidc set --help");
+const notOnDashboard = reject(
+  "not_found",
+  "people cannot log in on this dashboard",
+  "an operator allows it: aether operator oidc set --help",
+);
 
 export class LoginService {
   readonly #p: LoginParts;
@@ -81,7 +85,9 @@ export class LoginService {
     const address = (socket.remoteAddress ?? "").replace(/^::ffff:/, "");
     const timer = setTimeout(() => socket.destroy(), answerMs).unref();
     socket.once("close", () => clearTimeout(timer));
-    const answer = await this.#guarded(address, async () => this.#step(`${request.method} ${request.url}`, await readBody(request), address));
+    const answer = await this.#guarded(address, async () =>
+      this.#step(`${request.method} ${request.url}`, await readBody(request), address),
+    );
     if ("rejected" in answer) sendProblem(response, answer);
     else response.writeHead(200, { "content-type": "application/json" }).end(`${JSON.stringify(answer)}\n`);
   }
@@ -97,7 +103,12 @@ export class LoginService {
     return this.#guarded(address, async () => {
       const [provider, discovery] = await this.#provider(true);
       const [verifier, state] = [randomBytes(32).toString("base64url"), randomBytes(16).toString("base64url")];
-      const url = authorizationUrl(provider, discovery, { origin, verifier }, { challenge: hash("sha256", verifier, "base64url"), state });
+      const url = authorizationUrl(
+        provider,
+        discovery,
+        { origin, verifier },
+        { challenge: hash("sha256", verifier, "base64url"), state },
+      );
       return { url, issuer: provider.issuer, state, verifier };
     });
   }
@@ -159,7 +170,12 @@ export class LoginService {
     return { cluster: cluster.name, account: person.account, certificate, ca: ca.trusted ?? ca.certificate };
   }
 
-  async #record({ issuer, clientId, grants }: Client, person: Authenticated, wanted: RequestedGrant, from: string): Promise<LoginTerms> {
+  async #record(
+    { issuer, clientId, grants }: Client,
+    person: Authenticated,
+    wanted: RequestedGrant,
+    from: string,
+  ): Promise<LoginTerms> {
     const { subject, account, groups } = person;
     const grant = chooseGrant(grants, account, groups, wanted);
     if ("rejected" in grant) throw new LoginRefused(grant.reason, grant.message, grant.hint);
@@ -176,7 +192,8 @@ export class LoginService {
     const index = await readPoint(this.#p, "linearizable");
     if (typeof index !== "number") throw new LoginRefused(index.reason, index.message, index.hint);
     const settings = providerOf(this.#p.store.world);
-    if (isForPage && settings?.dashboard !== true) throw new LoginRefused(notOnDashboard.reason, notOnDashboard.message, notOnDashboard.hint);
+    if (isForPage && settings?.dashboard !== true)
+      throw new LoginRefused(notOnDashboard.reason, notOnDashboard.message, notOnDashboard.hint);
     if (settings === undefined) throw new LoginRefused(noProvider.reason, noProvider.message, noProvider.hint);
     // The caller is not authenticated yet, so the error reveals nothing of the member's files.
     const provider = await loadClient(settings, this.#p.lookUpSecret).catch(() => {

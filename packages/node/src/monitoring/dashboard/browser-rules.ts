@@ -24,7 +24,10 @@ export function browserRefusal({ host = "", origin }: IncomingHttpHeaders, { sch
 export const corsHeaders = ({ origin }: IncomingHttpHeaders): Record<string, string> =>
   origin === undefined
     ? {}
-    : { "access-control-allow-origin": origin, "access-control-expose-headers": "aether-index, aether-first, etag, content-security-policy" };
+    : {
+        "access-control-allow-origin": origin,
+        "access-control-expose-headers": "aether-index, aether-first, etag, content-security-policy",
+      };
 
 export const preflightHeaders = {
   "access-control-allow-methods": "GET, POST, PUT, DELETE",

@@ -1,7 +1,14 @@
 /** Answers browsers: the page's files, sign-in, and those of the API's routes that `sessionRoutes` allows, as the session's person. */
 import type { IncomingMessage, Server, ServerResponse } from "node:http";
 import type { Duplex } from "node:stream";
-import { callbackPath, loginEndPath, loginStartPath, sessionPath, type SessionAnswer, type SignInAnswer } from "@aether/core/internal/identity/dashboard-login/protocol";
+import {
+  callbackPath,
+  loginEndPath,
+  loginStartPath,
+  sessionPath,
+  type SessionAnswer,
+  type SignInAnswer,
+} from "@aether/core/internal/identity/dashboard-login/protocol";
 import type { DashboardRow } from "@aether/core/internal/identity/dashboard-login/state";
 import { reject, type Rejection } from "@aether/core/internal/kernel/command";
 import { tenantOf } from "@aether/core/internal/kernel/tenancy";
@@ -79,7 +86,8 @@ export class Site {
     const [path = ""] = (req.url ?? "").split("?");
     if (path === sessionPath && req.method === "POST") return this.#signIn(req, res, entry);
     if (path === loginStartPath || path === loginEndPath) return this.#logIn(path, req, res, entry);
-    if (path !== sessionPath && !path.startsWith("/v1/")) return this.#sendFile(path === callbackPath ? "/" : path, req, res, entry);
+    if (path !== sessionPath && !path.startsWith("/v1/"))
+      return this.#sendFile(path === callbackPath ? "/" : path, req, res, entry);
     const session = await this.#p.sessions.authenticate(readToken(req.headers));
     if ("rejected" in session) return session;
     if (path === sessionPath) {
@@ -126,9 +134,11 @@ export class Site {
 
   async #signIn(req: IncomingMessage, res: ServerResponse, entry: Entry): Promise<Rejection | void> {
     const code = (await readJson(req))?.["code"];
-    if (typeof code !== "string") return reject("invalid", `send {"code": "…"} as application/json, in at most ${signInBytesMax} bytes`);
+    if (typeof code !== "string")
+      return reject("invalid", `send {"code": "…"} as application/json, in at most ${signInBytesMax} bytes`);
     const opened = await this.#p.sessions.signIn(code, addressOf(req));
-    if ("rejected" in opened && opened.reason === "unauthenticated") this.#p.onRefused("dashboard: invalid link", "", addressOf(req));
+    if ("rejected" in opened && opened.reason === "unauthenticated")
+      this.#p.onRefused("dashboard: invalid link", "", addressOf(req));
     return this.#welcome(opened, res, entry);
   }
 

@@ -115,7 +115,10 @@ export class LiveOverview {
       unsubscribe();
       clearInterval(timer);
     };
-    this.#run = { view: reader === undefined ? new OverviewBuilder(store.world) : new TenantOverviewBuilder(store.world, reader), stop };
+    this.#run = {
+      view: reader === undefined ? new OverviewBuilder(store.world) : new TenantOverviewBuilder(store.world, reader),
+      stop,
+    };
     return this.#run.view;
   }
 
@@ -148,7 +151,9 @@ export class LiveOverview {
     const parts = differing(before, view.parts({ member: observation.member, index, sight: observation }));
     this.#state = { ...before, ...parts, index, entries: [...(before?.entries ?? []), ...entries].slice(-entriesKept) } as State;
     if (nodes.length + removedNodes.length > 0) this.#nodesJson = null;
-    const nouns = [...new Set(Array.from(changed ?? [], (thing) => thing.slice(0, thing.indexOf("/"))))].filter((noun) => person === undefined || nounsOfTenants.has(noun));
+    const nouns = [...new Set(Array.from(changed ?? [], (thing) => thing.slice(0, thing.indexOf("/"))))].filter(
+      (noun) => person === undefined || nounsOfTenants.has(noun),
+    );
     const lists = Object.entries({ nodes, removedNodes, entries, nouns }).filter(([, list]) => list.length > 0);
     if (changed === null) for (const reader of this.#readers.values()) reader.behindSince ??= performance.now();
     this.#send({ ...parts, ...Object.fromEntries(lists) }, index);

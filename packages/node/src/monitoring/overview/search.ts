@@ -45,7 +45,12 @@ export async function searchLog(store: LogSource, registry: Registry, query: Sea
 }
 
 /** The newest entries after `after` and up to `upTo`, oldest first. Entries that only record a checkpoint are left out. */
-export async function newestEntries(store: LogSource, after: number, upTo: number, reader?: Identity): Promise<readonly BriefEntry[]> {
+export async function newestEntries(
+  store: LogSource,
+  after: number,
+  upTo: number,
+  reader?: Identity,
+): Promise<readonly BriefEntry[]> {
   const isNoteworthy: Filter = ({ events }) => (events.some(({ type }) => type !== "CheckpointRecorded") ? events : null);
   const filter = confined(store, reader, isNoteworthy);
   const { entries } = await scan(store, { from: after + 1, before: upTo + 1 }, filter, newestMax, pagesMax.newest);

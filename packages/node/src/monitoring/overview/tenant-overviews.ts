@@ -17,7 +17,8 @@ export class TenantOverviews {
   openFor(tenant: string, reader: Writable): LiveOverview | Rejection {
     const refusal = this.#readers.takeUntilClose(tenant, reader);
     if (refusal !== null) return refusal;
-    const overview = this.#overviews.get(tenant) ?? new LiveOverview({ ...this.#p, reader: { name: `@${tenant}`, role: "viewer" } });
+    const overview =
+      this.#overviews.get(tenant) ?? new LiveOverview({ ...this.#p, reader: { name: `@${tenant}`, role: "viewer" } });
     this.#overviews.set(tenant, overview);
     reader.once("close", () => {
       if (this.#readers.count(tenant) > 0) return;
