@@ -308,6 +308,7 @@ export const clientRoutes = {
     link: "POST /v1/dashboard/links",
     list: "GET /v1/dashboard/sessions",
     revoke: "DELETE /v1/dashboard/sessions/{id}",
+    end: "POST /v1/dashboard/sessions/{id}/end",
     tunnel: "STREAM /v1/dashboard/tunnel",
   },
   alerts: {

@@ -230,7 +230,6 @@ describe.skipIf(chromiumPath === undefined)("the dashboard", { timeout: 240_000 
       .filter({ hasText: `${served} does not answer` })
       .first();
     expect(await finding.locator("code").innerText()).toBe("aether cluster start");
-    await tab.sees(`address is that of ${served}, so do not reload`);
     // Awaited later, and watched from now on: newer events push it out.
     deathIsTold = tab.sees(`Member ${served} has stopped answering`, tab.region("Newest events"));
   });

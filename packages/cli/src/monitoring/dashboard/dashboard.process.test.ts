@@ -150,14 +150,23 @@ describe("the dashboard of three members", { timeout: 120_000 }, () => {
     expect(await get(`/v1/member?at=${red}`)).toMatchObject({ reason: "invalid" });
   });
 
-  it("gives at most the person's role, no lasting credential, and nothing to a tenant", async () => {
+  it("gives at most the person's role, no lasting credential, and a tenant no open port", async () => {
     const viewer = await sessionOf(admin.home, { role: "viewer" });
     expect(await ask(`${origin}/v1/settings/colour`, { token: viewer })).toMatchObject({ status: 200 });
     expect(await ask(`${origin}/v1/nodes/n3/drain`, { method: "POST", token: viewer, body: {} })).toMatchObject({ status: 403 });
     for (const path of ["/v1/dashboard/links", "/v1/operators", "/v1/image-tokens", "/v1/commands", "/v1/peer/agents/ask"])
       expect(await ask(origin + path, { method: "POST", token, body: {} })).toMatchObject({ status: 403 });
     await admin.json("tenant", "set", "shop");
-    await expect(linkOf(await homeOf("bob", "--tenant", "shop"))).rejects.toThrow("tenant shop may not");
+    const bob = await homeOf("bob", "--tenant", "shop");
+    await expect(linkOf(bob, { direct: true })).rejects.toThrow("cannot have the members open a port");
+    const end = (id: string) => withApi(bob, (api) => api.call("POST", `/v1/dashboard/sessions/${id}/end`));
+    expect(await end(viewer.slice(0, 12))).toEqual({ ended: false });
+    const forwarder = admin.begin(["dashboard", "--forward", "--print"], { AETHER_HOME: bob });
+    await forwarder.sees("until Ctrl-C");
+    const [, near = "", link = ""] = /(\S+)\/#code=(\S+)/.exec(forwarder.stdout()) ?? [];
+    const { body } = await signIn(near, link).finally(() => forwarder.process.kill("SIGINT"));
+    expect([body.name, body.tenant, (await forwarder.ended).code]).toEqual(["bob@shop", "shop", exit.interrupted]);
+    await until(async () => expect(await ask(`${origin}/session`, { token: body.token })).toMatchObject({ status: 401 }));
   });
 
   it("closes open streams when the session runs out, is signed out or revoked, or the person is", async () => {

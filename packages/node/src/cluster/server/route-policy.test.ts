@@ -24,9 +24,8 @@ describe("role × route", () => {
   it("gives a viewer nothing but reads, plans, renewal, logout and links, an agent nothing but health, and peers' routes to members alone", () => {
     for (const route of allRoutes) {
       const may = `${route.method} ${route.path}: ${route.roles.join(" ")}`;
-      expect(may).not.toMatch(
-        /^(PUT|POST|DELETE) (?!\/v1\/(?:certificate\/renew|rotation\/certificate|logout|dashboard\/(?:links|sessions\/\{id\}\/end)|objects\/plan):).*: .*viewer/,
-      );
+      const harmless = /^POST \/v1\/(certificate\/renew|rotation\/certificate|logout|dashboard\/(links|.*\/end)|objects\/plan):/;
+      if (!harmless.test(may)) expect(may).not.toMatch(/^(PUT|POST|DELETE) .*: .*viewer/);
       expect(may).not.toMatch(/^GET \/v1\/(?!health\/).*: .*agent/);
       expect(may).not.toMatch(/ \/v1\/peer\/.*: .*(operator|viewer|agent)/);
     }
@@ -56,7 +55,8 @@ describe("role × route", () => {
         "entrances: list; routings: list; tls: list; " +
         "applications: list get; scaling: get model; deployments: list get traffic; dashboard: link end tunnel; " +
         "git: list get; migrations: get; operations: list get target; siteProfile: gates; vmSnapshots: list; volumeMigrations: plan get; " +
-        "owners: list; images: resolve; failureDomains: list; overview: get stream search; objects: list get; plans: make; log: history auction; feeds: events",
+        "owners: list; images: resolve; failureDomains: list; overview: get stream search; " +
+        "objects: list get; plans: make; log: history auction; feeds: events",
     );
     expect(open("operator")).toBe(
       "cluster: level; operators: renew; rotation: certificate; access: logs exec; artifacts: list get remove copies upload append; " +
@@ -69,7 +69,8 @@ describe("role × route", () => {
         "git: list get suspend resume approve sync patch; " +
         "migrations: start get; operations: list get target cancel; siteProfile: gates; " +
         "vmSnapshots: list take remove revert clone; volumeMigrations: plan start get; " +
-        "owners: list remove; images: resolve; failureDomains: list; overview: get stream search; objects: list get; plans: make apply; log: history auction; feeds: events",
+        "owners: list remove; images: resolve; failureDomains: list; overview: get stream search; " +
+        "objects: list get; plans: make apply; log: history auction; feeds: events",
     );
   });
 

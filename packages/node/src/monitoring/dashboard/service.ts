@@ -76,7 +76,10 @@ export class DashboardService {
     void this.place();
   }
 
-  /** Opens the port while a link, a session or logins on the page need it, and closes it otherwise. Returns its origin if it is open, or why it failed to open. */
+  /**
+   * Opens the port while a link, a session or logins on the page need it, and closes it otherwise. Returns its origin if it is open, or why it
+   * failed to open.
+   */
   async place(): Promise<{ readonly origin: string | null; readonly fault: string | null }> {
     await (this.#portChanges = this.#portChanges.then(() => this.#openOrClosePort()));
     return { origin: this.#close === null ? null : dashboardOriginOf(this.#p.advertise), fault: this.#fault };
