@@ -30,8 +30,9 @@ async function typed(line: string): Promise<string> {
 }
 const json = async <A>(line: string): Promise<A> => JSON.parse(await typed(`${line} -o json 2>/dev/null`)) as A;
 
+const idle = 'command = ["sleep", "infinity"]\ncpu = 0.1\nmemory = "64MiB"\n';
 const workloadFile = (name: string, tenant: string): string =>
-  `name = "${name}"\ntenant = "${tenant}"\ncommand = ["sleep", "infinity"]\ncpu = 0.1\nmemory = "64MiB"\nvolumes = [{ name = "data", path = "data", size = "16MiB" }]\n`;
+  `name = "${name}"\ntenant = "${tenant}"\n${idle}volumes = [{ name = "data", path = "data", size = "16MiB" }]\n`;
 
 async function logIn(subject: string, address = `${origins[0]}/`): Promise<Tab> {
   const own = await Tab.open(browser, address, { ignoreHTTPSErrors: true });
@@ -48,7 +49,11 @@ const tokenOf = (own: Tab): Promise<string> => own.page.evaluate('localStorage.g
 
 async function linkedToken(flags = ""): Promise<string> {
   const [, origin, code] = /(\S+)\/#code=(\S+)/.exec(await typed(`aether dashboard --print ${flags}`))!;
-  const answer = await fetch(`${origin}/session`, { method: "POST", headers: { "content-type": "application/json" }, body: JSON.stringify({ code }) });
+  const answer = await fetch(`${origin}/session`, {
+    method: "POST",
+    headers: { "content-type": "application/json" },
+    body: JSON.stringify({ code }),
+  });
   return ((await answer.json()) as { token: string }).token;
 }
 
@@ -68,10 +73,12 @@ describe.skipIf(chromiumPath === undefined)("access to the dashboard", { timeout
       "provider.pem": provider.ca,
       "till.toml": workloadFile("till", "shop"),
       "ledger.toml": workloadFile("ledger", "rival"),
-      "bank.toml": `name = "bank"\ntenant = "rival"\n[deployment]\nhealthy_for = "1s"\n[[services]]\nname = "vault"\ncommand = ["sleep", "infinity"]\ncpu = 0.1\nmemory = "64MiB"\n`,
+      "bank.toml": `name = "bank"\ntenant = "rival"\n[deployment]\nhealthy_for = "1s"\n[[services]]\nname = "vault"\n${idle}`,
     };
     for (const [name, text] of Object.entries(files)) writeFileSync(join(shell.folder, name), text);
-    await typed(`(cat fixtures/clusters/start.toml; printf '[members]\\nentrances = false\\n[backup]\\ndebounce = "1h"\\n') > start.toml`);
+    await typed(
+      `(cat fixtures/clusters/start.toml; printf '[members]\\nentrances = false\\n[backup]\\ndebounce = "1h"\\n') > start.toml`,
+    );
     await typed("aether cluster bootstrap start.toml");
     await typed("for n in 1 2 3; do aether node label n$n allow-unconfined-tenants=yes || exit; done");
     await typed("aether tenant set shop --kinds process && aether tenant set rival --kinds process");
@@ -103,7 +110,9 @@ describe.skipIf(chromiumPath === undefined)("access to the dashboard", { timeout
     await eve.sees('No group of eve@example.org has a role in this cluster; groups seen: "guests"');
     expect(await eve.barriers()).toEqual([]);
     const headers = { origin: origins[0]!, "content-type": "application/json" };
-    const begun = (await (await fetch(`${origins[0]}/session/login`, { method: "POST", headers, body: "{}" })).json()) as { url: string };
+    const begun = (await (await fetch(`${origins[0]}/session/login`, { method: "POST", headers, body: "{}" })).json()) as {
+      url: string;
+    };
     const callback = await provider.browse(begun.url, "bob", true);
     await eve.page.goto(callback);
     await eve.sees("This tab did not begin that login");
@@ -112,15 +121,22 @@ describe.skipIf(chromiumPath === undefined)("access to the dashboard", { timeout
   });
 
   it("a tenant's person finds nothing of others in any view, the search or the stream, and meets no refusal", async () => {
-    await typed("echo 1234 | aether secret set tenants/rival/combination - && aether artifact upload till.toml --name books@rival");
+    await typed(
+      "echo 1234 | aether secret set tenants/rival/combination - && aether artifact upload till.toml --name books@rival",
+    );
     await tab.goTo("#/");
     await typed("aether workload restart ledger && aether workload restart till");
     await tab.sees(/till.*restart/, tab.region("Newest events"));
-    const views = await tab.page.getByRole("navigation", { name: "Views" }).getByRole("link").evaluateAll((links) => links.map((link) => (link as unknown as { hash: string }).hash));
+    const views = await tab.page
+      .getByRole("navigation", { name: "Views" })
+      .getByRole("link")
+      .evaluateAll((links) => links.map((link) => (link as unknown as { hash: string }).hash));
     expect([views.includes("#/workloads"), views.includes("#/nodes")]).toEqual([true, false]);
     for (const view of [...views, "#/workloads/till"]) {
       await tab.goTo(view);
-      expect(await tab.page.locator("body").innerText(), view).not.toMatch(new RegExp(`${foreign.source}|not open to you|may not`));
+      expect(await tab.page.locator("body").innerText(), view).not.toMatch(
+        new RegExp(`${foreign.source}|not open to you|may not`),
+      );
     }
     await tab.goTo("#/workloads/ledger");
     await tab.sees("There is no workload ledger");
@@ -139,7 +155,8 @@ describe.skipIf(chromiumPath === undefined)("access to the dashboard", { timeout
     const rows = tab.page.locator(".xterm-rows > div");
     await tab.page.keyboard.type(`printf '\\033[38;2;255;200;0mgr%sn\\033[0m\\n' 'ü'; echo '${markup}'$((6*7))\n`);
     await tab.sees(`${markup}42`, rows);
-    expect(await tab.page.evaluate(`getComputedStyle([...document.querySelectorAll(".xterm-rows span")].find((span) => span.textContent === "grün")).color`)).toBe("rgb(255, 200, 0)");
+    const coloured = '[...document.querySelectorAll(".xterm-rows span")].find((span) => span.textContent === "grün")';
+    expect(await tab.page.evaluate(`getComputedStyle(${coloured}).color`)).toBe("rgb(255, 200, 0)");
     // More than the window of a stream.
     await tab.page.keyboard.type("seq 120000; echo counted$?\n");
     await tab.sees("counted0", rows);
@@ -165,34 +182,53 @@ describe.skipIf(chromiumPath === undefined)("access to the dashboard", { timeout
     await tab.link("a folder/").click();
     await tab.sees("This folder is empty");
     const [name, buffer] = [`-${"ä long name ".repeat(10)}.bin`, randomBytes(1_500_001)];
-    const choose = (bytes: Buffer) => tab.page.locator("input[type=file]").setInputFiles({ name, mimeType: "text/plain", buffer: bytes });
+    const choose = (bytes: Buffer) =>
+      tab.page.locator("input[type=file]").setInputFiles({ name, mimeType: "text/plain", buffer: bytes });
     await choose(Buffer.from("first"));
     await tab.sees("5 B", tab.page.getByRole("cell"));
     await choose(buffer);
     await tab.button("Replace").click();
     await tab.sees("1.4 MiB", tab.page.getByRole("cell"));
-    const [saved] = await Promise.all([tab.page.waitForEvent("download"), tab.page.getByRole("button", { name: /^Download/ }).click()]);
+    const [saved] = await Promise.all([
+      tab.page.waitForEvent("download"),
+      tab.page.getByRole("button", { name: /^Download/ }).click(),
+    ]);
     expect(readFileSync(await saved.path()).equals(buffer)).toBe(true);
     expect(await tab.barriers()).toEqual([]);
     await tab.goTo("#/files/till?path=nowhere");
     await tab.sees("nowhere", tab.page.getByRole("alert"));
 
-    await typed("aether workload stop till --yes");
+    await typed("aether workload stop till");
     await tab.sees("only its volumes can be downloaded");
     const [archive] = await Promise.all([tab.page.waitForEvent("download"), tab.button("Download data").click()]);
-    expect([archive.suggestedFilename(), await typed(`tar -tf ${await archive.path()}`)]).toEqual(["data.tar", expect.stringContaining(markup)]);
+    expect([archive.suggestedFilename(), await typed(`tar -tf ${await archive.path()}`)]).toEqual([
+      "data.tar",
+      expect.stringContaining(markup),
+    ]);
   });
 
   it("the member refuses each action to a viewer, and to the people of another tenant", async () => {
     const [admin, viewer, bob] = [await linkedToken(), await linkedToken("--role viewer"), await tokenOf(tab)];
-    const [all, ofViewer, ofBob] = await Promise.all([admin, viewer, bob].map(async (token) => (await ask<SessionAnswer>(token, "GET /session")).routes));
+    const [all, ofViewer, ofBob] = await Promise.all(
+      [admin, viewer, bob].map(async (token) => (await ask<SessionAnswer>(token, "GET /session")).routes),
+    );
     const isAction = (line: string): boolean => /^(?!GET|POST \/v1\/objects\/plan)|\/patch$/.test(line);
     expect([all!.filter(isAction).length > 60, ofViewer!.filter(isAction)]).toEqual([true, []]);
     for (const [token, lines] of [
       [viewer, all!.filter(isAction)],
       [bob, all!.filter((line) => !ofBob!.includes(line))],
     ] as const)
-      for (const line of lines) expect((await ask(token, fillPath(line, () => "ledger"), line.startsWith("GET") ? undefined : {})).status, line).toBe(403);
+      for (const line of lines)
+        expect(
+          (
+            await ask(
+              token,
+              fillPath(line, () => "ledger"),
+              line.startsWith("GET") ? undefined : {},
+            )
+          ).status,
+          line,
+        ).toBe(403);
 
     await typed("git init -q -b main repo && git -C repo -c user.name=a -c user.email=a@b commit -q --allow-empty -m a");
     await typed("aether git add ./repo --name rivals-repo --tenant rival --detach");
@@ -201,19 +237,37 @@ describe.skipIf(chromiumPath === undefined)("access to the dashboard", { timeout
     await typed(`aether volume snapshot ${volume} --name own`);
     await ask(admin, "PUT /v1/volume-migrations/0123abcf", { volume });
     const { jobs } = await ask<{ jobs: { id: string }[] }>(admin, "GET /v1/volume-jobs");
-    const { operations } = await ask<{ operations: { id: string }[] }>(admin, "GET /v1/operations");
-    const { index, spec: bank } = await ask<{ index: number; spec: { services: object[] } }>(admin, "GET /v1/objects/application/bank");
-    const requests = foreignRequests({ spec, placement, volume, job: jobs[0]!.id, operation: operations[0]!.id, services: bank.services });
+    const { index, operations } = await ask<{ index: number; operations: { id: string }[] }>(admin, "GET /v1/operations");
+    const { spec: bank } = await ask<{ spec: { services: object[] } }>(admin, "GET /v1/objects/application/bank");
+    const requests = foreignRequests({
+      spec,
+      placement,
+      volume,
+      job: jobs[0]!.id,
+      operation: operations[0]!.id,
+      services: bank.services,
+    });
     const untried = ofBob!.filter((line) => isAction(line) && !requests.some(([tried]) => pathPattern(line).test(tried)));
     // What these name is the caller's own.
-    expect(untried.toSorted()).toEqual(["POST /v1/artifacts/{digest}/upload", "PUT /v1/artifacts/{digest}/bytes", "PUT /v1/secrets/{name...}"]);
-    for (const [line, body] of requests) expect.soft((await ask(bob, line, body)).message, line).toMatch(/^there is no |is taken|only for tenant|^the plan/);
-    const { entries } = await ask<Found>(admin, `GET /v1/events/search?q=@shop&after=${index}&actor=operator`);
-    expect(entries.filter(({ events }) => JSON.stringify(events).replaceAll(/"AccessRefused"/g, "").includes('"type":"'))).toEqual([]);
+    expect(untried.toSorted()).toEqual([
+      "POST /v1/artifacts/{digest}/upload",
+      "PUT /v1/artifacts/{digest}/bytes",
+      "PUT /v1/secrets/{name...}",
+    ]);
+    for (const [line, body] of requests)
+      expect.soft((await ask(bob, line, body)).message, line).toMatch(/^there is no |is taken|only for tenant/);
+    const { name } = await ask<SessionAnswer>(bob, "GET /session");
+    const { entries } = await ask<Found>(admin, `GET /v1/events/search?actor=${encodeURIComponent(name)}&limit=200`);
+    expect(entries.filter((entry) => entry.index > index && entry.events.length > 0)).toEqual([]);
 
     const dial = (token: string) => new WebSocket(`${origins[0]}/v1/workloads/ledger/exec`, ["aether", `bearer.${token}`]);
     await expect(once(dial(viewer), "open")).rejects.toThrow("403");
-    for (const request of [{ t: "exec", command: [] }, { t: "download", path: "." }, { t: "upload", path: ".", name: "a" }, { t: "console" }]) {
+    for (const request of [
+      { t: "exec", command: [] },
+      { t: "download", path: "." },
+      { t: "upload", path: ".", name: "a" },
+      { t: "console" },
+    ]) {
       const socket = dial(bob).once("open", () => socket.send(JSON.stringify({ ...request, placement })));
       expect(JSON.parse(String((await once(socket, "message"))[0]))).toMatchObject({ t: "fault", reason: "not_found" });
     }

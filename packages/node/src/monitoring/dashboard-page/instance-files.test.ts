@@ -10,7 +10,8 @@ import { filesMax, listScript, packFile, parseListing, unpackFile } from "../../
 const cwd = mkdtempSync(join(tmpdir(), "aether-files-"));
 afterAll(() => rmSync(cwd, { recursive: true }));
 
-const list = (path: string, env = process.env) => parseListing(execFileSync("/bin/sh", ["-c", listScript, "sh", path], { cwd, env, encoding: "utf8" }));
+const list = (path: string, env = process.env) =>
+  parseListing(execFileSync("/bin/sh", ["-c", listScript, "sh", path], { cwd, env, encoding: "utf8" }));
 
 it("lists any name with its size, folders first, and does without stat", () => {
   mkdirSync(join(cwd, "-odd/z"), { recursive: true });
@@ -19,7 +20,9 @@ it("lists any name with its size, folders first, and does without stat", () => {
   symlinkSync("gone", join(cwd, "-odd/link"));
   const { files, path } = list("-odd");
   expect([path.endsWith("/-odd"), files[0]]).toMatchObject([true, { name: "z", isFolder: true }]);
-  expect(new Map(files.slice(1).map(({ name, size }) => [name, size]))).toEqual(new Map([["link", 4], ...names.map((name) => [name, name.length] as const)]));
+  expect(new Map(files.slice(1).map(({ name, size }) => [name, size]))).toEqual(
+    new Map([["link", 4], ...names.map((name) => [name, name.length] as const)]),
+  );
   expect(list("-odd", { PATH: "/nowhere" }).files.map(({ size }) => size)).toEqual(files.map(() => null));
   expect(list("-odd/z").files).toEqual([]);
 });
@@ -36,16 +39,22 @@ it.each([0, 1, 512, 1_000])("tar unpacks an upload of %i bytes", async (size) =>
   expect(readFileSync(join(cwd, "item"), "utf8")).toBe("x".repeat(size));
 });
 
-it.each(["gnu", "posix"])("takes a file with a long name out of an archive of the format %s, and leaves a folder's whole", async (format) => {
-  const name = "ä".repeat(100);
-  writeFileSync(join(cwd, name), "content");
-  const archive = (path: string) => new Blob([execFileSync("tar", [`--format=${format}`, "-cf", "-", path], { cwd })]);
-  mkdirSync(join(cwd, format));
-  expect([await (await unpackFile(archive(name)))?.text(), await unpackFile(archive(format))]).toEqual(["content", null]);
-});
+it.each(["gnu", "posix"])(
+  "takes a file with a long name out of an archive of the format %s, and leaves a folder's whole",
+  async (format) => {
+    const name = "ä".repeat(100);
+    writeFileSync(join(cwd, name), "content");
+    const archive = (path: string) => new Blob([execFileSync("tar", [`--format=${format}`, "-cf", "-", path], { cwd })]);
+    mkdirSync(join(cwd, format));
+    expect([await (await unpackFile(archive(name)))?.text(), await unpackFile(archive(format))]).toEqual(["content", null]);
+  },
+);
 
 it("survives whatever an instance sends", async () => {
-  const pieces = fc.array(fc.constantFrom("\0", "\n", " ", "-", "d", "7", "99999999999999", "x".repeat(100), "0".repeat(11)), { maxLength: 200, size: "max" });
+  const pieces = fc.array(fc.constantFrom("\0", "\n", " ", "-", "d", "7", "99999999999999", "x".repeat(100), "0".repeat(11)), {
+    maxLength: 200,
+    size: "max",
+  });
   const survives = async (parts: string[]): Promise<void> => {
     for (const { changedAt } of parseListing(parts.join("")).files) new Date(changedAt ?? 0).toISOString();
     await unpackFile(new Blob(parts));

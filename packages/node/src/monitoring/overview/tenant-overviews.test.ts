@@ -19,19 +19,29 @@ function start(leader: string | null = "n1") {
   const sight = () => ({ member: "n1", leader, unheard: ["n3"] });
   const overviews = new TenantOverviews({ store: log, sight, clock: () => 0, onError: (error) => expect.fail(String(error)) });
   onTestFinished(() => overviews.stop());
-  const read = async (tenant: string) => JSON.parse(String(await (overviews.openFor(tenant, new PassThrough()) as LiveOverview).read())) as Overview;
+  const read = async (tenant: string) =>
+    JSON.parse(String(await (overviews.openFor(tenant, new PassThrough()) as LiveOverview).read())) as Overview;
   return { log, overviews, read };
 }
 
 const deployed = (service: string, tenant: string | null) => [
-  ServiceDeclared.of(service, { application: service, tenant, stage: "production", settings: { instances: 1, minAvailable: 1, rollout: rolloutOf() } }),
+  ServiceDeclared.of(service, {
+    application: service,
+    tenant,
+    stage: "production",
+    settings: { instances: 1, minAvailable: 1, rollout: rolloutOf() },
+  }),
   DeploymentRequested.of(`${service}.1`, { cause: "deploy", release: releaseOf(1), rollout: rolloutOf(), together: [] }),
   AlertRaised.of(`deployment-waits:${service}.1`, { ...said, summary: `${service} waits`, noun: "deployment", silenced: false }),
 ];
 
 it("a tenant gets its deployments and alerts, and nothing of others or of the cluster", async () => {
   const { log, read } = start();
-  log.write([...deployed("ledger", "rival"), ...deployed("plain", null), AlertRaised.of("node-lost:a7", { ...said, noun: "agent", silenced: false })]);
+  log.write([
+    ...deployed("ledger", "rival"),
+    ...deployed("plain", null),
+    AlertRaised.of("node-lost:a7", { ...said, noun: "agent", silenced: false }),
+  ]);
   expect((await read("shop")).verdict).toMatchObject({ status: "healthy", headline: "tenant shop has no alert" });
   log.write(deployed("till", "shop"));
   const overview = await read("shop");
