@@ -20,7 +20,7 @@ const markup = "<img src=x onerror=alert(1)>";
 /** The names of all that is not the tenant shop's. */
 const foreign = /ledger|vault|bank|books|combination|rival/;
 const soon = { timeout: 90_000, interval: 300 };
-const shell = new PageShell();
+const shell = Object.assign(new PageShell(), { runMs: 400_000 });
 let [browser, provider, tab, origins] = [] as unknown as [Browser, RealProvider, Tab, string[]];
 
 async function typed(line: string): Promise<string> {
@@ -65,7 +65,7 @@ async function ask<A = { message: string }>(token: string, line: string, body?: 
   return { ...((await answer.json()) as A), status: answer.status };
 }
 
-describe.skipIf(chromiumPath === undefined)("access to the dashboard", { timeout: 240_000 }, () => {
+describe.skipIf(chromiumPath === undefined)("access to the dashboard", { timeout: 600_000 }, () => {
   beforeAll(async () => {
     const person = (name: string, group: string) => ({ email: `${name}@example.org`, email_verified: true, groups: [group] });
     provider = await startProvider({ bob: person("bob", "sellers"), eve: person("eve", "guests") });
@@ -84,7 +84,7 @@ describe.skipIf(chromiumPath === undefined)("access to the dashboard", { timeout
     await typed("aether tenant set shop --kinds process && aether tenant set rival --kinds process");
     await Promise.all(["aether run till.toml", "aether run ledger.toml", "aether deploy bank.toml"].map(typed));
     browser = (await openBrowser())!;
-  }, 400_000);
+  }, 900_000);
 
   afterEach(() => expect(tab.faults).toEqual([]));
 

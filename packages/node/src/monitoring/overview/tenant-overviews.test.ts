@@ -40,7 +40,7 @@ it("a tenant gets its deployments and alerts, and nothing of others or of the cl
   log.write([
     ...deployed("ledger", "rival"),
     ...deployed("plain", null),
-    AlertRaised.of("node-lost:a7", { ...said, noun: "agent", silenced: false }),
+    AlertRaised.of("node-lost:box9", { ...said, noun: "agent", silenced: false }),
   ]);
   expect((await read("shop")).verdict).toMatchObject({ status: "healthy", headline: "tenant shop has no alert" });
   log.write(deployed("till", "shop"));
@@ -49,7 +49,7 @@ it("a tenant gets its deployments and alerts, and nothing of others or of the cl
     operations: [{ thing: "deployment/till.1" }],
     verdict: { status: "warning", reasons: [{ summary: "till waits" }], alerts: { warning: 1 } },
   });
-  expect(JSON.stringify(overview)).not.toMatch(/ledger|plain|a7|n2|n3/);
+  expect(JSON.stringify(overview)).not.toMatch(/ledger|plain|box9|n2|n3/);
 });
 
 it("the changes of others cost a tenant's overview no read of the log", async () => {
