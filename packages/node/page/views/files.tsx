@@ -6,7 +6,7 @@ import { href } from "../data/navigation.ts";
 import { state, type Problem } from "../data/state.ts";
 import type { View } from "../data/views.ts";
 import { download, listFolder, upload, type Target, type Watch } from "../parts/access/copies.ts";
-import { AccessLink, InstancePage } from "../parts/access/instance-page.tsx";
+import { accessActions, AccessLink, InstancePage } from "../parts/access/instance-page.tsx";
 import { Callout, Card, Empty, Failure, Loaded, Time } from "../parts/basics.tsx";
 import { Table } from "../parts/table.tsx";
 import { filesMax, joinPath, type Listing } from "../text/files.ts";
@@ -29,6 +29,7 @@ export const view: View = {
       )}
     </InstancePage>
   ),
+  actionsOn: (hit) => accessActions("files", hit),
   slots: { "workload.tools": (props) => <AccessLink way="files" {...props} /> },
 };
 

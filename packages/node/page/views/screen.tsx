@@ -1,6 +1,6 @@
 /** The screen of a virtual machine. */
 import type { View } from "../data/views.ts";
-import { AccessLink, InstancePage } from "../parts/access/instance-page.tsx";
+import { accessActions, AccessLink, InstancePage } from "../parts/access/instance-page.tsx";
 import { Live } from "../parts/access/live.tsx";
 import { shellWord } from "../text/words.ts";
 
@@ -20,6 +20,7 @@ export const view: View = {
       )}
     </InstancePage>
   ),
+  actionsOn: (hit) => accessActions("screen", hit),
   slots: {
     "workload.tools": (props) => <AccessLink way="screen" {...props} />,
     "instance.tools": (props) => <AccessLink way="screen" {...props} />,

@@ -1,7 +1,7 @@
 /** A shell in an instance. */
 import { useState } from "preact/hooks";
 import type { View } from "../data/views.ts";
-import { AccessLink, InstancePage } from "../parts/access/instance-page.tsx";
+import { accessActions, AccessLink, InstancePage } from "../parts/access/instance-page.tsx";
 import { Live } from "../parts/access/live.tsx";
 import type { ShellControls } from "../parts/access/xterm.ts";
 import { shellWord } from "../text/words.ts";
@@ -21,6 +21,7 @@ export const view: View = {
       )}
     </InstancePage>
   ),
+  actionsOn: (hit) => accessActions("terminal", hit),
   slots: {
     "workload.tools": (props) => <AccessLink way="terminal" {...props} />,
     "instance.tools": (props) => <AccessLink way="terminal" {...props} />,

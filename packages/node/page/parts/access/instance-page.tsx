@@ -6,6 +6,7 @@ import { useRef } from "preact/hooks";
 import { adjust, href } from "../../data/navigation.ts";
 import { isPast, may, state } from "../../data/state.ts";
 import { useWorld } from "../../data/use-read.ts";
+import type { Hit } from "../../text/search.ts";
 import { Command, Empty, Heading, Loaded, ThingLink } from "../basics.tsx";
 
 const titles = { terminal: "Terminal", files: "Files", screen: "Screen" };
@@ -16,6 +17,12 @@ const mayEnter = (workload: string): boolean => !isPast() && may(apiPaths.access
 
 const waysInto = ({ spec }: WorkloadShown): Way[] =>
   spec.template.vm?.display === true ? ["screen", "terminal", "files"] : ["terminal", "files"];
+
+/** For the search. A hit does not say whether a machine has a screen. */
+export const accessActions = (way: Way, { kind, state: now, detail = "" }: Hit): readonly string[] =>
+  kind === "Workload" && (now === "running" || now === "degraded") && (way !== "screen" || detail.startsWith("vm"))
+    ? [titles[way]]
+    : [];
 
 interface LinkProps {
   readonly way: Way;
