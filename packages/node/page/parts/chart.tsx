@@ -34,14 +34,17 @@ interface ChartProps {
   readonly series: { readonly stepMs: number; readonly times: readonly number[] };
   /** Each has a value for each of the times. Several have a legend. */
   readonly lines: readonly Line[];
+  /** The chart begins with the first of these values, and not of its own, so that it has the times of the charts beside it. */
+  readonly beginsWith?: Line["values"];
 }
 
 export const hasValues = ({ values }: Line): boolean => values.some((value) => value !== null);
 
-export function Chart({ title, unit, top, series, lines }: ChartProps) {
+export function Chart({ title, unit, top, series, lines, beginsWith }: ChartProps) {
   const isKnown = (_time: number, at: number): boolean => lines.some(({ values }) => values[at] != null);
   // The few samples of something young fill the chart.
-  const first = Math.max(0, Math.min(series.times.length - 12, series.times.findIndex(isKnown)));
+  const begin = beginsWith?.findIndex((value) => value !== null) ?? series.times.findIndex(isKnown);
+  const first = Math.max(0, Math.min(series.times.length - 12, begin));
   const box = useRef<HTMLDivElement>(null);
   const [plot, setPlot] = useState<(Plot & { readonly lines: number }) | "failed" | null>(null);
   const [pointed, onPoint] = useState<number | null>(null);

@@ -59,14 +59,15 @@ function inline(key: string, value: unknown): string {
   return pairs.join(", ");
 }
 
-const timeUnits = Object.entries({ d: 86_400_000, h: 3_600_000, min: 60_000, s: 1_000, ms: 1 });
+const timeUnits = Object.entries({ d: 86_400_000, h: 3_600_000, m: 60_000, s: 1_000, ms: 1 });
 
+/** Spelled as in a workload's file. */
 function quantity(key: string, value: number): string {
-  if (key.endsWith("Bytes")) return sizeText(value);
+  if (key.endsWith("Bytes")) return sizeText(value).replace(" ", "");
   if (key.endsWith("Millis")) return String(value / 1_000);
   if (key === "mode") return value.toString(8);
   if (!key.endsWith("Ms")) return String(value);
   // The largest unit that loses nothing.
   const [unit, ms] = value === 0 ? ["s", 1] : (timeUnits.find(([, each]) => value % each === 0) ?? ["ms", 1]);
-  return `${value / ms} ${unit}`;
+  return `${value / ms}${unit}`;
 }

@@ -4,7 +4,7 @@ export type Tone = "good" | "busy" | "warn" | "bad" | "idle";
 /** In a box of 12 by 12, filled by the even-odd rule: a square, a ring, a triangle, a cross, a dash. */
 export const shapes: Readonly<Record<Tone, string>> = {
   good: "M3 1h6a2 2 0 0 1 2 2v6a2 2 0 0 1-2 2H3a2 2 0 0 1-2-2V3a2 2 0 0 1 2-2z",
-  busy: "deploying removing M6 .5a5.5 5.5 0 1 0 0 11 5.5 5.5 0 0 0 0-11zm0 2.5a3 3 0 1 1 0 6 3 3 0 0 1 0-6z",
+  busy: "M6 .5a5.5 5.5 0 1 0 0 11 5.5 5.5 0 0 0 0-11zm0 2.5a3 3 0 1 1 0 6 3 3 0 0 1 0-6z",
   warn: "M6 .3 12 11.3H0z",
   bad: "M2.4 0 6 3.6 9.6 0 12 2.4 8.4 6 12 9.6 9.6 12 6 8.4 2.4 12 0 9.6 3.6 6 0 2.4z",
   idle: "M1 4.5h10v3H1z",
@@ -12,7 +12,7 @@ export const shapes: Readonly<Record<Tone, string>> = {
 
 const states: Readonly<Record<Exclude<Tone, "idle">, string>> = {
   good: "ok running healthy completed succeeded fine reachable on-duty ready proven resolved active",
-  busy: "joining draining starting placed stopping queued preparing shifting observing holding requested acting scheduled installing installed",
+  busy: "deploying removing joining draining starting placed stopping queued preparing shifting observing holding requested acting scheduled installing installed",
   warn: "suspected warning degraded waiting restarting rolling-back rolled-back little-traffic stable-unhealthy held",
   bad: "lost fenced critical failed refused unhealthy broken worse unproven abandoned down",
 };

@@ -131,12 +131,10 @@ function Details({ application }: { readonly application: Application }) {
       </div>
       {routed.length > 0 && !isPast() && <Traffic services={routed.map((service) => service.name)} />}
       <div class="columns">
-        <div>
-          <Services services={services} />
-          {jobs.length > 0 && <Jobs jobs={jobs} />}
-        </div>
+        <Services services={services} />
         <Graph application={application} />
       </div>
+      {jobs.length > 0 && <Jobs jobs={jobs} />}
       <Slot name="application.cards" of={{ name, services }} />
       <Releases application={application} />
     </>

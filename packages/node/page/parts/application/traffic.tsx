@@ -36,7 +36,7 @@ export function Traffic({ services }: { readonly services: readonly string[] }) 
             <div class="charts wide">
               <Chart title="Requests" unit="/s" top={1} series={series} lines={[{ values: requests }]} />
               <Chart title="Errors" unit="%" top={1} series={series} lines={[{ values: failed }]} />
-              <Chart title="Latency" unit=" ms" top={10} series={series} lines={latency} />
+              <Chart title="Latency" unit=" ms" top={10} series={series} lines={latency} beginsWith={requests} />
             </div>
           );
         }}

@@ -143,6 +143,7 @@ it("only a node that is ok looks so, and no two tones share a shape", () => {
   expect(nodeHealths.filter((health) => toneOf(health) === "good")).toEqual(["ok"]);
   expect(nodeHealths.filter((health) => toneOf(health) === "idle")).toEqual(["unknown", "drained"]);
   expect(new Set(Object.values(shapes)).size).toBe(5);
+  for (const path of Object.values(shapes)) expect(path).toMatch(/^M[\d.].*z$/);
 });
 
 it("a name in a command to copy stays one word of a shell", () => {

@@ -48,11 +48,11 @@ it("a definition has every field, also one of a later release, in its unit", () 
   };
   expect(Object.fromEntries(describeSpec({ template, ...{ replicas: 0 } }))).toEqual({
     Command: [{ text: `sh -c 'echo '\\''hi'\\'''` }],
-    Resources: [{ text: "CPU 0.25, memory 128 MiB" }],
+    Resources: [{ text: "CPU 0.25, memory 128MiB" }],
     Environment: [{ text: "waitMs=5" }, { text: "LIST=" }],
     Files: [{ text: "path a.conf, mode 640", block: "x\ny" }],
     VM: [{ text: "kernel (name linux)" }, { text: "user data", block: "#cloud-config" }],
-    "New thing": [{ text: "pause 90 s, is on no" }],
+    "New thing": [{ text: "pause 90s, is on no" }],
     Replicas: [{ text: "0" }],
   });
 });
