@@ -349,6 +349,7 @@ export const clientRoutes = {
     approve: "POST /v1/git-sources/{name}/approve",
     sync: "POST /v1/git-sources/{name}/sync",
     patch: "GET /v1/git-sources/{name}/patch",
+    propose: "POST /v1/git-sources/{name}/patch",
   },
   migrations: {
     start: "PUT /v1/migrations/{id}",
@@ -446,6 +447,7 @@ export const clientRoutes = {
   },
   owners: {
     list: "GET /v1/owners",
+    get: "GET /v1/owners/{kind}/{name}",
     remove: "DELETE /v1/owners/{kind}/{name}",
   },
   rebalance: {
@@ -491,6 +493,11 @@ export const clientRoutes = {
   plans: {
     make: "POST /v1/objects/plan",
     apply: "PUT /v1/objects",
+  },
+  files: {
+    ofObject: "GET /v1/objects/{kind}/{name}/file",
+    plan: "POST /v1/files/plan",
+    schema: "GET /v1/file-schemas/{kind}",
   },
   siteStatus: {
     get: "GET /v1/site-status",
@@ -607,6 +614,7 @@ export interface DeclaredGroups {
   telemetry: typeof import("../monitoring/telemetry/routes.ts").telemetryRoutes;
   objects: typeof import("../sources/object/routes.ts").objectRoutes;
   plans: typeof import("../sources/apply/routes.ts").applyRoutes;
+  files: typeof import("../sources/file/routes.ts").fileRoutes;
   siteStatus: typeof import("../sites/status/routes.ts").siteStatusRoutes;
   bondFlips: typeof import("../sites/bond-flip/routes.ts").bondFlipRoutes;
   replicationUpgrades: typeof import("../sites/replication-upgrade/routes.ts").replicationUpgradeRoutes;

@@ -54,24 +54,32 @@ export function endSession(why: string): void {
 
 interface Asking {
   readonly method?: string;
+  /** Bytes are sent as they are, all else as JSON. */
   readonly body?: unknown;
+  /** Refuse unless the row still has this version. */
+  readonly ifVersion?: number;
   readonly signal?: AbortSignal;
   /** Without the token, so that a refusal does not end the session. */
   readonly anonymous?: boolean;
 }
 
 /** Rejects with what {@link problemOf} reads. */
-export async function request(path: string, { method = "GET", body, signal, anonymous = false }: Asking): Promise<Response> {
+export async function request(
+  path: string,
+  { method = "GET", body, ifVersion, signal, anonymous = false }: Asking,
+): Promise<Response> {
   const used = anonymous ? null : token;
   // A member would record the refusal in the log, where it looks like an attempt to get in.
   if (state.session !== null && path.startsWith("/v1/") && !may(path, method)) throw refusal(notAllowed);
+  const isBytes = body instanceof Uint8Array;
   const response = await fetch(origin + path, {
     method,
     headers: {
       ...(used !== null && { authorization: `Bearer ${used}` }),
-      ...(body !== undefined && { "content-type": "application/json" }),
+      ...(body !== undefined && { "content-type": isBytes ? "application/octet-stream" : "application/json" }),
+      ...(ifVersion !== undefined && { "if-match": `"${ifVersion}"` }),
     },
-    body: body === undefined ? null : JSON.stringify(body),
+    body: body === undefined ? null : isBytes ? (body as BodyInit) : JSON.stringify(body),
     signal: signal ?? AbortSignal.timeout(answerMs),
     cache: "no-store",
   });
@@ -84,6 +92,9 @@ export async function request(path: string, { method = "GET", body, signal, anon
 
 const notAllowed = { reason: "forbidden", message: "this is not open to you", hint: "ask an operator of the cluster" };
 export const refusal = (problem: Problem): Error => Object.assign(new Error(problem.message), { problem });
+
+/** For what the page itself refuses. {@link problemOf} reads it. */
+export const failure = (message: string, hint: string): Error => refusal({ reason: "invalid", message, hint });
 
 export const call = async <T>(path: string, asking: Asking = {}): Promise<T> => (await (await request(path, asking)).json()) as T;
 

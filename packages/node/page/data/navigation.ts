@@ -31,6 +31,13 @@ export function adjust(change: Partial<Place>): void {
   followAddress();
 }
 
+/** Opens another view, with the outcome of the action that leads there. Opening a view ends the notice, so this one follows it. */
+export function goTo(to: Partial<Place>, notice: typeof state.notice): void {
+  history.pushState(null, "", href(to));
+  followAddress();
+  setTimeout(() => update({ notice }), 100);
+}
+
 /** An empty value removes the filter. */
 export function setFilter(key: string, value: string): void {
   const { [key]: _old, ...others } = state.place.query;

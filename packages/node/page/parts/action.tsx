@@ -5,7 +5,7 @@ import { problemOf, request } from "../data/api.ts";
 import { adjust } from "../data/navigation.ts";
 import { isPast, mayChange, state, update, type Problem } from "../data/state.ts";
 import { hintText } from "../text/words.ts";
-import { Command, Failure } from "./basics.tsx";
+import { Command, Failure, type Children } from "./basics.tsx";
 import { answersOf, CloseButton, Dialog, ProgressLine, type Answers, type Progress } from "./form.tsx";
 
 export { Field } from "./form.tsx";
@@ -163,8 +163,8 @@ function Question({ onClose, ...props }: ActionProps & { readonly onClose: () =>
   );
 }
 
-export const SameCommand = ({ text }: { readonly text: string }) => (
+export const SameCommand = ({ text, children }: { readonly text: string } & Children) => (
   <p class="same">
-    <span class="quiet">The same in a terminal</span> <Command text={text} />
+    <span class="quiet">The same in a terminal</span> <Command text={text} /> {children}
   </p>
 );

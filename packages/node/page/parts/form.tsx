@@ -46,22 +46,30 @@ interface Named {
   readonly name: string;
   /** Shown below the control. */
   readonly hint?: ComponentChildren;
+  /** What is wrong with its answer. It takes the place of the hint. */
+  readonly fault?: string | undefined;
 }
 
 type Control = (attributes: {
   readonly id: string;
   readonly name: string;
+  readonly "aria-invalid": boolean;
   readonly "aria-describedby"?: string;
 }) => ComponentChildren;
 
-function Labelled({ label, name, hint, children }: Named & { readonly children: Control }) {
-  const id = useId();
+function Labelled({ label, name, hint: advice, fault, children }: Named & { readonly children: Control }) {
+  const [id, hint] = [useId(), fault ?? advice];
   return (
     <div class="field">
       <label for={id}>{label}</label>
-      {children({ id, name, ...(hint !== undefined && { "aria-describedby": `${id}-hint` }) })}
+      {children({
+        id,
+        name,
+        "aria-invalid": fault !== undefined,
+        ...(hint !== undefined && { "aria-describedby": `${id}-hint` }),
+      })}
       {hint !== undefined && (
-        <small id={`${id}-hint`} class="quiet">
+        <small id={`${id}-hint`} class={fault === undefined ? "quiet" : "wrong"}>
           {hint}
         </small>
       )}
@@ -69,7 +77,8 @@ function Labelled({ label, name, hint, children }: Named & { readonly children: 
   );
 }
 
-interface FieldProps extends Named {
+/** `children` stand beside the control. */
+interface FieldProps extends Named, Children {
   /** `lines` is a text of several lines. The answer of a `file` is its name; the file itself is in the form. */
   readonly type?: "text" | "number" | "password" | "file" | "lines";
   /** At first. */
@@ -84,17 +93,17 @@ interface FieldProps extends Named {
   readonly suggestions?: readonly string[] | undefined;
 }
 
-export function Field({ label, name, hint, type = "text", value = "", suggestions, ...limits }: FieldProps) {
+export function Field({ label, name, hint, fault, type = "text", value = "", suggestions, children, ...limits }: FieldProps) {
   // Only the first value counts: a row that changes meanwhile must not replace what is being typed.
   const defaultValue = useRef(String(value)).current;
   const plain = { autocomplete: "off", autocapitalize: "off", spellcheck: false, defaultValue } as const;
   return (
-    <Labelled label={label} name={name} hint={hint}>
+    <Labelled label={label} name={name} hint={hint} fault={fault}>
       {(own) =>
         type === "lines" ? (
           <textarea rows={3} {...own} {...plain} {...limits} />
         ) : (
-          <>
+          <span class="control">
             <input
               {...({ type } as object)}
               list={suggestions && `${own.id}-list`}
@@ -110,7 +119,8 @@ export function Field({ label, name, hint, type = "text", value = "", suggestion
                 ))}
               </datalist>
             )}
-          </>
+            {children}
+          </span>
         )
       }
     </Labelled>
@@ -150,6 +160,38 @@ export const Check = ({ label, name, checked = false }: Omit<Named, "hint"> & { 
     <input type="checkbox" name={name} defaultChecked={checked} /> {label}
   </label>
 );
+
+interface FileButtonProps extends Children {
+  readonly takes?: "file" | "files" | "folder";
+  /** With at least one. */
+  readonly onChoose: (files: readonly File[]) => void;
+}
+
+/** Opens the browser's chooser. */
+export function FileButton({ takes = "file", onChoose, children }: FileButtonProps) {
+  const input = useRef<HTMLInputElement>(null);
+  const chosen = (): void => {
+    const files = [...input.current!.files!];
+    // Else choosing the same file again, after it has changed, would be no change.
+    input.current!.value = "";
+    if (files.length > 0) onChoose(files);
+  };
+  return (
+    <>
+      <button type="button" onClick={() => input.current!.click()}>
+        {children}
+      </button>
+      <input
+        ref={input}
+        type="file"
+        hidden
+        multiple={takes === "files"}
+        {...{ webkitdirectory: takes === "folder" }}
+        onChange={chosen}
+      />
+    </>
+  );
+}
 
 export interface Progress {
   readonly text: string;

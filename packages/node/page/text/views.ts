@@ -19,6 +19,7 @@ export const viewLines: ReadonlyMap<string, ViewLine> = new Map<string, ViewLine
   ["workloads", { title: "Workloads", group: "Run", needs: apiPaths.workloads.list, nouns: ["workload", "auction", "access"] }],
   ["deployments", { title: "Deployments", group: "Run", needs: apiPaths.deployments.list, nouns: ["deployment"] }],
   ["routes", { title: "Routes", group: "Run", needs: apiPaths.routings.list }],
+  ["git", { title: "Git sources", group: "Run", needs: apiPaths.git.list, nouns: ["git-source"] }],
 
   // Data
   [
@@ -27,6 +28,7 @@ export const viewLines: ReadonlyMap<string, ViewLine> = new Map<string, ViewLine
   ],
   ["secrets", { title: "Secrets", group: "Data", needs: apiPaths.secrets.list, nouns: ["secret"] }],
   ["backups", { title: "Backups", group: "Data", needs: apiPaths.backups.list }],
+  ["artifacts", { title: "Artifacts", group: "Data", needs: apiPaths.artifacts.list }],
 
   // Fleet
   [
@@ -60,4 +62,6 @@ export const viewLines: ReadonlyMap<string, ViewLine> = new Map<string, ViewLine
   ["terminal", { title: "Terminal" }],
   ["files", { title: "Files" }],
   ["screen", { title: "Screen" }],
+  ["create", { title: "Create" }],
+  ["edit", { title: "Edit" }],
 ]);

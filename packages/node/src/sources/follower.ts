@@ -5,6 +5,7 @@ import { EvaluateGitCommit, RecordGitStatus } from "@aether/core/internal/source
 import { evaluateCommit, isFollowing, needsReapply } from "@aether/core/internal/sources/git-source/progress";
 import type { DriftPatch } from "@aether/core/internal/sources/git-source/routes";
 import { gitSources, type DueStatus, type GitSource } from "@aether/core/internal/sources/git-source/state";
+import type { DeclaredObject } from "@aether/core/internal/sources/object/object";
 import type { Clock } from "@aether/raft/internal/types";
 import type { Log } from "../base/process/log.ts";
 import { BackOff } from "../cluster/runner/back-off.ts";
@@ -13,7 +14,7 @@ import type { Reported } from "./git/forge.ts";
 
 export interface FollowedRepository {
   sync(source: GitSource, retries: boolean, signal: AbortSignal): Promise<void>;
-  makePatch(source: GitSource, commit: string, signal: AbortSignal): Promise<DriftPatch>;
+  makePatch(source: GitSource, commit: string, signal: AbortSignal, proposed?: readonly DeclaredObject[]): Promise<DriftPatch>;
 }
 
 export interface FollowerPorts {
@@ -76,8 +77,8 @@ export class Follower {
 
   hasEnded = (round: number): boolean => this.#rounds.ended >= round;
 
-  makePatch = (source: GitSource, commit: string): Promise<DriftPatch> =>
-    this.#enqueue((repository) => repository.makePatch(source, commit, this.#stopping.signal));
+  makePatch = (source: GitSource, commit: string, proposed?: readonly DeclaredObject[]): Promise<DriftPatch> =>
+    this.#enqueue((repository) => repository.makePatch(source, commit, this.#stopping.signal, proposed));
 
   async stop(): Promise<void> {
     this.#stopping.abort();

@@ -29,4 +29,9 @@ export const gitHandlers: readonly Handler<Deps>[] = [
     async (d, { caller, params: { name } }) =>
       (await findRefusal(d, caller, name)) ?? d.git.makePatch(name, caller.role !== "member"),
   ),
+  handle(
+    routes.propose,
+    async (d, { caller, params: { name }, payload }) =>
+      (await findRefusal(d, caller, name)) ?? d.git.makePatch(name, caller.role !== "member", payload.objects),
+  ),
 ];

@@ -9,6 +9,7 @@ import { fillPath } from "@aether/core/internal/kernel/route";
 import { errorText } from "@aether/core/internal/kernel/text/error-text";
 import { gitSourceRoutes, type DriftPatch } from "@aether/core/internal/sources/git-source/routes";
 import { gitSources } from "@aether/core/internal/sources/git-source/state";
+import type { DeclaredObject } from "@aether/core/internal/sources/object/object";
 import { clientTls } from "../base/pki/tls.ts";
 import { makePeerHttp, type PeerHttp } from "../cluster/member/peer-http.ts";
 import type { ClusterServices } from "../cluster/module.ts";
@@ -88,18 +89,22 @@ export class GitService {
     return { round: given, done: isDone() && this.#followers.get(name) === follower };
   }
 
-  async makePatch(name: string, mayForward: boolean): Promise<DriftPatch | Rejection> {
+  /** Of the drift, or of `proposed` objects. */
+  async makePatch(name: string, mayForward: boolean, proposed?: readonly DeclaredObject[]): Promise<DriftPatch | Rejection> {
     const [follower, source] = [this.#followers.get(name), this.#s.store.world.get(gitSources, name)];
-    if (follower === undefined) return mayForward ? this.#forward(routes.patch, name, 60_000) : noLeader;
+    if (follower === undefined)
+      return mayForward
+        ? this.#forward(proposed ? routes.propose : routes.patch, name, 60_000, proposed && { objects: proposed })
+        : noLeader;
     if (source?.row.applied == null)
       return reject("conflict", `git source ${name} has applied no commit`, `see: aether git status ${name}`);
     const failed = (error: unknown) =>
       reject(
         "conflict",
-        `cannot read the applied commit: ${errorText(error)}`,
+        `cannot ${proposed ? "make the patch" : "read the applied commit"}: ${errorText(error)}`,
         "to get an object as a file: aether export KIND/NAME",
       );
-    return follower.makePatch(source, source.row.applied.commit.id).catch(failed);
+    return follower.makePatch(source, source.row.applied.commit.id, proposed).catch(failed);
   }
 
   stop(): void {

@@ -1,6 +1,7 @@
 /** Plans of `aether apply`, and git sources, on a member. */
 import type { AgentService } from "../cluster/agent-sessions/service.ts";
 import { defineModule } from "../cluster/module-contract.ts";
+import { fileHandlers } from "./file-handlers.ts";
 import { gitHandlers } from "./git-handlers.ts";
 import { GitService, type GitServiceParts } from "./git-service.ts";
 import { webhookServer } from "./git/webhook.ts";
@@ -21,6 +22,7 @@ export const sourcesModule = defineModule({
   },
   handlers: (serve) => {
     serve(planHandlers, (s) => ({ ...s.operations, agents: s.agents }));
+    serve(fileHandlers, (s) => ({ ...s.operations, agents: s.agents, secrets: s.secrets }));
     serve(gitHandlers, (s) => ({ ...s.operations, git: s.git }));
   },
 });

@@ -1,8 +1,11 @@
 /** Plans objects on this member's world, and asks the nodes whether the new instances would find room. */
+import type { Rejection } from "@aether/core/internal/kernel/command";
+import type { Identity } from "@aether/core/internal/kernel/event";
 import { objectRegistry } from "@aether/core/internal/registry";
 import { estimateFit, listBidders, listDemands } from "@aether/core/internal/sources/apply/fit";
-import { planObjects } from "@aether/core/internal/sources/apply/plan";
+import { planObjects, type PlanRequest } from "@aether/core/internal/sources/apply/plan";
 import { applyRoutes } from "@aether/core/internal/sources/apply/routes";
+import type { PlanAnswer } from "@aether/core/internal/sources/apply/shapes";
 import { bidTopic, bidVersion, noReservation, type Announcement } from "@aether/core/internal/workloads/bid/protocol";
 import { readPoint } from "../cluster/gateway/operations.ts";
 import type { AgentParts } from "../cluster/server/agent-handlers.ts";
@@ -11,23 +14,28 @@ import { handle, type Handler } from "../cluster/server/handler.ts";
 
 const withinMs = 1_000;
 
-export const planHandlers: readonly Handler<WorldParts & AgentParts>[] = [
+export type PlanParts = WorldParts & AgentParts;
+
+export const planHandlers: readonly Handler<PlanParts>[] = [
   handle(applyRoutes.routes.make, async (d, { payload, caller }) => {
     const at = await readPoint(d, "linearizable");
-    if (typeof at !== "number") return at;
-    // So the job that checks a pull request needs no credential that can change anything. Viewers read every object anyway.
-    const actor = { ...caller, role: "operator" } as const;
-    const planned = planObjects(objectRegistry, d.store.world, payload, { actor, at: d.clock(), bits: "0".repeat(32) });
-    if ("rejected" in planned) return planned;
-    const { plan, after } = planned;
-    const demands = plan.faults.length > 0 ? [] : listDemands(after, plan.changes);
-    const { names, needs } = listBidders(after, demands);
-    const body: Announcement = { v: bidVersion, pools: {}, requests: [{ pool: "default", reservation: noReservation, needs }] };
-    const replies = names.length === 0 ? [] : await d.agents.ask({ names, topic: bidTopic, body, withinMs });
-    const heard = new Map(replies.map((reply) => [reply.name, reply.body]));
-    return {
-      ...plan,
-      fit: estimateFit(after, demands, Object.fromEntries(names.map((name) => [name, heard.get(name) ?? null]))),
-    };
+    return typeof at === "number" ? makePlan(d, payload, caller) : at;
   }),
 ];
+
+export async function makePlan(d: PlanParts, payload: PlanRequest, caller: Identity): Promise<PlanAnswer | Rejection> {
+  // So the job that checks a pull request needs no credential that can change anything. Viewers read every object anyway.
+  const actor = { ...caller, role: "operator" } as const;
+  const planned = planObjects(objectRegistry, d.store.world, payload, { actor, at: d.clock(), bits: "0".repeat(32) });
+  if ("rejected" in planned) return planned;
+  const { plan, after } = planned;
+  const demands = plan.faults.length > 0 ? [] : listDemands(after, plan.changes);
+  const { names, needs } = listBidders(after, demands);
+  const body: Announcement = { v: bidVersion, pools: {}, requests: [{ pool: "default", reservation: noReservation, needs }] };
+  const replies = names.length === 0 ? [] : await d.agents.ask({ names, topic: bidTopic, body, withinMs });
+  const heard = new Map(replies.map((reply) => [reply.name, reply.body]));
+  return {
+    ...plan,
+    fit: estimateFit(after, demands, Object.fromEntries(names.map((name) => [name, heard.get(name) ?? null]))),
+  };
+}

@@ -86,6 +86,16 @@ export const workloadCommands: readonly CommandSpec[] = [
   verb("start", "Start a stopped workload, or run a finished one again"),
   verb("restart", "Restart the instances in place, or run a scheduled job now"),
   {
+    ...verb("scale", "Set the number of a workload's instances"),
+    about: "It changes `replicas`, until the workload's file is run again.\nFor a service: aether app scale SERVICE --instances N",
+    examples: [{ line: "aether workload scale web --instances 3", about: "" }],
+    flags: [
+      { name: "instances", short: "n", kind: "integer", placeholder: "N", about: "how many", required: true },
+      ...following,
+    ],
+    load: () => import("./scale.ts"),
+  },
+  {
     ...verb("remove", "Stop a workload and take it off the list"),
     args: [{ ...workload, about: "one or more names", many: true }],
     about: "It can be recovered for 7 days, and for as long as it has volumes.",

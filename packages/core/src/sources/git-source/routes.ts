@@ -1,7 +1,9 @@
 import * as Schema from "effect/Schema";
+import { listOf } from "../../kernel/fields.ts";
 import { consistency, Count, named, Written } from "../../kernel/route-shapes.ts";
 import { readers, route, routeGroup } from "../../kernel/route.ts";
 import { sees } from "../../kernel/tenancy.ts";
+import { DeclaredObject } from "../object/object.ts";
 import { ApproveGitCommit, RemoveGitSource, ResumeGitSource, SetGitSource, suspendFields, SuspendGitSource } from "./commands.ts";
 import { findSource } from "./decide.ts";
 import { GitSourceShown, showSource } from "./show.ts";
@@ -106,6 +108,16 @@ export const gitSourceRoutes = routeGroup("git", "Repositories whose commits the
     tenants: "own",
     path: `${one.path}/patch`,
     summary: "What others have changed of its objects, as a patch to the applied commit",
+    success: DriftPatch,
+  }),
+  propose: route({
+    ...verb,
+    roles: ["operator", "member"],
+    path: `${one.path}/patch`,
+    summary: "The patch to the applied commit after which its files declare these objects",
+    description: "It changes nothing. A `spec` has the form that `GET /v1/objects` gives.",
+    payload: Struct({ objects: listOf(DeclaredObject, 100) }),
+    bodyBytesMax: 2 ** 20,
     success: DriftPatch,
   }),
 });

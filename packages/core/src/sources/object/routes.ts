@@ -1,7 +1,7 @@
 /** Reading objects, for an export. */
 import * as Schema from "effect/Schema";
 import type { DeclaredApplication } from "../../delivery/blueprint/write.ts";
-import { reject } from "../../kernel/command.ts";
+import { reject, type Rejection } from "../../kernel/command.ts";
 import type { Identity } from "../../kernel/event.ts";
 import { consistency, Count, named, nextPage } from "../../kernel/route-shapes.ts";
 import { readers, route, routeGroup } from "../../kernel/route.ts";
@@ -54,15 +54,17 @@ export const objectRoutes = routeGroup("objects", "All that files declare, in it
     params: { kind: Text, name: Text },
     query: consistency,
     success: ObjectShown,
-    read: (world, { params, caller }) => {
-      const hint =
-        kindNamed(params.kind) === undefined
-          ? `the kinds are ${objectKinds.map(({ kind }) => kind).join(", ")}`
-          : "to get all objects: aether export --to DIR";
-      return showObject(world, caller, params) ?? reject("not_found", `there is no ${objectText(params).slice(0, 200)}`, hint);
-    },
+    read: (world, { params, caller }) => showObject(world, caller, params) ?? noObject(params),
   }),
 });
+
+export function noObject(object: Named): Rejection {
+  const hint =
+    kindNamed(object.kind) === undefined
+      ? `the kinds are ${objectKinds.map(({ kind }) => kind).join(", ")}`
+      : "to get all objects: aether export --to DIR";
+  return reject("not_found", `there is no ${objectText(object).slice(0, 200)}`, hint);
+}
 
 export function listObjects(world: World, caller: Identity, after = ""): { objects: readonly ObjectShown[]; next?: string } {
   const objects: ObjectShown[] = [];

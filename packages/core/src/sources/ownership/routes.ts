@@ -1,5 +1,5 @@
 import * as Schema from "effect/Schema";
-import { Count, listQuery, named, nextPage, Written } from "../../kernel/route-shapes.ts";
+import { consistency, Count, listQuery, named, nextPage, Written } from "../../kernel/route-shapes.ts";
 import { readers, route, routeGroup } from "../../kernel/route.ts";
 import { sees } from "../../kernel/tenancy.ts";
 import { RemoveOwner } from "./commands.ts";
@@ -36,6 +36,21 @@ export const ownerRoutes = routeGroup("owners", "Who owns which object, and what
         const row = rows.get(ownerships, object)?.row;
         return row !== undefined && sees(caller, row.tenant) ? { object, ...row } : undefined;
       },
+    },
+  }),
+  get: route({
+    method: "GET",
+    path: "/v1/owners/{kind}/{name}",
+    roles: readers,
+    tenants: "own",
+    summary: "The owner of one object; `owned` is null if it has none",
+    params: { kind: Text, name: Text },
+    query: consistency,
+    success: Schema.Struct({ owned: Schema.NullOr(OwnedObject) }),
+    read: (world, { params, caller }) => {
+      const object = `${params.kind}/${params.name}`;
+      const row = world.get(ownerships, object)?.row;
+      return { owned: row !== undefined && sees(caller, row.tenant) ? { object, ...row } : null };
     },
   }),
   remove: route({

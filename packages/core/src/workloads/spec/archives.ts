@@ -4,6 +4,10 @@ import type { Template } from "./spec.ts";
 /** The file name of a packed folder ends so. */
 export const packedFolderEnding = ".folder.tar";
 
+export const ignoreFile = ".aetherignore";
+/** Of a folder that is packed. They hold history and passwords, and everyone who may read an artifact would get them. */
+export const leftOutByDefault = [".git", ".hg", ".svn", ".env", ".env.*", ".DS_Store", ignoreFile];
+
 export const isPackedFolder = (name: string): boolean => name.endsWith(packedFolderEnding);
 
 /** By name, because a jar, a wheel and a zipapp are zip files too, and run as they are. */

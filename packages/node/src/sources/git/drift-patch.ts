@@ -8,6 +8,8 @@ import type { Path } from "@aether/core/internal/config/toml/positions";
 import { isSameJson } from "@aether/core/internal/kernel/canonical-json";
 import type { World } from "@aether/core/internal/kernel/world";
 import { inlineToml, tomlKey } from "@aether/core/internal/metal/fleet-file/write";
+import { objectRegistry } from "@aether/core/internal/registry";
+import { planObjects } from "@aether/core/internal/sources/apply/plan";
 import { withPasswordsApart } from "@aether/core/internal/sources/file/password-files";
 import { kindOf, type FileObject, type TextDocument } from "@aether/core/internal/sources/file/read";
 import { exportObjects, writeObject } from "@aether/core/internal/sources/file/write";
@@ -30,10 +32,36 @@ interface Parts {
 /** Undefined: the key is removed. */
 type Edit = readonly [Path, unknown];
 
-export async function makeDriftPatch(world: World, source: GitSource, parts: Parts): Promise<{ patch: string; notes: string[] }> {
+type Patch = { patch: string; notes: string[] };
+
+export const makeDriftPatch = (world: World, source: GitSource, parts: Parts): Promise<Patch> =>
+  makePatch(
+    world,
+    source,
+    driftOf(world, source).map(({ id }) => id),
+    parts,
+  );
+
+/** The same for objects that nobody has applied. They are tried as the source's own, so a patch has only what its commit could do. */
+export function proposePatch(
+  world: World,
+  source: GitSource,
+  objects: readonly DeclaredObject[],
+  at: number,
+  parts: Parts,
+): Promise<Patch> {
+  const context = { actor: actorOf(source.id, source.row.spec), at, bits: "0".repeat(32) };
+  const planned = planObjects(objectRegistry, world, { objects, owner: `git:${source.id}`, replace: true }, context);
+  if ("rejected" in planned) throw new InputFault(planned.message, planned.hint);
+  const [fault] = planned.plan.faults;
+  if (fault !== undefined) throw new InputFault(fault.message, fault.hint);
+  return makePatch(planned.after, source, objects.map(idOf), parts);
+}
+
+async function makePatch(world: World, source: GitSource, ids: readonly string[], parts: Parts): Promise<Patch> {
   const declared = new Map((await parts.reader.readAll()).objects.map((object) => [idOf(object), object]));
   const [files, notes] = [new Map<string, { readonly before: string; after: string | null }>(), [] as string[]];
-  for (const { id } of driftOf(world, source).toSorted((a, b) => (a.id < b.id ? -1 : 1))) {
+  for (const id of ids.toSorted()) {
     const [object, live] = [declared.get(id), showObject(world, actorOf(source.id, source.row.spec), parseId(id))];
     if (object === undefined) continue;
     const password = live && findNewPassword(await parts.pinner.pin(object), live);

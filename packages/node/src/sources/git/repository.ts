@@ -12,13 +12,14 @@ import { needsReapply } from "@aether/core/internal/sources/git-source/progress"
 import type { DriftPatch } from "@aether/core/internal/sources/git-source/routes";
 import type { SourceSpec } from "@aether/core/internal/sources/git-source/spec";
 import { actorOf, type GitSource } from "@aether/core/internal/sources/git-source/state";
+import type { DeclaredObject } from "@aether/core/internal/sources/object/object";
 import { artifacts, tagsFor } from "@aether/core/internal/workloads/artifact/state";
 import type { Answer } from "@aether/store/internal/types";
 import { InputFault } from "../../base/process/input-fault.ts";
 import { FileReader } from "./commit-files.ts";
 import { parseCommit } from "./commit-header.ts";
 import { CommitTree } from "./commit-tree.ts";
-import { makeDriftPatch } from "./drift-patch.ts";
+import { makeDriftPatch, proposePatch } from "./drift-patch.ts";
 import { Mirror } from "./mirror.ts";
 import { Pinner, withArtifactFile, type PinnerParts } from "./pins.ts";
 import { placedText, readCommit, type SecretPorts } from "./read-commit.ts";
@@ -67,7 +68,12 @@ export class Repository {
   }
 
   /** Throws a GitFault or an InputFault. */
-  async makePatch(source: GitSource, commit: string, signal: AbortSignal): Promise<DriftPatch> {
+  async makePatch(
+    source: GitSource,
+    commit: string,
+    signal: AbortSignal,
+    proposed?: readonly DeclaredObject[],
+  ): Promise<DriftPatch> {
     const mirror = this.#openMirror(source, signal);
     await mirror.obtain(commit);
     const tree = await CommitTree.open(commit, mirror.call);
@@ -77,7 +83,9 @@ export class Repository {
         reader: new FileReader(tree, source.row.spec),
         pinner: this.#makePinner(source, commit, tree, signal),
       };
-      return { commit, ...(await makeDriftPatch(this.#p.world, source, parts)) };
+      const { world, clock } = this.#p;
+      const made = proposed ? proposePatch(world, source, proposed, clock(), parts) : makeDriftPatch(world, source, parts);
+      return { commit, ...(await made) };
     } finally {
       tree.close();
     }

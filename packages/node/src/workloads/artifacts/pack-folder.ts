@@ -6,15 +6,11 @@ import { basename, join, resolve } from "node:path";
 import type { Writable } from "node:stream";
 import { pipeline } from "node:stream/promises";
 import { decodeText, plainLines } from "@aether/core/internal/kernel/text/decode-text";
-import { packedFolderEnding } from "@aether/core/internal/workloads/spec/archives";
+import { ignoreFile, leftOutByDefault, packedFolderEnding } from "@aether/core/internal/workloads/spec/archives";
 import ignore, { type Ignore } from "ignore";
 import { pack } from "tar-stream";
 import { EntryGuard, UnfitArchive, type Entry } from "../../agent/workloads/archive/entries.ts";
 import { InputFault } from "../../base/process/input-fault.ts";
-
-const ignoreFile = ".aetherignore";
-/** They hold history and passwords, and everyone who may read an artifact would get them. */
-const leftOutByDefault = [".git", ".hg", ".svn", ".env", ".env.*", ".DS_Store", ignoreFile];
 
 /** The rules of a folder's ignore file. `prefix` is that folder's path, with its slash. */
 interface Rules {

@@ -1,5 +1,6 @@
 import { isLoopback } from "@aether/cloud/internal/http/endpoints";
-import { reject } from "@aether/core/internal/kernel/command";
+import { reject, type Rejection } from "@aether/core/internal/kernel/command";
+import type { Identity } from "@aether/core/internal/kernel/event";
 import { tenantOf } from "@aether/core/internal/kernel/tenancy";
 import type { World } from "@aether/core/internal/kernel/world";
 import { imageRoutes } from "@aether/core/internal/workloads/secret/image-routes";
@@ -22,15 +23,9 @@ export const imageHandlers: readonly Handler<OperationDeps & { readonly secrets:
     const tenant = tenantOf(caller) ?? query.tenant;
     try {
       const { host } = parseImageName(query.image);
-      if (tenantOf(caller) !== undefined && isLoopback(new URL(`https://${host}`)))
-        return reject("forbidden", "a member asks no registry on its own machine for a tenant", "name the image by its digest");
+      const refusal = tenantRefusal(d.store.world, caller, host);
+      if (refusal !== null) return refusal;
       const path = loginPath(host, tenant);
-      if (tenantOf(caller) !== undefined && !isSetByOperator(d.store.world, path))
-        return reject(
-          "forbidden",
-          `a member asks ${host} for a tenant only if an operator of the cluster has set ${path}`,
-          `run \`podman login ${host}\` on this computer, or name the image by its digest`,
-        );
       // Without this, whoever may read could send a member to any host.
       if ((await readLogin(d.secrets, path)) === null)
         return reject("not_found", `the cluster has no login for ${host}`, `aether secret set ${path} -`);
@@ -41,6 +36,21 @@ export const imageHandlers: readonly Handler<OperationDeps & { readonly secrets:
     }
   }),
 ];
+
+/** Why a member does not connect to this registry for the caller. */
+export function tenantRefusal(world: World, caller: Identity, host: string): Rejection | null {
+  const tenant = tenantOf(caller);
+  if (tenant === undefined) return null;
+  if (isLoopback(new URL(`https://${host}`)))
+    return reject("forbidden", "a member asks no registry on its own machine for a tenant", "name the image by its digest");
+  const path = loginPath(host, tenant);
+  if (isSetByOperator(world, path)) return null;
+  return reject(
+    "forbidden",
+    `a member asks ${host} for a tenant only if an operator of the cluster has set ${path}`,
+    `run \`podman login ${host}\` on this computer, or name the image by its digest`,
+  );
+}
 
 /** A tenant's people can store a login for any host, and no tenant chooses where a member connects. Who wrote to an outside store is unknown. */
 function isSetByOperator(world: World, path: string): boolean {

@@ -1,0 +1,221 @@
+/** Creating and changing things in the dashboard, in Chromium on a real cluster of one. The command checks what the page has done. */
+import { hash, randomBytes } from "node:crypto";
+import { mkdirSync, readFileSync, writeFileSync } from "node:fs";
+import { dirname, join } from "node:path";
+import type { Browser } from "playwright-core";
+import { afterAll, afterEach, beforeAll, describe, expect, it } from "vitest";
+import { chromiumPath, openBrowser } from "../../delivery/deploy/testing/browser.ts";
+import { PageShell } from "../../testing/page-shell.ts";
+import { Tab } from "./testing/tab.ts";
+
+const markup = "<img src=x onerror=alert(1)>";
+const shell = new PageShell();
+let [browser, tab] = [] as unknown as [Browser, Tab];
+
+async function typed(line: string): Promise<string> {
+  const { code, printed } = await shell.run(line);
+  expect(code, `${line}\n${printed.join("\n")}`).toBe(0);
+  return printed.join("\n");
+}
+
+function write(files: Readonly<Record<string, string | Uint8Array>>): void {
+  for (const [path, content] of Object.entries(files)) {
+    mkdirSync(dirname(join(shell.folder, path)), { recursive: true });
+    writeFileSync(join(shell.folder, path), content);
+  }
+}
+
+const dialog = () => tab.page.getByRole("dialog");
+const field = (label: string) => tab.page.getByLabel(label, { exact: true });
+const confirm = (label: string) => dialog().getByRole("button", { name: label, exact: true }).click();
+const sameCommand = () => dialog().locator(".same code").innerText();
+const workloadState = () => tab.page.locator(".heading > .status");
+
+async function choose(button: string, path: string): Promise<void> {
+  const [chooser] = await Promise.all([tab.page.waitForEvent("filechooser"), tab.button(button).click()]);
+  await chooser.setFiles(join(shell.folder, path));
+}
+
+async function download(name: string): Promise<void> {
+  const [file] = await Promise.all([tab.page.waitForEvent("download"), tab.button(`Download ${name}`).click()]);
+  await file.saveAs(join(shell.folder, name));
+}
+
+async function scale(count: number): Promise<void> {
+  await tab.button("Scale…").click();
+  await dialog().getByLabel("Instances").fill(String(count));
+  await confirm("Scale");
+}
+
+describe.skipIf(chromiumPath === undefined)("changing things in the dashboard", { timeout: 240_000 }, () => {
+  beforeAll(async () => {
+    await typed("sed 's/size = 3/size = 1/' fixtures/clusters/start.toml > one.toml && aether cluster bootstrap one.toml");
+    browser = (await openBrowser())!;
+    tab = await Tab.open(browser, await typed("aether dashboard --print 2>/dev/null"));
+  }, 300_000);
+
+  afterEach(() => expect(tab.faults).toEqual([]));
+
+  afterAll(async () => {
+    await browser?.close();
+    await shell.dispose();
+  });
+
+  it("a form creates a process: a fault stands at its field, and nothing changes before the plan is applied", async () => {
+    await tab.goTo("#/workloads");
+    await tab.link("Create").click();
+    await tab.button("Process").click();
+    await field("Name").fill("clock");
+    await field("Command").fill('echo "$WORD"; exec sleep 600');
+    await field("Variables").fill(`WORD=${markup}`);
+    await field("CPU cores").fill("0.05");
+    await field("Memory").fill("much");
+    await tab.sees("memory must be", tab.page.locator(".field", { has: field("Memory") }));
+    expect(await tab.barriers()).toEqual([]);
+    await tab.picture("create", 800);
+    await field("Memory").fill("32MiB");
+    await tab.button("Show the plan").click();
+    await tab.sees(`+ environment.WORD = "${markup}"`, dialog());
+    await tab.sees("There are nodes for 1 instance", dialog());
+    expect(await tab.barriers()).toEqual([]);
+    expect((await shell.run("aether workload show clock")).code).toBe(3);
+    expect(tab.requests.filter((request) => request.includes("code-mirror"))).toEqual([]);
+    await download("clock.toml");
+    const command = await sameCommand();
+    await confirm("Apply");
+    await tab.sees("running", workloadState());
+    await tab.sees(markup, tab.page.getByRole("log"));
+    expect(await typed(command)).toContain("no changes");
+  });
+
+  it("the editor completes keys and marks faults; a plan that is out of date is not applied", async () => {
+    await tab.link("Edit").click();
+    await tab.button("File").click();
+    await tab.page.getByRole("textbox", { name: "The file" }).click();
+    await tab.page.keyboard.press("Control+Home");
+    await tab.page.keyboard.type("\n");
+    await tab.page.keyboard.press("ArrowUp");
+    await tab.page.keyboard.type("priori");
+    await tab.page.getByRole("option", { name: "priority" }).click();
+    await tab.page.keyboard.type("700");
+    await tab.sees("priority = 700", tab.page.locator(".cm-line", { has: tab.page.locator(".cm-lintRange-error") }));
+    await tab.sees(/priority must be.*Line 1/, tab.page.getByRole("list", { name: "Faults" }));
+    expect(await tab.barriers()).toEqual([]);
+    await tab.picture("editor", 800);
+    await tab.page.keyboard.press("Backspace");
+    await tab.button("Show the plan").click();
+    await tab.sees("- priority = 50 + priority = 70", dialog());
+    await typed("aether workload scale clock --instances 2");
+    await confirm("Apply");
+    await tab.sees("no longer that of revision", dialog());
+    await confirm("Plan again");
+    await tab.sees("- replicas = 2 + replicas = 1", dialog());
+    await confirm("Apply");
+    await tab.sees("1 of 1");
+    await scale(3);
+    await tab.sees("aether workload scale clock --instances 3", tab.page.locator(".notice"));
+    await tab.sees("3 of 3");
+    expect(await typed("aether export workload/clock")).toMatch(/^(?=[^]*priority = 70)[^]*replicas = 3/);
+  });
+
+  it("a new file with a name that exists replaces nothing unless that is agreed to", async () => {
+    await tab.goTo("#/create?kind=process");
+    await choose("Open files", "clock.toml");
+    await tab.sees("clock.toml, with 1 file");
+    await tab.button("Show the plan").click();
+    await tab.sees("clock exists already", dialog());
+    const applies = () => tab.requests.filter((request) => /^PUT .*\/v1\/objects$/.test(request)).length;
+    const before = applies();
+    await confirm("Apply");
+    await confirm("Cancel");
+    await tab.button("Discard my changes").click();
+    expect(applies()).toBe(before);
+    await tab.goTo("#/workloads/clock");
+    await tab.button("Remove…").click();
+    await confirm("Remove");
+    await tab.button("Recover").waitFor();
+  });
+
+  it("a folder is deployed as the command would, scaled, and released as a canary from an upload", async () => {
+    const program = readFileSync(join(shell.folder, "fixtures/applications/shop/shop.mjs"), "utf8");
+    const blueprint = `name = "shop"\n[deployment]\nhealthy_for = "1s"\n[[services]]\nname = "web"\nartifact = "./web"
+      command = ["node", "shop.mjs"]\ncpu = 0.1\nmemory = "128MiB"\nenv_file = "web.env"\nenvironment = { RELEASE = "\${env:NUMBER}" }
+      routes = [{ path = "/" }]\n`;
+    const large = `${program}\n// ${randomBytes(2 ** 20).toString("hex")}\n`;
+    write({
+      "shop/blueprint.toml": `\uFEFF${blueprint.replaceAll("\n", "\r\n")}`,
+      "shop/web.env": "FAULT=none\r\n",
+      "shop/web/shop.mjs": program,
+      "shop/web/.env": "PASSWORD=private",
+      "shop.mjs": large,
+    });
+    await tab.goTo("#/create");
+    await choose("Open a folder", "shop");
+    await tab.sees("NUMBER} is not set");
+    await field("NUMBER").fill("1");
+    await tab.button("Show the plan").click();
+    await tab.sees(/Adds the application shop · deploys web\.1.*FAULT = "none"/s, dialog());
+    expect(await typed("aether artifact list")).not.toContain("web");
+    const command = await sameCommand();
+    await confirm("Apply");
+    await tab.sees("running", tab.page.locator("main .status"));
+    expect(await typed(`cd shop && ${command}`)).toContain("no changes");
+
+    await scale(2);
+    await expect.poll(() => typed("aether app list"), { interval: 1_000, timeout: 60_000 }).toContain("2/2");
+    await tab.goTo("#/artifacts?do=upload");
+    await field("File").setInputFiles(join(shell.folder, "shop.mjs"));
+    await field("Version").fill("2");
+    expect(await sameCommand()).toBe("aether artifact upload shop.mjs --version 2");
+    await confirm("Upload");
+    await tab.sees(new RegExp(`shop:2.*${hash("sha256", large).slice(0, 12)}`), tab.page.getByRole("row"));
+    expect(await tab.barriers()).toEqual([]);
+
+    await tab.goTo("#/applications/shop");
+    await tab.link("New release").click();
+    await field("Program").fill("shop:3");
+    await tab.sees("there is no artifact", tab.page.locator(".field", { has: field("Program") }));
+    await field("Program").fill("shop:2");
+    await field("Strategy").selectOption("canary");
+    await field("Canary steps, in percent").fill("20, 60");
+    await tab.picture("release", 800);
+    await tab.button("Show the plan").click();
+    await tab.sees("deploys web.2", dialog());
+    await tab.picture("plan", 800);
+    await confirm("Apply");
+    await tab.sees("Stable 80% Candidate 20%");
+  });
+
+  it("what git owns is changed by the patch that the page gives; drift is shown with its patch", async () => {
+    const commit = "git -c user.name=Ann -c user.email=ann@example.org commit -qam";
+    write({ "live/idle.toml": '# Kept.\nname = "idle"\ncommand = "exec sleep 600"\ncpu = 0.05\nmemory = "32MiB"\n' });
+    await typed(`cd live && git init -qb main && git add . && ${commit} '${markup}' && aether git add "$PWD" --interval 1h`);
+    await tab.goTo("#/workloads/idle");
+    await tab.link("git source live").waitFor();
+    await scale(2);
+    await tab.sees("belongs to the owner git:live", dialog());
+    await confirm("Cancel");
+    await tab.link("Edit").click();
+    await field("Memory").fill("48MiB");
+    await tab.button("Show the plan").click();
+    await tab.sees('+memory = "48MiB"', dialog());
+    expect(await tab.button("Apply").count()).toBe(0);
+    await download("live.patch");
+    await typed(`cd live && git apply ../live.patch && grep -q Kept idle.toml && ${commit} More`);
+    await confirm("Back");
+    await tab.link("git source live").click();
+    await tab.sees(markup, tab.region("Applied commit"));
+    await tab.button("Sync now").click();
+    await tab.sees(/More.*changes the workload idle/, tab.region("Applied commit"));
+    await tab.button("Suspend…").click();
+    await field("Reason, for the log").fill("an incident");
+    await confirm("Suspend");
+    await tab.sees("Suspended by admin: an incident");
+    await typed("aether workload scale idle --instances 0 --detach");
+    await tab.sees(/workload idle.*admin.*\+replicas = 0/s, tab.region("Drift"));
+    expect(await tab.barriers()).toEqual([]);
+    await tab.picture("git", 800);
+    await tab.link("Git sources").click();
+    await tab.sees(/live.*suspended.*1 object/, tab.page.getByRole("row"));
+  });
+});

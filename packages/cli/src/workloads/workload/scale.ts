@@ -1,0 +1,29 @@
+import { replicasMax } from "@aether/core/internal/workloads/spec/spec";
+import { clientOf, once } from "../../base/context/api.ts";
+import { readWorkload } from "../../base/placement/read.ts";
+import type { Run } from "../../base/terminal/command.ts";
+import { exit, Failure, usage } from "../../base/terminal/failure.ts";
+import { followStart } from "./follow.ts";
+import { withWorkloads } from "./with-workloads.ts";
+
+/** `aether workload scale NAME --instances N`. */
+export const run: Run = (call, shell) =>
+  withWorkloads(call, shell, async (connection) => {
+    const [{ api }, name, replicas = 0] = [connection, call.arg("workload"), call.integer("instances")];
+    if (replicas > replicasMax) throw usage(`a workload has at most ${replicasMax} instances`, "give each more cpu and memory");
+    const { spec, state, version } = await readWorkload(api, name);
+    if (spec.type === "daemon")
+      throw usage(`${name} is a daemon, with one instance on each matching node`, "change its constraints");
+    // Declaring it would also start it.
+    if (["stopping", "stopped", "removed"].includes(state))
+      throw new Failure(exit.rejected, `${name} is ${state}`, `see: aether workload show ${name}`);
+    const body = { spec: { ...spec, replicas } };
+    await followStart(
+      connection,
+      name,
+      await clientOf(api).workloads.declare(name, once({ body, ifVersion: version })),
+      call,
+      shell,
+    );
+    return exit.done;
+  });

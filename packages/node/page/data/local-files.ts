@@ -1,0 +1,44 @@
+/** Files that the person has opened in the page. */
+import { failure } from "./api.ts";
+
+/** By their paths from the folder of the workload file or blueprint. */
+export type LocalFiles = ReadonlyMap<string, File>;
+
+/** Browsers refuse a file that has changed since it was chosen. */
+export async function readBytes(blob: Blob, name: string): Promise<Uint8Array<ArrayBuffer>> {
+  const bytes = await blob.arrayBuffer().catch(() => {
+    throw failure(`cannot read ${name}`, "if it has changed since you chose it, choose it again");
+  });
+  return new Uint8Array(bytes);
+}
+
+/** UTF-8, or UTF-16 with its mark, and any line ends. */
+export async function readText(file: File): Promise<string> {
+  if (file.size > 2 ** 18) throw failure(`${file.name} is larger than 256 KiB`, "apply it in a terminal: aether apply FILE");
+  const bytes = await readBytes(file, file.name);
+  const encoding = bytes[0] === 0xff ? "utf-16le" : bytes[0] === 0xfe ? "utf-16be" : "utf-8";
+  try {
+    return new TextDecoder(encoding, { fatal: true }).decode(bytes).replaceAll(/\r\n?/g, "\n");
+  } catch {
+    throw failure(`${file.name} is not UTF-8`, "save it as UTF-8");
+  }
+}
+
+/** The file at a path as it is written, or the files of that folder by their paths within it. Nothing above the opened folder is known. */
+export function findLocal(
+  files: LocalFiles,
+  written: string,
+): { readonly path: string; readonly found: File | LocalFiles | undefined } {
+  const parts: string[] = [];
+  for (const part of written.split("/")) {
+    if (part === ".." && parts.length > 0 && parts.at(-1) !== "..") parts.pop();
+    else if (part !== "." && part !== "") parts.push(part);
+  }
+  const path = parts.join("/");
+  if (written.startsWith("/")) return { path, found: undefined };
+  const prefix = path && `${path}/`;
+  const below = [...files].flatMap(([name, file]) =>
+    name.startsWith(prefix) ? [[name.slice(prefix.length), file] as const] : [],
+  );
+  return { path, found: files.get(path) ?? (below.length > 0 ? new Map(below) : undefined) };
+}

@@ -1,0 +1,216 @@
+/** The buttons that change workloads and applications, for the slots of their views. */
+import { apiPaths } from "@aether/core/internal/api/client-paths";
+import type { WorkloadShown } from "@aether/core/internal/workloads/scheduler/shapes";
+import { call, failure, request } from "../../data/api.ts";
+import { goTo, href } from "../../data/navigation.ts";
+import { mayChange, shown, state } from "../../data/state.ts";
+import type { Slots } from "../../data/views.ts";
+import { aether } from "../../text/command.ts";
+import { placeOfThing, type Place } from "../../text/place.ts";
+import { counted } from "../../text/words.ts";
+import { Action } from "../action.tsx";
+import { Callout, type Children } from "../basics.tsx";
+import { Check, Field, Select, type Answers } from "../form.tsx";
+import { OwnerBadge, useOwner } from "./owner.tsx";
+
+/** Leads to a view that plans a file. */
+export const PlanLink = ({ to, children }: { readonly to: Partial<Place> } & Children) =>
+  mayChange(apiPaths.files.plan) ? (
+    <a class="button" href={href(to)}>
+      {children}
+    </a>
+  ) : null;
+
+const isDeclaredAlone = ({ spec }: WorkloadShown): boolean => (spec.service ?? spec.application) === undefined;
+const isStopped = (workload: WorkloadShown): boolean => ["stopping", "stopped", "removed"].includes(workload.state);
+
+export function WorkloadTools({ workload }: Slots["workload.tools"]) {
+  const [{ name, type }, isOwn] = [workload, isDeclaredAlone(workload)];
+  const owned = useOwner(isOwn && workload.owner !== undefined ? `workload/${name}` : null);
+  if (workload.state === "removed" && isOwn)
+    return (
+      <Action
+        label="Recover"
+        command={aether`workload recover ${name}`}
+        path={apiPaths.workloads.recover(name)}
+        done={`${name} is back, and stopped.`}
+      />
+    );
+  return (
+    <>
+      {owned !== null && <OwnerBadge of={owned} />}
+      <Migrate workload={workload} />
+      {isOwn && type === "service" && !isStopped(workload) && <ScaleWorkload workload={workload} />}
+      {isOwn && <PlanLink to={{ view: "edit", id: `workload/${name}` }}>Edit</PlanLink>}
+      {isOwn && (
+        <Action
+          label="Remove"
+          command={aether`workload remove ${name}`}
+          path={apiPaths.workloads.remove(name)}
+          kind="danger"
+          question={`Remove ${name}?`}
+          done={`${name} is being removed.`}
+        >
+          <p>Its instances end. Its volumes stay, and it can be recovered for 7 days.</p>
+        </Action>
+      )}
+    </>
+  );
+}
+
+function ScaleWorkload({ workload: { name, spec: shownSpec } }: { readonly workload: WorkloadShown }) {
+  const run = async ({ count }: Answers): Promise<void> => {
+    const now = await call<WorkloadShown>(apiPaths.workloads.get(name));
+    // Declaring it would also start it.
+    if (isStopped(now)) throw failure(`${name} is ${now.state}`, "start it first");
+    const body = { spec: { ...now.spec, replicas: Number(count) } };
+    await request(apiPaths.workloads.declare(name), { method: "PUT", body, ifVersion: now.version });
+  };
+  return (
+    <Action
+      id="scale"
+      label="Scale"
+      command={({ count }) => aether`workload scale ${name} --instances ${count}`}
+      method="PUT"
+      path={apiPaths.workloads.declare(name)}
+      run={run}
+      question={`Scale ${name}`}
+      done={({ count }) => `${name} gets ${counted(Number(count), "instance")}.`}
+    >
+      <Field
+        label="Instances"
+        name="count"
+        type="number"
+        min={0}
+        max={5_000}
+        value={shownSpec.replicas}
+        required
+        hint="Until its file is applied again. An instance that ends keeps only its volumes."
+      />
+    </Action>
+  );
+}
+
+function Migrate({ workload: { name, instances } }: { readonly workload: WorkloadShown }) {
+  const machines = instances.filter(({ migration, state: phase }) => migration !== undefined && phase === "running");
+  if (machines.length === 0) return null;
+  const chosenBy = ({ placement }: Answers) => machines.find((each) => each.placement === placement) ?? machines[0]!;
+  const commandOf = (answers: Answers): string =>
+    aether`workload migrate ${chosenBy(answers).name} --to ${answers["to"]} --verify?${"verify" in answers}`;
+  const run = async (answers: Answers): Promise<void> => {
+    const id = crypto.getRandomValues(new Uint32Array(1))[0]!.toString(16).padStart(8, "0");
+    const body = { placement: chosenBy(answers).placement, to: answers["to"] || undefined, verify: "verify" in answers };
+    await request(apiPaths.migrations.start(id), { method: "PUT", body });
+    goTo(placeOfThing(`operation/${id}`), { text: `${name} is migrating.`, command: commandOf(answers), tone: "good" });
+  };
+  return (
+    <Action
+      id="migrate"
+      label="Migrate"
+      command={commandOf}
+      method="PUT"
+      path={apiPaths.migrations.start("id")}
+      run={run}
+      question={`Migrate ${name}`}
+      done={`${name} is migrating.`}
+    >
+      {(answers: Answers) => {
+        const { node, migration } = chosenBy(answers);
+        const others = shown().nodes.flatMap(([other, , , , health]) => (other !== node && health === "ok" ? other : []));
+        return (
+          <>
+            <p>It keeps running while its disks and memory are copied, and then pauses briefly.</p>
+            <Select
+              label="Instance"
+              name="placement"
+              options={machines.map((each) => [each.placement, `${each.name} on ${each.node}`])}
+            />
+            {state.session!.tenant === null && (
+              <Field label="To node" name="to" suggestions={others} hint="Empty: the best bidder." />
+            )}
+            <Check label="Compare checksums of the disks" name="verify" />
+            {migration!.blocker !== null && <Callout tone="warn" text={`It cannot migrate: ${migration!.blocker}`} />}
+          </>
+        );
+      }}
+    </Action>
+  );
+}
+
+export function ApplicationTools({ name, services }: Slots["application.tools"]) {
+  const [id, owned] = [`application/${name}`, useOwner(`application/${name}`)];
+  const live = services.filter((service) => service.state !== "removing");
+  if (live.length === 0) return null;
+  const meant = ({ service }: Answers) => live.filter((each) => !service || each.name === service);
+  const remove = async (answers: Answers): Promise<void> => {
+    for (const service of meant(answers)) await request(apiPaths.applications.remove(service.name), { method: "DELETE" });
+  };
+  return (
+    <>
+      {owned !== null && <OwnerBadge of={owned} />}
+      <PlanLink to={{ view: "edit", id }}>New release</PlanLink>
+      <PlanLink to={{ view: "edit", id, query: { as: "file" } }}>Edit</PlanLink>
+      <Action
+        label="Remove"
+        command={({ service }) => aether`app remove ${service || name}`}
+        method="DELETE"
+        path={apiPaths.applications.remove(name)}
+        run={remove}
+        kind="danger"
+        question={`Remove ${name}?`}
+        done={({ service }) => `${service || name} is being removed.`}
+      >
+        <p>It is drained and stopped. Its routes and its history go; its volumes stay.</p>
+        {live.length > 1 && (
+          <Select
+            label="What"
+            name="service"
+            options={[["", "The whole application"], ...live.map((each) => [each.name, `Only ${each.name}`] as const)]}
+          />
+        )}
+      </Action>
+    </>
+  );
+}
+
+export function ServiceTools({ service: { name, total, previous, state: phase } }: Slots["service.tools"]) {
+  if (phase === "removing") return null;
+  return (
+    <>
+      <Action
+        id={`scale ${name}`}
+        label="Scale"
+        command={({ count, reason }) => aether`app scale ${name} --instances ${count} --reason ${reason}`}
+        path={apiPaths.applications.scale(name)}
+        body={({ count, reason }) => ({ total: Number(count), floor: Number(count), cause: reason || "set by hand" })}
+        question={`Scale ${name}`}
+        done={({ count }) => `${name} gets ${counted(Number(count), "instance")}.`}
+      >
+        <Field
+          label="Instances"
+          name="count"
+          type="number"
+          min={0}
+          max={500}
+          value={total}
+          required
+          hint="Also the floor for scaling by itself. It holds until the blueprint's number changes."
+        />
+        <Field label="Reason, for the log" name="reason" />
+      </Action>
+      {previous !== null && phase !== "deploying" && (
+        <Action
+          label="Go back"
+          command={({ to }) => aether`app rollback ${name} --to ${to}`}
+          path={apiPaths.applications.revert(name)}
+          body={({ to }) => ({ to: Number(to) })}
+          question={`Return ${name} to an earlier release?`}
+          done={({ to }) => `${name} returns to release ${to}.`}
+        >
+          <p>It starts at full size, and gets all traffic at once.</p>
+          <Field label="Release" name="to" type="number" min={1} value={previous} required />
+        </Action>
+      )}
+    </>
+  );
+}

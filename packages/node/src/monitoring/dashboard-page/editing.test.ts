@@ -1,0 +1,166 @@
+/** The pure parts of creating and editing in the page, against the readers and the packer of the command. */
+import { mkdirSync, mkdtempSync, readFileSync, rmSync, writeFileSync } from "node:fs";
+import { tmpdir } from "node:os";
+import { dirname, join } from "node:path";
+import { parseBlueprint } from "@aether/core/internal/delivery/blueprint/parse";
+import { jsonSchemas } from "@aether/core/internal/sources/file/json-schema";
+import { parseWorkloadFile } from "@aether/core/internal/workloads/file/parse";
+import fc from "fast-check";
+import { parse, stringify } from "smol-toml";
+import { describe, expect, it, onTestFinished } from "vitest";
+import { fieldName, formOf, parseCommand, withAnswers, type Table } from "../../../page/text/file-form.ts";
+import { packFolder as packInPage } from "../../../page/text/pack.ts";
+import { complete, pathAtLine, schemaKindOf } from "../../../page/text/toml-place.ts";
+import { shellWord } from "../../../page/text/words.ts";
+import { packFolder } from "../../workloads/artifacts/pack-folder.ts";
+
+const around = { env: {}, isFile: () => false, readText: () => "" };
+const fieldsOf = (tree: Table) => formOf(tree, true).flatMap(({ fields }) => fields);
+
+/** `typed`: by the fields' labels. The others keep their values, as in a browser. */
+function filled(text: string, typed: Readonly<Record<string, string>>): Table {
+  const tree = parse(text);
+  const fields = fieldsOf(tree);
+  expect(fields.map(({ label }) => label)).toEqual(expect.arrayContaining(Object.keys(typed)));
+  const answers = Object.fromEntries(fields.map((field) => [fieldName(field), typed[field.label] ?? field.value]));
+  return JSON.parse(JSON.stringify(withAnswers(tree, fields, answers))) as Table;
+}
+
+describe("a form", () => {
+  it("writes a container that the reader takes", () => {
+    const tree = filled('name = ""\nkind = "container"', {
+      Name: "web",
+      Image: " docker.io/library/nginx:1 ",
+      Instances: "2",
+      Memory: "64MiB",
+      Variables: "A=1\r\n# no\nexport B = ${secrets:x/y}\n",
+      "Volume size": "1GiB",
+      "Port inside": "80",
+      "Health check path": "/",
+    });
+    expect(tree).toEqual({
+      name: "web",
+      kind: "container",
+      image: "docker.io/library/nginx:1",
+      replicas: 2,
+      memory: "64MiB",
+      environment: { A: "1", B: "${secrets:x/y}" },
+      volumes: [{ name: "data", path: "/data", size: "1GiB" }],
+      ports: [{ to: 80 }],
+      health: { path: "/" },
+    });
+    expect(parseWorkloadFile(stringify(tree), around)).toHaveProperty("ok");
+  });
+
+  it("writes a machine, and keeps the volumes and keys that it does not show", () => {
+    const text = 'name = "a"\nkind = "vm"\npriority = 7\nvolumes = [{ name = "d", size = "2GiB" }]';
+    const tree = filled(text, { "Disk image": "debian:13", "Root disk size": "5GiB", "It has a screen": "on" });
+    expect(tree).toMatchObject({ priority: 7, display: true, volumes: [{ name: "d" }, { path: "/", size: "5GiB" }] });
+    expect(parseWorkloadFile(stringify(tree), around)).toHaveProperty("ok");
+  });
+
+  it("removes a volume whose size is emptied, and gives its path to no other", () => {
+    const text =
+      'command = "x"\nvolumes = [{ name = "a", path = "a", size = "1GiB" }, { name = "b", path = "b", size = "2GiB" }]';
+    expect(filled(text, { "Volume size": "", "Volume path": "c" })["volumes"]).toEqual([{ name: "b", path: "b", size: "2GiB" }]);
+  });
+
+  it("makes a canary of a release", () => {
+    const text = 'name = "shop"\n[[services]]\nartifact = "shop:1"\nroutes = [{ host = "a.example", tls = "acme" }]';
+    const typed = { Program: "shop:2", Strategy: "canary", "Canary steps, in percent": "10%, 50", "Time of each step": "1m" };
+    const tree = filled(text, { ...typed, "Public host name": "b.example" });
+    const steps = [10, 50].map((percent) => ({ percent, observe: "1m" }));
+    expect(tree["services"]).toEqual([
+      { artifact: "shop:2", routes: [{ host: "b.example", tls: "acme" }], deployment: { strategy: "canary", steps } },
+    ]);
+    expect(parseBlueprint(stringify(tree), around)).toHaveProperty("ok");
+  });
+
+  it("changes nothing of the reference application unless something is typed", () => {
+    const text = readFileSync(join(import.meta.dirname, "../../../../../fixtures/applications/guestbook/blueprint.toml"), "utf8");
+    expect(filled(text, {})).toEqual(parse(text));
+  });
+
+  it("keeps every other variable when one is added", () => {
+    const keeps = (value: string): void => {
+      const text = stringify({ command: "x", environment: { A: value } });
+      const shown = fieldsOf(parse(text)).find(({ label }) => label === "Variables")?.value;
+      expect(filled(text, { Variables: `${shown}\nB=2` })["environment"]).toEqual({ A: value, B: "2" });
+    };
+    fc.assert(fc.property(fc.string({ unit: fc.constantFrom(...' "\\\n\r#=a$\u2028') }), keeps), { seed: 1 });
+  });
+
+  it("makes a list of plain words, and leaves the rest to a shell", () => {
+    const words = ["node", "a b", "", "--port=${ports:http}", "$HOME"];
+    expect(parseCommand(words.map(shellWord).join(" "))).toEqual(words);
+    expect(parseCommand('run "a b" ${ports:http}')).toEqual(["run", "a b", "${ports:http}"]);
+    for (const text of ["serve $PORT", "a && b", "exec a", "A=1 b", "ls *", "echo 'open"]) expect(parseCommand(text)).toBe(text);
+  });
+});
+
+describe("completion", () => {
+  const labels = (before: string) => complete(jsonSchemas[schemaKindOf(before)]!(), before).offers.map(({ label }) => label);
+
+  it.each([
+    ['name = "a"\nmem', "memory", "interval"],
+    ['name = "a"\n[health]\nin', "interval", "memory"],
+    ['name = "a"\nhealth = { path = "/a,{", in', "interval", "memory"],
+    ['name = "a"\nhealth.in', "interval", "memory"],
+    ['name = "a"\nkind = "c', '"container"', "memory"],
+    ['name = "a"\nsingleton = t', "true", "memory"],
+    ['name = "a"\n[[p', "[[ports]]", "[ports]"],
+    ['name = "a"\n[[services]]\nin', "instances", "replicas"],
+    ['name = "a"\n[[services]]\nroutes = [{ host = "a" }, { t', "tls", "instances"],
+    ['name = "a"\n[[services]]\n[se', "[[services.routes]]", "[[routes]]"],
+    ["[pools.batch]\n[tenants.shop]\nme", "memory", "pools"],
+  ])("after %j offers %s", (before, offered, other) => {
+    expect(labels(before)).toContain(offered);
+    expect(labels(before)).not.toContain(other);
+  });
+
+  it("offers nothing inside a text, and takes any input", () => {
+    expect(labels('name = "a"\ncommand = "echo me')).toEqual([]);
+    const schema = jsonSchemas["blueprint"]!();
+    const pieces = fc.constantFrom(..."[]{}=\"'.,# \n", "services", "__proto__", "constructor");
+    fc.assert(
+      fc.property(
+        fc.string({ unit: pieces, maxLength: 40 }),
+        (text) => text.endsWith(complete(schema, text).typed) || !/\w$/.test(text),
+      ),
+      { seed: 1 },
+    );
+  });
+
+  it("counts the entries of lists to a line", () => {
+    const text = "[[services]]\n[[services.ports]]\n[[services]]\n[[services.ports]]\nto = 1";
+    expect(pathAtLine(text, 5)).toEqual(["services", 1, "ports", 0, "to"]);
+  });
+});
+
+it("the page packs a folder to the bytes that the command does", async () => {
+  const folder = mkdtempSync(join(tmpdir(), "aether-pack-"));
+  onTestFinished(() => rmSync(folder, { recursive: true }));
+  const texts = Object.entries({
+    "run.sh": "#!/bin/sh\n",
+    "a.b": "x".repeat(512),
+    "a/empty": "",
+    "grüße.txt": "é",
+    [`${"deep/".repeat(25)}file`]: "a prefix",
+    ["n".repeat(120)]: "pax",
+    ".env": "PASSWORD=1",
+    ".git/config": "history",
+    ".aetherignore": "\uFEFF*.log\r\nbuild/\r\n",
+    "a/x.log": "left out",
+    "b/.aetherignore": "!*.log\n!build/",
+    "b/y.log": "brought back",
+    "b/build/z": "too",
+  });
+  for (const [path, text] of texts) {
+    mkdirSync(dirname(join(folder, path)), { recursive: true });
+    writeFileSync(join(folder, path), text, { mode: text.startsWith("#!") ? 0o755 : 0o644 });
+  }
+  const packed = await packInPage(new Map(texts.map(([path, text]) => [path, new Blob([text])])));
+  const expected = await packFolder(folder, async (file) => readFileSync(file, "latin1"), { explain: String });
+  expect(Buffer.from(await packed!.arrayBuffer()).toString("latin1")).toBe(expected);
+  expect(await packInPage(new Map([[".env", new Blob(["A=1"])]]))).toBeNull();
+});
