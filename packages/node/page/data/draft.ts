@@ -2,6 +2,7 @@
 import { apiPaths } from "@aether/core/internal/api/client-paths";
 import type { Beside, FilePlan } from "@aether/core/internal/sources/file/routes";
 import { packedFolderEnding } from "@aether/core/internal/workloads/spec/archives";
+import { base64Of } from "../text/bytes.ts";
 import { call, failure } from "./api.ts";
 import { findLocal, readBytes, type LocalFiles } from "./local-files.ts";
 import type { HashedFile, Work } from "./upload.ts";
@@ -60,7 +61,7 @@ export async function planDraft(draft: Draft, options: { check?: boolean; replac
       const isFile = found instanceof File;
       let known: Beside = { ...beside.get(written), type: isFile ? "file" : found === undefined ? "none" : "folder" };
       if (what === "content")
-        known = { ...known, content: isFile && found.size <= includedBytesMax ? await base64Of(found) : null };
+        known = { ...known, content: isFile && found.size <= includedBytesMax ? base64Of(await readBytes(found, path)) : null };
       if (what === "artifact" && found !== undefined) {
         const file = uploads.get(path) ?? (await hashLocal(found, path.split("/").at(-1) || (draft.folder ?? "folder"), work));
         uploads.set(path, file);
@@ -71,9 +72,6 @@ export async function planDraft(draft: Draft, options: { check?: boolean; replac
   }
   throw failure("the file names too many others", "apply it in a terminal: aether apply FILE");
 }
-
-const base64Of = async (file: File): Promise<string> =>
-  btoa(Array.from(await readBytes(file, file.name), (byte) => String.fromCodePoint(byte)).join(""));
 
 /** A large image is read once, however often its plan is made. */
 const hashed = new WeakMap<File, HashedFile>();

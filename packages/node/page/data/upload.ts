@@ -3,7 +3,7 @@ import { apiPaths } from "@aether/core/internal/api/client-paths";
 import { partBytes, shortDigest, tagOfFile } from "@aether/core/internal/workloads/artifact/names";
 import type { Upload } from "@aether/core/internal/workloads/artifact/routes";
 import { sha256 } from "@noble/hashes/sha2.js";
-import { bytesToHex } from "@noble/hashes/utils.js";
+import { hexOf } from "../text/bytes.ts";
 import { withQuery } from "../text/place.ts";
 import { sizeText } from "../text/words.ts";
 import { call, failure, problemOf } from "./api.ts";
@@ -34,7 +34,7 @@ export async function hashFile(blob: Blob, name: string, { signal, report }: Wor
     const part = await readBytes(blob.slice(at, at + partBytes), name);
     for (const hash of hashes) hash.update(part);
   }
-  const [digest, proof] = hashes.map((hash) => `sha256:${bytesToHex(hash.digest())}`);
+  const [digest, proof] = hashes.map((hash) => `sha256:${hexOf(hash.digest())}`);
   return { blob, name, digest: digest!, proof };
 }
 

@@ -87,7 +87,8 @@ export const workloadCommands: readonly CommandSpec[] = [
   verb("restart", "Restart the instances in place, or run a scheduled job now"),
   {
     ...verb("scale", "Set the number of a workload's instances"),
-    about: "It changes `replicas`, until the workload's file is run again.\nFor a service: aether app scale SERVICE --instances N",
+    about:
+      "It changes `replicas`, until the workload's file is run again.\nFor a service: aether app scale SERVICE --instances N",
     examples: [{ line: "aether workload scale web --instances 3", about: "" }],
     flags: [
       { name: "instances", short: "n", kind: "integer", placeholder: "N", about: "how many", required: true },

@@ -30,7 +30,7 @@ export function FileEditor({ text, faults, onChange }: Props) {
   [listener.current, lastFaults.current] = [onChange, faults ?? lastFaults.current];
   useEffect(() => {
     const opened = import("./code-mirror.ts").then(
-      ({ openEditor }) => host.current && openEditor(host.current, text, (next) => listener.current(next), schemaOf),
+      ({ openEditor }) => host.current && openEditor(host.current, text, (typed) => listener.current(typed), schemaOf),
     );
     opened.then(setEditor, () => setEditor("failed"));
     void schemaOf(text);

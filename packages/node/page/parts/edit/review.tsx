@@ -3,7 +3,7 @@ import { apiPaths } from "@aether/core/internal/api/client-paths";
 import type { FileChange, FileFault } from "@aether/core/internal/sources/file/routes";
 import type { DriftPatch } from "@aether/core/internal/sources/git-source/routes";
 import { useEffect, useRef, useState } from "preact/hooks";
-import { call, problemOf, request } from "../../data/api.ts";
+import { problemOf, request } from "../../data/api.ts";
 import { envOf, fileNameOf, planDraft, type Draft, type Planned } from "../../data/draft.ts";
 import type { Problem } from "../../data/state.ts";
 import type { Work } from "../../data/upload.ts";

@@ -5,6 +5,7 @@ import { call, failure, request } from "../../data/api.ts";
 import { goTo, href } from "../../data/navigation.ts";
 import { mayChange, shown, state } from "../../data/state.ts";
 import type { Slots } from "../../data/views.ts";
+import { randomHex } from "../../text/bytes.ts";
 import { aether } from "../../text/command.ts";
 import { placeOfThing, type Place } from "../../text/place.ts";
 import { counted } from "../../text/words.ts";
@@ -98,7 +99,7 @@ function Migrate({ workload: { name, instances } }: { readonly workload: Workloa
   const commandOf = (answers: Answers): string =>
     aether`workload migrate ${chosenBy(answers).name} --to ${answers["to"]} --verify?${"verify" in answers}`;
   const run = async (answers: Answers): Promise<void> => {
-    const id = crypto.getRandomValues(new Uint32Array(1))[0]!.toString(16).padStart(8, "0");
+    const id = randomHex(4);
     const body = { placement: chosenBy(answers).placement, to: answers["to"] || undefined, verify: "verify" in answers };
     await request(apiPaths.migrations.start(id), { method: "PUT", body });
     goTo(placeOfThing(`operation/${id}`), { text: `${name} is migrating.`, command: commandOf(answers), tone: "good" });

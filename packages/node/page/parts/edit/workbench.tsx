@@ -27,27 +27,17 @@ interface Props {
 }
 
 export function Workbench({ id, isNew, file }: Props) {
-  const [key, fresh] = [`${state.session!.name} ${id}`, { ...file, original: file.text, files: new Map(), env: {} }];
-  const [draft, setDraft] = useState<Draft>(drafts.get(key) ?? fresh);
-  /** Counts the times that the text was replaced. The form and the editor begin again then. */
-  const [generation, setGeneration] = useState(0);
+  const { draft, generation, isChanged, change, restart } = useDraft(id, file);
   const [isReviewing, setReviewing] = useState(false);
   const [problem, setProblem] = useState<Problem | null>(null);
   const [faults, setFaults] = useFaults(draft);
-  const store = (next: Draft): Draft => {
-    if (next.text === next.original && next.files.size === 0) drafts.delete(key);
-    else drafts.set(key, next);
-    return next;
-  };
-  const change = (part: Partial<Draft>): void => setDraft((old) => store({ ...old, ...part }));
-  const restart = (next: Draft): void => (setDraft(store(next)), setGeneration((old) => old + 1), setProblem(null));
   const open = (files: readonly File[]): void =>
-    void withFiles(draft, files).then(restart, (error: unknown) => setProblem(problemOf(error)));
+    void withFiles(draft, files).then((next) => (restart(next), setProblem(null)), (error: unknown) => setProblem(problemOf(error)));
   const isStale = draft.original !== file.text;
-  useEffect(() => void (isStale && !drafts.has(key) && !isReviewing && restart(fresh)), [isStale, isReviewing]);
+  useEffect(() => void (isStale && !isChanged && !isReviewing && restart()), [isStale, isReviewing]);
   const mode = state.place.query["as"] === "file" ? "File" : "Form";
   const onApplied = (changes: readonly FileChange[], command: string): void => {
-    restart(fresh);
+    restart();
     setReviewing(false);
     const [{ kind, name, action, deployments }] = changes as [FileChange];
     const thing = action === "change" && deployments.length === 1 ? `deployment/${deployments[0]}` : `${kind}/${name}`;
@@ -55,7 +45,7 @@ export function Workbench({ id, isNew, file }: Props) {
   };
   return (
     <>
-      {isStale && drafts.has(key) && (
+      {isStale && isChanged && (
         <Callout
           tone="warn"
           text="It was changed since you began. Your file would undo that change: check the plan, or discard yours."
@@ -74,14 +64,7 @@ export function Workbench({ id, isNew, file }: Props) {
             {fileNameOf(draft)}
             {draft.files.size > 0 && `, with ${counted(draft.files.size, "file")}`}
           </span>
-          <div class="tools">
-            <FileButton takes="files" onChoose={open}>
-              Open files
-            </FileButton>
-            <FileButton takes="folder" onChoose={open}>
-              Open a folder
-            </FileButton>
-          </div>
+          <OpenButtons onChoose={open} />
         </header>
         {mode === "File" ? (
           <FileEditor key={generation} text={draft.text} faults={faults} onChange={(text) => change({ text })} />
@@ -90,7 +73,7 @@ export function Workbench({ id, isNew, file }: Props) {
         )}
         <Choices key={`choices ${generation}`} draft={draft} onChange={change} />
         <footer class="tools">
-          {drafts.has(key) && <button onClick={() => restart(fresh)}>Discard my changes</button>}
+          {isChanged && <button onClick={() => restart()}>Discard my changes</button>}
           {mayChange(apiPaths.files.plan) ? (
             <button class="primary" onClick={() => setReviewing(true)}>
               Show the plan
@@ -110,6 +93,32 @@ export function Workbench({ id, isNew, file }: Props) {
       )}
     </>
   );
+}
+
+const OpenButtons = ({ onChoose }: { readonly onChoose: (files: readonly File[]) => void }) => (
+          <div class="tools">
+            <FileButton takes="files" onChoose={onChoose}>
+              Open files
+            </FileButton>
+            <FileButton takes="folder" onChoose={onChoose}>
+              Open a folder
+            </FileButton>
+          </div>
+);
+
+function useDraft(id: string, file: Props["file"]) {
+  const [key, fresh] = [`${state.session!.name} ${id}`, { ...file, original: file.text, files: new Map(), env: {} }];
+  const [draft, setDraft] = useState<Draft>(drafts.get(key) ?? fresh);
+  /** Counts the times that the text was replaced. The form and the editor begin again then. */
+  const [generation, setGeneration] = useState(0);
+  const store = (next: Draft): Draft => {
+    if (next.text === next.original && next.files.size === 0) drafts.delete(key);
+    else drafts.set(key, next);
+    return next;
+  };
+  const change = (part: Partial<Draft>): void => setDraft((old) => store({ ...old, ...part }));
+  const restart = (next: Draft = fresh): void => (setDraft(store(next)), setGeneration((old) => old + 1));
+  return { draft, generation, isChanged: drafts.has(key), change, restart };
 }
 
 /** The faults of this very draft, once typing has rested and the member has answered. */

@@ -87,7 +87,7 @@ describe("a form", () => {
       const shown = fieldsOf(parse(text)).find(({ label }) => label === "Variables")?.value;
       expect(filled(text, { Variables: `${shown}\nB=2` })["environment"]).toEqual({ A: value, B: "2" });
     };
-    fc.assert(fc.property(fc.string({ unit: fc.constantFrom(...' "\\\n\r#=a$\u2028') }), keeps), { seed: 1 });
+    fc.assert(fc.property(fc.string({ unit: fc.constantFrom(...Array.from(' "\\\n\r#=a$\u2028')) }), keeps), { seed: 1 });
   });
 
   it("makes a list of plain words, and leaves the rest to a shell", () => {
@@ -121,7 +121,7 @@ describe("completion", () => {
   it("offers nothing inside a text, and takes any input", () => {
     expect(labels('name = "a"\ncommand = "echo me')).toEqual([]);
     const schema = jsonSchemas["blueprint"]!();
-    const pieces = fc.constantFrom(..."[]{}=\"'.,# \n", "services", "__proto__", "constructor");
+    const pieces = fc.constantFrom(...Array.from("[]{}=\"'.,# \n"), "services", "__proto__", "constructor");
     fc.assert(
       fc.property(
         fc.string({ unit: pieces, maxLength: 40 }),
