@@ -50,6 +50,14 @@ export function parseCommand(text: string): string | readonly string[] {
   return isPlain ? words.map((word) => word.replaceAll(piece, (one) => (/^['"]/.test(one) ? one.slice(1, -1) : one))) : text;
 }
 
+/** An export writes a text for the shell as a list. */
+function commandText(command: unknown): string {
+  if (!Array.isArray(command)) return textOf(command);
+  const words = command.map(String);
+  const isScript = words.length === 3 && words[0] === "/bin/sh" && words[1] === "-c" && !words[2]!.includes("\n");
+  return isScript && typeof parseCommand(words[2]!) === "string" ? words[2]! : words.map(shellWord).join(" ");
+}
+
 /** A value that a line cannot hold as it is, is in JSON's quotes. */
 const variableLine = ([name, value]: [string, unknown]): string =>
   `${name}=${/^["\s]|[\n\r]|\s$/.test(String(value)) ? JSON.stringify(value) : String(value)}`;
@@ -84,7 +92,7 @@ function commonFields(tree: Table, base: Path, isVm = false) {
     image: field("Image", ["image"], { type: "program", placeholder: "docker.io/library/nginx:1.27" }),
     artifact: field("Program", ["artifact"], { type: "program", hint: "A jar, a binary or an archive." }),
     command: field("Command", ["command"], {
-      value: Array.isArray(command) ? command.map((word) => shellWord(String(word))).join(" ") : textOf(command),
+      value: commandText(command),
       parse: parseCommand,
       hint: "Empty: that of the image, or the program itself.",
     }),
@@ -211,10 +219,19 @@ function applicationGroups(tree: Table): readonly FieldGroup[] {
         hint: "* is any name. Empty: not public.",
         write: (to, answer) => setAt(to, [...base, "routes", 0], answer && { ...route, host: answer }),
       });
+      // Else a new program would be released under the version of the old one.
+      const version = textOf(table["version"] ?? tree["version"]);
+      const versioned = (each: FormField): FormField => ({
+        ...each,
+        write(to, answer) {
+          each.write(to, answer);
+          setAt(to, [...base, "version"], answer.split(/[/:]/).at(-1)!.slice(0, 64));
+        },
+      });
       const fields = [
-        ...program,
+        ...program.map((each) => (each === common.command || version === "" ? each : versioned(each))),
         common.variables,
-        field("Version", ["version"], { value: textOf(table["version"] ?? tree["version"]), hint: "Shown with the release." }),
+        field("Version", ["version"], { value: "", placeholder: version, hint: "Empty: it follows the program's name." }),
         field("Instances", ["instances"], { parse: numberOf, placeholder: "1" }),
         common.cpu,
         common.memory,

@@ -29,7 +29,7 @@ const dialog = () => tab.page.getByRole("dialog");
 const field = (label: string) => tab.page.getByLabel(label, { exact: true });
 const confirm = (label: string) => dialog().getByRole("button", { name: label, exact: true }).click();
 const sameCommand = () => dialog().locator(".same code").innerText();
-const workloadState = () => tab.page.locator(".heading > .status");
+const headingState = () => tab.page.locator(".heading > .status");
 
 async function choose(button: string, path: string): Promise<void> {
   const [chooser] = await Promise.all([tab.page.waitForEvent("filechooser"), tab.button(button).click()]);
@@ -72,7 +72,6 @@ describe.skipIf(chromiumPath === undefined)("changing things in the dashboard", 
     await field("Memory").fill("much");
     await tab.sees("memory must be", tab.page.locator(".field", { has: field("Memory") }));
     expect(await tab.barriers()).toEqual([]);
-    await tab.picture("create", 800);
     await field("Memory").fill("32MiB");
     await tab.button("Show the plan").click();
     await tab.sees(`+ environment.WORD = "${markup}"`, dialog());
@@ -83,7 +82,7 @@ describe.skipIf(chromiumPath === undefined)("changing things in the dashboard", 
     await download("clock.toml");
     const command = await sameCommand();
     await confirm("Apply");
-    await tab.sees("running", workloadState());
+    await tab.sees("running", headingState());
     await tab.sees(markup, tab.page.getByRole("log"));
     expect(await typed(command)).toContain("no changes");
   });
@@ -158,7 +157,7 @@ describe.skipIf(chromiumPath === undefined)("changing things in the dashboard", 
     expect(await typed("aether artifact list")).not.toContain("web");
     const command = await sameCommand();
     await confirm("Apply");
-    await tab.sees("running", tab.page.locator("main .status"));
+    await tab.sees("running", headingState());
     expect(await typed(`cd shop && ${command}`)).toContain("no changes");
 
     await scale(2);
@@ -178,7 +177,6 @@ describe.skipIf(chromiumPath === undefined)("changing things in the dashboard", 
     await field("Program").fill("shop:2");
     await field("Strategy").selectOption("canary");
     await field("Canary steps, in percent").fill("20, 60");
-    await tab.picture("release", 800);
     await tab.button("Show the plan").click();
     await tab.sees("deploys web.2", dialog());
     await tab.picture("plan", 800);

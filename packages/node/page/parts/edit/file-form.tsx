@@ -50,7 +50,12 @@ export function FileForm({ draft, isNew, faults, onChange }: Props) {
   // A form that is still empty is not wrong yet.
   const known = draft.text === draft.original && isNew ? [] : placed.current;
   const control = (field: FormField) => (
-    <Control field={field} fault={known.find(([, its]) => its === field)?.[0]} names={names} onFile={(files) => attach(field, files)} />
+    <Control
+      field={field}
+      fault={known.find(([, its]) => its === field)?.[0]}
+      names={names}
+      onFile={(files) => attach(field, files)}
+    />
   );
   const isFolded = "services" in tree && groups.filter(({ title }) => title !== "").length > 2;
   return (
@@ -96,26 +101,26 @@ interface ControlProps {
 }
 
 function Control({ field, fault, names, onFile }: ControlProps) {
-    const { label, type, value, options, placeholder = "", hint } = field;
-    const named = { label, name: fieldName(field), hint, fault: fault && `${fault.message}. ${hintText(fault.hint)}` };
-    if (type === "check") return <Check label={label} name={named.name} checked={value !== ""} />;
-    if (options !== undefined) return <Select {...named} options={options} value={value} />;
-    return (
-      <Field
-        {...named}
-        type={type === "lines" ? type : "text"}
-        value={value}
-        placeholder={placeholder}
-        maxLength={65_536}
-        suggestions={type === "program" ? names : undefined}
-      >
-        {type === "program" && (
-          <FileButton onChoose={onFile}>
-            Choose a file<span class="unseen"> as {label}</span>
-          </FileButton>
-        )}
-      </Field>
-    );
+  const { label, type, value, options, placeholder = "", hint } = field;
+  const named = { label, name: fieldName(field), hint, fault: fault && `${fault.message}. ${hintText(fault.hint)}` };
+  if (type === "check") return <Check label={label} name={named.name} checked={value !== ""} />;
+  if (options !== undefined) return <Select {...named} options={options} value={value} />;
+  return (
+    <Field
+      {...named}
+      type={type === "lines" ? type : "text"}
+      value={value}
+      placeholder={placeholder}
+      maxLength={65_536}
+      suggestions={type === "program" ? names : undefined}
+    >
+      {type === "program" && (
+        <FileButton onChoose={onFile}>
+          Choose a file<span class="unseen"> as {label}</span>
+        </FileButton>
+      )}
+    </Field>
+  );
 }
 
 const isWide = ({ type = "text", path }: FormField): boolean => type !== "text" || path.at(-1) === "command";

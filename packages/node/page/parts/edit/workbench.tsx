@@ -32,7 +32,10 @@ export function Workbench({ id, isNew, file }: Props) {
   const [problem, setProblem] = useState<Problem | null>(null);
   const [faults, setFaults] = useFaults(draft);
   const open = (files: readonly File[]): void =>
-    void withFiles(draft, files).then((next) => (restart(next), setProblem(null)), (error: unknown) => setProblem(problemOf(error)));
+    void withFiles(draft, files).then(
+      (next) => (restart(next), setProblem(null)),
+      (error: unknown) => setProblem(problemOf(error)),
+    );
   const isStale = draft.original !== file.text;
   useEffect(() => void (isStale && !isChanged && !isReviewing && restart()), [isStale, isReviewing]);
   const mode = state.place.query["as"] === "file" ? "File" : "Form";
@@ -96,14 +99,14 @@ export function Workbench({ id, isNew, file }: Props) {
 }
 
 const OpenButtons = ({ onChoose }: { readonly onChoose: (files: readonly File[]) => void }) => (
-          <div class="tools">
-            <FileButton takes="files" onChoose={onChoose}>
-              Open files
-            </FileButton>
-            <FileButton takes="folder" onChoose={onChoose}>
-              Open a folder
-            </FileButton>
-          </div>
+  <div class="tools">
+    <FileButton takes="files" onChoose={onChoose}>
+      Open files
+    </FileButton>
+    <FileButton takes="folder" onChoose={onChoose}>
+      Open a folder
+    </FileButton>
+  </div>
 );
 
 function useDraft(id: string, file: Props["file"]) {

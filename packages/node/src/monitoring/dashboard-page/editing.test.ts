@@ -66,12 +66,12 @@ describe("a form", () => {
   });
 
   it("makes a canary of a release", () => {
-    const text = 'name = "shop"\n[[services]]\nartifact = "shop:1"\nroutes = [{ host = "a.example", tls = "acme" }]';
+    const text = 'name = "shop"\nversion = "1"\n[[services]]\nartifact = "shop:1"\nroutes = [{ host = "a.example", tls = "acme" }]';
     const typed = { Program: "shop:2", Strategy: "canary", "Canary steps, in percent": "10%, 50", "Time of each step": "1m" };
     const tree = filled(text, { ...typed, "Public host name": "b.example" });
     const steps = [10, 50].map((percent) => ({ percent, observe: "1m" }));
     expect(tree["services"]).toEqual([
-      { artifact: "shop:2", routes: [{ host: "b.example", tls: "acme" }], deployment: { strategy: "canary", steps } },
+      { artifact: "shop:2", version: "2", routes: [{ host: "b.example", tls: "acme" }], deployment: { strategy: "canary", steps } },
     ]);
     expect(parseBlueprint(stringify(tree), around)).toHaveProperty("ok");
   });
@@ -112,7 +112,7 @@ describe("completion", () => {
     ['name = "a"\n[[services]]\nin', "instances", "replicas"],
     ['name = "a"\n[[services]]\nroutes = [{ host = "a" }, { t', "tls", "instances"],
     ['name = "a"\n[[services]]\n[se', "[[services.routes]]", "[[routes]]"],
-    ["[pools.batch]\n[tenants.shop]\nme", "memory", "pools"],
+    ["[pools.batch]\n[tenants.shop]\nme", "memory", "receivers"],
   ])("after %j offers %s", (before, offered, other) => {
     expect(labels(before)).toContain(offered);
     expect(labels(before)).not.toContain(other);

@@ -1,0 +1,68 @@
+import type { Identity } from "@aether/core/internal/kernel/event";
+import type { FilePlan, FileRequest } from "@aether/core/internal/sources/file/routes";
+import { ApplyBench, blueprintText, workloadText } from "@aether/core/internal/sources/testing/apply-bench";
+import { operator } from "@aether/core/internal/testing/rules-bench";
+import { expect, it } from "vitest";
+import { planFile, type FilePlanParts } from "./plan-file.ts";
+
+async function plan(text: string, more: Partial<FileRequest> = {}, bench = new ApplyBench(), caller: Identity = operator) {
+  const parts = {
+    store: { world: bench.world, applied: 1 },
+    gateway: { barrier: async () => 1 },
+    clock: () => bench.now,
+    agents: { ask: async () => [] },
+  };
+  return (await planFile(parts as unknown as FilePlanParts, { name: "web.toml", text, ...more }, caller)) as FilePlan;
+}
+
+const faultsOf = ({ faults }: FilePlan) => faults.map(({ line, message }) => `${line}: ${message}`);
+
+it("a file gets neither the member's variables nor its files", async () => {
+  expect(faultsOf(await plan(workloadText('environment = { A = "${env:PATH}" }')))).toEqual([expect.stringContaining("is not set")]);
+  const included = workloadText(`files = [{ path = "a", source = ${JSON.stringify(import.meta.filename)} }]`);
+  expect(faultsOf(await plan(included))).toEqual([expect.stringContaining("there is no such file")]);
+  expect(faultsOf(await plan('[build]\ncontext = "."'))).toEqual([expect.stringContaining("there is no folder")]);
+});
+
+it("the member asks for what the file names, and plans once it has that", async () => {
+  const text = workloadText('artifact = "./app"\nenv_file = "a.env"');
+  const content = Buffer.from("\uFEFFA=1\r\n").toString("base64");
+  const beside = { "./app": { type: "folder" }, "a.env": { type: "file", content } } as const;
+  expect(await plan(text, { beside: {} })).toMatchObject({
+    faults: [],
+    needs: [
+      { path: "a.env", what: "content" },
+      { path: "./app", what: "type" },
+    ],
+  });
+  expect(await plan(text, { beside, check: true })).toMatchObject({ needs: [], faults: [], plan: null });
+  expect(await plan(text, { beside })).toMatchObject({ needs: [{ path: "./app", what: "artifact" }], plan: null });
+  const artifact = { digest: `sha256:${"a".repeat(64)}`, name: "app.folder.tar" };
+  const made = await plan(text, { beside: { ...beside, "./app": { type: "folder", artifact } } });
+  expect(made).toMatchObject({ faults: [], plan: { objects: [{ spec: { template: { artifact, environment: { A: "1" } } } }] } });
+});
+
+it("an artifact that the cluster lacks is a fault at its line", async () => {
+  const text = `${blueprintText("shop", 'artifact = "app:1"')}[[services]]\nname = "b"\nartifact = "app:9"`;
+  expect(faultsOf(await plan(text, { check: true }))).toEqual(['8: there is no artifact "app:9"']);
+});
+
+it("a tenant's file does not choose where the member connects", async () => {
+  const as = (image: string) => plan(`image = "${image}"`, { check: true }, undefined, { name: "ann@shop", role: "operator" });
+  expect(faultsOf(await as("127.0.0.1:1/a:1"))).toEqual([expect.stringContaining("no registry on its own machine")]);
+  expect(faultsOf(await as("registry.invalid/a:1"))).toEqual([expect.stringContaining("only if an operator")]);
+  expect(faultsOf(await as(`registry.invalid/a@sha256:${"a".repeat(64)}`))).toEqual([]);
+});
+
+it("a plan tells of a secret that is missing, and of a root disk that an update discards", async () => {
+  const { notes } = await plan(workloadText('environment = { A = "${secrets:shop/db}" }'));
+  expect(notes).toEqual([expect.stringContaining("no secret shop/db")]);
+  const warningsOf = async (more: string, change: string) => {
+    const [bench, machine] = [new ApplyBench(), `kind = "vm"\nimage = "app:1"\n${more}\n`];
+    bench.applyFiles({ "web.toml": machine });
+    return (await plan(machine + change, {}, bench)).plan?.warnings;
+  };
+  expect(await warningsOf("", 'memory = "1GiB"')).toEqual([expect.stringContaining("root disk")]);
+  expect(await warningsOf("", "replicas = 2")).toEqual([]);
+  expect(await warningsOf('volumes = [{ name = "root", path = "/", size = "1GiB" }]', 'memory = "1GiB"')).toEqual([]);
+});
