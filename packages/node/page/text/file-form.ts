@@ -27,7 +27,7 @@ export interface FieldGroup {
 const isTable = (value: unknown): value is Table => typeof value === "object" && value !== null;
 const valueAt = (tree: unknown, path: Path): unknown => path.reduce((at, key) => (isTable(at) ? at[key] : undefined), tree);
 const tablesAt = (tree: Table, path: Path): Table[] => [valueAt(tree, path)].flat().filter(isTable);
-const textOf = (value: unknown): string => (["string", "number"].includes(typeof value) ? String(value) : "");
+const formatValue = (value: unknown): string => (["string", "number"].includes(typeof value) ? String(value) : "");
 const numberOf = (answer: string): unknown => (/^\d+(?:\.\d+)?$/.test(answer) ? Number(answer) : answer);
 
 /** An empty text or undefined removes the key, and with it the tables above that become empty, except services and jobs. */
@@ -52,7 +52,7 @@ export function parseCommand(text: string): string | readonly string[] {
 
 /** An export writes a text for the shell as a list. */
 function commandText(command: unknown): string {
-  if (!Array.isArray(command)) return textOf(command);
+  if (!Array.isArray(command)) return formatValue(command);
   const words = command.map(String);
   const isScript = words.length === 3 && words[0] === "/bin/sh" && words[1] === "-c" && !words[2]!.includes("\n");
   return isScript && typeof parseCommand(words[2]!) === "string" ? words[2]! : words.map(shellWord).join(" ");
@@ -79,7 +79,7 @@ const fieldMaker =
   (label: string, keys: Path, { parse = (answer) => answer, ...extras }: Extras = {}): FormField => {
     const path = [...base, ...keys];
     const write = (target: Table, answer: string): void => setAt(target, path, answer === "" ? undefined : parse(answer));
-    return { label, path, value: textOf(valueAt(tree, path)), write, ...extras };
+    return { label, path, value: formatValue(valueAt(tree, path)), write, ...extras };
   };
 
 function commonFields(tree: Table, base: Path, isVm = false) {
@@ -126,7 +126,7 @@ function volumeFields(tree: Table, label: string, blank: Table, isMeant: (volume
       setAt(target, ["volumes", at], answer && { ...blank, ...(valueAt(target, ["volumes", at]) as Table), size: answer }),
   });
   const path = field("Volume path", ["path"], {
-    placeholder: textOf(blank["path"]),
+    placeholder: formatValue(blank["path"]),
     isShown: (now) => tablesAt(now, ["volumes"]).length >= Math.max(at + 1, volumes.length),
   });
   return blank["path"] === "/" ? [size] : [size, path];
@@ -177,11 +177,11 @@ function releaseFields(tree: Table, base: Path): readonly FormField[] {
   const listed = (answer: string): readonly string[] => answer.split(/\s*,\s*/).filter(Boolean);
   return [
     field("Strategy", ["strategy"], {
-      value: textOf(effective(tree, "strategy")) || "immediate",
+      value: formatValue(effective(tree, "strategy")) || "immediate",
       options: ["immediate", "rolling", "canary", "blue-green", "ab"],
     }),
     field("Canary steps, in percent", ["steps"], {
-      value: steps.map(({ percent }) => textOf(percent)).join(", "),
+      value: steps.map(({ percent }) => formatValue(percent)).join(", "),
       isShown,
       write: (to, answer) =>
         setAt(
@@ -191,7 +191,7 @@ function releaseFields(tree: Table, base: Path): readonly FormField[] {
         ),
     }),
     field("Time of each step", ["steps", "times"], {
-      value: steps.map(({ observe }) => textOf(observe) || "5m").join(", "),
+      value: steps.map(({ observe }) => formatValue(observe) || "5m").join(", "),
       hint: "The last time holds for all further steps.",
       isShown,
       write: (to, answer) =>
@@ -207,7 +207,7 @@ function releaseFields(tree: Table, base: Path): readonly FormField[] {
 function applicationGroups(tree: Table): readonly FieldGroup[] {
   return ["services", "jobs"].flatMap((list) =>
     tablesAt(tree, [list]).map((table, at): FieldGroup => {
-      const [base, title] = [[list, at], `${list === "jobs" ? "Job" : "Service"} ${textOf(table["name"])}`.trim()];
+      const [base, title] = [[list, at], `${list === "jobs" ? "Job" : "Service"} ${formatValue(table["name"])}`.trim()];
       const [field, common] = [fieldMaker(tree, base), commonFields(tree, base)];
       const isBlank = !["image", "artifact", "command"].some((key) => key in table);
       const hasImage = isBlank || "image" in table;
@@ -215,12 +215,12 @@ function applicationGroups(tree: Table): readonly FieldGroup[] {
       if (list === "jobs") return { title, fields: [...program, common.variables] };
       const [route] = tablesAt(table, ["routes"]);
       const host = field("Public host name", ["routes", 0, "host"], {
-        value: route === undefined ? "" : textOf(route["host"]) || "*",
+        value: route === undefined ? "" : formatValue(route["host"]) || "*",
         hint: "* is any name. Empty: not public.",
         write: (to, answer) => setAt(to, [...base, "routes", 0], answer && { ...route, host: answer }),
       });
       // Else a new program would be released under the version of the old one.
-      const version = textOf(table["version"] ?? tree["version"]);
+      const version = formatValue(table["version"] ?? tree["version"]);
       const versioned = (each: FormField): FormField => ({
         ...each,
         write(to, answer) {

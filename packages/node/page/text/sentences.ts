@@ -37,6 +37,7 @@ const subjects: readonly (readonly [RegExp, string, string])[] = [
   [/^Agent(?!Token)/, "Node", "agent"],
   [/^Placement/, "Instance", "placement"],
   [/^(Workload|Auction|Access(?!Refused))/, "Workload", "workload"],
+  [/^Git(?:Source)?/, "Git source", "git-source"],
   [/^Fence/, "The fence of", "fence"],
   [/^Power/, "The power of", "power"],
   [/^Notification/, "A message to", ""],
@@ -68,6 +69,14 @@ const phraseBuilders: Readonly<Record<string, (event: LogEvent) => Phrase>> = {
   ClusterScaled: ({ size }) => `was scaled to ${size} members`,
   SettingChanged: ({ value }) => (value === undefined ? "was changed" : `was set to ${cut(valueText(value), 80)}`),
   AuctionWon: ({ bids }) => (bids === undefined ? "was placed" : `goes to ${bids[0][0]}, which bid ${bids[0][1]}`),
+  GitCommitApplied: ({ commit }) => `applied a commit${because(commit?.subject)}`,
+  GitCommitRefused: ({ commit }) => [`refused a commit${because(commit?.subject)}`, "bad"],
+  GitCommitGated: ({ commit }) => [`has a commit that waits for approval${because(commit?.subject)}`, "warn"],
+  GitCommitApproved: () => "got the approval of its commit",
+  GitCommitEvaluated: ({ health, reason }) =>
+    health === "failed" ? [`has a commit that failed${because(reason)}`, "bad"] : ["is healthy", "good"],
+  GitFetchFailed: ({ fault }) => [`cannot be fetched${because(fault)}`, "warn"],
+  GitFetchRecovered: () => ["can be fetched again", "good"],
   AuctionFailed: () => ["found no node that can run it", "warn"],
   PlacementMade: ({ node }) => `was placed on ${node}`,
   PlacementReported: ({ state: { phase = "changed", health, message } = {} }) => {

@@ -18,10 +18,13 @@ async function plan(text: string, more: Partial<FileRequest> = {}, bench = new A
 const faultsOf = ({ faults }: FilePlan) => faults.map(({ line, message }) => `${line}: ${message}`);
 
 it("a file gets neither the member's variables nor its files", async () => {
-  expect(faultsOf(await plan(workloadText('environment = { A = "${env:PATH}" }')))).toEqual([expect.stringContaining("is not set")]);
+  expect(faultsOf(await plan(workloadText('environment = { A = "${env:PATH}" }')))).toEqual([
+    expect.stringContaining("is not set"),
+  ]);
   const included = workloadText(`files = [{ path = "a", source = ${JSON.stringify(import.meta.filename)} }]`);
   expect(faultsOf(await plan(included))).toEqual([expect.stringContaining("there is no such file")]);
-  expect(faultsOf(await plan('[build]\ncontext = "."'))).toEqual([expect.stringContaining("there is no folder")]);
+  const built = await plan('name = "a"\n[build]\ncontext = "."', { beside: { ".": { type: "folder" } } });
+  expect(faultsOf(built)).toEqual([expect.stringContaining("runs no [build]")]);
 });
 
 it("the member asks for what the file names, and plans once it has that", async () => {

@@ -31,20 +31,17 @@ export function Workbench({ id, isNew, file }: Props) {
   const [isReviewing, setReviewing] = useState(false);
   const [problem, setProblem] = useState<Problem | null>(null);
   const [faults, setFaults] = useFaults(draft);
-  const open = (files: readonly File[]): void =>
-    void withFiles(draft, files).then(
-      (next) => (restart(next), setProblem(null)),
-      (error: unknown) => setProblem(problemOf(error)),
-    );
+  const open = (files: readonly File[]): void => {
+    setProblem(null);
+    withFiles(draft, files).then(restart, (error: unknown) => setProblem(problemOf(error)));
+  };
   const isStale = draft.original !== file.text;
   useEffect(() => void (isStale && !isChanged && !isReviewing && restart()), [isStale, isReviewing]);
   const mode = state.place.query["as"] === "file" ? "File" : "Form";
   const onApplied = (changes: readonly FileChange[], command: string): void => {
     restart();
     setReviewing(false);
-    const [{ kind, name, action, deployments }] = changes as [FileChange];
-    const thing = action === "change" && deployments.length === 1 ? `deployment/${deployments[0]}` : `${kind}/${name}`;
-    goTo(placeOfThing(thing), { text: `${fileNameOf(draft)} is applied.`, command, tone: "good" });
+    goTo(placeOfThing(thingOf(changes)), { text: `${fileNameOf(draft)} is applied.`, command, tone: "good" });
   };
   return (
     <>
@@ -96,6 +93,12 @@ export function Workbench({ id, isNew, file }: Props) {
       )}
     </>
   );
+}
+
+/** A release is followed on the page of its deployment. */
+function thingOf(changes: readonly FileChange[]): string {
+    const [{ kind, name, action, deployments }] = changes as [FileChange];
+    return action === "change" && deployments.length === 1 ? `deployment/${deployments[0]}` : `${kind}/${name}`;
 }
 
 const OpenButtons = ({ onChoose }: { readonly onChoose: (files: readonly File[]) => void }) => (

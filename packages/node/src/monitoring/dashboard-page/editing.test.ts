@@ -66,12 +66,18 @@ describe("a form", () => {
   });
 
   it("makes a canary of a release", () => {
-    const text = 'name = "shop"\nversion = "1"\n[[services]]\nartifact = "shop:1"\nroutes = [{ host = "a.example", tls = "acme" }]';
+    const text =
+      'name = "shop"\nversion = "1"\n[[services]]\nartifact = "shop:1"\nroutes = [{ host = "a.example", tls = "acme" }]';
     const typed = { Program: "shop:2", Strategy: "canary", "Canary steps, in percent": "10%, 50", "Time of each step": "1m" };
     const tree = filled(text, { ...typed, "Public host name": "b.example" });
     const steps = [10, 50].map((percent) => ({ percent, observe: "1m" }));
     expect(tree["services"]).toEqual([
-      { artifact: "shop:2", version: "2", routes: [{ host: "b.example", tls: "acme" }], deployment: { strategy: "canary", steps } },
+      {
+        artifact: "shop:2",
+        version: "2",
+        routes: [{ host: "b.example", tls: "acme" }],
+        deployment: { strategy: "canary", steps },
+      },
     ]);
     expect(parseBlueprint(stringify(tree), around)).toHaveProperty("ok");
   });
