@@ -97,8 +97,8 @@ export function Workbench({ id, isNew, file }: Props) {
 
 /** A release is followed on the page of its deployment. */
 function thingOf(changes: readonly FileChange[]): string {
-    const [{ kind, name, action, deployments }] = changes as [FileChange];
-    return action === "change" && deployments.length === 1 ? `deployment/${deployments[0]}` : `${kind}/${name}`;
+  const [{ kind, name, action, deployments }] = changes as [FileChange];
+  return action === "change" && deployments.length === 1 ? `deployment/${deployments[0]}` : `${kind}/${name}`;
 }
 
 const OpenButtons = ({ onChoose }: { readonly onChoose: (files: readonly File[]) => void }) => (
