@@ -251,6 +251,7 @@ describe.skipIf(chromiumPath === undefined)("access to the dashboard", { timeout
     // What these name is the caller's own.
     expect(untried.toSorted()).toEqual([
       "POST /v1/artifacts/{digest}/upload",
+      "POST /v1/files/plan",
       "PUT /v1/artifacts/{digest}/bytes",
       "PUT /v1/secrets/{name...}",
     ]);

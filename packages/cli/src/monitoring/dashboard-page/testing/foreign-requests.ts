@@ -38,4 +38,5 @@ export const foreignRequests = (rival: RivalThings): readonly (readonly [line: s
   ["POST /v1/git-sources/rivals-repo/approve", { digest: "0".repeat(16) }],
   ...post("/v1/git-sources/rivals-repo", "resume", "sync"),
   ["GET /v1/git-sources/rivals-repo/patch"],
+  ["POST /v1/git-sources/rivals-repo/patch", { objects: [] }],
 ];
