@@ -169,6 +169,12 @@ spec:
             - { name: NODE_OPTIONS, value: --max-semi-space-size=4 }
           ports:
             - { name: health, containerPort: 9440 }
+          # On a busy Node it can take longer to start than the liveness probe waits.
+          startupProbe:
+            httpGet: { path: /healthz, port: health }
+            periodSeconds: 3
+            timeoutSeconds: 5
+            failureThreshold: 100
           livenessProbe:
             httpGet: { path: /healthz, port: health }
             timeoutSeconds: 5
