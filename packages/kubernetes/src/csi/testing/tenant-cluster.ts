@@ -1,14 +1,15 @@
 /** A real cluster of one member, n1, with the tenant `shop`, its access file, and machines of the example guest. */
 import { readFileSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
+import { waitFor } from "@aether/cli/internal/base/terminal/wait";
 import { Operator } from "@aether/cli/internal/testing/operator";
 import { buildImage, imageFiles } from "@aether/node/internal/agent/workloads/runtime/vm/testing/guests";
-import { vi } from "vitest";
 
 const file = readFileSync(join(import.meta.dirname, "../../../../../fixtures/clusters/start.toml"), "utf8");
 
 export class TenantCluster {
-  readonly operator = new Operator("disks", file.replace("size = 3", "size = 1"));
+  /** It has the file's name for the cluster, or it would not find the processes to end. */
+  readonly operator = new Operator("local", file.replace("size = 3", "size = 1"));
   readonly accessFile = join(this.operator.folder, "access.pem");
 
   async start(): Promise<void> {
@@ -33,8 +34,17 @@ export class TenantCluster {
     await this.aether("run", path);
   }
 
+  /** A guest has the host's loopback at 10.0.2.2. */
+  readAccessForGuests = (): string => readFileSync(this.accessFile, "utf8").replaceAll("127.0.0.1:", "10.0.2.2:");
+
   inGuest = (name: string, script: string): Promise<string> => this.aether("exec", name, "--", "sh", "-ec", script);
-  untilBooted = (name: string) => vi.waitFor(() => this.inGuest(name, "true"), { timeout: 400_000, interval: 5_000 });
+  untilBooted = (name: string) =>
+    waitFor({ what: `${name} has booted`, withinMs: 400_000, everyMs: 5_000 }, () =>
+      this.inGuest(name, "true").then(
+        (ready) => ({ ready }),
+        (error: Error) => ({ waiting: error.message }),
+      ),
+    );
 
   async dispose(): Promise<void> {
     await this.operator.run("cluster", "destroy", "--yes");
