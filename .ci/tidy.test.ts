@@ -101,6 +101,7 @@ describe("source files", () => {
         file === "packages/cli/src/metal/lab/testing/installer-trial.ts" ||
         /^packages\/node\/page\/(console|views)\//.test(file) ||
         file === "packages/kubernetes/src/aether-kubernetes.ts" ||
+        file === "packages/kubernetes/src/csi/testing/sanity.ts" ||
         file === "packages/kubernetes/src/testing/die-after-write.ts" ||
         file === "packages/node/src/aetherd.ts" ||
         file === "packages/node/src/daemon/aetherd-agent.ts" ||

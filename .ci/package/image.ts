@@ -19,17 +19,20 @@ export const findMissingTool = (): string | undefined => diskTools.find((path) =
 
 /** `level`: of gzip. The image is called localhost/aether-kubernetes:VERSION. */
 export function makeImage(root: string, version: string, file: string, level: number): void {
-  const node = nodeOf(root, process.arch as Arch);
   const config = { Entrypoint: ["/usr/bin/node", "/app/aether-kubernetes.js"], User: "65532:65532", Env: ["PATH=/usr/bin"] };
-  writeOciArchive(file, { name: `localhost/aether-kubernetes:${version}`, config, level }, (folder) => {
-    const copied = copyPrograms(folder, [node, ...diskTools]);
-    cpSync("/etc/mke2fs.conf", join(folder, "etc/mke2fs.conf"));
-    cpSync(join(root, "packages/kubernetes/dist"), join(folder, "app"), { recursive: true });
-    writeFileSync(join(folder, "app/package.json"), '{ "type": "module" }\n');
-    cpSync(join(root, "LICENSE"), join(folder, "app/LICENSE"));
-    cpSync(join(node, "../../LICENSE"), join(folder, "usr/share/doc/node/copyright"));
-    copyNotices(folder, copied);
-  });
+  writeOciArchive(file, { name: `localhost/aether-kubernetes:${version}`, config, level }, (folder) => fillImage(root, folder));
+}
+
+/** Writes the image's files into the folder. */
+export function fillImage(root: string, folder: string): void {
+  const node = nodeOf(root, process.arch as Arch);
+  const copied = copyPrograms(folder, [node, ...diskTools]);
+  cpSync("/etc/mke2fs.conf", join(folder, "etc/mke2fs.conf"));
+  cpSync(join(root, "packages/kubernetes/dist"), join(folder, "app"), { recursive: true });
+  writeFileSync(join(folder, "app/package.json"), '{ "type": "module" }\n');
+  cpSync(join(root, "LICENSE"), join(folder, "app/LICENSE"));
+  cpSync(join(node, "../../LICENSE"), join(folder, "usr/share/doc/node/copyright"));
+  copyNotices(folder, copied);
 }
 
 /** To usr/bin of the folder, and the libraries that they load to their own paths in it. Returns the paths of the originals. */

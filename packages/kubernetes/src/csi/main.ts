@@ -10,6 +10,7 @@ import { followAccess } from "./controller/credentials.ts";
 import { controllerService } from "./controller/service.ts";
 import { readChassis, withLabelledNode } from "./node/machine.ts";
 import { nodeService } from "./node/service.ts";
+import { CsiError } from "./protocol/messages.ts";
 import { driverName } from "./protocol/names.ts";
 import { serve, type Service } from "./protocol/server.ts";
 
@@ -29,6 +30,9 @@ examples:
   aether-kubernetes csi --socket /csi/csi.sock --access /credentials/access.pem
   aether-kubernetes csi --socket /run/csi.sock --node
 `;
+
+const noMachine =
+  "this computer is no virtual machine of Aether, so no disk can be plugged into it; one that a release before 0.6.0 has started needs a restart";
 
 const text = { type: "string" } as const;
 const options = {
@@ -68,15 +72,14 @@ export async function main(words: readonly string[], stop: AbortSignal): Promise
   const secret = flags.secret === undefined ? undefined : { kube: connectKube(), name: flags.secret };
   if (flags.access !== undefined) services["csi.v1.Controller"] = controllerService(await followAccess(flags.access, secret));
   const machine = flags.node === true ? await readChassis() : undefined;
-  if (machine !== undefined) {
-    const own = name === undefined ? undefined : { kube: connectKube(), name };
-    services["csi.v1.Node"] = nodeService(async () =>
-      own === undefined ? machine : withLabelledNode(machine, own.kube, own.name),
-    );
-  } else if (flags.node === true) {
-    // A DaemonSet also runs on the cluster's other computers, and must not look broken there.
-    log("warn", "no-machine-of-aether", { hint: "a q35 machine that a release before 0.6.0 has started needs a restart" });
-  }
+  const own = machine === undefined || name === undefined ? undefined : { kube: connectKube(), name };
+  if (flags.node === true)
+    services["csi.v1.Node"] = nodeService(async () => {
+      if (machine === undefined) throw new CsiError("FAILED_PRECONDITION", noMachine);
+      return own === undefined ? machine : withLabelledNode(machine, own.kube, own.name);
+    });
+  // A DaemonSet also runs on the cluster's other computers. It must not look broken there, and does not register.
+  if (flags.node === true && machine === undefined) log("warn", "no-machine-of-aether", { hint: noMachine });
   const servers = [await serve(socket, services)];
   if (machine !== undefined && flags.register !== undefined) servers.push(await register(flags.register, socket));
   log("info", "serving", { socket, services: Object.keys(services), ...machine });

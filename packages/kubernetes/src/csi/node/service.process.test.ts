@@ -4,7 +4,7 @@ import { hash } from "node:crypto";
 import { existsSync, mkdirSync, mkdtempSync, readFileSync, rmSync, statSync, truncateSync, writeFileSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { basename, dirname, join } from "node:path";
-import { afterAll, beforeAll, describe, expect, it, vi } from "vitest";
+import { afterAll, beforeAll, describe, expect, it, onTestFinished, vi } from "vitest";
 import { Driver, MiB, mounted, rawBlock } from "../testing/driver.ts";
 
 const canMount = existsSync("/dev/loop-control") && spawnSync("unshare", ["--mount", "losetup", "--find"]).status === 0;
@@ -59,6 +59,27 @@ describe.skipIf(!canMount)("the node plugin", { timeout: 120_000 }, () => {
     for (const device of loops) inside(`losetup --detach ${device}`);
     await driver.kill();
     rmSync(folder, { recursive: true, force: true });
+  });
+
+  it("outside a machine of Aether it says so, does not register, and lets a caller clean up", async () => {
+    mkdirSync(at("no-sys"));
+    const wrapper = [
+      "unshare",
+      "--mount",
+      "--propagation=private",
+      "sh",
+      "-ec",
+      `mount --bind ${at("no-sys")} /sys; exec "$@"`,
+      "sh",
+    ];
+    const outside = new Driver(at("outside.sock"), ["--node", `--register=${at("registry")}`], wrapper);
+    onTestFinished(() => outside.kill());
+    await outside.start();
+    expect(await outside.outcome("NodeGetInfo", {})).toMatch(/^FAILED_PRECONDITION: .* no virtual machine of Aether/);
+    const request = { volumeId: "never-here", targetPath: at("none"), stagingTargetPath: at("none") };
+    for (const call of ["NodeGetCapabilities", "NodeUnpublishVolume", "NodeUnstageVolume"])
+      expect(await outside.outcome(call, request)).toBe("OK");
+    expect(existsSync(at("registry"))).toBe(false);
   });
 
   it("names its driver, its machine and what it can do", async () => {
