@@ -60,6 +60,16 @@ const recordFrames = (ms: number): string => `new Promise((done) => {
   requestAnimationFrame(frame);
 })`;
 
+/** Five keys a second. The first letters match all nodes and workloads. */
+const keepTyping = `{
+  const [field, text] = [document.querySelector("[role=combobox]"), "worker-12"];
+  let count = 0;
+  setInterval(() => {
+    field.value = text.slice(0, 1 + (count++ % text.length));
+    field.dispatchEvent(new Event("input"));
+  }, 200);
+}`;
+
 async function frameTimes(browser: Browser, ms: number): Promise<DashboardData["frames"]> {
   const fleet = await serveLargeFleet(nodes);
   let [turn, timer]: [number, NodeJS.Timeout?] = [0];
@@ -78,10 +88,19 @@ async function frameTimes(browser: Browser, ms: number): Promise<DashboardData["
       "the map by pool": "#/",
       "the map by 125 racks": "#/?by=rack",
       "the list of nodes": "#/nodes",
+      "the list of nodes by CPU": "#/nodes?order=CPU",
+      "the list of 5,001 workloads": "#/workloads",
+      "a workload of 5,000 instances": "#/workloads/wide",
+      "typing into the search": "#/log",
     };
     const frames: DashboardData["frames"][number][] = [];
     for (const [view, hash] of Object.entries(views)) {
       await tab.goTo(hash);
+      if (view.includes("search")) {
+        await tab.button("Search").click();
+        await tab.sees(/\d results\./);
+        await tab.page.evaluate(keepTyping);
+      }
       await tab.page.evaluate(recordFrames(500));
       const times = await tab.page.evaluate<number[]>(recordFrames(ms));
       const gaps = times.slice(1).map((time, at) => time - times[at]!);
@@ -96,14 +115,15 @@ async function frameTimes(browser: Browser, ms: number): Promise<DashboardData["
 }
 
 async function fileSizes(): Promise<DashboardData["files"]> {
-  const kinds = {
-    "JavaScript of the first screen": /^\/(?!plot-).*\.js$/,
-    "JavaScript of the charts": /^\/plot-/,
-    CSS: /\.css$/,
-  };
   const files = [...(await pageFiles())];
-  return Object.entries(kinds).map(([what, pattern]) => {
-    const chosen = files.filter(([path]) => pattern.test(path)).map(([, file]) => file);
+  const html = String(files.find(([path]) => path === "/")?.[1].body);
+  const kinds = {
+    "JavaScript of the first screen": (path: string) => path.endsWith(".js") && html.includes(`"${path}"`),
+    "JavaScript that is loaded later": (path: string) => path.endsWith(".js") && !html.includes(`"${path}"`),
+    CSS: (path: string) => path.endsWith(".css"),
+  };
+  return Object.entries(kinds).map(([what, holds]) => {
+    const chosen = files.filter(([path]) => holds(path)).map(([, file]) => file);
     return { what, bytes: sum(chosen.map(({ body }) => body.length)), sentBytes: sum(chosen.map(({ gzip }) => gzip.length)) };
   });
 }

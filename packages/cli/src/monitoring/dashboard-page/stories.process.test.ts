@@ -379,6 +379,8 @@ describe.skipIf(chromiumPath === undefined)("the dashboard", { timeout: 240_000 
     await tab.sees(/^box3lost/, tab.page.getByRole("row"));
     expect(await tab.page.evaluate("document.activeElement.textContent")).toBe("box4000");
     await tab.goTo("#/");
+    // The map moves down when this line appears.
+    await tab.sees("5,001 workloads");
     await cells.click({ position: { x: 13, y: 4 } });
     await tab.sees(/^box2$/, heading());
   });

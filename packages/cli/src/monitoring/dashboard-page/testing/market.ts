@@ -1,6 +1,7 @@
 /** A small application with all that its page can show: a route, services that use each other, a volume, a secret and two jobs. */
 import { writeFileSync } from "node:fs";
 import { join } from "node:path";
+import { freePort } from "@aether/node/internal/agent/delivery/ingress/testing/instance";
 
 /** It logs each request, answers /fail with 500, and keeps 40 MiB more after /grow. */
 const server = `
@@ -48,13 +49,14 @@ restart = { when = "never" }
 `;
 
 /** Writes its files, and returns the lines that deploy it on a new cluster of one node. */
-export function writeMarket(folder: string): readonly string[] {
+export async function writeMarket(folder: string): Promise<readonly string[]> {
   writeFileSync(join(folder, "server.cjs"), server);
   writeFileSync(join(folder, "market.toml"), blueprint);
   return [
     `(sed 's/size = 3/size = 1/' fixtures/clusters/start.toml; printf '[members]\\nentrances = false\\n[backup]\\ndebounce = "1h"\\n') > one.toml`,
     "aether cluster bootstrap one.toml",
-    "aether ingress open n1 && printf swordfish | aether secret set market/db",
+    `aether ingress open n1 --http-port ${await freePort()} --https-port ${await freePort()}`,
+    "printf swordfish | aether secret set market/db -",
     "aether deploy market.toml",
   ];
 }

@@ -8,6 +8,7 @@ import { withStatus } from "@aether/core/internal/monitoring/health/wording";
 import type { NodeHealth, NodeLine, OverviewFrame } from "@aether/core/internal/monitoring/overview/shapes";
 import { listRoutes } from "../../dashboard/session-routes.ts";
 import { pageFiles } from "../files.ts";
+import { answersOfLargeFleet } from "./large-work.ts";
 
 export interface LargeFleet {
   readonly link: string;
@@ -26,7 +27,7 @@ const lineOf = (number: number, health: NodeHealth): NodeLine => [
 ];
 
 export async function serveLargeFleet(size: number): Promise<LargeFleet> {
-  const [files, readers] = [await pageFiles(), new Set<ServerResponse>()];
+  const [files, readers, answers] = [await pageFiles(), new Set<ServerResponse>(), answersOfLargeFleet(size)];
   const nodes = Array.from({ length: size }, (_, at) => lineOf(at + 1, "ok"));
   const session: SignInAnswer = {
     token: "t",
@@ -44,6 +45,8 @@ export async function serveLargeFleet(size: number): Promise<LargeFleet> {
     const file = files.get(url);
     if (file !== undefined) return void response.setHeader("content-type", file.type).end(file.body);
     if (url === sessionPath) return void response.end(JSON.stringify(session));
+    const answer = answers.get(url.split("?")[0]!);
+    if (answer !== undefined) return void response.end(answer);
     if (!url.startsWith(apiPaths.overview.stream)) return void response.writeHead(404).end();
     readers.add(response.on("close", () => readers.delete(response)));
     const cluster = { name: "large", provider: "local", size: 1, featureLevel: 5 };
@@ -64,7 +67,8 @@ export async function serveLargeFleet(size: number): Promise<LargeFleet> {
       .map(([id, , , , now]) => ({ type: now === "ok" ? "AgentReturned" : "AgentSuspected", v: 1, id }));
     const entries =
       events.length === 0 ? [] : [{ index: ++index, at: Date.now(), actor: "member:box1", cause: "", events, omitted: 0 }];
-    for (const reader of readers) reader.write(line({ t: "changes", index, now: Date.now(), nodes: changed, entries }));
+    const nouns = changed.length === 0 ? [] : ["agent"];
+    for (const reader of readers) reader.write(line({ t: "changes", index, now: Date.now(), nodes: changed, entries, nouns }));
   };
   const heartbeat = setInterval(() => change([], () => "ok"), 2_000);
   return {

@@ -1,0 +1,198 @@
+/** What the dashboard shows of an application and its workloads, in Chromium on a real cluster of one node. */
+import { existsSync, readFileSync } from "node:fs";
+import { serveLargeFleet } from "@aether/node/internal/monitoring/dashboard-page/testing/large-fleet";
+import type { Browser } from "playwright-core";
+import { afterAll, afterEach, beforeAll, describe, expect, it, onTestFinished } from "vitest";
+import { chromiumPath, openBrowser } from "../../delivery/deploy/testing/browser.ts";
+import { PageShell } from "../../testing/page-shell.ts";
+import { writeMarket } from "./testing/market.ts";
+import { Tab } from "./testing/tab.ts";
+
+const markup = `<img src=x onerror=alert(1)>`;
+const patiently = { timeout: 90_000, interval: 500 };
+const shell = new PageShell();
+let [browser, tab, address] = [] as unknown as [Browser, Tab, string];
+
+async function typed(line: string): Promise<string> {
+  const { code, printed } = await shell.run(line);
+  expect(code, `${line}\n${printed.join("\n")}`).toBe(0);
+  return printed.join("\n");
+}
+
+const get = async (url: string): Promise<string> => (await fetch(url)).text();
+
+/** The highest value that a chart has, as it tells a screen reader. */
+async function highest(title: RegExp): Promise<number> {
+  const label = await tab.page.getByRole("img", { name: title }).getAttribute("aria-label");
+  return Number(/at most ([\d,.]+)/.exec(label ?? "")?.[1]?.replace(",", ""));
+}
+
+/** Types into the search, and takes the first result once all views have answered. */
+async function find(words: string, first: RegExp): Promise<void> {
+  await tab.page.keyboard.press("Control+k");
+  await tab.page.getByRole("combobox", { name: "Search for" }).fill(words);
+  await tab.sees(/\d results?\./, tab.page.getByRole("dialog"));
+  expect(await tab.page.getByRole("option", { selected: true }).textContent()).toMatch(first);
+}
+
+describe.skipIf(chromiumPath === undefined)("applications in the dashboard", { timeout: 240_000 }, () => {
+  beforeAll(async () => {
+    shell.runMs = 300_000;
+    for (const line of await writeMarket(shell.folder)) address = /http:\S+$/.exec(await typed(line))?.[0] ?? "";
+    browser = (await openBrowser())!;
+    tab = await Tab.open(browser, await typed("aether dashboard --print 2>/dev/null"), { timezoneId: "Asia/Kolkata" });
+  }, 600_000);
+
+  afterEach(() => expect(tab.faults).toEqual([]));
+
+  afterAll(async () => {
+    await browser?.close();
+    if (existsSync(shell.folder)) await shell.dispose();
+  });
+
+  it("the first screen has the application with its state, and its URL answers", async () => {
+    const card = tab.region("Applications");
+    await tab.sees(/market.*3 of 3 ready.*running/, card);
+    await tab.sees(/4 workloads:.*2 running/, card);
+    const url = await card.getByRole("link", { name: /^http:/ }).getAttribute("href");
+    expect(url).toBe(address);
+    expect(await get(url!)).toMatch(/^web-r1\.\d/);
+  });
+
+  it("the application's page draws who uses whom, and has its traffic and releases", async () => {
+    await tab.link("market").click();
+    const box = (name: string) =>
+      tab
+        .region("Who uses whom")
+        .getByRole("listitem")
+        .filter({ hasText: new RegExp(`^\\s*${name}`) });
+    await tab.sees("2 of 2 ready, uses db", box("web"));
+    await tab.sees("uses db", box("migrate"));
+    const tops = await Promise.all(["Visitors", "web", "db"].map(async (name) => (await box(name).boundingBox())!.y));
+    expect(tops).toEqual([...new Set(tops)].toSorted((a, b) => a - b));
+    await tab.sees(/web\.1stable.*completed.*1\.4\.0/, tab.region("Releases"));
+    const visit = async (): Promise<number> => {
+      await Promise.all(["", "", "", "fail"].map((path) => get(address + path)));
+      return highest(/^Errors/);
+    };
+    await expect.poll(visit, patiently).toBeGreaterThan(10);
+    expect(await highest(/^Requests/)).toBeGreaterThan(0);
+    expect(await highest(/^Latency/)).toBeGreaterThan(0);
+    expect(await tab.barriers()).toEqual([]);
+    await tab.picture("application", 800);
+  });
+
+  it("a job is run from there, and its failed run leads to its output", async () => {
+    const row = (job: string) => tab.region("Jobs").getByRole("row", { name: new RegExp(`^${job}`) });
+    await tab.sees(/before a release of web.*succeeded/, row("migrate"));
+    await row("report").getByRole("button", { name: "Run now…" }).click();
+    await tab.page.getByRole("dialog").getByRole("button", { name: "Run now", exact: true }).click();
+    await row("report").getByRole("link", { name: "failed (exit 3)" }).click();
+    await tab.sees("the printer is on fire", tab.page.getByRole("log"));
+  });
+
+  it("a workload has its definition, volumes and secrets, and the memory of each instance", async () => {
+    await tab.goTo("#/workloads?q=market");
+    await tab.link("db").click();
+    await tab.sees(/64 MiB.*n1.*all, but for backups/, tab.region("Volumes"));
+    await tab.goTo("#/workloads/web-r1");
+    await tab.sees(/market\/db.*ready/, tab.region("Secrets"));
+    await tab.sees("PASSWORD=${secrets:market/db}", tab.region("Definition"));
+    expect(await tab.page.content()).not.toContain("swordfish");
+    const memory = tab.region("CPU and memory").locator("figure").filter({ hasText: "Memory" });
+    const of = async (instance: string): Promise<number> =>
+      Number(
+        await memory
+          .getByRole("listitem")
+          .filter({ hasText: instance })
+          .locator("b")
+          .textContent()
+          .then((text) => Number.parseFloat(text ?? "")),
+      );
+    const grown = await get(`${address}grow`);
+    const other = grown === "web-r1.0" ? "web-r1.1" : "web-r1.0";
+    await expect.poll(async () => (await of(grown)) - (await of(other)), patiently).toBeGreaterThan(25);
+    expect(await tab.barriers()).toEqual([]);
+    await tab.picture("workload", 900);
+  });
+
+  it("the output of all instances is followed, searched back to its first line, and saved", async () => {
+    const output = tab.page.getByRole("log");
+    for (const instance of ["web-r1.0", "web-r1.1"]) await tab.sees(`${instance} warming up 300`, output);
+    await tab.sees(`${await get(address + encodeURIComponent(markup))} /${markup}`, output);
+    expect(await output.textContent()).not.toContain("very first");
+    await tab.page.getByLabel("Search the output").fill("VERY first");
+    await tab.sees("Found 2 lines.");
+    await expect.poll(() => output.locator("mark").allTextContents()).toEqual(["very first", "very first"]);
+    expect(await output.textContent()).not.toContain("warming");
+    const [download] = await Promise.all([tab.page.waitForEvent("download"), tab.button("Download").click()]);
+    const saved = readFileSync(await download.path(), "utf8");
+    expect(download.suggestedFilename()).toBe("web-r1.log");
+    expect(saved.match(/^==> web-r1\.\d on n1 <==\nthe very first line$/gm)).toHaveLength(2);
+    expect(saved.match(/^warming up \d+$/gm)).toHaveLength(600);
+  });
+
+  it("the list of nodes has the load and what runs", async () => {
+    await tab.link("Nodes").click();
+    await tab.sees(/^n1.* \d+% \d+%3 instances: db, web-r1/, tab.page.getByRole("row"));
+  });
+
+  it("the search finds an object and an action by keyboard, and changes nothing by itself", async () => {
+    await find("MARKET", /^market.*Application/);
+    expect(await tab.barriers()).toEqual([]);
+    await tab.page.keyboard.press("Enter");
+    await tab.sees("market", tab.page.getByRole("heading", { level: 1 }));
+    await find("restart web", /^Restart web-r1/);
+    await tab.page.keyboard.press("Enter");
+    await tab.sees("Restart web-r1?", tab.page.getByRole("dialog"));
+    await tab.page.keyboard.press("Escape");
+    await tab.page.getByRole("dialog").waitFor({ state: "detached" });
+    await find("back up now", /^Back up now/);
+    await tab.page.keyboard.press("Enter");
+    await tab.sees("Back up now", tab.page.locator("button:focus"));
+    expect(tab.requests.filter((request) => /^POST .*(web-r1|backups)/.test(request))).toEqual([]);
+  });
+
+  it("times are the browser's, and UTC on request, also after a reload", async () => {
+    await tab.goTo("#/log?q=ClusterReady");
+    const shift = async (): Promise<number> => {
+      const time = tab.page.locator("main time").first();
+      const [text, utc] = [await time.innerText(), await time.getAttribute("datetime")];
+      const minutes = (Date.parse(`${utc!.slice(0, 10)}T${text.slice(-8)}Z`) - Date.parse(utc!)) / 60_000;
+      return (minutes + 1_440) % 1_440;
+    };
+    await tab.sees("times in UTC+5:30");
+    expect(await shift()).toBe(330);
+    await tab.button("UTC").click();
+    await tab.page.reload();
+    expect(await shift()).toBe(0);
+  });
+
+  it("on a phone the menu leads to every view, and no page is wider than the screen", async () => {
+    await tab.page.setViewportSize({ width: 360, height: 740 });
+    await tab.button("Menu").click();
+    await tab.link("Applications").click();
+    await tab.page.getByRole("navigation").waitFor({ state: "hidden" });
+    const views = { applications: address, "applications/market": "Visitors", "workloads/web-r1": "warming up", "": address };
+    for (const [view, text] of Object.entries(views)) {
+      await tab.goTo(`#/${view}`);
+      await tab.sees(text);
+      expect(await tab.page.evaluate("document.documentElement.scrollWidth"), view).toBe(360);
+    }
+  });
+
+  it("among 5,000 nodes and 10,000 instances the busiest node and any workload are found", async () => {
+    await shell.dispose();
+    const fleet = await serveLargeFleet(5_000);
+    onTestFinished(fleet.stop);
+    await tab.page.setViewportSize({ width: 1_280, height: 800 });
+    await tab.page.goto(fleet.link);
+    await tab.link("Nodes").click();
+    await tab.button("CPU").click();
+    await tab.sees(/^box99.* 99%/, tab.page.getByRole("row").nth(1));
+    await find("worker-4321", /^worker-4321/);
+    await tab.page.keyboard.press("Escape");
+    await tab.goTo("#/workloads/wide");
+    await tab.sees("20 of 5,000", tab.region("Instances"));
+  });
+});
