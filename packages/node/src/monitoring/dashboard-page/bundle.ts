@@ -31,15 +31,8 @@ const allStyles: Plugin = {
     build.onLoad({ filter: /styles[\\/]page\.css$/ }, ({ path }) => {
       const first = readFileSync(path, "utf8");
       const others = readdirSync(dirname(path)).filter((file) => file !== "page.css" && !first.includes(`"./${file}"`));
-      return {
-        contents:
-          first +
-          others
-            .toSorted()
-            .map((file) => `@import "./${file}";\n`)
-            .join(""),
-        loader: "css",
-      };
+      const imports = others.toSorted().map((file) => `@import url(./${file});\n`);
+      return { contents: first + imports.join(""), loader: "css" };
     });
   },
 };

@@ -38,7 +38,11 @@ function member(replies: readonly Reply[], other: unknown = null) {
   return (key: "instances" | "traffic", name: string, query: object = {}, caller = "admin") =>
     telemetryHandlers
       .find(({ route }) => route === telemetryRoutes.routes[key])!
-      .serve(service, { params: { name }, query: { placements: id, lastMs: 20_000, ...query }, caller: { name: caller } } as never);
+      .serve(service, {
+        params: { name },
+        query: { placements: id, lastMs: 20_000, ...query },
+        caller: { name: caller },
+      } as never);
 }
 
 const measured = [
@@ -47,7 +51,10 @@ const measured = [
 ];
 
 it("an instance's series is what its own node answers, and a gap if that is too old or answers nonsense", async () => {
-  const [unknown, liar] = [{ cpuMillis: [null, null], memoryBytes: [null, null] }, { name: "elsewhere", body: { [id]: measured } }];
+  const [unknown, liar] = [
+    { cpuMillis: [null, null], memoryBytes: [null, null] },
+    { name: "elsewhere", body: { [id]: measured } },
+  ];
   expect(await member([{ name: row.node, body: { [id]: measured } }])("instances", "web")).toMatchObject({
     times: [t0 + 10_000, t0 + 20_000],
     instances: [{ placement: id, cpuMillis: [1, 2], memoryBytes: [3, 4] }],
@@ -66,7 +73,14 @@ it("a tenant's people get no series of others, also not by the name of another w
 
 it("a member that has restarted has a service's traffic from another", async () => {
   const column = [5, 6];
-  const ask = member([], { stepMs: 10_000, times: [t0, t0 + 10_000], requests: column, errors: column, p50Ms: column, p95Ms: column });
+  const ask = member([], {
+    stepMs: 10_000,
+    times: [t0, t0 + 10_000],
+    requests: column,
+    errors: column,
+    p50Ms: column,
+    p95Ms: column,
+  });
   expect(await ask("traffic", "web")).toMatchObject({ requests: [6, null], p95Ms: [6, null] });
   expect(await ask("traffic", "web", { own: "true" })).toMatchObject({ requests: [null, null] });
 });
