@@ -12,7 +12,9 @@ export const shapes: Readonly<Record<Tone, string>> = {
 
 const states: Readonly<Record<Exclude<Tone, "idle">, string>> = {
   good: "ok running healthy completed succeeded fine reachable on-duty ready proven resolved active",
-  busy: "deploying removing joining draining starting placed stopping queued preparing shifting observing holding requested acting scheduled installing installed",
+  busy:
+    "deploying removing joining draining starting placed stopping queued preparing shifting observing " +
+    "holding requested acting scheduled installing installed",
   warn: "suspected warning degraded waiting restarting rolling-back rolled-back little-traffic stable-unhealthy held",
   bad: "lost fenced critical failed refused unhealthy broken worse unproven abandoned down",
 };

@@ -101,14 +101,7 @@ describe.skipIf(chromiumPath === undefined)("applications in the dashboard", { t
     expect(await tab.page.content()).not.toContain("swordfish");
     const memory = tab.region("CPU and memory").locator("figure").filter({ hasText: "Memory" });
     const of = async (instance: string): Promise<number> =>
-      Number(
-        await memory
-          .getByRole("listitem")
-          .filter({ hasText: instance })
-          .locator("b")
-          .textContent()
-          .then((text) => Number.parseFloat(text ?? "")),
-      );
+      Number.parseFloat(await memory.getByRole("listitem").filter({ hasText: instance }).locator("b").innerText());
     const grown = await get(`${address}grow`);
     const other = grown === "web-r1.0" ? "web-r1.1" : "web-r1.0";
     await expect.poll(async () => (await of(grown)) - (await of(other)), patiently).toBeGreaterThan(25);

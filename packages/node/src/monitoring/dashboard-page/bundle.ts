@@ -10,7 +10,7 @@ export const bundlePage = () =>
     [
       { in: join(import.meta.dirname, "../../../page/main.ts"), out: "page" },
       { in: at("styles/page.css"), out: "page" },
-      { in: at("worker.ts"), out: "worker" },
+      { in: join(import.meta.dirname, "../../../page/worker.ts"), out: "worker" },
       { in: at("index.html"), out: "index" },
       { in: at("icon.svg"), out: "icon" },
     ],
