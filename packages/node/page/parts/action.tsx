@@ -50,7 +50,7 @@ export function problemOfWrite(error: unknown): Problem {
   return isUnknown ? { ...problem, hint: "it may have been done all the same: look at the log before you try again" } : problem;
 }
 
-function notifyOfFailure(label: string, { message, hint }: Problem): void {
+export function notifyOfFailure(label: string, { message, hint }: Problem): void {
   update({ notice: { text: `${label}: ${message}.`, hint: hintText(hint), tone: "bad" } });
 }
 

@@ -45,6 +45,14 @@ it("the member asks for what the file names, and plans once it has that", async 
   expect(made).toMatchObject({ faults: [], plan: { objects: [{ spec: { template: { artifact, environment: { A: "1" } } } }] } });
 });
 
+it("a short file cannot make the member build a huge text", async () => {
+  const repeated = workloadText(`environment = { A = "${"${env:A}".repeat(20_000)}" }`);
+  expect(faultsOf(await plan(repeated, { env: { A: "a".repeat(4_096) } }))).toEqual([expect.stringContaining("too often")]);
+  const lines = [`A=${"a".repeat(30_000)}`, ...Array.from({ length: 5_000 }, (_, at) => `B${at}=$A`)];
+  const beside = { "a.env": { type: "file", content: Buffer.from(lines.join("\n")).toString("base64") } } as const;
+  expect(faultsOf(await plan(workloadText('env_file = "a.env"'), { beside }))).toEqual([expect.stringContaining("in all")]);
+});
+
 it("an artifact that the cluster lacks is a fault at its line", async () => {
   const text = `${blueprintText("shop", 'artifact = "app:1"')}[[services]]\nname = "b"\nartifact = "app:9"`;
   expect(faultsOf(await plan(text, { check: true }))).toEqual(['8: there is no artifact "app:9"']);

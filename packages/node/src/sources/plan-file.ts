@@ -37,6 +37,11 @@ export type FilePlanParts = PlanParts & { readonly secrets: Pick<MemberSecrets, 
 type Need = FilePlan["needs"][number];
 
 const resolveMs = 20_000;
+/** Of all text that reading may make. A short file can name a long variable or an included file thousands of times. */
+const expandedCharsMax = 16 * 2 ** 20;
+/** So many services and jobs may each get the variables of a blueprint. */
+const partsMax = 64;
+const tooLarge = { cause: "the included files are too large in all" };
 const standIn = { digest: `sha256:${"0".repeat(64)}`, name: "file" };
 
 export async function planFile(d: FilePlanParts, request: FileRequest, caller: Identity): Promise<FilePlan | Rejection> {
@@ -98,6 +103,7 @@ class TextReader {
   readonly #specs = new Map<ParsedWorkload, WorkloadSpec>();
   /** So that a tag stands for one image in the whole file. */
   readonly #images = new Map<string, string>();
+  #expandedChars = 0;
   readonly #signal = AbortSignal.timeout(resolveMs);
 
   constructor(d: FilePlanParts, request: FileRequest, caller: Identity) {
@@ -115,6 +121,14 @@ class TextReader {
     const { name: file, text, stage } = this.#request;
     const document = readDocument(file, Buffer.from(text));
     if ("message" in document) this.#faults.push(document);
+    else if (!this.#mayExpand(text, partsMax))
+      this.#faults.push({
+        file,
+        line: 1,
+        column: 1,
+        message: "the file uses long variables too often",
+        hint: "write their values",
+      });
     else if (kindOf(document) === "cluster file")
       this.#faults.push({ file, line: 1, column: 1, message: "this is a cluster's own file", hint: "aether cluster apply FILE" });
     else {
@@ -134,10 +148,20 @@ class TextReader {
         const { type, content } = this.#ask(path, "content") ?? {};
         if (type !== "file") return { cause: type === "folder" ? "it is a folder" : "there is no such file" };
         if (content == null) return { cause: "it is too large for a spec" };
+        if (this.#expandedChars > expandedCharsMax) return tooLarge;
         const decoded = decodeText(Buffer.from(content, "base64"));
-        return "text" in decoded ? plainLines(decoded.text) : { cause: decoded.fault.message };
+        if ("fault" in decoded) return { cause: decoded.fault.message };
+        return this.#mayExpand(decoded.text, 1) ? plainLines(decoded.text) : tooLarge;
       },
     };
+  }
+
+  #mayExpand(text: string, times: number): boolean {
+    const { env = {} } = this.#request;
+    this.#expandedChars += text.length;
+    for (const [, name = ""] of text.matchAll(/\$\{env:(\w+)/g))
+      this.#expandedChars += Object.hasOwn(env, name) ? times * (env[name]?.length ?? 0) : 0;
+    return this.#expandedChars <= expandedCharsMax;
   }
 
   /** A client that gives no `beside` has no files. */

@@ -49,6 +49,7 @@ async function scale(count: number): Promise<void> {
 
 describe.skipIf(chromiumPath === undefined)("changing things in the dashboard", { timeout: 240_000 }, () => {
   beforeAll(async () => {
+    shell.runMs = 240_000;
     await typed("sed 's/size = 3/size = 1/' fixtures/clusters/start.toml > one.toml && aether cluster bootstrap one.toml");
     browser = (await openBrowser())!;
     tab = await Tab.open(browser, await typed("aether dashboard --print 2>/dev/null"));
@@ -179,7 +180,6 @@ describe.skipIf(chromiumPath === undefined)("changing things in the dashboard", 
     await field("Canary steps, in percent").fill("20, 60");
     await tab.button("Show the plan").click();
     await tab.sees("deploys web.2", dialog());
-    await tab.picture("plan", 800);
     await confirm("Apply");
     await tab.sees("Stable 80% Candidate 20%");
   });
@@ -215,5 +215,14 @@ describe.skipIf(chromiumPath === undefined)("changing things in the dashboard", 
     await tab.picture("git", 800);
     await tab.link("Git sources").click();
     await tab.sees(/live.*suspended.*1 object/, tab.page.getByRole("row"));
+
+    await typed(`cd live && ${commit} Rewritten --amend`);
+    await tab.link("live").click();
+    await tab.button("Resume…").click();
+    await confirm("Resume");
+    await tab.sees("rewritten", tab.region("A commit waits for approval"));
+    await tab.button("Approve…").click();
+    await confirm("Approve");
+    await tab.sees("Rewritten", tab.region("Applied commit"));
   });
 });

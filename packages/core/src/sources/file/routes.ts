@@ -24,7 +24,7 @@ const FileRequest = Struct({
   /** A member does nothing else while it reads. */
   text: text(2 ** 18),
   /** For `${env:NAME}`. The member's own variables hold its credentials, and are never used. */
-  env: optional(Schema.Record(Text, Text)),
+  env: optional(Schema.Record(Text, text(4_096))),
   /** By the paths as they are written. */
   beside: optional(Schema.Record(Text, Beside)),
   stage: optional(Name),

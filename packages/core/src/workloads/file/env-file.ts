@@ -14,6 +14,8 @@ export interface EnvFileFault {
  */
 const referenceMark = "\0";
 const valueCharsMax = 32_768;
+/** A member reads env files too, and a short line can repeat a long value. */
+const allCharsMax = 2 ** 20;
 const nestingMax = 16;
 
 const blank = /(?:\s|#[^\n]*)*/y;
@@ -42,6 +44,7 @@ class Malformed extends Error {
 export class EnvFiles {
   readonly warnings = new Set<string>();
   readonly #values = new Map<string, string>();
+  #chars = 0;
   readonly #env: ReferenceSources["env"];
 
   constructor(env: ReferenceSources["env"]) {
@@ -103,6 +106,8 @@ export class EnvFiles {
       sign === undefined
         ? this.#inherited(name)
         : (single?.replaceAll("\\'", "'") ?? this.#expand(unescaped ?? (rest.split(" #")[0] ?? "").trimEnd(), name));
+    if ((this.#chars += value?.length ?? 0) > allCharsMax)
+      throw new Malformed(`the variables have more than ${allCharsMax} characters in all`, "pass the long ones as files");
     if (value !== undefined) this.#values.set(name, value);
     return at + quoted.length + rest.length;
   }

@@ -10,7 +10,7 @@ import type { Work } from "../../data/upload.ts";
 import { useRead } from "../../data/use-read.ts";
 import { aether } from "../../text/command.ts";
 import { counted, cut, openingCase, shellWord } from "../../text/words.ts";
-import { problemOfWrite, SameCommand } from "../action.tsx";
+import { notifyOfFailure, problemOfWrite, SameCommand } from "../action.tsx";
 import { Callout, Failure, Loaded } from "../basics.tsx";
 import { CloseButton, Dialog, ProgressLine, type Progress } from "../form.tsx";
 import { Download, Patch } from "../patch.tsx";
@@ -53,7 +53,10 @@ export function Review({ draft, object, onClose, onApplied }: Props) {
     if (!canApply || progress !== undefined) return;
     applyPlan(planned!, replace, workOn({ planned: planned! })).then(
       () => onApplied(plan.changes, command),
-      (error: unknown) => setAttempt({ planned: planned!, problem: problemOfWrite(error) }),
+      (error: unknown) => {
+        if (!closed.signal.aborted) setAttempt({ planned: planned!, problem: problemOfWrite(error) });
+        else if (error !== closed.signal.reason) notifyOfFailure("Apply", problemOfWrite(error));
+      },
     );
   };
   return (

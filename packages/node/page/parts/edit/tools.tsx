@@ -12,6 +12,7 @@ import { counted } from "../../text/words.ts";
 import { Action } from "../action.tsx";
 import { Callout, type Children } from "../basics.tsx";
 import { Check, Field, Select, type Answers } from "../form.tsx";
+import { TypedName } from "../guards.tsx";
 import { OwnerBadge, useOwner } from "./owner.tsx";
 
 /** Leads to a view that plans a file. */
@@ -169,6 +170,7 @@ export function ApplicationTools({ name, services }: Slots["application.tools"])
             options={[["", "The whole application"], ...live.map((each) => [each.name, `Only ${each.name}`] as const)]}
           />
         )}
+        <TypedName name={name} />
       </Action>
     </>
   );
