@@ -55,8 +55,8 @@ describe("role × route", () => {
         "entrances: list; routings: list; tls: list; " +
         "applications: list get; scaling: get model; deployments: list get traffic; dashboard: link end tunnel; " +
         "git: list get; migrations: get; operations: list get target; siteProfile: gates; vmSnapshots: list; volumeMigrations: plan get; " +
-        "owners: list; images: resolve; failureDomains: list; overview: get stream search; " +
-        "objects: list get; plans: make; log: history auction; feeds: events",
+        "owners: list get; images: resolve; failureDomains: list; overview: get stream search; telemetry: instances traffic; " +
+        "objects: list get; plans: make; files: ofObject schema; log: history auction; feeds: events",
     );
     expect(open("operator")).toBe(
       "cluster: level; operators: renew; rotation: certificate; access: logs exec; artifacts: list get remove copies upload append; " +
@@ -66,11 +66,11 @@ describe("role × route", () => {
         "entrances: list; routings: list; tls: list; " +
         "applications: deploy list get scale revert remove; scaling: get model; " +
         "deployments: list get traffic promote pause resume rollback complete; dashboard: link end tunnel; " +
-        "git: list get suspend resume approve sync patch; " +
+        "git: list get suspend resume approve sync patch propose; " +
         "migrations: start get; operations: list get target cancel; siteProfile: gates; " +
         "vmSnapshots: list take remove revert clone; volumeMigrations: plan start get; " +
-        "owners: list remove; images: resolve; failureDomains: list; overview: get stream search; " +
-        "objects: list get; plans: make apply; log: history auction; feeds: events",
+        "owners: list get remove; images: resolve; failureDomains: list; overview: get stream search; telemetry: instances traffic; " +
+        "objects: list get; plans: make apply; files: ofObject plan schema; log: history auction; feeds: events",
     );
   });
 
