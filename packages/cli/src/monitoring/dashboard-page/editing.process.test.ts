@@ -225,4 +225,25 @@ describe.skipIf(chromiumPath === undefined)("changing things in the dashboard", 
     await confirm("Approve");
     await tab.sees("Rewritten", tab.region("Applied commit"));
   });
+
+  it("a tenant's person runs a program of their own from a dark phone", async () => {
+    write({ "tick.sh": "#!/bin/sh\necho tick\nexec sleep 600\n" });
+    await typed("aether node label n1 allow-unconfined-tenants=yes && aether tenant set team --kinds process");
+    await typed("aether operator add ann --tenant team && aether context import ann*.pem --name ann");
+    const link = await typed("aether --context ann dashboard --print 2>/dev/null");
+    await tab.page.context().close();
+    tab = await Tab.open(browser, link, { colorScheme: "dark", viewport: { width: 360, height: 740 }, hasTouch: true });
+    await tab.page.locator("main h1").waitFor();
+    await tab.goTo("#/create?kind=process");
+    await field("Name").fill("tick");
+    await choose("Choose a file as Program", "tick.sh");
+    await field("CPU cores").fill("0.05");
+    await field("Memory").fill("32MiB");
+    expect(await tab.page.evaluate("document.documentElement.scrollWidth")).toBe(360);
+    await tab.button("Show the plan").click();
+    await tab.sees('+ tenant = "team"', dialog());
+    expect(await tab.barriers()).toEqual([]);
+    await confirm("Apply");
+    await tab.sees("tick", tab.page.getByRole("log"));
+  });
 });
