@@ -7,7 +7,7 @@ import { isPast, shown, type Problem } from "../data/state.ts";
 import type { Read } from "../data/use-read.ts";
 import { placeOfThing } from "../text/place.ts";
 import { shapes, toneOf, type Tone } from "../text/tones.ts";
-import { durationText, hintText, momentText, sentenceCase } from "../text/words.ts";
+import { durationText, hintText, momentText, openingCase } from "../text/words.ts";
 
 export interface Children {
   readonly children?: ComponentChildren;
@@ -59,7 +59,8 @@ export function Command({ text }: { readonly text: string }) {
   };
   return (
     <span class="command">
-      <code>{text}</code>
+      {/* A browser would break a line after the dash of a flag. */}
+      <code>{text.split(/(?<= )(--?[a-z][a-z-]*)/).map((part, at) => (at % 2 === 0 ? part : <span class="flag">{part}</span>))}</code>
       <button type="button" aria-live="polite" onClick={(event) => void copy(event)} onBlur={() => setOutcome("Copy")}>
         {outcome}
         <span class="unseen"> {text}</span>
@@ -122,7 +123,7 @@ export const Callout = ({ tone, text, children }: { readonly tone: Tone; readonl
 
 export const Failure = ({ problem: { message, hint }, children }: { readonly problem: Problem } & Children) => (
   <div role="alert">
-    <Callout tone="warn" text={[`${sentenceCase(message)}. `, <span class="quiet">{hintText(hint)}</span>]}>
+    <Callout tone="warn" text={[`${openingCase(message)}. `, <span class="quiet">{hintText(hint)}</span>]}>
       {children}
     </Callout>
   </div>

@@ -23,10 +23,12 @@ export function estimateLoss(volume: VolumeShown, catalog: CatalogShown | undefi
   const [backupMs, replicaMs] = [backup === undefined ? Infinity : now - backup.at, replication?.lossMs ?? Infinity];
   const ms = Math.min(backupMs, replicaMs);
   if (ms === Infinity) return { tone: "warn", text: "everything", why: "it has no backup, and no replica has a copy" };
+  // The cluster cannot tell where a folder is mounted from.
+  const caveat = catalog?.repository?.startsWith("/") === true ? ", if the repository's folder is on another disk" : "";
   const [why, isFailing] =
     replicaMs <= backupMs
       ? [`its replica is on ${replication?.node}`, replication?.fault != null]
-      : ["the rest is in its newest backup", catalog!.problems.length > 0];
+      : [`the rest is in its newest backup${caveat}`, catalog!.problems.length > 0];
   return { tone: isFailing ? "warn" : "good", text: ms === 0 ? "nothing" : `${durationText(ms)} of writes`, why };
 }
 

@@ -19,6 +19,7 @@ type List = { readonly secrets: readonly SecretListed[] };
 
 const nouns = ["secret", "workload", "certificate"];
 const bytesMax = 64 * 1_024;
+const namePattern = String.raw`\s*[\w.\-]+(\/[\w.\-]+)*\s*`;
 const tones = { ready: "good", unreadable: "bad", removed: "idle" } as const;
 
 export const view: View = {
@@ -198,7 +199,7 @@ function SetSecret({ name, known }: { readonly name?: string; readonly known: re
         const old = known.find((secret) => secret.name === nameOf(answers));
         return (
           <>
-            {name === undefined && <Field label="Name" name="name" placeholder="db/password" required />}
+            {name === undefined && <Field label="Name" name="name" placeholder="db/password" pattern={namePattern} hint="Letters, digits and _ . - /" maxLength={256} required />}
             <Select
               label="Source"
               name="from"

@@ -13,7 +13,7 @@ import { Tab } from "./testing/tab.ts";
 
 const markup = `<img src=x onerror=alert(1)><script>alert(2)</script>"'&amp;`;
 const soon = { timeout: 90_000, interval: 250 };
-const shell = new PageShell();
+const shell = Object.assign(new PageShell(), { runMs: 280_000 });
 let [browser, tab] = [] as unknown as [Browser, Tab];
 /** The addresses of single things, for the last story. */
 const visited = new Set<string>();
@@ -64,7 +64,7 @@ describe.skipIf(chromiumPath === undefined || !has("restic"))("the dashboard's d
     const value = `sesame-${"x".repeat(300)}\nzweite Zeile ü`;
     await tab.link("Secrets").click();
     await tab.button("Set a secret…").click();
-    await field("Name").fill("Not a name");
+    await field("Name").fill("notes/../key");
     await field("Value").fill(value);
     await press("Set a secret");
     await dialog().getByRole("alert").waitFor();
