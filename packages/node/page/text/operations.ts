@@ -79,7 +79,7 @@ export interface Steering {
 }
 
 /** The runner says which command ends a wait. The gate's button is that command's, so the page repeats none of the runner's rules. */
-export function steeringOf({ id, state, blocker, total }: OperationAnswer): Steering {
+export function steeringOf({ id, state, blocker, total, endedAt }: OperationAnswer): Steering {
   const command = blocker?.command ?? null;
   const [, verb, flag, value] = new RegExp(`^aether operation (\\w+) ${id}(?: (\\S+))?(?: (\\S+))?$`).exec(command ?? "") ?? [];
   const [approve, retry] = [verb === "approve", flag === "--retry"];
@@ -91,7 +91,7 @@ export function steeringOf({ id, state, blocker, total }: OperationAnswer): Stee
     pause: state === "running" && total > 1,
     resume: state === "paused",
     retry,
-    cancel: retry || state === "unapproved" || state === "running" || state === "paused",
+    cancel: retry || endedAt === null,
     skip,
     budget,
     command: hasButton ? null : command,

@@ -154,7 +154,7 @@ function Summary({ operation }: { readonly operation: OperationAnswer }) {
           Ended: endedAt !== null && <Time at={endedAt} />,
           "Unavailable at most": total > 1 && policy.maxUnavailable,
           "Soak between waves": total > 1 && policy.soakMs > 0 && durationText(policy.soakMs),
-          "One at a time": policy.failureDomain,
+          "Never together": total > 1 && policy.failureDomain !== null && `nodes that differ in ${policy.failureDomain}`,
           Windows: policy.windows.join("; "),
         }}
       />

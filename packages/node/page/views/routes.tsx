@@ -11,6 +11,7 @@ import type { View } from "../data/views.ts";
 import { Action } from "../parts/action.tsx";
 import { Card, Empty, Heading, Loaded, Status, ThingLink, Time } from "../parts/basics.tsx";
 import { rowTools } from "../parts/guards.tsx";
+import { NodeLink } from "../parts/instances.tsx";
 import { matching, Search, Table } from "../parts/table.tsx";
 import { aether } from "../text/command.ts";
 import type { Tone } from "../text/tones.ts";
@@ -181,7 +182,7 @@ function Entrances() {
               <Empty command="aether ingress open --help">No node takes the traffic of visitors. To learn how to open one:</Empty>
             }
             columns={{
-              Node: ({ node }) => (may(apiPaths.nodes.get(node)) ? <ThingLink thing={`node/${node}`} /> : node),
+              Node: ({ node }) => <NodeLink name={node} />,
               State: ({ state }) => <Status of={state} tone={entranceTones[state]} />,
               Address: ({ host }) => host,
               "Virtual address": ({ settings }) => settings.virtual?.address,

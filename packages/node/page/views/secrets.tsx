@@ -217,6 +217,9 @@ function SetSecret({ name, known }: { readonly name?: string; readonly known: re
                 <Check label="Show what I type" name="shows" />
               </div>
             )}
+            {old?.usedBy.some((user) => user.startsWith("the backups ")) && (
+              <Callout tone="bad" text="Backups use it. A repository keeps the password that it was made with, so keep a copy of that." />
+            )}
             {old !== undefined && (
               <Callout
                 tone="warn"

@@ -4,14 +4,16 @@ import type { CatalogShown } from "@aether/core/internal/storage/backup/shapes";
 import type { VolumeShown } from "@aether/core/internal/storage/volume/shapes";
 import { call } from "../data/api.ts";
 import { href } from "../data/navigation.ts";
-import { may, shown } from "../data/state.ts";
+import { shown } from "../data/state.ts";
 import { useWorld } from "../data/use-read.ts";
 import type { View } from "../data/views.ts";
 import { Callout, Command, Empty, Facts, Heading, Loaded, Status, ThingLink, Time } from "../parts/basics.tsx";
+import { NodeLink } from "../parts/instances.tsx";
 import { matching, Search, Table } from "../parts/table.tsx";
 import { VolumeTools } from "../parts/volumes/actions.tsx";
 import { Backups, Replicas, Snapshots } from "../parts/volumes/copies.tsx";
 import { JobHistory, OpenJobs, useJobs } from "../parts/volumes/jobs.tsx";
+import { CouldLose, lossAgeMs } from "../parts/volumes/loss.tsx";
 import { MachineSnapshots } from "../parts/volumes/machine-snapshots.tsx";
 import { aether } from "../text/command.ts";
 import { estimateLoss, volumeState } from "../text/volumes.ts";
@@ -21,8 +23,6 @@ type List<T> = { readonly volumes: readonly T[] };
 
 const nouns = ["volume", "volume-migration", "placement", "agent"];
 const catalogNouns = ["volume-backup", "volume-job", "volume", "workload"];
-/** A replica that gets no copies falls behind without any event. */
-const lossAgeMs = 10_000;
 
 export const view: View = {
   List: Volumes,
@@ -35,6 +35,7 @@ export const view: View = {
       detail: node,
       actions: ["Take a snapshot", "Restore", "Migrate"],
     })),
+  actionsOn: ({ kind, detail }) => (kind === "Workload" && detail?.startsWith("vm") === true ? ["Take a snapshot"] : []),
   slots: { "workload.cards": MachineSnapshots },
 };
 
@@ -77,10 +78,7 @@ function VolumeTable({ volumes, catalogs }: List<VolumeShown> & { readonly catal
       empty={rows.length === 0 ? <Empty>There are no volumes. A workload declares its own in its file.</Empty> : null}
       columns={{
         Volume: ({ id }) => <ThingLink thing={`volume/${id}`} />,
-        "Could lose": ({ volume, catalog }) => {
-          const loss = volume && estimateLoss(volume, catalog, shown().now);
-          return loss && <Status of={loss.text} tone={loss.tone} />;
-        },
+        "Could lose": ({ volume, catalog }) => volume && <CouldLose volume={volume} catalog={catalog} />,
         State: ({ volume }) => <VolumeStatus of={volume} />,
         Node: ({ volume }) => volume?.node,
         Size: ({ volume }) => volume && `${sizeText(volume.sizeBytes)}, ${volume.driver}`,
@@ -148,7 +146,7 @@ function Summary({ volume, catalog }: { readonly volume: VolumeShown; readonly c
         <Facts
           of={{
             Workload: workload && <ThingLink thing={`workload/${workload}`} />,
-            Node: node !== "" && may(apiPaths.nodes.get(node)) ? <ThingLink thing={`node/${node}`} /> : node,
+            Node: node !== "" && <NodeLink name={node} />,
             Size: sizeText(sizeBytes) + (standalone?.growingTo ? `, growing to ${sizeText(standalone.growingTo)}` : ""),
             Driver: driver,
             Location: location,

@@ -9,7 +9,7 @@ import { afterAll, afterEach, beforeAll, describe, expect, it, onTestFinished } 
 import { chromiumPath, openBrowser } from "../../delivery/deploy/testing/browser.ts";
 import { PageShell } from "../../testing/page-shell.ts";
 import { writeDataScene } from "./testing/data-scene.ts";
-import { Tab } from "./testing/tab.ts";
+import { isKeepingScreenshots, Tab } from "./testing/tab.ts";
 
 const markup = `<img src=x onerror=alert(1)><script>alert(2)</script>"'&amp;`;
 const soon = { timeout: 90_000, interval: 250 };
@@ -174,6 +174,7 @@ describe.skipIf(chromiumPath === undefined || !has("restic"))("the dashboard's d
   });
 
   it("a rollout waits at its gate, is approved, fails, is tried again, and is called off", async () => {
+    await typed("aether cluster scale --agents 1 && aether node label a1 rack=r7");
     await typed("aether artifact upload system.img --name debian --version 13 && aether apply fleet.toml --yes");
     await tab.link("Operations").click();
     await row("unapproved").getByRole("link").click();
@@ -181,7 +182,7 @@ describe.skipIf(chromiumPath === undefined || !has("restic"))("the dashboard's d
     await tab.sees(/Wave 1.*1 pending.*Wave 2.*1 pending/, tab.region("Waves"));
     await tab.picture("operation", 700);
     await tab.region("Gate").getByRole("button", { name: "Approve…" }).click();
-    await tab.sees(/aether operation approve \w{8} \w{16}/, dialog());
+    await tab.sees(/Wave 1: a1.*Wave 2: attic.*aether operation approve \w{8} \w{16}/s, dialog());
     await expectNoBarriers();
     await confirm("Approve");
     await tab.sees("failed", state());
@@ -190,11 +191,10 @@ describe.skipIf(chromiumPath === undefined || !has("restic"))("the dashboard's d
     await tab.button("Retry…").click();
     await confirm("Retry");
     await tab.sees("was retried", tab.region("Timeline"));
-    await tab.button("Retry…").waitFor();
     await tab.button("Call off…").click();
     await confirm("Call off");
     await tab.sees("admin has cancelled it", tab.region("Gate"));
-    expect(await tab.page.locator("main button").filter({ hasText: "…" }).count()).toBe(0);
+    await tab.button("Call off…").waitFor({ state: "detached" });
   });
 
   it("a route's address leads to its service, and its certificate is renewed", async () => {
@@ -233,8 +233,10 @@ describe.skipIf(chromiumPath === undefined || !has("restic"))("the dashboard's d
     await phone.sees("Live from");
     const views = await phone.page.evaluate<string[]>(`[...document.querySelectorAll("#views a")].map((link) => link.hash)`);
     expect(views).toEqual(expect.arrayContaining(["#/volumes", "#/people", "#/operations"]));
-    for (const hash of new Set([...views, ...visited])) {
+    for (const hash of new Set([...views, ...visited, "#/applications/shop", "#/workloads/notes", "#/nodes/attic"])) {
       await phone.goTo(hash);
+      await phone.keep(`phone ${hash}`);
+      if (isKeepingScreenshots) await tab.goTo(hash).then(() => tab.keep(`desk ${hash}`));
       expect(await phone.page.locator("main").innerText(), hash).not.toMatch(/cannot be drawn|undefined|NaN|\[object/);
       expect(await phone.page.locator("main button").filter({ hasText: /…$|^(End|Renew|Verify|Back up now)$/ }).count(), hash).toBe(0);
       expect(await phone.page.locator("main img, main script").count(), hash).toBe(0);

@@ -47,7 +47,8 @@ export const Plan = ({ operation: { spec, digest } }: Props) => (
 
 /** The request quotes the digest of the plan in the dialog. */
 function Approve({ operation }: Props) {
-  const { id, digest, title, total, waves, policy } = operation;
+  const { id, digest, title, total, waves, policy, targets } = operation;
+  const nodesOf = (wave: number): string => cut(targets.flatMap((one) => (one.wave === wave ? one.node : [])).join(", "), 300);
   return (
     <Action
       label="Approve"
@@ -63,6 +64,13 @@ function Approve({ operation }: Props) {
         It takes {counted(total, "node")} in {counted(waves.length, "wave")}.
         {policy.twoPeople && " Two different people must approve it."}
       </p>
+      <ol>
+        {waves.map((wave, at) => (
+          <li key={at}>
+            <b>Wave {at + 1}:</b> {targets.length === total ? nodesOf(at + 1) : counted(wave.total, "node")}
+          </li>
+        ))}
+      </ol>
       <div class="card">
         <Plan operation={operation} />
       </div>

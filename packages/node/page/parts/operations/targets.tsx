@@ -2,13 +2,13 @@
 import { apiPaths } from "@aether/core/internal/api/client-paths";
 import type { OperationAnswer, TargetAnswer, TargetSummary } from "@aether/core/internal/maintenance/operation/routes";
 import { useState } from "preact/hooks";
-import { may } from "../../data/state.ts";
 import { useWorld } from "../../data/use-read.ts";
 import { aether } from "../../text/command.ts";
 import { targetTones } from "../../text/operations.ts";
 import { worstFirst } from "../../text/tones.ts";
 import { counted } from "../../text/words.ts";
-import { Bar, Card, Command, Empty, Loaded, Status, ThingLink, Time } from "../basics.tsx";
+import { Bar, Card, Command, Empty, Loaded, Status, Time } from "../basics.tsx";
+import { NodeLink } from "../instances.tsx";
 import { Table } from "../table.tsx";
 
 /** A state that `worstFirst` knows, for each tone. */
@@ -32,7 +32,7 @@ export function Targets({ operation, linked }: { readonly operation: OperationAn
           keyOf={({ node }) => node}
           empty={<Empty>No node is under way.</Empty>}
           columns={{
-            Node: ({ node }) => (may(apiPaths.nodes.get(node)) ? <ThingLink thing={`node/${node}`} /> : node),
+            Node: ({ node }) => <NodeLink name={node} />,
             State: (target) =>
               isUnderWay(target) && target.why !== "" ? (
                 <Status of="going back" tone="warn" />
@@ -66,18 +66,18 @@ export function Targets({ operation, linked }: { readonly operation: OperationAn
           </p>
         )}
       </Card>
-      {chosen !== undefined && <Evidence id={id} node={chosen} />}
+      {chosen !== undefined && <Evidence id={id} node={chosen} isAsked={picked !== undefined} />}
     </>
   );
 }
 
-function Evidence({ id, node }: { readonly id: string; readonly node: string }) {
+function Evidence({ id, node, isAsked }: { readonly id: string; readonly node: string; readonly isAsked: boolean }) {
   const read = useWorld<TargetAnswer>(apiPaths.operations.target(id, node), ["operation-target"]);
-  return read.value?.evidence.length === 0 ? null : (
+  return !isAsked && !read.value?.evidence.length ? null : (
     <Card title={`Logs of ${node}`}>
       <Loaded read={read}>
         {({ evidence }) =>
-          evidence.map(({ title, text }) => (
+          evidence.length === 0 ? <Empty>It has sent no logs.</Empty> : evidence.map(({ title, text }) => (
             <pre class="plan" tabIndex={0} role="group" aria-label={title}>
               <b>{title}</b>
               {`\n${text}`}

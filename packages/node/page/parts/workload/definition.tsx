@@ -1,5 +1,6 @@
 /** All that a workload is declared with, and the volumes and secrets that it names. */
 import { apiPaths } from "@aether/core/internal/api/client-paths";
+import type { CatalogShown } from "@aether/core/internal/storage/backup/shapes";
 import type { VolumeShown } from "@aether/core/internal/storage/volume/shapes";
 import type { WorkloadShown } from "@aether/core/internal/workloads/scheduler/shapes";
 import type { SecretListed } from "@aether/core/internal/workloads/secret/routes";
@@ -7,10 +8,11 @@ import { useMemo } from "preact/hooks";
 import { useRead, useWorld } from "../../data/use-read.ts";
 import { describeSpec } from "../../text/definition.ts";
 import { withQuery } from "../../text/place.ts";
-import { durationText, sizeText } from "../../text/words.ts";
+import { sizeText } from "../../text/words.ts";
 import { Card, Status, ThingLink, Time } from "../basics.tsx";
 import { NodeLink } from "../instances.tsx";
 import { Table } from "../table.tsx";
+import { CouldLose, lossAgeMs } from "../volumes/loss.tsx";
 
 interface Props {
   readonly workload: WorkloadShown;
@@ -51,7 +53,9 @@ export function Volumes({ workload: { volumes, attachedVolumes = [] } }: Props) 
   let prefix = ids[0] ?? "";
   for (const id of ids) while (!id.startsWith(prefix)) prefix = prefix.slice(0, -1);
   const path = ids.length === 0 ? null : withQuery(apiPaths.workloads.volumes, { prefix });
-  const read = useWorld<{ readonly volumes: readonly VolumeShown[] }>(path, ["volume"]);
+  const read = useWorld<{ readonly volumes: readonly VolumeShown[] }>(path, ["volume"], lossAgeMs);
+  const catalogPath = path && withQuery(apiPaths.volumeBackups.list, { prefix });
+  const catalogs = useWorld<{ readonly volumes: readonly CatalogShown[] }>(catalogPath, ["volume-backup", "volume-job"]).value?.volumes;
   if (path === null) return null;
   const details = new Map(read.value?.volumes.map((volume) => [volume.id, volume]));
   return (
@@ -65,18 +69,11 @@ export function Volumes({ workload: { volumes, attachedVolumes = [] } }: Props) 
           Size: ({ volume }) => volume && sizeText(volume.sizeBytes),
           Driver: ({ volume }) => volume?.driver,
           Node: ({ volume }) => volume?.node && <NodeLink name={volume.node} />,
-          "Lost with its node": ({ volume }) => volume && <Loss volume={volume} />,
+          "Could lose": ({ id, volume }) => volume && catalogs && <CouldLose volume={volume} catalog={catalogs.find((one) => one.volume === id)} />,
         }}
       />
     </Card>
   );
-}
-
-function Loss({ volume: { driver, copies, replication } }: { readonly volume: VolumeShown }) {
-  const isCopied = copies?.slice(1).some(({ state }) => state === "current") === true;
-  if (isCopied || driver === "shared" || driver === "nfs") return <Status of="ok">nothing</Status>;
-  if (replication?.lossMs == null) return <Status of="warning">all, but for backups</Status>;
-  return <Status of="ok">the last {durationText(replication.lossMs)}</Status>;
 }
 
 export function Secrets({ workload: { secrets = [], tenant } }: Props) {

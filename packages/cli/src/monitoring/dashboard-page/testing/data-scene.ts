@@ -15,7 +15,7 @@ volumes = [{ name = "data", path = "data", size = "10MiB" }]
 files = [{ path = "key", content = "\${secrets:notes/key}" }]
 backup = { repository = "${folder}/repository", password = "\${secrets:notes/key}" }`,
   // The agents of this cluster were not started by systemd, so they refuse to change their host.
-  "fleet.toml": `[host_deployments.workers]\nsystem = { driver = "image", artifact = "debian:13" }\napproval = true\nwaves = [1]`,
+  "fleet.toml": `[host_deployments.workers]\nsystem = { driver = "image", artifact = "debian:13" }\nlabels = { rack = "r7" }\napproval = true\nwaves = [1]`,
   "system.img": "no system",
   // It has nothing to boot, so its firmware halts at once.
   "pc.toml": `name = "pc"\nkind = "vm"\nimage = "./blank.raw"\ncpu = 0.1\nmemory = "64MiB"\nvolumes = [{ name = "root", path = "/", size = "8MiB" }]`,

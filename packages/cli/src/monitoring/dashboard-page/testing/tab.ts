@@ -8,6 +8,9 @@ import type { Browser, BrowserContextOptions, Locator, Page } from "playwright-c
 const images = join(import.meta.dirname, "../../../../../../docs/images");
 const axeFile = createRequire(import.meta.url).resolve("axe-core/axe.min.js");
 
+const keptFolder = process.env["AETHER_SCREENSHOTS"];
+export const isKeepingScreenshots = keptFolder !== undefined;
+
 export class Tab {
   readonly page: Page;
   /** "GET http://…". */
@@ -78,6 +81,12 @@ export class Tab {
       found.push(...violations.map(({ id, impact, nodes: [first] }) => `${colorScheme}: ${id} (${impact}) at ${first?.html}`));
     }
     return found;
+  }
+
+  /** The whole page, for a person to check, if `AETHER_SCREENSHOTS` names a folder. */
+  async keep(name: string): Promise<void> {
+    if (keptFolder !== undefined)
+      await this.page.screenshot({ path: join(keptFolder, `${name.replaceAll(/\W+/g, "-")}.png`), fullPage: true });
   }
 
   /** Only for `npm run screenshots`. */
