@@ -60,7 +60,9 @@ export function Command({ text }: { readonly text: string }) {
   return (
     <span class="command">
       {/* A browser would break a line after the dash of a flag. */}
-      <code>{text.split(/(?<= )(--?[a-z][a-z-]*)/).map((part, at) => (at % 2 === 0 ? part : <span class="flag">{part}</span>))}</code>
+      <code>
+        {text.split(/(?<= )(--?[a-z][a-z-]*)/).map((part, at) => (at % 2 === 0 ? part : <span class="flag">{part}</span>))}
+      </code>
       <button type="button" aria-live="polite" onClick={(event) => void copy(event)} onBlur={() => setOutcome("Copy")}>
         {outcome}
         <span class="unseen"> {text}</span>

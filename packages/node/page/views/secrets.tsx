@@ -199,7 +199,17 @@ function SetSecret({ name, known }: { readonly name?: string; readonly known: re
         const old = known.find((secret) => secret.name === nameOf(answers));
         return (
           <>
-            {name === undefined && <Field label="Name" name="name" placeholder="db/password" pattern={namePattern} hint="Letters, digits and _ . - /" maxLength={256} required />}
+            {name === undefined && (
+              <Field
+                label="Name"
+                name="name"
+                placeholder="db/password"
+                pattern={namePattern}
+                hint="Letters, digits and _ . - /"
+                maxLength={256}
+                required
+              />
+            )}
             <Select
               label="Source"
               name="from"
@@ -218,7 +228,10 @@ function SetSecret({ name, known }: { readonly name?: string; readonly known: re
               </div>
             )}
             {old?.usedBy.some((user) => user.startsWith("the backups ")) && (
-              <Callout tone="bad" text="Backups use it. A repository keeps the password that it was made with, so keep a copy of that." />
+              <Callout
+                tone="bad"
+                text="Backups use it. A repository keeps the password that it was made with, so keep a copy of that."
+              />
             )}
             {old !== undefined && (
               <Callout

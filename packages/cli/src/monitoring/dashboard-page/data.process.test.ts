@@ -103,7 +103,10 @@ describe.skipIf(chromiumPath === undefined || !has("restic"))("the dashboard's d
     await confirm("Take a snapshot");
 
     // The instance adds one line to what it finds.
-    for (const [card, lines] of [["Backups", 3], ["Snapshots", 4]] as const) {
+    for (const [card, lines] of [
+      ["Backups", 3],
+      ["Snapshots", 4],
+    ] as const) {
       rmSync(at("lines-seen"));
       await tab.region(card).getByRole("button", { name: "Restore…" }).click();
       const asked = tab.requests.length;
@@ -238,7 +241,13 @@ describe.skipIf(chromiumPath === undefined || !has("restic"))("the dashboard's d
       await phone.keep(`phone ${hash}`);
       if (isKeepingScreenshots) await tab.goTo(hash).then(() => tab.keep(`desk ${hash}`));
       expect(await phone.page.locator("main").innerText(), hash).not.toMatch(/cannot be drawn|undefined|NaN|\[object/);
-      expect(await phone.page.locator("main button").filter({ hasText: /…$|^(End|Renew|Verify|Back up now)$/ }).count(), hash).toBe(0);
+      expect(
+        await phone.page
+          .locator("main button")
+          .filter({ hasText: /…$|^(End|Renew|Verify|Back up now)$/ })
+          .count(),
+        hash,
+      ).toBe(0);
       expect(await phone.page.locator("main img, main script").count(), hash).toBe(0);
       expect(await phone.page.evaluate("document.documentElement.scrollWidth"), hash).toBe(360);
       if (views.includes(hash)) expect(await phone.barriers(), hash).toEqual([]);

@@ -77,12 +77,16 @@ function Evidence({ id, node, isAsked }: { readonly id: string; readonly node: s
     <Card title={`Logs of ${node}`}>
       <Loaded read={read}>
         {({ evidence }) =>
-          evidence.length === 0 ? <Empty>It has sent no logs.</Empty> : evidence.map(({ title, text }) => (
-            <pre class="plan" tabIndex={0} role="group" aria-label={title}>
-              <b>{title}</b>
-              {`\n${text}`}
-            </pre>
-          ))
+          evidence.length === 0 ? (
+            <Empty>It has sent no logs.</Empty>
+          ) : (
+            evidence.map(({ title, text }) => (
+              <pre class="plan" tabIndex={0} role="group" aria-label={title}>
+                <b>{title}</b>
+                {`\n${text}`}
+              </pre>
+            ))
+          )
         }
       </Loaded>
     </Card>

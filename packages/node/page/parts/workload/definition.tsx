@@ -55,7 +55,8 @@ export function Volumes({ workload: { volumes, attachedVolumes = [] } }: Props) 
   const path = ids.length === 0 ? null : withQuery(apiPaths.workloads.volumes, { prefix });
   const read = useWorld<{ readonly volumes: readonly VolumeShown[] }>(path, ["volume"], lossAgeMs);
   const catalogPath = path && withQuery(apiPaths.volumeBackups.list, { prefix });
-  const catalogs = useWorld<{ readonly volumes: readonly CatalogShown[] }>(catalogPath, ["volume-backup", "volume-job"]).value?.volumes;
+  const catalogs = useWorld<{ readonly volumes: readonly CatalogShown[] }>(catalogPath, ["volume-backup", "volume-job"]).value
+    ?.volumes;
   if (path === null) return null;
   const details = new Map(read.value?.volumes.map((volume) => [volume.id, volume]));
   return (
@@ -69,7 +70,8 @@ export function Volumes({ workload: { volumes, attachedVolumes = [] } }: Props) 
           Size: ({ volume }) => volume && sizeText(volume.sizeBytes),
           Driver: ({ volume }) => volume?.driver,
           Node: ({ volume }) => volume?.node && <NodeLink name={volume.node} />,
-          "Could lose": ({ id, volume }) => volume && catalogs && <CouldLose volume={volume} catalog={catalogs.find((one) => one.volume === id)} />,
+          "Could lose": ({ id, volume }) =>
+            volume && catalogs && <CouldLose volume={volume} catalog={catalogs.find((one) => one.volume === id)} />,
         }}
       />
     </Card>

@@ -93,6 +93,7 @@ export class Tab {
   async picture(name: string, height: number): Promise<void> {
     if (process.env["AETHER_WRITE_DOCS"] === undefined) return;
     const { width } = this.page.viewportSize()!;
+    await this.page.evaluate(`document.querySelector(".notice > button")?.click()`);
     await this.page.mouse.move(0, 0);
     await this.page.screenshot({
       path: join(images, `dashboard-${name}.png`),
