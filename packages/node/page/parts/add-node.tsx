@@ -44,8 +44,9 @@ export const AddNode = () => (
     question="Add a node"
     kind="primary"
     command={(answers) => {
-      const { name, pool, class: nodeClass, uses, ttl } = answers;
-      return aether`agent token create --name ${name} --pool ${pool} --class ${nodeClass} --label ${labelsOf(answers)} --uses ${uses !== "1" && uses} --ttl ${ttl !== "1h" && ttl}`;
+      const [{ name, pool, class: kind }, labels] = [answers, labelsOf(answers)];
+      const [uses, ttl] = [answers["uses"] !== "1" && answers["uses"], answers["ttl"] !== "1h" && answers["ttl"]];
+      return aether`agent token create --name ${name} --pool ${pool} --class ${kind} --label ${labels} --uses ${uses} --ttl ${ttl}`;
     }}
     path={apiPaths.agentTokens.create}
     run={makeToken}

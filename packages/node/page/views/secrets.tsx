@@ -197,6 +197,7 @@ function SetSecret({ name, known }: { readonly name?: string; readonly known: re
     >
       {(answers) => {
         const old = known.find((secret) => secret.name === nameOf(answers));
+        const users = cut(old?.usedBy.join(", ") ?? "", 300);
         return (
           <>
             {name === undefined && (
@@ -236,7 +237,7 @@ function SetSecret({ name, known }: { readonly name?: string; readonly known: re
             {old !== undefined && (
               <Callout
                 tone="warn"
-                text={`This replaces its value for good.${old.usedBy.length === 0 ? "" : ` What uses it may restart: ${cut(old.usedBy.join(", "), 300)}.`}`}
+                text={["This replaces its value for good.", users !== "" && ` What uses it may restart: ${users}.`]}
               />
             )}
           </>

@@ -40,7 +40,7 @@ export const view: View = {
 };
 
 const VolumeStatus = ({ of }: { readonly of: VolumeShown | undefined }) => {
-  const [text, tone] = of === undefined ? (["removed", "idle"] as const) : volumeState(of);
+  const [text, tone] = of === undefined ? (["absent", "idle"] as const) : volumeState(of);
   return <Status of={text} tone={tone} children={text} />;
 };
 

@@ -15,10 +15,19 @@ volumes = [{ name = "data", path = "data", size = "10MiB" }]
 files = [{ path = "key", content = "\${secrets:notes/key}" }]
 backup = { repository = "${folder}/repository", password = "\${secrets:notes/key}" }`,
   // The agents of this cluster were not started by systemd, so they refuse to change their host.
-  "fleet.toml": `[host_deployments.workers]\nsystem = { driver = "image", artifact = "debian:13" }\nlabels = { rack = "r7" }\napproval = true\nwaves = [1]`,
+  "fleet.toml": `[host_deployments.workers]
+system = { driver = "image", artifact = "debian:13" }
+labels = { rack = "r7" }
+approval = true
+waves = [1]`,
   "system.img": "no system",
   // It has nothing to boot, so its firmware halts at once.
-  "pc.toml": `name = "pc"\nkind = "vm"\nimage = "./blank.raw"\ncpu = 0.1\nmemory = "64MiB"\nvolumes = [{ name = "root", path = "/", size = "8MiB" }]`,
+  "pc.toml": `name = "pc"
+kind = "vm"
+image = "./blank.raw"
+cpu = 0.1
+memory = "64MiB"
+volumes = [{ name = "root", path = "/", size = "8MiB" }]`,
   "blank.raw": "\0".repeat(2 ** 20),
 });
 
@@ -27,7 +36,8 @@ export async function writeDataScene({ folder }: PageShell): Promise<readonly st
   for (const [name, text] of Object.entries(filesOf(folder))) writeFileSync(join(folder, name), text);
   mkdirSync(join(folder, "repository"));
   return [
-    `aether cluster bootstrap one.toml && aether ingress open n1 --proxy builtin --http-port ${await freePort()} --https-port ${await freePort()}`,
+    "aether cluster bootstrap one.toml",
+    `aether ingress open n1 --proxy builtin --http-port ${await freePort()} --https-port ${await freePort()}`,
     `cp fixtures/applications/shop/* . && sed -i 's/instances = 2/instances = 1/' blueprint.toml`,
     `printf '[[services.routes]]\\nhost = "shop.localhost"\\ntls = "cluster"\\n' >>blueprint.toml && aether deploy blueprint.toml`,
     "aether tenant set bakery --cpu 4 && aether operator add ada",
