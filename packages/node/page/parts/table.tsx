@@ -30,7 +30,7 @@ export function Table<R>({ label, rows, columns, empty, keyOf, pageRows = 50 }: 
     .filter(({ cells }) => cells.some((cell) => cell != null && cell !== "" && cell !== false));
   return (
     <div ref={box} class="table" role="group" aria-label={label} tabIndex={0}>
-      <table>
+      <table class={filled.length > 3 ? "stacked" : undefined}>
         <thead>
           <tr>
             {filled.map(({ title }) => (
@@ -44,7 +44,7 @@ export function Table<R>({ label, rows, columns, empty, keyOf, pageRows = 50 }: 
           {keys.map((key, at) => (
             <tr key={slots.current.get(key)}>
               {filled.map(({ title, cells }, column) =>
-                column === 0 ? <th scope="row">{cells[at]}</th> : <td key={title}>{cells[at]}</td>,
+                column === 0 ? <th scope="row">{cells[at]}</th> : <td key={title} data-title={title}>{cells[at]}</td>,
               )}
             </tr>
           ))}

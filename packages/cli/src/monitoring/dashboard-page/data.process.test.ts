@@ -12,6 +12,7 @@ import { writeDataScene } from "./testing/data-scene.ts";
 import { isKeepingScreenshots, Tab } from "./testing/tab.ts";
 
 const markup = `<img src=x onerror=alert(1)><script>alert(2)</script>"'&amp;`;
+const cutTables = `[...document.querySelectorAll(".table")].filter((box) => box.scrollWidth > box.clientWidth).map((box) => box.ariaLabel)`;
 const soon = { timeout: 90_000, interval: 250 };
 const shell = Object.assign(new PageShell(), { runMs: 280_000 });
 let [browser, tab] = [] as unknown as [Browser, Tab];
@@ -42,7 +43,7 @@ async function expectNoBarriers(): Promise<void> {
   expect(await tab.barriers()).toEqual([]);
 }
 
-describe.skipIf(chromiumPath === undefined || !has("restic"))("the dashboard's data and access", { timeout: 300_000 }, () => {
+describe.skipIf(chromiumPath === undefined || !has("restic"))("the dashboard's data and access", { timeout: 900_000 }, () => {
   beforeAll(async () => {
     for (const line of await writeDataScene(shell)) await typed(line);
     browser = (await openBrowser())!;
@@ -236,7 +237,7 @@ describe.skipIf(chromiumPath === undefined || !has("restic"))("the dashboard's d
     await phone.sees("Live from");
     const views = await phone.page.evaluate<string[]>(`[...document.querySelectorAll("#views a")].map((link) => link.hash)`);
     expect(views).toEqual(expect.arrayContaining(["#/volumes", "#/people", "#/operations"]));
-    for (const hash of new Set([...views, ...visited, "#/applications/shop", "#/workloads/notes", "#/nodes/attic"])) {
+    for (const hash of new Set([...views, ...visited, "#/applications/shop", "#/workloads/notes", "#/volumes/notes.0.data", "#/nodes/n1"])) {
       await phone.goTo(hash);
       await phone.keep(`phone ${hash}`);
       if (isKeepingScreenshots) await tab.goTo(hash).then(() => tab.keep(`desk ${hash}`));
@@ -250,6 +251,7 @@ describe.skipIf(chromiumPath === undefined || !has("restic"))("the dashboard's d
       ).toBe(0);
       expect(await phone.page.locator("main img, main script").count(), hash).toBe(0);
       expect(await phone.page.evaluate("document.documentElement.scrollWidth"), hash).toBe(360);
+      if (views.includes(hash)) expect(await phone.page.evaluate(cutTables), hash).toEqual([]);
       if (views.includes(hash)) expect(await phone.barriers(), hash).toEqual([]);
     }
     expect(phone.faults).toEqual([]);

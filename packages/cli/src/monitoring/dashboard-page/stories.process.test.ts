@@ -266,8 +266,6 @@ describe.skipIf(chromiumPath === undefined)("the dashboard", { timeout: 240_000 
         view,
       ).toEqual([]);
       expect(await viewer.page.evaluate("document.documentElement.scrollWidth"), view).toBe(360);
-      if (view === "deployments")
-        for (const row of await viewer.page.getByRole("row").all()) expect((await row.boundingBox())?.height).toBeLessThan(70);
       if (lists.includes(view)) expect(await viewer.barriers(), view).toEqual([]);
     }
     await viewer.sees(/workload odd.*is removed/, viewer.page.getByRole("row"));
