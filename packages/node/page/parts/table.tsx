@@ -44,7 +44,13 @@ export function Table<R>({ label, rows, columns, empty, keyOf, pageRows = 50 }: 
           {keys.map((key, at) => (
             <tr key={slots.current.get(key)}>
               {filled.map(({ title, cells }, column) =>
-                column === 0 ? <th scope="row">{cells[at]}</th> : <td key={title} data-title={title}>{cells[at]}</td>,
+                column === 0 ? (
+                  <th scope="row">{cells[at]}</th>
+                ) : (
+                  <td key={title} data-title={title}>
+                    {cells[at]}
+                  </td>
+                ),
               )}
             </tr>
           ))}

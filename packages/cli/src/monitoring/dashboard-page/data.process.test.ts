@@ -237,7 +237,14 @@ describe.skipIf(chromiumPath === undefined || !has("restic"))("the dashboard's d
     await phone.sees("Live from");
     const views = await phone.page.evaluate<string[]>(`[...document.querySelectorAll("#views a")].map((link) => link.hash)`);
     expect(views).toEqual(expect.arrayContaining(["#/volumes", "#/people", "#/operations"]));
-    for (const hash of new Set([...views, ...visited, "#/applications/shop", "#/workloads/notes", "#/volumes/notes.0.data", "#/nodes/n1"])) {
+    for (const hash of new Set([
+      ...views,
+      ...visited,
+      "#/applications/shop",
+      "#/workloads/notes",
+      "#/volumes/notes.0.data",
+      "#/nodes/n1",
+    ])) {
       await phone.goTo(hash);
       await phone.keep(`phone ${hash}`);
       if (isKeepingScreenshots) await tab.goTo(hash).then(() => tab.keep(`desk ${hash}`));
