@@ -8,6 +8,7 @@ import type { View } from "../data/views.ts";
 import { Action, type Running } from "../parts/action.tsx";
 import { Empty, Heading, Loaded, Time } from "../parts/basics.tsx";
 import { Field, type Answers } from "../parts/form.tsx";
+import { rowTools } from "../parts/guards.tsx";
 import { matching, Search, Table } from "../parts/table.tsx";
 import { aether } from "../text/command.ts";
 import { sizeText } from "../text/words.ts";
@@ -43,9 +44,9 @@ function Artifacts() {
                 Size: ({ bytes }) => sizeText(bytes),
                 Digest: ({ digest }) => <code>{digest.slice(7, 19)}</code>,
                 Uploaded: ({ uploaded }) => <Time at={uploaded} />,
-                Kept: ({ id, temporary }) => (
-                  <span class="status">
-                    {temporary ? "while it is used" : "until it is removed"}
+                Kept: ({ temporary }) => (temporary ? "while it is used" : "until it is removed"),
+                Actions: ({ id }) =>
+                  rowTools(
                     <Action
                       label="Remove"
                       command={aether`artifact remove ${id}`}
@@ -56,9 +57,8 @@ function Artifacts() {
                       done={`${id} is removed.`}
                     >
                       <p>The members delete it. That is refused while a workload uses it.</p>
-                    </Action>
-                  </span>
-                ),
+                    </Action>,
+                  ),
               }}
             />
           )}

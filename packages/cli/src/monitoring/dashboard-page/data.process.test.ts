@@ -16,8 +16,6 @@ const cutTables = `[...document.querySelectorAll(".table")].filter((box) => box.
 const soon = { timeout: 90_000, interval: 250 };
 const shell = Object.assign(new PageShell(), { runMs: 280_000 });
 let [browser, tab] = [] as unknown as [Browser, Tab];
-/** The addresses of single things, for the last story. */
-const visited = new Set<string>();
 
 async function typed(line: string): Promise<string> {
   const { code, printed } = await shell.run(line);
@@ -39,7 +37,6 @@ async function confirm(label: string): Promise<void> {
 }
 
 async function expectNoBarriers(): Promise<void> {
-  visited.add(new URL(tab.page.url()).hash);
   expect(await tab.barriers()).toEqual([]);
 }
 
@@ -239,7 +236,7 @@ describe.skipIf(chromiumPath === undefined || !has("restic"))("the dashboard's d
     expect(views).toEqual(expect.arrayContaining(["#/volumes", "#/people", "#/operations"]));
     for (const hash of new Set([
       ...views,
-      ...visited,
+      "#/secrets/notes%2Fkey",
       "#/applications/shop",
       "#/workloads/notes",
       "#/volumes/notes.0.data",
