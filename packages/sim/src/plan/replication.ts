@@ -12,6 +12,8 @@ export interface ReplicationPlan {
   readonly copies: 2 | 3;
   /** Chance of a fault after each event about a copy. */
   readonly stageFaults: number;
+  /** Chance of a kill when a step of an upgrade begins. */
+  readonly stepKills: number;
   readonly linkCutsPerS: number;
   /** Chance of a new copy to differ from its source, and of a snapshot to fail. */
   readonly rottenCopies: number;
@@ -37,6 +39,7 @@ export function withReplication<P extends Base>(
     stageFaults: off("replicationStage", draw.between(0.03, 0.25)),
     linkCutsPerS: off("replicationLink", draw.between(0, 0.06)),
     rottenCopies: off("rottenCopy", draw.pick([0, 0.3])),
+    stepKills: off("replicationStage", draw.pick([0, 1])),
   };
   const rarer = agents && { ...slowed(agents, times), frameFaults: agents.frameFaults / 3 };
   return {

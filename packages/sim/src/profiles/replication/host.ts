@@ -107,6 +107,7 @@ export class StorageHost implements DrbdHost {
   #runJob({ index, volume, task }: JobOrder): unknown {
     const name = "name" in task ? (task.name ?? "") : "";
     if (task.kind !== "snapshot") this.snapshots.delete(`${volume}@${name}`);
+    else if (this.resources.get(volume)?.disk == null) return { index, outcome: { fault: "the volume's data is missing" } };
     else if (this.#isSpoilt()) return { index, outcome: { fault: "the volume group is full" } };
     else this.snapshots.add(`${volume}@${name}`);
     const snapshots = [...this.snapshots].flatMap((each) => (each.startsWith(`${volume}@`) ? each.slice(volume.length + 1) : []));
@@ -148,7 +149,8 @@ export class StorageHost implements DrbdHost {
         return wait(10).then(() => state);
       },
       perform: async (action) => {
-        await wait(action.do === "prepare" ? 1_000 : 30);
+        // A demotion unmounts first, which writes all that is cached.
+        await wait(action.do === "prepare" || action.do === "demote" ? 1_000 : 30);
         if (action.do === "demote" && this.machine.programs.running.some((task) => volumeIdsOf(task).includes(id)))
           throw new Error("Device is held open by someone");
         this.#p.beforeAction(this, resource, action);

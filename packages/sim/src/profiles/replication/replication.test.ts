@@ -10,6 +10,9 @@ const situations = [
   ...["completed", "cancelled", "rolled-back"].map((end) => `OperationEnded.${end}`),
   ...["resume", "pause-sync", "delete"].map((action) => `did.${action}`),
   ...["kill", "reboot", "cable", "leader", "quorum", "cancel"].map((fault) => `struck.${fault}`),
+  ...["snapshot", "add", "sync", "verify", "switch"].flatMap((step) =>
+    ["leader", "primary", "peer"].map((victim) => `killed.${victim}.${step}`),
+  ),
 ];
 
 it("runs with DRBD volumes break no rule, and meet the situations that the rules are about", { timeout: 600_000 }, async () => {

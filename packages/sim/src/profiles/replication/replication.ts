@@ -1,7 +1,10 @@
 /** The DRBD volumes of a run: puts hosts, links, people, faults and rules together, and leads through the checks at the end. */
 import { UndrainAgent } from "@aether/core/internal/cluster/agent/commands";
+import { agents } from "@aether/core/internal/cluster/agent/state";
 import { CancelOperation } from "@aether/core/internal/maintenance/operation/commands";
-import { holderOfThing, operations } from "@aether/core/internal/maintenance/operation/state";
+import { TargetStepBegun } from "@aether/core/internal/maintenance/operation/events";
+import { holderOfThing, operations, targets } from "@aether/core/internal/maintenance/operation/state";
+import type { UpgradeSpec } from "@aether/core/internal/sites/replication-upgrade/spec";
 import { RemoveVolumeCopy, ResyncVolumeCopy } from "@aether/core/internal/storage/drbd/commands";
 import type { DrbdEvent } from "@aether/core/internal/storage/drbd/events";
 import { volumeIdsOf } from "@aether/node/internal/agent/workloads/tasks/view";
@@ -20,6 +23,7 @@ import { discard, operate, Requests } from "./operator.ts";
 import { ReplicationRules } from "./rules.ts";
 
 const tickMs = 500;
+const victims = ["leader", "primary", "peer"] as const;
 const ofHosts = { kill, reboot, suspend, spoilDisk, cut: cut("in", "out") };
 const faultKinds = [...Object.keys(ofHosts), "kill", "reboot", "cable", "cable", "destroy", "leader", "quorum", "cancel"];
 
@@ -70,6 +74,7 @@ export class Replication {
         const detail = [event["state"], event["as"]].find((each) => typeof each === "string");
         scene.count(detail === undefined ? type : `${type}.${detail}`);
         if (type.startsWith("Drbd") && type !== "DrbdCopyReported") this.#strike(id);
+        if (type === TargetStepBegun.type) this.#killAt(id, String(event["step"]));
       }
       this.#settle();
       cluster.observe(() => this.#rules.committed(events.filter(({ type }) => type.startsWith("Drbd")) as DrbdEvent[]));
@@ -168,6 +173,26 @@ export class Replication {
         this.#requests.forced.add(id);
         own.append(0);
       }
+  }
+
+  /** Kills the leader, the primary's agent or a new copy's, while the target is at this step. */
+  #killAt(target: string, step: string): void {
+    const [scene, draw, { cluster }] = [this.#scene, this.#draw, this.#scene];
+    if (!draw.chance(this.#plan.stepKills)) return;
+    cluster.world.after(draw.around(draw.pick([1, 20])), null, "replication", () => {
+      // In turn, so that few seeds meet all pairs.
+      const victim = victims[(cluster.plan.seed + scene.count(`steps.${step}`)) % victims.length];
+      const row = scene.rows.get(targets, target)?.row;
+      if (!scene.hasFaults || row?.step !== step || row.state !== "active") return;
+      const spec = scene.rows.get(operations, row.operation)?.row.spec as UpgradeSpec;
+      const name = victim === "primary" ? row.node : spec.volumes.find(({ from }) => from === row.node)?.to[0];
+      const key = scene.rows.get(agents, name ?? "")?.row.key;
+      const [leader, host] = [cluster.leader()?.node, this.#hosts.find(({ machine }) => machine.simHost.key === key)];
+      if (victim === "leader" && leader?.process?.paused === false) leader.crash(`is killed at the step ${step}`);
+      else if (victim !== "leader" && host?.machine.simHost.process?.paused === false) kill(scene, host.machine.simHost, draw);
+      else return;
+      scene.count(`killed.${victim}.${step}`);
+    });
   }
 
   /** Some states last only milliseconds, which random faults would hardly meet. */
