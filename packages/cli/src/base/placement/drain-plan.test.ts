@@ -22,6 +22,7 @@ function clusterWith(more: object, migration?: object): Api {
 it.each<[string, string, object, object?]>([
   ["move", "moves to another node", { kind: "process" }],
   ["stop", "stops until n1 is back on duty", { kind: "process", ...local }],
+  ["move", "moves to another node", { kind: "process", volumes: [{ node: "n1", driver: "drbd", hasCurrentCopy: true }] }],
   ["finish", "runs to its end", { type: "job" }, { blocker: "it is a job" }],
   ["migrate", "migrates live; if that fails, the drain waits", {}, { holdsUpDrain: true }],
   ["migrate", "migrates live; if that fails, it stops until n1 is back on duty", local, {}],

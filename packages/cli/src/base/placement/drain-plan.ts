@@ -1,10 +1,9 @@
 /** What a drain would do to each instance, as far as the cluster knows before any auction. */
 import type { InstanceShown, WorkloadShown } from "@aether/core/internal/workloads/scheduler/shapes";
-import { isShared } from "@aether/core/internal/workloads/spec/storage";
 import type { Api } from "../context/api.ts";
 import { allItems } from "../context/list-items.ts";
 import { printable } from "../terminal/printable.ts";
-import { orNull, readCarried, readWorkload, workloadsRoute } from "./read.ts";
+import { orNull, readCarried, readWorkload, tiesTo, workloadsRoute } from "./read.ts";
 
 export interface DrainStep {
   readonly instance: string;
@@ -42,7 +41,7 @@ function planStep({ node, migration }: InstanceShown, workload: WorkloadShown): 
   const { type, kind, spec, volumes } = workload;
   if (type === "job") return { action: "finish", text: "runs to its end" };
   if (type === "daemon") return { action: "stop", text: "stops last, since it is a daemon" };
-  const stays = spec.template.stay === true || volumes.some((each) => each.node === node && !isShared(each.driver));
+  const stays = spec.template.stay === true || volumes.some((each) => tiesTo(node, each));
   const stop = stays ? `stops until ${node} is back on duty` : "stops, and boots on another node";
   if (kind !== "vm") return stays ? { action: "stop", text: stop } : { action: "move", text: "moves to another node" };
   const loss = migration?.rootDisk === "lost" ? "; its root disk is lost" : "";

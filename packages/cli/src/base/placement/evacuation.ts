@@ -1,9 +1,8 @@
 /** What happens to the instances of a node that drains. */
-import { isShared } from "@aether/core/internal/workloads/spec/storage";
 import type { InstanceShown, WorkloadShown } from "@aether/core/internal/workloads/scheduler/shapes";
 import type { Api } from "../context/api.ts";
 import { counted } from "../terminal/counted.ts";
-import { orNull, readCarried, readWorkload } from "./read.ts";
+import { orNull, readCarried, readWorkload, tiesTo } from "./read.ts";
 import { reasonsText, statusText } from "./text.ts";
 
 /** One poll reads the details of at most so many workloads. */
@@ -46,8 +45,7 @@ export class Evacuation {
     const goneFirst = [...this.#open.keys()].toSorted((a, b) => Number(here.has(a.placement)) - Number(here.has(b.placement)));
     for (const [name, instances] of [...Map.groupBy(goneFirst, ({ workload }) => workload)].slice(0, detailedMax)) {
       const workload = await orNull(readWorkload(this.#api, name));
-      for (const { id, node, driver } of workload?.volumes ?? [])
-        this.volumes[node === this.#node && !isShared(driver) ? "add" : "delete"](id);
+      for (const volume of workload?.volumes ?? []) this.volumes[tiesTo(this.#node, volume) ? "add" : "delete"](volume.id);
       for (const instance of instances) {
         const move = workload === null ? resting("cannot be read") : describeMove(instance, workload);
         if (move.text !== this.#open.get(instance)?.text) this.#tell(`${instance.name} ${move.text}`);
@@ -88,7 +86,7 @@ function describeMove({ name, placement, node }: InstanceShown, workload: Worklo
   if (old === undefined)
     return workload.instances.length < workload.desired && workload.type !== "job" ? going("is stopping") : resting("stopped");
   if (workload.type === "job") return going("runs to its end");
-  if (workload.ready === workload.desired && workload.volumes?.some((each) => each.node === node && !isShared(each.driver)))
+  if (workload.ready === workload.desired && workload.volumes?.some((each) => tiesTo(node, each)))
     return resting("has to stop, since its data is here; clients on this node leave first");
   const [down, { maxUnavailable }] = [workload.desired - workload.ready, workload.spec];
   return resting(

@@ -114,7 +114,8 @@ export const nodeCommands: readonly CommandSpec[] = [
     summary: "Take a node off duty, if a quorum stays on duty without it",
     about:
       "Its services move to other nodes, its jobs finish, and its daemons stop last.\n" +
-      "Virtual machines migrate live if they can. Other instances with a volume on the node stop, and wait for it.",
+      "Virtual machines migrate live if they can. Other instances with a volume on the node stop, and wait for it,\n" +
+      "unless DRBD has a current copy elsewhere. The drain waits for a copy that is catching up.",
     examples: [
       { line: "aether node drain n2", about: "and wait until it is drained" },
       { line: "aether node drain n2 --dry-run", about: "what would move, and what would stop" },

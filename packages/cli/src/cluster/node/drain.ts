@@ -83,13 +83,15 @@ export async function drain(api: Api, name: string, options: DrainOptions): Prom
     if (node === null) throw new Failure(exit.notFound, `${name} is gone`, `aether cluster history node/${name}`);
     if (node.duty === "draining") refuseSilentAgent(node);
     if (node.duty === "decommissioned" || node.duty === "draining") {
-      const why = node.agent?.contact === "suspected" ? ", and its agent is silent" : "";
+      const copies = node.agent?.drainWaits === undefined ? "" : `, and ${printable(node.agent.drainWaits)}`;
+      const why = node.agent?.contact === "suspected" ? ", and its agent is silent" : copies;
       const left = await options.evacuation?.look();
       if (left !== undefined) {
         const advanced = left.advanced || ((left.busy || node.agent?.deadline !== undefined) && options.patient === true);
         return { waiting: `${name} is draining${why}: ${left.text}`, advanced };
       }
-      return node.duty === "draining" ? { waiting: `${name} is draining${why}` } : { ready: node.duty };
+      const advanced = node.agent?.deadline !== undefined && copies !== "" && options.patient === true;
+      return node.duty === "draining" ? { waiting: `${name} is draining${why}`, advanced } : { ready: node.duty };
     }
     throw new Failure(
       exit.rejected,

@@ -97,6 +97,7 @@ const describeNode = (node: NodeAnswer): Record<string, string> => ({
   contact: contactText(node),
   reason: node.reason === "" ? "-" : node.reason,
   deadline: node.agent?.deadline === undefined ? "" : momentText(node.agent.deadline),
+  "drain waits": node.agent?.drainWaits ?? "",
   ...(node.agent && agentFacts(node.agent, node.duty)),
   version: `${node.version}, of index ${node.index}`,
 });

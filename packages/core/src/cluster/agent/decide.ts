@@ -10,7 +10,7 @@ import { volumeRefusal, volumesOn } from "../member/removal-risks.ts";
 import { members } from "../member/state.ts";
 import { contactEvent, dutyWord } from "../member/transitions.ts";
 import * as commands from "./commands.ts";
-import { completionEvents, hasPlacements, isEvacuated } from "./drain.ts";
+import { completionEvents, isEvacuated, needsEvacuation } from "./drain.ts";
 import * as events from "./events.ts";
 import { agents, dueOf, isMonitored, agentLifecycle, takesLease, type AgentRow } from "./state.ts";
 import { allows, isDrained } from "./transitions.ts";
@@ -67,7 +67,7 @@ export const agentRules = [
     if ("rejected" in ofMember || !hasAgent || (hasMember && agentLifecycle(row) !== "active")) return ofMember;
     const ofAgent = drain(world, id, row, reason);
     if ("rejected" in ofAgent) return ofAgent;
-    const evacuates = isDrained(row.duty) ? row.evacuating : hasPlacements(world, id);
+    const evacuates = isDrained(row.duty) ? row.evacuating : needsEvacuation(world, id);
     const limited = evacuates ? [events.AgentDrainLimited.of(id, { deadline: at + deadlineMs })] : [];
     return { events: [...ofMember.events, ...ofAgent.events, ...limited] };
   }),
@@ -122,7 +122,7 @@ export const agentRules = [
 function drain(world: World, id: string, row: AgentRow, reason: string): Decision {
   if (isDrained(row.duty)) return nothing;
   if (row.revoked || !allows(row.duty, "AgentDrainStarted")) return illegal(id, row, "only a node on duty can be drained");
-  return { events: [events.AgentDrainStarted.of(id, { reason, evacuates: hasPlacements(world, id) })] };
+  return { events: [events.AgentDrainStarted.of(id, { reason, evacuates: needsEvacuation(world, id) })] };
 }
 
 /** Wraps a rule that needs the row of an agent that has not left. An agent speaks only for itself, and only until it is revoked. */

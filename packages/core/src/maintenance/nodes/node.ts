@@ -22,6 +22,8 @@ const AgentAnswer = named(
     ...Profile.fields,
     /** The deadline of its drain. What still runs then is stopped. */
     deadline: Schema.optionalKey(Count),
+    /** What its drain waits for besides its instances. Lists leave it out. */
+    drainWaits: Schema.optionalKey(Schema.String),
     revoked: Schema.Boolean,
     /** The cluster's provider has made its host. */
     managed: Schema.Boolean,

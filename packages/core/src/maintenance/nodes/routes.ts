@@ -8,6 +8,7 @@ import { consistency, Count, listQuery, named, nextPage, paging, Written } from 
 import { readers, route, routeGroup } from "../../kernel/route.ts";
 import { DrainNode, ShutDownNode, UndrainNode } from "../../cluster/member/commands.ts";
 import type { World } from "../../kernel/world.ts";
+import { whyDrainWaits } from "../../storage/drbd/drain.ts";
 import { members } from "../../cluster/member/state.ts";
 import { contacts } from "../../cluster/member/transitions.ts";
 import { poolOf } from "../../workloads/pool/state.ts";
@@ -63,7 +64,7 @@ export const rosterRoutes = routeGroup("nodes", "Members and agents, by name.", 
     query: consistency,
     success: NodeAnswer,
     read: (world, { params: { name } }) =>
-      inItsPool(world, showNode(world, name)) ??
+      withDrainWait(world, inItsPool(world, showNode(world, name))) ??
       reject("not_found", `there is no node ${name}`, "GET /v1/nodes shows what there is (aether node list)"),
   }),
   drain: route({
@@ -115,6 +116,12 @@ const inItsPool = (world: World, node: NodeAnswer | undefined): NodeAnswer | und
   node?.agent === undefined ? node : { ...node, agent: { ...node.agent, pool: poolOf(world, node.agent) } };
 
 /** A node with both roles gets the member's command, because its agent follows that member's duty (agent/controller.ts). */
+function withDrainWait(world: World, node: NodeAnswer | undefined): NodeAnswer | undefined {
+  if (node?.agent === undefined || world.get(agents, node.name)?.row.evacuating !== true) return node;
+  const drainWaits = whyDrainWaits(world, node.name);
+  return drainWaits === null ? node : { ...node, agent: { ...node.agent, drainWaits } };
+}
+
 const isOnlyAgent = (world: World, name: string): boolean => showNode(world, name)?.member === 0;
 
 /** Refuses to shut down a drained member whose agent still drains. The member's own rule would allow it, since it does not see the agent. */

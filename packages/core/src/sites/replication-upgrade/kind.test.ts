@@ -1,12 +1,15 @@
 import { expect, it } from "vitest";
 import { MigrationBench, nodeNames } from "../../maintenance/migration/testing/migration-bench.ts";
 import { newTarget } from "../../maintenance/operation/state.ts";
+import { request } from "../../storage/backup/review.ts";
+import { memberOf } from "../../testing/rules-bench.ts";
 import { VolumeBound, VolumeUsed } from "../../storage/volume/events.ts";
 import { GiB } from "../../workloads/spec/testing/specs.ts";
 import { replicationUpgrade } from "./kind.ts";
 import { planUpgrade } from "./plan.ts";
 
-it("adds no copy beyond a quota that has filled since the plan", () => {
+/** An upgrade of till.0.data on a2 is planned. */
+function planned() {
   const bench = new MigrationBench();
   const bind = (id: string): void =>
     bench.apply([VolumeBound.of(id, { node: "a2", driver: "drbd", sizeBytes: GiB, tenant: "shop" }), VolumeUsed.of(id, {})]);
@@ -22,6 +25,23 @@ it("adds no copy beyond a quota that has filled since the plan", () => {
   if ("rejected" in plan) throw new Error(plan.message);
   const context = { world: bench.world, now: bench.now, spec: plan.spec, target: newTarget("0000abcd", "a2", 0), isLate: false };
   const add = () => replicationUpgrade.steps.find(({ name }) => name === "add")?.begin?.(context);
+  return { bench, bind, add, context };
+}
+
+it("adds no copy to a host that has joined under the primary's name since the snapshot", () => {
+  const { bench, context } = planned();
+  bench.apply([request(bench.world, "till.0.data.0000abcd", { kind: "snapshot", name: "upgrade-0000abcd" })]);
+  bench.contact("a2", "lost");
+  bench.try({ type: "ShutDownAgent", id: "a2", force: true, reason: "burnt" });
+  const key = "5f".repeat(32);
+  bench.try({ type: "CreateAgentToken", id: key.slice(0, 12), hash: key, name: "a2" });
+  bench.try({ type: "JoinAgent", id: "a2", hash: key, key, address: "192.0.2.7" }, memberOf("n1"));
+  const verdict = replicationUpgrade.steps.find(({ name }) => name === "add")?.observe(context);
+  expect(verdict).toMatchObject({ is: "failed", why: "a2 is another host now" });
+});
+
+it("adds no copy beyond a quota that has filled since the plan", () => {
+  const { bind, add } = planned();
   expect(add()?.is).toBe("beginning");
   bind("stock.0.data");
   expect(add()).toEqual({ is: "waiting", why: "till.0.data: tenant shop would hold 3 GiB of 2 GiB" });

@@ -49,6 +49,10 @@ function findTurn(context: Context): Turn | string {
   if (planned === undefined) return "its volumes have their copies already";
   if (volume?.row.wanted !== "kept" || volume.row.driver !== "drbd") return `${planned.id} was deleted`;
   if (volume.row.node !== planned.from) return `${planned.id} has moved to ${volume.row.node}`;
+  // The snapshot proves that the host has the data. One that has joined since must not be recorded as having a current copy.
+  const snapshotAt = world.get(volumeJobs, jobId(planned.id, target.operation))?.row.requested.index ?? Infinity;
+  if (volume.row.drbd === undefined && (findCandidate(world, planned.from)?.incarnation ?? 0) > snapshotAt)
+    return `${planned.from} is another host now`;
   const isPlanned =
     copiesOf(volume.row) + planned.to.length === context.spec.copies && volume.row.sizeBytes === planned.sizeBytes;
   return isPlanned ? { ...context, planned, volume } : `${planned.id} has changed since the plan`;
@@ -126,7 +130,9 @@ function addCopies({ world, spec: { limits, copies }, planned, volume }: Turn): 
   if (hostOf(row.node).address === "") return `${row.node} has no DRBD`;
   const port = row.drbd?.port ?? findFreePort(world);
   if (port === undefined) return `the cluster has ${ports.count} volumes with several copies`;
-  const slots = [1, 2, 0].filter((slot) => (row.drbd?.copies ?? [{ slot: 0 }]).every((copy) => copy.slot !== slot));
+  const slots = [1, 2, 0].filter((slot) =>
+    (row.drbd?.copies ?? [{ slot: row.drbdSlot ?? 0 }]).every((copy) => copy.slot !== slot),
+  );
   return [
     ...(row.drbd === undefined ? [events.DrbdConfigured.of(id, { ...hostOf(row.node), port, limits })] : []),
     ...planned.to.map((node, at) => events.DrbdCopyAdded.of(id, { node, ...hostOf(node), slot: slots[at] ?? 0, limits })),

@@ -64,9 +64,10 @@ export function whyDegraded(world: World, { row }: { readonly row: VolumeRow }):
 export function evolveDrbd(row: VolumeRow, event: DrbdEvent, { index, at }: EventContext): VolumeRow {
   if (event.type === "DrbdConfigured") {
     const { incarnation, address, port, limits } = event;
-    const own = { node: row.node, incarnation, address, slot: 0, state: "current", since: index, report: null } as const;
+    const slot = row.drbdSlot ?? 0;
+    const own = { node: row.node, incarnation, address, slot, state: "current", since: index, report: null } as const;
     return {
-      ...row,
+      ...withoutSlot(row),
       index,
       drbd: { port, type: null, copies: [own], limits, handover: null, secondPrimary: null, isForced: false },
     };
@@ -75,12 +76,20 @@ export function evolveDrbd(row: VolumeRow, event: DrbdEvent, { index, at }: Even
   if (event.type === "DrbdCopyRemoved" && copyOn(row, event.node) === undefined) return { ...rest, ...(drbd && { drbd }) };
   if (drbd === undefined) throw new Error(`${event.type} of volume ${event.id}, which has one copy`);
   const next = evolveSet(drbd, event, row.node, index);
-  const changed = { ...rest, ...(next.copies.length > 1 && { drbd: next }) };
+  const changed = next.copies.length > 1 ? { ...rest, drbd: next } : withOneCopy({ ...rest, drbd: next });
   if (event.type === "DrbdCopyReported" || row.wanted === "deleted") return changed;
   if (event.type !== "DrbdPromoted") return { ...changed, index };
   const promoted = { epoch: { generation: event.generation, index }, from: row.node, at, lossMs: event.isForced ? null : 0 };
   return { ...changed, index, node: event.node, promoted };
 }
+
+/** Only the primary's copy stays. */
+export function withOneCopy(row: VolumeRow): VolumeRow {
+  const [{ drbd: _drbd, ...rest }, drbdSlot] = [row, copyOn(row, row.node)?.slot ?? 0];
+  return drbdSlot === 0 ? rest : { ...rest, drbdSlot };
+}
+
+export const withoutSlot = ({ drbdSlot: _drbdSlot, ...row }: VolumeRow): VolumeRow => row;
 
 function withLostCopies({ lostCopies: before = [], ...row }: VolumeRow, event: DrbdEvent): VolumeRow {
   let lostCopies = event.type === "DrbdCopyAdopted" ? before.slice(1) : before;

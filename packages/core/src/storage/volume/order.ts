@@ -18,6 +18,8 @@ export interface VolumeOrder extends Storage {
   readonly holders?: Holders;
   /** Its synchronous copies. Level 6. */
   readonly drbd?: DrbdOrder;
+  /** The slot of its only DRBD copy, unless that is 0. Level 6. */
+  readonly drbdSlot?: number;
 }
 
 export interface Holders {
@@ -47,6 +49,10 @@ export const volumeId = (workload: string, slot: string, name: string): string =
 export const isHeldBy = ({ holders, drbd }: VolumeOrder, node: string): boolean =>
   drbd?.copies.some((copy) => copy.node === node) ??
   (holders === undefined || holders.primary === node || holders.replica === node);
+
+/** Whether the node copies it at intervals, or has leftovers of it. A DRBD copy is live on a secondary too, and must never be set aside. */
+export const needsReplicator = (order: VolumeOrder, node: string): boolean =>
+  order.holders !== undefined && !(order.driver === "drbd" && isHeldBy(order, node));
 
 /** Whether its size counts against this node's disk. */
 export const takesRoomOn = (order: VolumeOrder, node: string): boolean => isOnNodeDisk(order) && isHeldBy(order, node);

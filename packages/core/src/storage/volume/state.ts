@@ -20,7 +20,7 @@ import {
   type VolumeUse,
 } from "../../workloads/spec/storage.ts";
 import type { DrbdEvent } from "../drbd/events.ts";
-import { evolveDrbd, peersOf, withOnly, type DrbdSet } from "../drbd/state.ts";
+import { evolveDrbd, peersOf, withOneCopy, withOnly, withoutSlot, type DrbdSet } from "../drbd/state.ts";
 
 export interface VolumeRow extends Binding, Pick<VolumeOrder, "wanted" | "index" | "location" | "options" | "reopened"> {
   /** The workload that writes to it. Default: the first part of the volume's id. */
@@ -51,6 +51,8 @@ export interface VolumeRow extends Binding, Pick<VolumeOrder, "wanted" | "index"
   } | null;
   /** Its synchronous copies, if it has more than one. */
   readonly drbd?: DrbdSet;
+  /** The slot of its only DRBD copy, unless that is 0. DRBD 9 cannot change it while the volume is in use. */
+  readonly drbdSlot?: number;
   /** The nodes that have left with a synchronous copy, until another is adopted or a person does without. */
   readonly lostCopies?: readonly string[];
   /** Why the last copy failed, or why there is no replica. */
@@ -176,10 +178,10 @@ export function evolveVolume(row: VolumeRow | undefined, event: VolumeEvent, con
     case "VolumeMoved":
       return { ...row, node: event.node };
     case "VolumeMigrated":
-      return { ...row, node: event.node, index, used: true, replica: copiedFrom(row.replica, event.incarnation) };
+      return { ...withoutSlot(row), node: event.node, index, used: true, replica: copiedFrom(row.replica, event.incarnation) };
     case "VolumeRebound": {
       const formerly = [...(row.formerly ?? []), storageOf(row)].filter((each) => !isSamePlace(each, event.storage));
-      return { ...withStorage(row, event.storage), formerly: formerly.slice(-formerlyMax) };
+      return { ...withStorage(withoutSlot(row), event.storage), formerly: formerly.slice(-formerlyMax) };
     }
     case "VolumeReopened":
       return { ...row, reopened: [...(row.reopened ?? []), event.migration].slice(-reopenedMax) };
@@ -307,8 +309,6 @@ function reclaimed(row: VolumeRow, { node, epoch }: { node: string; epoch: Epoch
   const leftovers = from === undefined ? row.leftovers : leftoversWith(row, from, null);
   return { ...withOneCopy(row), ...unreplicated, index, node, leftovers, promoted };
 }
-
-const withOneCopy = ({ drbd: _drbd, ...row }: VolumeRow): VolumeRow => row;
 
 function leftoversWith({ leftovers }: VolumeRow, node: string, folders: readonly string[] | null): VolumeRow["leftovers"] {
   const others = leftovers.filter((each) => each.node !== node);

@@ -24,6 +24,7 @@ export const volumeView: NounView<VolumeRow, VolumeOrder> = {
       used,
       ...(row.reopened !== undefined && { reopened: row.reopened }),
       ...(row.created !== undefined && row.tenant !== null && { tenant: row.tenant }),
+      ...(row.drbdSlot !== undefined && { drbdSlot: row.drbdSlot }),
       ...(drbd && {
         drbd: { ...drbd, copies: drbd.copies.map(({ report: _report, incarnation: _incarnation, ...copy }) => copy) },
       }),

@@ -30,6 +30,7 @@ import { workloads } from "../workload/state.ts";
 import { findCandidate, ineligibilityForNew, placementPresence } from "./eligibility.ts";
 import type { Workload } from "./instances.ts";
 import { readersOf, withoutFormerDrivers } from "./volume-claims.ts";
+import { findCopyBehind } from "./volume-failover.ts";
 import { copyOn, isCurrent, peersOf } from "../../storage/drbd/state.ts";
 
 export const migrationKind = "vm-migration";
@@ -196,6 +197,8 @@ export function planDeparture(
   now: number,
 ): "migrate" | "cold" | "explain" | number {
   const [{ id, row }, { template, onDrain }] = [placement, workload.row.spec];
+  // Stopped now, it would be down until the other copy has caught up.
+  if (volumesOfPlacement(world, row).some((volume) => findCopyBehind(world, volume, row.node))) return now + retryMs;
   if (template.vm === undefined) return "cold";
   if (migrationOf(world, id) !== undefined) return now + turnPollMs;
   if (onDrain === "stop") return "cold";

@@ -13,6 +13,7 @@ import { overdueSince, templateAt, wantsInstances, workloads } from "../workload
 import { isRemoved } from "../workload/transitions.ts";
 import { placementPresence } from "./eligibility.ts";
 import { isReady, type Workload } from "./instances.ts";
+import { isCurrent, peersOf } from "../../storage/drbd/state.ts";
 import { hasScratchRoot, holdsUpDrain, migrationOf, whyImmovable } from "./migratable.ts";
 import { findApplication } from "./owned.ts";
 import { planWorkload, type Plan } from "./plan.ts";
@@ -44,12 +45,13 @@ export function showWorkload(world: World, workload: Workload, now: number): Wor
       ...showMigration(world, workload, each),
     })),
     earlier: earlier.toSorted((a, b) => b.row.since - a.row.since).map((each) => showInstance(world, each)),
-    volumes: world.by(volumes, "workload", workload.id).map(({ id, row: { node, driver, sizeBytes, wanted } }) => ({
+    volumes: world.by(volumes, "workload", workload.id).map(({ id, row }) => ({
       id,
-      node,
-      driver,
-      sizeBytes,
-      deleting: wanted === "deleted",
+      node: row.node,
+      driver: row.driver,
+      sizeBytes: row.sizeBytes,
+      deleting: row.wanted === "deleted",
+      ...(peersOf(row).some((copy) => isCurrent(world, copy)) && { hasCurrentCopy: true }),
     })),
     ...(secrets.length > 0 && { secrets }),
     ...(attachedVolumes.length > 0 && { attachedVolumes }),

@@ -13,7 +13,7 @@ import { volumes, type Volume } from "../../storage/volume/state.ts";
 import { isStandalone, slotOf } from "../spec/storage.ts";
 import { findCandidate } from "./eligibility.ts";
 import { choiceCommand, findRival, rivalText } from "./volume-rival.ts";
-import { isCurrent, peersOf } from "../../storage/drbd/state.ts";
+import { isCurrent, isLastCurrent, peersOf } from "../../storage/drbd/state.ts";
 
 /** The workload that the volume belongs to: see `writerOf`. */
 export const workloadOfVolume = (world: World, id: string): string =>
@@ -43,6 +43,15 @@ export function isResponding(world: World, node: string, incarnation?: number): 
   const host = findCandidate(world, node)?.incarnation;
   if (host === undefined || host !== (incarnation ?? host)) return false;
   return world.get(agents, node)?.row.contact === "reachable" && !isProven(world, node, host);
+}
+
+/** A node that answers, and whose synchronous copy has yet to catch up with the only current one, which is on `node`. */
+export function findCopyBehind(world: World, { row }: Volume, node: string): string | undefined {
+  if (row.wanted !== "kept" || !isLastCurrent(row, node)) return undefined;
+  return row.drbd?.copies.find(
+    ({ node: other, incarnation, state, trial }) =>
+      ["preparing", "outdated", "returning"].includes(state) && trial === undefined && isResponding(world, other, incarnation),
+  )?.node;
 }
 
 /**

@@ -6,6 +6,7 @@
 import { nodeRoles } from "@aether/core/internal/bundles/node-role/state";
 import { CompleteEvacuation } from "@aether/core/internal/cluster/agent/commands";
 import { isEvacuated } from "@aether/core/internal/cluster/agent/drain";
+import { whyDrainWaits } from "@aether/core/internal/storage/drbd/drain";
 import { agents } from "@aether/core/internal/cluster/agent/state";
 import type { Outcome } from "@aether/core/internal/workloads/auction/commands";
 import { auctions } from "@aether/core/internal/workloads/auction/state";
@@ -191,7 +192,9 @@ class Scheduler implements Reconciler {
         hasOnlyDaemons(this.#world, node) && this.#world.by(placements, "node", node).some(({ row }) => isActive(row));
       if (isLast) this.#markOn(node);
     }
-    return draining.filter((node) => isEvacuated(this.#world, node)).map((node) => CompleteEvacuation.of(node, {}));
+    return draining
+      .filter((node) => isEvacuated(this.#world, node) && whyDrainWaits(this.#world, node) === null)
+      .map((node) => CompleteEvacuation.of(node, {}));
   }
 
   #plan(now: number): void {
