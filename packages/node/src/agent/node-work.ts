@@ -8,7 +8,7 @@ import { bidVersion, type Announcement, type BidAnswer } from "@aether/core/inte
 import { buildBidAnswer } from "@aether/core/internal/workloads/bid/score";
 import type { HostPort } from "@aether/core/internal/kernel/address";
 import type { CpuAnswer } from "@aether/core/internal/delivery/scaling/cpu-topic";
-import type { CopyOrder, VolumeOrder } from "@aether/core/internal/storage/volume/order";
+import { needsReplicator, type CopyOrder, type VolumeOrder } from "@aether/core/internal/storage/volume/order";
 import { digestsFor } from "@aether/core/internal/workloads/spec/artifacts";
 import type { WebSocket } from "ws";
 import type { ArtifactCache } from "./workloads/artifacts/cache.ts";
@@ -377,7 +377,7 @@ export class NodeWork implements Work {
     this.#promotions = view.epoch.generation > 1 ? notedPromotions(this.#o.folder.path, volumesOf(view)) : [];
     this.#volumes = settled && !this.#isClosed ? volumesOf(view) : new Map();
     this.#replicator?.obey(this.#volumes);
-    if ([...this.#volumes.values()].every(({ holders, driver }) => holders === undefined || driver === "drbd")) return;
+    if (![...this.#volumes.values()].some((order) => needsReplicator(order, this.#o.node))) return;
     const load = async (): Promise<void> => {
       const { Replicator } = await import("./storage/replication/replicator.ts");
       if (this.#isClosed) return;

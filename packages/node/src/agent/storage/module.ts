@@ -17,7 +17,7 @@ export const storageModule: AgentModule = ({ options, work, signal }, inner) => 
     signal.throwIfAborted();
     const driver = new Driver(options, options.folder.path, host);
     opened = { driver, drbd: { address: host.address, version: host.version } };
-    if (orders !== undefined) driver.followers.obey(orders);
+    if (orders !== undefined) driver.obey(orders);
     options.onChange();
     return driver;
   };
@@ -34,7 +34,7 @@ export const storageModule: AgentModule = ({ options, work, signal }, inner) => 
   return {
     work: {
       obey(next) {
-        opened?.driver.followers.obey(next);
+        opened?.driver.obey(next);
         orders = next;
         inner.obey(next);
       },

@@ -1,16 +1,21 @@
 /** The disk driver `drbd` (docs/internals/storage/drbd.md). Snapshots are those of the logical volume below DRBD, on one node. */
 import { setTimeout as sleep } from "node:timers/promises";
 import { resourcePrefix } from "@aether/core/internal/storage/drbd/order";
+import { volumeMigrationsInView } from "@aether/core/internal/storage/migration/view-key";
 import { splitBrainIn, type DrbdEvent } from "../../../host/drbd.ts";
+import type { Orders } from "../../ports.ts";
 import type { Disk, DiskDriver } from "../../workloads/runtime/runtime.ts";
+import { reasonOf } from "../../workloads/tasks/record.ts";
+import { volumesOf } from "../../workloads/tasks/view.ts";
 import { LvmDriver } from "../drivers/lvm.ts";
 import type { FollowerPorts } from "./follower.ts";
 import { Followers } from "./followers.ts";
 import { dataOf, KernelDevice } from "./kernel-device.ts";
-import { watchEvents, type DrbdHost } from "./kernel.ts";
+import { readEvents, watchEvents, type DrbdHost } from "./kernel.ts";
 
 /** A start that waits keeps one of the node's few places for preparations. It is tried again. */
 const promotionMs = { max: 60_000, poll: 250 };
+const releaseRetryMs = 30_000;
 
 export class DrbdDriver implements DiskDriver {
   readonly followers: Followers;
@@ -19,9 +24,13 @@ export class DrbdDriver implements DiskDriver {
   readonly #devices = new Map<string, KernelDevice>();
   readonly #deviceOf: (id: string) => KernelDevice;
   readonly #stopWatching: () => void;
+  readonly #log: FollowerPorts["log"];
+  /** The volumes that may have a resource here. Undefined while the view cannot tell. */
+  #known: ReadonlySet<string> | undefined;
+  #retry: NodeJS.Timeout | undefined;
 
   constructor(ports: FollowerPorts, dataDir: string, host: DrbdHost) {
-    this.#node = ports.node;
+    [this.#node, this.#log] = [ports.node, ports.log];
     this.#deviceOf = (id) => {
       const device =
         this.#devices.get(id) ?? new KernelDevice({ host, dataDir, lvm: this.#lvm, orderOf: this.followers.orderOf }, id);
@@ -32,7 +41,19 @@ export class DrbdDriver implements DiskDriver {
     this.#stopWatching = watchEvents((event) => this.#onEvent(event, parseInt(host.version)));
   }
 
+  obey(orders: Pick<Orders, "view" | "settled">): void {
+    this.followers.obey(orders);
+    const { view, settled } = orders;
+    const onDrbd = [...volumesOf(view)].flatMap(([id, { driver }]) => (driver === "drbd" ? id : []));
+    // Both ends of a volume's migration have a resource while the volume is elsewhere.
+    const moving = [...volumeMigrationsInView.entries(view)].flatMap(([, { volumes }]) => volumes.map(({ id }) => id));
+    const [before, known] = [this.#known, settled && view.refused.length === 0 ? new Set([...onDrbd, ...moving]) : undefined];
+    this.#known = known;
+    if (known !== undefined && (before === undefined || [...before].some((id) => !known.has(id)))) void this.#releaseStrays();
+  }
+
   close(): void {
+    this.#known = undefined;
     this.#stopWatching();
     this.followers.close();
   }
@@ -51,28 +72,63 @@ export class DrbdDriver implements DiskDriver {
   attachReader = async (id: string): Promise<Disk> => (await this.#promoted(id)).open(null);
 
   async delete(id: string): Promise<void> {
-    await this.followers.of(id).exclusively(() => this.#deviceOf(id).delete());
+    await this.#withDevice(id, (device) => device.delete());
     this.followers.forget(id);
     this.#devices.delete(id);
   }
 
+  setAside = (id: string, time: string): Promise<void> => this.#withDevice(id, (device) => device.setAside(time));
+  listAside = (id: string) => this.#lvm.listAside(dataOf(id));
+
   /** The device mapper cannot freeze a file system above DRBD, so a snapshot is as after a power cut. */
   async takeSnapshot(id: string, name: string): Promise<void> {
     await (await this.#promoted(id)).flush();
+    await this.#withDevice(id, (device) => device.refuseStaleDisk());
     await this.#lvm.takeSnapshot(dataOf(id), name);
   }
 
-  async rollBack(id: string, name: string): Promise<void> {
-    await this.#takeDown(id);
-    await this.#lvm.rollBack(dataOf(id), name);
+  rollBack = (id: string, name: string): Promise<void> =>
+    this.#withDevice(id, (device) => device.replaceOnlyCopy(() => this.#lvm.rollBack(dataOf(id), name)));
+
+  /** The instance runs until `fill` ends. From then until the new data is in place, nothing may bring the resource up. */
+  async replace(id: string, sizeBytes: number, type: Disk["type"], fill: (stage: Disk) => Promise<void>): Promise<void> {
+    let swap: Promise<void> | undefined;
+    const replaced: Promise<void> = this.#lvm.replace(dataOf(id), sizeBytes, type, async (stage) => {
+      await fill(stage);
+      await new Promise<void>((isDown, fails) => {
+        const finish = (): Promise<void> => {
+          isDown();
+          return replaced;
+        };
+        swap = this.#withDevice(id, (device) => device.replaceOnlyCopy(finish));
+        swap.catch(fails);
+      });
+    });
+    await replaced;
+    await swap;
   }
 
-  /** The instance runs until `fill` ends. The next start brings the resource up. */
-  replace(id: string, sizeBytes: number, type: Disk["type"], fill: (stage: Disk) => Promise<void>): Promise<void> {
-    return this.#lvm.replace(dataOf(id), sizeBytes, type, (stage) => fill(stage).then(() => this.#takeDown(id)));
-  }
+  #withDevice = (id: string, work: (device: KernelDevice) => Promise<void>): Promise<void> =>
+    this.followers.of(id).exclusively(() => work(this.#deviceOf(id)));
 
-  #takeDown = (id: string): Promise<void> => this.followers.of(id).exclusively(() => this.#deviceOf(id).takeDownOnlyCopy());
+  /**
+   * A node that was away when its copy was given up, or its volume deleted, gets no order about it. The resource would keep a port that
+   * another volume may get, and a former primary would hold its writes for ever.
+   */
+  async #releaseStrays(): Promise<void> {
+    clearTimeout(this.#retry);
+    const retry = (volume: string) => (error: unknown) => {
+      this.#log.warn("drbd-failed", { volume, step: "release", why: reasonOf(error) });
+      clearTimeout(this.#retry);
+      if (this.#known !== undefined) this.#retry = setTimeout(() => void this.#releaseStrays(), releaseRetryMs).unref();
+    };
+    const isStray = (id: string): boolean => this.#known?.has(id) === false;
+    for (const { object, fields } of (await readEvents("all").catch(retry("all"))) ?? []) {
+      const id = object === "resource" ? volumeOf(fields) : undefined;
+      if (id !== undefined && isStray(id))
+        await this.#withDevice(id, async (device) => (isStray(id) ? device.release() : undefined)).catch(retry(id));
+    }
+  }
 
   /** With several copies only the follower promotes. */
   async #promoted(id: string, wanted?: Parameters<KernelDevice["promoteOnlyCopy"]>[0]): Promise<KernelDevice> {
@@ -94,12 +150,17 @@ export class DrbdDriver implements DiskDriver {
       for (const device of this.#devices.values()) device.connectionChanges++;
       return this.followers.wakeAll();
     }
-    const name = event.fields.get("name") ?? "";
-    const id = name.slice(resourcePrefix.length);
-    const device = name.startsWith(resourcePrefix) ? this.#devices.get(id) : undefined;
+    const id = volumeOf(event.fields) ?? "";
+    const device = this.#devices.get(id);
     if (device === undefined) return;
     if (event.fields.has("connection")) device.connectionChanges++;
     if (splitBrainIn(event) === null) this.followers.of(id).wake();
     else this.followers.of(id).noteSplitBrain(major < 9 ? null : Number(event.fields.get("peer-node-id")));
   }
+}
+
+/** Undefined for a resource that is not Aether's. */
+function volumeOf(fields: DrbdEvent["fields"]): string | undefined {
+  const name = fields.get("name");
+  return name?.startsWith(resourcePrefix) === true ? name.slice(resourcePrefix.length) : undefined;
 }

@@ -24,16 +24,32 @@ afterEach(() => {
   rmSync(folder, { recursive: true });
 });
 
-it("does not take an incomplete copy for whole when it is to grow", async () => {
+function incompleteCopy(): KernelDevice {
   const state = ["resource role:Secondary suspended:no", "device minor:1000 disk:Inconsistent", "-"];
   install("drbdsetup", state.map((line) => `echo exists ${line}`).join("\n"));
   for (const program of ["drbdmeta", "blkdiscard"]) install(program, "");
   install("lvm", `echo 'aether.drbd_${id}|16777216B||-wi-a-----||device'`);
   const host = { address: "10.0.0.1", secret: "", version: "8.4.11" };
-  const device = new KernelDevice({ host, dataDir: folder, lvm: new LvmDriver("of-no-host"), orderOf: () => undefined }, id);
-  await expect(device.promoteOnlyCopy({ sizeBytes: 2 ** 25, type: "device" })).rejects.toThrow("inconsistent");
+  return new KernelDevice({ host, dataDir: folder, lvm: new LvmDriver("of-no-host"), orderOf: () => undefined }, id);
+}
+const notes = (): string => readdirSync(folder, { recursive: true }).join();
+
+it("takes an incomplete copy for whole only when a restore has replaced its data", async () => {
+  const device = incompleteCopy();
+  await expect(device.replaceOnlyCopy(() => Promise.reject(new Error("no room")))).rejects.toThrow("no room");
+  expect(notes()).not.toContain("seed");
+  await device.replaceOnlyCopy(() => Promise.resolve());
+  expect(notes()).toContain("seed");
+});
+
+it("allows no snapshot of a disk that is behind its peer's", async () => {
+  await expect(incompleteCopy().refuseStaleDisk()).rejects.toThrow("lacks writes");
+});
+
+it("does not take an incomplete copy for whole when it is to grow", async () => {
+  await expect(incompleteCopy().promoteOnlyCopy({ sizeBytes: 2 ** 25, type: "device" })).rejects.toThrow("inconsistent");
   expect(calls()).not.toMatch(/lvextend|create-md|primary/);
-  expect(readdirSync(folder, { recursive: true }).join()).not.toContain("seed");
+  expect(notes()).not.toContain("seed");
 });
 
 it("keeps LVM from scanning DRBD's devices", async () => {

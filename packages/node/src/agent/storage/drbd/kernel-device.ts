@@ -6,6 +6,8 @@ import { createHmac } from "node:crypto";
 import { existsSync } from "node:fs";
 import { mkdir, readFile } from "node:fs/promises";
 import { join } from "node:path";
+import { succeeds } from "@aether/core/internal/kernel/succeeds";
+import { errorText } from "@aether/core/internal/kernel/text/error-text";
 import { resourcePrefix, type DrbdOrder, type DrbdReport } from "@aether/core/internal/storage/drbd/order";
 import type { VolumeOrder } from "@aether/core/internal/storage/volume/order";
 import type { DrbdEvent } from "../../../host/drbd.ts";
@@ -92,6 +94,8 @@ export class KernelDevice implements Device {
       case "delete":
         return this.#deleteCopy(action.trial);
       case "attach":
+        // With peers only DRBD knows whether the data is whole, and a note would outlive its truth.
+        await this.#notes.set("seed", null);
         return this.#attach(action.slot);
       case "configure":
         return runAll(lines.configureLines(resource, action.settings));
@@ -129,30 +133,57 @@ export class KernelDevice implements Device {
     // New metadata would forget that the data is incomplete.
     if (found !== undefined && !isSeed) await this.#attachUsable();
     if (isTooSmall || isSeed) {
-      await this.takeDownOnlyCopy();
+      await this.#takeDownOnlyCopy();
+      await this.#notes.set("seed", "whole");
       await lvm.provide(dataOf(id), wanted?.sizeBytes ?? 0, wanted?.type ?? "device");
       await this.#makeMetadata();
-      await this.#attach(0);
+      await this.#attachOnlyCopy();
     }
     if ((await this.read())?.isPrimary !== true) await this.perform({ do: "promote", isAlone: true, epoch: null });
     await this.#notes.set("seed", null);
   }
 
+  /** DRBD 9 takes metadata only under the node id that it was used with. A migration's source has no order that could name that. */
+  async #attachOnlyCopy(): Promise<void> {
+    await this.#attach(this.#p.orderOf(this.#id)?.drbdSlot ?? 0).catch(async (error: unknown) => {
+      const [, slot] = /ambiguous node id: meta-data: (\d+)/.exec(errorText(error)) ?? [];
+      if (slot === undefined) throw error;
+      await this.#down();
+      await this.#attach(Number(slot));
+    });
+  }
+
   async #attachUsable(): Promise<void> {
-    if (((await this.read())?.disk ?? "missing") === "missing") await this.#attach(0);
+    if (((await this.read())?.disk ?? "missing") === "missing") await this.#attachOnlyCopy();
     const disk = (await this.read())?.disk;
     if (disk !== "usable")
       throw new Error(`DRBD calls this copy of ${this.#id} ${disk}; restore a backup, or choose another node's copy`);
   }
 
-  /** Before its logical volume is replaced or grows. */
-  async takeDownOnlyCopy(): Promise<void> {
+  /**
+   * `replace` gives the logical volume other data, or fails and leaves it as it was. So data that is incomplete counts as whole only
+   * afterwards. Other data is noted before, since a crash may leave the new data with metadata that does not fit it.
+   */
+  async replaceOnlyCopy(replace: () => Promise<void>): Promise<void> {
+    const hasNoFault = !(await this.#p.lvm.has(dataOf(this.#id))) || (await succeeds(this.#attachUsable()));
+    await this.#takeDownOnlyCopy();
+    if (hasNoFault) await this.#notes.set("seed", "whole");
+    await replace();
+    await this.#notes.set("seed", "whole");
+  }
+
+  /** A primary whose disk has failed, or catches up, goes on through its peer. Its logical volume is then no copy of the volume. */
+  async refuseStaleDisk(): Promise<void> {
+    if ((await this.read())?.disk !== "usable")
+      throw new Error(`this node's disk lacks writes of ${this.#id}; see: aether volume show ${this.#id}`);
+  }
+
+  async #takeDownOnlyCopy(): Promise<void> {
     const state = await this.read();
     if (this.#p.orderOf(this.#id)?.drbd?.copies.some((copy) => copy.state !== "leaving" && copy.address !== this.#p.host.address))
       throw new Error(`the volume ${this.#id} has other copies, which would not see the change`);
     if (state?.isFrozen === true) throw new Error(`the volume ${this.#id} still waits for a former peer; try again`);
     await this.#down();
-    await this.#notes.set("seed", "whole");
   }
 
   /** The device must be the primary. */
@@ -172,12 +203,30 @@ export class KernelDevice implements Device {
     if (await isMounted(this.#mountPoint)) await runTool("sync", ["--file-system", this.#mountPoint], slow);
   }
 
-  async delete(): Promise<void> {
-    // Its peers go down at the same time, and the unmount must not wait for them.
+  /** Takes the resource down, which frees its port, and leaves the data. */
+  async release(): Promise<void> {
+    // The unmount must not wait for its peers, which go down too or have gone on without it.
     const state = await this.read();
     if (state?.isPrimary === true && (state.isFrozen || state.connections.length > 0)) await this.#fail();
     await this.#down();
-    for (const each of [dataOf, metadataOf]) await this.#p.lvm.delete(each(this.#id));
+  }
+
+  /** The data gets another name, and stays until a person removes it. */
+  async setAside(time: string): Promise<void> {
+    if (!(await this.#p.lvm.has(dataOf(this.#id)))) return;
+    await this.release();
+    await this.#dropMetadata();
+    await this.#p.lvm.setAside(dataOf(this.#id), time);
+  }
+
+  async delete(): Promise<void> {
+    await this.release();
+    await this.#p.lvm.delete(dataOf(this.#id));
+    await this.#dropMetadata();
+  }
+
+  async #dropMetadata(): Promise<void> {
+    await this.#p.lvm.delete(metadataOf(this.#id));
     for (const key of ["seed", "trial"] as const) await this.#notes.set(key, null);
   }
 

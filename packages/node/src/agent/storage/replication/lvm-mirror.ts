@@ -14,12 +14,21 @@ import { ReplicaStore } from "./store.ts";
 
 const path = "/disk.raw";
 
-export function lvmMirror(place: string, id: string, driver: LvmDriver): Mirror {
+/** Enough for a former primary, which only sets its data aside. */
+export function lvmLeftovers(place: string, id: string, driver: Pick<LvmDriver, "has" | "setAside" | "listAside">): Mirror {
   const files = fileMirror(place);
-  const setAside = () => driver.setAside(id, timeText());
   return {
     ...files,
     hasData: () => driver.has(id),
+    setAside: () => driver.setAside(id, timeText()),
+    remains: async () => ({ aside: await driver.listAside(id), copy: (await files.remains()).copy }),
+  };
+}
+
+export function lvmMirror(place: string, id: string, driver: LvmDriver): Mirror {
+  const leftovers = lvmLeftovers(place, id, driver);
+  return {
+    ...leftovers,
     async send(records, source, signal) {
       if (await driver.isBeingRestored(id)) throw new Error("the volume is being restored");
       const disk = await driver.attachReader(id);
@@ -33,12 +42,10 @@ export function lvmMirror(place: string, id: string, driver: LvmDriver): Mirror 
       const store = new ReplicaStore(place);
       const entry = (await store.listing()).get(path);
       if (entry?.type !== "file") throw new Error("the replica has no disk");
-      await setAside();
+      await leftovers.setAside();
       await driver.replace(id, entry.size, "device", (stage) => writeDisk(readContent(store, entry), stage.path, signal));
       await writeFile(done, "");
     },
-    setAside,
-    remains: async () => ({ aside: await driver.listAside(id), copy: (await files.remains()).copy }),
   };
 }
 

@@ -7,11 +7,12 @@
 import { isDeepStrictEqual } from "node:util";
 import { compareEpochs, type Epoch } from "@aether/core/internal/kernel/view";
 import type { HolderReport } from "@aether/core/internal/storage/volume/commands";
-import type { CopyOrder, Holders, VolumeOrder } from "@aether/core/internal/storage/volume/order";
+import { needsReplicator, type CopyOrder, type Holders, type VolumeOrder } from "@aether/core/internal/storage/volume/order";
 import { volumeIdOf, type Storage } from "@aether/core/internal/workloads/spec/storage";
 import { volumesInView } from "@aether/core/internal/storage/volume/view-key";
 import type { AgentPorts } from "../../ports.ts";
 import { locateVolume } from "../volumes/volumes.ts";
+import type { DrbdDriver } from "../drbd/driver.ts";
 import { DataNotes } from "../drivers/data-notes.ts";
 import { claimEpoch, readNewestMark, ownThreads } from "../drivers/epoch-mark.ts";
 import { forgetPromotion, notePromotion } from "../drivers/promotion-note.ts";
@@ -25,7 +26,7 @@ import type { StreamEnd } from "../../workloads/streams/stream-end.ts";
 import { reasonOf } from "../../workloads/tasks/record.ts";
 import { volumeIdsOf } from "../../workloads/tasks/view.ts";
 import { fileMirror, qcow2Mirror } from "./file-mirror.ts";
-import { lvmMirror } from "./lvm-mirror.ts";
+import { lvmLeftovers, lvmMirror } from "./lvm-mirror.ts";
 import type { Mirror } from "./mirror.ts";
 import { thaw } from "./pause.ts";
 import { Records } from "./records.ts";
@@ -72,9 +73,9 @@ export class Replicator {
       over.abort(new Error("the volume's order has changed"));
       this.#parts.delete(id);
     }
-    for (const [id, { wanted, index, holders, ...storage }] of orders) {
-      // A DRBD secondary's data is live, and must never be set aside.
-      if (wanted !== "kept" || holders === undefined || storage.driver === "drbd") continue;
+    for (const [id, order] of orders) {
+      const { wanted, index, holders, ...storage } = order;
+      if (wanted !== "kept" || holders === undefined || !needsReplicator(order, this.#o.node)) continue;
       const known = this.#parts.get(id);
       const part = Object.assign(known ?? { index, storage, over: new AbortController() }, { holders });
       this.#parts.set(id, part);
@@ -191,6 +192,7 @@ export class Replicator {
   async #mirrorOf(id: string, storage: Storage): Promise<Mirror> {
     const { disks, place } = await locateVolume({ runtimes: this.#o, dataDir: this.#o.dataDir }, id, storage);
     if (disks instanceof ZfsDriver) return new ZfsMirror(place, id, disks);
+    if (storage.driver === "drbd") return lvmLeftovers(place, id, disks as DrbdDriver);
     if (disks instanceof LvmDriver) return lvmMirror(place, id, disks);
     return storage.driver === "qcow2" ? qcow2Mirror(place) : fileMirror(place);
   }
