@@ -135,6 +135,7 @@ export function parseBench(args: readonly string[], defaults: Defaults): Parsed 
 export const separate: Readonly<Record<string, string>> = {
   apply: "./apply.ts",
   log: "./log-storage.ts",
+  flip: "./bond-flip.ts",
   hosts: "./hosts.ts",
   upgrade: "./upgrade.ts",
   driver: "./raft-driver.ts",

@@ -1,0 +1,29 @@
+/** `npm run bench -- flip [--rounds N] [--quick]`: for how long a flip interrupts the bond between two emulated hosts. */
+import { measureGap, prepareForFlips } from "@aether/cli/internal/sites/bond-flip/testing/site-flip";
+import { EmulatedSite } from "@aether/cli/internal/sites/testing/emulated-site";
+import { guestObstacle } from "@aether/node/internal/testing/guest/guest";
+import { machineLine } from "./machine.ts";
+import { markdown, whole } from "./markdown.ts";
+import { parseBench } from "./options.ts";
+
+const goalMs = 500;
+
+const parsed = parseBench(process.argv.slice(2), { program: "", results: "", scratch: "" });
+if (!parsed.ok) throw new Error(parsed.why);
+const obstacle = guestObstacle();
+if (obstacle !== null) throw new Error(`this computer cannot run the guests: ${obstacle}`);
+console.log(machineLine());
+const [site, rows] = [new EmulatedSite(), [["to", "longest gap between answers, ms", `${goalMs} ms`]]];
+process.once("SIGINT", () => void site.dispose().finally(() => process.exit(130)));
+try {
+  await site.start();
+  await prepareForFlips(site);
+  for (let round = 0; round < parsed.request.options.rounds; round++) {
+    const to = round % 2 === 0 ? "balance-rr" : "active-backup";
+    const gapMs = await measureGap(site, to);
+    rows.push([to, whole(gapMs), gapMs < goalMs ? "met" : "missed"]);
+  }
+} finally {
+  await site.dispose();
+}
+console.log(`\nPings are 20 ms apart. The cards are virtual, and have their link at once:\n\n${markdown(rows)}`);
