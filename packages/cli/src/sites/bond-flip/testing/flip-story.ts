@@ -1,83 +1,163 @@
-/** Flips of a real bond under faults, while the site's writer writes through DRBD over it. Each part leaves both ends in active-backup. */
+/** Flips of a real bond under faults, while the site's writer writes through DRBD over it. Each part begins and ends in active-backup. */
 import assert from "node:assert/strict";
 import type { OperationAnswer } from "@aether/core/internal/maintenance/operation/routes";
 import type { FlipMode } from "@aether/core/internal/sites/bond-flip/protocol";
+import type { SiteStatus } from "@aether/core/internal/sites/status/status";
+import type { VolumeShown } from "@aether/core/internal/storage/volume/shapes";
 import type { Box } from "../../testing/box.ts";
 import type { EmulatedSite } from "../../testing/emulated-site.ts";
-import { flipFolder, measureGap, prepareForFlips, readModes, SiteFlip } from "./site-flip.ts";
+import { readMode, readSwitches, SiteFlip } from "./site-flip.ts";
 
-/** The site needs its writer, and all three members. */
-export async function flipStory(site: EmulatedSite): Promise<void> {
-  await prepareForFlips(site);
-  for (const part of [oneEndNeverFlips, agentsDieAndCableIsPulled, killedAtEachStep]) await part(site);
-}
+const [old, tried] = ["active-backup", "balance-rr"] as const;
+const wrapper = "/usr/local/sbin/ip";
+const killAgent = "kill -9 $(cat /payload/agent.pid)";
 
-const both = (mode: string): readonly string[] => [mode, mode];
+const onBoth = <A>({ a, b }: EmulatedSite, work: (box: Box) => Promise<A>): Promise<A[]> => Promise.all([a, b].map(work));
+const switchesOf = async (box: Box): Promise<readonly string[]> => (await readSwitches(box)).map(({ mode }) => mode);
 
-async function expectEnd(site: EmulatedSite, flip: SiteFlip, state: string, mode: FlipMode): Promise<OperationAnswer> {
-  const operation = await flip.ended();
-  assert.equal(operation.state, state, JSON.stringify(operation.targets));
-  assert.deepEqual(await readModes(site), both(`${mode}/${mode}`));
+/** Runs the script in the box at each change of the mode, before `ip` gets the commands in $batch. So a fault meets that very moment. */
+const beforeSwitch = (box: Box, script: string): Promise<string> =>
+  box.run(`mkdir -p /usr/local/sbin; ip=$(PATH=/usr/bin:/usr/sbin command -v ip); cat >${wrapper} <<END; cat >>${wrapper} <<'END'
+#!/bin/sh
+ip=$ip
+END
+[ "$1" = -force ] || exec $ip "$@"
+batch=$(cat)
+case $batch in *"mode ${tried}"*) mode=new;; *) mode=old;; esac
+${script}
+echo "$batch" | $ip "$@"
+END
+chmod +x ${wrapper}`);
+
+async function untilWhole(site: EmulatedSite): Promise<void> {
+  await onBoth(site, (box) => box.run("until grep -q 'cs:Connected .*ds:UpToDate/UpToDate' /proc/drbd; do sleep 1; done"));
+  await site.until(
+    "the site is healthy",
+    async () => (await site.operator.json<SiteStatus>("site", "status")).phase === "multi-node",
+  );
   await site.writesGoOn();
-  return operation;
 }
 
-const switchesOf = async (box: Box): Promise<readonly string[]> =>
-  (await box.run(`cat ${flipFolder}/boots/*/trial/output`)).match(/(?<=bond-switched .*"mode":")[^"]+/g) ?? [];
-
-/** On b, `ip` takes the commands and does nothing. */
-export async function oneEndNeverFlips(site: EmulatedSite): Promise<void> {
-  const wrapper = "/usr/local/sbin/ip";
-  await site.b.run(`
-    mkdir -p /usr/local/sbin
-    printf '#!/bin/sh\\n[ "$1" != -force ] || exec cat\\nexec %s "$@"\\n' $(command -v ip) >${wrapper}; chmod +x ${wrapper}`);
-  const { targets } = await expectEnd(site, await SiteFlip.start(site, "balance-rr"), "rolled-back", "active-backup");
-  await site.b.run(`rm ${wrapper}`);
-  assert.match(JSON.stringify(targets), /does not take the mode balance-rr|the other end has gone back/);
-  assert.deepEqual(await switchesOf(site.a), ["balance-rr", "active-backup"]);
+/** Resolves with the causes that the operation names. */
+async function expectEnd(site: EmulatedSite, flip: SiteFlip, state: string, mode: FlipMode): Promise<string> {
+  const operation = await flip.ended();
+  const causes = JSON.stringify(operation.targets);
+  assert.equal(operation.state, state, causes);
+  assert.deepEqual(await onBoth(site, readMode), [`${mode}/${mode}`, `${mode}/${mode}`]);
+  await onBoth(site, (box) => box.run(`rm -f ${wrapper}`));
+  return causes;
 }
 
-/** No agent runs from before the flip until both ends are back. The pulled cable is the one that they would go back to. */
-export async function agentsDieAndCableIsPulled(site: EmulatedSite): Promise<void> {
-  const [flip, boxes] = [await SiteFlip.start(site, "balance-rr", "30s"), [site.a, site.b]];
-  await Promise.all(boxes.map((box) => flip.whenNoted(box, '"hasTried":true', "kill -9 $(cat agent.pid)")));
-  await Promise.all(boxes.map((box) => flip.whenNoted(box, '"phase":"\\(verified\\|reverted\\)"')));
-  assert.deepEqual(await readModes(site), both("balance-rr/active-backup"));
-  await site.setCable(1, false);
-  await Promise.all(boxes.map((box) => flip.whenNoted(box, '"isSettled":true')));
-  assert.deepEqual(await readModes(site), both("active-backup/active-backup"));
-  await site.a.run(`ping -c 1 -w 30 ${site.b.address}`);
-  await site.setCable(1, true);
-  await Promise.all(boxes.map((box) => box.startAgent()));
-  await expectEnd(site, flip, "rolled-back", "active-backup");
+export async function twoCopies(site: EmulatedSite): Promise<void> {
+  await site.startWriter();
+  const words = ["site", "replicate", "--max-latency", "10s"];
+  const { digest } = await site.operator.json<{ digest: string }>(...words, "--dry-run");
+  const { id } = await site.operator.json<OperationAnswer>(...words, "--digest", digest);
+  await site.asSecondPerson("operation", "approve", id, digest);
+  await untilWhole(site);
 }
 
-/** Then it flips back without faults, and what a bond loses when it goes down must be there again. */
-export async function killedAtEachStep(site: EmulatedSite): Promise<void> {
+/** A bond that goes down loses its routes, its addresses of IPv6, and with its last port its MAC address. */
+export async function thereAndBack(site: EmulatedSite): Promise<void> {
   await site.a.run(`
-    ip route add 10.88.0.0/24 via ${site.b.address}; ip address add fd77::1/64 dev bond0 nodad; ip route add fd88::/64 via fd77::2`);
+    ip route replace 10.88.0.0/24 via ${site.b.address}
+    ip address replace fd77::1/64 dev bond0 nodad; ip route replace fd88::/64 via fd77::2`);
   const readSetup = () =>
     site.a.run("ip route; ip -6 route show fd88::/64; ip -o address show bond0 scope global; cat /sys/class/net/bond0/address");
-  const [before, flip] = [await readSetup(), await SiteFlip.start(site, "balance-rr")];
+  const before = await readSetup();
+  for (const mode of [tried, old]) {
+    await expectEnd(site, await SiteFlip.start(site, mode), "completed", mode);
+    assert.equal(await readSetup(), before);
+    await untilWhole(site);
+  }
+}
+
+export async function oneEndNeverFlips(site: EmulatedSite): Promise<void> {
+  await beforeSwitch(site.b, "exit");
+  const causes = await expectEnd(site, await SiteFlip.start(site, tried), "rolled-back", old);
+  assert.match(causes, /does not take the mode balance-rr|the other end has gone back/);
+  assert.deepEqual(await switchesOf(site.a), [tried, old]);
+  await untilWhole(site);
+}
+
+/** The cable is the active one, to which the ends would go back. It is pulled before the approval, and in a second flip at the change. */
+export async function cableIsPulled(site: EmulatedSite): Promise<void> {
+  const early = await SiteFlip.request(site, tried);
+  await site.setCable(1, false);
+  assert.match(await expectEnd(site, await early.approve(), "failed", old), /has no link at eth1/);
+  await site.setCable(1, true);
+  await beforeSwitch(site.a, "touch /run/switching; until [ -e /run/pulled ]; do sleep 0.2; done");
+  const flip = await SiteFlip.start(site, tried, { linkTimeout: "30s" });
+  await site.a.run("until [ -e /run/switching ]; do sleep 0.2; done");
+  await site.setCable(1, false);
+  await site.a.run("touch /run/pulled");
+  assert.match(await expectEnd(site, flip, "rolled-back", old), /has no link at eth1/);
+  await site.a.run(`rm /run/switching /run/pulled; ping -c 1 -w 30 ${site.b.address}`);
+  await site.writesGoOn();
+  await site.setCable(1, true);
+  await untilWhole(site);
+}
+
+/** No agent runs from the change until both ends are back. */
+export async function agentsStayDead(site: EmulatedSite): Promise<void> {
+  await onBoth(site, (box) => beforeSwitch(box, `[ $mode = old ] || ${killAgent}`));
+  const flip = await SiteFlip.start(site, tried, { linkTimeout: "29s", confirmWithin: "30s" });
+  await onBoth(site, (box) => flip.untilNoted(box));
+  assert.deepEqual(await onBoth(site, readMode), [`${old}/${old}`, `${old}/${old}`]);
+  await site.writesGoOn();
+  await onBoth(site, (box) => box.startAgent());
+  assert.match(await expectEnd(site, flip, "rolled-back", old), /no confirmation has come within 30 s/);
+  await untilWhole(site);
+}
+
+/** In the new mode the ends hear each other, and b does not reach the members. The time for the confirmation is 8 minutes. */
+export async function membersAreLost(site: EmulatedSite): Promise<void> {
+  await beforeSwitch(site.b, "if [ $mode = new ]; then $ip route add blackhole 10.0.2.100; else $ip route del 10.0.2.100; fi");
+  const causes = await expectEnd(site, await SiteFlip.start(site, tried, { linkTimeout: "30s" }), "rolled-back", old);
+  assert.match(causes, /the other end asks to go back|its agent has lost the members/);
+  await untilWhole(site);
+}
+
+/** An agent is killed when it has begun a step, and the leader before that agent is back. */
+export async function killedAtEachStep(site: EmulatedSite): Promise<void> {
+  const flip = await SiteFlip.start(site, tried);
   let leaders = Promise.resolve();
   const killAt = async (box: Box, steps: readonly string[]): Promise<void> => {
     for (const step of steps) {
-      const begun = `grep -q 'info step operation=${flip.id} .*step=\\(${step}\\|revert\\) '`;
-      await box.run(`tail -n +1 -f /data/agent.log | { ${begun}; kill -9 $(cat agent.pid); }`);
-      leaders = leaders.then(() => replaceLeader(site));
-      await Promise.all([leaders, box.startAgent()]);
+      const hasBegun = `grep -Eq 'info step operation=${flip.id} .*step=(${step}|revert) ' /data/agent.log`;
+      await box.run(`until ${hasBegun}; do sleep 0.1; done; ${killAgent}`);
+      await (leaders = leaders.then(() => replaceLeader(site)));
+      await box.startAgent();
     }
   };
   await Promise.all([killAt(site.a, ["arm", "confirm"]), killAt(site.b, ["stage", "flip", "persist"])]);
-  await expectEnd(site, flip, "completed", "balance-rr");
-  await measureGap(site, "active-backup");
-  assert.deepEqual([await readModes(site), await readSetup()], [both("active-backup/active-backup"), before]);
-  await site.writesGoOn();
+  await expectEnd(site, flip, "completed", tried);
+  await untilWhole(site);
+  await expectEnd(site, await SiteFlip.start(site, old), "completed", old);
+  await untilWhole(site);
 }
 
 async function replaceLeader(site: EmulatedSite): Promise<void> {
-  const leader = await site.leader();
-  await site.operator.killMember(leader);
-  await site.until("another member leads", async () => ![leader, null].includes(await site.leader()));
+  await site.operator.killMember(await site.leader());
   await site.aether("cluster", "start");
+}
+
+/** The last part. The writer checks its records on the other copy, which has got them all over the bond. */
+export async function writersBoxDies(site: EmulatedSite): Promise<void> {
+  const { node } = await site.operator.json<VolumeShown>("volume", "show", "writer.0.data");
+  const [[dying, other], { starts }] = [node === "a" ? [site.a, site.b] : [site.b, site.a], site.writes] as const;
+  await beforeSwitch(dying, killAgent);
+  const flip = await SiteFlip.start(site, tried, { linkTimeout: "20s" });
+  await onBoth(site, (box) => flip.untilNoted(box, '"phase":"verified"'));
+  await site.writesGoOn();
+  assert.equal(await readMode(other), `${tried}/${old}`);
+  await dying.powerOff();
+  await site.until("the other box goes back", async () => (await switchesOf(other)).includes(old));
+  await site.aether("operation", "cancel", flip.id, "--detach");
+  await flip.untilNoted(other);
+  assert.equal(await readMode(other), `${old}/${old}`);
+  await site.until("the box is lost", async () => /\blost\b/.test(await site.aether("node", "show", dying.name)));
+  await site.aether("fence", "confirm", dying.name, "--reason", "unplugged");
+  await site.until("the writer starts again", () => site.writes.starts > starts);
+  await site.writesGoOn();
 }

@@ -5,10 +5,13 @@ import type { FlipMode } from "@aether/core/internal/sites/bond-flip/protocol";
 import type { Box } from "../../testing/box.ts";
 import type { EmulatedSite } from "../../testing/emulated-site.ts";
 
-export const flipFolder = "/data/agent/bond-flip";
+const flipFolder = "/data/agent/bond-flip";
 const units = "/etc/systemd/network";
 
-/** The boxes have no systemd-networkd, so they get the files by which one would have made their bond. Call it again after a power cut. */
+/** The defaults are for real hosts, and too short for emulated ones. */
+const patientLimits = { linkTimeout: "3m", confirmWithin: "8m" };
+
+/** The boxes have no systemd-networkd, so they get the files by which one would have made their bond. */
 export async function prepareForFlips(site: EmulatedSite): Promise<void> {
   const script = `
     mkdir -p ${units} /run/systemd/netif/links
@@ -20,64 +23,80 @@ export async function prepareForFlips(site: EmulatedSite): Promise<void> {
   await Promise.all([site.a.run(script), site.b.run(script), site.addSecondPerson()]);
 }
 
-/** "RUNNING/NEXT BOOT" of each box. */
-export function readModes(site: EmulatedSite): Promise<string[]> {
-  const script = `
+/** "RUNNING/NEXT BOOT". */
+export async function readMode(box: Box): Promise<string> {
+  const output = await box.run(`
     read mode number </sys/class/net/bond0/bonding/mode
-    echo $mode/$(sed -n s/^Mode=//p ${units}/bond0.netdev $(find ${units}/bond0.netdev.d -type f 2>/dev/null) | tail -n 1)`;
-  return Promise.all([site.a, site.b].map(async (box) => (await box.run(script)).trim()));
+    echo $mode/$(sed -n s/^Mode=//p ${units}/bond0.netdev $(find ${units}/bond0.netdev.d -type f 2>/dev/null) | tail -n 1)`);
+  return output.trim();
+}
+
+/** The changes of the mode in the box's latest flip, with their times by its clock. */
+export async function readSwitches(box: Box): Promise<readonly { at: number; mode: string }[]> {
+  const output = await box.run(`cat ${flipFolder}/boots/*/trial/output`);
+  return [...output.matchAll(/^(\S+) bond-switched .*"mode":"([^"]+)/gm)].map(([, at = "", mode = ""]) => ({
+    at: Date.parse(at),
+    mode,
+  }));
 }
 
 export class SiteFlip {
   readonly id: string;
   readonly #site: EmulatedSite;
+  readonly #digest: string;
 
-  private constructor(site: EmulatedSite, id: string) {
-    [this.#site, this.id] = [site, id];
+  private constructor(site: EmulatedSite, id: string, digest: string) {
+    [this.#site, this.id, this.#digest] = [site, id, digest];
   }
 
-  /** Waits until the gates are open, and gives both approvals. The default limits are for real hosts, and too short for emulated ones. */
-  static async start(site: EmulatedSite, to: FlipMode, confirmWithin = "5m"): Promise<SiteFlip> {
-    const words = ["bond0", "--to", to, "--link-timeout", "20s", "--confirm-within", confirmWithin];
-    let digest = "";
-    await site.until("the flip has a plan", async () => {
-      ({ digest } = await site.operator.json<{ digest: string }>("site", "bond", "plan", ...words));
-      return digest;
+  /** Waits until the gates are open, and gives the first approval. */
+  static async request(site: EmulatedSite, to: FlipMode, limits: Partial<typeof patientLimits> = {}): Promise<SiteFlip> {
+    const { linkTimeout, confirmWithin } = { ...patientLimits, ...limits };
+    const words = ["bond0", "--to", to, "--link-timeout", linkTimeout, "--confirm-within", confirmWithin];
+    let operation: OperationAnswer | undefined;
+    await site.until("the flip is requested", async () => {
+      const { digest } = await site.operator.json<{ digest: string }>("site", "bond", "plan", ...words);
+      return (operation = await site.operator.json<OperationAnswer>("site", "bond", "flip", ...words, "--digest", digest));
     });
-    const { id, state } = await site.operator.json<OperationAnswer>("site", "bond", "flip", ...words, "--digest", digest);
-    assert.equal(state, "unapproved");
-    await site.asSecondPerson("operation", "approve", id, digest, "--detach");
-    return new SiteFlip(site, id);
+    assert.equal(operation?.state, "unapproved");
+    return new SiteFlip(site, operation.id, operation.digest);
   }
 
-  /** Runs `then` in the box as soon as its note of this flip has the text. */
-  async whenNoted(box: Box, text: string, then = ":"): Promise<void> {
-    await box.run(`until grep -qs '"operation":"${this.id}".*${text}' ${flipFolder}/note.json; do sleep 0.2; done; ${then}`);
+  static async start(...request: Parameters<typeof SiteFlip.request>): Promise<SiteFlip> {
+    return (await SiteFlip.request(...request)).approve();
+  }
+
+  async approve(): Promise<this> {
+    await this.#site.asSecondPerson("operation", "approve", this.id, this.#digest, "--detach");
+    return this;
+  }
+
+  /** Waits until the box's note of this flip matches the pattern, or has its outcome in effect. */
+  async untilNoted(box: Box, pattern = '"isSettled":true'): Promise<void> {
+    const isNoted = `grep -Eqs '"operation":"${this.id}".*(${pattern}|"isSettled":true)' ${flipFolder}/note.json`;
+    await box.run(`until ${isNoted}; do sleep 0.5; done`);
   }
 
   /** The operation, when it has ended. */
   async ended(): Promise<OperationAnswer> {
-    const { operator } = this.#site;
-    let operation: OperationAnswer | undefined;
-    await this.#site.until(`flip ${this.id} ends`, async () => {
-      await operator.run("operation", "show", this.id, "--watch");
-      operation = await operator.json<OperationAnswer>("operation", "show", this.id);
-      return !["running", "stopping"].includes(operation.state);
-    });
-    return operation ?? assert.fail();
+    const show = () => this.#site.operator.json<OperationAnswer>("operation", "show", this.id);
+    await this.#site.until(`flip ${this.id} ends`, async () => (await show()).endedAt !== null);
+    return show();
   }
 }
 
-/** The longest time, in ms, in which no ping of a got its answer from b during a flip that completes. They are 20 ms apart. */
+/** The longest time, in ms, in which no ping of a got its answer from b around the change of a flip that completes. They are 20 ms apart. */
 export async function measureGap(site: EmulatedSite, to: FlipMode): Promise<number> {
   const flip = await SiteFlip.start(site, to);
-  await flip.whenNoted(site.a, '"phase":"staged"', `ping -nD -i 0.02 -w 300 ${site.b.address} >pings 2>&1 & echo $! >ping.pid`);
-  await flip.whenNoted(site.a, '"isSettled":true', "kill -INT $(cat ping.pid); sleep 1");
+  await flip.untilNoted(site.a, '"phase"');
+  await site.a.run(`ping -nD -i 0.02 -w 300 ${site.b.address} >pings 2>&1 & echo $! >ping.pid`);
+  await flip.untilNoted(site.a);
+  const pings = await site.a.run("kill -INT $(cat ping.pid); sleep 1; cat pings");
   const operation = await flip.ended();
   assert.equal(operation.state, "completed", JSON.stringify(operation.targets));
-  const times = [...(await site.a.run("cat pings")).matchAll(/^\[([\d.]+)\] \d+ bytes/gm)].map(([, at]) => 1_000 * Number(at));
-  const switched = await site.a.run(`grep -h bond-switched ${flipFolder}/boots/*/trial/output`);
-  const at = Date.parse(switched.split(" ", 1)[0] ?? "");
-  assert.ok((times[0] ?? at) < at && at < (times.at(-1) ?? at), `the pings do not span the flip: ${switched}`);
-  return Math.max(...times.map((time, index) => time - (times[index - 1] ?? time)));
+  const [{ at } = assert.fail("a has not changed its mode")] = await readSwitches(site.a);
+  const times = [...pings.matchAll(/^\[([\d.]+)\] \d+ bytes/gm)].map(([, seconds]) => 1_000 * Number(seconds));
+  const [first, last] = [times.findLastIndex((time) => time < at - 1_000), times.findIndex((time) => time > at + 1_000)];
+  assert.ok(first >= 0 && last >= 0, `the pings do not span the flip:\n${pings.slice(-400)}`);
+  return Math.max(...times.slice(first + 1, last + 1).map((time, index) => time - (times[first + index] ?? time)));
 }
