@@ -6,12 +6,11 @@ import { tenants } from "../../workloads/tenant/state.ts";
 import * as commands from "./commands.ts";
 import { CertificateRecorded, OperatorAdded, OperatorDemoted, OperatorPromoted, OperatorRevoked } from "./events.ts";
 import { addLine, dayMs, loginIdOf, personDays } from "../../kernel/person.ts";
-import { operators } from "./state.ts";
+import { operators, operatorsMax } from "./state.ts";
 import { revokeTokensMadeBy } from "./tokens.ts";
 import { accessRefusal, allOperators, operatorOf, actorRefusal, isAdmin, notAdmin } from "../../cluster/cluster/access.ts";
 
-/** Revoked names count too, because their rows must stay for their certificates to be refused. */
-export const operatorsMax = 2_000;
+export { operatorsMax };
 
 /** Answers with the `issue` that the certificate is to carry. */
 export function decideAdd(world: World, { id, role, days }: typeof commands.AddOperator.Type, context: DecideContext): Decision {

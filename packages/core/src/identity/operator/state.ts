@@ -18,6 +18,9 @@ export interface OperatorRow {
   readonly admin?: boolean;
 }
 
+/** Revoked names count too, because their rows must stay for their certificates to be refused. */
+export const operatorsMax = 2_000;
+
 export const operators: Table<OperatorRow> = { name: "operator", indexes: { tenant: (_row, id) => id.split("@").slice(1) } };
 
 export function evolveOperator(row: OperatorRow | undefined, event: OperatorEvent, { actor, at }: EventContext): OperatorRow {

@@ -23,7 +23,7 @@ import { endTarget, type Pass } from "./move-target.ts";
 import { findOperation, kindOf, readOperation, type Catalog, type Operation } from "./operation.ts";
 import { holdRefusal } from "./wave-plan.ts";
 import { advance, stopped } from "./runner.ts";
-import { approversOf, secondApproverRefusal } from "./two-people.ts";
+import { approversOf, issueOf, secondApproverRefusal } from "./two-people.ts";
 import {
   evolveTarget,
   hasFailed,
@@ -94,7 +94,8 @@ function decideApprove(pass: Pass, { id, digest }: typeof commands.ApproveOperat
   if (row.policy.twoPeople !== true || row.approved !== null) return approved;
   const earlier = approversOf(world, row);
   if (earlier.includes(actor.name)) return nothing;
-  if (earlier.length === 0) return { events: [events.OperationApproved.of(id, { digest, isFirst: true })] };
+  if (earlier.length === 0)
+    return { events: [events.OperationApproved.of(id, { digest, isFirst: true, issue: issueOf(world, actor.name) })] };
   return secondApproverRefusal(world, id, row, actor.name) ?? approved;
 }
 

@@ -3,7 +3,8 @@
 import * as Schema from "effect/Schema";
 import { Reason, Stamp } from "../../cluster/agent/events.ts";
 import { defineEvent, type EventOf } from "../../kernel/define.ts";
-import { diagnostic, hex, Index, jsonSchema, listOf, matching, text, Timestamp } from "../../kernel/fields.ts";
+import { operatorsMax } from "../../identity/operator/state.ts";
+import { diagnostic, hex, Index, jsonSchema, listOf, matching, text, Timestamp, PersonName } from "../../kernel/fields.ts";
 import { receiptLimits } from "./agent-order.ts";
 import { Policy } from "./policy.ts";
 
@@ -36,14 +37,16 @@ export const OperationRequested = defineEvent({
     waves: listOf(Index, 20),
     /** The things that it holds in place of its targets' nodes. */
     holds: Schema.optionalKey(listOf(text(256), 64)),
+    /** Where two people must approve: how often each operator's name has been given access so far. */
+    issues: Schema.optionalKey(listOf(Schema.Struct({ name: PersonName, issue: Index }), operatorsMax)),
     reason: Reason,
   },
 });
-/** With `isFirst`, a second person has yet to approve. */
+/** With `isFirst`, a second person has yet to approve. `issue` is that of the first one's access, unless the request's entry holds this. */
 export const OperationApproved = defineEvent({
   ...sinceLevel6,
   type: "OperationApproved",
-  fields: { digest: Digest, isFirst: Schema.optionalKey(Schema.Literal(true)) },
+  fields: { digest: Digest, isFirst: Schema.optionalKey(Schema.Literal(true)), issue: Schema.optionalKey(Index) },
 });
 export const OperationPaused = defineEvent({ ...sinceLevel6, type: "OperationPaused", fields: { reason: Reason } });
 /** Ends a pause. After a failure it opens the operation again, which takes its holds again. */

@@ -13,8 +13,8 @@ export interface OperationRow extends Omit<typeof OperationRequested.Type, "type
   readonly approved: { readonly at: number; readonly by: string } | null;
   /** Where two people must approve: the first, and then both. */
   readonly approvals?: readonly { readonly at: number; readonly by: string }[];
-  /** Of the entry with the first of these. */
-  readonly firstApprovalIndex?: number;
+  /** Of the access with which the first of these was given. Absent: it came with the request. */
+  readonly firstIssue?: number;
   readonly paused: { readonly by: string; readonly reason: string } | null;
   /** The wave that runs or soaks, from 0. */
   readonly wave: number;
@@ -50,10 +50,14 @@ export function evolveOperation(
   if (row === undefined) throw new Error(`${event.type} of operation ${event.id}, which does not exist`);
   switch (event.type) {
     case "OperationApproved": {
-      const approval = { at, by: actor.name };
+      const [approval, { issue }] = [{ at, by: actor.name }, event];
       // A member that starts an operation for a file is no person.
       if (event.isFirst === true)
-        return { ...row, approvals: actor.role === "operator" ? [approval] : [], firstApprovalIndex: index };
+        return {
+          ...row,
+          approvals: actor.role === "operator" ? [approval] : [],
+          ...(issue !== undefined && { firstIssue: issue }),
+        };
       return { ...row, approved: approval, ...(row.approvals && { approvals: [...row.approvals, approval] }) };
     }
     case "OperationPaused":

@@ -1,5 +1,6 @@
 import { describe, expect, it } from "vitest";
 import type { Identity } from "../../kernel/event.ts";
+import { dayMs } from "../../kernel/person.ts";
 import { operator } from "../../testing/rules-bench.ts";
 import type { Kind } from "./kind.ts";
 import { OperationBench, operationId } from "./testing/operation-bench.ts";
@@ -109,6 +110,20 @@ describe("an operation that needs two people", () => {
     bench.approve("bob");
     replaceBob("ops");
     expect([bench.approve("mallory"), bench.approve("bob")]).toEqual(["unapproved", "completed"]);
+  });
+
+  it("counts people whose certificates are renewed, or who are promoted, after the request", () => {
+    const bench = started("ann");
+    const renew = (days: number) =>
+      bench.must(
+        { type: "RecordCertificate", id: "ann", role: "operator", issue: 1, until: bench.now + days * dayMs },
+        as("ann"),
+      );
+    renew(400);
+    expect(bench.approve("ann")).toBe("unapproved");
+    renew(401);
+    bench.must({ type: "SetAdmin", id: "ann", admin: true });
+    expect(bench.approve("ops")).toBe("completed");
   });
 
   it("is refused where there is only one operator", () => {

@@ -4,7 +4,7 @@
  */
 import { allOperators, operatorOf } from "../../cluster/cluster/access.ts";
 import { providerOf } from "../../identity/login/provider.ts";
-import { operators, type OperatorRow } from "../../identity/operator/state.ts";
+import type { OperatorRow } from "../../identity/operator/state.ts";
 import { reject, type Rejection } from "../../kernel/command.ts";
 import { loginIdOf } from "../../kernel/person.ts";
 import { tenantOf } from "../../kernel/tenancy.ts";
@@ -32,8 +32,8 @@ function personOf(world: World, name: string): string | null {
   return null;
 }
 
-/** Why these two names do not count as two people for an operation that was requested at `index`, or null. */
-function whySamePerson(world: World, first: string, second: string, index: number): string | null {
+/** Why these two names do not count as two people for this operation, or null. */
+function whySamePerson(world: World, first: string, second: string, row: OperationRow): string | null {
   const [one, other] = [personOf(world, first), personOf(world, second)];
   if (one === null || other === null) return `no admin stands behind the access of ${one === null ? first : second}`;
   if (one === other) return `${one}, who is no admin, has issued the access file of ${one === second ? first : second}`;
@@ -43,29 +43,32 @@ function whySamePerson(world: World, first: string, second: string, index: numbe
   if (one.split(/[+@]/, 1)[0] === other.split(/[+@]/, 1)[0]) return "both have the same user name";
   // An admin can issue any access. This only keeps one from making the second person because an operation waits for one.
   const isMadeFor = (name: string, by: string): boolean =>
-    operatorOf(world, name)?.addedBy === by && (world.get(operators, name)?.index ?? 0) > index;
+    operatorOf(world, name)?.addedBy === by && issueOf(world, name) !== issueAtRequest(row, name);
   return isMadeFor(other, one) || isMadeFor(one, other) ? "one has issued the other's access since the request" : null;
 }
 
-/**
- * Whether another key may have this name than at `index`. A row does not tell which event was its last, so a renewal counts too.
- * Bootstrap's issue is given only once.
- */
-function mayBeReissued(world: World, name: string, index: number): boolean {
-  const stored = world.get(operators, name);
-  return stored !== undefined && stored.row.issue > 0 && stored.index > index;
-}
+/** Adding a name raises its issue, and a renewal does not. Bootstrap's operator and logins have 0. */
+export const issueOf = (world: World, name: string): number => operatorOf(world, name)?.issue ?? 0;
 
-/** Those who have approved so far, and still have the access with which they did. */
-export const approversOf = (world: World, { approvals = [], firstApprovalIndex = 0 }: OperationRow): readonly string[] =>
-  approvals.flatMap(({ by }) =>
-    operatorOf(world, by)?.revoked || mayBeReissued(world, by, firstApprovalIndex) || personOf(world, by) === null ? [] : by,
+export const listIssues = (world: World): NonNullable<OperationRow["issues"]> =>
+  allOperators(world).flatMap(({ id, row }) =>
+    row.role === "operator" && row.revoked === null ? { name: id, issue: row.issue } : [],
   );
+
+const issueAtRequest = ({ issues = [] }: OperationRow, name: string): number =>
+  issues.find((each) => each.name === name)?.issue ?? 0;
+
+/** The first who has approved, if they still have the access with which they did. */
+export const approversOf = (world: World, row: OperationRow): readonly string[] =>
+  (row.approvals ?? []).slice(0, 1).flatMap(({ by }) => {
+    const isReissued = issueOf(world, by) !== (row.firstIssue ?? issueAtRequest(row, by));
+    return operatorOf(world, by)?.revoked || isReissued || personOf(world, by) === null ? [] : by;
+  });
 
 /** Why `name` cannot be the second who approves, or null. */
 export function secondApproverRefusal(world: World, id: string, row: OperationRow, name: string): Rejection | null {
   for (const first of approversOf(world, row)) {
-    const why = whySamePerson(world, first, name, row.requested.index);
+    const why = whySamePerson(world, first, name, row);
     if (why === null) continue;
     return reject(
       "forbidden",

@@ -15,7 +15,7 @@ import type { Kind } from "./kind.ts";
 import { isDrainedBy, isMember, leaderOf } from "./node-state.ts";
 import { defaultPolicy, targetsMax, type Policy } from "./policy.ts";
 import { holderOf, holderOfThing, operations, targetId } from "./state.ts";
-import { singleOperatorRefusal } from "./two-people.ts";
+import { listIssues, singleOperatorRefusal } from "./two-people.ts";
 
 export interface OperationRequest<Spec = unknown, Params = unknown> {
   readonly spec: Spec;
@@ -93,7 +93,17 @@ export function startOperation<S, P>(
   const policy = { ...plan.policy, approval: needsTwo || (plan.policy.approval && request.digest === undefined) };
   const [title, waves] = [kind.title(spec).slice(0, 200), plan.waves.map((wave) => wave.length)];
   const events = [
-    OperationRequested.of(id, { kind: kind.name, title, spec, policy, digest, waves, reason, ...(holds && { holds }) }),
+    OperationRequested.of(id, {
+      kind: kind.name,
+      title,
+      spec,
+      policy,
+      digest,
+      waves,
+      reason,
+      ...(holds && { holds }),
+      ...(needsTwo && { issues: listIssues(world) }),
+    }),
     ...(needsTwo && request.digest !== undefined ? [OperationApproved.of(id, { digest, isFirst: true })] : []),
     ...all.map(({ node, domain, ...target }, rank) =>
       TargetPlanned.of(targetId(id, node), {
