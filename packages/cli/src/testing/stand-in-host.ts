@@ -82,6 +82,7 @@ export class StandInBox {
         access: this.access,
       })),
       sessionFault: () => null,
+      heardAt: () => 0,
       redial: () => this.#agent?.redial(),
     });
     const work = new Executor(new WithHostControl(idle, emptyView, shared), emptyView, { ...shared, kinds });

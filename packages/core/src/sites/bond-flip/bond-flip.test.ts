@@ -151,4 +151,12 @@ describe("a flip", () => {
     delete site.outcomes["a revert"];
     expect([site.run(), site.orders.has("b revert")]).toEqual(["rolled-back", true]);
   });
+
+  it("takes the participant back when a coordinator that may have confirmed is removed", () => {
+    const site = new Site().request().approve();
+    site.outcomes["a confirm"] = "working";
+    expect([site.run(), site.orders.has("b revert")]).toEqual(["running", false]);
+    site.must({ type: "RevokeAgent", id: "a" });
+    expect([site.run(), site.orders.has("b revert")]).toEqual(["needs-operator", true]);
+  });
 });

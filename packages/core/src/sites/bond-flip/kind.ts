@@ -2,13 +2,14 @@
  * The flip of a bond's mode at both ends of a link (docs/internals/sites/bond-flip.md). The ends settle the outcome between themselves.
  *
  * Invariant: the coordinator is told to confirm only when both ends have verified. The participant is told only an outcome that the
- * coordinator can no longer contradict.
+ * coordinator can no longer contradict, or to go back when the coordinator has left the cluster.
  */
 import { isInherited } from "../../cluster/cluster/state.ts";
 import { isInSubnet, parseIp, parseSubnet } from "../../kernel/ip.ts";
 import { isRecord } from "../../kernel/json.ts";
 import type { World } from "../../kernel/world.ts";
 import { beginning, done, failed, waiting, type Kind, type Step, type StepContext } from "../../maintenance/operation/kind.ts";
+import { departureOf } from "../../maintenance/operation/node-state.ts";
 import { operations, targets, type TargetRow } from "../../maintenance/operation/state.ts";
 import { observeReceipt, orderStep } from "../../maintenance/operation/steps.ts";
 import { companionsOf } from "../../maintenance/operation/together.ts";
@@ -116,6 +117,8 @@ const revert = orderStep<FlipSpec, unknown>({
   begin(context) {
     const [other] = companionsOf(context);
     if (isCoordinator(context) || other === undefined || other.state === "rolled-back") return beginning();
+    // No answer can come any more. A coordinator that still runs is heard over the bond, and the participant then follows it.
+    if (departureOf(context.world, {}, other) !== null) return beginning();
     // A recovery may have lost the entry that told the coordinator to confirm.
     const requested = context.world.get(operations, other.operation)?.row.requested.index ?? 0;
     if (other.why !== "" && !hasBegunConfirm(other) && !isInherited(context.world, requested)) return beginning();

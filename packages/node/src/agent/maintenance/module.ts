@@ -18,6 +18,7 @@ export const maintenanceModule: AgentModule = ({ host, options, work, stored, bo
     signal,
     access: () => ({ key: options.key, ...agent().access }),
     sessionFault: () => (agent().session.member === null ? agent().session.fault : null),
+    heardAt: () => agent().contact.heardAt,
     redial: () => agent().redial(),
     upgrade: releases && {
       releases,

@@ -42,6 +42,7 @@ export class End {
   readonly #p: EndParts;
   readonly #draw: Stream;
   #command: { readonly operation: string; readonly command: FlipCommand } | null = null;
+  #cutOffIn = "";
   #downUntil = 0;
   #boot = "";
 
@@ -108,6 +109,9 @@ export class End {
       },
       syncNote: async () => undefined,
       command: (operation, command) => host.write(() => (this.#command = { operation, command })),
+      markCutOff: (operation) => host.write(() => (this.#cutOffIn = operation)),
+      sessionFault: () => (this.simHost.agent?.session.member === null ? this.simHost.agent.session.fault : null),
+      heardAt: () => this.simHost.agent?.contact.heardAt ?? 0,
       startTrial: async () => this.#startTrial(),
       killTrial: async () => void (this.trial = null),
       inspect: async (order) => this.#inspect(order),
@@ -173,6 +177,7 @@ export class End {
       readNote: async () => this.note,
       saveNote: (note) => write(() => this.#setNote(note)),
       command: () => (this.#command?.operation === operation ? this.#command.command : null),
+      isCutOff: () => this.#cutOffIn === operation,
       readBond: async () => link.bondOf(this),
       readRoutes: async () => [],
       prepare: async (mode, primary) => async () => {

@@ -8,12 +8,12 @@ import type { End } from "./end.ts";
 
 export const ports = ["eth1", "eth2"];
 
-/** With `noPartner` and `noReplication` every probe returns. */
-export const flaws = ["neverFlips", "lossy", "noPartner", "noReplication"] as const;
+/** With the last three every probe returns. */
+export const flaws = ["neverFlips", "lossy", "noPartner", "noReplication", "noMembers"] as const;
 export interface Flaw {
   readonly kind: (typeof flaws)[number];
   readonly mode: FlipMode;
-  /** For `neverFlips`. */
+  /** For `neverFlips` and `noMembers`. */
   readonly end: End;
 }
 
@@ -66,8 +66,11 @@ export class Link {
     const { behindBond } = this.#plan;
     if (this.loss < 0.5) this.#workedAt = this.#now;
     if (this.#now - this.#workedAt > dropMs) this.resyncsUntil = Math.max(this.resyncsUntil, this.#now + ms + resyncMs);
-    const cut = behindBond === null || this.loss < 1 || !this.isWhole ? undefined : this.ends[behindBond]?.simHost.cutUntil;
-    if (cut !== undefined) for (const way of ["in", "out"] as const) cut[way] = Math.max(cut[way], this.#now + ms);
+    for (const [at, end] of this.isWhole ? this.ends.entries() : []) {
+      const cut = end.simHost.cutUntil;
+      if ((at === behindBond && this.loss === 1) || (this.#has("noMembers", end) && this.flaw?.end === end))
+        for (const way of ["in", "out"] as const) cut[way] = Math.max(cut[way], this.#now + ms);
+    }
   }
 
   bondOf(end: End): Bond {

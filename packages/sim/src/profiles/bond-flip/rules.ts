@@ -2,6 +2,7 @@
 import { agents } from "@aether/core/internal/cluster/agent/state";
 import { fences } from "@aether/core/internal/fencing/fence/state";
 import type { DomainEvent } from "@aether/core/internal/kernel/event";
+import { departureOf } from "@aether/core/internal/maintenance/operation/node-state";
 import { operations, targets } from "@aether/core/internal/maintenance/operation/state";
 import { protections } from "@aether/core/internal/maintenance/protection/state";
 import { auditSinks } from "@aether/core/internal/sites/audit-sink/state";
@@ -104,6 +105,9 @@ export class FlipRules {
   }
 
   #stated(operation: string, isFlipped: boolean, by: string): void {
+    // A participant is sent back without the answer of a coordinator that has left the cluster.
+    const { rows } = this.#scene;
+    if (rows.by(targets, "operation", operation).some(({ row }) => departureOf(rows, {}, row) !== null)) return;
     const first = this.#outcomes.get(operation) ?? { isFlipped, by };
     this.#outcomes.set(operation, first);
     hold(first.isFlipped === isFlipped, "a flip has one outcome", () => `${by} contradicts ${first.by} on ${operation}`);

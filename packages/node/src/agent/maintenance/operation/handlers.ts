@@ -29,6 +29,8 @@ export interface OperationHost extends Pick<AgentPorts, "clock" | "log" | "versi
   readonly fetchSecrets?: FetchSecrets;
   /** Why the agent has no session. Null: it has one. */
   readonly sessionFault: () => string | null;
+  /** When the last heartbeat was sent that the leader has confirmed. */
+  readonly heardAt: () => number;
   /** Ends the session at once, and opens another. */
   readonly redial: () => void;
   /** Aborted when the agent stops. */

@@ -18,6 +18,8 @@ export interface Status {
   readonly state: EndState;
   /** The coordinator's countdown. It is a span and not a time, so the ends' clocks need not agree. */
   readonly flipInMs?: number;
+  /** It wants the flip called off. A participant that has verified can only ask for that. */
+  readonly asksBack: boolean;
   readonly isSettled: boolean;
   readonly isClosed: boolean;
 }
@@ -80,9 +82,9 @@ export class Peer {
     if (typeof flipInMs === "number") this.flipAt = Math.min(this.flipAt, this.heardAt + flipInMs);
     // balance-rr reorders packets, and an outcome never changes.
     if (this.is("flipped", "reverted") && state !== this.status?.state) return;
-    const [isSettled = false, isClosed = false] = (["isSettled", "isClosed"] as const).map(
+    const [asksBack = false, isSettled = false, isClosed = false] = (["asksBack", "isSettled", "isClosed"] as const).map(
       (key) => packet[key] === true || this.status?.[key] === true,
     );
-    this.status = { state, isSettled, isClosed };
+    this.status = { state, asksBack, isSettled, isClosed };
   }
 }

@@ -15,13 +15,13 @@ import { DetachedCommands } from "../../maintenance/rollout/detached.ts";
 import { bootId } from "../../workloads/runtime/processes.ts";
 import { DrbdReader } from "../facts/drbd-reader.ts";
 import { planBootConfig, writeConfigFile } from "./boot-config.ts";
-import { flipFolder, readNote, saveNote, type FlipCommand } from "./note.ts";
+import { flipFolder, readNote, saveNote } from "./note.ts";
 import { deviceTowards, prepareChange, readDevices, readRoutes } from "./running-mode.ts";
 import { FlipSteps, type FlipPorts } from "./steps.ts";
 import { Trial } from "./trial.ts";
 import { peerSocket } from "./udp-socket.ts";
 
-const commandFile = "command";
+const [commandFile, cutOffFile] = ["command", "cut-off"];
 /** TMPFS_MAGIC and RAMFS_MAGIC of statfs(2). */
 const inMemory = new Set([0x01_02_19_94, 0x85_84_58_f6]);
 
@@ -39,6 +39,7 @@ export async function openFlipSteps(host: OperationHost): Promise<FlipSteps> {
     saveNote: (note) => saveNote(folder, note),
     syncNote: () => syncFolder(folder),
     command: (operation, command) => writeAtomically(join(folder, commandFile), `${operation} ${command}`),
+    markCutOff: (operation) => writeAtomically(join(folder, cutOffFile), `${operation} yes`),
     startTrial: () => processes.start("trial", { words: [...host.program, "bond-trial", folder] }),
     killTrial: () => processes.kill("trial"),
     inspect: (order) => inspect(host.root, order),
@@ -114,7 +115,8 @@ export async function runTrial(folder: string): Promise<void> {
     socket: peerSocket(path.own, path.peer, udpPort, onFault),
     readNote: () => readNote(folder),
     saveNote: (newer) => saveNote(folder, newer),
-    command: () => readCommand(folder, note.operation),
+    command: () => readWord(join(folder, commandFile), note.operation, ["flip", "confirm", "revert"]),
+    isCutOff: () => readWord(join(folder, cutOffFile), note.operation, ["yes"]) !== null,
     readBond: async () => readBond(bond),
     readRoutes: async () => readRoutes(await readDevices(bond)),
     async prepare(mode, primary) {
@@ -128,10 +130,11 @@ export async function runTrial(folder: string): Promise<void> {
   }).run();
 }
 
-function readCommand(folder: string, operation: string): FlipCommand | null {
+/** The file has an operation's id and one word. */
+function readWord<Word extends string>(file: string, operation: string, words: readonly Word[]): Word | null {
   try {
-    const [id, command] = readFileSync(join(folder, commandFile), "utf8").split(" ");
-    return id === operation ? ((["flip", "confirm", "revert"] as const).find((each) => each === command) ?? null) : null;
+    const [id, word] = readFileSync(file, "utf8").split(" ");
+    return id === operation ? (words.find((each) => each === word) ?? null) : null;
   } catch {
     return null;
   }

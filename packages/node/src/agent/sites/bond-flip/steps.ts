@@ -15,6 +15,12 @@ export interface FlipPorts extends Pick<AgentPorts, "clock" | "log" | "boot"> {
   /** Makes the note that was read survive a power cut. A note can be read before its writer has done so. */
   readonly syncNote: () => Promise<void>;
   readonly command: (operation: string, command: FlipCommand) => Promise<void>;
+  /** Tells the trial's process that the agent has lost the members. */
+  readonly markCutOff: (operation: string) => Promise<void>;
+  /** Why the agent has no session. Null: it has one. */
+  readonly sessionFault: () => string | null;
+  /** When the last heartbeat was sent that the leader has confirmed. */
+  readonly heardAt: () => number;
   /** Does nothing while the trial's process runs. */
   readonly startTrial: () => Promise<void>;
   readonly killTrial: () => Promise<void>;
@@ -28,7 +34,7 @@ export interface FlipPorts extends Pick<AgentPorts, "clock" | "log" | "boot"> {
 /** A string is what the step waits for. */
 type ResultOf = (note: FlipNote) => StepResult | string | Promise<StepResult | string>;
 
-const [pollMs, superviseMs] = [200, 2_000];
+const [pollMs, superviseMs, restartMs] = [200, 500, 2_000];
 const done: StepResult = { outcome: "done" };
 const failed = (why: string): StepResult => ({ outcome: "failed", why });
 
@@ -37,9 +43,13 @@ export class FlipSteps implements StepHandler<FlipOrder> {
   /** Two starts at once could make two processes, and a start must not come between a kill and the next note. */
   #turn: Promise<unknown> = Promise.resolve();
   #isSupervising = false;
+  /** When the order to flip has come, or this process has started. */
+  #orderedAt: number;
+  /** The operation whose trial knows that the members are lost. */
+  #marked = "";
 
   constructor(p: FlipPorts) {
-    this.#p = p;
+    [this.#p, this.#orderedAt] = [p, p.clock.now()];
     void this.#supervise();
   }
 
@@ -53,6 +63,7 @@ export class FlipSteps implements StepHandler<FlipOrder> {
         void this.#supervise();
         return follow(null, (note) => failureOf(note) ?? (note.phase === "staged" ? "it probes the other end" : done));
       case "flip":
+        this.#orderedAt = this.#p.clock.now();
         return follow("flip", async (note) => failureOf(note) ?? (await this.#verdictOnTrial(note)));
       case "confirm":
         // The participant must not take this for the outcome: the coordinator's timer may have fired.
@@ -119,15 +130,26 @@ export class FlipSteps implements StepHandler<FlipOrder> {
   async #supervise(): Promise<void> {
     if (this.#isSupervising) return;
     this.#isSupervising = true;
+    let ranMs = 0;
     const keepRunning = async (): Promise<void> => {
-      if (isUnclosed(await this.#p.readNote())) await this.#p.startTrial();
-      else this.#isSupervising = false;
+      const note = await this.#p.readNote();
+      if (!isUnclosed(note)) return void (this.#isSupervising = false);
+      if (ranMs % restartMs === 0) await this.#p.startTrial();
+      await this.#checkSession(note);
     };
-    while (!this.#p.signal.aborted) {
+    for (; !this.#p.signal.aborted; ranMs += superviseMs) {
       await this.#inTurn(keepRunning).catch((error: unknown) => this.#p.log.warn("bond-flip-stuck", { why: errorText(error) }));
       if (!(this.#isSupervising as boolean)) return;
       await pause(this.#p.clock, superviseMs, this.#p.signal).catch(() => undefined);
     }
+  }
+
+  /** A mode can work between the ends and not towards the members. The timer of the confirmation would outlast the node's lease. */
+  async #checkSession({ operation, phase, order }: FlipNote): Promise<void> {
+    if ((phase !== "trial" && phase !== "verified") || this.#marked === operation || this.#p.sessionFault() === null) return;
+    if (this.#p.clock.now() - Math.max(this.#p.heardAt(), this.#orderedAt) < order.linkTimeoutMs) return;
+    await this.#p.markCutOff(operation);
+    this.#marked = operation;
   }
 
   #inTurn(work: () => Promise<void>): Promise<void> {

@@ -1,5 +1,5 @@
 import type { FlipMode, FlipRole } from "@aether/core/internal/sites/bond-flip/protocol";
-import { afterEach, beforeEach, expect, it, vi } from "vitest";
+import { afterEach, beforeEach, describe, expect, it, vi } from "vitest";
 import type { FlipCommand, FlipNote } from "./note.ts";
 import { Trial, type TrialPorts } from "./trial.ts";
 
@@ -11,13 +11,18 @@ class End {
   mode: FlipMode = from;
   command: FlipCommand | null = "flip";
   losesRoute = false;
+  isCutOff = false;
+  hasLink = true;
+  switches = 0;
+  /** A write of the bond's files waits for it. */
+  disk = Promise.resolve();
   note: FlipNote;
   #onText: ((text: string) => void) | undefined;
 
   constructor(role: FlipRole, change: Partial<FlipNote> = {}) {
     const limits = { udpPort: 7_479, confirmWithinMs: 60_000, linkTimeoutMs: 8_000, maxLossPercent: 1 };
     const order = { bond: "bond0", from, to, role, ports, primary: null, path: null, ...limits };
-    const found = { oldPrimary: "eth1", files: [], routes: [route], replicated: [] };
+    const found = { oldPrimary: "eth1", files: [{ path: "bond0", before: null, after: to }], routes: [route], replicated: [] };
     const start = { phase: "staged", hasTried: false, why: "", isSettled: false, isClosed: false } as const;
     this.note = { operation: "5f0c1e7a", order, boot: "first", ...found, ...start, ...change };
   }
@@ -35,10 +40,11 @@ class End {
       readNote: async () => this.note,
       saveNote: async (note) => void (this.note = note),
       command: () => this.command,
-      readBond: async () => ({ ...bond, mode: this.mode, ports: ports.map((name) => ({ name, up: true })) }),
+      isCutOff: () => this.isCutOff,
+      readBond: async () => ({ ...bond, mode: this.mode, ports: ports.map((name) => ({ name, up: this.hasLink })) }),
       readRoutes: async () => (this.losesRoute && this.mode === to ? [] : [route]),
-      prepare: async (mode) => async () => void (this.mode = mode),
-      writeFile: async () => undefined,
+      prepare: async (mode) => async () => void ([this.mode, this.switches] = [mode, this.switches + 1]),
+      writeFile: () => this.disk,
     };
     return new Trial(this.note, p).run();
   }
@@ -47,8 +53,12 @@ class End {
 /** Each end's phase and mode after 30 s. */
 async function outcomeOf(a: End, b: End): Promise<readonly string[]> {
   void Promise.all([a.run(b), b.run(a)]);
-  await vi.advanceTimersByTimeAsync(30_000);
-  return [a, b].map(({ note, mode }) => `${note.phase} ${mode}`);
+  return after(30_000, a, b);
+}
+
+async function after(ms: number, ...ends: readonly End[]): Promise<readonly string[]> {
+  await vi.advanceTimersByTimeAsync(ms);
+  return ends.map(({ note, mode }) => `${note.phase} ${mode}`);
 }
 
 beforeEach(() => void vi.useFakeTimers());
@@ -70,4 +80,51 @@ it("lets a participant that has verified and rebooted find a coordinator that ha
   const b = new End("participant", { phase: "verified", hasTried: true, boot: "earlier" });
   a.mode = to;
   expect(await outcomeOf(a, b)).toEqual([`flipped ${to}`, `flipped ${to}`]);
+});
+
+it.each(["coordinator", "participant"])("takes both ends back at once when the %s has lost the members", async (role) => {
+  const [a, b] = [new End("coordinator"), new End("participant")];
+  await outcomeOf(a, b);
+  (role === "coordinator" ? a : b).isCutOff = true;
+  expect(await after(1_000, a, b)).toEqual([`reverted ${from}`, `reverted ${from}`]);
+  expect(a.note.why).toMatch(role === "coordinator" ? /has lost the members/ : /the other end asks to go back/);
+});
+
+it("lets a participant follow a coordinator that it hears, although it is cut off and told to go back", async () => {
+  const [a, b, disk] = [new End("coordinator"), new End("participant"), Promise.withResolvers<void>()];
+  await outcomeOf(a, b);
+  [a.disk, a.command] = [disk.promise, "confirm"];
+  await after(1_000);
+  [b.isCutOff, b.command] = [true, "revert"];
+  await after(5_000);
+  disk.resolve();
+  expect(await after(1_000, a, b)).toEqual([`flipped ${to}`, `flipped ${to}`]);
+});
+
+describe("a participant whose coordinator is gone", () => {
+  const verified = { phase: "verified", hasTried: true } as const;
+  const hourMs = 3_600_000;
+
+  it("leaves its bond alone after a few tries, and tries again when a cable gets its link back", async () => {
+    const [a, b] = [
+      new End("coordinator", { phase: "flipped", hasTried: true, isSettled: true }),
+      new End("participant", verified),
+    ];
+    [a.mode, b.mode] = [to, to];
+    void b.run(a);
+    expect([await after(hourMs / 4, b), b.switches]).toEqual([[`verified ${from}`], 9]);
+    expect([await after(hourMs, b), b.switches]).toEqual([[`verified ${from}`], 9]);
+    b.hasLink = false;
+    await after(2_000);
+    b.hasLink = true;
+    void a.run(b);
+    expect(await after(10_000, a, b)).toEqual([`flipped ${to}`, `flipped ${to}`]);
+  });
+
+  it("goes back when the cluster says so", async () => {
+    const b = new End("participant", verified);
+    [b.mode, b.command] = [to, "revert"];
+    void b.run(new End("coordinator"));
+    expect([await after(2_000, b), b.note.isSettled]).toEqual([[`reverted ${from}`], true]);
+  });
 });

@@ -3,8 +3,7 @@
  *
  * Invariant: the flip stands if and only if the coordinator's note says `flipped`. The coordinator writes that only after the cluster has
  * confirmed, and otherwise goes back: by its timer, and at any restart. A participant that has verified can no longer decide alone. It goes
- * back too when the link fails, but then tries both modes in turn until it has learned the outcome. The coordinator keeps one mode, so
- * they meet.
+ * back too when the link fails, but then tries the new mode again to learn the outcome. The coordinator keeps one mode, so they meet.
  */
 import { backoffMs } from "@aether/core/internal/kernel/backoff";
 import { errorText } from "@aether/core/internal/kernel/text/error-text";
@@ -20,6 +19,8 @@ export interface TrialPorts extends Pick<AgentPorts, "clock" | "log" | "boot"> {
   readonly saveNote: (note: FlipNote) => Promise<void>;
   /** The newest that the agent has passed on. */
   readonly command: () => FlipCommand | null;
+  /** The agent has been without the members for the link's timeout. */
+  readonly isCutOff: () => boolean;
   readonly readBond: () => Promise<Bond | null>;
   readonly readRoutes: () => Promise<readonly string[]>;
   /** Does all that can be done ahead, and returns the function that changes the running mode. */
@@ -33,6 +34,11 @@ type Outcome = Pick<FlipNote, "why"> & { readonly phase: "flipped" | "reverted" 
 const [tickMs, beatMs, idleMs, countdownMs] = [50, 250, 1_000, 500];
 /** How long a settled end waits for a peer whose kernel answers without its process. The participant may still need the coordinator. */
 const patienceMs = { coordinator: 86_400_000, participant: 60_000 };
+/**
+ * In link timeouts. Each try interrupts the bond, and the coordinator may be gone for good, so there are only these, until a sign of it comes.
+ * Through a switch the ends hear each other in any modes. On direct cables a host that boots, or a cable that is plugged in, brings a link.
+ */
+const restsBeforeTries = [1, 4, 16, 64];
 const reverted = (why: string): Outcome => ({ phase: "reverted", why });
 
 export class Trial {
@@ -146,17 +152,29 @@ export class Trial {
 
   async #learnOutcome(): Promise<Outcome> {
     const [{ from, to, linkTimeoutMs }, peer] = [this.#note.order, this.#peer];
-    for (let switches = 0; ; await this.#sleep(switches === 0 ? tickMs : beatMs)) {
-      if (this.#p.command() === "confirm" || peer.is("flipped")) return { phase: "flipped", why: "" };
-      if (this.#p.command() === "revert" || peer.is("reverted")) return reverted("the flip was not confirmed");
-      const isBack = (await this.#p.readBond().catch(() => null))?.mode === from;
+    for (
+      let [tries, links, linkedAt] = [0, Infinity, -Infinity];
+      ;
+      await this.#sleep(this.#silenceMs < idleMs ? tickMs : beatMs)
+    ) {
+      const command = this.#p.command();
+      if (command === "confirm" || peer.is("flipped")) return { phase: "flipped", why: "" };
+      // A coordinator that is heard gets asked, since one that has left the cluster may just be confirming.
+      const isCalledOff = command === "revert" && this.#silenceMs >= idleMs;
+      if (isCalledOff || peer.is("reverted")) return reverted("the flip was not confirmed");
+      const bond = await this.#p.readBond().catch(() => null);
+      const [isBack, linksNow] = [bond?.mode === from, bond?.ports.filter(({ up }) => up).length ?? 0];
+      // Its own changes of the mode take the links away too.
+      if (linksNow > links && this.#now - this.#switchedAt > linkTimeoutMs) linkedAt = this.#now;
+      links = linksNow;
+      if (Math.max(linkedAt, peer.heardAt, peer.refusedAt) > this.#switchedAt) tries = 0;
       // It stays in the old mode while the peer's kernel answers there, since it will then hear the peer's process too.
-      const quietMs = Math.min(this.#silenceMs, isBack ? this.#now - peer.refusedAt : Infinity);
-      // Each change of the mode interrupts the bond, and the peer may be away for days. So it rests ever longer, in the mode of its files.
-      if (quietMs <= linkTimeoutMs * (isBack ? Math.min(64, 2 ** Math.floor(switches / 8)) : 1)) continue;
-      const mode = isBack ? to : from;
-      switches++;
-      await this.#switch(mode).catch((error: unknown) => this.#p.log.warn("bond-not-switched", { why: errorText(error) }));
+      const quietMs = Math.min(this.#silenceMs, this.#now - linkedAt, isBack ? this.#now - peer.refusedAt : Infinity);
+      if (quietMs <= linkTimeoutMs * (isBack ? (restsBeforeTries[tries] ?? Infinity) : 1)) continue;
+      if (isBack) tries++;
+      await this.#switch(isBack ? to : from).catch((error: unknown) =>
+        this.#p.log.warn("bond-not-switched", { why: errorText(error) }),
+      );
     }
   }
 
@@ -227,6 +245,8 @@ export class Trial {
     await this.#sleep(ms);
     if (this.#p.command() === "revert") throw new Error("the cluster has called the flip off");
     if (this.#peer.is("reverted")) throw new Error("the other end has gone back");
+    if (this.#p.isCutOff()) throw new Error("its agent has lost the members");
+    if (this.#peer.status?.asksBack === true) throw new Error("the other end asks to go back");
     if (this.#now >= deadline) throw new Error(otherwise);
   }
 
@@ -266,7 +286,8 @@ export class Trial {
     const { isSettled, isClosed } = this.#note;
     // A participant that has missed the countdown flips as soon as it hears that the moment has passed.
     const countdown = this.#flipAt < Infinity && { flipInMs: Math.round(this.#flipAt - this.#now) };
-    this.#peer.tell({ state: this.#state, isSettled, isClosed, ...countdown });
+    const asksBack = this.#state === "verified" && (this.#p.isCutOff() || this.#p.command() === "revert");
+    this.#peer.tell({ state: this.#state, asksBack, isSettled, isClosed, ...countdown });
   }
 
   #sleep(ms: number): Promise<void> {
