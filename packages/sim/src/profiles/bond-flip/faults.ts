@@ -40,6 +40,15 @@ export function strike(scene: Scene, link: Link, chance: number, phase: string):
   });
 }
 
+/** While the coordinator writes its files. The participant restarts without the outcome, which a fault at a random moment rarely brings about. */
+export function strikeParticipant(scene: Scene, link: Link, chance: number): void {
+  const end = link.ends.find(({ note }) => note?.order.role === "participant" && note.phase === "verified");
+  if (end === undefined || !scene.hasFaults || !scene.cluster.stream("flips/participant").chance(chance)) return;
+  scene.count("killedParticipant");
+  end.simHost.tell("loses its trial's process during the confirmation");
+  end.trial = null;
+}
+
 /** A copy falls behind. The cluster learns it only from the next facts. */
 export function degradeReplication(scene: Scene, link: Link, draw: Stream): void {
   if (!scene.hasFaults) return;

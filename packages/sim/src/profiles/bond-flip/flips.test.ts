@@ -8,6 +8,7 @@ const situations = [
   ...flaws,
   "killedAgent",
   "killedTrial",
+  "killedParticipant",
   "powerCut",
   "bothCables",
   "leaders.killed",

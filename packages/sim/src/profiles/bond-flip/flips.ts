@@ -9,7 +9,7 @@ import type { HostWork, SimHost, WorkHost } from "../cluster/agents/sim-host.ts"
 import { strikeLeader } from "../fencing/faults.ts";
 import type { Workloads } from "../workloads/workloads.ts";
 import { End, type EndParts } from "./end.ts";
-import { degradeReplication, strike } from "./faults.ts";
+import { degradeReplication, strike, strikeParticipant } from "./faults.ts";
 import { flaws, Link } from "./link.ts";
 import { FlipOperator } from "./operator.ts";
 import { FlipRules } from "./rules.ts";
@@ -40,6 +40,7 @@ export class Flips {
         // Fewer flips get as far as these phases, and a fault does most harm in them.
         const chance = plan.stepFaults * (["verified", "file", "flipped"].includes(phase) ? 3 : 0.7);
         if (end.note?.isSettled === false) strike(scene, link, chance, phase);
+        if (rule === "onFile") strikeParticipant(scene, link, chance);
       };
     this.#parts = {
       scene,

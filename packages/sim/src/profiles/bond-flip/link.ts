@@ -66,10 +66,9 @@ export class Link {
     const { behindBond } = this.#plan;
     if (this.loss < 0.5) this.#workedAt = this.#now;
     if (this.#now - this.#workedAt > dropMs) this.resyncsUntil = Math.max(this.resyncsUntil, this.#now + ms + resyncMs);
-    for (const [at, end] of this.isWhole ? this.ends.entries() : []) {
-      const cut = end.simHost.cutUntil;
-      if ((at === behindBond && this.loss === 1) || (this.#has("noMembers", end) && this.flaw?.end === end))
-        for (const way of ["in", "out"] as const) cut[way] = Math.max(cut[way], this.#now + ms);
+    for (const [at, end] of this.ends.entries()) {
+      const isBehindBrokenBond = at === behindBond && this.loss === 1;
+      end.simHost.isUnplugged = this.isWhole && (isBehindBrokenBond || (this.#has("noMembers", end) && this.flaw?.end === end));
     }
   }
 

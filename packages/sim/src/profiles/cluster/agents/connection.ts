@@ -26,6 +26,7 @@ export interface ConnectionParts {
 type Way = "out" | "in";
 /** Joins are rare, so a fault is this many times more likely for their answers than for other frames. */
 const joinedTimes = 10;
+const resendMs = 400;
 
 export class Connection implements Link {
   readonly #p: ConnectionParts;
@@ -33,6 +34,8 @@ export class Connection implements Link {
   readonly #receivers: Readonly<Record<Way, Process | null>>;
   /** For each direction, when its last frame arrives. The next one leaves no earlier, which keeps their order. */
   readonly #busyUntil = { out: 0, in: 0 };
+  /** Frames that wait for a host that is unplugged. */
+  readonly #held: Record<Way, (() => void)[]> = { in: [], out: [] };
   /** The member's end of the connection, once its hub has accepted it. */
   #accepted: Accepted | undefined;
   /** The host has closed the connection, or has heard that it is closed. */
@@ -127,6 +130,11 @@ export class Connection implements Link {
     this.#busyUntil[way] = leavesAt + this.#draw.around(network.faults.meanMs);
     const { jitter } = this.#p.scene.plan;
     if (jitter !== undefined) this.#busyUntil[way] += retransmissionsMs(jitter.loss, this.#draw);
-    world.after(this.#busyUntil[way] - world.now, receiver, "frame", () => (way === "out" || !this.#closed) && deliver());
+    const held = this.#held[way];
+    const flush = (): void => {
+      if (this.#p.simHost.isUnplugged) return void world.after(resendMs, receiver, "frame", flush);
+      for (const each of held.splice(0)) if (way === "out" || !this.#closed) each();
+    };
+    world.after(this.#busyUntil[way] - world.now, receiver, "frame", () => held.push(deliver) === 1 && flush());
   }
 }

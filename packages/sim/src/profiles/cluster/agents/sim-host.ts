@@ -53,6 +53,8 @@ export class SimHost {
   diskFault: "slow" | "full" | null = null;
   /** Until when nothing leaves it, and nothing reaches it. */
   readonly cutUntil = { out: 0, in: 0 };
+  /** A cut in both directions whose end is not known in advance. */
+  isUnplugged = false;
   process: Process | null = null;
   agent: Agent | null = null;
   jobs: Jobs;
