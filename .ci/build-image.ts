@@ -4,12 +4,12 @@ import { prebuildLab } from "../packages/cli/src/metal/lab/testing/prebuild.ts";
 import { labObstacle as machinesObstacle } from "../packages/cli/src/metal/lab/testing/tutorial.ts";
 import { debianRoot } from "../packages/cloud/src/testing/hosts/debian-root.ts";
 import { labObstacle } from "../packages/cloud/src/testing/hosts/lab.ts";
-import { dockerDisk, drbdArchive, guestImage, guestObstacle, openZfsArchive } from "../packages/node/src/testing/guest/guest.ts";
+import { dockerDisk, drbdArchive, guestImage, guestObstacle, networkdArchive, openZfsArchive } from "../packages/node/src/testing/guest/guest.ts";
 
 const [image] = process.argv.slice(2);
 if (image === "hosts" && labObstacle() === null) await debianRoot();
 if (image === "guest" && guestObstacle() === null) await Promise.all([guestImage(), dockerDisk()]);
 if (image === "openzfs" && guestObstacle() === null) await openZfsArchive();
-if (image === "drbd" && guestObstacle() === null) await Promise.all([guestImage(), drbdArchive()]);
+if (image === "drbd" && guestObstacle() === null) await Promise.all([guestImage(), drbdArchive(), networkdArchive()]);
 if (image === "lab" && machinesObstacle() === null) await prebuildLab();
 if (image === "debian" && debianGuestObstacle() === null) await Promise.all([debianRoot(), debianGuestImage()]);

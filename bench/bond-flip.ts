@@ -1,5 +1,5 @@
 /** `npm run bench -- flip [--rounds N] [--quick]`: for how long a flip interrupts the bond between two emulated hosts. */
-import { measureGap, prepareForFlips } from "@aether/cli/internal/sites/bond-flip/testing/site-flip";
+import { measureGap, startForFlips } from "@aether/cli/internal/sites/bond-flip/testing/site-flip";
 import { EmulatedSite } from "@aether/cli/internal/sites/testing/emulated-site";
 import { guestObstacle } from "@aether/node/internal/testing/guest/guest";
 import { machineLine } from "./machine.ts";
@@ -16,8 +16,7 @@ console.log(machineLine());
 const [site, rows] = [new EmulatedSite(), [["to", "longest gap between answers, ms", `${goalMs} ms`]]];
 process.once("SIGINT", () => void site.dispose().finally(() => process.exit(130)));
 try {
-  await site.start();
-  await prepareForFlips(site);
+  await startForFlips(site);
   for (let round = 0; round < parsed.request.options.rounds; round++) {
     const to = round % 2 === 0 ? "balance-rr" : "active-backup";
     const gapMs = await measureGap(site, to);

@@ -3,13 +3,12 @@ import { afterAll, beforeAll, describe, it } from "vitest";
 import { guestObstacle } from "@aether/node/internal/testing/guest/guest";
 import { EmulatedSite } from "../testing/emulated-site.ts";
 import * as story from "./testing/flip-story.ts";
-import { prepareForFlips } from "./testing/site-flip.ts";
+import { startForFlips } from "./testing/site-flip.ts";
 
 describe.skipIf(guestObstacle() !== null)("a flip of the bond between two boxes", { timeout: 900_000 }, () => {
   let site: EmulatedSite;
   beforeAll(async () => {
-    await (site = new EmulatedSite()).start();
-    await prepareForFlips(site);
+    await startForFlips((site = new EmulatedSite()));
     await story.twoCopies(site);
   }, 1_800_000);
   afterAll(() => site.dispose(), 120_000);

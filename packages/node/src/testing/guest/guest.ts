@@ -117,6 +117,9 @@ export async function openZfsArchive(): Promise<string> {
 /** drbd-utils and iputils' ping, as an archive to unpack at the guest's root. */
 export const drbdArchive = (): Promise<string> => buildOnce(["drbd.sh"], "", "");
 
+/** systemd-networkd, as an archive to unpack at the guest's root. */
+export const networkdArchive = (): Promise<string> => buildOnce(["networkd.sh"], "", "");
+
 /** Docker, systemd and nft, as a disk to lay over /usr. */
 export const dockerDisk = (): Promise<string> => buildOnce(["docker.sh"], "", "");
 

@@ -6,7 +6,7 @@ import type { SiteStatus } from "@aether/core/internal/sites/status/status";
 import type { VolumeShown } from "@aether/core/internal/storage/volume/shapes";
 import type { Box } from "../../testing/box.ts";
 import type { EmulatedSite } from "../../testing/emulated-site.ts";
-import { readMode, readSwitches, SiteFlip } from "./site-flip.ts";
+import { bootNetwork, readMode, readSwitches, SiteFlip } from "./site-flip.ts";
 
 const [old, tried] = ["active-backup", "balance-rr"] as const;
 const wrapper = "/usr/local/sbin/ip";
@@ -72,6 +72,13 @@ export async function thereAndBack(site: EmulatedSite): Promise<void> {
   }
 }
 
+/** The bonds are deleted, and systemd-networkd makes them again. */
+async function expectBoot(site: EmulatedSite, mode: FlipMode): Promise<void> {
+  await onBoth(site, bootNetwork);
+  assert.deepEqual(await onBoth(site, readMode), [`${mode}/${mode}`, `${mode}/${mode}`]);
+  await untilWhole(site);
+}
+
 export async function oneEndNeverFlips(site: EmulatedSite): Promise<void> {
   await beforeSwitch(site.b, "exit");
   const causes = await expectEnd(site, await SiteFlip.start(site, tried), "rolled-back", old);
@@ -114,7 +121,7 @@ export async function agentsStayDead(site: EmulatedSite): Promise<void> {
 export async function membersAreLost(site: EmulatedSite): Promise<void> {
   await beforeSwitch(site.b, "if [ $mode = new ]; then $ip route add blackhole 10.0.2.100; else $ip route del 10.0.2.100; fi");
   const causes = await expectEnd(site, await SiteFlip.start(site, tried, { linkTimeout: "30s" }), "rolled-back", old);
-  assert.match(causes, /the other end asks to go back|its agent has lost the members/);
+  assert.match(causes, /has lost the members/);
   await untilWhole(site);
 }
 
@@ -132,9 +139,9 @@ export async function killedAtEachStep(site: EmulatedSite): Promise<void> {
   };
   await Promise.all([killAt(site.a, ["arm", "confirm"]), killAt(site.b, ["stage", "flip", "persist"])]);
   await expectEnd(site, flip, "completed", tried);
-  await untilWhole(site);
+  await expectBoot(site, tried);
   await expectEnd(site, await SiteFlip.start(site, old), "completed", old);
-  await untilWhole(site);
+  await expectBoot(site, old);
 }
 
 async function replaceLeader(site: EmulatedSite): Promise<void> {

@@ -1,7 +1,12 @@
 /** One flip of `bond0` in an emulated site, as its two operators and a person at each box would see it. */
 import assert from "node:assert/strict";
+import { once } from "node:events";
+import { readFile } from "node:fs/promises";
+import { createServer } from "node:http";
+import type { AddressInfo } from "node:net";
 import type { OperationAnswer } from "@aether/core/internal/maintenance/operation/routes";
 import type { FlipMode } from "@aether/core/internal/sites/bond-flip/protocol";
+import { networkdArchive } from "@aether/node/internal/testing/guest/guest";
 import type { Box } from "../../testing/box.ts";
 import type { EmulatedSite } from "../../testing/emulated-site.ts";
 
@@ -11,16 +16,38 @@ const units = "/etc/systemd/network";
 /** The defaults are for real hosts, and too short for emulated ones. */
 const patientLimits = { linkTimeout: "3m", confirmWithin: "8m" };
 
-/** The boxes have no systemd-networkd, so they get the files by which one would have made their bond. */
-export async function prepareForFlips(site: EmulatedSite): Promise<void> {
-  const script = `
-    mkdir -p ${units} /run/systemd/netif/links
-    printf '[NetDev]\\nName=bond0\\nKind=bond\\n[Bond]\\nMode=active-backup\\nMIIMonitorSec=100ms\\n' >${units}/bond0.netdev
-    for port in eth1 eth2; do
-      printf '[Match]\\nName=%s\\n[Network]\\nBond=bond0\\n' $port >${units}/$port.network
-      echo NETWORK_FILE=${units}/$port.network >/run/systemd/netif/links/$(cat /sys/class/net/$port/ifindex)
-    done`;
-  await Promise.all([site.a.run(script), site.b.run(script), site.addSecondPerson()]);
+/** Starts a site whose bonds a real systemd-networkd makes and manages, and gives it a second person. */
+export async function startForFlips(site: EmulatedSite): Promise<void> {
+  const archive = await readFile(await networkdArchive());
+  const server = createServer((_request, response) => response.end(archive));
+  await once(server.listen(0, "127.0.0.1"), "listening");
+  const { port } = server.address() as AddressInfo;
+  await site.start({ ports: [port], prepare: (box) => installNetworkd(box, port) }).finally(() => server.close());
+  await site.addSecondPerson();
+}
+
+export async function installNetworkd(box: Box, port: number): Promise<void> {
+  await box.run(`
+    wget -qO- http://127.0.0.1:${port}/ | tar -x -C /
+    echo systemd-network:x:998:998::/:/bin/false >>/etc/passwd; printf '%032d\\n' ${box.address.at(-1)} >/etc/machine-id
+    mkdir -p ${units}; cd ${units}
+    printf '[NetDev]\\nName=bond0\\nKind=bond\\n[Bond]\\nMode=active-backup\\nMIIMonitorSec=100ms\\n' >bond0.netdev
+    printf '[Match]\\nName=bond0\\n[Network]\\nAddress=${box.address}/24\\n' >bond0.network
+    printf '[Match]\\nName=eth1\\n[Network]\\nBond=bond0\\nPrimarySlave=true\\n' >eth1.network
+    printf '[Match]\\nName=eth2\\n[Network]\\nBond=bond0\\n' >eth2.network`);
+  await bootNetwork(box);
+}
+
+/** Makes the bond from its files, as a boot does. With a /sys that it cannot write, systemd-networkd does not wait for udev. */
+export async function bootNetwork(box: Box): Promise<void> {
+  await box.run(`
+    [ ! -e networkd.pid ] || kill -9 $(cat networkd.pid)
+    ip link delete bond0; rm -rf /run/systemd/netif
+    export LD_LIBRARY_PATH=/opt/networkd SYSTEMD_LOG_TARGET=console
+    setsid unshare -m sh -c 'mount -o remount,bind,ro /sys; exec /opt/networkd/systemd-networkd' >>/data/networkd.log 2>&1 &
+    echo $! >networkd.pid
+    until grep -qs '^ADMIN_STATE=configur' /run/systemd/netif/links/$(cat /sys/class/net/bond0/ifindex 2>/dev/null) &&
+      [ $(wc -w </sys/class/net/bond0/bonding/slaves) = 2 ]; do kill -0 $!; sleep 0.5; done`);
 }
 
 /** "RUNNING/NEXT BOOT". */

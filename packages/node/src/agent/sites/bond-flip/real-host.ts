@@ -130,10 +130,10 @@ export async function runTrial(folder: string): Promise<void> {
   }).run();
 }
 
-/** The file has an operation's id and one word. */
+/** The file has an operation's id and one word. A person may have written it: docs/runbooks/bond-flip.md. */
 function readWord<Word extends string>(file: string, operation: string, words: readonly Word[]): Word | null {
   try {
-    const [id, word] = readFileSync(file, "utf8").split(" ");
+    const [id, word] = readFileSync(file, "utf8").trim().split(" ");
     return id === operation ? (words.find((each) => each === word) ?? null) : null;
   } catch {
     return null;

@@ -87,7 +87,7 @@ it.each(["coordinator", "participant"])("takes both ends back at once when the %
   await outcomeOf(a, b);
   (role === "coordinator" ? a : b).isCutOff = true;
   expect(await after(1_000, a, b)).toEqual([`reverted ${from}`, `reverted ${from}`]);
-  expect(a.note.why).toMatch(role === "coordinator" ? /has lost the members/ : /the other end asks to go back/);
+  expect(a.note.why).toMatch(role === "coordinator" ? /its agent has lost/ : /the other end has lost the members/);
 });
 
 it("lets a participant follow a coordinator that it hears, although it is cut off and told to go back", async () => {

@@ -246,7 +246,7 @@ export class Trial {
     if (this.#p.command() === "revert") throw new Error("the cluster has called the flip off");
     if (this.#peer.is("reverted")) throw new Error("the other end has gone back");
     if (this.#p.isCutOff()) throw new Error("its agent has lost the members");
-    if (this.#peer.status?.asksBack === true) throw new Error("the other end asks to go back");
+    if (this.#peer.status?.asksBack === true) throw new Error("the other end has lost the members, or was told to go back");
     if (this.#now >= deadline) throw new Error(otherwise);
   }
 
