@@ -20,7 +20,8 @@ try {
   for (let round = 0; round < parsed.request.options.rounds; round++) {
     const to = round % 2 === 0 ? "balance-rr" : "active-backup";
     const gapMs = await measureGap(site, to);
-    rows.push([to, whole(gapMs), gapMs < goalMs ? "met" : "missed"]);
+    console.error(`flipped to ${to}: ${whole(gapMs)} ms`);
+    rows.push([to, whole(gapMs), gapMs < goalMs ? "reached" : "missed"]);
   }
 } finally {
   await site.dispose();

@@ -1,4 +1,7 @@
-/** `aetherd agent` without the code of a member. aetherd.js passes on its arguments, "agent" first. */
-import { agentMain } from "./agent-main.ts";
-
-process.exit(await agentMain(process.argv.slice(3), process.env));
+/** `aetherd agent` and `aetherd bond-trial` without the code of a member. aetherd.js passes on its arguments, "agent" first. */
+const [command, ...args] = process.argv.slice(2);
+if (command === "bond-trial") {
+  await (await import("../agent/sites/bond-flip/real-host.ts")).runTrial(args[0] ?? ".");
+  process.exit(0);
+}
+process.exit(await (await import("./agent-main.ts")).agentMain(args, process.env));

@@ -10,8 +10,8 @@ const planFlags = [
   { ...texts("node", "NODE", "an end of the link, twice; default: the two nodes that have the bond"), completion: "node" },
   texts("primary", "PORT", "for active-backup: the port of each node, or one name for both; default: the first"),
   texts("window", "WINDOW", 'begin only then, such as "Sun 02:00-04:00 Europe/Berlin"'),
-  duration("confirm-within", "each end goes back unless the flip is confirmed in this time (default 1m)"),
-  duration("link-timeout", "each end goes back at once if it has no link for this long (default 8s)"),
+  duration("confirm-within", "each end goes back unless the flip is confirmed in this time (10s to 15m; default 1m)"),
+  duration("link-timeout", "each end goes back at once if it has no link for this long (1s to 2m; default 8s)"),
   { name: "udp-port", kind: "integer", placeholder: "PORT", about: "at which the ends speak over the bond (default 7479)" },
 ] as const;
 

@@ -180,6 +180,7 @@ export class End {
       isCutOff: () => this.#cutOffIn === operation,
       readBond: async () => link.bondOf(this),
       readRoutes: async () => [],
+      addRoutes: async () => undefined,
       prepare: async (mode, primary) => async () => {
         const { flaw } = link;
         const ms = this.#draw.between(20, 200);

@@ -40,7 +40,7 @@ export class Flips {
         // Fewer flips get as far as these phases, and a fault does most harm in them.
         const chance = plan.stepFaults * (["verified", "file", "flipped"].includes(phase) ? 3 : 0.7);
         if (end.note?.isSettled === false) strike(scene, link, chance, phase);
-        if (rule === "onFile") strikeParticipant(scene, link, chance);
+        if (rule === "onFile") strikeParticipant(scene, link, Math.min(0.6, 2 * chance));
       };
     this.#parts = {
       scene,

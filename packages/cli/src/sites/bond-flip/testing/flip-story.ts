@@ -40,9 +40,7 @@ async function untilWhole(site: EmulatedSite): Promise<void> {
 
 /** Resolves with the causes that the operation names. */
 async function expectEnd(site: EmulatedSite, flip: SiteFlip, state: string, mode: FlipMode): Promise<string> {
-  const operation = await flip.ended();
-  const causes = JSON.stringify(operation.targets);
-  assert.equal(operation.state, state, causes);
+  const causes = await flip.endsAs(state);
   assert.deepEqual(await onBoth(site, readMode), [`${mode}/${mode}`, `${mode}/${mode}`]);
   await onBoth(site, (box) => box.run(`rm -f ${wrapper}`));
   return causes;
@@ -63,7 +61,7 @@ export async function thereAndBack(site: EmulatedSite): Promise<void> {
     ip route replace 10.88.0.0/24 via ${site.b.address}
     ip address replace fd77::1/64 dev bond0 nodad; ip route replace fd88::/64 via fd77::2`);
   const readSetup = () =>
-    site.a.run("ip route; ip -6 route show fd88::/64; ip -o address show bond0 scope global; cat /sys/class/net/bond0/address");
+    site.a.run("ip route | sort; ip -6 route show fd88::/64; ip -o address show bond0 scope global; cat /sys/class/net/bond0/address");
   const before = await readSetup();
   for (const mode of [tried, old]) {
     await expectEnd(site, await SiteFlip.start(site, mode), "completed", mode);
@@ -132,7 +130,7 @@ export async function killedAtEachStep(site: EmulatedSite): Promise<void> {
   const killAt = async (box: Box, steps: readonly string[]): Promise<void> => {
     for (const step of steps) {
       const hasBegun = `grep -Eq 'info step operation=${flip.id} .*step=(${step}|revert) ' /data/agent.log`;
-      await box.run(`until ${hasBegun}; do sleep 0.1; done; ${killAgent}`);
+      await box.run(`until ${hasBegun}; do sleep 0.3; done; ${killAgent}`);
       await (leaders = leaders.then(() => replaceLeader(site)));
       await box.startAgent();
     }

@@ -14,7 +14,7 @@ const flipFolder = "/data/agent/bond-flip";
 const units = "/etc/systemd/network";
 
 /** The defaults are for real hosts, and too short for emulated ones. */
-const patientLimits = { linkTimeout: "3m", confirmWithin: "8m" };
+const patientLimits = { linkTimeout: "2m", confirmWithin: "8m" };
 
 /** Starts a site whose bonds a real systemd-networkd makes and manages, and gives it a second person. */
 export async function startForFlips(site: EmulatedSite): Promise<void> {
@@ -26,7 +26,7 @@ export async function startForFlips(site: EmulatedSite): Promise<void> {
   await site.addSecondPerson();
 }
 
-export async function installNetworkd(box: Box, port: number): Promise<void> {
+async function installNetworkd(box: Box, port: number): Promise<void> {
   await box.run(`
     wget -qO- http://127.0.0.1:${port}/ | tar -x -C /
     echo systemd-network:x:998:998::/:/bin/false >>/etc/passwd; printf '%032d\\n' ${box.address.at(-1)} >/etc/machine-id
@@ -42,12 +42,13 @@ export async function installNetworkd(box: Box, port: number): Promise<void> {
 export async function bootNetwork(box: Box): Promise<void> {
   await box.run(`
     [ ! -e networkd.pid ] || kill -9 $(cat networkd.pid)
-    ip link delete bond0; rm -rf /run/systemd/netif
+    ip link delete bond0; rm -rf /run/systemd/netif; mkdir -p /run/systemd
     export LD_LIBRARY_PATH=/opt/networkd SYSTEMD_LOG_TARGET=console
     setsid unshare -m sh -c 'mount -o remount,bind,ro /sys; exec /opt/networkd/systemd-networkd' >>/data/networkd.log 2>&1 &
     echo $! >networkd.pid
+    tries=0
     until grep -qs '^ADMIN_STATE=configur' /run/systemd/netif/links/$(cat /sys/class/net/bond0/ifindex 2>/dev/null) &&
-      [ $(wc -w </sys/class/net/bond0/bonding/slaves) = 2 ]; do kill -0 $!; sleep 0.5; done`);
+      [ $(wc -w </sys/class/net/bond0/bonding/slaves) = 2 ]; do [ $((tries += 1)) -lt 100 ] || { tail /data/networkd.log; exit 1; }; sleep 0.5; done`);
 }
 
 /** "RUNNING/NEXT BOOT". */
@@ -101,14 +102,22 @@ export class SiteFlip {
   /** Waits until the box's note of this flip matches the pattern, or has its outcome in effect. */
   async untilNoted(box: Box, pattern = '"isSettled":true'): Promise<void> {
     const isNoted = `grep -Eqs '"operation":"${this.id}".*(${pattern}|"isSettled":true)' ${flipFolder}/note.json`;
-    await box.run(`until ${isNoted}; do sleep 0.5; done`);
+    await box.run(`until ${isNoted}; do sleep 1; done`);
   }
 
-  /** The operation, when it has ended. */
-  async ended(): Promise<OperationAnswer> {
-    const show = () => this.#site.operator.json<OperationAnswer>("operation", "show", this.id);
-    await this.#site.until(`flip ${this.id} ends`, async () => (await show()).endedAt !== null);
-    return show();
+  /** Waits for the operation's end, and resolves with the causes that it names. */
+  async endsAs(wanted: string): Promise<string> {
+    const { operator, a, b } = this.#site;
+    const show = () => operator.json<OperationAnswer>("operation", "show", this.id);
+    await this.#site.until(`flip ${this.id} ends`, async () => {
+      await operator.run("operation", "show", this.id, "--watch");
+      return (await show()).endedAt !== null;
+    });
+    const { state, targets } = await show();
+    const causes = targets.map(({ node, why }) => `${node}: ${why}`).join("\n");
+    if (state === wanted) return causes;
+    const logs = [a, b].map((box) => box.run(`tail -n 15 /data/agent.log ${flipFolder}/boots/*/trial/output || :`));
+    return assert.fail([`the flip has ended as ${state}, not ${wanted}`, causes, ...(await Promise.all(logs))].join("\n"));
   }
 }
 
@@ -119,8 +128,7 @@ export async function measureGap(site: EmulatedSite, to: FlipMode): Promise<numb
   await site.a.run(`ping -nD -i 0.02 -w 300 ${site.b.address} >pings 2>&1 & echo $! >ping.pid`);
   await flip.untilNoted(site.a);
   const pings = await site.a.run("kill -INT $(cat ping.pid); sleep 1; cat pings");
-  const operation = await flip.ended();
-  assert.equal(operation.state, "completed", JSON.stringify(operation.targets));
+  await flip.endsAs("completed");
   const [{ at } = assert.fail("a has not changed its mode")] = await readSwitches(site.a);
   const times = [...pings.matchAll(/^\[([\d.]+)\] \d+ bytes/gm)].map(([, seconds]) => 1_000 * Number(seconds));
   const [first, last] = [times.findLastIndex((time) => time < at - 1_000), times.findIndex((time) => time > at + 1_000)];

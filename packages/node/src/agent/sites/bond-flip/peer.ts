@@ -54,16 +54,28 @@ export class Peer {
     this.#send(status);
   }
 
-  /** Sends packets that the peer returns, and counts those that do not come back. */
+  /**
+   * Sends packets that the peer returns, and counts those that do not come back. Each burst waits for an answer, so that a peer whose host is
+   * busy does not fall behind, which would look like loss.
+   */
   async probe(sleep: (ms: number) => Promise<void>): Promise<ProbeFacts> {
-    this.#unanswered.clear();
-    for (let sent = 1; sent <= probePackets; sent++) {
-      this.#unanswered.add(++this.#pings);
-      this.#send({ ping: this.#pings });
-      if (sent % packetsAtOnce === 0) await sleep(burstGapMs);
+    const unanswered = this.#unanswered;
+    const isSoon = async (isSo: () => boolean): Promise<boolean> => {
+      for (let ms = 0; !isSo() && ms < answerWithinMs; ms += burstGapMs) await sleep(burstGapMs);
+      return isSo();
+    };
+    unanswered.clear();
+    for (let sent = packetsAtOnce; sent <= probePackets; sent += packetsAtOnce) {
+      const burst = Array.from({ length: packetsAtOnce }, () => ++this.#pings);
+      for (const ping of burst) unanswered.add(ping);
+      for (const ping of burst) this.#send({ ping });
+      await sleep(burstGapMs);
+      const isAnswered = await isSoon(() => burst.some((ping) => !unanswered.has(ping)));
+      // The link is dead, so the rest counts as lost.
+      if (!isAnswered) return { sent: probePackets, lost: unanswered.size + probePackets - sent };
     }
-    for (let ms = 0; this.#unanswered.size > 0 && ms < answerWithinMs; ms += burstGapMs) await sleep(burstGapMs);
-    return { sent: probePackets, lost: this.#unanswered.size };
+    await isSoon(() => unanswered.size === 0);
+    return { sent: probePackets, lost: unanswered.size };
   }
 
   #send(fields: object): void {

@@ -16,7 +16,7 @@ import { bootId } from "../../workloads/runtime/processes.ts";
 import { DrbdReader } from "../facts/drbd-reader.ts";
 import { planBootConfig, writeConfigFile } from "./boot-config.ts";
 import { flipFolder, readNote, saveNote } from "./note.ts";
-import { deviceTowards, prepareChange, readDevices, readRoutes } from "./running-mode.ts";
+import { addRoutes, deviceTowards, prepareChange, readDevices, readRoutes } from "./running-mode.ts";
 import { FlipSteps, type FlipPorts } from "./steps.ts";
 import { Trial } from "./trial.ts";
 import { peerSocket } from "./udp-socket.ts";
@@ -32,6 +32,8 @@ export async function openFlipSteps(host: OperationHost): Promise<FlipSteps> {
   const boots = join(folder, "boots");
   for (const other of await listFolder(boots)) if (other !== boot) await rm(join(boots, other), { recursive: true, force: true });
   const processes = new DetachedCommands(join(boots, boot));
+  // Not `host.program`: a machine that was installed from a cloud image has only the agent's bundle, and that starts much sooner.
+  const words = [process.execPath, process.argv[1] ?? "", "bond-trial", folder] as const;
   return new FlipSteps({
     ...host,
     boot,
@@ -40,7 +42,7 @@ export async function openFlipSteps(host: OperationHost): Promise<FlipSteps> {
     syncNote: () => syncFolder(folder),
     command: (operation, command) => writeAtomically(join(folder, commandFile), `${operation} ${command}`),
     markCutOff: (operation) => writeAtomically(join(folder, cutOffFile), `${operation} yes`),
-    startTrial: () => processes.start("trial", { words: [...host.program, "bond-trial", folder] }),
+    startTrial: () => processes.start("trial", { words }),
     killTrial: () => processes.kill("trial"),
     inspect: (order) => inspect(host.root, order),
     async readDrbd() {
@@ -119,6 +121,7 @@ export async function runTrial(folder: string): Promise<void> {
     isCutOff: () => readWord(join(folder, cutOffFile), note.operation, ["yes"]) !== null,
     readBond: async () => readBond(bond),
     readRoutes: async () => readRoutes(await readDevices(bond)),
+    addRoutes: async (routes) => void (await addRoutes(routes)),
     async prepare(mode, primary) {
       const apply = await prepareChange({ bond, ports, mode, primary, routes: note.routes });
       return async () => {
@@ -132,6 +135,7 @@ export async function runTrial(folder: string): Promise<void> {
 
 /** The file has an operation's id and one word. A person may have written it: docs/runbooks/bond-flip.md. */
 function readWord<Word extends string>(file: string, operation: string, words: readonly Word[]): Word | null {
+  if (!existsSync(file)) return null;
   try {
     const [id, word] = readFileSync(file, "utf8").trim().split(" ");
     return id === operation ? (words.find((each) => each === word) ?? null) : null;

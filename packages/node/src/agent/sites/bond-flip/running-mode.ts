@@ -72,7 +72,13 @@ export async function deviceTowards(own: string, peer: string): Promise<string> 
  */
 export async function prepareChange(change: ModeChange): Promise<() => Promise<string>> {
   const devices = await readDevices(change.bond);
-  const lines = batchLines(change, { devices, routes: [...new Set([...(await readRoutes(devices)), ...change.routes])] });
+  return prepareBatch(batchLines(change, { devices, routes: [...new Set([...(await readRoutes(devices)), ...change.routes])] }));
+}
+
+/** Resolves with the complaints of `ip`. */
+export const addRoutes = async (routes: readonly string[]): Promise<string> => (await prepareBatch(routeLines(routes)))();
+
+async function prepareBatch(lines: readonly string[]): Promise<() => Promise<string>> {
   const child = spawn("ip", ["-force", "-batch", "-"], {
     env: toolEnvironment(),
     detached: true,
@@ -107,9 +113,10 @@ export function batchLines({ bond, ports, mode, primary }: ModeChange, { devices
         .filter(({ family, scope, dynamic }) => family === "inet6" && scope === "global" && dynamic !== true)
         .map(({ local, prefixlen }) => `address replace ${local}/${prefixlen} dev ${ifname} nodad`),
     ),
-    // A route with a gateway follows the one that leads to the gateway.
-    ...routes
-      .toSorted((a, b) => Number(a.includes(" via ")) - Number(b.includes(" via ")))
-      .map((route) => `route append ${route}`),
+    ...routeLines(routes),
   ];
 }
+
+/** A route with a gateway follows the one that leads to the gateway. */
+const routeLines = (routes: readonly string[]): readonly string[] =>
+  routes.toSorted((a, b) => Number(a.includes(" via ")) - Number(b.includes(" via "))).map((route) => `route append ${route}`);

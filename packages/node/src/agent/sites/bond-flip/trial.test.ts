@@ -11,6 +11,12 @@ class End {
   mode: FlipMode = from;
   command: FlipCommand | null = "flip";
   losesRoute = false;
+  /** The network's manager has deleted the route, and nothing has put it back. */
+  lacksRoute = false;
+  /** The peer's packets wait until then. */
+  busyUntil = 0;
+  /** For how long it works on each packet. */
+  packetMs = 0;
   isCutOff = false;
   hasLink = true;
   switches = 0;
@@ -27,6 +33,12 @@ class End {
     this.note = { operation: "5f0c1e7a", order, boot: "first", ...found, ...start, ...change };
   }
 
+  #receive(text: string): void {
+    if (this.packetMs === 0) return this.#onText?.(text);
+    this.busyUntil = Math.max(this.busyUntil, Date.now()) + this.packetMs;
+    setTimeout(() => this.#onText?.(text), this.busyUntil - Date.now());
+  }
+
   run(peer: End): Promise<void> {
     const bond = { name: "bond0", up: true, mtu: 1_500, primary: null, active: null, lacp: null };
     const p: TrialPorts = {
@@ -34,7 +46,7 @@ class End {
       boot: "first",
       log: { info: () => undefined, warn: () => undefined },
       socket: {
-        send: (text) => void (peer.mode === this.mode && peer.#onText?.(text)),
+        send: (text) => void (peer.mode === this.mode && peer.#receive(text)),
         listen: (onText) => void (this.#onText = onText),
       },
       readNote: async () => this.note,
@@ -42,7 +54,8 @@ class End {
       command: () => this.command,
       isCutOff: () => this.isCutOff,
       readBond: async () => ({ ...bond, mode: this.mode, ports: ports.map((name) => ({ name, up: this.hasLink })) }),
-      readRoutes: async () => (this.losesRoute && this.mode === to ? [] : [route]),
+      readRoutes: async () => (this.lacksRoute || (this.losesRoute && this.mode === to) ? [] : [route]),
+      addRoutes: async () => void (this.lacksRoute = false),
       prepare: async (mode) => async () => void ([this.mode, this.switches] = [mode, this.switches + 1]),
       writeFile: () => this.disk,
     };
@@ -73,6 +86,24 @@ it("takes both ends back when one has lost a route", async () => {
   b.losesRoute = true;
   expect(await outcomeOf(a, b)).toEqual([`reverted ${from}`, `reverted ${from}`]);
   expect(b.note.why).toContain(`after the flip bond0 lacks the route ${route}`);
+});
+
+it("puts back a route that the network's manager deletes just after a change, also on the way back", async () => {
+  const [a, b] = [new End("coordinator"), new End("participant")];
+  void Promise.all([a.run(b), b.run(a)]);
+  for (const [switches, state] of [[1, `verified ${to}`], [2, `reverted ${from}`]] as const) {
+    while (b.switches < switches) await after(50);
+    await after(100);
+    b.lacksRoute = true;
+    expect([await after(5_000, b), b.lacksRoute]).toEqual([[state], false]);
+    a.command = "revert";
+  }
+});
+
+it("does not take a busy peer's late answers for loss", async () => {
+  const [a, b] = [new End("coordinator"), new End("participant")];
+  b.packetMs = 25;
+  expect(await outcomeOf(a, b)).toEqual([`verified ${to}`, `verified ${to}`]);
 });
 
 it("lets a participant that has verified and rebooted find a coordinator that has flipped", async () => {

@@ -23,6 +23,7 @@ export interface TrialPorts extends Pick<AgentPorts, "clock" | "log" | "boot"> {
   readonly isCutOff: () => boolean;
   readonly readBond: () => Promise<Bond | null>;
   readonly readRoutes: () => Promise<readonly string[]>;
+  readonly addRoutes: (routes: readonly string[]) => Promise<void>;
   /** Does all that can be done ahead, and returns the function that changes the running mode. */
   readonly prepare: (mode: FlipMode, primary: string | null) => Promise<() => Promise<void>>;
   /** Null removes the file. */
@@ -49,6 +50,7 @@ export class Trial {
   #writes: Promise<unknown> = Promise.resolve();
   #flipAt = Infinity;
   #switchedAt: number;
+  #restoring: Promise<void> | null = null;
   /** The mode that this process has set last. */
   #setMode: FlipMode | null = null;
 
@@ -62,7 +64,7 @@ export class Trial {
   async run(): Promise<void> {
     void this.#beat();
     if (!this.#note.isSettled) await this.#settle(await this.#decide());
-    await this.#outlastPeer();
+    await Promise.all([this.#outlastPeer(), this.#restoring]);
     await this.#retry(() => this.#save({ isClosed: true }));
     for (let left = 10; left > 0; left--) await this.#sleep(tickMs).then(() => this.#tell());
   }
@@ -119,19 +121,25 @@ export class Trial {
     const linkDeadline = Math.min(deadline, this.#now + linkTimeoutMs);
     // A mode takes effect at once or never, and ends in different modes lose packets for as long as they wait.
     if ((await this.#p.readBond())?.mode !== to) throw new Error(`${bond} does not take the mode ${to}`);
-    for (let fault = await this.#findFault(); fault !== null; fault = await this.#findFault())
-      await this.#tick("its time is up", linkDeadline).catch((error: unknown) => {
-        // The peer has the same deadline, and must not hide the cause by going back first.
-        throw new Error(`after the flip ${bond} ${fault}, and ${errorText(error)}`);
-      });
+    await this.#untilFaultless(linkDeadline);
     this.#state = "probing";
     this.#tell();
     await this.#until("the other end was not heard in the new mode", linkDeadline, () => this.#peer.is("probing", "verified"));
     const loss = await this.#probe();
     if (loss !== null) throw new Error(`in the mode ${to}, ${bond} ${loss}`);
+    // A route can have been lost since.
+    await this.#untilFaultless(linkDeadline);
     this.#state = "verified";
     // From here on the agent may report it, although the write has not returned.
     this.#record({ phase: "verified" });
+  }
+
+  async #untilFaultless(deadline: number): Promise<void> {
+    for (let fault = await this.#findFault(); fault !== null; fault = await this.#findFault())
+      await this.#tick("its time is up", deadline).catch((error: unknown) => {
+        // The peer has the same deadline, and must not hide the cause by going back first.
+        throw new Error(`after the flip ${this.#note.order.bond} ${fault}, and ${errorText(error)}`);
+      });
   }
 
   async #commit(deadline: number): Promise<Outcome> {
@@ -213,16 +221,36 @@ export class Trial {
       this.#p.log.info("bond-switched", { bond: order.bond, mode });
     } finally {
       this.#switchedAt = this.#now;
+      this.#restoring ??= this.#restore().finally(() => (this.#restoring = null));
     }
+  }
+
+  /**
+   * systemd-networkd takes the addresses from a bond that has lost its link, at a moment of its own, and puts them back later. The routes go
+   * with them. And a peer that has asked for this end's MAC address too early asks again only after a second, unless it gets a packet.
+   */
+  async #restore(): Promise<void> {
+    const sinceMs = (): number => this.#now - this.#switchedAt;
+    for (; sinceMs() < beatMs * 2; await this.#sleep(tickMs)) this.#tell();
+    for (; sinceMs() < this.#note.order.linkTimeoutMs; await this.#sleep(beatMs)) {
+      const lost = await this.#findLostRoutes().catch(() => this.#note.routes);
+      if (lost.length > 0) await this.#p.addRoutes(lost).catch(() => undefined);
+      else if (sinceMs() > 2 * idleMs) return;
+    }
+  }
+
+  async #findLostRoutes(): Promise<readonly string[]> {
+    const { routes } = this.#note;
+    const present = new Set(routes.length === 0 ? [] : await this.#p.readRoutes());
+    return routes.filter((route) => !present.has(route));
   }
 
   /** Of the new mode. The probe needs no route, but the way to the members may. */
   async #findFault(): Promise<string | null> {
-    const { order, routes } = this.#note;
+    const { order } = this.#note;
     const fault = bondFault(await this.#p.readBond(), order.to, order.ports);
     if (fault !== null) return fault;
-    const present = new Set(await this.#p.readRoutes());
-    const lost = routes.find((route) => !present.has(route));
+    const [lost] = await this.#findLostRoutes();
     return lost === undefined ? null : `lacks the route ${lost}`;
   }
 
