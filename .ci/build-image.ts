@@ -4,7 +4,14 @@ import { prebuildLab } from "../packages/cli/src/metal/lab/testing/prebuild.ts";
 import { labObstacle as machinesObstacle } from "../packages/cli/src/metal/lab/testing/tutorial.ts";
 import { debianRoot } from "../packages/cloud/src/testing/hosts/debian-root.ts";
 import { labObstacle } from "../packages/cloud/src/testing/hosts/lab.ts";
-import { dockerDisk, drbdArchive, guestImage, guestObstacle, networkdArchive, openZfsArchive } from "../packages/node/src/testing/guest/guest.ts";
+import {
+  dockerDisk,
+  drbdArchive,
+  guestImage,
+  guestObstacle,
+  networkdArchive,
+  openZfsArchive,
+} from "../packages/node/src/testing/guest/guest.ts";
 
 const [image] = process.argv.slice(2);
 if (image === "hosts" && labObstacle() === null) await debianRoot();

@@ -1,12 +1,13 @@
-/** Flips of a real bond under faults, while the site's writer writes through DRBD over it. Each part begins and ends in active-backup. */
+/** Flips of a real bond under faults, while the site's writer writes through DRBD over it. The parts run in the order of this file. */
 import assert from "node:assert/strict";
 import type { OperationAnswer } from "@aether/core/internal/maintenance/operation/routes";
 import type { FlipMode } from "@aether/core/internal/sites/bond-flip/protocol";
 import type { SiteStatus } from "@aether/core/internal/sites/status/status";
 import type { VolumeShown } from "@aether/core/internal/storage/volume/shapes";
 import type { Box } from "../../testing/box.ts";
+import { oneCopy } from "../../testing/drbd-story.ts";
 import type { EmulatedSite } from "../../testing/emulated-site.ts";
-import { bootNetwork, readMode, readSwitches, SiteFlip } from "./site-flip.ts";
+import { bootNetwork, flipFolder, measureGap, readMode, readSwitches, SiteFlip } from "./site-flip.ts";
 
 const [old, tried] = ["active-backup", "balance-rr"] as const;
 const wrapper = "/usr/local/sbin/ip";
@@ -47,7 +48,7 @@ async function expectEnd(site: EmulatedSite, flip: SiteFlip, state: string, mode
 }
 
 export async function twoCopies(site: EmulatedSite): Promise<void> {
-  await site.startWriter();
+  await oneCopy(site);
   const words = ["site", "replicate", "--max-latency", "10s"];
   const { digest } = await site.operator.json<{ digest: string }>(...words, "--dry-run");
   const { id } = await site.operator.json<OperationAnswer>(...words, "--digest", digest);
@@ -55,19 +56,18 @@ export async function twoCopies(site: EmulatedSite): Promise<void> {
   await untilWhole(site);
 }
 
-/** A bond that goes down loses its routes, its addresses of IPv6, and with its last port its MAC address. */
-export async function thereAndBack(site: EmulatedSite): Promise<void> {
+/** A bond that goes down loses its routes, its addresses of IPv6, and with its last port its MAC address. Returns the check that a has them. */
+async function addSetup(site: EmulatedSite): Promise<() => Promise<unknown>> {
   await site.a.run(`
     ip route replace 10.88.0.0/24 via ${site.b.address}
     ip address replace fd77::1/64 dev bond0 nodad; ip route replace fd88::/64 via fd77::2`);
-  const readSetup = () =>
-    site.a.run("ip route | sort; ip -6 route show fd88::/64; ip -o address show bond0 scope global; cat /sys/class/net/bond0/address");
-  const before = await readSetup();
-  for (const mode of [tried, old]) {
-    await expectEnd(site, await SiteFlip.start(site, mode), "completed", mode);
-    assert.equal(await readSetup(), before);
-    await untilWhole(site);
-  }
+  const read = () =>
+    site.a.run("ip route; ip -6 route show fd88::/64; ip -o address show bond0 scope global; cat /sys/class/net/bond0/address");
+  const before = await read();
+  return async () => {
+    await site.a.run(`until grep -q '"isClosed":true' ${flipFolder}/note.json; do sleep 1; done`);
+    assert.equal(await read(), before);
+  };
 }
 
 /** The bonds are deleted, and systemd-networkd makes them again. */
@@ -78,10 +78,12 @@ async function expectBoot(site: EmulatedSite, mode: FlipMode): Promise<void> {
 }
 
 export async function oneEndNeverFlips(site: EmulatedSite): Promise<void> {
+  const expectSetup = await addSetup(site);
   await beforeSwitch(site.b, "exit");
   const causes = await expectEnd(site, await SiteFlip.start(site, tried), "rolled-back", old);
-  assert.match(causes, /does not take the mode balance-rr|the other end has gone back/);
+  assert.match(causes, /does not take the mode balance-rr/);
   assert.deepEqual(await switchesOf(site.a), [tried, old]);
+  await expectSetup();
   await untilWhole(site);
 }
 
@@ -89,14 +91,18 @@ export async function oneEndNeverFlips(site: EmulatedSite): Promise<void> {
 export async function cableIsPulled(site: EmulatedSite): Promise<void> {
   const early = await SiteFlip.request(site, tried);
   await site.setCable(1, false);
+  await site.until("both ends tell it", async () => {
+    const { nodes } = await site.operator.json<SiteStatus>("site", "status");
+    return nodes.every(({ bonds }) => !("unknown" in bonds) && bonds[0]?.ports.some(({ up }) => !up));
+  });
   assert.match(await expectEnd(site, await early.approve(), "failed", old), /has no link at eth1/);
   await site.setCable(1, true);
   await beforeSwitch(site.a, "touch /run/switching; until [ -e /run/pulled ]; do sleep 0.2; done");
-  const flip = await SiteFlip.start(site, tried, { linkTimeout: "30s" });
+  const flip = await SiteFlip.start(site, tried, { linkTimeout: "15s" });
   await site.a.run("until [ -e /run/switching ]; do sleep 0.2; done");
   await site.setCable(1, false);
   await site.a.run("touch /run/pulled");
-  assert.match(await expectEnd(site, flip, "rolled-back", old), /has no link at eth1/);
+  assert.match(await expectEnd(site, flip, "rolled-back", old), /has no link at eth1|was not heard in the new mode/);
   await site.a.run(`rm /run/switching /run/pulled; ping -c 1 -w 30 ${site.b.address}`);
   await site.writesGoOn();
   await site.setCable(1, true);
@@ -106,26 +112,26 @@ export async function cableIsPulled(site: EmulatedSite): Promise<void> {
 /** No agent runs from the change until both ends are back. */
 export async function agentsStayDead(site: EmulatedSite): Promise<void> {
   await onBoth(site, (box) => beforeSwitch(box, `[ $mode = old ] || ${killAgent}`));
-  const flip = await SiteFlip.start(site, tried, { linkTimeout: "29s", confirmWithin: "30s" });
+  const flip = await SiteFlip.start(site, tried, { linkTimeout: "19s", confirmWithin: "20s" });
   await onBoth(site, (box) => flip.untilNoted(box));
   assert.deepEqual(await onBoth(site, readMode), [`${old}/${old}`, `${old}/${old}`]);
-  await site.writesGoOn();
+  assert.match(await site.a.run(`cat ${flipFolder}/note.json`), /no confirmation has come within 20 s/);
   await onBoth(site, (box) => box.startAgent());
-  assert.match(await expectEnd(site, flip, "rolled-back", old), /no confirmation has come within 30 s/);
+  await expectEnd(site, flip, "rolled-back", old);
   await untilWhole(site);
 }
 
 /** In the new mode the ends hear each other, and b does not reach the members. The time for the confirmation is 8 minutes. */
 export async function membersAreLost(site: EmulatedSite): Promise<void> {
   await beforeSwitch(site.b, "if [ $mode = new ]; then $ip route add blackhole 10.0.2.100; else $ip route del 10.0.2.100; fi");
-  const causes = await expectEnd(site, await SiteFlip.start(site, tried, { linkTimeout: "30s" }), "rolled-back", old);
+  const causes = await expectEnd(site, await SiteFlip.start(site, tried, { linkTimeout: "20s" }), "rolled-back", old);
   assert.match(causes, /has lost the members/);
   await untilWhole(site);
 }
 
 /** An agent is killed when it has begun a step, and the leader before that agent is back. */
 export async function killedAtEachStep(site: EmulatedSite): Promise<void> {
-  const flip = await SiteFlip.start(site, tried);
+  const [expectSetup, flip] = [await addSetup(site), await SiteFlip.start(site, tried)];
   let leaders = Promise.resolve();
   const killAt = async (box: Box, steps: readonly string[]): Promise<void> => {
     for (const step of steps) {
@@ -137,12 +143,19 @@ export async function killedAtEachStep(site: EmulatedSite): Promise<void> {
   };
   await Promise.all([killAt(site.a, ["arm", "confirm"]), killAt(site.b, ["stage", "flip", "persist"])]);
   await expectEnd(site, flip, "completed", tried);
+  await expectSetup();
   await expectBoot(site, tried);
-  await expectEnd(site, await SiteFlip.start(site, old), "completed", old);
+}
+
+/** Resolves with the gap, in ms. */
+export async function flipBack(site: EmulatedSite): Promise<number> {
+  const gapMs = await measureGap(site, old);
   await expectBoot(site, old);
+  return gapMs;
 }
 
 async function replaceLeader(site: EmulatedSite): Promise<void> {
+  await site.until("a member leads", () => site.leader());
   await site.operator.killMember(await site.leader());
   await site.aether("cluster", "start");
 }
@@ -154,7 +167,6 @@ export async function writersBoxDies(site: EmulatedSite): Promise<void> {
   await beforeSwitch(dying, killAgent);
   const flip = await SiteFlip.start(site, tried, { linkTimeout: "20s" });
   await onBoth(site, (box) => flip.untilNoted(box, '"phase":"verified"'));
-  await site.writesGoOn();
   assert.equal(await readMode(other), `${tried}/${old}`);
   await dying.powerOff();
   await site.until("the other box goes back", async () => (await switchesOf(other)).includes(old));

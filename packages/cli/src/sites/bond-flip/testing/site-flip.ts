@@ -10,7 +10,7 @@ import { networkdArchive } from "@aether/node/internal/testing/guest/guest";
 import type { Box } from "../../testing/box.ts";
 import type { EmulatedSite } from "../../testing/emulated-site.ts";
 
-const flipFolder = "/data/agent/bond-flip";
+export const flipFolder = "/data/agent/bond-flip";
 const units = "/etc/systemd/network";
 
 /** The defaults are for real hosts, and too short for emulated ones. */

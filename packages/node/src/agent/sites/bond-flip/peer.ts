@@ -18,13 +18,15 @@ export interface Status {
   readonly state: EndState;
   /** The coordinator's countdown. It is a span and not a time, so the ends' clocks need not agree. */
   readonly flipInMs?: number;
+  /** Why it has gone back. Either end may be the first to report to the cluster, so both must know the cause. */
+  readonly why: string;
   /** It wants the flip called off. A participant that has verified can only ask for that. */
   readonly asksBack: boolean;
   readonly isSettled: boolean;
   readonly isClosed: boolean;
 }
 
-const probePackets = 200;
+const [probePackets, whyCharsMax] = [200, 250];
 const [packetsAtOnce, burstGapMs, answerWithinMs] = [5, 25, 2_000];
 
 export class Peer {
@@ -51,7 +53,7 @@ export class Peer {
   is = (...wanted: readonly EndState[]): boolean => wanted.some((state) => state === this.status?.state);
 
   tell(status: Status): void {
-    this.#send(status);
+    this.#send({ ...status, why: status.why.slice(0, whyCharsMax) });
   }
 
   /**
@@ -97,6 +99,7 @@ export class Peer {
     const [asksBack = false, isSettled = false, isClosed = false] = (["asksBack", "isSettled", "isClosed"] as const).map(
       (key) => packet[key] === true || this.status?.[key] === true,
     );
-    this.status = { state, asksBack, isSettled, isClosed };
+    const why = typeof packet["why"] === "string" ? packet["why"].slice(0, whyCharsMax) : "";
+    this.status = { state, why, asksBack, isSettled, isClosed };
   }
 }

@@ -104,9 +104,11 @@ export function batchLines({ bond, ports, mode, primary }: ModeChange, { devices
     `link set dev ${bond} type bond mode ${mode}`,
     // A bond that has lost its last port draws a new address.
     `link set dev ${bond} address ${own.address}`,
+    // Up before it gets its ports. Linux announces the link of a bond that is down up to a second late (linkwatch_urgent_event in
+    // link_watch.c), and systemd-networkd waits for that with the addresses.
+    `link set dev ${bond} up`,
     ...ordered.map((port) => `link set dev ${port} master ${bond}`),
     ...(mode === "active-backup" && primary !== null ? [`link set dev ${bond} type bond primary ${primary}`] : []),
-    `link set dev ${bond} up`,
     // A device that goes down keeps its IPv4 addresses, and loses those of IPv6 and all routes.
     ...devices.flatMap(({ ifname, addr_info }) =>
       addr_info

@@ -85,13 +85,16 @@ it("takes both ends back when one has lost a route", async () => {
   const [a, b] = [new End("coordinator"), new End("participant")];
   b.losesRoute = true;
   expect(await outcomeOf(a, b)).toEqual([`reverted ${from}`, `reverted ${from}`]);
-  expect(b.note.why).toContain(`after the flip bond0 lacks the route ${route}`);
+  for (const { note } of [a, b]) expect(note.why).toContain(`after the flip bond0 lacks the route ${route}`);
 });
 
 it("puts back a route that the network's manager deletes just after a change, also on the way back", async () => {
   const [a, b] = [new End("coordinator"), new End("participant")];
   void Promise.all([a.run(b), b.run(a)]);
-  for (const [switches, state] of [[1, `verified ${to}`], [2, `reverted ${from}`]] as const) {
+  for (const [switches, state] of [
+    [1, `verified ${to}`],
+    [2, `reverted ${from}`],
+  ] as const) {
     while (b.switches < switches) await after(50);
     await after(100);
     b.lacksRoute = true;

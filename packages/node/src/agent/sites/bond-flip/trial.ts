@@ -169,7 +169,8 @@ export class Trial {
       if (command === "confirm" || peer.is("flipped")) return { phase: "flipped", why: "" };
       // A coordinator that is heard gets asked, since one that has left the cluster may just be confirming.
       const isCalledOff = command === "revert" && this.#silenceMs >= idleMs;
-      if (isCalledOff || peer.is("reverted")) return reverted("the flip was not confirmed");
+      if (peer.is("reverted")) return reverted(this.#peersCause);
+      if (isCalledOff) return reverted("the cluster has called the flip off");
       const bond = await this.#p.readBond().catch(() => null);
       const [isBack, linksNow] = [bond?.mode === from, bond?.ports.filter(({ up }) => up).length ?? 0];
       // Its own changes of the mode take the links away too.
@@ -272,7 +273,7 @@ export class Trial {
   async #tick(otherwise: string, deadline: number, ms = tickMs): Promise<void> {
     await this.#sleep(ms);
     if (this.#p.command() === "revert") throw new Error("the cluster has called the flip off");
-    if (this.#peer.is("reverted")) throw new Error("the other end has gone back");
+    if (this.#peer.is("reverted")) throw new Error(this.#peersCause);
     if (this.#p.isCutOff()) throw new Error("its agent has lost the members");
     if (this.#peer.status?.asksBack === true) throw new Error("the other end has lost the members, or was told to go back");
     if (this.#now >= deadline) throw new Error(otherwise);
@@ -311,11 +312,11 @@ export class Trial {
   }
 
   #tell(): void {
-    const { isSettled, isClosed } = this.#note;
+    const { why, isSettled, isClosed } = this.#note;
     // A participant that has missed the countdown flips as soon as it hears that the moment has passed.
     const countdown = this.#flipAt < Infinity && { flipInMs: Math.round(this.#flipAt - this.#now) };
     const asksBack = this.#state === "verified" && (this.#p.isCutOff() || this.#p.command() === "revert");
-    this.#peer.tell({ state: this.#state, asksBack, isSettled, isClosed, ...countdown });
+    this.#peer.tell({ state: this.#state, why, asksBack, isSettled, isClosed, ...countdown });
   }
 
   #sleep(ms: number): Promise<void> {
@@ -324,6 +325,10 @@ export class Trial {
 
   get #now(): number {
     return this.#p.clock.now();
+  }
+
+  get #peersCause(): string {
+    return `the other end has gone back (${this.#peer.status?.why})`;
   }
 
   get #silenceMs(): number {
