@@ -17,7 +17,8 @@ describe.skipIf(guestObstacle() !== null)("a flip of the bond between two boxes"
   it("goes back when a cable is pulled", () => story.cableIsPulled(site));
   it("goes back by its timer when both agents stay dead", () => story.agentsStayDead(site));
   it("goes back early when the new mode cuts one end off from the members", () => story.membersAreLost(site));
-  it("completes although an agent and the leader are killed at each step, and a boot keeps the mode", () => story.killedAtEachStep(site));
+  it("completes although an agent and the leader are killed at each step, and a boot keeps the mode", () =>
+    story.killedAtEachStep(site));
   it("returns to the first mode without faults", async ({ annotate }) => {
     await annotate(`the gap was ${Math.round(await story.flipBack(site))} ms`);
   });

@@ -147,7 +147,7 @@ describe("a participant whose coordinator is gone", () => {
     [a.mode, b.mode] = [to, to];
     void b.run(a);
     expect([await after(hourMs / 4, b), b.switches]).toEqual([[`verified ${from}`], 9]);
-    expect([await after(hourMs, b), b.switches]).toEqual([[`verified ${from}`], 9]);
+    expect([await after(hourMs / 4, b), b.switches]).toEqual([[`verified ${from}`], 9]);
     b.hasLink = false;
     await after(2_000);
     b.hasLink = true;

@@ -124,7 +124,9 @@ export class Trial {
     await this.#untilFaultless(linkDeadline);
     this.#state = "probing";
     this.#tell();
-    await this.#until("the other end was not heard in the new mode", linkDeadline, () => this.#peer.is("probing", "verified"));
+    // A moment longer, in which a peer that has a fault can tell it.
+    const heardBy = Math.min(deadline, linkDeadline + 2 * beatMs);
+    await this.#until("the other end was not heard in the new mode", heardBy, () => this.#peer.is("probing", "verified"));
     const loss = await this.#probe();
     if (loss !== null) throw new Error(`in the mode ${to}, ${bond} ${loss}`);
     // A route can have been lost since.
