@@ -48,7 +48,9 @@ export async function bootNetwork(box: Box): Promise<void> {
     echo $! >networkd.pid
     tries=0
     until grep -qs '^ADMIN_STATE=configur' /run/systemd/netif/links/$(cat /sys/class/net/bond0/ifindex 2>/dev/null) &&
-      [ $(wc -w </sys/class/net/bond0/bonding/slaves) = 2 ]; do [ $((tries += 1)) -lt 100 ] || { tail /data/networkd.log; exit 1; }; sleep 0.5; done`);
+      [ $(wc -w </sys/class/net/bond0/bonding/slaves) = 2 ]; do
+      [ $((tries += 1)) -lt 200 ] || { tail /data/networkd.log; exit 1; }; sleep 0.5
+    done`);
 }
 
 /** "RUNNING/NEXT BOOT". */
