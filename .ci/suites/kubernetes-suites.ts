@@ -9,6 +9,13 @@ export const kubernetesSuites: readonly Suite[] = [
     covers: ["packages/kubernetes", ".ci/package/kubernetes.ts", "packages/core/src/sources", "packages/core/src/workloads/file"],
   },
   {
+    name: "machine-addresses",
+    about: "the addresses of a real guest, from DHCP and its guest agent to its AetherMachine",
+    process: ["packages/kubernetes/src/cluster-api/addresses.process.test.ts"],
+    covers: ["packages/kubernetes/src/cluster-api", "packages/kubernetes/src/deployment", "packages/core/src/workloads/network"],
+    cost: "core",
+  },
+  {
     name: "csi",
     about: "the CSI driver's controller, with disks of a real guest",
     process: ["packages/kubernetes/src/csi/controller"],

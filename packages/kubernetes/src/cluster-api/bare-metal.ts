@@ -3,42 +3,30 @@ import type { MachineShown } from "@aether/core/internal/metal/machine/shapes";
 import { ifFound, isRefused, type Aether } from "../aether/client.ts";
 import { metalProviderId } from "../base/provider-id.ts";
 import { digestOf, marksOf } from "../deployment/marks.ts";
-import { hasUserData, readUserData, removeUserData } from "../deployment/user-data.ts";
+import { readUserData, removeUserData } from "../deployment/user-data.ts";
 import type { AetherMachine, MachineSpec } from "../kinds/provider.ts";
 import type { Pass } from "../reconcile/controller.ts";
 import { Interruption, ready, refusalText, stalled, unknown, working, type Outcome } from "../reconcile/outcome.ts";
 import { topic } from "../reconcile/topics.ts";
+import { labelsWithin, namesDomain } from "./failure-domains.ts";
 import type { MachineWork, Observation } from "./machine-work.ts";
 
 const claimKey = "aether.infra/claim";
 
-export async function observeBareMetal(
-  { pass, prepare }: MachineWork,
-  wanted: NonNullable<MachineSpec["bareMetal"]>,
-): Promise<Observation> {
-  const [aether, { metadata, spec }] = [connect(pass), pass.object];
-  const { name, userData } = claimOf(pass.object, aether);
-  const note = async (): Promise<void> => {
-    if (pass.object.metadata.annotations?.[claimKey] !== name)
-      await pass.patch({ metadata: { annotations: { [claimKey]: name } } });
-  };
-  let machine = await ifFound(aether.machineClaims.get(name));
-  if (machine === undefined && spec.providerID !== undefined)
+type Wanted = NonNullable<MachineSpec["bareMetal"]>;
+
+export async function observeBareMetal(work: MachineWork, wanted: Wanted): Promise<Observation> {
+  const { pass } = work;
+  const aether = connect(pass);
+  const { name } = claimOf(pass.object, aether);
+  const found = await findClaimed(pass, aether, name);
+  if (found === undefined && pass.object.spec.providerID !== undefined)
     return { outcome: stalled("MachineLost", "its machine was released or retired; delete the Machine") };
-  if (machine === undefined) {
-    const { secretName, domain } = await prepare();
-    const base64 = await readUserData(pass.context.kube, metadata.namespace, { name: secretName });
-    await note();
-    if (!(await hasUserData(aether, userData))) await aether.secrets.set(userData, { body: { base64 } });
-    await aether.machineClaims.claim(name, {
-      body: { class: wanted.class, labels: { ...wanted.labels, ...domain?.labels }, userData },
-    });
-    machine = await aether.machineClaims.get(name);
-  }
+  const machine = found ?? (await claim(work, aether, wanted));
   const node = machine.node ?? machine.name;
   // An object that was restored from a file finds its claim, but lacks the finalizer and the annotation.
   await pass.addFinalizer();
-  await note();
+  await noteClaim(pass, name);
   const ip = machine.address === null ? [] : [{ type: "InternalIP", address: machine.address } as const];
   return {
     outcome: describe(machine),
@@ -48,19 +36,55 @@ export async function observeBareMetal(
   };
 }
 
+async function claim({ pass, machine, prepare }: MachineWork, aether: Aether, wanted: Wanted): Promise<MachineShown> {
+  const { name, userData } = claimOf(pass.object, aether);
+  const { secretName, domain } = await prepare();
+  const inDomain = labelsWithin(domain, wanted.labels, machine);
+  const base64 = await readUserData(pass.context.kube, pass.object.metadata.namespace, { name: secretName });
+  await noteClaim(pass, name);
+  // At each try, so that no data of an earlier try or object is installed. An unchanged value writes nothing.
+  await aether.secrets.set(userData, { body: { base64 } });
+  const take = (labels = {}) => aether.machineClaims.claim(name, { body: { class: wanted.class, labels, userData } });
+  // A domain that the Machine does not name is only a preference: its free machines may lack the labels, or have just been taken.
+  await take(inDomain).catch((error: unknown) =>
+    domain !== undefined && !namesDomain(machine) && isRefused(error, "conflict")
+      ? take(wanted.labels)
+      : Promise.reject(error as Error),
+  );
+  return aether.machineClaims.get(name);
+}
+
+/** Before anything is made under that name. */
+async function noteClaim(pass: Pass<AetherMachine>, name: string): Promise<void> {
+  if (pass.object.metadata.annotations?.[claimKey] !== name)
+    await pass.patch({ metadata: { annotations: { [claimKey]: name } } });
+}
+
+/** From now on its own machine's events wake the object, so a rack's installation does not wake all at each step. Without one, any machine's do. */
+async function findClaimed(pass: Pass<AetherMachine>, aether: Aether, name: string): Promise<MachineShown | undefined> {
+  const seen = await ifFound(aether.machineClaims.get(name));
+  const topics = seen === undefined ? [topic.noun("machine")] : [seen.name, seen.node ?? seen.name].map(topic.thing);
+  for (const each of topics) pass.watch(each);
+  // It may have changed before it was watched.
+  return seen && ifFound(aether.machineClaims.get(name));
+}
+
 /** The finalizer stays until the disks are wiped. */
 export async function releaseBareMetal(pass: Pass<AetherMachine>): Promise<Outcome | undefined> {
   if (pass.object.metadata.annotations?.[claimKey] === undefined && pass.object.spec.providerID === undefined)
     return pass.removeFinalizer();
   const aether = connect(pass);
   const { name, userData } = claimOf(pass.object, aether);
-  const refusal = await ifFound(aether.machineClaims.end(name)).then(
-    () => undefined,
-    (error: unknown) =>
-      isRefused(error, "illegal_transition", "conflict") ? refusalText(error) : Promise.reject(error as Error),
-  );
-  const machine = await ifFound(aether.machineClaims.get(name));
-  if (machine !== undefined) return working("Deleting", refusal ?? waitText(machine), { again: 30_000 });
+  if ((await findClaimed(pass, aether, name)) !== undefined) {
+    const refusal = await ifFound(aether.machineClaims.end(name)).then(
+      () => undefined,
+      (error: unknown) =>
+        isRefused(error, "illegal_transition", "conflict") ? refusalText(error) : Promise.reject(error as Error),
+    );
+    const machine = await ifFound(aether.machineClaims.get(name));
+    if (machine !== undefined) return working("Deleting", refusal ?? waitText(machine), { again: 30_000 });
+  }
+  // A claim that is still under way either has its machine, and keeps the secret in use, or is refused for want of the secret.
   await removeUserData(aether, userData);
   return pass.removeFinalizer();
 }
@@ -81,7 +105,6 @@ function connect(pass: Pass<AetherMachine>): Aether {
     throw new Interruption(
       stalled("Refused", "a tenant cannot claim machines; give the namespace the credentials of an operator of the cluster"),
     );
-  for (const noun of ["machine", "agent"]) pass.watch(topic.noun(noun));
   return aether;
 }
 

@@ -4,7 +4,9 @@ import type { Aether } from "../aether/client.ts";
 import type { AetherMachine, FailureDomainChoice, Machine } from "../kinds/provider.ts";
 import { clusterNameLabel } from "../kinds/provider.ts";
 import type { Informer } from "../kube/informer.ts";
-import { Interruption, working } from "../reconcile/outcome.ts";
+import { Interruption, stalled, working } from "../reconcile/outcome.ts";
+
+type Labels = FailureDomain["labels"];
 
 const labelsBy = { Chassis: "chassis", Slot: "slot", Label: "label" } as const;
 
@@ -14,6 +16,16 @@ export async function listDomains(
 ): Promise<readonly FailureDomain[]> {
   if (by === "None") return [];
   return (await aether.failureDomains.list({ query: { by: labelsBy[by], pool, class: machineClass } })).domains;
+}
+
+export const namesDomain = ({ spec }: Machine): boolean => (spec.failureDomain ?? "") !== "";
+
+/** The labels that a machine wants, with those of the domain unless they contradict. Then it ends the pass if the Machine names the domain. */
+export function labelsWithin(domain: FailureDomain | undefined, wanted: Labels | undefined, machine: Machine): Labels {
+  const fits = Object.entries(domain?.labels ?? {}).every(([key, value]) => (wanted?.[key] ?? value) === value);
+  if (!fits && namesDomain(machine))
+    throw new Interruption(stalled("InvalidSpec", `the labels that it asks for rule out the failure domain ${domain?.name}`));
+  return { ...(fits && domain?.labels), ...wanted };
 }
 
 /** Cluster API spreads only control planes. Machines that name no domain go where the fewest of their MachineDeployment are. */

@@ -1,15 +1,7 @@
 /** The rows of Cluster API's contract v1beta2, with the provider installed from clusterctl's components. The tests follow one another. */
-import { writeFileSync } from "node:fs";
-import { join } from "node:path";
 import { setTimeout as sleep } from "node:timers/promises";
-import { fleetIn } from "@aether/core/internal/metal/fleet-file/testing/files";
-import { anInventory } from "@aether/core/internal/metal/hardware/testing/inventories";
-import { fleetWith } from "@aether/core/internal/metal/machine/testing/machine-bench";
-import { makeToken } from "@aether/node/internal/agent/link/keys";
 import { has } from "@aether/node/internal/agent/workloads/runtime/vm/testing/guests";
-import { bootFakeInstaller, type FakeBox } from "@aether/node/internal/metal/installs/testing/fake-installer";
-import { bootFakeSystem } from "@aether/node/internal/metal/installs/testing/fake-system";
-import { afterAll, beforeAll, describe, expect, it, onTestFailed, onTestFinished, vi } from "vitest";
+import { afterAll, beforeAll, describe, expect, it, onTestFailed, vi } from "vitest";
 import { parseAllDocuments } from "yaml";
 import { clusters, machines } from "../kinds/provider.ts";
 import { clusterctlFiles } from "../kinds/release-files.ts";
@@ -21,6 +13,7 @@ import {
   virtualDeployments as avds,
 } from "../kinds/resources.ts";
 import { secrets } from "../kube/objects.ts";
+import { Blade, declareBlades } from "../testing/blades.ts";
 import {
   addCluster,
   addMachine,
@@ -215,20 +208,8 @@ describe.skipIf(!hasKubernetes || !has("qemu-system-x86_64"))("the Cluster API p
   });
 
   it("a bare-metal machine is claimed, installed with its bootstrap data, moved, and wiped before its object goes", async () => {
-    const [{ aether }, stopping, system] = [stage, new AbortController(), join(stage.cli.folder, "debian.raw")];
-    onTestFinished(() => stopping.abort());
-    writeFileSync(system, "a system");
-    await stage.run("artifact", "upload", system, "--name", "debian", "--version", "12");
-    const fleet = fleetWith('labels = { chassis = "m1" }', "runs_workloads = false");
-    const body = { objects: fleetIn(fleet.replace('artifact = "debian:12"', '$&, contents = "cloud-init"')), prune: false };
-    await aether.declarations.apply({ body: { ...body, revision: (await aether.declarations.plan({ body })).revision } });
-    const { clusterId, cas, endpoints: addresses } = aether.access();
-    const token = makeToken(clusterId, cas.join(""));
-    await aether.imageTokens.create({ body: { hash: token.hash } });
-    const [box, orders] = [{ facts: anInventory(1) } as FakeBox, [] as unknown[]];
-    const stopAt = (order: object): boolean => orders.push(order) < 0;
-    const boot = () => bootFakeInstaller(box, { addresses, token: token.text, signal: stopping.signal, stopAt });
-
+    await declareBlades(stage);
+    const blade = await Blade.create(stage, 1);
     const spec = { bareMetal: { class: "worker" } };
     await addMachine(stage, "refused", spec);
     await until("refused").toMatch(/^False Refused: a tenant cannot claim/);
@@ -236,13 +217,11 @@ describe.skipIf(!hasKubernetes || !has("qemu-system-x86_64"))("the Cluster API p
     await addCluster(stage, "metal", true);
     await addMachine(stage, "metal/blade", spec);
     await until("metal/blade").toMatch(/^False Waiting: no machine of class worker is free/);
-    await boot();
-    expect(JSON.stringify(orders)).toContain(Buffer.from(bootstrapData).toString("base64"));
-    const recalled = Promise.withResolvers<void>();
-    const agent = bootFakeSystem(box, addresses, recalled.resolve);
-    onTestFinished(() => agent.stop());
+    await blade.bootInstaller();
+    expect(blade.userData).toBe(bootstrapData);
+    const recalled = blade.bootSystem();
     await until("metal/blade").toMatch(/^True Running/);
-    const { node, address } = await aether.machines.get("m-000001");
+    const { node, address } = await stage.aether.machines.get("m-000001");
     const status = {
       initialization: { provisioned: true },
       failureDomain: "m1",
@@ -260,12 +239,46 @@ describe.skipIf(!hasKubernetes || !has("qemu-system-x86_64"))("the Cluster API p
     await until("metal/blade").toMatch(/^True Running/);
 
     await stage.remove(aetherMachines, "metal/blade");
-    await recalled.promise;
-    agent.stop();
+    await recalled;
     await until("metal/blade").toMatch(/^False Deleting/);
-    void boot().catch(() => undefined);
+    void blade.bootInstaller().catch(() => undefined);
     await until("metal/blade").toBe("gone");
-    expect([box.system, await storedSecrets(), stage.denials]).toEqual([undefined, [], []]);
+    expect([blade.box.system, await storedSecrets(), stage.denials]).toEqual([undefined, [], []]);
+  });
+
+  it("of two that want one machine one gets it; deleted while that is installed, it wipes it before the other has it", async () => {
+    // The free machine of the first domain lacks the label.
+    const [blade, spec] = [await Blade.create(stage, 2), { bareMetal: { class: "worker", labels: { gpu: "yes" } } }];
+    const [writing, written] = [Promise.withResolvers<void>(), Promise.withResolvers<void>()];
+    const installed = blade.bootInstaller({ work: () => (writing.resolve(), written.promise) });
+    const keys = ["metal/a", "metal/b"];
+    await Promise.all(keys.map((key) => addMachine(stage, key, spec)));
+    await writing.promise;
+    const reasons = () => Promise.all(keys.map(async (key) => (await stage.readiness(aetherMachines, key)).split(":")[0]));
+    await expect.poll(async () => new Set(await reasons()), patience).toEqual(new Set(["False Installing", "False Waiting"]));
+    const [first = "", second = ""] = (await reasons())[0] === "False Installing" ? keys : keys.toReversed();
+
+    await stage.remove(aetherMachines, first);
+    await until(first).toMatch(/^False Deleting: machine m-000002 is installing/);
+    await stage.patch(secrets, "metal/boot", { stringData: { value: "#cloud-config\n# with a new token\n" } });
+    written.resolve();
+    await installed;
+    await blade.bootSystem();
+    await blade.bootInstaller({ stopAt: ({ order }) => order === "install" });
+    expect([blade.box.system, blade.userData]).toEqual([undefined, "#cloud-config\n# with a new token\n"]);
+    await until(first).toBe("gone");
+
+    // One that waits, and one whose installation has not begun, go at once.
+    await addMachine(stage, "metal/c", spec);
+    await until("metal/c").toMatch(/^False Waiting: no machine of class worker with gpu=yes is free/);
+    await addMachine(stage, "metal/d", { bareMetal: { class: "worker", labels: { chassis: "m2" } } }, { failureDomain: "m1" });
+    await until("metal/d").toMatch(/^False InvalidSpec: .* rule out the failure domain m1/);
+    for (const key of ["metal/c", "metal/d", second]) {
+      await stage.remove(aetherMachines, key);
+      await until(key).toBe("gone");
+    }
+    for (const name of ["m-000001", "m-000002"]) expect(await stage.aether.machines.get(name)).not.toHaveProperty("claim");
+    expect(await storedSecrets()).toEqual([]);
   });
 
   it("deleting the CRDs, as an uninstallation may, deletes no machine", async () => {

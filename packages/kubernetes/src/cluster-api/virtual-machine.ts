@@ -5,6 +5,7 @@ import type { DeploymentSpec, VirtualDeployment } from "../kinds/virtual-deploym
 import type { Informer } from "../kube/informer.ts";
 import type { Pass } from "../reconcile/controller.ts";
 import { ready, stalled, unknown, working, type Outcome } from "../reconcile/outcome.ts";
+import { labelsWithin, namesDomain } from "./failure-domains.ts";
 import type { MachineWork, Observation } from "./machine-work.ts";
 
 export async function observeVirtualMachine(work: MachineWork, deployments: Informer<VirtualDeployment>): Promise<Observation> {
@@ -21,7 +22,7 @@ export async function observeVirtualMachine(work: MachineWork, deployments: Info
   const own = spec.virtualMachine?.constraints?.labels ?? {};
   const added = Object.keys(deployment.spec.constraints?.labels ?? {}).filter((key) => !Object.hasOwn(own, key));
   const isTried = instance !== undefined || readyOf(deployment)?.reason === "Unschedulable";
-  if ((machine.spec.failureDomain ?? "") === "" && added.length > 0 && isTried) {
+  if (!namesDomain(machine) && added.length > 0 && isTried) {
     const labels = Object.fromEntries(added.map((key) => [key, null]));
     await kube.patch(virtualDeployments, metadata, {
       metadata: { uid: deployment.metadata.uid },
@@ -55,15 +56,11 @@ async function create({ pass, machine, prepare }: MachineWork): Promise<Outcome>
   const { secretName, domain } = await prepare();
   const { namespace, name, uid, labels = {} } = pass.object.metadata;
   const { rootVolume, volumes = [], constraints, cloudInit, ...keys } = pass.object.spec.virtualMachine ?? {};
-  const wanted = constraints?.labels ?? {};
-  const fits = Object.entries(domain?.labels ?? {}).every(([key, value]) => (wanted[key] ?? value) === value);
-  if (!fits && (machine.spec.failureDomain ?? "") !== "")
-    return stalled("InvalidSpec", `its constraints rule out the failure domain ${domain?.name}`);
   const spec: DeploymentSpec = {
     ...keys,
     // A root disk that is no volume would be lost at each stop.
     volumes: [{ name: "root", path: "/", size: "20GiB", ...rootVolume }, ...volumes],
-    constraints: { ...constraints, labels: { ...(fits && domain?.labels), ...wanted } },
+    constraints: { ...constraints, labels: labelsWithin(domain, constraints?.labels, machine) },
     cloudInit: { ...cloudInit, userDataSecretRef: { name: secretName } },
     deletionPolicy: "DeleteVolumes",
   };

@@ -28,11 +28,6 @@ export async function readUserData(
   return base64;
 }
 
-export async function hasUserData(aether: Aether, path: string): Promise<boolean> {
-  const secret = await ifFound(aether.secrets.get(path));
-  return secret !== undefined && secret.state !== "removed";
-}
-
 export async function removeUserData(aether: Aether, path: string): Promise<void> {
   await ifFound(aether.secrets.remove(path));
 }

@@ -43,6 +43,8 @@ export class Stage {
   /** Of the chart's service account. */
   kubeconfig = "";
   readonly operators: RunningOperator[] = [];
+  /** For an Aether in another network namespace: an access file with endpoints that this one reaches. */
+  reach = (access: string): string => access;
   readonly #auditLog = join(this.kube.folder, "audit.log");
   #container = { args: [] as string[], env: [] as { name: string; value: string }[] };
 
@@ -97,6 +99,7 @@ export class Stage {
   async addPerson(name: string, ...flags: readonly string[]): Promise<Buffer> {
     const file = join(this.cli.folder, `${name}.pem`);
     await this.run("operator", "add", name, "--file", file, ...flags);
+    writeFileSync(file, this.reach(readFileSync(file, "utf8")));
     return readFileSync(file);
   }
 

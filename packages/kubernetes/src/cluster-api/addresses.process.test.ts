@@ -1,0 +1,78 @@
+/** A real guest in a LAN with a DHCP server. Aether runs in the LAN's namespace, and Kubernetes outside it. */
+import { once } from "node:events";
+import { createServer, type AddressInfo } from "node:net";
+import { pipeline } from "node:stream";
+import { canMakeLan, dhcpClient, Lan } from "@aether/node/internal/agent/workloads/runtime/vm/bridge/testing/lan";
+import { buildImage, canRunGuests, imageFiles } from "@aether/node/internal/agent/workloads/runtime/vm/testing/guests";
+import { afterAll, beforeAll, describe, expect, it } from "vitest";
+import { aetherMachines } from "../kinds/resources.ts";
+import { secrets } from "../kube/objects.ts";
+import { addCluster, addMachine, installClusterApi } from "../testing/cluster-api.ts";
+import { hasKubernetes } from "../testing/kube-cluster.ts";
+import { Stage } from "../testing/stage.ts";
+
+const patience = { timeout: 400_000, interval: 1_000 };
+
+describe.skipIf(!hasKubernetes || !canRunGuests || !canMakeLan)("an AetherMachine's address", { timeout: 500_000 }, () => {
+  const stage = new Stage();
+  let [lan, memberPort, workload] = [] as unknown as [Lan, string, string];
+  const relay = createServer((socket) => {
+    const child = lan.start("nodes", ["busybox", "nc", "127.0.0.1", memberPort]);
+    pipeline(socket, child.stdin, () => child.kill());
+    pipeline(child.stdout, socket, () => undefined);
+  });
+  const addresses = async () => (await stage.get(aetherMachines, "lab/m"))?.status?.["addresses"] as unknown;
+  const inGuest = (script: string) => stage.run("exec", workload, "--", "sh", "-ec", script);
+
+  beforeAll(async () => {
+    buildImage();
+    lan = await Lan.open();
+    lan.admit(stage.cli);
+    lan.serveDhcp(stage.cli.folder);
+    await once(relay.listen(0, "127.0.0.1"), "listening");
+    stage.reach = (access) =>
+      access.replace(/(?<=endpoint: 127\.0\.0\.1:)\d+/, (port) => {
+        memberPort = port;
+        return String((relay.address() as AddressInfo).port);
+      });
+    await stage.start(["operator.clusterApi=true"]);
+    await installClusterApi(stage);
+    await stage.startOperator();
+    await stage.run("workload", "network", "set", "lan", "--interface", "br0", "--subnet", "192.0.2.0/24");
+    for (const [name, file] of Object.entries({ kernel: "vmlinuz", initrd: "initrd", system: "disk.raw" }))
+      await stage.run("artifact", "upload", imageFiles[file] ?? "", "--name", name);
+    // Without a tenant, whose guest agent's word would not count.
+    await stage.addNamespace("lab", stage.accessOf("root"));
+    await addCluster(stage, "lab", true);
+    await stage.patch(secrets, "lab/boot", { stringData: { value: dhcpClient } });
+  }, 600_000);
+
+  afterAll(async () => {
+    await stage.dispose();
+    relay.close();
+    lan.close();
+  }, 200_000);
+
+  it("is the lease that the guest has asked for by its bootstrap data, and its host name is that of the providerID", async () => {
+    const files = { image: "system", kernel: "kernel", initrd: "initrd" };
+    const virtualMachine = { ...files, cpu: 1, memory: "192Mi", rootVolume: { size: "64Mi" }, network: { name: "lan" } };
+    await addMachine(stage, "lab/m", { virtualMachine });
+    await expect.poll(addresses, patience).toHaveLength(2);
+    workload = (await stage.aether.workloads.list()).workloads[0]?.name ?? "";
+    await expect.poll(() => inGuest("true").catch(String), patience).toBe("");
+    const [, host, address] =
+      /^(\S+)\n.* inet (192\.0\.2\.2\d\d)\//.exec(await inGuest("hostname; ip -o -4 address show eth0")) ?? [];
+    expect(await addresses()).toEqual([
+      { type: "Hostname", address: host },
+      { type: "InternalIP", address },
+    ]);
+    await expect
+      .poll(() => stage.get(aetherMachines, "lab/m"), patience)
+      .toMatchObject({ spec: { providerID: `aether://vm/${host}` } });
+  });
+
+  it("follows the guest agent when the guest takes another by itself", async () => {
+    await inGuest("ip -4 address flush dev eth0; ip address add 192.0.2.50/24 dev eth0");
+    await expect.poll(addresses, patience).toMatchObject([{ type: "Hostname" }, { type: "InternalIP", address: "192.0.2.50" }]);
+  });
+});
