@@ -9,7 +9,7 @@ import type { Pass } from "../reconcile/controller.ts";
 import { paused, ready, stalled, working, type Outcome } from "../reconcile/outcome.ts";
 import { topic } from "../reconcile/topics.ts";
 import { labelKeys, marksOf, type Marks } from "./marks.ts";
-import { describeWorkload, instanceMessages, noWorkload, showWorkload } from "./status.ts";
+import { describeWorkload, noWorkload, showWorkload, stoppingText } from "./status.ts";
 import { readUserData, removeUserData } from "./user-data.ts";
 import { buildSpec, specDigest } from "./workload-spec.ts";
 
@@ -131,10 +131,7 @@ async function remove(work: Work): Promise<Outcome | undefined> {
       )();
       return again(work);
     }
-    if (workload.state === "stopping") {
-      const message = ["its instances are being stopped", ...instanceMessages(workload.instances)].join("; ");
-      return working("Deleting", message, { status: showWorkload(workload) });
-    }
+    if (workload.state === "stopping") return working("Deleting", stoppingText(workload), { status: showWorkload(workload) });
     if (workload.state !== "removed") return leave("it has no owner any more");
     const volumes = pass.object.spec.deletionPolicy === "DeleteVolumes";
     if (volumes || workload.volumes.length === 0)

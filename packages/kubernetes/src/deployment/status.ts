@@ -17,12 +17,16 @@ export function describeWorkload(workload: WorkloadShown, isStopWanted: boolean)
   if (state === "stopped")
     return working("Stopped", `it is stopped; set desiredState: Running, or: aether workload start ${name}`, more);
   if (waiting !== null) return working("Unschedulable", waiting.reasons.map(({ text }) => text).join("; "), more);
-  if (state === "starting" || state === "stopping") return working(state === "starting" ? "Starting" : "Stopping", details, more);
+  if (state === "starting") return working("Starting", details, more);
+  if (state === "stopping") return working("Stopping", stoppingText(workload), more);
   const isOnlyLost = instances.every((each) => each.ready || each.state === "unknown") && state === "degraded";
   return isOnlyLost ? unknown("NodeLost", details, more) : working("Degraded", `${details}; see: aether logs ${name}`, more);
 }
 
-export const instanceMessages = (instances: readonly InstanceShown[]): readonly string[] =>
+export const stoppingText = ({ instances }: WorkloadShown): string =>
+  ["its instances are being stopped", ...instanceMessages(instances)].join("; ");
+
+const instanceMessages = (instances: readonly InstanceShown[]): readonly string[] =>
   instances
     .filter((each) => !each.ready)
     .slice(0, 3)

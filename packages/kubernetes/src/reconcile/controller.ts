@@ -88,7 +88,7 @@ export class Controller<T extends Reconciled> {
     if (!(await pass.writeStatus(nextStatus(pass.object, found, this.#isPausable)))) return;
     if (found.state === "paused" || reason === found.reason) return;
     const isWarning = found.state !== "ready" && (found.state !== "working" || found.again === "retry" || status === "True");
-    const isPlanned = ["Deleting", "Starting", "Stopped"].includes(found.reason);
+    const isPlanned = ["Deleting", "Starting", "Stopping", "Stopped"].includes(found.reason);
     this.#context.recorder.record(pass.object, isWarning && !isPlanned ? "Warning" : "Normal", found.reason, found.message);
   }
 }
