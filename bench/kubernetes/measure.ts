@@ -1,10 +1,12 @@
 /** The part `operator`: the shipped operator, with the chart's roles, between a real API server and a cluster of one member. */
 import { readFileSync } from "node:fs";
+import { join } from "node:path";
+import { marksOf } from "@aether/kubernetes/internal/deployment/marks";
 import { readyOf, virtualDeployments as avds } from "@aether/kubernetes/internal/kinds/resources";
 import { Informer } from "@aether/kubernetes/internal/kube/informer";
 import { hasKubernetes } from "@aether/kubernetes/internal/testing/kube-cluster";
 import { idleMachine, Stage as KubeStage, type Read } from "@aether/kubernetes/internal/testing/stage";
-import { pause, type Stage } from "../stage.ts";
+import { pause, report, type Stage } from "../stage.ts";
 import type { OperatorData } from "./tables.ts";
 
 /** No node has the label, so no guest takes the processors. The scheduler still tries each. */
@@ -13,13 +15,15 @@ const waiting = { ...idleMachine, constraints: { labels: { bench: "none" } } };
 async function msUntil(what: string, act: () => Promise<unknown>, holds: () => boolean): Promise<number> {
   const began = performance.now();
   await act();
-  for (; !holds(); await pause(2)) if (performance.now() - began > 600_000) throw new Error(`waited 10 minutes for ${what}`);
+  for (; !holds(); await pause(2)) if (performance.now() - began > 180_000) throw new Error(`waited 3 minutes for ${what}`);
   return performance.now() - began;
 }
 
-export async function measureOperator({ options: { quick } }: Stage): Promise<OperatorData> {
+export async function measureOperator(bench: Stage): Promise<OperatorData> {
+  const { quick } = bench.options;
   if (!hasKubernetes) throw new Error("this part needs the programs of Kubernetes; run: npm run test:tools");
   const [stage, ending] = [new KubeStage(), new AbortController()];
+  const running = bench.watch({ stop: () => (ending.abort(), stage.dispose()) });
   try {
     await stage.start();
     await stage.setCredentials("aether-system", await stage.addPerson("status", "--role", "viewer"));
@@ -42,30 +46,8 @@ export async function measureOperator({ options: { quick } }: Stage): Promise<Op
       () => seen.settled.size === objects,
     );
 
-    const [applyMs, statusMs] = [new Array<number>(), new Array<number>()];
-    for (let round = 0; round < (quick ? 10 : 100); round++) {
-      const [name, workload] = [`one-${round}`, stage.workloadName(`one-${round}`)];
-      const state = (): unknown => seen.informer.get({ namespace: "shop", name })?.status?.["state"];
-      applyMs.push(
-        await msUntil(
-          name,
-          () => stage.create(avds, name, { spec: waiting }),
-          () => seen.things.has(workload),
-        ),
-      );
-      await msUntil(
-        name,
-        () => Promise.resolve(),
-        () => seen.settled.has(name),
-      );
-      statusMs.push(
-        await msUntil(
-          name,
-          () => stage.aether.workloads.stop(workload),
-          () => state() === "stopped",
-        ),
-      );
-    }
+    report(`${objects} objects took ${Math.round(burstMs)} ms; now one at a time`);
+    const { applyMs, statusMs } = await measureLatencies(stage, seen, quick ? 10 : 100);
 
     // The last events of Kubernetes are still being written, ten a second.
     const writes = (): number => stage.countWrites() + seen.entries.count;
@@ -75,9 +57,30 @@ export async function measureOperator({ options: { quick } }: Stage): Promise<Op
     const peakKiB = Number(/VmHWM:\s*(\d+)/.exec(readFileSync(`/proc/${operator.process.pid}/status`, "utf8"))?.[1]);
     return { objects, burstMs, peakMiB: peakKiB / 1_024, applyMs, statusMs, idleSeconds, idleWrites: writes() - before };
   } finally {
-    ending.abort();
-    await stage.dispose();
+    await bench.end(running);
   }
+}
+
+/** As another tenant, because the burst takes all 1,000 workloads that one may have. */
+async function measureLatencies(stage: KubeStage, seen: Awaited<ReturnType<typeof watchBoth>>, rounds: number) {
+  const [namespace, applyMs, statusMs] = ["lab", new Array<number>(), new Array<number>()];
+  await stage.run("tenant", "set", "lab");
+  await stage.run("artifact", "upload", join(stage.cli.folder, "blank.raw"), "--name", "blank@lab");
+  await stage.addNamespace(namespace, await stage.addPerson("lab", "--tenant", "lab"));
+  for (let round = 0; round < rounds; round++) {
+    const name = `one-${round}`;
+    const workload = marksOf({ namespace, name }, { name: "lab@lab", tenant: "lab" }).name;
+    const create = () => stage.create(avds, name, { spec: waiting }, { namespace });
+    const isStopped = (): boolean => seen.informer.get({ namespace, name })?.status?.["state"] === "stopped";
+    applyMs.push(await msUntil(name, create, () => seen.things.has(workload)));
+    await msUntil(
+      name,
+      () => Promise.resolve(),
+      () => seen.settled.has(name),
+    );
+    statusMs.push(await msUntil(name, () => stage.aether.workloads.stop(workload), isStopped));
+  }
+  return { applyMs, statusMs };
 }
 
 /** `settled`: the objects whose status has the scheduler's answer. `things` and `entries`: of Aether's log. */
