@@ -84,7 +84,9 @@ export class Stage {
       this.#container = (await this.get(deployments, "aether-system/aether-operator"))?.spec.template.spec.containers[0];
       this.kubeconfig = await this.kube.kubeconfigOf("aether-system", "aether-operator");
     };
-    await Promise.all([startAether(), startKubernetes()]);
+    // One after the other: on a busy computer, a starting API server lets the members miss the time limit of their bootstrap.
+    await startAether();
+    await startKubernetes();
     await this.addNamespace("shop", await this.addPerson("k8s", "--tenant", "shop"));
   }
 
