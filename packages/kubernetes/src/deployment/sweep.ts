@@ -47,7 +47,8 @@ async function sweep(
   for (const { name, labels } of selection.labelSelector === undefined ? unclaimed.values() : []) {
     const [namespace = "", object] = labels[labelKeys.object]?.split("/") ?? [];
     const secret = namespaces.has(namespace) ? credentials.secretOf(namespace) : undefined;
-    const message = `workload ${name} runs on without its object ${object}; unless that has moved to another cluster, create it again, and delete it to remove the workload`;
+    const next = "unless that has moved to another cluster, create it again, and delete it to remove the workload";
+    const message = `workload ${name} runs on without its object ${object}; ${next}`;
     if (secret !== undefined && !reported.has(name)) recorder.record(secret, "Warning", "Orphan", message);
   }
   return new Set(unclaimed.keys());
