@@ -47,6 +47,14 @@ export const longSuites: readonly Suite[] = [
     ],
   },
   {
+    name: "drbd",
+    about: "the DRBD driver on a real kernel: rollbacks, stray resources, and two primaries",
+    cost: "core",
+    image: "drbd",
+    process: ["packages/node/src/agent/storage/drbd"],
+    covers: ["packages/core/src/storage/drbd", "packages/node/src/agent/storage/drbd", "packages/node/src/agent/storage/drivers"],
+  },
+  {
     name: "sites",
     about: "two guests with real DRBD and bonds get a second copy, lose their link, and fail over",
     cost: "alone",

@@ -7,6 +7,8 @@ import type { Box } from "./box.ts";
 import type { EmulatedSite } from "./emulated-site.ts";
 
 const id = "writer.0.data";
+/** Each box has one resource, which gets the agent's first minor. */
+const minor = 1_000;
 
 const showVolume = (site: EmulatedSite) => site.operator.json<VolumeShown>("volume", "show", id);
 const showSite = (site: EmulatedSite) => site.operator.json<SiteStatus>("site", "status");
@@ -21,6 +23,9 @@ const untilCopy = (site: EmulatedSite, { name }: Box, state: string) =>
   site.until(`the copy on ${name} is ${state}`, async () =>
     (await showVolume(site)).copies?.some((copy) => copy.node === name && copy.state === state),
   );
+
+const untilAlert = (site: EmulatedSite, name: string) =>
+  site.until(`the alert ${name} fires`, async () => (await site.aether("alert", "list")).includes(name));
 
 async function setCables(site: EmulatedSite, arePlugged: boolean): Promise<void> {
   for (const cable of [1, 2] as const) await site.setCable(cable, arePlugged);
@@ -87,6 +92,63 @@ export async function pulledCables(site: EmulatedSite): Promise<void> {
   assert.equal((await showVolume(site)).copies?.[1]?.state, "outdated");
   await setCables(site, true);
   await untilWhole(site, secondary);
+}
+
+/** Somebody promotes the cut-off secondary by hand. */
+export async function splitBrain(site: EmulatedSite): Promise<void> {
+  const [, secondary] = await boxesOf(site);
+  await setCables(site, false);
+  await untilCopy(site, secondary, "outdated");
+  await site.writesGoOn();
+  await site.until("it is cut off", async () => (await secondary.run("cat /proc/drbd")).includes("cs:WFConnection"));
+  await secondary.run(`
+    kill -STOP $(cat agent.pid)
+    drbdsetup primary ${minor} --force
+    dd if=/dev/urandom of=/dev/drbd${minor} bs=4096 seek=4000 count=1 conv=fsync
+    drbdsetup secondary ${minor}
+    kill -CONT $(cat agent.pid)`);
+  await setCables(site, true);
+  await untilCopy(site, secondary, "diverged");
+  await untilAlert(site, "drbd-split-brain");
+  await site.until("the site shows it", async () => (await showSite(site)).flags.splitBrain);
+  await site.writesGoOn();
+  assert.match(await site.aether("volume", "show", id), /diverged.*aether volume resync/);
+  await resync(site, secondary);
+}
+
+/** A block changes below DRBD, and somebody runs a verification by hand. */
+export async function rottenBlock(site: EmulatedSite): Promise<void> {
+  const [primary, secondary] = await boxesOf(site);
+  const block = `/dev/data/aether.drbd_${id} bs=4096 count=1`;
+  await secondary.run(`dd if=/dev/urandom of=${block} seek=4001 conv=fsync`);
+  await primary.run(`drbdsetup verify ${minor} --start=0`);
+  await untilAlert(site, "drbd-out-of-sync");
+  await untilCopy(site, secondary, "outdated");
+  await resync(site, secondary);
+  const sumOn = (box: Box) => box.run(`dd if=${block} skip=4001 iflag=direct status=none | md5sum`);
+  assert.equal(await sumOn(secondary), await sumOn(primary));
+}
+
+async function resync(site: EmulatedSite, secondary: Box): Promise<void> {
+  // It is refused while an emulated agent is late with its heartbeats.
+  await site.until("the resync is ordered", () => site.aether("volume", "resync", id, secondary.name, "--yes"));
+  await untilWhole(site, secondary);
+}
+
+/** The other copy is behind when the drain begins. */
+export async function drain(site: EmulatedSite): Promise<void> {
+  const [[primary, secondary], { starts }] = [await boxesOf(site), site.writes];
+  await setCables(site, false);
+  await untilCopy(site, secondary, "outdated");
+  await site.aether("node", "drain", primary.name, "--detach");
+  await site.until("the drain waits", async () => /only current copy/.test(await site.aether("node", "show", primary.name)));
+  await site.writesGoOn();
+  await setCables(site, true);
+  await site.aether("node", "drain", primary.name, "--timeout", "10m");
+  assert.equal((await showVolume(site)).node, secondary.name);
+  await site.until("the writer starts again", () => site.writes.starts > starts);
+  await site.aether("node", "undrain", primary.name);
+  await untilWhole(site, primary);
 }
 
 /** The primary's box dies with the leading member. The other box's member and the witness are a quorum. */

@@ -1,0 +1,59 @@
+/** `node stories.mjs NAME` in the test guest. guest.process.test.ts says what each story shows. */
+import assert from "node:assert/strict";
+import { readFileSync, writeFileSync } from "node:fs";
+import { createRequire } from "node:module";
+import { setTimeout as sleep } from "node:timers/promises";
+import { emptyView } from "../../../link/view.ts";
+import { LvmDriver } from "../../drivers/lvm.ts";
+import { DrbdDriver } from "../driver.ts";
+import { KernelDevice } from "../kernel-device.ts";
+import { openDrbd, readEvents } from "../kernel.ts";
+
+// The bundle of `ws` needs it.
+globalThis.require = createRequire(import.meta.url);
+const { portsOf, sh } = await import("./played-site.ts");
+
+Object.assign(process.env, { AETHER_LVM: "a1", AETHER_DRBD: "127.0.0.1", AETHER_DRBD_SECRET: "of-the-test-guest" });
+const [host, dataDir, bytes] = [await openDrbd(), "/tmp/agent", 8 * 2 ** 20];
+const newDriver = () => new DrbdDriver(portsOf("a1"), dataDir, host);
+const deviceOf = (id: string) => new KernelDevice({ host, dataDir, lvm: new LvmDriver(), orderOf: () => undefined }, id);
+const emptying = { do: "prepare", sizeBytes: bytes, type: "folder", trial: undefined } as const;
+
+async function incomplete(): Promise<void> {
+  const [driver, id] = [newDriver(), "half.0.data"];
+  const file = async () => `${(await driver.attach(id, bytes, "folder")).path}/file`;
+  writeFileSync(await file(), "whole");
+  await driver.takeSnapshot(id, "good");
+  await deviceOf(id).perform(emptying);
+  await assert.rejects(driver.rollBack(id, "none"), /has no snapshot/);
+  await assert.rejects(file(), /calls this copy of half.0.data inconsistent/);
+  await driver.rollBack(id, "good");
+  assert.equal(readFileSync(await file(), "utf8"), "whole");
+  await driver.setAside(id, "1");
+  assert.deepEqual([await driver.has(id), await driver.listAside(id)], [false, [`a1/aether-aside.drbd_${id}+1`]]);
+}
+
+async function strays(): Promise<void> {
+  const [driver, [kept, stray]] = [newDriver(), ["kept.0.data", "stray.0.data"]];
+  const [own, peer] = [0, 1].map((slot) => ({ address: `127.0.0.${slot + 1}`, slot }));
+  const settings = { port: 17_999, own: own!, peers: [peer!], allowsTwoPrimaries: false, bytesPerSecond: bytes };
+  const [isUp, device] = [async (id: string) => (await readEvents(`aether-${id}`)).length > 1, deviceOf(stray)];
+  await driver.attach(kept, bytes, "device");
+  for (const action of [emptying, { do: "attach", slot: 0 }, { do: "connect", slot: 1, settings }] as const)
+    await device.perform(action);
+  const things = { [`volume/${kept}`]: { wanted: "kept", index: 1, driver: "drbd", sizeBytes: bytes } };
+  driver.obey({ view: { ...emptyView, things }, settled: true });
+  while (await isUp(stray)) await sleep(500);
+  assert.deepEqual([await isUp(kept), await driver.has(stray)], [true, true]);
+  assert.doesNotMatch(await sh("ss -ltn"), /:17999/);
+}
+
+const stories = {
+  twoPrimaries: async () => (await import("./two-primaries.ts")).twoPrimaries(host),
+  incomplete,
+  strays,
+};
+export type DrbdStory = keyof typeof stories;
+
+await stories[process.argv[2] as DrbdStory]();
+process.exit(0);
