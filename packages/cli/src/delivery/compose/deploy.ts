@@ -24,7 +24,8 @@ export function readComposeBlueprint(call: Invocation, shell: Shell, choices: Ch
     ...each,
     workload: withAbsolutePaths(path, each.workload),
   });
-  const warnings = [...notes.map((note) => `${findingText(note)}; ${note.remedy}`), ...blueprint.warnings];
+  const told = notes.filter(({ kind }) => kind !== "local");
+  const warnings = [...told.map((note) => `${findingText(note)}; ${note.remedy}`), ...blueprint.warnings];
   const [services, jobs] = [blueprint.services.map(located), (blueprint.jobs ?? []).map(located)];
   return { ...blueprint, services, jobs, warnings, storeSecrets: (api) => storeSecrets(imported, api, shell) };
 }

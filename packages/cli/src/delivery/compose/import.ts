@@ -10,6 +10,12 @@ import { homePath } from "../../base/terminal/text-file.ts";
 import type { WantedSecret } from "./convert/conversion.ts";
 import { findingLines, importProject, shownPath } from "./load.ts";
 
+interface Step {
+  readonly command: string;
+  /** What the command reads from its input. */
+  readonly input?: string | undefined;
+}
+
 /** `aether import compose [FILE]`. */
 export const run: Run = async (call, shell) => {
   const [to, isDry] = [call.text("to"), call.switched("dry-run")];
@@ -22,21 +28,27 @@ export const run: Run = async (call, shell) => {
       );
       throw new Failure(isThere ? exit.rejected : exit.failed, message, "name another file with --to; nothing was written");
     });
-  const next = isDry ? [] : [...secrets.map(setCommand), `aether deploy ${shellWord(shownPath(path))}`];
+  const steps = isDry ? [] : [...secrets.map(setStep), { command: `aether deploy ${shellWord(shownPath(path))}` }];
+  const next = steps.map(({ command }) => command);
   const list = (heading: string, lines: readonly string[]) => (lines.length === 0 ? [] : [heading, ...lines]);
   const ofKind = (wanted: string) => findingLines(notes.filter(({ kind }) => kind === wanted));
   const lines = [
     ...(isDry ? text.split("\n") : [`wrote ${shownPath(path)}: the application ${name}`]).map(printable),
     ...list("not as in Compose:", ofKind("changed")),
     ...list("assumed:", ofKind("assumed")),
-    ...list(
-      "next:",
-      next.map((line) => `  ${printable(line)}`),
-    ),
+    ...list("before you commit the blueprint:", ofKind("local")),
+    ...list("next:", steps.flatMap(stepLines)),
   ];
   printResult(call, shell, { application: name, file: path, written: !isDry, text, notes, secrets, next }, lines.join("\n"));
   return exit.done;
 };
 
-const setCommand = ({ name, file }: WantedSecret): string =>
-  `aether secret set ${shellWord(name)} ${file === undefined ? "-" : shellWord(`@${shownPath(file)}`)}`;
+function setStep({ name, file, variable, about }: WantedSecret): Step {
+  const command = `aether secret set ${shellWord(name)} ${file === undefined ? "-" : shellWord(`@${shownPath(file)}`)}`;
+  if (file !== undefined) return { command };
+  const source = variable === undefined ? "the value of that external secret" : `the value of the variable ${variable}`;
+  return { command, input: about ?? source };
+}
+
+const stepLines = ({ command, input }: Step): readonly string[] =>
+  [`  ${command}`, ...(input === undefined ? [] : [`    give it ${input}`])].map(printable);

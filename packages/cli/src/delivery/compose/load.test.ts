@@ -121,15 +121,8 @@ tmpfs: ["/run:size=1m"]\nshm_size: 64m`;
     const { templates, passwords } = importing(
       web(`environment: ${JSON.stringify({ ...settings, DB: "pg://shop:hu:sh@db/shop" })}`),
     );
-    expect(templates["web"]?.environment).toEqual({ ...settings, DB: "pg://shop:${secrets:shop/web.DB}@db/shop" });
-    expect([...passwords]).toEqual([["shop/web.DB", "hu:sh"]]);
-  });
-
-  it("is told of a password of .env that gets into the blueprint", () => {
-    const { told } = importing(web("command: --requirepass $DB_PASSWORD"), { ".env": "DB_PASSWORD=hush\nAPI_TOKEN=unused" });
-    expect(told.filter((line) => line.includes("blueprint"))).toEqual([
-      "2: the value of DB_PASSWORD is written into the blueprint",
-    ]);
+    expect(templates["web"]?.environment).toEqual({ ...settings, DB: "pg://shop:${secrets:shop/web.DB.password}@db/shop" });
+    expect([...passwords]).toEqual([["shop/web.DB.password", "hu:sh"]]);
   });
 
   it("builds the image that another builds, and pulls none of that name", () => {

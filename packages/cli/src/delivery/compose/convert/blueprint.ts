@@ -1,6 +1,5 @@
 /** A Compose project as the text of a blueprint: docs/guides/delivery/compose.md. */
 import { laid } from "@aether/core/internal/delivery/blueprint/stages";
-import { findPassword } from "@aether/core/internal/workloads/spec/passwords";
 import { stringify } from "smol-toml";
 import { toName } from "../../../workloads/import/workload-file.ts";
 import type { Computer } from "../read/computer.ts";
@@ -17,10 +16,10 @@ import {
   convertStop,
 } from "./container.ts";
 import { Conversion, overridesOf, unlessEmpty, type Note, type Table, type Take, type WantedSecret } from "./conversion.ts";
-import { secretName } from "./files.ts";
 import { Dependencies } from "./dependencies.ts";
 import { recogniseImage } from "./known-images.ts";
 import { hostAliasesFor, hostNamesOf, ownNamesOf, serviceName } from "./names.ts";
+import { listSecrets, noteClearPasswords } from "./passwords.ts";
 import { convertPorts, mentionedPorts, readMentions } from "./ports.ts";
 import { Storage } from "./storage.ts";
 
@@ -70,7 +69,7 @@ export function convertProject(project: Project, computer: Computer, target: str
       ...convertImage(c, take, service),
       ...convertCommand(c, take),
       ...convertLimits(c, take),
-      ...convertEnvironment(c, take, (variable) => secretName(name, `${nameOf(key)}.${variable}`)),
+      ...convertEnvironment(c, take, name, nameOf(key)),
       ...convertPrivileges(c, take),
       ...own,
       ...convertStop(take),
@@ -97,9 +96,9 @@ export function convertProject(project: Project, computer: Computer, target: str
   fillDefaults(c, tables, dependencies.jobs);
   c.reportLeftovers();
   const rendered = render(project, name, tables, dependencies.jobs);
-  notePasswords(c, rendered);
+  noteClearPasswords(c, rendered.text, rendered.originOf);
   const notes = c.notes.toSorted((a, b) => a.file.localeCompare(b.file) || a.line - b.line);
-  return { name, notes, secrets: [...c.secrets.values()], passwords: c.passwords, ...rendered };
+  return { name, notes, secrets: listSecrets(c), passwords: c.passwords, ...rendered };
 }
 
 function checkTop(c: Conversion): void {
@@ -199,22 +198,6 @@ function fillDefaults(c: Conversion, tables: ReadonlyMap<string, Table>, jobs: r
       `${open.map(([name]) => name).join(", ")}: each port that is not published is open at a free port of the node`,
       "let only the nodes reach each other's ports from 20000 to 31999",
     );
-}
-
-/** `.env` is kept out of git, and a blueprint is not. A variable may have gone into a command, a check or a build's arguments. */
-function notePasswords(c: Conversion, { text, originOf }: Pick<Converted, "text" | "originOf">): void {
-  const lines = text.split("\n");
-  for (const [name, value = ""] of Object.entries(c.project.variables)) {
-    if (value.length < 4 || findPassword(name, value) === undefined) continue;
-    const at = lines.findIndex((line) => line.includes(JSON.stringify(value).slice(1, -1)));
-    if (at >= 0)
-      c.note(
-        "changed",
-        originOf(at + 1),
-        `the value of ${name} is written into the blueprint`,
-        "keep that out of git, or use a secret",
-      );
-  }
 }
 
 function render({ root, services }: Project, name: string, tables: ReadonlyMap<string, Table>, jobs: readonly string[]) {

@@ -1,15 +1,15 @@
 /** What a service runs, and how: image, command, variables, limits, privileges and checks. */
 import { EnvFiles } from "@aether/core/internal/workloads/file/env-file";
-import { findPassword } from "@aether/core/internal/workloads/spec/passwords";
 import { isRemote } from "../read/long-form.ts";
 import { child, entriesOf, isTrue, itemsOf, scalarText, textAt, textsOf, type Node } from "../read/tree.ts";
 import { literal, sizeOf, unlessEmpty, withSecrets, type Conversion, type Table, type Take } from "./conversion.ts";
+import { hideInVariable } from "./passwords.ts";
 
 const literalOf = (node: Node | undefined): string | undefined => node && literal(scalarText(node) ?? "");
 
-const textTable = (node: Node | undefined, write = literal): Record<string, string> =>
+const textTable = (node: Node | undefined): Record<string, string> =>
   Object.fromEntries(
-    [...entriesOf(node)].flatMap(([name, one]) => (one.value === null ? [] : [[name, write(scalarText(one) ?? "")]])),
+    [...entriesOf(node)].flatMap(([name, one]) => (one.value === null ? [] : [[name, literal(scalarText(one) ?? "")]])),
   );
 
 export function convertImage(c: Conversion, take: Take, service: Node): Table {
@@ -29,6 +29,12 @@ export function convertImage(c: Conversion, take: Take, service: Node): Table {
   const field = c.open(build, "build");
   const context = scalarText(field("context")) ?? c.project.folder;
   if (isRemote(context)) c.note("refused", build.place, `${build.place.key} is a URL`, "clone it, and name the folder");
+  c.note(
+    "local",
+    build.place,
+    `a git source refuses ${build.place.key}`,
+    "for one, build the image in CI and write its name as image",
+  );
   const [dockerfile, target, platform] = [field("dockerfile"), field("target"), take("platform")].map(literalOf);
   return { build: { context: c.pathOf(context), dockerfile, target, platform, args: unlessEmpty(textTable(field("args"))) } };
 }
@@ -52,34 +58,28 @@ export function convertCommand(c: Conversion, take: Take): Table {
   };
 }
 
-/**
- * The blueprint names the env files, and has only the values that it would read otherwise. Passwords become secrets, because blueprints are
- * committed and viewers read specs.
- */
-export function convertEnvironment(c: Conversion, take: Take, secretOf: (variable: string) => string): Table {
+/** The blueprint names the env files, and has only the values that it would read otherwise. */
+export function convertEnvironment(c: Conversion, take: Take, application: string, service: string): Table {
   const paths = itemsOf(take("env_file")).map((entry) => {
     const field = c.open(entry, "env_file");
     field("required");
-    return scalarText(field("path")) ?? "";
+    const path = scalarText(field("path")) ?? "";
+    c.note(
+      "local",
+      entry.place,
+      `each deployment reads ${c.pathOf(path)}, and fails without it`,
+      "if git does not have that file, copy the variables that the blueprint lacks into environment, and remove env_file",
+    );
+    return path;
   });
   const files = new EnvFiles(c.computer.env);
   for (const text of paths.map((path) => c.computer.readText(path))) if (typeof text === "string") files.read(text);
   const [environment, fromFiles] = [take("environment"), new Map(Object.entries(files.plainVariables))];
-  const own = Object.entries(textTable(environment, (text) => text)).flatMap(([name, text]) => {
-    const password = findPassword(name, text);
-    if (password === undefined || environment === undefined)
-      return fromFiles.get(name) === text ? [] : [[name, withSecrets(text)]];
-    const secret = secretOf(name);
-    c.secrets.set(secret, { name: secret });
-    c.passwords.set(secret, password.text);
-    c.note(
-      "changed",
-      environment.place,
-      `the password in ${name} becomes the secret ${secret}`,
-      `change it with: aether secret set ${secret} -`,
-    );
-    const [before, after] = [text.slice(0, password.at), text.slice(password.at + password.text.length)].map(withSecrets);
-    return [[name, `${before}\${secrets:${secret}}${after}`]];
+  const own = [...entriesOf(environment)].flatMap(([name, node]) => {
+    const text = scalarText(node);
+    if (text === undefined) return [];
+    const hidden = hideInVariable(c, application, service, name, node);
+    return hidden === undefined && fromFiles.get(name) === text ? [] : [[name, hidden ?? withSecrets(text)]];
   });
   return { env_file: unlessEmpty(paths.map((path) => c.pathOf(path))), environment: unlessEmpty(Object.fromEntries(own)) };
 }

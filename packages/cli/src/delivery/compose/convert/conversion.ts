@@ -1,6 +1,7 @@
 /** What all parts of a conversion share. A key counts as carried over once it is taken; `reportLeftovers` names the others. */
 import { isAbsolute, relative, sep } from "node:path";
 import { nearest } from "@aether/core/internal/kernel/nearest";
+import { purposeOf } from "@aether/core/internal/workloads/secret/names";
 import type { Computer } from "../read/computer.ts";
 import type { Project } from "../read/project.ts";
 import { child, ComposeFault, entriesOf, scalarText, toPlain, type Node, type Place } from "../read/tree.ts";
@@ -10,8 +11,11 @@ import { explainLeftover, serviceKeys } from "./leftovers.ts";
 export type Table = Record<string, unknown>;
 
 export interface Note {
-  /** assumed: Compose has no such setting. changed: it will run otherwise than under Compose. refused: there is no blueprint. */
-  readonly kind: "assumed" | "changed" | "refused";
+  /**
+   * assumed: Compose has no such setting. changed: it will run otherwise than under Compose. refused: there is no blueprint.
+   * local: it works from this folder, but may not from a checkout or a git source.
+   */
+  readonly kind: "assumed" | "changed" | "refused" | "local";
   readonly file: string;
   readonly line: number;
   readonly message: string;
@@ -23,6 +27,8 @@ export interface WantedSecret {
   readonly name: string;
   readonly file?: string | undefined;
   readonly variable?: string | undefined;
+  /** For a password: which value to give, in words. */
+  readonly about?: string;
 }
 
 export class Conversion {
@@ -78,6 +84,10 @@ export class Conversion {
 }
 
 export type Take = (key: string) => Node | undefined;
+
+/** Members use the secrets of some folders themselves, such as `vault/`, and give them to no workload. */
+export const secretName = (application: string, name: string): string =>
+  `${application}${purposeOf(`${application}/`) === undefined ? "" : "-app"}/${name.replaceAll(/[^\w.-]/g, "-")}`;
 
 /** Escapes what a blueprint would take for a reference. */
 export const literal = (text: string): string => text.replaceAll(/(?<=\$)\$\{|\$\{(?=[a-z]+:(?![-=+?]))/g, () => "$${");

@@ -1,16 +1,12 @@
 /** Secrets, configs, and the bound files and folders that are uploaded. Viewers can read artifacts, so credentials stay out of them. */
 import { hash } from "node:crypto";
 import { basename, join, relative, sep } from "node:path";
-import { purposeOf } from "@aether/core/internal/workloads/secret/names";
 import { child, entriesOf, isTrue, itemsOf, scalarText, textAt, type Node } from "../read/tree.ts";
-import { withSecrets, type Conversion, type Table, type Take, type WantedSecret } from "./conversion.ts";
+import { secretName, withSecrets, type Conversion, type Table, type Take, type WantedSecret } from "./conversion.ts";
+import { hideInConfig } from "./passwords.ts";
 
 /** The lists of a service that show something in its container. */
 export type Shown = Record<"files" | "assets" | "volumes" | "mounts" | "tmpfs", Table[]>;
-
-/** Members use the secrets of some folders themselves, such as `vault/`, and give them to no workload. */
-export const secretName = (application: string, name: string): string =>
-  `${application}${purposeOf(`${application}/`) === undefined ? "" : "-app"}/${name.replaceAll(/[^\w.-]/g, "-")}`;
 
 function showSecret(
   c: Conversion,
@@ -54,7 +50,9 @@ export function convertGrants(c: Conversion, take: Take, shown: Shown, applicati
         const text = content ?? c.project.variables[variable ?? ""];
         if (text === undefined)
           c.note("refused", declared.place, `the config ${name} has no content`, "set its variable, or name a file");
-        shown.files.push({ path, content: withSecrets(text ?? ""), mode });
+        const written = source("content");
+        const hidden = written && hideInConfig(c, application, name, written);
+        shown.files.push({ path, content: hidden ?? withSecrets(text ?? ""), mode: mode ?? (hidden && "444") });
       }
     }
 }

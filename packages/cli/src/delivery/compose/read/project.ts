@@ -19,6 +19,7 @@ import {
   withFields,
 } from "./tree.ts";
 import type { Entries, Node, Place } from "./tree.ts";
+import { VariableUses } from "./variable-uses.ts";
 
 /** All paths are absolute. */
 export interface Request {
@@ -38,6 +39,7 @@ export interface Project {
   readonly services: Entries;
   /** Those of the shell, over those of `.env`. */
   readonly variables: Computer["env"];
+  readonly uses: VariableUses;
   /** All that were read. */
   readonly envFiles: ReadonlySet<string>;
   readonly warnings: readonly ComposeFault[];
@@ -70,7 +72,8 @@ export function readProject({ files, envFiles, profiles }: Request, computer: Co
     const isChosen = own.length === 0 || chosen.includes("*") || own.some((profile) => chosen.includes(profile));
     return isChosen ? [[key, reader.withVariables(service, variables)]] : [];
   });
-  return { name, folder, root, services: new Map(services), variables, envFiles: reader.envFiles, warnings: reader.warnings };
+  const { uses, warnings } = reader;
+  return { name, folder, root, services: new Map(services), variables, uses, envFiles: reader.envFiles, warnings };
 }
 
 const wholeOf = (file: string): Place => ({ file, line: 1, key: "" });
@@ -85,6 +88,7 @@ const mapEntries = (node: Node | undefined, change: (entry: Node, name: string) 
 class Reader {
   readonly warnings: ComposeFault[] = [];
   readonly envFiles = new Set<string>();
+  readonly uses = new VariableUses();
   readonly #computer: Computer;
   #room = filesMax;
 
@@ -147,6 +151,7 @@ class Reader {
       const message = `${place.key} uses a variable that is not set, which counts as empty`;
       this.warnings.push(new ComposeFault(place, message, "set it in .env, or write $$ for a plain $"));
     }
+    this.uses.record(place, text, expanded, variables);
     return expanded;
   }
 

@@ -1,0 +1,142 @@
+import { readFileSync } from "node:fs";
+import { join } from "node:path";
+import { toSpec } from "@aether/core/internal/workloads/file/to-spec";
+import { describe, expect, it } from "vitest";
+import type { Invocation } from "../../base/terminal/command.ts";
+import type { Shell } from "../../base/terminal/shell.ts";
+import { readComposeBlueprint } from "./deploy.ts";
+import { run } from "./import.ts";
+import { importProject } from "./load.ts";
+import { projectWith } from "./testing/folder.ts";
+
+function importing(compose: string, variables: string, files: Readonly<Record<string, string>> = {}) {
+  const file = projectWith({ "compose.yaml": compose, ".env": variables, ...files });
+  const call = {
+    args: { file },
+    output: "table",
+    text: () => undefined,
+    texts: () => [],
+    switched: () => false,
+  } as unknown as Invocation;
+  const imported = importProject(call, {});
+  const templates = Object.fromEntries(
+    imported.blueprint.services.map(({ name, workload }) => [name, toSpec(workload.file, {}).template]),
+  );
+  async function printed(): Promise<string> {
+    let text = "";
+    await run(call, { env: {}, out: (more: string) => void (text += more) } as unknown as Shell);
+    return text;
+  }
+  return { ...imported, call, templates, printed };
+}
+
+describe("a password in a variable", () => {
+  it("is one secret for all services, however they get it", async () => {
+    const { templates, passwords, text, printed } = importing(
+      `services:
+  api:
+    image: api
+    env_file: .env
+    environment:
+      URL: postgres://\${DB_USER}:\${DB_PASS}@db/shop
+      DSN: user=$DB_USER password=\${DB_PASS:?} token=$API_TOKEN
+  db: { image: db, environment: ["POSTGRES_PASSWORD=\${DB_PASS:-none}", DB_PASS], configs: [login] }
+configs: { login: { content: "pass $DB_PASS" } }`,
+      "DB_USER=ann\nDB_PASS=hu/sh\nAPI_TOKEN=quiet",
+    );
+    const secret = "${secrets:shop/DB_PASS}";
+    expect(Object.fromEntries(passwords)).toEqual({ "shop/DB_PASS": "hu/sh", "shop/API_TOKEN": "quiet" });
+    expect(templates["api"]?.environment).toMatchObject({
+      DB_PASS: secret,
+      URL: `postgres://ann:${secret}@db/shop`,
+      DSN: `user=ann password=${secret} token=\${secrets:shop/API_TOKEN}`,
+    });
+    expect(templates["db"]?.environment).toEqual({ POSTGRES_PASSWORD: secret, DB_PASS: secret });
+    expect(templates["db"]?.files).toMatchObject([{ content: `pass ${secret}`, mode: 0o444 }]);
+    const output = await printed();
+    expect(output).toContain("  aether secret set shop/DB_PASS -\n    give it the value of the variable DB_PASS\n");
+    expect(text + output).not.toMatch(/hu\/sh|quiet|in clear/);
+  });
+
+  it("replaces no text that only equals it, and is known by where it stands", () => {
+    const { templates } = importing(
+      'services: { api: { image: api, environment: { URL: "pg://pg:${PG}@pg/pg", A_KEY: $A_KEY, B_KEY: $B_KEY } } }',
+      "PG=pg\nA_KEY=same\nB_KEY=same",
+    );
+    expect(templates["api"]?.environment).toEqual({
+      URL: "pg://pg:${secrets:shop/PG}@pg/pg",
+      A_KEY: "${secrets:shop/A_KEY}",
+      B_KEY: "${secrets:shop/B_KEY}",
+    });
+  });
+
+  it("is not mixed up with a secret of the project, or with the variable of an included one", () => {
+    const { passwords, secrets } = importing(
+      `include: [other.yaml]
+services: { api: { image: api, secrets: [PASS], environment: { A: $PASS, A_KEY: "x$PASS" } } }
+secrets: { PASS: { file: pass } }`,
+      "PASS=first",
+      { pass: "third", "other.yaml": "services: { db: { image: db, env_file: db.env } }", "db.env": "PASS=second" },
+    );
+    expect(Object.fromEntries(passwords)).toEqual({
+      "shop/PASS.variable": "first",
+      "shop/api.A_KEY": "xfirst",
+      "shop/db.PASS": "second",
+    });
+    expect(secrets).toContainEqual({ name: "shop/PASS", file: expect.stringMatching(/pass$/) });
+  });
+
+  it("is named with each line at which a blueprint takes no secret", () => {
+    const { notes } = importing(
+      `services:
+  cache:
+    build: { context: ., args: [A=$DB_PASS] }
+    environment: [DB_PASS]
+    command: redis-server --requirepass \${DB_PASS}
+    healthcheck: { test: "redis-cli -a $DB_PASS ping" }`,
+      "DB_PASS=hush\nAPI_TOKEN=unused",
+    );
+    const shell = expect.stringContaining('"$$DB_PASS"');
+    expect(notes.filter(({ message }) => message.includes("in clear"))).toMatchObject([
+      { line: 3, remedy: expect.stringContaining("a build takes no secret") },
+      { line: 5, message: expect.stringContaining("services.cache.command has the value of DB_PASS"), remedy: shell },
+      { line: 6, remedy: shell },
+    ]);
+  });
+
+  it("is named with its service if it gets into the blueprint in another way", () => {
+    const { notes } = importing("services:\n  api: { image: api, environment: [A=$DSN] }", "PASS=hush\nDSN=password=$PASS");
+    expect(notes).toContainEqual(expect.objectContaining({ line: 2, message: expect.stringContaining("PASS in clear") }));
+  });
+
+  it("stays out of a command that is written as the guide says", () => {
+    const page = readFileSync(join(import.meta.dirname, "../../../../../docs/guides/delivery/compose.md"), "utf8");
+    const { text, templates } = importing(/## Passwords.*?```yaml\n(.*?)```/s.exec(page)?.[1] ?? "", "DB_PASS=hush");
+    expect(text).not.toContain("hush");
+    expect(templates["cache"]).toMatchObject({
+      environment: { DB_PASS: "${secrets:shop/DB_PASS}" },
+      container: { args: ["sh", "-c", expect.stringContaining('"$DB_PASS"')] },
+    });
+  });
+});
+
+it("the step for a password that is written out says which value to give, and which secret has the same", async () => {
+  const { printed } = importing(
+    'services:\n  db: { image: db, environment: [PASSWORD=hush] }\n  api: { image: api, environment: ["URL=pg://a:hush@db"] }',
+    "",
+  );
+  expect(await printed()).toContain(`
+  aether secret set shop/db.PASSWORD -
+    give it the value of PASSWORD in db
+  aether secret set shop/api.URL.password -
+    give it only the password in URL of api, not the whole URL; in the project it equals shop/db.PASSWORD
+`);
+});
+
+it("an import names what a checkout or a git source lacks, and a deployment does not", async () => {
+  const { printed, call } = importing("services:\n  api:\n    build: .\n    env_file: .env", "A=1");
+  expect(await printed()).toMatch(
+    /before you commit the blueprint:\n.*:3: a git source refuses services.api.build\n.*\n.*:4: each deployment reads \.\/\.env,/,
+  );
+  expect(readComposeBlueprint(call, { env: {} } as Shell, {}).warnings.join()).not.toMatch(/git source|each deployment reads/);
+});
