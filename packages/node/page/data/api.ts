@@ -105,7 +105,7 @@ export async function callAny<T>(path: string, asking: Asking = {}): Promise<T> 
       // A code works once, so its answer is waited for.
       return await call<T>(path, asking.method === undefined ? { ...asking, signal: AbortSignal.timeout(silenceMs) } : asking);
     } catch (error) {
-      if (!["unreachable", "not_ready", "no_leader"].includes(problemOf(error).reason)) throw error;
+      if (!["unreachable", "not_ready", "no_leader", "deadline"].includes(problemOf(error).reason)) throw error;
       turnToNextMember();
       if (--left === 0) throw error;
     }

@@ -2,7 +2,7 @@
 import { FitAddon } from "@xterm/addon-fit";
 import { Terminal } from "@xterm/xterm";
 import type { Connect } from "./live.tsx";
-import { styleFreeDocument } from "./style-free-document.ts";
+import { withAdoptedStyles } from "./inline-styles.ts";
 
 export interface ShellControls {
   readonly type: (keys: string) => void;
@@ -10,9 +10,8 @@ export interface ShellControls {
 }
 
 export const connect: Connect<ShellControls> = (box, { placement }, open) => {
-  const [styles, fit] = [styleFreeDocument(), new FitAddon()];
+  const fit = new FitAddon();
   const terminal = new Terminal({
-    documentOverride: styles.document,
     fontFamily: getComputedStyle(box).getPropertyValue("--mono"),
     fontSize: 13,
     scrollback: 5_000,
@@ -20,7 +19,7 @@ export const connect: Connect<ShellControls> = (box, { placement }, open) => {
     theme: { background: "#0f1217", foreground: "#e4e7ec" },
   });
   terminal.loadAddon(fit);
-  terminal.open(box);
+  const removeStyles = withAdoptedStyles(() => terminal.open(box));
   fit.fit();
   const size = () => ({ columns: terminal.cols, rows: terminal.rows });
   const stream = open(
@@ -39,7 +38,7 @@ export const connect: Connect<ShellControls> = (box, { placement }, open) => {
     dispose: () => {
       resizes.disconnect();
       terminal.dispose();
-      styles.dispose();
+      removeStyles();
     },
   };
 };

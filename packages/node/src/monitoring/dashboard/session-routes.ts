@@ -44,7 +44,7 @@ const buttons: Readonly<Record<string, readonly string[]>> = {
 
 /** Of a viewer's websockets only logs are allowed: the others carry commands or further connections. */
 const isViewersRead = ({ method, path, roles, raw }: (typeof allRoutes)[number]): boolean =>
-  method === "GET" && roles.includes("viewer") && (raw !== "websocket" || path.endsWith("/logs"));
+  method === "GET" && path.startsWith("/v1/") && roles.includes("viewer") && (raw !== "websocket" || path.endsWith("/logs"));
 
 export const sessionRoutes: ReadonlySet<RoutePolicy> = new Set([
   ...allRoutes.filter(isViewersRead),
