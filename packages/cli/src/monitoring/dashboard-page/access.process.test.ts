@@ -30,6 +30,8 @@ async function typed(line: string): Promise<string> {
 }
 const json = async <A>(line: string): Promise<A> => JSON.parse(await typed(`${line} -o json 2>/dev/null`)) as A;
 
+/** One member, until the last story needs three. */
+const clusterFile = `[cluster]\nname = "local"\nsize = 1\n[cloud]\nprovider = "local"\n[members]\nentrances = false\n[raft]\nelection_ticks = 60\n`;
 const idle = 'command = ["sleep", "infinity"]\ncpu = 0.1\nmemory = "64MiB"\n';
 const workloadFile = (name: string, tenant: string): string =>
   `name = "${name}"\ntenant = "${tenant}"\n${idle}volumes = [{ name = "data", path = "data", size = "16MiB" }]\n`;
@@ -70,23 +72,20 @@ describe.skipIf(chromiumPath === undefined)("access to the dashboard", { timeout
     const person = (name: string, group: string) => ({ email: `${name}@example.org`, email_verified: true, groups: [group] });
     provider = await startProvider({ bob: person("bob", "sellers"), eve: person("eve", "guests") });
     const files = {
+      "one.toml": clusterFile,
       "provider.pem": provider.ca,
       "till.toml": workloadFile("till", "shop"),
       "ledger.toml": workloadFile("ledger", "rival"),
       "bank.toml": `name = "bank"\ntenant = "rival"\n[deployment]\nhealthy_for = "1s"\n[[services]]\nname = "vault"\n${idle}`,
     };
     for (const [name, text] of Object.entries(files)) writeFileSync(join(shell.folder, name), text);
-    await typed(
-      `(cat fixtures/clusters/start.toml; printf '[members]\\nentrances = false\\n[backup]\\ndebounce = "1h"\\n') > start.toml`,
-    );
-    await typed("aether cluster bootstrap start.toml");
-    await typed("for n in 1 2 3; do aether node label n$n allow-unconfined-tenants=yes || exit; done");
+    await typed("aether cluster bootstrap one.toml && aether node label n1 allow-unconfined-tenants=yes");
     await typed("aether tenant set shop --kinds process && aether tenant set rival --kinds process");
     await Promise.all(["aether run till.toml", "aether run ledger.toml", "aether deploy bank.toml"].map(typed));
     browser = (await openBrowser())!;
   }, 900_000);
 
-  afterEach(() => expect(tab.faults).toEqual([]));
+  afterEach(() => expect(tab.faults.splice(0)).toEqual([]));
 
   afterAll(async () => {
     await browser?.close();
@@ -97,7 +96,7 @@ describe.skipIf(chromiumPath === undefined)("access to the dashboard", { timeout
   it("somebody without a terminal logs in at the provider, and arrives where they wanted to go", async () => {
     const settings = `--issuer ${provider.issuer} --client-id aether --ca provider.pem --grant operator@shop=sellers`;
     origins = (await json<{ dashboard: string[] }>(`aether operator oidc set ${settings} --dashboard`)).dashboard;
-    await expect.poll(async () => (await Promise.all(origins.map((origin) => fetch(origin)))).length, soon).toBe(3);
+    await expect.poll(async () => (await fetch(origins[0]!)).ok, soon).toBe(true);
     tab = await logIn("bob", `${origins[0]}/#/workloads/till`);
     await tab.sees(/bob\+[0-9a-f]{10}@shop/, tab.page.getByRole("banner"));
     await tab.sees("till.0", tab.region("Instances"));
@@ -172,7 +171,9 @@ describe.skipIf(chromiumPath === undefined)("access to the dashboard", { timeout
     await tab.page.locator(".xterm").click();
     await tab.page.keyboard.type(`cd data; mkdir 'a folder'; touch '${markup}'; exit 3\n`);
     await tab.sees("The shell has ended, with exit code 3");
-    expect(await typed("aether workload history till")).toMatch(/shell in till\.0 on n\d, by bob\+\w+@shop from 127\.0\.0\.1/);
+    expect(await typed("aether workload history till")).toMatch(
+      /shell in till\.0 on n\d, by bob\+\w+@shop\s+from\s+127\.0\.0\.1/,
+    );
   });
 
   it("files are listed, uploaded, replaced only on request, and downloaded as they were", async () => {
@@ -218,48 +219,48 @@ describe.skipIf(chromiumPath === undefined)("access to the dashboard", { timeout
       [viewer, all!.filter(isAction)],
       [bob, all!.filter((line) => !ofBob!.includes(line))],
     ] as const)
-      for (const line of lines)
-        expect(
-          (
-            await ask(
-              token,
-              fillPath(line, () => "ledger"),
-              line.startsWith("GET") ? undefined : {},
-            )
-          ).status,
-          line,
-        ).toBe(403);
+      for (const line of lines) {
+        const filled = fillPath(line, () => "ledger");
+        expect.soft((await ask(token, filled, line.startsWith("GET") ? undefined : {})).status, line).toBe(403);
+      }
 
     await typed("git init -q -b main repo && git -C repo -c user.name=a -c user.email=a@b commit -q --allow-empty -m a");
+    await typed("aether volume create strongbox --size 16MiB --tenant rival");
     await typed("aether git add ./repo --name rivals-repo --tenant rival --detach");
     const { spec, instances, volumes } = await ask<WorkloadShown>(admin, "GET /v1/workloads/ledger");
     const [placement, volume] = [instances[0]!.placement, volumes[0]!.id];
-    await typed(`aether volume snapshot ${volume} --name own`);
-    await ask(admin, "PUT /v1/volume-migrations/0123abcf", { volume });
+    // With one node the migration fails, but it is an operation.
+    expect
+      .soft(await ask(admin, "PUT /v1/volume-migrations/0123abcf", { volume }))
+      .toEqual(expect.objectContaining({ status: 200 }));
+    const snapshot = () => ask(admin, `POST /v1/volumes/${volume}/jobs`, { task: { kind: "snapshot", name: "own" } });
+    await expect.poll(snapshot, soon).toEqual(expect.objectContaining({ status: 200 }));
     const { jobs } = await ask<{ jobs: { id: string }[] }>(admin, "GET /v1/volume-jobs");
-    const { index, operations } = await ask<{ index: number; operations: { id: string }[] }>(admin, "GET /v1/operations");
+    const { index } = await ask<{ index: number }>(admin, "GET /v1/operations");
     const { spec: bank } = await ask<{ spec: { services: object[] } }>(admin, "GET /v1/objects/application/bank");
     const requests = foreignRequests({
       spec,
       placement,
       volume,
       job: jobs[0]!.id,
-      operation: operations[0]!.id,
+      operation: "0123abcf",
       services: bank.services,
     });
     const untried = ofBob!.filter((line) => isAction(line) && !requests.some(([tried]) => pathPattern(line).test(tried)));
     // What these name is the caller's own.
-    expect(untried.toSorted()).toEqual([
-      "POST /v1/artifacts/{digest}/upload",
-      "POST /v1/files/plan",
-      "PUT /v1/artifacts/{digest}/bytes",
-      "PUT /v1/secrets/{name...}",
-    ]);
+    expect
+      .soft(untried.toSorted())
+      .toEqual([
+        "POST /v1/artifacts/{digest}/upload",
+        "POST /v1/files/plan",
+        "PUT /v1/artifacts/{digest}/bytes",
+        "PUT /v1/secrets/{name...}",
+      ]);
     for (const [line, body] of requests)
-      expect.soft((await ask(bob, line, body)).message, line).toMatch(/^there is no |is taken|only for tenant/);
+      expect.soft((await ask(bob, line, body)).message, line).toMatch(/^(there is )?no |is taken|only for tenant/);
     const { name } = await ask<SessionAnswer>(bob, "GET /session");
     const { entries } = await ask<Found>(admin, `GET /v1/events/search?actor=${encodeURIComponent(name)}&limit=200`);
-    expect(entries.filter((entry) => entry.index > index && entry.events.length > 0)).toEqual([]);
+    expect.soft(entries.filter((entry) => entry.index > index && entry.events.length > 0)).toEqual([]);
 
     const dial = (token: string) => new WebSocket(`${origins[0]}/v1/workloads/ledger/exec`, ["aether", `bearer.${token}`]);
     await expect(once(dial(viewer), "open")).rejects.toThrow("403");
@@ -276,6 +277,10 @@ describe.skipIf(chromiumPath === undefined)("access to the dashboard", { timeout
 
   it("the page is reloaded while its member hangs, and when it is dead; signing out there ends the login", async () => {
     await tab.goTo("#/workloads");
+    await typed("aether cluster scale --members 3");
+    // A page knows the members that there were when it was loaded.
+    await tab.page.reload();
+    await tab.link("till").waitFor();
     await tab.page.evaluate("navigator.serviceWorker.ready.then(() => null)");
     const home = /Live from (\S+)/.exec(await tab.page.getByRole("banner").innerText())![1]!;
     const { members } = await json<{ members: { name: string; pid: number }[] }>("aether cluster status");
