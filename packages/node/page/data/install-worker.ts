@@ -14,7 +14,7 @@ let policy: Policy | undefined;
 /** Browsers refuse it in some private windows, and where they do not trust the member's certificate. */
 export function installWorker(origins: readonly string[]): void {
   const others = origins.filter((origin) => origin !== location.origin);
-  if (others.length === 0) return;
+  if (others.length === 0) return void removeWorker().catch(Boolean);
   const install = async (): Promise<void> => {
     policy ??= typeof trustedTypes === "undefined" ? rules : trustedTypes.createPolicy("aether-worker", rules);
     // With other members the address changes, and the browser installs it again, under a policy that names them.
@@ -24,4 +24,13 @@ export function installWorker(origins: readonly string[]): void {
   };
   setTimeout(() => void install().catch(Boolean), navigator.serviceWorker?.controller == null ? afterMs : 0);
   if (navigator.serviceWorker?.controller != null) update({ survivesReload: true });
+}
+
+/** It would go on asking former members for the page. A sign-out keeps it, since the next sign-in may return to a dead member's address. */
+async function removeWorker(): Promise<void> {
+  const registration = await navigator.serviceWorker.getRegistration();
+  // A forwarder's port may have served another program.
+  if (registration?.active?.scriptURL.includes("/worker.js?others=") !== true) return;
+  await registration.unregister();
+  update({ survivesReload: false });
 }

@@ -22,7 +22,7 @@ type ByAnswers<T> = T | ((answers: Answers) => T);
 
 interface ActionProps {
   readonly label: string;
-  /** Written with aether`…` of text/command.ts. */
+  /** Written with aether`…` of text/command.ts. Empty where no command does the same. */
   readonly command: ByAnswers<string>;
   readonly path: ByAnswers<string>;
   readonly method?: string;
@@ -57,7 +57,8 @@ export function notifyOfFailure(label: string, { message, hint }: Problem): void
 async function perform({ path, method = "POST", body, run, done, command }: ActionProps, answers: Answers, running: Running) {
   const send = async () => void (await request(given(path, answers), { method, body: body?.(answers) ?? {} }));
   const result = await (run ?? send)(answers, running);
-  update({ notice: { text: given(done, answers), command: given(command, answers), tone: "good" } });
+  const line = given(command, answers);
+  update({ notice: { text: given(done, answers), ...(line !== "" && { command: line }), tone: "good" } });
   return result;
 }
 
@@ -157,7 +158,7 @@ function Question({ onClose, ...props }: ActionProps & { readonly onClose: () =>
             </button>
           )}
         </div>
-        {result == null && <SameCommand text={given(command, answers)} />}
+        {result == null && given(command, answers) !== "" && <SameCommand text={given(command, answers)} />}
       </form>
     </Dialog>
   );

@@ -1,6 +1,7 @@
 /** Dialogs and their fields. A field keeps its own text; the form reads all of them into {@link Answers}. */
 import type { ComponentChildren } from "preact";
 import { useId, useLayoutEffect, useRef } from "preact/hooks";
+import { keepChosen, type Option } from "../text/options.ts";
 import type { Children } from "./basics.tsx";
 
 /** By the fields' names. A box that is not ticked is missing. */
@@ -129,25 +130,29 @@ export function Field({ label, name, hint, fault, type = "text", value = "", sug
 
 interface SelectProps extends Named {
   /** Values, or pairs of a value and its text. */
-  readonly options: readonly (string | readonly [string, string])[];
+  readonly options: readonly (string | Option)[];
   readonly value?: string | undefined;
 }
 
 export function Select({ options, value, ...named }: SelectProps) {
-  const select = useRef<HTMLSelectElement>(null);
+  const [select, listed] = [useRef<HTMLSelectElement>(null), useRef<readonly Option[]>([])];
+  const chosen = select.current?.selectedOptions[0]?.value;
+  const pairs = options.map((option): Option => (typeof option === "string" ? [option, option] : option));
+  listed.current = keepChosen(pairs, listed.current, chosen);
+  // Moving an option can change the choice too.
+  useLayoutEffect(() => {
+    if (chosen !== undefined && select.current!.value !== chosen) select.current!.value = chosen;
+  });
   useLayoutEffect(() => void (value !== undefined && (select.current!.value = value)), []);
   return (
     <Labelled {...named}>
       {(own) => (
         <select ref={select} {...own}>
-          {options.map((option) => {
-            const [key, text] = typeof option === "string" ? [option, option] : option;
-            return (
-              <option key={key} value={key}>
-                {text}
-              </option>
-            );
-          })}
+          {listed.current.map(([key, text]) => (
+            <option key={key} value={key}>
+              {text}
+            </option>
+          ))}
         </select>
       )}
     </Labelled>

@@ -46,7 +46,8 @@ function setAt(tree: Table, [key, ...rest]: Path, value: unknown): void {
 export function parseCommand(text: string): string | readonly string[] {
   const piece = /'[^']*'|"[^"$`\\]*"|\$\{\w+:[\w./-]+\}|[\w./:=@%+,-]/g;
   const words: readonly string[] = text.match(new RegExp(`(?:${piece.source})+`, "g")) ?? [];
-  const isPlain = text.replaceAll(piece, "").trim() === "" && !/^(?:\w+=|(?:exec|cd|\.)$)/.test(words[0] ?? "exec");
+  // A line break outside quotes begins another command.
+  const isPlain = /^[ \t]*$/.test(text.trim().replaceAll(piece, "")) && !/^(?:\w+=|(?:exec|cd|\.)$)/.test(words[0] ?? "exec");
   return isPlain ? words.map((word) => word.replaceAll(piece, (one) => (/^['"]/.test(one) ? one.slice(1, -1) : one))) : text;
 }
 
@@ -78,8 +79,10 @@ const fieldMaker =
   (tree: Table, base: Path) =>
   (label: string, keys: Path, { parse = (answer) => answer, ...extras }: Extras = {}): FormField => {
     const path = [...base, ...keys];
-    const write = (target: Table, answer: string): void => setAt(target, path, answer === "" ? undefined : parse(answer));
-    return { label, path, value: formatValue(valueAt(tree, path)), write, ...extras };
+    const write = (target: Table, answer: string): void => setAt(target, path, answer.trim() === "" ? undefined : parse(answer));
+    const value = extras.value ?? formatValue(valueAt(tree, path));
+    // An input of one line drops line breaks.
+    return { label, path, value, write, ...(/[\n\r]/.test(value) && { type: "lines" }), ...extras };
   };
 
 function commonFields(tree: Table, base: Path, isVm = false) {
@@ -255,12 +258,15 @@ export function formOf(tree: Table, isNew: boolean): readonly FieldGroup[] {
 
 export const fieldName = ({ path }: FormField): string => path.join(".");
 
+/** As a textarea holds it. */
+const withLineFeeds = (text: string): string => text.replaceAll(/\r\n?/g, "\n");
+
 /** Always from the tree that the form began with, so a field that is emptied and typed again loses nothing beside it. */
 export function withAnswers(tree: Table, fields: readonly FormField[], answers: Readonly<Record<string, string>>): Table {
   const changed = structuredClone(tree);
   for (const field of fields) {
     const answer = answers[fieldName(field)] ?? (field.type === "check" ? "" : field.value);
-    if (answer !== field.value && field.isShown?.(changed) !== false)
+    if (withLineFeeds(answer) !== withLineFeeds(field.value) && field.isShown?.(changed) !== false)
       field.write(changed, field.type === "lines" ? answer : answer.trim());
   }
   return changed;

@@ -65,7 +65,10 @@ function AccessFiles() {
                 Actions: (one) => {
                   const added = operators.filter((other) => other.addedBy === one.name && isValid(other)).map(({ name }) => name);
                   return rowTools(
-                    isValid(one) && <Revoke name={one.name} path={apiPaths.operators.revoke(one.name)} added={added} />,
+                    // Nobody can revoke their own access file.
+                    isValid(one) && one.name !== state.session?.name && (
+                      <Revoke name={one.name} path={apiPaths.operators.revoke(one.name)} added={added} />
+                    ),
                   );
                 },
               }}

@@ -160,7 +160,8 @@ describe.skipIf(chromiumPath === undefined)("changing things in the dashboard", 
     const command = await sameCommand();
     await confirm("Apply");
     await tab.sees("running", headingState());
-    expect(await typed(`cd shop && ${command}`)).toContain("no changes");
+    expect(command).not.toContain("NUMBER");
+    expect(await typed(`cd shop && NUMBER=1 ${command}`)).toContain("no changes");
 
     await scale(2);
     await expect.poll(() => typed("aether app list"), { interval: 1_000, timeout: 60_000 }).toContain("2/2");

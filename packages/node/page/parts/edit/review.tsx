@@ -4,12 +4,12 @@ import type { FileChange, FileFault } from "@aether/core/internal/sources/file/r
 import type { DriftPatch } from "@aether/core/internal/sources/git-source/routes";
 import { useEffect, useRef, useState } from "preact/hooks";
 import { problemOf, request } from "../../data/api.ts";
-import { envOf, fileNameOf, planDraft, type Draft, type Planned } from "../../data/draft.ts";
+import { fileNameOf, planDraft, type Draft, type Planned } from "../../data/draft.ts";
 import type { Problem } from "../../data/state.ts";
 import type { Work } from "../../data/upload.ts";
 import { useRead } from "../../data/use-read.ts";
 import { aether } from "../../text/command.ts";
-import { counted, cut, openingCase, shellWord } from "../../text/words.ts";
+import { counted, cut, openingCase } from "../../text/words.ts";
 import { notifyOfFailure, problemOfWrite, SameCommand } from "../action.tsx";
 import { Callout, Failure, Loaded } from "../basics.tsx";
 import { CloseButton, Dialog, ProgressLine, type Progress } from "../form.tsx";
@@ -46,8 +46,8 @@ export function Review({ draft, object, onClose, onApplied }: Props) {
   useEffect(() => () => closed.abort(), []);
   const [plan, faults] = [planned?.plan ?? null, planned?.faults ?? []];
   const canApply = plan !== null && plan.changes.length > 0 && faults.length === 0 && problem?.reason !== "stale";
-  const variables = envOf(draft).map(([name, value]) => `${name}=${shellWord(value)} `);
-  const command = variables.join("") + aether`apply ${fileNameOf(draft)} --stage ${draft.stage} --replace?${replace}`;
+  // Without the values for `${env:NAME}`, which are often passwords. The command takes them from its shell, and names those that are missing.
+  const command = aether`apply ${fileNameOf(draft)} --stage ${draft.stage} --replace?${replace}`;
   const submit = (event: Event): void => {
     event.preventDefault();
     if (!canApply || progress !== undefined) return;

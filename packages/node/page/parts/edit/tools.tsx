@@ -1,10 +1,12 @@
 /** The buttons that change workloads and applications, for the slots of their views. */
 import { apiPaths } from "@aether/core/internal/api/client-paths";
 import type { WorkloadShown } from "@aether/core/internal/workloads/scheduler/shapes";
+import { useState } from "preact/hooks";
 import { call, failure, request } from "../../data/api.ts";
 import { goTo, href } from "../../data/navigation.ts";
 import { mayChange, shown, state } from "../../data/state.ts";
 import type { Slots } from "../../data/views.ts";
+import { removalCommand } from "../../text/applications.ts";
 import { randomHex } from "../../text/bytes.ts";
 import { aether } from "../../text/command.ts";
 import { placeOfThing, type Place } from "../../text/place.ts";
@@ -96,12 +98,15 @@ function ScaleWorkload({ workload: { name, spec: shownSpec } }: { readonly workl
 function Migrate({ workload: { name, instances } }: { readonly workload: WorkloadShown }) {
   const machines = instances.filter(({ migration, state: phase }) => migration !== undefined && phase === "running");
   if (machines.length === 0) return null;
-  const chosenBy = ({ placement }: Answers) => machines.find((each) => each.placement === placement) ?? machines[0]!;
-  const commandOf = (answers: Answers): string =>
-    aether`workload migrate ${chosenBy(answers).name} --to ${answers["to"]} --verify?${"verify" in answers}`;
+  const chosenBy = ({ placement = machines[0]!.placement }: Answers) => machines.find((each) => each.placement === placement);
+  const commandOf = (answers: Answers): string => {
+    const chosen = chosenBy(answers);
+    return chosen ? aether`workload migrate ${chosen.name} --to ${answers["to"]} --verify?${"verify" in answers}` : "";
+  };
   const run = async (answers: Answers): Promise<void> => {
-    const id = randomHex(4);
-    const body = { placement: chosenBy(answers).placement, to: answers["to"] || undefined, verify: "verify" in answers };
+    const [id, chosen] = [randomHex(4), chosenBy(answers)];
+    if (chosen === undefined) throw failure("the chosen instance no longer runs there", "choose an instance again");
+    const body = { placement: chosen.placement, to: answers["to"] || undefined, verify: "verify" in answers };
     await request(apiPaths.migrations.start(id), { method: "PUT", body });
     goTo(placeOfThing(`operation/${id}`), { text: `${name} is migrating.`, command: commandOf(answers), tone: "good" });
   };
@@ -117,7 +122,7 @@ function Migrate({ workload: { name, instances } }: { readonly workload: Workloa
       done={`${name} is migrating.`}
     >
       {(answers: Answers) => {
-        const { node, migration } = chosenBy(answers);
+        const { node, migration } = chosenBy(answers) ?? {};
         const others = shown().nodes.flatMap(([other, , , , health]) => (other !== node && health === "ok" ? other : []));
         return (
           <>
@@ -131,7 +136,7 @@ function Migrate({ workload: { name, instances } }: { readonly workload: Workloa
               <Field label="To node" name="to" suggestions={others} hint="Empty: the best bidder." />
             )}
             <Check label="Compare checksums of the disks" name="verify" />
-            {migration!.blocker !== null && <Callout tone="warn" text={`It cannot migrate: ${migration!.blocker}`} />}
+            {migration?.blocker != null && <Callout tone="warn" text={`It cannot migrate: ${migration.blocker}`} />}
           </>
         );
       }}
@@ -154,7 +159,7 @@ export function ApplicationTools({ name, services }: Slots["application.tools"])
       <PlanLink to={{ view: "edit", id, query: { as: "file" } }}>Edit</PlanLink>
       <Action
         label="Remove"
-        command={({ service }) => aether`app remove ${service || name}`}
+        command={({ service }) => removalCommand(name, service)}
         method="DELETE"
         path={apiPaths.applications.remove(name)}
         run={remove}
@@ -162,16 +167,35 @@ export function ApplicationTools({ name, services }: Slots["application.tools"])
         question={`Remove ${name}?`}
         done={({ service }) => `${service || name} is being removed.`}
       >
-        <p>It is drained and stopped. Its routes and its history go; its volumes stay.</p>
-        {live.length > 1 && (
-          <Select
-            label="What"
-            name="service"
-            options={[["", "The whole application"], ...live.map((each) => [each.name, `Only ${each.name}`] as const)]}
-          />
-        )}
-        <TypedName name={name} />
+        {({ service }: Answers) => <Removal name={name} services={live.map((each) => each.name)} chosen={service} />}
       </Action>
+    </>
+  );
+}
+
+interface RemovalProps {
+  readonly name: string;
+  readonly services: readonly string[];
+  readonly chosen: string | undefined;
+}
+
+function Removal({ name, services, chosen }: RemovalProps) {
+  // As they were when the dialog opened. Else "Only X" would become the whole application once X is being removed.
+  const [offered] = useState(services);
+  return (
+    <>
+      <p>
+        It is drained and stopped. Its routes and its history go; its volumes stay. The application's jobs go with its last
+        service.
+      </p>
+      {offered.length > 1 && (
+        <Select
+          label="What"
+          name="service"
+          options={[["", "The whole application"], ...offered.map((each) => [each, `Only ${each}`] as const)]}
+        />
+      )}
+      <TypedName name={chosen || name} />
     </>
   );
 }

@@ -8,7 +8,7 @@ import { parseWorkloadFile } from "@aether/core/internal/workloads/file/parse";
 import fc from "fast-check";
 import { parse, stringify } from "smol-toml";
 import { describe, expect, it, onTestFinished } from "vitest";
-import { fieldName, formOf, parseCommand, withAnswers, type Table } from "../../../page/text/file-form.ts";
+import { fieldName, formOf, parseCommand, withAnswers, type FormField, type Table } from "../../../page/text/file-form.ts";
 import { packFolder as packInPage } from "../../../page/text/pack.ts";
 import { complete, pathAtLine, schemaKindOf } from "../../../page/text/toml-place.ts";
 import { shellWord } from "../../../page/text/words.ts";
@@ -17,12 +17,15 @@ import { packFolder } from "../../workloads/artifacts/pack-folder.ts";
 const around = { env: {}, isFile: () => false, readText: () => "" };
 const fieldsOf = (tree: Table) => formOf(tree, true).flatMap(({ fields }) => fields);
 
+/** What a browser's control makes of its first value. */
+const held = ({ type, value }: FormField): string => value.replaceAll(/\r\n?|\n/g, type === "lines" ? "\n" : "");
+
 /** `typed`: by the fields' labels. The others keep their values, as in a browser. */
 function filled(text: string, typed: Readonly<Record<string, string>>): Table {
   const tree = parse(text);
   const fields = fieldsOf(tree);
   expect(fields.map(({ label }) => label)).toEqual(expect.arrayContaining(Object.keys(typed)));
-  const answers = Object.fromEntries(fields.map((field) => [fieldName(field), typed[field.label] ?? field.value]));
+  const answers = Object.fromEntries(fields.map((field) => [fieldName(field), typed[field.label] ?? held(field)]));
   return JSON.parse(JSON.stringify(withAnswers(tree, fields, answers))) as Table;
 }
 
@@ -85,6 +88,18 @@ describe("a form", () => {
   it("changes nothing of the reference application unless something is typed", () => {
     const text = readFileSync(join(import.meta.dirname, "../../../../../fixtures/applications/guestbook/blueprint.toml"), "utf8");
     expect(filled(text, {})).toEqual(parse(text));
+  });
+
+  it.each([[["/bin/sh", "-c", "set -e\nmigrate\nexec app"]], ["migrate\nserve\n"], ["migrate\r\nserve"]])(
+    "keeps the command %j when another field is changed",
+    (command) => expect(filled(stringify({ command }), { Memory: "64MiB" })).toEqual({ command, memory: "64MiB" }),
+  );
+
+  it("keeps the lines of a command that is edited", () => {
+    const edited = (Command: string) => filled(stringify({ command: "a\nb" }), { Command })["command"];
+    expect(edited("migrate\nserve")).toBe("migrate\nserve");
+    expect(edited("/bin/sh -c 'a\nc'\n")).toEqual(["/bin/sh", "-c", "a\nc"]);
+    expect(edited("\n")).toBeUndefined();
   });
 
   it("keeps every other variable when one is added", () => {

@@ -1,14 +1,19 @@
 /** The parts of the page that need no browser. */
 import { eventCatalog } from "@aether/core/internal/catalog";
 import { allows, states, waitReasons } from "@aether/core/internal/delivery/deployment/transitions";
+import type { SessionAnswer } from "@aether/core/internal/identity/dashboard-login/protocol";
+import { pathPattern } from "@aether/core/internal/kernel/route";
 import type { BriefEntry, NodeLine, Overview } from "@aether/core/internal/monitoring/overview/shapes";
 import { nodeHealths } from "@aether/core/internal/monitoring/overview/shapes";
 import { execFileSync } from "node:child_process";
 import fc from "fast-check";
 import { describe, expect, it } from "vitest";
+import { removalCommand } from "../../../page/text/applications.ts";
 import { merged } from "../../../page/text/merge.ts";
+import { keepChosen, type Option } from "../../../page/text/options.ts";
 import { formatHash, parsePlace, placeOfThing } from "../../../page/text/place.ts";
 import { isRoutine, describeEvent, withoutRepeats, type LogEvent } from "../../../page/text/sentences.ts";
+import { withRoutes } from "../../../page/text/session.ts";
 import { allowedVerbs } from "../../../page/text/steering.ts";
 import { shapes, toneOf, worstFirst } from "../../../page/text/tones.ts";
 import { hintText, shellWord } from "../../../page/text/words.ts";
@@ -150,4 +155,28 @@ it("a name in a command to copy stays one word of a shell", () => {
   const names = ["web", "it's", "$(echo no) `echo no`", "a b;c", ""];
   const printed = execFileSync("sh", ["-c", `printf '%s\\n' ${names.map(shellWord).join(" ")}`], { encoding: "utf8" });
   expect(printed).toBe(`${names.join("\n")}\n`);
+});
+
+it("a chosen option that has gone stays, marked, until another is chosen", () => {
+  const [a, b]: [Option, Option] = [
+    ["a", "A"],
+    ["b", "B"],
+  ];
+  const kept = keepChosen([a], [a, b], "b");
+  expect(kept).toEqual([a, ["b", "B (gone)"]]);
+  expect(keepChosen([a], kept, "b")).toEqual(kept);
+  expect(keepChosen([a, b], kept, "b")).toEqual([a, b]);
+  expect(keepChosen([a], kept, "a")).toEqual([a]);
+});
+
+it("a session of a member of 0.5.0 may read, and a newer one keeps its routes", () => {
+  const old = { name: "ann", role: "operator", expires: 1, cluster: "c", origins: [] } as unknown as SessionAnswer;
+  const may = (line: string): boolean => withRoutes(old).routes.some((route) => pathPattern(route).test(line));
+  expect(["GET /v1/workloads/web", "PUT /v1/objects"].map(may)).toEqual([true, false]);
+  expect(withRoutes({ ...old, tenant: "team", routes: [] })).toMatchObject({ tenant: "team", routes: [] });
+});
+
+it("no command is shown for a service that has its application's name", () => {
+  const commands = ["", "web", "shop"].map((service) => removalCommand("shop", service));
+  expect(commands).toEqual(["aether app remove shop", "aether app remove web", ""]);
 });
