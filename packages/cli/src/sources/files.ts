@@ -2,8 +2,16 @@
 import { allKinds } from "@aether/core/internal/metal/fleet-file/kinds";
 import type { PlacedFault } from "@aether/core/internal/metal/fleet-file/read";
 import { fileKeyOf } from "@aether/core/internal/metal/objects/keys";
-import { kindOf, readFiles, type ReadFiles, type TextDocument } from "@aether/core/internal/sources/file/read";
+import {
+  kindOf,
+  placeAt,
+  readFiles,
+  type FileObject,
+  type ReadFiles,
+  type TextDocument,
+} from "@aether/core/internal/sources/file/read";
 import { isName, name as nameValue } from "@aether/core/internal/workloads/file/values";
+import { buildFault, withoutEnvironment } from "@aether/node/internal/sources/git/commit-rules";
 import type { Invocation } from "../base/terminal/command.ts";
 import { exit, Failure, usage } from "../base/terminal/failure.ts";
 import { printable } from "../base/terminal/printable.ts";
@@ -21,12 +29,14 @@ export interface Files extends Omit<ReadFiles, "faults"> {
 
 const pages = { "workload file": "workload", blueprint: "blueprint", "fleet file": "fleet", "cluster file": "cluster" };
 
-/** Prints the warnings. Throws a Failure with the faults of all files. */
-export async function readAllFiles(call: Invocation, shell: Shell): Promise<Files> {
+/** Prints the warnings. Throws a Failure with the faults of all files. `isCommit`: it refuses what a git source does. */
+export async function readAllFiles(call: Invocation, shell: Shell, paths = call.texts("file"), isCommit = false): Promise<Files> {
   const stage = call.text("stage");
   if (stage !== undefined && !isName(stage)) throw usage(`--stage must be ${nameValue.rule}`, "for example --stage production");
-  const documents = await readDocuments(call.texts("file"));
-  const { faults, ...read } = readFiles(documents, { around: (file) => fileEnvironment(file, shell.env), stage });
+  const documents = await readDocuments(paths);
+  const env = isCommit ? {} : shell.env;
+  const { faults: found, ...read } = readFiles(documents, { around: (file) => fileEnvironment(file, env), stage });
+  const faults = isCommit ? [...found.map(withoutEnvironment), ...read.objects.flatMap(refuseBuild)] : found;
   if (faults[0] !== undefined) throw faultsFailure(faults, exit.usage, pageOf(documents, faults[0]));
   warn(shell, read.warnings);
   const others = documents.filter((document) => !read.clusters.includes(document));
@@ -37,6 +47,9 @@ export async function readAllFiles(call: Invocation, shell: Shell): Promise<File
     hasOnlyMachineTables: others.every(({ tree }) => Object.keys(tree).every((key) => machineTables.has(key))),
   };
 }
+
+const refuseBuild = (object: FileObject): readonly PlacedFault[] =>
+  object.workloads.some(({ sources }) => sources.some(({ from }) => from === "build")) ? [placeAt(object, buildFault)] : [];
 
 /** The reference of the file that has this fault. */
 export function pageOf(documents: readonly TextDocument[], fault: Partial<PlacedFault>): string {

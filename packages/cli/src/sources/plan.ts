@@ -24,6 +24,7 @@ import { followStart } from "../workloads/workload/follow.ts";
 import { warnOfUnknownNames } from "../workloads/workload/warnings.ts";
 import { pageOf, type Files } from "./files.ts";
 import { hasUploads, Pinner } from "./pin.ts";
+import { isSolvedByCommit, reviewPlan, type Review } from "./review.ts";
 
 export interface MadePlan {
   readonly request: ApplyRequest;
@@ -81,8 +82,8 @@ export const withPlans = <A>(call: Invocation, shell: Shell, use: (connection: C
     6,
   );
 
-/** Changes nothing. Throws a Failure with all faults that the cluster finds, each at its file and line. */
-export async function makePlan(files: Files, { connection, call, shell }: Following): Promise<MadePlan> {
+/** Changes nothing. Throws a Failure with all faults that the cluster finds, each at its file and line. `review`: it is only shown. */
+export async function makePlan(files: Files, { connection, call, shell }: Following, review?: Review): Promise<MadePlan> {
   const pinner = new Pinner(connection, shell);
   const request = { ...parsePlanFlags(call, files), objects: await pinner.pin(files.objects) };
   const byId = new Map(files.objects.map((object) => [idOf(object), object]));
@@ -96,13 +97,14 @@ export async function makePlan(files: Files, { connection, call, shell }: Follow
       `one plan has at most ${objectsMax} objects, of ${planBytesMax / 2 ** 20} MiB in all`,
       "split the files among several owners",
     );
-  const plan = await clientOf(connection.api).plans.make({ body, timeoutMs });
+  const answer = await clientOf(connection.api).plans.make({ body, timeoutMs });
+  const plan = review === undefined ? answer : reviewPlan(answer, review);
   const faults = plan.faults.map((fault) => {
     const object = byId.get(fault.object ?? "");
     return object === undefined ? fault : placeAt(object, fault);
   });
   if (faults[0] !== undefined) throw faultsFailure(faults, exit.rejected, pageOf(files.others, faults[0]));
-  await warnOfChanges(request, plan.changes, connection, shell);
+  await warnOfChanges(request, plan.changes, connection, shell, review);
   const changed = plan.changes.flatMap((change) => (change.after === null ? [] : (byId.get(idOf(change)) ?? [])));
   return { request, plan, upload: () => pinner.upload(changed) };
 }
@@ -112,6 +114,7 @@ async function warnOfChanges(
   changes: readonly Change[],
   connection: Connection,
   shell: Shell,
+  review: Review | undefined,
 ): Promise<void> {
   const ofFleet = changes.flatMap((change) => {
     const kind = fleetKindOf(change.kind);
@@ -125,7 +128,13 @@ async function warnOfChanges(
     return [...services.map((service) => ({ name: service.name, spec: service.content.spec })), ...jobs];
   });
   for (const [tenant, all] of Map.groupBy(specs, ({ spec }) => spec.tenant))
-    await warnOfUnknownNames(connection, shell, all, tenant);
+    await warnOfUnknownNames(
+      connection,
+      shell,
+      all,
+      tenant,
+      (warning) => review === undefined || !isSolvedByCommit(warning, review),
+    );
 }
 
 export function commitPlan({ request, plan }: MadePlan, rollOut: boolean, { api }: Connection): Promise<Written> {

@@ -11,6 +11,8 @@ export interface Waiting {
   readonly withinMs: number;
   readonly everyMs?: number;
   readonly hint?: string;
+  /** Replaces the usual failure when time is over. It gets what was seen last. */
+  readonly timedOut?: (seen: string) => Failure;
   readonly say?: (text: string) => void;
 }
 
@@ -23,6 +25,7 @@ export async function waitFor<A>(w: Waiting, probe: () => Promise<Probed<A>>): P
     w.say?.(seen.waiting);
     if (seen.advanced === true) until = performance.now() + w.withinMs;
     else if (performance.now() >= until) {
+      if (w.timedOut !== undefined) throw w.timedOut(seen.waiting);
       throw new Failure(
         exit.notReady,
         `not within ${humanDuration(w.withinMs)}: ${w.what}; last seen: ${seen.waiting}`,

@@ -8,14 +8,15 @@ import { exit } from "../../base/terminal/failure.ts";
 import { printable } from "../../base/terminal/printable.ts";
 import { printResult } from "../../base/terminal/result.ts";
 import type { Shell } from "../../base/terminal/shell.ts";
-import { readAllFiles } from "../../sources/files.ts";
 import { makePlan, parsePlanFlags, withPlans } from "../../sources/plan.ts";
 import { planResult, showPlan, summarisePlan } from "../../sources/plan-text.ts";
+import { readForReview } from "../../sources/review.ts";
 import { applyClusterFileBeside, findClusterFile } from "./cluster-file.ts";
 import { valueText } from "./difference.ts";
 
 export const run: Run = async (call, shell) => {
-  const files = await readAllFiles(call, shell);
+  const owner = call.text("owner");
+  const { secrets, ...files } = await readForReview(call, shell, owner);
   const clusterFile = findClusterFile(files.clusters);
   if (clusterFile !== undefined && files.others.length === 0) {
     const cluster = await compareCluster(clusterFile, undefined, call, shell);
@@ -23,7 +24,7 @@ export const run: Run = async (call, shell) => {
     printResult(
       call,
       shell,
-      { differs, changes: [], cluster },
+      { differs, changes: [], secrets, cluster },
       `${counted(cluster.changes.length, "key")} of the cluster's file would change`,
     );
     return differs ? exit.differs : exit.done;
@@ -31,7 +32,7 @@ export const run: Run = async (call, shell) => {
   parsePlanFlags(call, files);
   return await withPlans(call, shell, async (connection) => {
     const session = { connection, call, shell };
-    const made = await makePlan(files, session);
+    const made = await makePlan(files, session, { owner, secrets });
     const cluster = clusterFile && (await compareCluster(clusterFile, connection, call, shell));
     const warnings = [...made.plan.warnings, ...(made.plan.rollouts ?? [])];
     showPlan(made, warnings, session);
@@ -41,7 +42,7 @@ export const run: Run = async (call, shell) => {
     printResult(
       call,
       shell,
-      { differs, ...(call.output === "json" && planResult(made, warnings)), cluster },
+      { differs, ...(call.output === "json" && planResult(made, warnings)), secrets, cluster },
       summarisePlan(made, null) + ofCluster,
     );
     return differs ? exit.differs : exit.done;

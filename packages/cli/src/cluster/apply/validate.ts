@@ -4,7 +4,8 @@ import type { Run } from "../../base/terminal/command.ts";
 import { counted } from "../../base/terminal/counted.ts";
 import { exit, usage } from "../../base/terminal/failure.ts";
 import { printResult } from "../../base/terminal/result.ts";
-import { inFile, readAllFiles } from "../../sources/files.ts";
+import { inFile } from "../../sources/files.ts";
+import { readForReview } from "../../sources/review.ts";
 import { withAbsolutePaths } from "../../workloads/workload/file.ts";
 import { checkLocalArtifact } from "../../workloads/workload/pin.ts";
 import { readClusterFile } from "../provision/cluster-plan.ts";
@@ -21,14 +22,19 @@ export const run: Run = async (call, shell) => {
     shell.out(`${JSON.stringify(schemaOf(), null, 2)}\n`);
     return exit.done;
   }
-  const { objects, clusters, others, warnings } = await readAllFiles(call, shell);
+  const { objects, clusters, others, warnings, sopsFiles, secrets } = await readForReview(call, shell);
   const cluster = findClusterFile(clusters);
   if (cluster !== undefined) await readClusterFile(cluster.file, shell);
   for (const { document, workloads } of objects)
     for (const workload of workloads) await inFile(document.file, checkLocalArtifact(withAbsolutePaths(document.file, workload)));
   const listed = objects.map(({ kind: noun, name, document }) => ({ noun, name, file: document.file }));
   const found = `${counted(objects.length, "object")}${cluster === undefined ? "" : " and the cluster's own file"}`;
-  const result = { objects: listed, cluster: cluster?.file ?? null, warnings };
-  printResult(call, shell, result, `no faults in ${counted(clusters.length + others.length, "file")}: ${found}`);
+  const result = { objects: listed, secrets, cluster: cluster?.file ?? null, warnings };
+  printResult(
+    call,
+    shell,
+    result,
+    `no faults in ${counted(clusters.length + others.length + sopsFiles.length, "file")}: ${found}`,
+  );
   return exit.done;
 };

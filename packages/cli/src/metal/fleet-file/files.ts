@@ -29,7 +29,7 @@ export async function readDocuments(paths: readonly string[]): Promise<readonly 
   return parsed.filter((each) => "tree" in each);
 }
 
-function realPathOf(file: string): string {
+export function realPathOf(file: string): string {
   try {
     return realpathSync.native(file);
   } catch {
@@ -37,6 +37,8 @@ function realPathOf(file: string): string {
     return file;
   }
 }
+
+export const isDocumentName = (name: string): boolean => /^[^.].*\.(?:toml|(?<!\.sops\.)json)$/i.test(name);
 
 /** Of a folder: its TOML and JSON files, but no hidden ones, no SOPS files, and none of folders in it. */
 async function filesAt(path: string): Promise<readonly string[]> {
@@ -51,7 +53,7 @@ async function filesAt(path: string): Promise<readonly string[]> {
   const names = await readdir(path).catch((error: unknown) => {
     throw unreadable(`the folder ${path}`, error);
   });
-  const files = names.filter((name) => /^[^.].*\.(?:toml|(?<!\.sops\.)json)$/i.test(name)).toSorted();
+  const files = names.filter(isDocumentName).toSorted();
   if (files.length === 0)
     throw usage(`${printable(path)} has no .toml or .json file`, "folders inside it are not searched: name each of them");
   return files.map((name) => join(path, name));

@@ -7,6 +7,7 @@ import { printable } from "../../base/terminal/printable.ts";
 import { follow } from "../../base/terminal/progress.ts";
 import { printResult } from "../../base/terminal/result.ts";
 import type { Shell } from "../../base/terminal/shell.ts";
+import { humanDuration } from "../../base/terminal/table.ts";
 import { waitFor, type Probed } from "../../base/terminal/wait.ts";
 import { statusText } from "./status-text.ts";
 
@@ -33,9 +34,15 @@ export async function followSource(api: Api, name: string, done: string | null, 
     return { waiting: "the commit is not applied yet" };
   };
   const progress = follow(shell);
-  const [withinMs, hint] = [call.duration("timeout") ?? 300_000, `it goes on; see: aether git status ${name}`];
+  const withinMs = call.duration("timeout") ?? 300_000;
+  const timedOut = (seen: string): Failure =>
+    new Failure(
+      exit.notReady,
+      `the commit of ${name} is not healthy after ${humanDuration(withinMs)}: ${seen}`,
+      `it goes on; see: ${logsCommand(seen) ?? `aether git status ${name}`}`,
+    );
   const source = await waitFor(
-    { what: `the commit of ${name} is healthy`, withinMs, everyMs: 100, hint, say: (text) => progress.say(text) },
+    { what: `the commit of ${name} is healthy`, withinMs, everyMs: 100, timedOut, say: (text) => progress.say(text) },
     () =>
       probe().catch((error: unknown) => {
         if (error instanceof Failure && (error.reason === "no_leader" || error.reason === "not_ready"))
@@ -44,13 +51,21 @@ export async function followSource(api: Api, name: string, done: string | null, 
       }),
   ).finally(() => progress.end());
   printResult(call, shell, source, statusText(source));
-  const failure = failures[source.state]?.(name);
+  const failure = failures[source.state]?.(name, source);
   // Whoever changes a source that is suspended has got what they asked for.
   if (failure === undefined || (source.state === "suspended" && done !== null)) return exit.done;
   throw new Failure(...failure);
 }
 
-const failures: Partial<Record<GitSourceShown["state"], (name: string) => readonly [ExitCode, string, string]>> = {
+/** For a reason that is about a workload. */
+function logsCommand(reason: string): string | undefined {
+  const workload = /^(?:applied; )?workload (\S+) /.exec(reason)?.[1];
+  return workload && `aether logs ${workload}`;
+}
+
+type Explain = (name: string, source: GitSourceShown) => readonly [ExitCode, string, string];
+
+const failures: Partial<Record<GitSourceShown["state"], Explain>> = {
   stopped: (name) => [exit.rejected, `git source ${name} has stopped`, `to follow it again: aether git resume ${name}`],
   suspended: (name) => [exit.rejected, `git source ${name} is suspended`, `to follow it again: aether git resume ${name}`],
   unreachable: (name) => [
@@ -58,7 +73,20 @@ const failures: Partial<Record<GitSourceShown["state"], (name: string) => readon
     "the repository cannot be fetched",
     `the leader keeps trying; to correct a setting: aether git set ${name}`,
   ],
-  refused: () => [exit.rejected, "the newest commit is refused; nothing was changed", "push one that corrects it"],
+  refused: (name, { refused }) => [
+    exit.rejected,
+    "the newest commit is refused; nothing was changed",
+    refused?.faults.some(({ message, hint }) => `${message} ${hint}`.includes("--age-key")) === true
+      ? `give the source its key: aether git set ${name} --age-key @FILE`
+      : "push one that corrects it",
+  ],
   waiting: (name) => [exit.rejected, "the newest commit waits for approval; nothing was changed", `aether git approve ${name}`],
-  failed: () => [exit.failed, "the commit is applied, but it is not healthy", "push one that corrects it"],
+  failed: (_name, { reason }) => {
+    const logs = logsCommand(reason);
+    return [
+      exit.failed,
+      "the commit is applied, but it is not healthy",
+      `push one that corrects it${logs === undefined ? "" : `; see: ${logs}`}`,
+    ];
+  },
 };

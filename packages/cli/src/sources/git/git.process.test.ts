@@ -79,7 +79,9 @@ describe.skipIf(!hasSops)("a git source", { timeout: 600_000 }, () => {
     webhook = /https:\S+git-webhooks\S+/.exec(said)?.[0] ?? "";
     expect(await aether("exec web -- printenv KEY")).toBe("planted-value\n");
     await expect.poll(() => forge.statesOf(commit), patiently).toEqual(["pending", "success"]);
-    expect(await aether(`diff ${upstream.folder}/live --owner git:fleet --prune`)).toBe("no changes in 2 objects\n");
+    expect(await aether(`diff ${upstream.folder}/live --owner git:fleet --prune`)).toMatch(
+      /^no changes in 2 objects\nnote: .*web.sops.yaml has 1 secret for a git source: web\/key; /,
+    );
   });
 
   it("sends its token to no other server", async () => {

@@ -13,6 +13,7 @@ import type { Registry } from "../../kernel/registry.ts";
 import { sees } from "../../kernel/tenancy.ts";
 import type { Table, World } from "../../kernel/world.ts";
 import { SetSecret } from "../../workloads/secret/commands.ts";
+import { chooseReaction } from "../../workloads/secret/restart-on-change.ts";
 import { sealedAt } from "../../workloads/secret/state.ts";
 import { jsonBytes } from "../../workloads/spec/rules.ts";
 import { workloads } from "../../workloads/workload/state.ts";
@@ -25,7 +26,7 @@ import { idOf, type DeclaredObject } from "../object/object.ts";
 import { OwnerRemoved, OwnerSet } from "../ownership/events.ts";
 import { ownerships } from "../ownership/state.ts";
 import { ApplyGitCommit } from "./commands.ts";
-import { faultsMax, GitCommitApplied, GitCommitGated, lineCharsMax, listedMax, type Summary } from "./events.ts";
+import { faultsMax, GitCommitApplied, GitCommitGated, lineCharsMax, listedMax, watchedMax, type Summary } from "./events.ts";
 import { findGateReasons } from "./gate.ts";
 import { driftOf, findHeld, isFollowing, needsReapply } from "./progress.ts";
 import { actorOf, gitSources, noSource, type GitSource } from "./state.ts";
@@ -179,12 +180,8 @@ function concludeCommit(
 }
 
 /** What the commit's health depends on. Workloads that an earlier commit has left unhealthy still count. */
-function listWatched(
-  { row: { applied } }: GitSource,
-  { objects }: Apply,
-  { plan, after }: Planned,
-  held: ReadonlyMap<string, string>,
-) {
+function listWatched(source: GitSource, { objects }: Apply, { plan, after }: Planned, held: ReadonlyMap<string, string>) {
+  const { applied } = source.row;
   const applications = objects.filter((object) => object.kind === "application" && !held.has(idOf(object)));
   const wanted = applications.flatMap(({ name }) =>
     liveServices(after, name).flatMap((service) => {
@@ -198,8 +195,14 @@ function listWatched(
   const changed = plan.changes.filter(({ before, after: spec }) => !isSameJson(before, spec)).map(idOf);
   const earlier = applied?.health === "healthy" ? [] : (applied?.workloads ?? []).map((name) => `${workloads.name}/${name}`);
   const watched = new Set([...changed, ...earlier]);
-  return {
-    deployments: [...wanted, ...kept],
-    workloads: objects.flatMap((object) => (object.kind === workloads.name && watched.has(idOf(object)) ? object.name : [])),
-  };
+  const declared = objects.flatMap((object) => (object.kind === workloads.name && watched.has(idOf(object)) ? object.name : []));
+  const restarted = plan.changes.flatMap(({ kind, name }) => (kind === "secret" ? listRestarted(after, source, name) : []));
+  return { deployments: [...wanted, ...kept], workloads: [...new Set([...declared, ...restarted])].slice(0, watchedMax) };
 }
+
+/** The workloads that a change of this secret restarts. A tenant must not learn of others' workloads that name its secret. */
+const listRestarted = (world: World, { id, row }: GitSource, path: string): readonly string[] =>
+  world
+    .by(workloads, "secret", path)
+    .filter((each) => sees(actorOf(id, row.spec), each.row.spec.tenant) && chooseReaction(world, each, path) === "restart")
+    .map((each) => each.id);

@@ -9,6 +9,8 @@ const first = { v: 1, level: 6 } as const;
 /** How many changes, faults and notes an event lists, and how long each text may be. The entry's other events are complete. */
 export const [listedMax, faultsMax, lineCharsMax] = [100, 20, 600];
 export const pinsMax = 1_000;
+/** Of the workloads whose health counts for a commit. */
+export const watchedMax = 5_000;
 
 export const CommitId = matching(/^(?:[0-9a-f]{40}|[0-9a-f]{64})$/, "the whole id of a commit");
 /** `signer`: the name on the line of the signers that allowed it. */
@@ -83,7 +85,7 @@ export const GitCommitApplied = defineEvent({
     pins: Pins,
     plan: Summary,
     deployments: listOf(text(64), 1_000),
-    workloads: listOf(Name, 5_000),
+    workloads: listOf(Name, watchedMax),
   },
 });
 export const GitCommitEvaluated = defineEvent({

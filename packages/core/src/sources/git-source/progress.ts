@@ -7,8 +7,11 @@ import { serviceOf } from "../../delivery/release/release.ts";
 import type { Stored, World } from "../../kernel/world.ts";
 import { RevertVm } from "../../storage/vm-snapshot/commands.ts";
 import { summariseWorkload } from "../../workloads/scheduler/show.ts";
+import { chooseReaction } from "../../workloads/secret/restart-on-change.ts";
+import { secrets } from "../../workloads/secret/state.ts";
+import { newestPathsOf } from "../../workloads/spec/secrets.ts";
 import { tenants } from "../../workloads/tenant/state.ts";
-import { workloads } from "../../workloads/workload/state.ts";
+import { workloads, type WorkloadRow } from "../../workloads/workload/state.ts";
 import { ownerships, type OwnershipRow } from "../ownership/state.ts";
 import { transportOf, type SourceSpec } from "./spec.ts";
 import { actorOf, type AppliedCommit, type GitSource, type GitSourceRow } from "./state.ts";
@@ -87,6 +90,8 @@ export function evaluateCommit(world: World, source: GitSource, applied: Applied
   for (const name of applied.workloads) {
     const workload = world.get(workloads, name);
     const state = workload === undefined ? "removed" : summariseWorkload(world, workload, now).state;
+    if (workload !== undefined && state === "running" && awaitsRestart(world, workload))
+      return { health: "pending", reason: `workload ${name} is about to restart for a changed secret` };
     if (["running", "succeeded", "scheduled", "stopping", "stopped", "removed"].includes(state)) continue;
     if (state === "failed") return { health: "failed", reason: `workload ${name} has failed` };
     return now - applied.changedAt > readyWithinMs
@@ -94,4 +99,12 @@ export function evaluateCommit(world: World, source: GitSource, applied: Applied
       : { health: "pending", reason: `workload ${name} is ${state}` };
   }
   return { health: "healthy", reason: "" };
+}
+
+/** The restart is ordered a moment after the secret has changed. Until then the workload runs with the old value. */
+function awaitsRestart(world: World, workload: Stored<WorkloadRow>): boolean {
+  const { template, tenant } = workload.row.spec;
+  return newestPathsOf(template, tenant).some(
+    (path) => world.get(secrets, path)?.row.untoldAfter != null && chooseReaction(world, workload, path) === "restart",
+  );
 }

@@ -9,6 +9,7 @@ import type { SourceSpec } from "@aether/core/internal/sources/git-source/spec";
 import type { FileEnvironment } from "@aether/core/internal/workloads/file/reader";
 import { specBytesMax } from "@aether/core/internal/workloads/spec/spec";
 import { InputFault } from "../../base/process/input-fault.ts";
+import { isSopsFile, withoutEnvironment } from "./commit-rules.ts";
 import type { CommitTree, TreeEntry } from "./commit-tree.ts";
 
 export interface CommitFiles {
@@ -19,7 +20,7 @@ export interface CommitFiles {
 }
 
 const [filesMax, bytesMax, includedBytesMax] = [2_500, 2 * 2 ** 20, 8 * 2 ** 20];
-const isSops = ({ path }: TreeEntry): boolean => /\.sops\.(?:ya?ml|json)$/i.test(path);
+const isSops = ({ path }: TreeEntry): boolean => isSopsFile(path);
 const isRead = (entry: TreeEntry): boolean => /\.(?:toml|json)$/i.test(entry.path) || isSops(entry);
 const isHidden = ({ path }: TreeEntry): boolean => posix.basename(path).startsWith(".");
 
@@ -146,8 +147,3 @@ export function readDocument(file: string, bytes: Uint8Array): TextDocument | Pl
   const document = parseDocument(file, decoded.text);
   return "message" in document ? document : { ...document, text: decoded.text };
 }
-
-const withoutEnvironment = (fault: PlacedFault): PlacedFault =>
-  /\$\{env:\w+\} is not set/.test(fault.message)
-    ? { ...fault, hint: "a git source has no environment: write the value, use a stage, or refer to a secret" }
-    : fault;

@@ -79,8 +79,21 @@ async function makePatch(world: World, source: GitSource, ids: readonly string[]
     else files.set(file, { before, after });
     if (edited === undefined && typeof after === "string")
       notes.push(`${file} is written again as a whole, without its comments`);
+    if (live !== undefined && typeof after === "string") notes.push(...noteArtifacts(object, live, text, after));
   }
   return { patch: Array.from(files, ([file, { before, after }]) => formatDiff(file, before, after)).join(""), notes };
+}
+
+/** A patch has no artifact's content, so where a file had a path, it names what was uploaded to the cluster. */
+function noteArtifacts({ document, workloads }: FileObject, live: ObjectShown, before: string, after: string): readonly string[] {
+  if (!workloads.some(({ sources }) => sources.some(({ from }) => from === "file"))) return [];
+  return [...new Set(live.artifacts.map(({ reference }) => reference))]
+    .filter((reference) => after.includes(reference) && !before.includes(reference))
+    .map(
+      (reference) =>
+        `${document.file} now names the cluster's artifact ${reference}: this code is not in the repository; ` +
+        "commit it, and write its path instead",
+    );
 }
 
 /** A patch is made to be committed. Gives the name of a variable whose password the commit does not have already. */

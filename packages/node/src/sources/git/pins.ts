@@ -18,6 +18,7 @@ import type { WorkloadSpec } from "@aether/core/internal/workloads/spec/spec";
 import { digestOfFile } from "../../agent/workloads/artifacts/folder.ts";
 import { InputFault } from "../../base/process/input-fault.ts";
 import { packFolder } from "../../workloads/artifacts/pack-folder.ts";
+import { buildFault } from "./commit-rules.ts";
 import type { CommitTree, TreeEntry } from "./commit-tree.ts";
 
 type Artifact = { readonly digest: string; readonly name: string };
@@ -75,8 +76,7 @@ export class Pinner {
   async #pinSource(source: Source, file: string): Promise<Pinned["image"]> {
     const { from, text: image } = source;
     // A build runs the commit's own programs, which a member must not.
-    if (from === "build")
-      throw new InputFault("a git source runs no [build]", "build and push the image in CI, and name it with image = …");
+    if (from === "build") throw new InputFault(buildFault.message, buildFault.hint);
     if (from !== "registry") return this.#pinArtifact(source, file);
     const known = this.pins.find((pin) => "image" in pin && pin.image === image);
     if (known !== undefined && "reference" in known) return { reference: known.reference };

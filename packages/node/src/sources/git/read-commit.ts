@@ -1,17 +1,16 @@
 /** All that `ApplyGitCommit` needs of a commit: its objects with their pins, and its secrets, sealed. */
-import { parseSecretReference } from "@aether/core/internal/config/references";
 import { decodeText } from "@aether/core/internal/kernel/text/decode-text";
 import type { PlacedFault } from "@aether/core/internal/metal/fleet-file/read";
 import { placeAt, type FileObject } from "@aether/core/internal/sources/file/read";
-import { commitSecretsMax } from "@aether/core/internal/sources/git-source/commands";
 import type { Faults } from "@aether/core/internal/sources/git-source/events";
 import type { SourceSpec } from "@aether/core/internal/sources/git-source/spec";
 import { idOf, objectText, type DeclaredObject } from "@aether/core/internal/sources/object/object";
 import type { Sealed } from "@aether/core/internal/workloads/secret/events";
-import { purposeOf, secretBytesMax } from "@aether/core/internal/workloads/secret/names";
+import { secretBytesMax } from "@aether/core/internal/workloads/secret/names";
 import { inTenant } from "@aether/core/internal/workloads/spec/secrets";
 import { InputFault } from "../../base/process/input-fault.ts";
 import { FileReader } from "./commit-files.ts";
+import { findSecretFault } from "./commit-rules.ts";
 import type { CommitTree, TreeEntry } from "./commit-tree.ts";
 import type { Pinner } from "./pins.ts";
 
@@ -74,7 +73,8 @@ async function readSecrets(tree: CommitTree, files: readonly TreeEntry[], { ageK
       if (skipped.length > 0) notes.push(`${entry.path}: empty or not encrypted, and so left out: ${skipped.join(", ")}`);
       for (const [name, value] of values) {
         const path = inTenant(name, tenant);
-        const fault = secrets.has(path) ? "is also in another file" : findSecretFault(path, value, secrets.size);
+        const fits = value.length > 0 && value.length <= secretBytesMax;
+        const fault = findSecretFault(path, secrets) ?? (fits ? undefined : "is empty, or larger than 64 KiB");
         if (fault !== undefined) throw new InputFault(`the secret ${name} ${fault}`, "see docs/guides/sources/git.md");
         secrets.set(path, await ports.seal(path, value));
       }
@@ -83,12 +83,4 @@ async function readSecrets(tree: CommitTree, files: readonly TreeEntry[], { ageK
     }
   }
   return { secrets: Array.from(secrets, ([path, sealed]) => ({ path, sealed })), notes };
-}
-
-function findSecretFault(path: string, value: Buffer, count: number): string | undefined {
-  if (parseSecretReference(path)?.path !== path) return "has no valid name: use letters, digits and _ . / -";
-  // A commit could otherwise lock its source out, or replace the keys of another.
-  if (purposeOf(path) === "git") return "is a credential of git sources, which no commit sets";
-  if (value.length === 0 || value.length > secretBytesMax) return "is empty, or larger than 64 KiB";
-  return count < commitSecretsMax ? undefined : `is one more than the ${commitSecretsMax} that a commit may have`;
 }

@@ -15,6 +15,8 @@ export interface Opened {
   readonly skipped: readonly string[];
 }
 
+type Metadata = Readonly<Record<string, unknown>>;
+
 const encrypted = /^ENC\[AES256_GCM,data:([^,]*),iv:([^,]+),tag:([^,]+),type:(str|int|float|bool|bytes|time)\]$/;
 /** The SHA-256 of "sops", with which the MAC begins if it covers only encrypted values. */
 const onlyEncryptedStart = createHash("sha256").update("sops").digest();
@@ -23,18 +25,12 @@ const depthMax = 16;
 const altered = (what: string) =>
   new InputFault(`${what}: the file was changed without sops`, "take the last good one, and: sops edit FILE");
 
+const notForKey = (key: string) =>
+  new InputFault(`it is not encrypted to ${key}`, "add its recipient to .sops.yaml, and: sops updatekeys FILE");
+
 /** `identities`: the text of an age key file. Throws an InputFault. */
 export async function openSops(text: string, identities: string): Promise<Opened> {
-  const { contents, errors } = parseDocument(text, { prettyErrors: false, intAsBigInt: true });
-  if (errors.length > 0 || !isMap(contents))
-    throw new InputFault("it is not one table of YAML or JSON", "see: sops decrypt FILE");
-  const node = contents.get("sops", true);
-  const metadata: unknown = isMap(node) ? readMetadata(node) : undefined;
-  if (!isRecord(metadata))
-    throw new InputFault(
-      "it is not encrypted, so its values are known to all who read the repository",
-      "change them, and: sops encrypt -i FILE",
-    );
+  const { contents, metadata } = parseSops(text);
   const key = await openDataKey(metadata, identities);
   const isMacPartial = metadata["mac_only_encrypted"] === true;
   const mac = createHash("sha512").update(isMacPartial ? onlyEncryptedStart : "");
@@ -58,6 +54,39 @@ export async function openSops(text: string, identities: string): Promise<Opened
   const stated = decrypt(String(metadata["mac"]), key, String(metadata["lastmodified"]), "the MAC");
   if (String(stated?.bytes) !== mac.digest("hex").toUpperCase()) throw altered("its MAC does not match");
   return { values, skipped };
+}
+
+/** The names in a file, which takes no key. Throws an InputFault for what {@link openSops} would refuse with any key. */
+export function listSops(text: string): { readonly names: readonly string[]; readonly skipped: readonly string[] } {
+  const { contents, metadata } = parseSops(text);
+  if (listStanzas(metadata).length === 0) throw notForKey("an age key");
+  const { mac, mac_only_encrypted: isMacPartial, unencrypted_suffix: suffix } = metadata;
+  if (!encrypted.test(String(mac))) throw altered("it has no MAC");
+  const [names, skipped] = [new Set<string>(), [] as string[]];
+  for (const [path, leaf] of leavesOf(contents, [])) {
+    const [name, value] = [path.join("/"), plainBytes(leaf)];
+    if (names.has(name)) throw new InputFault(`it has ${name} twice`, "keep one of the two");
+    if (encrypted.test(value)) names.add(name);
+    // sops would have encrypted it, so it was added by hand, and the MAC cannot match.
+    else if (value !== "" && isMacPartial !== true && typeof suffix === "string" && !path.some((key) => key.endsWith(suffix)))
+      throw altered(`${name} is not encrypted`);
+    else skipped.push(name);
+  }
+  return { names: [...names], skipped };
+}
+
+function parseSops(text: string): { readonly contents: YAMLMap; readonly metadata: Metadata } {
+  const { contents, errors } = parseDocument(text, { prettyErrors: false, intAsBigInt: true });
+  if (errors.length > 0 || !isMap(contents))
+    throw new InputFault("it is not one table of YAML or JSON", "see: sops decrypt FILE");
+  const node = contents.get("sops", true);
+  const metadata: unknown = isMap(node) ? readMetadata(node) : undefined;
+  if (!isRecord(metadata))
+    throw new InputFault(
+      "it is not encrypted, so its values are known to all who read the repository",
+      "change them, and: sops encrypt -i FILE",
+    );
+  return { contents, metadata };
 }
 
 function readMetadata(node: YAMLMap): unknown {
@@ -106,16 +135,20 @@ function decrypt(
   }
 }
 
-async function openDataKey(metadata: Readonly<Record<string, unknown>>, identities: string): Promise<Uint8Array> {
+/** The data key, encrypted to each recipient. */
+function listStanzas(metadata: Metadata): readonly unknown[] {
   const groups: readonly unknown[] = Array.isArray(metadata["key_groups"]) ? metadata["key_groups"] : [metadata];
   if (groups.length > 1) throw new InputFault("its key is split among several key groups", "encrypt it to one group");
-  const decrypter = new Decrypter();
+  return isRecord(groups[0]) && Array.isArray(groups[0]["age"]) ? groups[0]["age"] : [];
+}
+
+async function openDataKey(metadata: Metadata, identities: string): Promise<Uint8Array> {
+  const [stanzas, decrypter] = [listStanzas(metadata), new Decrypter()];
   try {
     for (const identity of identities.match(/^AGE-SECRET-KEY-\S+/gm) ?? [""]) decrypter.addIdentity(identity);
   } catch {
     throw new InputFault("the source's --age-key is no key of age", "give the file that age-keygen writes");
   }
-  const stanzas: readonly unknown[] = isRecord(groups[0]) && Array.isArray(groups[0]["age"]) ? groups[0]["age"] : [];
   for (const stanza of stanzas.slice(0, 100)) {
     try {
       return await decrypter.decrypt(armor.decode(isRecord(stanza) ? String(stanza["enc"]) : ""));
@@ -123,8 +156,5 @@ async function openDataKey(metadata: Readonly<Record<string, unknown>>, identiti
       // It is for another recipient.
     }
   }
-  throw new InputFault(
-    "it is not encrypted to the source's age key",
-    "add its recipient to .sops.yaml, and: sops updatekeys FILE",
-  );
+  throw notForKey("the source's age key");
 }

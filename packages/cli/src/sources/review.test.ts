@@ -1,0 +1,110 @@
+import { mkdtempSync, rmSync, writeFileSync } from "node:fs";
+import { tmpdir } from "node:os";
+import { join } from "node:path";
+import type { PlanAnswer } from "@aether/core/internal/sources/apply/shapes";
+import { ApplyBench, workloadText } from "@aether/core/internal/sources/testing/apply-bench";
+import { tallyText } from "@aether/core/internal/workloads/auction/reasons";
+import { secretsIn } from "@aether/node/internal/agent/workloads/resources/secrets";
+import { afterAll, describe, expect, it } from "vitest";
+import { exit } from "../base/terminal/failure.ts";
+import { parseCommandLine } from "../base/terminal/parse.ts";
+import { processShell } from "../base/terminal/shell.ts";
+import { commands, groups } from "../commands.ts";
+import { reviewPlan } from "./review.ts";
+
+const top = mkdtempSync(join(tmpdir(), "aether-review-"));
+const terminal = processShell(true);
+afterAll(() => rmSync(top, { recursive: true }));
+
+/** On a folder with these files, and without a cluster. Resolves with what it prints. */
+async function aether(line: string, files: Readonly<Record<string, string>>): Promise<string> {
+  const folder = mkdtempSync(join(top, "live-"));
+  for (const [name, text] of Object.entries(files)) writeFileSync(join(folder, name), text);
+  const parsed = parseCommandLine(
+    line.split(" ").map((word) => word.replace("DIR", folder)),
+    commands,
+    groups,
+  );
+  if (parsed.kind !== "run") throw new Error(`${line} asks for help`);
+  let printed = "";
+  const print = (text: string): void => void (printed += text);
+  await (
+    await parsed.call.command.load()
+  ).run(parsed.call, { ...terminal, home: join(top, "home"), env: { HOME: top }, out: print, err: print });
+  return printed.replaceAll(folder, "DIR");
+}
+
+const value = "ENC[AES256_GCM,data:AA==,iv:AA==,tag:AA==,type:str]";
+const sops = (lines = "", recipients = "age"): string =>
+  `db:\n  password: ${value}\n${lines}sops:\n  ${recipients}:\n    - enc: x\n  mac: ${value}\n  unencrypted_suffix: _unencrypted\n`;
+const web = { "web.toml": workloadText() };
+
+describe("a SOPS file", () => {
+  it.each(["validate DIR", "diff DIR", "validate DIR/db.sops.yaml"])("that is not encrypted is a fault of `%s`", async (line) => {
+    await expect(aether(line, { ...web, "db.sops.yaml": "db:\n  password: planted\n" })).rejects.toMatchObject({
+      code: exit.usage,
+      message: expect.stringMatching(
+        /db.sops.yaml: it is not encrypted, so its values are known to all who read the repository$/,
+      ),
+    });
+  });
+
+  it.each([
+    [sops("token: planted\n"), "token is not encrypted"],
+    [sops("", "pgp"), "not encrypted to an age key"],
+    [sops(`aether-git/age: ${value}\n`), "is a credential of git sources"],
+    [sops(), "db/password is also in another file"],
+  ])("is refused where the source would refuse it with any key: %#", async (text, message) => {
+    await expect(aether("validate DIR", { "a.sops.yaml": text, "b.sops.yml": sops() })).rejects.toThrow(message);
+  });
+
+  it("has its secrets named, also with CRLF, while the configuration of sops is left alone", async () => {
+    const text = sops("port_unencrypted: 1\n").replaceAll("\n", "\r\n");
+    expect(await aether("validate DIR", { ...web, "db.sops.yaml": text, ".sops.yaml": "creation_rules: []" })).toBe(
+      "warning: DIR/db.sops.yaml: empty or not encrypted, and so left out: port_unencrypted\n" +
+        "note: DIR/db.sops.yaml has 1 secret for a git source: db/password; values are not decrypted, and not compared\n" +
+        "no faults in 2 files: 1 object\n",
+    );
+  });
+});
+
+it.each([
+  [workloadText('environment = { A = "${env:HOME}" }'), "a git source has no environment"],
+  ['name = "web"\n[build]\ncontext = "."', "a git source runs no [build]"],
+])("`aether diff` for a git source refuses what that would: %#", async (text, message) => {
+  await expect(aether("diff DIR --owner git:fleet", { "web.toml": text })).rejects.toThrow(message);
+  await expect(aether("diff DIR --owner ci", { "web.toml": text })).rejects.not.toThrow("git source");
+});
+
+describe("the cluster's plan", () => {
+  const bench = new ApplyBench();
+  bench.applyFiles(web, { owner: "git:fleet" });
+  const { plan } = bench.planned({ "web.toml": workloadText("replicas = 2") });
+
+  function waitingFor(name: string, secret: string) {
+    try {
+      secretsIn(top)(secret);
+    } catch (error) {
+      const reason = tallyText({ reason: "secret", nodes: 1, detail: `a1: ${(error as Error).message}` });
+      return { name, instances: 1, placed: 0, reasons: [reason] };
+    }
+    throw new Error(`there is a secret ${secret}`);
+  }
+  const waiting = [waitingFor("web", "db/password"), waitingFor("api", "db/password2")];
+  const answer: PlanAnswer = { ...plan, fit: { instances: 2, complete: true, waiting } };
+  const secrets = [{ name: "db/password", file: "db.sops.yaml" }];
+
+  it("has no workload wait for a secret that the commit brings", () => {
+    expect(reviewPlan(answer, { owner: "git:fleet", secrets })).toMatchObject({
+      fit: { instances: 1, waiting: [{ name: "api" }] },
+      notes: ["whether web finds nodes is not known until its secrets are set"],
+    });
+    expect(reviewPlan(answer, { owner: "ci", secrets }).fit).toEqual(answer.fit);
+  });
+
+  it("points to the owner of objects that a git source has", () => {
+    expect(reviewPlan(answer, { owner: undefined, secrets }).faults).toMatchObject([
+      { hint: "to see what a commit would change, add --owner git:fleet" },
+    ]);
+  });
+});

@@ -1,0 +1,90 @@
+/** What `aether validate` and `aether diff` add to `aether apply`: they also check files that a git source will read. */
+import { readdir } from "node:fs/promises";
+import { basename, join } from "node:path";
+import type { PlanAnswer } from "@aether/core/internal/sources/apply/shapes";
+import { findSecretFault, isSopsFile } from "@aether/node/internal/sources/git/commit-rules";
+import type { Invocation } from "../base/terminal/command.ts";
+import { counted } from "../base/terminal/counted.ts";
+import { usage } from "../base/terminal/failure.ts";
+import { throwAsFailure } from "../base/terminal/input-fault.ts";
+import { printable } from "../base/terminal/printable.ts";
+import type { Shell } from "../base/terminal/shell.ts";
+import { homePath, readTextFile } from "../base/terminal/text-file.ts";
+import { isDocumentName, realPathOf } from "../metal/fleet-file/files.ts";
+import { warn } from "../workloads/workload/warnings.ts";
+import { inFile, readAllFiles, type Files } from "./files.ts";
+
+export interface ReviewedFiles extends Files {
+  readonly sopsFiles: readonly string[];
+  readonly secrets: readonly { readonly name: string; readonly file: string }[];
+}
+
+export interface Review {
+  /** Undefined: none was given. */
+  readonly owner: string | undefined;
+  readonly secrets: ReviewedFiles["secrets"];
+}
+
+const isGitOwner = (owner: string | undefined): boolean => owner?.startsWith("git:") === true;
+
+/** Prints which secrets the SOPS files have. Throws a Failure for the first of them that a source would refuse with any key. */
+export async function readForReview(call: Invocation, shell: Shell, owner?: string): Promise<ReviewedFiles> {
+  const { sopsFiles, others } = await findSopsFiles(call.texts("file"));
+  const files = await readAllFiles(call, shell, others, isGitOwner(owner));
+  const fileOf = new Map<string, string>();
+  for (const file of sopsFiles) {
+    const text = await readTextFile(file, { what: "the SOPS file", bytesMax: 2 * 2 ** 20 });
+    const listed = import("@aether/node/internal/sources/git/sops").then(({ listSops }) => listSops(text));
+    const { names, skipped } = await inFile(file, listed.catch(throwAsFailure));
+    for (const name of names) {
+      const fault = findSecretFault(name, fileOf);
+      if (fault !== undefined) throw usage(printable(`${file}: the secret ${name} ${fault}`), "see docs/guides/sources/git.md");
+      fileOf.set(name, file);
+    }
+    if (skipped.length > 0) warn(shell, [`${file}: empty or not encrypted, and so left out: ${skipped.join(", ")}`]);
+    const found = `${file} has ${counted(names.length, "secret")} for a git source: ${names.join(", ")}`;
+    if (names.length > 0) shell.err(`note: ${printable(found)}; values are not decrypted, and not compared\n`);
+  }
+  return { ...files, sopsFiles, secrets: Array.from(fileOf, ([name, file]) => ({ name, file })) };
+}
+
+/** `others`: the paths that have more than SOPS files. */
+async function findSopsFiles(paths: readonly string[]) {
+  const [found, others] = [new Map<string, string>(), [] as string[]];
+  for (const path of paths.map(homePath)) {
+    // If it is no folder, or one that cannot be read, its reader names the cause.
+    const names = await readdir(path).catch(() => null);
+    // The hidden .sops.yaml is the configuration of sops.
+    const files = (names?.toSorted().map((name) => join(path, name)) ?? [path]).filter(
+      (file) => isSopsFile(file) && !basename(file).startsWith("."),
+    );
+    for (const file of files) found.set(realPathOf(file), file);
+    if (files.length === 0 || names?.some(isDocumentName) === true) others.push(path);
+  }
+  return { sopsFiles: [...found.values()], others };
+}
+
+/** Whether a warning, or a node's reason, is about a missing secret that the source sets together with the objects. */
+export function isSolvedByCommit(text: string, { owner, secrets }: Review): boolean {
+  const path = /the cluster has no secret ([^\s,;]+)/.exec(text)?.[1] ?? "";
+  return isGitOwner(owner) && secrets.some(({ name }) => name === path || name === path.replace(/^tenants\/[^/]+\//, ""));
+}
+
+/** The cluster plans without the secrets of SOPS files, and its hints are for `aether apply`. */
+export function reviewPlan(plan: PlanAnswer, review: Review): PlanAnswer {
+  const untried = plan.fit.waiting.filter(({ reasons }) => reasons.some((reason) => isSolvedByCommit(reason, review)));
+  const faults = plan.faults.map((fault) => {
+    const source = review.owner === undefined ? /belongs to the owner (git:[^\s@]+)/.exec(fault.message)?.[1] : undefined;
+    return source === undefined ? fault : { ...fault, hint: `to see what a commit would change, add --owner ${source}` };
+  });
+  return {
+    ...plan,
+    faults,
+    notes: [...plan.notes, ...untried.map(({ name }) => `whether ${name} finds nodes is not known until its secrets are set`)],
+    fit: {
+      ...plan.fit,
+      instances: untried.reduce((left, { instances }) => left - instances, plan.fit.instances),
+      waiting: plan.fit.waiting.filter((each) => !untried.includes(each)),
+    },
+  };
+}

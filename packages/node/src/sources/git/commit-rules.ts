@@ -1,0 +1,26 @@
+/** What a git source refuses of a commit's files. `aether diff` and `aether validate` tell the same before the push. */
+import { parseSecretReference } from "@aether/core/internal/config/references";
+import type { PlacedFault } from "@aether/core/internal/metal/fleet-file/read";
+import { commitSecretsMax } from "@aether/core/internal/sources/git-source/commands";
+import { purposeOf } from "@aether/core/internal/workloads/secret/names";
+
+export const isSopsFile = (path: string): boolean => /\.sops\.(?:ya?ml|json)$/i.test(path);
+
+export const buildFault = {
+  message: "a git source runs no [build]",
+  hint: "build and push the image in CI, and name it with image = …",
+};
+
+export const withoutEnvironment = (fault: PlacedFault): PlacedFault =>
+  /\$\{env:\w+\} is not set/.test(fault.message)
+    ? { ...fault, hint: "a git source has no environment: write the value, use a stage, or refer to a secret" }
+    : fault;
+
+/** `earlier`: the commit's other secrets, by their paths. */
+export function findSecretFault(path: string, earlier: ReadonlyMap<string, unknown>): string | undefined {
+  if (earlier.has(path)) return "is also in another file";
+  if (parseSecretReference(path)?.path !== path) return "has no valid name: use letters, digits and _ . / -";
+  // A commit could otherwise lock its source out, or replace the keys of another.
+  if (purposeOf(path) === "git") return "is a credential of git sources, which no commit sets";
+  return earlier.size < commitSecretsMax ? undefined : `is one more than the ${commitSecretsMax} that a commit may have`;
+}
