@@ -1,11 +1,15 @@
 /** The routes of files. Their readers and writers are loaded at the first request. */
+import { tenantOf } from "@aether/core/internal/kernel/tenancy";
 import { fileRoutes } from "@aether/core/internal/sources/file/routes";
 import { noObject, showObject } from "@aether/core/internal/sources/object/routes";
+import { TenantShares } from "../base/http/tenant-shares.ts";
 import { readPoint } from "../cluster/gateway/operations.ts";
 import { handle, type Handler } from "../cluster/server/handler.ts";
 import type { FilePlanParts } from "./plan-file.ts";
 
 const { routes } = fileRoutes;
+/** More than one each: the editor checks a text while it is typed, and a tenant has several people. */
+const tenantsPlans = new TenantShares("plans of files", { each: 8, all: 64 });
 
 export const fileHandlers: readonly Handler<FilePlanParts>[] = [
   handle(routes.ofObject, async (d, { params, query, caller }) => {
@@ -17,7 +21,12 @@ export const fileHandlers: readonly Handler<FilePlanParts>[] = [
     const { files, faults } = exportObjects([object]);
     return { name: "", text: "", ...files[0], faults };
   }),
-  handle(routes.plan, async (d, { payload, caller }) => (await import("./plan-file.ts")).planFile(d, payload, caller)),
+  handle(routes.plan, async (d, { payload, caller }) => {
+    const tenant = tenantOf(caller);
+    const release = tenant === undefined ? () => undefined : tenantsPlans.take(tenant);
+    if ("rejected" in release) return release;
+    return import("./plan-file.ts").then(({ planFile }) => planFile(d, payload, caller)).finally(release);
+  }),
   handle(routes.schema, async (_d, { params }) =>
     (await import("@aether/core/internal/sources/file/json-schema")).jsonSchemas[params.kind]?.(),
   ),

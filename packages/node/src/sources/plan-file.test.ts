@@ -1,9 +1,14 @@
+import { once } from "node:events";
+import { createServer, type AddressInfo } from "node:net";
 import type { Identity } from "@aether/core/internal/kernel/event";
 import type { FilePlan, FileRequest } from "@aether/core/internal/sources/file/routes";
 import { ApplyBench, blueprintText, workloadText } from "@aether/core/internal/sources/testing/apply-bench";
 import { operator } from "@aether/core/internal/testing/rules-bench";
-import { expect, it } from "vitest";
+import { expect, it, onTestFinished } from "vitest";
+import { fileHandlers } from "./file-handlers.ts";
 import { planFile, type FilePlanParts } from "./plan-file.ts";
+
+const logins = new Map<string, string>();
 
 async function plan(text: string, more: Partial<FileRequest> = {}, bench = new ApplyBench(), caller: Identity = operator) {
   const parts = {
@@ -11,6 +16,10 @@ async function plan(text: string, more: Partial<FileRequest> = {}, bench = new A
     gateway: { barrier: async () => 1 },
     clock: () => bench.now,
     agents: { ask: async () => [] },
+    secrets: {
+      forAgent: async (asked: { path: string }[]) =>
+        asked.flatMap(({ path }) => logins.get(path) ?? []).map((login) => ({ value: btoa(login) })),
+    },
   };
   return (await planFile(parts as unknown as FilePlanParts, { name: "web.toml", text, ...more }, caller)) as FilePlan;
 }
@@ -51,6 +60,44 @@ it("a short file cannot make the member build a huge text", async () => {
   const lines = [`A=${"a".repeat(30_000)}`, ...Array.from({ length: 5_000 }, (_, at) => `B${at}=$A`)];
   const beside = { "a.env": { type: "file", content: Buffer.from(lines.join("\n")).toString("base64") } } as const;
   expect(faultsOf(await plan(workloadText('env_file = "a.env"'), { beside }))).toEqual([expect.stringContaining("in all")]);
+});
+
+it("variables count for each service that reads them", async () => {
+  const variables = (value: string) => Array.from({ length: 1_000 }, (_, at) => `A${at}=${value}\n`).join("");
+  const services = (count: number, more = "") =>
+    Array.from({ length: count }, (_, at) => `[[services]]\nname = "s${at}"\nartifact = "app:1"\n${more}\n`).join("");
+  const check = async (text: string, more: Partial<FileRequest> = {}) =>
+    faultsOf(await plan(`name = "shop"\n${text}`, { check: true, ...more }));
+  const tooMany = [expect.stringContaining("more than 10000 values")];
+  expect(await check(`${services(2)}[environment]\n${variables('"1"')}`)).toEqual([]);
+  expect(await check(`${services(32)}[environment]\n${variables("1")}`)).toEqual(tooMany);
+  expect(await check(`${services(32)}[stages.big.environment]\n${variables("1")}`, { stage: "big" })).toEqual(tooMany);
+  expect(await check(`${services(32)}[environment]\nA = "${"${env:B}".repeat(1_000)}"`)).toEqual(tooMany);
+  const beside = { "a.env": { type: "file", content: btoa(variables("1")) }, "app:1": { type: "none" } } as const;
+  expect(await check(services(32, 'env_file = "a.env"'), { beside })).toContainEqual(expect.stringContaining("too large in all"));
+});
+
+it("a tenant has only a few plans under way", async () => {
+  const { serve } = fileHandlers.find(({ route }) => route.path === "/v1/files/plan")!;
+  const parts = { store: { world: new ApplyBench().world, applied: 1 } } as unknown as FilePlanParts;
+  const payload = { name: "web.toml", text: workloadText(""), check: true };
+  const ask = async (name: string) =>
+    ((await serve(parts, { payload, caller: { name, role: "operator" } } as never)) as { reason?: string }).reason ?? "ok";
+  const answers = await Promise.all([...Array.from({ length: 9 }, () => "ann@shop"), "bob@rival"].map(ask));
+  expect([...answers.slice(7), await ask("ann@shop")]).toEqual(["ok", "too_many", "ok", "ok"]);
+});
+
+it("an operator's file reaches the member's own machine only with a stored login", async () => {
+  let connections = 0;
+  const server = createServer((socket) => void (connections++, socket.destroy()));
+  await once(server.listen(0, "127.0.0.1"), "listening");
+  onTestFinished(() => void server.close());
+  const { port } = server.address() as AddressInfo;
+  const text = `image = "127.0.0.1:${port}/a:1"`;
+  expect([faultsOf(await plan(text)), connections]).toEqual([[expect.stringContaining("only with a stored login")], 0]);
+  logins.set(`registries/127.0.0.1_${port}`, "ann:secret");
+  await plan(text);
+  expect(connections).toBeGreaterThan(0);
 });
 
 it("an artifact that the cluster lacks is a fault at its line", async () => {

@@ -19,16 +19,20 @@ import { findArtifacts } from "@aether/core/internal/workloads/artifact/find";
 import type { ParsedWorkload, Source } from "@aether/core/internal/workloads/file/parse";
 import type { FileEnvironment } from "@aether/core/internal/workloads/file/reader";
 import { toSpec, type Pinned } from "@aether/core/internal/workloads/file/to-spec";
+import { loginPath } from "@aether/core/internal/workloads/secret/registry-login";
 import { secrets } from "@aether/core/internal/workloads/secret/state";
 import { isArchive } from "@aether/core/internal/workloads/spec/archives";
 import { inTenant, secretPathsOf } from "@aether/core/internal/workloads/spec/secrets";
 import type { WorkloadSpec } from "@aether/core/internal/workloads/spec/spec";
+import { readTurns } from "@aether/store/internal/turns";
 import { InputFault } from "../base/process/input-fault.ts";
 import { readPoint } from "../cluster/gateway/operations.ts";
 import { tenantRefusal } from "../workloads/registry/handlers.ts";
+import { isLocalHost } from "../workloads/registry/local-host.ts";
 import { parseImageName } from "../workloads/registry/reference.ts";
-import { resolveImage } from "../workloads/registry/resolve.ts";
+import { readLogin, resolveImage } from "../workloads/registry/resolve.ts";
 import type { MemberSecrets } from "../workloads/secrets/service.ts";
+import { countFileValues, countIncludedValues, valuesMax } from "./file-values.ts";
 import { readDocument } from "./git/commit-files.ts";
 import { makePlan, type PlanParts } from "./plan-handlers.ts";
 
@@ -47,6 +51,8 @@ const standIn = { digest: `sha256:${"0".repeat(64)}`, name: "file" };
 export async function planFile(d: FilePlanParts, request: FileRequest, caller: Identity): Promise<FilePlan | Rejection> {
   const at = await readPoint(d, request.check === true ? "stale" : "linearizable");
   if (typeof at !== "number") return at;
+  // One file in each turn of the event loop, so that heartbeats pass between the files of many requests.
+  await readTurns.next();
   const read = await new TextReader(d, request, caller).read();
   const { needs, notes, objects, places, specs } = read;
   if (needs.length > 0 || read.faults.length > 0 || request.check === true)
@@ -104,6 +110,7 @@ class TextReader {
   /** So that a tag stands for one image in the whole file. */
   readonly #images = new Map<string, string>();
   #expandedChars = 0;
+  #values = 0;
   readonly #signal = AbortSignal.timeout(resolveMs);
 
   constructor(d: FilePlanParts, request: FileRequest, caller: Identity) {
@@ -120,17 +127,15 @@ class TextReader {
   #parse(): { readonly objects: readonly FileObject[]; readonly warnings: readonly string[] } {
     const { name: file, text, stage } = this.#request;
     const document = readDocument(file, Buffer.from(text));
+    const refuse = (message: string, hint: string) => this.#faults.push({ file, line: 1, column: 1, message, hint });
     if ("message" in document) this.#faults.push(document);
-    else if (!this.#mayExpand(text, partsMax))
-      this.#faults.push({
-        file,
-        line: 1,
-        column: 1,
-        message: "the file uses long variables too often",
-        hint: "write their values",
-      });
-    else if (kindOf(document) === "cluster file")
-      this.#faults.push({ file, line: 1, column: 1, message: "this is a cluster's own file", hint: "aether cluster apply FILE" });
+    else if (!this.#mayExpand(text, partsMax)) refuse("the file uses long variables too often", "write their values");
+    else if (!this.#mayRead(countFileValues(document.tree, stage)))
+      refuse(
+        `the file has more than ${valuesMax} values; shared variables count for each service and job`,
+        "apply it in a terminal: aether apply FILE",
+      );
+    else if (kindOf(document) === "cluster file") refuse("this is a cluster's own file", "aether cluster apply FILE");
     else {
       const read = readFiles([document], { around: () => this.#around(), stage });
       this.#faults.push(...read.faults);
@@ -148,12 +153,18 @@ class TextReader {
         const { type, content } = this.#ask(path, "content") ?? {};
         if (type !== "file") return { cause: type === "folder" ? "it is a folder" : "there is no such file" };
         if (content == null) return { cause: "it is too large for a spec" };
-        if (this.#expandedChars > expandedCharsMax) return tooLarge;
+        if (this.#expandedChars > expandedCharsMax || this.#values > valuesMax) return tooLarge;
         const decoded = decodeText(Buffer.from(content, "base64"));
         if ("fault" in decoded) return { cause: decoded.fault.message };
-        return this.#mayExpand(decoded.text, 1) ? plainLines(decoded.text) : tooLarge;
+        const fits = this.#mayExpand(decoded.text, 1) && this.#mayRead(countIncludedValues(decoded.text));
+        return fits ? plainLines(decoded.text) : tooLarge;
       },
     };
+  }
+
+  #mayRead(values: number): boolean {
+    this.#values += values;
+    return this.#values <= valuesMax;
   }
 
   #mayExpand(text: string, times: number): boolean {
@@ -228,6 +239,13 @@ class TextReader {
     const refusal = digest === undefined ? tenantRefusal(world, this.#caller, host) : null;
     if (refusal !== null) throw new InputFault(refusal.message, "name the image by its digest");
     if (isCheck) return { reference: text };
+    // Services there trust whatever runs on the member's machine. A stored login declares that this one is a registry.
+    const login = loginPath(host, tenant);
+    if (digest === undefined && isLocalHost(host) && (await readLogin(this.#d.secrets, login)) === null)
+      throw new InputFault(
+        `a member asks its own machine or a link-local address, such as ${host}, only with a stored login`,
+        `name the image by its digest, or: aether secret set ${login} -`,
+      );
     const reference = this.#images.get(text) ?? (await resolveImage(this.#d.secrets, text, tenant, this.#signal));
     this.#images.set(text, reference);
     return { reference };

@@ -1,8 +1,10 @@
-/** Forwards each browser connection from a loopback port to any member that answers. The member, not this proxy, checks the requests. */
+/** Forwards each browser connection from a loopback port to one member that answers. The member, not this proxy, checks the requests. */
 import { once } from "node:events";
 import { createServer, type AddressInfo, type Socket } from "node:net";
 import { apiPaths } from "@aether/core/internal/api/client-paths";
-import { reasons, reject, type Rejection } from "@aether/core/internal/kernel/command";
+import { reject, type Rejection } from "@aether/core/internal/kernel/command";
+import type { Overview } from "@aether/core/internal/monitoring/overview/shapes";
+import { openHttpClient } from "@aether/node/internal/cluster/client/http-client";
 import { openHop } from "@aether/node/internal/cluster/client/open-hop";
 import { tunnelStream } from "@aether/node/internal/cluster/client/tunnel-stream";
 import { refuseUpgrade } from "@aether/node/internal/base/http/problem";
@@ -13,10 +15,12 @@ import { readCredentials } from "../../base/context/credentials.ts";
 import { exit, Failure } from "../../base/terminal/failure.ts";
 import { printable } from "../../base/terminal/printable.ts";
 import type { Shell } from "../../base/terminal/shell.ts";
+import { stickyDialler } from "./sticky-dialler.ts";
 
 const connectionsMax = 64;
 /** Longer than the interval between a stream's heartbeats or pings, so that only dead connections time out. */
 const idleMs = 60_000;
+const probeMs = 2_000;
 
 /** Listens until the process ends, and resolves with its origin. */
 export async function forward(context: Context, port: number, shell: Shell): Promise<string> {
@@ -44,26 +48,20 @@ export async function forward(context: Context, port: number, shell: Shell): Pro
   return `http://127.0.0.1:${(server.address() as AddressInfo).port}`;
 }
 
-/**
- * Members take turns, so a page that connects again leaves one that is cut off. One that has failed is tried last for a while.
- * The certificate is read each time: another command may have renewed it.
- */
+/** The certificate is read each time: another command may have renewed it. */
 function dialler(context: Context): () => Promise<WebSocket | Rejection> {
-  const failedAt = new Map<string, number>();
-  const hasFailed = (endpoint: string): number => Number(performance.now() - (failedAt.get(endpoint) ?? -Infinity) < idleMs);
-  let turn = 0;
-  return async () => {
+  const readTls = async () => {
     const credentials = await readCredentials(context);
-    const tls = clientTls(credentials, { clusterId: credentials.clusterId });
-    const first = turn++ % context.endpoints.length;
-    const order = [...context.endpoints.slice(first), ...context.endpoints.slice(0, first)].toSorted(
-      (a, b) => hasFailed(a) - hasFailed(b),
-    );
-    for (const endpoint of order) {
-      const hop = await openHop(endpoint, apiPaths.dashboard.tunnel, tls);
-      if (!("rejected" in hop) || reasons[hop.reason].exit !== exit.notReady) return hop;
-      failedAt.set(endpoint, performance.now());
-    }
-    return reject("not_ready", "no member of the cluster answers", "aether cluster status");
+    return clientTls(credentials, { clusterId: credentials.clusterId });
   };
+  return stickyDialler(context.endpoints, {
+    open: async (endpoint) => openHop(endpoint, apiPaths.dashboard.tunnel, await readTls()),
+    // Of the routes that tell it, only the overview is open to a tenant's people.
+    isStale: async (endpoint) => {
+      const client = openHttpClient({ endpoints: [endpoint], tls: await readTls(), timeoutMs: probeMs });
+      const answer = await client.call("GET", apiPaths.overview.get);
+      client.close();
+      return answer.ok && (answer.body as Overview).status.stale;
+    },
+  });
 }

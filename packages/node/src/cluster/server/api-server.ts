@@ -98,7 +98,7 @@ export const answer = ({ route, serve }: Handler<void>, decoded: Decoded, raw: R
     const { params = {}, query = {}, headers = {}, payload } = decoded;
     const text = route.payload === undefined ? "" : yield* Effect.orDie(decoded.request.text);
     const request: DecodedRequest = { ...raw, ...askedOf(raw.call, headers), params, query, payload, text };
-    const body = yield* Effect.promise(async () => serve(undefined, request as never));
+    const body = yield* Effect.promise(async () => raw.call.validate?.(request) ?? serve(undefined, request as never));
     if (isRefusal(body)) return yield* Effect.fail(problemOf(body, index()));
     // HttpApi leaves a response alone that has been ended.
     if (body === undefined) return HttpServerResponse.empty();

@@ -38,6 +38,8 @@ export interface Call extends Matched {
   readonly caller: Identity;
   readonly url: URL;
   readonly address: string;
+  /** For a caller who may make only some requests of the route. It is asked once the request is decoded, before the handler. */
+  readonly validate?: (request: { readonly params: unknown; readonly payload: unknown }) => Rejection | null;
 }
 
 export interface HttpsServer {

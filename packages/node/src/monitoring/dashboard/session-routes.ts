@@ -1,12 +1,19 @@
 /**
  * The routes that a browser's session may call, if its person's role and tenant allow them too. A token is easier to steal than a
- * certificate's key. So it gets the page's buttons, and nothing that lets somebody in as a person, reads the cluster's backups, or changes
- * what members run and whom they trust.
+ * certificate's key. So it gets the page's buttons, and nothing that lets somebody in as a person, reads the cluster's backups, reaches
+ * the members' own secrets, or changes what members run and whom they trust.
  */
 import { allRoutes, routeGroups } from "@aether/core/internal/api/routes";
+import { reject, type Rejection } from "@aether/core/internal/kernel/command";
 import type { Identity } from "@aether/core/internal/kernel/event";
 import type { RoutePolicy } from "@aether/core/internal/kernel/route";
 import { tenantOf } from "@aether/core/internal/kernel/tenancy";
+import type { ApplyRequest } from "@aether/core/internal/sources/apply/commands";
+import { applyRoutes } from "@aether/core/internal/sources/apply/routes";
+import { objectText } from "@aether/core/internal/sources/object/object";
+import { purposeOf, purposes } from "@aether/core/internal/workloads/secret/names";
+import { pathFor, secretRoutes } from "@aether/core/internal/workloads/secret/routes";
+import type { Call } from "../../cluster/server/https-server.ts";
 import { isOpenTo } from "../../cluster/server/route-policy.ts";
 
 /** The routes behind the page's buttons: their keys, by their group. */
@@ -56,3 +63,26 @@ export const listRoutes = (person: Identity): string[] =>
   [...sessionRoutes]
     .filter((route) => isOpenTo(route, person.role, tenantOf(person)))
     .map(({ method, path }) => `${method} ${path}`);
+
+/** Objects of these kinds name a secret of the members, and the address that they send it to. */
+const sendingKinds: ReadonlySet<string> = new Set(["receiver", "fencing"]);
+
+/** Refuses those requests of `sessionRoutes` that would send, replace or remove a secret that members use themselves. */
+export function validateSessionRequest(
+  { route, caller }: Pick<Call, "route" | "caller">,
+  { params, payload }: { readonly params: unknown; readonly payload: unknown },
+): Rejection | null {
+  if (route === applyRoutes.routes.apply) {
+    const { objects, owner, prune } = payload as ApplyRequest;
+    const sending = objects.find(({ kind }) => sendingKinds.has(kind));
+    if (sending !== undefined) return refuseSession(`declare ${objectText(sending)}, which can send the members' secrets`);
+    // An owner may have objects of those kinds, and the request does not name what it prunes.
+    return prune === true && owner !== undefined ? refuseSession("prune an owner's objects") : null;
+  }
+  if (route !== secretRoutes.routes.set && route !== secretRoutes.routes.remove) return null;
+  const purpose = purposeOf(pathFor(caller, (params as { readonly name: string }).name));
+  return purpose === undefined ? null : refuseSession(`change a secret that is kept for ${purposes[purpose].receiver}`);
+}
+
+export const refuseSession = (act: string): Rejection =>
+  reject("forbidden", `a session of the dashboard may not ${act}`, "use the command line");

@@ -26,7 +26,7 @@ import {
   readToken,
   type Entry,
 } from "./browser-rules.ts";
-import { listRoutes, sessionRoutes } from "./session-routes.ts";
+import { listRoutes, refuseSession, sessionRoutes, validateSessionRequest } from "./session-routes.ts";
 import type { Opened, Session, Sessions } from "./sessions.ts";
 
 export interface SiteParts extends Pick<HttpsServerOptions, "onRequest" | "onUpgrade" | "onRefused"> {
@@ -113,16 +113,11 @@ export class Site {
     if (answer.destroyed || req.socket.destroyed) return null;
     const call = admitCaller(req, { name: session.row.name, role: session.row.role }, this.#p.onRefused);
     if ("rejected" in call) return call;
-    if (!sessionRoutes.has(call.route))
-      return reject(
-        "forbidden",
-        `a session of the dashboard may not ${call.route.method} ${call.route.path}`,
-        "use the command line",
-      );
+    if (!sessionRoutes.has(call.route)) return refuseSession(`${call.route.method} ${call.route.path}`);
     this.#open.set(answer, session);
     this.#timer ??= setInterval(() => this.#closeEnded(), checkMs).unref();
     answer.once("close", () => this.#open.delete(answer));
-    return call;
+    return { ...call, validate: (request) => validateSessionRequest(call, request) };
   }
 
   #closeEnded(): void {
