@@ -66,6 +66,14 @@ export const longSuites: readonly Suite[] = [
     ],
   },
   {
+    name: "flips",
+    about: "two guests flip a real bond under DRBD, while cables are pulled and agents, leaders and a box die",
+    cost: "alone",
+    image: "drbd",
+    process: ["packages/cli/src/sites/bond-flip"],
+    covers: ["core/src", "node/src/agent", "cli/src"].map((at) => `packages/${at}/sites/bond-flip`),
+  },
+  {
     name: "bundles",
     about: "three bare Debian guests without internet get their roles, drift, and are repaired",
     // It takes longer than CI has left after the suites that always run.
