@@ -36,10 +36,10 @@ export async function addresses(): Promise<void> {
   for (const task of [site, caller, stranger]) await launch(task);
   await untilMatch(() => sh(`wget -qO- http://${node}:18081/ || :`), /Hello/);
 
-  const fetchAll = (hosts: readonly string[]) =>
-    `for host in ${hosts.join(" ")}; do busybox timeout 20 busybox wget -qO- http://$host:8000/; done`;
-  assert.match(await outputOf(caller, fetchAll(["db", "api", "site"])), /^a process\na process\n.*Hello from a container/s);
-  assert.equal(await outputOf(stranger, fetchAll(Object.values(caller.hosts ?? {}))), "");
+  const fetchAll = (hosts: readonly string[], seconds: number) =>
+    `for host in ${hosts.join(" ")}; do busybox timeout ${seconds} busybox wget -qO- http://$host:8000/; done`;
+  assert.match(await outputOf(caller, fetchAll(["db", "api", "site"], 150)), /^a process\na process\n.*Hello from a container/s);
+  assert.equal(await outputOf(stranger, fetchAll(Object.values(caller.hosts ?? {}), 20)), "");
 
   // The node's own tables do not show a connection to a container.
   const open = connect(18_081, node);

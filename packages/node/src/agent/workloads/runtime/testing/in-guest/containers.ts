@@ -196,7 +196,7 @@ export async function refusals(): Promise<void> {
   const image = { digest: `sha256:${"b".repeat(64)}`, name: "notes.txt" };
   const noImage = taskNamed("text", { image }, { artifacts: { [image.digest]: "/etc/passwd" } });
   await assert.rejects(launch(noImage), /cannot load the image: .*make notes\.txt with/);
-  sh("podman save --format docker-archive --output /tmp/docker.tar $(cat /payload/reference)");
+  sh(`${engine} save --output /tmp/docker.tar $(cat /payload/reference)`);
   const typo = taskNamed("typo", { command: ["nonesuch"] }, { artifacts: { [archiveDigest]: "/tmp/docker.tar" } });
   await assert.rejects(launch(typo), /cannot start a container: .*nonesuch.* not found/);
 }

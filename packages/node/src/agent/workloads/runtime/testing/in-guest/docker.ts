@@ -69,3 +69,16 @@ export async function denied(): Promise<void> {
   assert.deepEqual(logOf(task).match(/^(?:denied|reached)$/gm), ["denied", "reached"]);
   await containers.remove(task);
 }
+
+export async function built(): Promise<void> {
+  const [image, tag] = [{ digest: `sha256:${"e".repeat(64)}`, name: "app-image.tar" }, "localhost/aether-build:0123456789abcdef"];
+  sh(`mkdir /tmp/app; cd /tmp/app; echo built here >word
+    printf 'FROM %s AS app\\nARG TO\\nCOPY word $TO\\n' $(cat /payload/reference) >Appfile
+    docker build --tag=${tag} --file=/tmp/app/Appfile --target=app --build-arg=TO=/said /tmp/app
+    docker save --output=/tmp/built.tar ${tag}; docker rmi ${tag}`);
+  const task = taskNamed("built", { image, command: ["cat", "/said"] }, { artifacts: { [image.digest]: "/tmp/built.tar" } });
+  await launch(task);
+  assert.equal((await exitOf(task)).code, 0);
+  assert.match(logOf(task), /built here\n$/);
+  await containers.remove(task);
+}
