@@ -94,7 +94,7 @@ describe.skipIf(chromiumPath === undefined)("applications in the dashboard", { t
   it("a workload has its definition, volumes and secrets, and the memory of each instance", async () => {
     await tab.goTo("#/workloads?q=market");
     await tab.link("db").click();
-    await tab.sees(/64 MiB.*n1.*all, but for backups/, tab.region("Volumes"));
+    await tab.sees(/64 MiB.*n1.*everything/, tab.region("Volumes"));
     await tab.goTo("#/workloads/web-r1");
     await tab.sees(/market\/db.*ready/, tab.region("Secrets"));
     await tab.sees("PASSWORD=${secrets:market/db}", tab.region("Definition"));
