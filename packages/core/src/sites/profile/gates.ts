@@ -14,7 +14,7 @@ import type { World } from "../../kernel/world.ts";
 import { agentUpgradeKind, type AgentUpgradeOrder } from "../../maintenance/agent-upgrade/order.ts";
 import { OperationRequested } from "../../maintenance/operation/events.ts";
 import type { Policy } from "../../maintenance/operation/policy.ts";
-import { singleOperatorRefusal } from "../../maintenance/operation/two-people.ts";
+import { listIssues, singleOperatorRefusal } from "../../maintenance/operation/two-people.ts";
 import { nextOpening } from "../../maintenance/operation/windows.ts";
 import { RebootRequested } from "../../maintenance/reboot/events.ts";
 import { AdvanceRollout } from "../../maintenance/rollout/commands.ts";
@@ -90,7 +90,7 @@ function passGate(world: World, operation: GatedOperation, event: DomainEvent, c
     return gateRefusal(riskClass, `only the site's operators may start ${title}`, `ask an operator; ${gatesHint}`);
   if (riskClass === "two-people")
     return singleOperatorRefusal(world, operation) === null
-      ? withPolicy(event, { approval: true, twoPeople: true })
+      ? withTwoPeople(world, event)
       : gateRefusal(riskClass, `${title} needs two people, and the site has one operator`, "first: aether operator add NAME");
   if (!isTenant || riskClass !== "window") return event;
   const windows = profile?.operations.windows ?? [];
@@ -104,6 +104,12 @@ function passGate(world: World, operation: GatedOperation, event: DomainEvent, c
 /** The digest stays that of the plan which the person has seen. */
 const withPolicy = (event: DomainEvent, policy: Partial<Policy>): DomainEvent =>
   is(OperationRequested, event) ? { ...event, policy: { ...event.policy, ...policy } } : event;
+
+/** Without the issues, everybody whom another has added would count as added since the request. */
+const withTwoPeople = (world: World, event: DomainEvent): DomainEvent => ({
+  ...withPolicy(event, { approval: true, twoPeople: true }),
+  ...(is(OperationRequested, event) && { issues: listIssues(world) }),
+});
 
 /** A step towards the allowed versions is allowed, even if it does not reach them. */
 function versionRefusal(world: World, event: DomainEvent): Rejection | null {
