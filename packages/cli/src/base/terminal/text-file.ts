@@ -72,7 +72,7 @@ export async function readBytes(path: string, file: TextFile): Promise<Uint8Arra
   return Buffer.concat(chunks);
 }
 
-/** A stream costs ten times as much as reading a small file at once, and a plan may read a thousand. */
+/** A stream costs far more than reading a small file at once, and a plan may read a thousand. */
 function chunksOf(path: string, bytesMax: number): Iterable<Uint8Array> | AsyncIterable<Uint8Array> {
   if (path === "-") return process.stdin;
   const found = statSync(path);
