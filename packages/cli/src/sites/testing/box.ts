@@ -27,6 +27,7 @@ export interface BoxOptions {
 }
 
 const bundles = join(import.meta.dirname, "../../../../node/dist");
+export const restic = "/usr/bin/restic";
 
 export class Box {
   readonly name: string;
@@ -56,6 +57,7 @@ export class Box {
     mkdirSync(payload, { recursive: true });
     cpSync(bundles, payload, { recursive: true });
     cpSync(await drbdArchive(), join(payload, "drbd.tar"));
+    if (existsSync(restic)) cpSync(restic, join(payload, "restic"));
     writeFileSync(join(payload, "package.json"), '{"type":"module"}');
     for (const disk of isNew ? disks : []) {
       writeFileSync(disk, "");
@@ -72,7 +74,7 @@ export class Box {
     ].flat(2);
     this.#guest = await bootGuest({ folder: payload, programs: [join(import.meta.dirname, "writer.ts")], ports, devices });
     await this.run(`
-      tar -xf drbd.tar -C /; hostname ${this.name}; mkdir -p /data /var/lock /var/lib/drbd
+      tar -xf drbd.tar -C /; hostname ${this.name}; mkdir -p /data /var/lock /var/lib/drbd; ln -s /payload/restic /bin/
       ${isNew ? "mkfs.ext4 -q /dev/vdc; vgcreate -q data /dev/vdd" : ""}
       mount /dev/vdc /data
       modprobe bonding max_bonds=0

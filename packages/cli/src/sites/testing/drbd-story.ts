@@ -6,16 +6,16 @@ import type { VolumeShown } from "@aether/core/internal/storage/volume/shapes";
 import type { Box } from "./box.ts";
 import type { EmulatedSite } from "./emulated-site.ts";
 
-const id = "writer.0.data";
+export const id = "writer.0.data";
 /** Each box has one resource, which gets the agent's first minor. */
 const minor = 1_000;
 
-const showVolume = (site: EmulatedSite) => site.operator.json<VolumeShown>("volume", "show", id);
+export const showVolume = (site: EmulatedSite) => site.operator.json<VolumeShown>("volume", "show", id);
 const showSite = (site: EmulatedSite) => site.operator.json<SiteStatus>("site", "status");
 const peersIn = ({ nodes }: SiteStatus) =>
   nodes.flatMap(({ drbd }) => ("unknown" in drbd ? [] : drbd.flatMap(({ peers }) => peers)));
 
-async function boxesOf(site: EmulatedSite): Promise<readonly [primary: Box, secondary: Box]> {
+export async function boxesOf(site: EmulatedSite): Promise<readonly [primary: Box, secondary: Box]> {
   return (await showVolume(site)).node === "a" ? [site.a, site.b] : [site.b, site.a];
 }
 
