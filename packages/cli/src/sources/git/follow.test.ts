@@ -35,10 +35,10 @@ it("a commit whose workload does not start is called not healthy, with the way t
 });
 
 it.each([
-  ["give one: aether git set NAME --age-key @FILE", "give the source its key: aether git set fleet --age-key @FILE"],
-  ["keep one of the two", "push one that corrects it"],
-])("a refusal with the hint '%s' ends with '%s'", async (given, hint) => {
+  [{ setting: "ageKey" } as const, "give the source its key: aether git set fleet --age-key @FILE"],
+  [{}, "push one that corrects it"],
+])("a refusal with %j ends with '%s'", async (more, hint) => {
   const { shown } = applied();
-  const refused = { commit: shown.applied!.commit, since: 0, faults: [{ message: "a fault", hint: given }] };
+  const refused = { commit: shown.applied!.commit, since: 0, faults: [{ message: "--age-key is no key", hint: "", ...more }] };
   await expect(sync({ ...shown, state: "refused", refused })).rejects.toMatchObject({ code: exit.rejected, hint });
 });

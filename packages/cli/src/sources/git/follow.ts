@@ -22,10 +22,12 @@ export async function followSource(api: Api, name: string, done: string | null, 
   }
   if (done !== null && call.output !== "json") shell.out(`${done}\n`);
   let sync: { readonly round?: string; readonly done?: boolean } = {};
+  let logs: string | undefined;
   const probe = async (): Promise<Probed<GitSourceShown>> => {
     if (sync.done !== true) sync = await git.sync(name, { body: sync.round === undefined ? {} : { round: sync.round } });
     if (sync.done !== true) return { waiting: "the leader fetches and reads the newest commit" };
     const source = await git.get(name);
+    logs = logsCommand(source);
     if (source.state === "progressing")
       return { waiting: printable(`applied; ${source.reason || "checking that it stays healthy"}`) };
     if (source.state !== "new" && (source.state !== "waiting" || source.waiting?.approvedBy === null)) return { ready: source };
@@ -39,7 +41,7 @@ export async function followSource(api: Api, name: string, done: string | null, 
     new Failure(
       exit.notReady,
       `the commit of ${name} is not healthy after ${humanDuration(withinMs)}: ${seen}`,
-      `it goes on; see: ${logsCommand(seen) ?? `aether git status ${name}`}`,
+      `it goes on; see: ${logs ?? `aether git status ${name}`}`,
     );
   const source = await waitFor(
     { what: `the commit of ${name} is healthy`, withinMs, everyMs: 100, timedOut, say: (text) => progress.say(text) },
@@ -57,11 +59,7 @@ export async function followSource(api: Api, name: string, done: string | null, 
   throw new Failure(...failure);
 }
 
-/** For a reason that is about a workload. */
-function logsCommand(reason: string): string | undefined {
-  const workload = /^(?:applied; )?workload (\S+) /.exec(reason)?.[1];
-  return workload && `aether logs ${workload}`;
-}
+const logsCommand = ({ applied }: GitSourceShown): string | undefined => applied?.workload && `aether logs ${applied.workload}`;
 
 type Explain = (name: string, source: GitSourceShown) => readonly [ExitCode, string, string];
 
@@ -76,13 +74,13 @@ const failures: Partial<Record<GitSourceShown["state"], Explain>> = {
   refused: (name, { refused }) => [
     exit.rejected,
     "the newest commit is refused; nothing was changed",
-    refused?.faults.some(({ message, hint }) => `${message} ${hint}`.includes("--age-key")) === true
+    refused?.faults.some(({ setting }) => setting === "ageKey") === true
       ? `give the source its key: aether git set ${name} --age-key @FILE`
       : "push one that corrects it",
   ],
   waiting: (name) => [exit.rejected, "the newest commit waits for approval; nothing was changed", `aether git approve ${name}`],
-  failed: (_name, { reason }) => {
-    const logs = logsCommand(reason);
+  failed: (_name, source) => {
+    const logs = logsCommand(source);
     return [
       exit.failed,
       "the commit is applied, but it is not healthy",

@@ -19,7 +19,11 @@ export type Commit = typeof Commit.Type;
 
 export const Fault = diagnostic(lineCharsMax);
 export const Lines = listOf(text(lineCharsMax), faultsMax);
-export const Faults = listOf(Schema.Struct({ message: text(lineCharsMax), hint: text(lineCharsMax) }), faultsMax);
+/** `setting`: the fault is in this setting of the source, so no commit corrects it. */
+export const Faults = listOf(
+  Schema.Struct({ message: text(lineCharsMax), hint: text(lineCharsMax), setting: Schema.optionalKey(Schema.Literal("ageKey")) }),
+  faultsMax,
+);
 export type Faults = typeof Faults.Type;
 
 /** What a name in the files stood for when the commit was first read: an image's tag, or an artifact's name. */

@@ -75,7 +75,8 @@ export function needsReapply(world: World, source: GitSource): boolean {
   return drifted.some(({ id }) => held?.has(id) !== true);
 }
 
-export type Evaluation = Pick<AppliedCommit, "health" | "reason">;
+/** `workload`: the one that `reason` is about. */
+export type Evaluation = Pick<AppliedCommit, "health" | "reason"> & { readonly workload?: string };
 
 /** Once a commit was healthy, only a rollback changes that: what fails later has alerts of its own. */
 export function evaluateCommit(world: World, source: GitSource, applied: AppliedCommit, now: number): Evaluation {
@@ -90,13 +91,14 @@ export function evaluateCommit(world: World, source: GitSource, applied: Applied
   for (const name of applied.workloads) {
     const workload = world.get(workloads, name);
     const state = workload === undefined ? "removed" : summariseWorkload(world, workload, now).state;
+    const because = (health: Evaluation["health"], fact: string) => ({ health, reason: `workload ${name} ${fact}`, workload: name });
     if (workload !== undefined && state === "running" && awaitsRestart(world, workload))
-      return { health: "pending", reason: `workload ${name} is about to restart for a changed secret` };
+      return because("pending", "is about to restart for a changed secret");
     if (["running", "succeeded", "scheduled", "stopping", "stopped", "removed"].includes(state)) continue;
-    if (state === "failed") return { health: "failed", reason: `workload ${name} has failed` };
+    if (state === "failed") return because("failed", "has failed");
     return now - applied.changedAt > readyWithinMs
-      ? { health: "failed", reason: `workload ${name} is not ready after ${readyWithinMs / 60_000} minutes` }
-      : { health: "pending", reason: `workload ${name} is ${state}` };
+      ? because("failed", `is not ready after ${readyWithinMs / 60_000} minutes`)
+      : because("pending", `is ${state}`);
   }
   return { health: "healthy", reason: "" };
 }

@@ -39,6 +39,8 @@ export const GitSourceShown = named(
         plan: Summary,
         health: Schema.Literals(["pending", "healthy", "failed"]),
         reason: Text,
+        /** The one that `reason` is about, if any. */
+        workload: Schema.optionalKey(Text),
       }),
     ),
     /** The newest commit, if it was refused. */
@@ -103,8 +105,8 @@ function showApplied(world: World, source: GitSource, now: number): GitSourceSho
   const { applied } = source.row;
   if (applied === null) return null;
   const found = evaluateCommit(world, source, applied, now);
-  const { health, reason } = found.health === "healthy" ? applied : found;
-  return { commit: applied.commit, at: applied.at, index: applied.index, plan: applied.plan, health, reason };
+  const { commit, at, index, plan, health, reason } = applied;
+  return { commit, at, index, plan, health, reason, ...(found.health !== "healthy" && found) };
 }
 
 function findState(

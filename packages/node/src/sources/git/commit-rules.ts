@@ -3,6 +3,10 @@ import { parseSecretReference } from "@aether/core/internal/config/references";
 import type { PlacedFault } from "@aether/core/internal/metal/fleet-file/read";
 import { commitSecretsMax } from "@aether/core/internal/sources/git-source/commands";
 import { purposeOf } from "@aether/core/internal/workloads/secret/names";
+import { InputFault } from "../../base/process/input-fault.ts";
+
+/** The source's key is missing or unusable. */
+export class AgeKeyFault extends InputFault {}
 
 export const isSopsFile = (path: string): boolean => /\.sops\.(?:ya?ml|json)$/i.test(path);
 

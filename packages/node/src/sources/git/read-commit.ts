@@ -10,7 +10,7 @@ import { secretBytesMax } from "@aether/core/internal/workloads/secret/names";
 import { inTenant } from "@aether/core/internal/workloads/spec/secrets";
 import { InputFault } from "../../base/process/input-fault.ts";
 import { FileReader } from "./commit-files.ts";
-import { findSecretFault } from "./commit-rules.ts";
+import { AgeKeyFault, findSecretFault } from "./commit-rules.ts";
 import type { CommitTree, TreeEntry } from "./commit-tree.ts";
 import type { Pinner } from "./pins.ts";
 
@@ -63,10 +63,10 @@ async function readSecrets(tree: CommitTree, files: readonly TreeEntry[], { ageK
   for (const entry of files) {
     try {
       if (ageKey === undefined)
-        throw new InputFault("the source has no key for SOPS files", "give one: aether git set NAME --age-key @FILE");
+        throw new AgeKeyFault("the source has no key for SOPS files", "give one: aether git set NAME --age-key @FILE");
       const identities = await ports
         .lookUp(ageKey)
-        .catch(({ message }: Error) => Promise.reject(new InputFault(message, "check --age-key")));
+        .catch(({ message }: Error) => Promise.reject(new AgeKeyFault(message, "check --age-key")));
       const decoded = decodeText(await tree.read(entry));
       if ("fault" in decoded) throw new InputFault(decoded.fault.message, "save it as UTF-8");
       const { values, skipped } = await (await import("./sops.ts")).openSops(decoded.text, identities);
@@ -79,7 +79,8 @@ async function readSecrets(tree: CommitTree, files: readonly TreeEntry[], { ageK
         secrets.set(path, await ports.seal(path, value));
       }
     } catch (error) {
-      throw error instanceof InputFault ? new InputFault(`${entry.path}: ${error.message}`, error.hint) : error;
+      if (error instanceof InputFault) error.message = `${entry.path}: ${error.message}`;
+      throw error;
     }
   }
   return { secrets: Array.from(secrets, ([path, sealed]) => ({ path, sealed })), notes };

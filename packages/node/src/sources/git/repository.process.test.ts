@@ -264,6 +264,7 @@ describe("a commit", { timeout: 120_000 }, () => {
       prepare?.();
       expect(await leader.push(fault, { "live/web.toml": workloadText(keys) })).toMatch(/^refused: /);
       expect(leader.shown.reason).toContain(fault);
+      expect(leader.shown.refused?.faults[0]?.setting).toBe(fault.includes("no key for SOPS") ? "ageKey" : undefined);
       rmSync(join(upstream.folder, "live"), { recursive: true });
       upstream.git("checkout", "-q", good, "--", "live");
     }

@@ -18,6 +18,7 @@ import type { Answer } from "@aether/store/internal/types";
 import { InputFault } from "../../base/process/input-fault.ts";
 import { FileReader } from "./commit-files.ts";
 import { parseCommit } from "./commit-header.ts";
+import { AgeKeyFault } from "./commit-rules.ts";
 import { CommitTree } from "./commit-tree.ts";
 import { makeDriftPatch, proposePatch } from "./drift-patch.ts";
 import { Mirror } from "./mirror.ts";
@@ -110,7 +111,7 @@ export class Repository {
       const faults =
         tree === undefined ? unsigned : await this.#apply(source, tree, commit, descends, call.signal).catch(asFaults);
       if (faults.length === 0) return;
-      const cut = faults.slice(0, faultsMax).map(({ message, hint }) => ({ message: cutLine(message), hint: cutLine(hint) }));
+      const cut = faults.slice(0, faultsMax).map((fault) => ({ ...fault, message: cutLine(fault.message), hint: cutLine(fault.hint) }));
       call.signal.throwIfAborted();
       await this.#p.submit(RefuseGitCommit.of(source.id, { revision, base, commit, faults: cut }));
     } catch (error) {
@@ -160,7 +161,7 @@ export class Repository {
     if (answer.faults === undefined) await failpoints.at?.("afterGitApply");
     return (answer.faults ?? []).map((fault) => {
       const object = places.get(fault.object ?? "");
-      return object === undefined ? fault : placedText(placeAt(object, fault));
+      return object === undefined ? { message: fault.message, hint: fault.hint } : placedText(placeAt(object, fault));
     });
   }
 
@@ -187,6 +188,6 @@ export class Repository {
 }
 
 function asFaults(error: unknown): Faults {
-  if (error instanceof InputFault) return [{ message: error.message, hint: error.hint }];
-  throw error;
+  if (!(error instanceof InputFault)) throw error;
+  return [{ message: error.message, hint: error.hint, ...(error instanceof AgeKeyFault && { setting: "ageKey" }) }];
 }

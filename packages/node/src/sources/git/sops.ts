@@ -7,6 +7,7 @@ import { isRecord } from "@aether/core/internal/kernel/json";
 import { armor, Decrypter } from "age-encryption";
 import { isMap, isScalar, parseDocument, type Scalar, type YAMLMap } from "yaml";
 import { InputFault } from "../../base/process/input-fault.ts";
+import { AgeKeyFault } from "./commit-rules.ts";
 
 export interface Opened {
   /** By their keys, joined with "/". */
@@ -147,7 +148,7 @@ async function openDataKey(metadata: Metadata, identities: string): Promise<Uint
   try {
     for (const identity of identities.match(/^AGE-SECRET-KEY-\S+/gm) ?? [""]) decrypter.addIdentity(identity);
   } catch {
-    throw new InputFault("the source's --age-key is no key of age", "give the file that age-keygen writes");
+    throw new AgeKeyFault("the source's --age-key is no key of age", "give the file that age-keygen writes");
   }
   for (const stanza of stanzas.slice(0, 100)) {
     try {
