@@ -11,7 +11,7 @@ import {
   type TextDocument,
 } from "@aether/core/internal/sources/file/read";
 import { isName, name as nameValue } from "@aether/core/internal/workloads/file/values";
-import { buildFault, withoutEnvironment } from "@aether/node/internal/sources/git/commit-rules";
+import { buildFault, noEnvironment } from "@aether/node/internal/sources/git/commit-rules";
 import type { Invocation } from "../base/terminal/command.ts";
 import { exit, Failure, usage } from "../base/terminal/failure.ts";
 import { printable } from "../base/terminal/printable.ts";
@@ -34,9 +34,9 @@ export async function readAllFiles(call: Invocation, shell: Shell, paths = call.
   const stage = call.text("stage");
   if (stage !== undefined && !isName(stage)) throw usage(`--stage must be ${nameValue.rule}`, "for example --stage production");
   const documents = await readDocuments(paths);
-  const env = isCommit ? {} : shell.env;
-  const { faults: found, ...read } = readFiles(documents, { around: (file) => fileEnvironment(file, env), stage });
-  const faults = isCommit ? [...found.map(withoutEnvironment), ...read.objects.flatMap(refuseBuild)] : found;
+  const around = (file: string) => ({ ...fileEnvironment(file, shell.env), ...(isCommit && noEnvironment) });
+  const { faults: found, ...read } = readFiles(documents, { around, stage });
+  const faults = isCommit ? [...found, ...read.objects.flatMap(refuseBuild)] : found;
   if (faults[0] !== undefined) throw faultsFailure(faults, exit.usage, pageOf(documents, faults[0]));
   warn(shell, read.warnings);
   const others = documents.filter((document) => !read.clusters.includes(document));

@@ -24,7 +24,7 @@ import { followStart } from "../workloads/workload/follow.ts";
 import { warnOfUnknownNames } from "../workloads/workload/warnings.ts";
 import { pageOf, type Files } from "./files.ts";
 import { hasUploads, Pinner } from "./pin.ts";
-import { isSolvedByCommit, reviewPlan, type Review } from "./review.ts";
+import { secretsOf, withReviewHint, type Review } from "./review.ts";
 
 export interface MadePlan {
   readonly request: ApplyRequest;
@@ -91,20 +91,20 @@ export async function makePlan(files: Files, { connection, call, shell }: Follow
   const uploads = [
     ...new Set(request.objects.filter(isUploaded).flatMap((object) => artifactsIn(object).map(({ digest }) => digest))),
   ];
-  const body = { ...request, uploads };
+  const secrets = secretsOf(review);
+  const body = { ...request, uploads, ...(secrets.length > 0 && { secrets }) };
   if (request.objects.length > objectsMax || Buffer.byteLength(JSON.stringify(body)) > planBytesMax)
     throw usage(
       `one plan has at most ${objectsMax} objects, of ${planBytesMax / 2 ** 20} MiB in all`,
       "split the files among several owners",
     );
-  const answer = await clientOf(connection.api).plans.make({ body, timeoutMs });
-  const plan = review === undefined ? answer : reviewPlan(answer, review);
-  const faults = plan.faults.map((fault) => {
+  const plan = await clientOf(connection.api).plans.make({ body, timeoutMs });
+  const faults = (review === undefined ? plan.faults : plan.faults.map(withReviewHint)).map((fault) => {
     const object = byId.get(fault.object ?? "");
     return object === undefined ? fault : placeAt(object, fault);
   });
   if (faults[0] !== undefined) throw faultsFailure(faults, exit.rejected, pageOf(files.others, faults[0]));
-  await warnOfChanges(request, plan.changes, connection, shell, review);
+  await warnOfChanges(request, plan.changes, connection, shell, secrets);
   const changed = plan.changes.flatMap((change) => (change.after === null ? [] : (byId.get(idOf(change)) ?? [])));
   return { request, plan, upload: () => pinner.upload(changed) };
 }
@@ -114,7 +114,7 @@ async function warnOfChanges(
   changes: readonly Change[],
   connection: Connection,
   shell: Shell,
-  review: Review | undefined,
+  secrets: readonly string[],
 ): Promise<void> {
   const ofFleet = changes.flatMap((change) => {
     const kind = fleetKindOf(change.kind);
@@ -128,13 +128,7 @@ async function warnOfChanges(
     return [...services.map((service) => ({ name: service.name, spec: service.content.spec })), ...jobs];
   });
   for (const [tenant, all] of Map.groupBy(specs, ({ spec }) => spec.tenant))
-    await warnOfUnknownNames(
-      connection,
-      shell,
-      all,
-      tenant,
-      (warning) => review === undefined || !isSolvedByCommit(warning, review),
-    );
+    await warnOfUnknownNames(connection, shell, all, tenant, secrets);
 }
 
 export function commitPlan({ request, plan }: MadePlan, rollOut: boolean, { api }: Connection): Promise<Written> {

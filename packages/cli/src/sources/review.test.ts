@@ -1,16 +1,13 @@
 import { mkdtempSync, rmSync, writeFileSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
-import type { PlanAnswer } from "@aether/core/internal/sources/apply/shapes";
 import { ApplyBench, workloadText } from "@aether/core/internal/sources/testing/apply-bench";
-import { tallyText } from "@aether/core/internal/workloads/auction/reasons";
-import { secretsIn } from "@aether/node/internal/agent/workloads/resources/secrets";
 import { afterAll, describe, expect, it } from "vitest";
 import { exit } from "../base/terminal/failure.ts";
 import { parseCommandLine } from "../base/terminal/parse.ts";
 import { processShell } from "../base/terminal/shell.ts";
 import { commands, groups } from "../commands.ts";
-import { reviewPlan } from "./review.ts";
+import { secretsOf, withReviewHint } from "./review.ts";
 
 const top = mkdtempSync(join(tmpdir(), "aether-review-"));
 const terminal = processShell(true);
@@ -76,35 +73,17 @@ it.each([
   await expect(aether("diff DIR --owner ci", { "web.toml": text })).rejects.not.toThrow("git source");
 });
 
-describe("the cluster's plan", () => {
-  const bench = new ApplyBench();
-  bench.applyFiles(web, { owner: "git:fleet" });
-  const { plan } = bench.planned({ "web.toml": workloadText("replicas = 2") });
-
-  function waitingFor(name: string, secret: string) {
-    try {
-      secretsIn(top)(secret);
-    } catch (error) {
-      const reason = tallyText({ reason: "secret", nodes: 1, detail: `a1: ${(error as Error).message}` });
-      return { name, instances: 1, placed: 0, reasons: [reason] };
-    }
-    throw new Error(`there is a secret ${secret}`);
-  }
-  const waiting = [waitingFor("web", "db/password"), waitingFor("api", "db/password2")];
-  const answer: PlanAnswer = { ...plan, fit: { instances: 2, complete: true, waiting } };
+it("only a git source brings the secrets of SOPS files", () => {
   const secrets = [{ name: "db/password", file: "db.sops.yaml" }];
+  expect(["git:fleet", "ci", undefined].map((owner) => secretsOf({ owner, secrets }))).toEqual([["db/password"], [], []]);
+});
 
-  it("has no workload wait for a secret that the commit brings", () => {
-    expect(reviewPlan(answer, { owner: "git:fleet", secrets })).toMatchObject({
-      fit: { instances: 1, waiting: [{ name: "api" }] },
-      notes: ["whether web finds nodes is not known until its secrets are set"],
-    });
-    expect(reviewPlan(answer, { owner: "ci", secrets }).fit).toEqual(answer.fit);
-  });
-
-  it("points to the owner of objects that a git source has", () => {
-    expect(reviewPlan(answer, { owner: undefined, secrets }).faults).toMatchObject([
-      { hint: "to see what a commit would change, add --owner git:fleet" },
-    ]);
-  });
+it.each([
+  ["git:fleet", /^to see what a commit would change, add --owner git:fleet$/],
+  ["ci", /^change it in that owner's files/],
+])("a review of what %s owns has a hint for that owner", (owner, hint) => {
+  const bench = new ApplyBench();
+  bench.applyFiles(web, { owner });
+  const { plan } = bench.planned({ "web.toml": workloadText("replicas = 2") });
+  expect(plan.faults.map(withReviewHint)).toMatchObject([{ hint: expect.stringMatching(hint) }]);
 });

@@ -1,7 +1,7 @@
 /** What `aether validate` and `aether diff` add to `aether apply`: they also check files that a git source will read. */
 import { readdir } from "node:fs/promises";
 import { basename, join } from "node:path";
-import type { PlanAnswer } from "@aether/core/internal/sources/apply/shapes";
+import type { PlanFault } from "@aether/core/internal/sources/apply/shapes";
 import { findSecretFault, isSopsFile } from "@aether/node/internal/sources/git/commit-rules";
 import type { Invocation } from "../base/terminal/command.ts";
 import { counted } from "../base/terminal/counted.ts";
@@ -64,27 +64,12 @@ async function findSopsFiles(paths: readonly string[]) {
   return { sopsFiles: [...found.values()], others };
 }
 
-/** Whether a warning, or a node's reason, is about a missing secret that the source sets together with the objects. */
-export function isSolvedByCommit(text: string, { owner, secrets }: Review): boolean {
-  const path = /the cluster has no secret ([^\s,;]+)/.exec(text)?.[1] ?? "";
-  return isGitOwner(owner) && secrets.some(({ name }) => name === path || name === path.replace(/^tenants\/[^/]+\//, ""));
-}
+/** The names of the secrets that are set together with the objects. Only a git source sets any. */
+export const secretsOf = (review: Review | undefined): readonly string[] =>
+  isGitOwner(review?.owner) ? (review?.secrets ?? []).map(({ name }) => name) : [];
 
-/** The cluster plans without the secrets of SOPS files, and its hints are for `aether apply`. */
-export function reviewPlan(plan: PlanAnswer, review: Review): PlanAnswer {
-  const untried = plan.fit.waiting.filter(({ reasons }) => reasons.some((reason) => isSolvedByCommit(reason, review)));
-  const faults = plan.faults.map((fault) => {
-    const source = review.owner === undefined ? /belongs to the owner (git:[^\s@]+)/.exec(fault.message)?.[1] : undefined;
-    return source === undefined ? fault : { ...fault, hint: `to see what a commit would change, add --owner ${source}` };
-  });
-  return {
-    ...plan,
-    faults,
-    notes: [...plan.notes, ...untried.map(({ name }) => `whether ${name} finds nodes is not known until its secrets are set`)],
-    fit: {
-      ...plan.fit,
-      instances: untried.reduce((left, { instances }) => left - instances, plan.fit.instances),
-      waiting: plan.fit.waiting.filter((each) => !untried.includes(each)),
-    },
-  };
-}
+/** The cluster's hint is for `aether apply`. */
+export const withReviewHint = (fault: PlanFault): PlanFault =>
+  isGitOwner(fault.owner)
+    ? { ...fault, hint: `to see what a commit would change, add --owner ${fault.owner?.replace(/@.*/, "")}` }
+    : fault;

@@ -30,6 +30,8 @@ export interface SecretReference {
 export interface ReferenceFault {
   readonly message: string;
   readonly expected: string;
+  /** The reference is right, and its variable is not set. */
+  readonly isUnset?: true;
 }
 
 export interface Replaced {
@@ -92,7 +94,7 @@ function fromEnvironment(name: string, sources: ReferenceSources): string | Refe
   if (!nameGrammar.test(name)) {
     return { message: `\${env:${name}} names no variable`, expected: "letters, digits and _ after env:, no digit first" };
   }
-  return variableIn(sources.env, name) ?? { message: `\${env:${name}} is not set`, expected: `the environment variable ${name}` };
+  return variableIn(sources.env, name) ?? { message: `\${env:${name}} is not set`, expected: `the environment variable ${name}`, isUnset: true };
 }
 
 const versionGrammar = /^[A-Za-z0-9_.-]{1,128}$/;

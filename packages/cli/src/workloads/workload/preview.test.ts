@@ -101,4 +101,5 @@ it("an unknown secret gets a warning, unless a store is asked for it", async () 
     [],
   );
   expect(await unknownNames(apiWith({}), all("no/such"))).toEqual([]);
+  expect(await unknownNames(api, all("no/such"), "acme", "acme", ["no/such"])).toEqual([]);
 });

@@ -11,24 +11,25 @@ export interface Named {
   readonly spec: WorkloadSpec;
 }
 
-/** `all`: what one file declares. `ownTenant`: the caller's. What cannot be read gives no warning. */
+/** `all`: what one file declares. `ownTenant`: the caller's. `comingSecrets` count as set. What cannot be read gives no warning. */
 export async function unknownNames(
   api: Api,
   all: readonly Named[],
   tenant?: string,
   ownTenant?: string,
+  comingSecrets: readonly string[] = [],
 ): Promise<readonly string[]> {
-  return (await Promise.all([unknownSecrets(api, all, tenant, ownTenant), unknownServices(api, all, tenant)])).flat();
+  return (await Promise.all([unknownSecrets(api, all, comingSecrets, tenant, ownTenant), unknownServices(api, all, tenant)])).flat();
 }
 
-async function unknownSecrets(api: Api, all: readonly Named[], tenant?: string, ownTenant?: string): Promise<readonly string[]> {
+async function unknownSecrets(api: Api, all: readonly Named[], coming: readonly string[], tenant?: string, ownTenant?: string): Promise<readonly string[]> {
   const ofBackup = ({ backup }: WorkloadSpec) =>
     referencesIn(Object.values(backup?.repository ?? {}), tenant).map(({ path }) => path);
   const wanted = new Set(all.flatMap(({ spec }) => [...secretPathsOf(spec.template, tenant), ...ofBackup(spec)]));
   if (wanted.size === 0) return [];
   const [listed, declared] = await Promise.all([orNull(clientOf(api).secrets.list()), orNull(clientOf(api).secretStores.list())]);
   if (listed === null) return [];
-  const known = listed.secrets.map(({ name }) => inTenant(name, ownTenant));
+  const known = [...listed.secrets.map(({ name }) => name), ...coming].map((name) => inTenant(name, ownTenant));
   const isInStore = (path: string): boolean => declared?.stores.some(({ prefix }) => path.startsWith(prefix)) === true;
   const folder = inTenant("", tenant);
   const written = known.filter((path) => path.startsWith(folder)).map((path) => path.slice(folder.length));

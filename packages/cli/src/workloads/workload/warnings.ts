@@ -15,8 +15,8 @@ export async function warnOfUnknownNames(
   shell: Shell,
   all: readonly Named[],
   tenant: string | undefined,
-  isShown: (warning: string) => boolean = () => true,
+  comingSecrets: readonly string[] = [],
 ): Promise<readonly string[]> {
   const own = await ownTenant(context);
-  return warn(shell, (await unknownNames(api, all, tenant ?? own, own)).filter(isShown));
+  return warn(shell, await unknownNames(api, all, tenant ?? own, own, comingSecrets));
 }

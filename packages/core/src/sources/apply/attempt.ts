@@ -30,10 +30,10 @@ export class Attempt {
     this.draft = new DraftWorld(world, registry, context);
   }
 
-  fault(object: Named | null, { reason, message, hint }: Rejection): undefined {
+  fault(object: Named | null, { reason, message, hint }: Rejection, owner?: string): undefined {
     const isNamed = object === null || message.includes(objectText(object));
     const text = isNamed ? message : `${objectText(object)}: ${message}`;
-    this.faults.push({ object: object && idOf(object), path: [], reason, message: text, hint });
+    this.faults.push({ object: object && idOf(object), path: [], reason, message: text, hint, ...(owner !== undefined && { owner }) });
   }
 
   /** What the store checks before it lets a command be decided. */

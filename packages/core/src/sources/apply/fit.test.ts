@@ -4,7 +4,7 @@ import { bidVersion } from "../../workloads/bid/protocol.ts";
 import { PlacementMade } from "../../workloads/placement/events.ts";
 import { computeReservation } from "../../workloads/scheduler/ledger.ts";
 import { workloads } from "../../workloads/workload/state.ts";
-import { ApplyBench, blueprintText, workloadText } from "../testing/apply-bench.ts";
+import { ApplyBench, blueprintText, workloadText, type Options } from "../testing/apply-bench.ts";
 import type { Texts } from "../testing/files.ts";
 import { estimateFit, listBidders, listDemands } from "./fit.ts";
 
@@ -25,8 +25,8 @@ beforeEach(() => {
 });
 
 /** "NAME PLACED/INSTANCES REASONS" of those that would wait. */
-function waiting(texts: Texts, lacks: Record<string, string> = {}): readonly string[] {
-  const { after, plan } = bench.planned(texts);
+function waiting(texts: Texts, lacks: Record<string, string> = {}, options?: Options): readonly string[] {
+  const { after, plan } = bench.planned(texts, options);
   expect(plan.faults).toEqual([]);
   const demands = listDemands(after, plan.changes);
   const { names, needs } = listBidders(after, demands);
@@ -43,6 +43,14 @@ it("lets each instance take room from the next, across files", () => {
   expect(waiting({ "web.toml": web, "shop.toml": blueprintText("shop", 'memory = "4GiB"\ninstances = 2') })).toEqual([
     "shop 1/2 memory: 2 nodes short by 3 GiB",
   ]);
+});
+
+it("counts the secrets that come with the objects as set, and writes none", () => {
+  const texts = { "a.toml": workloadText('environment = { A = "${secrets:db/password}" }') };
+  const lacks = { "secret:db/password": "no such file" };
+  expect(waiting(texts, lacks, { secrets: ["db/other"] })).toEqual([expect.stringMatching(/^a 0\/1 secret/)]);
+  expect(waiting(texts, lacks, { secrets: ["db/password"] })).toEqual([]);
+  expect(bench.planned(texts, { secrets: ["db/password"] }).events).toEqual(bench.planned(texts).events);
 });
 
 it("knows constraints, programs, ports, spreads and quotas", () => {

@@ -14,12 +14,11 @@ export function attemptDrift(attempt: Attempt, world: World): void {
   for (const change of attempt.changes.filter(({ action }) => action !== "consent")) {
     const spec = change.after ?? change.before;
     const drift = spec === null ? [] : decideDrift(world, change, spec, { command: ApplyObjects.type });
-    if ("rejected" in drift) attempt.fault(change, drift);
+    const owner = spec === null ? undefined : findOwnership(world, change, spec)?.owner;
+    if ("rejected" in drift) attempt.fault(change, drift, owner);
     else attempt.events.push(...drift);
     if (!("rejected" in drift) && drift[0]?.type === DriftRecorded.type)
-      attempt.notes.push(
-        `${objectText(change)} belongs to the owner ${findOwnership(world, change, spec)?.owner}: this is recorded as drift`,
-      );
+      attempt.notes.push(`${objectText(change)} belongs to the owner ${owner}: this is recorded as drift`);
   }
 }
 

@@ -20,7 +20,9 @@ import { readFleetSpec } from "../../metal/fleet-file/kinds.ts";
 import { listWarning } from "../../metal/fleet-file/plan.ts";
 import { ArtifactTagged } from "../../workloads/artifact/events.ts";
 import { shortDigest } from "../../workloads/artifact/names.ts";
+import { SecretSet } from "../../workloads/secret/events.ts";
 import { jsonBytes } from "../../workloads/spec/rules.ts";
+import { inTenant } from "../../workloads/spec/secrets.ts";
 import { workloads } from "../../workloads/workload/state.ts";
 import type { ObjectKind } from "../object/kind.ts";
 import { fleetKindOf, fromFleetSpec, inPlanOrder, kindNamed, objectKinds, readVisible } from "../object/kinds.ts";
@@ -38,6 +40,8 @@ export interface PlanRequest extends ApplyRequest {
   readonly rollOut?: boolean;
   /** Digests of artifacts that count as uploaded. Only for a plan that is shown: its files are uploaded once it is accepted. */
   readonly uploads?: readonly string[];
+  /** The same for the names of secrets, which a git source sets together with its objects. */
+  readonly secrets?: readonly string[];
 }
 
 export interface Planned {
@@ -57,6 +61,7 @@ export function planObjects(registry: Registry, world: World, request: PlanReque
   const attempt = new Attempt(registry, world, context);
   attempt.draft.apply((request.uploads ?? []).map((digest) => assumeUploaded(digest, context)));
   const owner = request.owner === undefined ? undefined : qualified(request.owner, tenantOf(context.actor));
+  attempt.draft.apply((request.secrets ?? []).map((name) => assumeSet(name, context)));
   const listed = request.objects.filter((object) => admit(attempt, object)).toSorted(inPlanOrder);
   const unlisted = findUnlisted(world, request, owner, context);
   const pruned = request.prune === true ? unlisted : [];
@@ -126,6 +131,9 @@ const assumeUploaded = (digest: string, { actor, at }: DecideContext): DomainEve
     by: actor.name,
     bytes: 1,
   });
+
+const assumeSet = (name: string, { actor }: DecideContext): DomainEvent =>
+  SecretSet.of(inTenant(name, tenantOf(actor)), { sealed: { keyId: "0".repeat(16), data: "0".repeat(40) } });
 
 /** Whether the caller may name the object at all. One without a spec issues no command, so it is checked here what that would check. */
 function admit(attempt: Attempt, object: DeclaredObject): boolean {

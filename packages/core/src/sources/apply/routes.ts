@@ -3,7 +3,9 @@ import * as Schema from "effect/Schema";
 import { listOf } from "../../kernel/fields.ts";
 import { Written } from "../../kernel/route-shapes.ts";
 import { readers, route, routeGroup } from "../../kernel/route.ts";
+import { SecretPath } from "../../workloads/secret/events.ts";
 import { Digest } from "../../workloads/spec/spec.ts";
+import { commitSecretsMax } from "../git-source/commands.ts";
 import { applyFields, ApplyObjects, ApplyRequest, objectsMax } from "./commands.ts";
 import { PlanAnswer } from "./shapes.ts";
 
@@ -18,8 +20,8 @@ export const applyRoutes = routeGroup("plans", "Changing objects of all kinds at
     summary: "What applying these objects would change, and whether their instances would find nodes",
     description:
       "It changes nothing, and a viewer gets the plan of an operator. A `spec` has the form that `GET /v1/objects` gives. " +
-      "`uploads` count as artifacts of the cluster.",
-    payload: Schema.Struct({ ...ApplyRequest.fields, uploads: Schema.optionalKey(listOf(Digest, objectsMax)) }),
+      "`uploads` count as artifacts of the cluster, and `secrets` as set.",
+    payload: Schema.Struct({ ...ApplyRequest.fields, uploads: Schema.optionalKey(listOf(Digest, objectsMax)), secrets: Schema.optionalKey(listOf(SecretPath, commitSecretsMax)) }),
     bodyBytesMax: planBytesMax,
     success: PlanAnswer,
   }),

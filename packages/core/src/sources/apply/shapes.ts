@@ -29,6 +29,8 @@ const PlanFault = Schema.Struct({
   reason: Schema.Literals(Object.keys(reasons) as Reason[]),
   message: Text,
   hint: Text,
+  /** Of a plan without an owner: the one that has the object, and refuses the change. */
+  owner: Schema.optionalKey(Text),
 });
 export type PlanFault = typeof PlanFault.Type;
 

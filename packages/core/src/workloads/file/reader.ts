@@ -15,6 +15,8 @@ import { explainUnknownKey } from "./synonyms.ts";
 /** The computer on which the file is read. Paths are as the file has them. */
 export interface FileEnvironment {
   readonly env: ReferenceSources["env"];
+  /** The hint for a variable that is not set, where nobody can set one. */
+  readonly unsetHint?: string;
   readonly isFile: (path: string) => boolean;
   readonly isFolder?: (path: string) => boolean;
   /** The text, or why it cannot be read. */
@@ -148,7 +150,8 @@ export class WorkloadReader extends TableReader<Key | Section> {
     const references = key.refers && this.#references;
     const { text, faults, candidates } = interpolate(written, this.#computer.env, key.secret === true, references);
     if (key.refers) for (const inner of candidates) this.candidates.push({ path, inner });
-    for (const { message, expected } of faults) this.fault(path, message, `expected: ${expected}`);
+    for (const { message, expected, isUnset } of faults)
+      this.fault(path, message, (isUnset && this.#computer.unsetHint) ?? `expected: ${expected}`);
     return text;
   }
 

@@ -9,7 +9,7 @@ import type { SourceSpec } from "@aether/core/internal/sources/git-source/spec";
 import type { FileEnvironment } from "@aether/core/internal/workloads/file/reader";
 import { specBytesMax } from "@aether/core/internal/workloads/spec/spec";
 import { InputFault } from "../../base/process/input-fault.ts";
-import { isSopsFile, withoutEnvironment } from "./commit-rules.ts";
+import { isSopsFile, noEnvironment } from "./commit-rules.ts";
 import type { CommitTree, TreeEntry } from "./commit-tree.ts";
 
 export interface CommitFiles {
@@ -51,7 +51,7 @@ export class FileReader {
     return {
       objects: parts.flatMap((part) => part.objects),
       sopsFiles: entries.filter(isSops),
-      faults: [...faults, ...parts.flatMap((part) => part.faults).map(withoutEnvironment)],
+      faults: [...faults, ...parts.flatMap((part) => part.faults)],
       notes: [...notes, ...parts.flatMap((part) => part.warnings)],
     };
   }
@@ -71,7 +71,6 @@ export class FileReader {
     }
   }
 
-  /** The member's own variables hold its credentials, so a commit sees none. */
   #around(file: string, missing: Set<TreeEntry>): FileEnvironment {
     const typeOf = (written: string): string => {
       const found = this.#tree.find(written, file);
@@ -79,7 +78,7 @@ export class FileReader {
       return "type" in found ? found.type : found.cause.includes("symbolic link") ? "file" : "";
     };
     return {
-      env: {},
+      ...noEnvironment,
       isFile: (written) => typeOf(written) === "file",
       isFolder: (written) => typeOf(written) === "folder",
       readText: (written) => {

@@ -1,6 +1,5 @@
 /** What a git source refuses of a commit's files. `aether diff` and `aether validate` tell the same before the push. */
 import { parseSecretReference } from "@aether/core/internal/config/references";
-import type { PlacedFault } from "@aether/core/internal/metal/fleet-file/read";
 import { commitSecretsMax } from "@aether/core/internal/sources/git-source/commands";
 import { purposeOf } from "@aether/core/internal/workloads/secret/names";
 import { InputFault } from "../../base/process/input-fault.ts";
@@ -15,10 +14,11 @@ export const buildFault = {
   hint: "build and push the image in CI, and name it with image = …",
 };
 
-export const withoutEnvironment = (fault: PlacedFault): PlacedFault =>
-  /\$\{env:\w+\} is not set/.test(fault.message)
-    ? { ...fault, hint: "a git source has no environment: write the value, use a stage, or refer to a secret" }
-    : fault;
+/** The member's own variables hold its credentials, so a commit sees none. */
+export const noEnvironment = {
+  env: {},
+  unsetHint: "a git source has no environment: write the value, use a stage, or refer to a secret",
+};
 
 /** `earlier`: the commit's other secrets, by their paths. */
 export function findSecretFault(path: string, earlier: ReadonlyMap<string, unknown>): string | undefined {
