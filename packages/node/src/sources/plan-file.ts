@@ -19,6 +19,7 @@ import { findArtifacts } from "@aether/core/internal/workloads/artifact/find";
 import type { ParsedWorkload, Source } from "@aether/core/internal/workloads/file/parse";
 import type { FileEnvironment } from "@aether/core/internal/workloads/file/reader";
 import { toSpec, type Pinned } from "@aether/core/internal/workloads/file/to-spec";
+import { hasScratchRoot } from "@aether/core/internal/workloads/scheduler/migratable";
 import { loginPath } from "@aether/core/internal/workloads/secret/registry-login";
 import { secrets } from "@aether/core/internal/workloads/secret/state";
 import { isArchive } from "@aether/core/internal/workloads/spec/archives";
@@ -87,8 +88,8 @@ const withoutFile = ({ line, column, message, hint }: PlacedFault) => ({ line, c
 function warnOfRootDisk({ kind, name, before, after }: Change): readonly string[] {
   if (kind !== "workload" || before === null || after === null) return [];
   const [was, will] = [(before as WorkloadSpec).template, (after as WorkloadSpec).template];
-  const isLost = was.kind === "vm" && was.image !== undefined && !was.volumes.some(({ path }) => path === "/");
-  return isLost && !isSameJson(was, will) ? [`${name} starts again from its image: its root disk is no volume, and is lost`] : [];
+  const isLost = was.kind === "vm" && hasScratchRoot(was);
+  return isLost && !isSameJson(was, will) ? [`${name} starts again from its ${was.image === undefined ? "CD" : "image"}: its root disk is no volume, and is lost`] : [];
 }
 
 function noteMissingSecrets(world: World, specs: readonly WorkloadSpec[], caller: Identity): readonly string[] {
