@@ -1,11 +1,9 @@
 /** Pins the paths, artifacts, image tags and flakes of objects to digests and commits. */
-import type { ParsedScaling } from "@aether/core/internal/delivery/blueprint/scaling";
-import type { ScalingPolicy } from "@aether/core/internal/delivery/scaling/policy";
 import type { FileObject } from "@aether/core/internal/sources/file/read";
 import { fleetKindOf, fromFleetSpec, toFleetSpec } from "@aether/core/internal/sources/object/kinds";
 import type { DeclaredObject } from "@aether/core/internal/sources/object/object";
-import type { ParsedWorkload, Source } from "@aether/core/internal/workloads/file/parse";
-import type { WorkloadSpec } from "@aether/core/internal/workloads/spec/spec";
+import type { Source } from "@aether/core/internal/workloads/file/parse";
+import { pinObject } from "@aether/node/internal/sources/pin-object";
 import type { Connection } from "../base/context/connection.ts";
 import type { Shell } from "../base/terminal/shell.ts";
 import { pinnedPolicy } from "../delivery/scaling/pin-model.ts";
@@ -42,25 +40,12 @@ export class Pinner {
     for (const object of objects.filter(hasUploads)) await inFile(object.document.file, this.#pinOne(object, true));
   }
 
-  async #pinOne(
-    { kind, name, document: { file }, workloads, scalings, build }: FileObject,
-    uploads: boolean,
-  ): Promise<DeclaredObject> {
-    const [specs, policies] = [new Map<ParsedWorkload, WorkloadSpec>(), new Map<ParsedScaling, ScalingPolicy>()];
-    for (const workload of workloads)
-      specs.set(
-        workload,
-        await pinnedSpec(withAbsolutePaths(file, workload), this.#connection, this.#shell, uploads, this.#known),
-      );
-    for (const scaling of scalings)
-      policies.set(
-        scaling,
-        await pinnedPolicy(scaling, (written) => beside(file, written), this.#connection, this.#shell, uploads),
-      );
-    return {
-      kind,
-      name,
-      spec: build({ spec: (each) => specs.get(each) as WorkloadSpec, policy: (each) => policies.get(each) as ScalingPolicy }),
-    };
+  #pinOne(object: FileObject, uploads: boolean): Promise<DeclaredObject> {
+    const { file } = object.document;
+    return pinObject(
+      object,
+      (workload) => pinnedSpec(withAbsolutePaths(file, workload), this.#connection, this.#shell, uploads, this.#known),
+      (scaling) => pinnedPolicy(scaling, (written) => beside(file, written), this.#connection, this.#shell, uploads),
+    );
   }
 }

@@ -1,6 +1,4 @@
 /** From the text of one file to its plan, by the steps of `aether apply`. What lies beside the file is with the client. */
-import type { ParsedScaling } from "@aether/core/internal/delivery/blueprint/scaling";
-import type { ScalingPolicy } from "@aether/core/internal/delivery/scaling/policy";
 import { isSameJson } from "@aether/core/internal/kernel/canonical-json";
 import type { Rejection } from "@aether/core/internal/kernel/command";
 import type { Identity } from "@aether/core/internal/kernel/event";
@@ -22,7 +20,7 @@ import { toSpec, type Pinned } from "@aether/core/internal/workloads/file/to-spe
 import { hasScratchRoot } from "@aether/core/internal/workloads/scheduler/migratable";
 import { loginPath } from "@aether/core/internal/workloads/secret/registry-login";
 import { secrets } from "@aether/core/internal/workloads/secret/state";
-import { isArchive } from "@aether/core/internal/workloads/spec/archives";
+import { findCommandFault } from "@aether/core/internal/workloads/spec/archives";
 import { inTenant, secretPathsOf } from "@aether/core/internal/workloads/spec/secrets";
 import type { WorkloadSpec } from "@aether/core/internal/workloads/spec/spec";
 import { readTurns } from "@aether/store/internal/turns";
@@ -35,6 +33,7 @@ import { readLogin, resolveImage } from "../workloads/registry/resolve.ts";
 import type { MemberSecrets } from "../workloads/secrets/service.ts";
 import { countFileValues, countIncludedValues, valuesMax } from "./file-values.ts";
 import { readDocument } from "./git/commit-files.ts";
+import { pinObject } from "./pin-object.ts";
 import { makePlan, type PlanParts } from "./plan-handlers.ts";
 
 export type FilePlanParts = PlanParts & { readonly secrets: Pick<MemberSecrets, "forAgent"> };
@@ -107,7 +106,7 @@ class TextReader {
   readonly #caller: Identity;
   readonly #needs = new Map<string, Need>();
   readonly #faults: PlacedFault[] = [];
-  readonly #specs = new Map<ParsedWorkload, WorkloadSpec>();
+  readonly #specs: WorkloadSpec[] = [];
   /** So that a tag stands for one image in the whole file. */
   readonly #images = new Map<string, string>();
   #expandedChars = 0;
@@ -122,7 +121,7 @@ class TextReader {
     const { objects: places, warnings: notes } = this.#parse();
     const objects: DeclaredObject[] = [];
     for (const place of this.#faults.length === 0 && this.#needs.size === 0 ? places : []) objects.push(await this.#pin(place));
-    return { needs: [...this.#needs.values()], faults: this.#faults, notes, objects, places, specs: [...this.#specs.values()] };
+    return { needs: [...this.#needs.values()], faults: this.#faults, notes, objects, places, specs: this.#specs };
   }
 
   #parse(): { readonly objects: readonly FileObject[]; readonly warnings: readonly string[] } {
@@ -185,9 +184,8 @@ class TextReader {
     return found;
   }
 
-  async #pin(place: FileObject): Promise<DeclaredObject> {
-    const { kind, name, workloads, scalings, build, document } = place;
-    const [policies, own] = [new Map<ParsedScaling, ScalingPolicy>(), tenantOf(this.#caller)];
+  #pin(place: FileObject): Promise<DeclaredObject> {
+    const [{ kind, document }, own] = [place, tenantOf(this.#caller)];
     const tenant = own ?? document.tree["tenant"];
     const services = [document.tree["services"]].flat().length;
     const pinAt = (path: readonly (string | number)[], source: Omit<Source, "key">) =>
@@ -196,7 +194,7 @@ class TextReader {
         this.#faults.push(placeAt(place, { message: error.message, hint: error.hint, path }));
         return standIn;
       });
-    for (const [at, workload] of workloads.entries()) {
+    const pinWorkload = async (workload: ParsedWorkload, at: number): Promise<WorkloadSpec> => {
       const table = kind === "workload" ? [] : at < services ? ["services", at] : ["jobs", at - services];
       const pinned: Pinned = {};
       for (const source of workload.sources) {
@@ -204,20 +202,14 @@ class TextReader {
         Object.assign(pinned, { [source.key]: await pinAt(path, source) });
       }
       const spec = { ...(own !== undefined && { tenant: own }), ...toSpec(workload.file, pinned) };
-      const { artifact, command } = spec.template;
-      if (artifact !== undefined && command.length === 0 && isArchive(artifact.name) && workload.file.unpack !== false) {
-        const message = `${artifact.name} is an archive, and no command says what in it to run`;
-        const hint = 'for example: command = ["python3", "app.py"]';
-        this.#faults.push(placeAt(place, { message, hint, path: [...table, "artifact"] }));
-      }
-      this.#specs.set(workload, spec);
-    }
-    for (const scaling of scalings) {
-      const { policy, model } = scaling;
-      policies.set(scaling, model === undefined ? policy : { ...policy, model: (await pinAt([], model)) as typeof standIn });
-    }
-    const pins = { spec: (each: ParsedWorkload) => this.#specs.get(each) as WorkloadSpec };
-    return { kind, name, spec: build({ ...pins, policy: (each) => policies.get(each) as ScalingPolicy }) };
+      const fault = findCommandFault(spec.template, workload.file.unpack);
+      if (fault !== undefined) this.#faults.push(placeAt(place, { ...fault, path: [...table, "artifact"] }));
+      this.#specs.push(spec);
+      return spec;
+    };
+    return pinObject(place, pinWorkload, async ({ policy, model }) =>
+      model === undefined ? policy : { ...policy, model: (await pinAt([], model)) as typeof standIn },
+    );
   }
 
   /** Throws an InputFault. */

@@ -1,7 +1,7 @@
 /** Refuses an artifact that no node could run, while the user still has the file in hand. */
 import { createReadStream } from "node:fs";
 import { posix } from "node:path";
-import { isArchive, isPackedFolder } from "@aether/core/internal/workloads/spec/archives";
+import { findCommandFault, isArchive, noCommandFault } from "@aether/core/internal/workloads/spec/archives";
 import type { Template } from "@aether/core/internal/workloads/spec/spec";
 import { UnfitArchive } from "@aether/node/internal/agent/workloads/archive/entries";
 import { usage, type Failure } from "../../base/terminal/failure.ts";
@@ -32,18 +32,12 @@ const machines: Readonly<Record<number, readonly [string, ...string[]]>> = {
 
 const refusal = (message: string, hint: string): Failure => usage(printable(message), printable(hint));
 
-const needsCommand = (name: string): Failure =>
-  refusal(
-    `${isPackedFolder(name) ? "the artifact is a folder" : `${name} is an archive`}, and no command says what in it to run`,
-    'for example: command = ["python3", "app.py"], or command = ["bin/start"]',
-  );
+const asRefusal = ({ message, hint }: ReturnType<typeof noCommandFault>): Failure => refusal(message, hint);
 
-/**
- * Refuses an archive without a command. For a stored artifact only its name can be checked. `isKept`: the workload file has `unpack =
- * false`.
- */
-export function expectCommand({ artifact, command }: Template, isKept: boolean): void {
-  if (artifact !== undefined && command.length === 0 && isArchive(artifact.name) && !isKept) throw needsCommand(artifact.name);
+/** For a stored artifact, of which only the name can be checked. */
+export function expectCommand(template: Template, unpack: boolean | undefined): void {
+  const fault = findCommandFault(template, unpack);
+  if (fault !== undefined) throw asRefusal(fault);
 }
 
 /** `file` has the content of the template's artifact. */
@@ -58,7 +52,7 @@ export async function expectRunnable(template: Template, file: string, processor
   } else if (isStartedItself) {
     const head = await readHead(createReadStream(file, { end: headBytes - 1 }));
     if (!archiveMagic.test(Buffer.from(head, "latin1").toString("hex"))) return expectProgram({ name, head }, processors);
-    if (isArchive(name)) throw needsCommand(name);
+    if (isArchive(name)) throw asRefusal(noCommandFault(name));
     throw refusal(
       `${name} is an archive or a compressed file, and no program`,
       "write a command that uses it; to have it unpacked first, add unpack = true",

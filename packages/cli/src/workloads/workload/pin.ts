@@ -62,7 +62,7 @@ export async function pinnedSpec(
   }
   const { limitsRollouts, ...plain } = toSpec(file, pinned);
   const spec = limitsRollouts === true && (await readFeatureLevel(connection.api)) >= 6 ? { ...plain, limitsRollouts } : plain;
-  if (sources.some(({ key, from }) => key === "artifact" && from !== "file")) expectCommand(spec.template, file.unpack === false);
+  if (sources.some(({ key, from }) => key === "artifact" && from !== "file")) expectCommand(spec.template, file.unpack);
   await remembered(level6Keys(spec), () => requireFeatureLevel(connection.api, 6, ...level6Keys(spec)));
   return { ...(tenant !== undefined && { tenant }), ...spec };
 }

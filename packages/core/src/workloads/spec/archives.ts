@@ -13,6 +13,17 @@ export const isPackedFolder = (name: string): boolean => name.endsWith(packedFol
 /** By name, because a jar, a wheel and a zipapp are zip files too, and run as they are. */
 export const isArchive = (name: string): boolean => /\.(?:tar|tar\.gz|tgz|tar\.zst|tzst|zip)$/i.test(name);
 
+export const noCommandFault = (archive: string) => ({
+  message: `${isPackedFolder(archive) ? "the artifact is a folder" : `${archive} is an archive`}, and no command says what in it to run`,
+  hint: 'for example: command = ["python3", "app.py"], or command = ["bin/start"]',
+});
+
+/** Why no node could start it, as far as the artifact's name tells. `unpack` is that of its file. */
+export const findCommandFault = ({ artifact, command }: Template, unpack: boolean | undefined) =>
+  artifact !== undefined && command.length === 0 && isArchive(artifact.name) && unpack !== false
+    ? noCommandFault(artifact.name)
+    : undefined;
+
 const handlesArchives = /\b(?:tar|bsdtar|unzip|tarfile|zipfile)\b|\.(?:tgz|tzst|zip)\b/i;
 
 /**

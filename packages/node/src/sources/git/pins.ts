@@ -1,8 +1,6 @@
 /** Pins what the files of a commit name: paths by their content, and tags and names by what they stand for when the commit is first read. */
 import { rm, stat } from "node:fs/promises";
 import { basename, join, posix } from "node:path";
-import type { ParsedScaling } from "@aether/core/internal/delivery/blueprint/scaling";
-import type { ScalingPolicy } from "@aether/core/internal/delivery/scaling/policy";
 import type { Identity } from "@aether/core/internal/kernel/event";
 import { tenantOf } from "@aether/core/internal/kernel/tenancy";
 import { errorText } from "@aether/core/internal/kernel/text/error-text";
@@ -14,10 +12,12 @@ import type { DeclaredObject } from "@aether/core/internal/sources/object/object
 import { findArtifacts } from "@aether/core/internal/workloads/artifact/find";
 import type { ParsedWorkload, Source } from "@aether/core/internal/workloads/file/parse";
 import { toSpec, type Pinned } from "@aether/core/internal/workloads/file/to-spec";
+import { findCommandFault } from "@aether/core/internal/workloads/spec/archives";
 import type { WorkloadSpec } from "@aether/core/internal/workloads/spec/spec";
 import { digestOfFile } from "../../agent/workloads/artifacts/folder.ts";
 import { InputFault } from "../../base/process/input-fault.ts";
 import { packFolder } from "../../workloads/artifacts/pack-folder.ts";
+import { pinObject } from "../pin-object.ts";
 import { buildFault } from "./commit-rules.ts";
 import type { CommitTree, TreeEntry } from "./commit-tree.ts";
 
@@ -52,25 +52,25 @@ export class Pinner {
   }
 
   /** Throws an InputFault. */
-  async pin({ kind, name, document: { file }, workloads, scalings, build }: FileObject): Promise<DeclaredObject> {
-    const [specs, policies] = [new Map<ParsedWorkload, WorkloadSpec>(), new Map<ParsedScaling, ScalingPolicy>()];
-    const tenant = tenantOf(this.#p.actor);
-    for (const workload of workloads) {
-      const pinned: Pinned = {};
-      for (const source of workload.sources) Object.assign(pinned, { [source.key]: await this.#pinSource(source, file) });
-      specs.set(workload, { ...(tenant !== undefined && { tenant }), ...toSpec(workload.file, pinned) });
-    }
-    for (const scaling of scalings) {
-      const { policy, model } = scaling;
-      policies.set(scaling, model === undefined ? policy : { ...policy, model: await this.#pinArtifact(model, file) });
-    }
-    const spec = build({
-      spec: (each) => specs.get(each) as WorkloadSpec,
-      policy: (each) => policies.get(each) as ScalingPolicy,
-    });
+  async pin(object: FileObject): Promise<DeclaredObject> {
+    const { file } = object.document;
+    const { kind, name, spec } = await pinObject(
+      object,
+      (workload) => this.#pinWorkload(workload, file),
+      async ({ policy, model }) => (model === undefined ? policy : { ...policy, model: await this.#pinArtifact(model, file) }),
+    );
     const flake = kind === "host-deployment" ? (spec as { system: { flake?: string } }).system.flake : undefined;
     if (flake !== undefined && !isFlakeLocked(flake)) throw new InputFault(`the flake of ${name} is not locked`, lockedFlakeHint);
     return { kind, name, spec };
+  }
+
+  async #pinWorkload(workload: ParsedWorkload, file: string): Promise<WorkloadSpec> {
+    const [tenant, pinned] = [tenantOf(this.#p.actor), {} as Pinned];
+    for (const source of workload.sources) Object.assign(pinned, { [source.key]: await this.#pinSource(source, file) });
+    const spec = { ...(tenant !== undefined && { tenant }), ...toSpec(workload.file, pinned) };
+    const fault = findCommandFault(spec.template, workload.file.unpack);
+    if (fault !== undefined) throw new InputFault(fault.message, fault.hint);
+    return spec;
   }
 
   async #pinSource(source: Source, file: string): Promise<Pinned["image"]> {

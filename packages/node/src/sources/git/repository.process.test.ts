@@ -257,6 +257,7 @@ describe("a commit", { timeout: 120_000 }, () => {
           ),
       ],
       ['[build]\ncontext = "."', "runs no [build]"],
+      ["", "no command says what in it to run", () => writeFileSync(join(upstream.folder, "live/a.toml"), 'artifact = "."')],
       ['artifact = "nothing"', 'there is no artifact "nothing"'],
       ["", "the source has no key for SOPS files", () => writeFileSync(join(upstream.folder, "live/a.sops.yaml"), "a: b")],
     ];
