@@ -9,6 +9,7 @@ import { reject, type Rejection } from "../../kernel/command.ts";
 import { loginIdOf } from "../../kernel/person.ts";
 import { tenantOf } from "../../kernel/tenancy.ts";
 import type { World } from "../../kernel/world.ts";
+import type { Policy } from "./policy.ts";
 import type { OperationRow } from "./state.ts";
 
 /** A revoked admin counts too: the people whom a founder has added stay different people after the founder has left. */
@@ -50,10 +51,13 @@ function whySamePerson(world: World, first: string, second: string, row: Operati
 /** Adding a name raises its issue, and a renewal does not. Bootstrap's operator and logins have 0. */
 export const issueOf = (world: World, name: string): number => operatorOf(world, name)?.issue ?? 0;
 
-export const listIssues = (world: World): NonNullable<OperationRow["issues"]> =>
-  allOperators(world).flatMap(({ id, row }) =>
+/** The fields of a request that two people must approve. Without `issues`, everybody whom another has added would count as added since. */
+export const twoPeopleFields = (world: World, policy: Policy): Required<Pick<OperationRow, "policy" | "issues">> => ({
+  policy: { ...policy, approval: true, twoPeople: true },
+  issues: allOperators(world).flatMap(({ id, row }) =>
     row.role === "operator" && row.revoked === null ? { name: id, issue: row.issue } : [],
-  );
+  ),
+});
 
 const issueAtRequest = ({ issues = [] }: OperationRow, name: string): number =>
   issues.find((each) => each.name === name)?.issue ?? 0;

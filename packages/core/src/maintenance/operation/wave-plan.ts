@@ -15,7 +15,7 @@ import type { Kind } from "./kind.ts";
 import { isDrainedBy, isMember, leaderOf } from "./node-state.ts";
 import { defaultPolicy, targetsMax, type Policy } from "./policy.ts";
 import { holderOf, holderOfThing, operations, targetId } from "./state.ts";
-import { listIssues, singleOperatorRefusal } from "./two-people.ts";
+import { singleOperatorRefusal, twoPeopleFields } from "./two-people.ts";
 
 export interface OperationRequest<Spec = unknown, Params = unknown> {
   readonly spec: Spec;
@@ -90,7 +90,7 @@ export function startOperation<S, P>(
   const alone = needsTwo ? singleOperatorRefusal(world, kind.name) : null;
   if (alone !== null) return alone;
   const domains = new Map([...new Set(all.map(({ domain }) => domain))].map((name, number) => [name, number]));
-  const policy = { ...plan.policy, approval: needsTwo || (plan.policy.approval && request.digest === undefined) };
+  const policy = { ...plan.policy, approval: plan.policy.approval && request.digest === undefined };
   const [title, waves] = [kind.title(spec).slice(0, 200), plan.waves.map((wave) => wave.length)];
   const events = [
     OperationRequested.of(id, {
@@ -102,7 +102,7 @@ export function startOperation<S, P>(
       waves,
       reason,
       ...(holds && { holds }),
-      ...(needsTwo && { issues: listIssues(world) }),
+      ...(needsTwo && twoPeopleFields(world, policy)),
     }),
     ...(needsTwo && request.digest !== undefined ? [OperationApproved.of(id, { digest, isFirst: true })] : []),
     ...all.map(({ node, domain, ...target }, rank) =>

@@ -14,7 +14,7 @@ import type { World } from "../../kernel/world.ts";
 import { agentUpgradeKind, type AgentUpgradeOrder } from "../../maintenance/agent-upgrade/order.ts";
 import { OperationRequested } from "../../maintenance/operation/events.ts";
 import type { Policy } from "../../maintenance/operation/policy.ts";
-import { listIssues, singleOperatorRefusal } from "../../maintenance/operation/two-people.ts";
+import { singleOperatorRefusal, twoPeopleFields } from "../../maintenance/operation/two-people.ts";
 import { nextOpening } from "../../maintenance/operation/windows.ts";
 import { RebootRequested } from "../../maintenance/reboot/events.ts";
 import { AdvanceRollout } from "../../maintenance/rollout/commands.ts";
@@ -105,11 +105,8 @@ function passGate(world: World, operation: GatedOperation, event: DomainEvent, c
 const withPolicy = (event: DomainEvent, policy: Partial<Policy>): DomainEvent =>
   is(OperationRequested, event) ? { ...event, policy: { ...event.policy, ...policy } } : event;
 
-/** Without the issues, everybody whom another has added would count as added since the request. */
-const withTwoPeople = (world: World, event: DomainEvent): DomainEvent => ({
-  ...withPolicy(event, { approval: true, twoPeople: true }),
-  ...(is(OperationRequested, event) && { issues: listIssues(world) }),
-});
+const withTwoPeople = (world: World, event: DomainEvent): DomainEvent =>
+  is(OperationRequested, event) ? { ...event, ...twoPeopleFields(world, event.policy) } : event;
 
 /** A step towards the allowed versions is allowed, even if it does not reach them. */
 function versionRefusal(world: World, event: DomainEvent): Rejection | null {
