@@ -115,13 +115,13 @@ export const rosterRoutes = routeGroup("nodes", "Members and agents, by name.", 
 const inItsPool = (world: World, node: NodeAnswer | undefined): NodeAnswer | undefined =>
   node?.agent === undefined ? node : { ...node, agent: { ...node.agent, pool: poolOf(world, node.agent) } };
 
-/** A node with both roles gets the member's command, because its agent follows that member's duty (agent/controller.ts). */
 function withDrainWait(world: World, node: NodeAnswer | undefined): NodeAnswer | undefined {
   if (node?.agent === undefined || world.get(agents, node.name)?.row.evacuating !== true) return node;
   const drainWaits = whyDrainWaits(world, node.name);
   return drainWaits === null ? node : { ...node, agent: { ...node.agent, drainWaits } };
 }
 
+/** A node with both roles gets the member's command, because its agent follows that member's duty (agent/controller.ts). */
 const isOnlyAgent = (world: World, name: string): boolean => showNode(world, name)?.member === 0;
 
 /** Refuses to shut down a drained member whose agent still drains. The member's own rule would allow it, since it does not see the agent. */
