@@ -7,7 +7,7 @@ export const keysOfFiles = {
     "networks disk_policies profiles classes pools rules nodes host_deployments service_policies " +
     "tenants entrances fencing alert_rules receivers",
   blueprint: "services slices jobs deployment stages",
-  "workload file": "command artifact image kernel runtime",
+  "workload file": "command artifact image build kernel cdrom runtime",
 };
 export type FileKind = keyof typeof keysOfFiles;
 

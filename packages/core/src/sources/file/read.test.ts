@@ -33,6 +33,7 @@ describe("files of all kinds", () => {
       "application shop",
     ]);
     expect(clusters.map(({ file }) => file)).toEqual(["d.toml"]);
+    for (const key of ["build", "cdrom"]) expect(kindsOfTree({ [key]: {} })).toEqual(["workload file"]);
     for (const key of Object.keys(fleetTables)) expect(kindsOfTree({ [fileKeyOf(key)]: {} })).toEqual(["fleet file"]);
   });
 
