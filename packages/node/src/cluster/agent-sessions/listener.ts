@@ -17,6 +17,7 @@ import { summaryPath } from "@aether/core/internal/sites/fleet/protocol";
 import { systemClock } from "@aether/raft/internal/driver/system-clock";
 import { WebSocketServer, type WebSocket } from "ws";
 import { migrationPath } from "../../agent/workloads/streams/hop.ts";
+import { plainAddress } from "../../base/http/plain-address.ts";
 import { caPin, casIn } from "../../base/pki/ca-bundle.ts";
 import { isRefusal, readIdentity, type RefusalReason } from "../../base/pki/certificate-identity.ts";
 import { serverTls, watchMaterial, type TlsMaterial } from "../../base/pki/tls.ts";
@@ -140,7 +141,7 @@ function makeUpgrader(o: ListenerOptions): (socket: TLSSocket) => void {
   });
   return (socket) => {
     socket.on("error", () => socket.destroy());
-    const address = (socket.remoteAddress ?? "").replace(/^::ffff:/, "");
+    const address = plainAddress(socket.remoteAddress);
     if (hasChanged()) cas = casOf(o.tls);
     const certificate = readPeerCertificate(socket, cas);
     if (typeof certificate === "string") {

@@ -15,6 +15,7 @@ import { guardServer, identityOf } from "../../base/pki/guard.ts";
 import { serverTls, watchMaterial, type TlsMaterial } from "../../base/pki/tls.ts";
 import { authorize, type Matched } from "./route-policy.ts";
 import { ownConnections, type Connections } from "./connections.ts";
+import { plainAddress } from "../../base/http/plain-address.ts";
 import { refuseUpgrade, sendProblem } from "../../base/http/problem.ts";
 
 export interface HttpsServerOptions {
@@ -125,7 +126,7 @@ export async function openHttpsServer(options: HttpsServerOptions): Promise<Http
 function admitConnection(o: HttpsServerOptions, who: PeerIdentity, socket: TLSSocket): boolean {
   const refusal = o.refusalOf?.(who) ?? null;
   if (refusal === null) return true;
-  o.onRefused("connect: revoked", `${who.role}:${who.name}`, plainAddress(socket.remoteAddress ?? ""));
+  o.onRefused("connect: revoked", `${who.role}:${who.name}`, plainAddress(socket.remoteAddress));
   socket.on("error", () => socket.destroy());
   socket.once("data", () => refuseUpgrade(socket, refusal));
   setTimeout(() => socket.destroy(), refusedMs).unref();
@@ -160,7 +161,7 @@ export function admitCaller(
   const url = parseUrl(req.url ?? "/");
   if (url === null) return reject("invalid", "the request's path is not a path", "");
   const method = req.method ?? "GET";
-  const address = plainAddress(req.socket.remoteAddress ?? "");
+  const address = plainAddress(req.socket.remoteAddress);
   const verdict = authorize(caller.role, method, url.pathname, tenantOf(caller));
   if (verdict.v === "open") return { caller, url, route: verdict.route, door: verdict.route, address };
   if (verdict.v === "noSuchPath") return reject("not_found", `there is nothing at ${url.pathname}`, "see /openapi.json");
@@ -192,6 +193,3 @@ const refuserOf =
   (res: ServerResponse): Refuser =>
   (r, headers) =>
     sendProblem(res, r, undefined, { connection: "close", ...headers });
-
-/** IPv4 as people write it, also when it came in over an IPv6 listener. */
-const plainAddress = (address: string): string => address.replace(/^::ffff:/, "");

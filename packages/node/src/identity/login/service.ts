@@ -20,6 +20,7 @@ import type { Session } from "@aether/core/internal/identity/login/state";
 import { PersonRole } from "@aether/core/internal/identity/operator/events";
 import { errorText } from "@aether/core/internal/kernel/text/error-text";
 import { readPoint, submitAsMember, type OperationDeps } from "../../cluster/gateway/operations.ts";
+import { plainAddress } from "../../base/http/plain-address.ts";
 import { sendProblem } from "../../base/http/problem.ts";
 import type { ClusterCa } from "../../base/pki/cluster-ca.ts";
 import { authenticate, authorizationUrl, beginDeviceFlow, type Authenticated } from "./flows.ts";
@@ -82,7 +83,7 @@ export class LoginService {
   /** Answers one request, and never rejects. */
   async serve(request: IncomingMessage, response: ServerResponse): Promise<void> {
     const { socket } = request;
-    const address = (socket.remoteAddress ?? "").replace(/^::ffff:/, "");
+    const address = plainAddress(socket.remoteAddress);
     const timer = setTimeout(() => socket.destroy(), answerMs).unref();
     socket.once("close", () => clearTimeout(timer));
     const answer = await this.#guarded(address, async () =>

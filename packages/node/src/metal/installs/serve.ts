@@ -4,6 +4,7 @@ import type { Socket } from "node:net";
 import { installArtifactsPath, installPath } from "@aether/core/internal/metal/install-protocol/calls";
 import { reject, type Rejection } from "@aether/core/internal/kernel/command";
 import { machines } from "@aether/core/internal/metal/machine/state";
+import { plainAddress } from "../../base/http/plain-address.ts";
 import { sendProblem } from "../../base/http/problem.ts";
 import type { SessionPorts } from "../../cluster/agent-sessions/ports.ts";
 import type { InstallHandler } from "./install-handler.ts";
@@ -59,7 +60,7 @@ export function serveInstalls(
       typeof known === "string" ? await readBody(request, call === "facts" ? bodyBytesMax.facts : bodyBytesMax.other) : known;
     if (!("fields" in body)) return body;
     clearTimeout(idle.get(socket));
-    const address = (socket.remoteAddress ?? "").replace(/^::ffff:/, "");
+    const address = plainAddress(socket.remoteAddress);
     return handler.answer(call, { key, address, isOpen: () => !socket.destroyed }, body.fields);
   }
 

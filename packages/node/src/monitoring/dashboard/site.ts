@@ -12,6 +12,7 @@ import {
 import type { DashboardRow } from "@aether/core/internal/identity/dashboard-login/state";
 import { reject, type Rejection } from "@aether/core/internal/kernel/command";
 import { tenantOf } from "@aether/core/internal/kernel/tenancy";
+import { plainAddress } from "../../base/http/plain-address.ts";
 import { refuseUpgrade, sendProblem } from "../../base/http/problem.ts";
 import { objectOf, type JsonObject } from "../../identity/login/provider-client.ts";
 import type { LoginService } from "../../identity/login/service.ts";
@@ -182,7 +183,7 @@ export class Site {
   }
 }
 
-const addressOf = ({ socket }: IncomingMessage): string => (socket.remoteAddress ?? "").replace(/^::ffff:/, "");
+const addressOf = ({ socket }: IncomingMessage): string => plainAddress(socket.remoteAddress);
 
 async function readJson(req: IncomingMessage): Promise<JsonObject | null> {
   const isShort = Number(req.headers["content-length"]) <= signInBytesMax;
