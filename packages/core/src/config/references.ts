@@ -94,7 +94,13 @@ function fromEnvironment(name: string, sources: ReferenceSources): string | Refe
   if (!nameGrammar.test(name)) {
     return { message: `\${env:${name}} names no variable`, expected: "letters, digits and _ after env:, no digit first" };
   }
-  return variableIn(sources.env, name) ?? { message: `\${env:${name}} is not set`, expected: `the environment variable ${name}`, isUnset: true };
+  return (
+    variableIn(sources.env, name) ?? {
+      message: `\${env:${name}} is not set`,
+      expected: `the environment variable ${name}`,
+      isUnset: true,
+    }
+  );
 }
 
 const versionGrammar = /^[A-Za-z0-9_.-]{1,128}$/;

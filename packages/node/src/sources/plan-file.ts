@@ -88,7 +88,9 @@ function warnOfRootDisk({ kind, name, before, after }: Change): readonly string[
   if (kind !== "workload" || before === null || after === null) return [];
   const [was, will] = [(before as WorkloadSpec).template, (after as WorkloadSpec).template];
   const isLost = was.kind === "vm" && hasScratchRoot(was);
-  return isLost && !isSameJson(was, will) ? [`${name} starts again from its ${was.image === undefined ? "CD" : "image"}: its root disk is no volume, and is lost`] : [];
+  return isLost && !isSameJson(was, will)
+    ? [`${name} starts again from its ${was.image === undefined ? "CD" : "image"}: its root disk is no volume, and is lost`]
+    : [];
 }
 
 function noteMissingSecrets(world: World, specs: readonly WorkloadSpec[], caller: Identity): readonly string[] {

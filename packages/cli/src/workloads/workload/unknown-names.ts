@@ -19,10 +19,18 @@ export async function unknownNames(
   ownTenant?: string,
   comingSecrets: readonly string[] = [],
 ): Promise<readonly string[]> {
-  return (await Promise.all([unknownSecrets(api, all, comingSecrets, tenant, ownTenant), unknownServices(api, all, tenant)])).flat();
+  return (
+    await Promise.all([unknownSecrets(api, all, comingSecrets, tenant, ownTenant), unknownServices(api, all, tenant)])
+  ).flat();
 }
 
-async function unknownSecrets(api: Api, all: readonly Named[], coming: readonly string[], tenant?: string, ownTenant?: string): Promise<readonly string[]> {
+async function unknownSecrets(
+  api: Api,
+  all: readonly Named[],
+  coming: readonly string[],
+  tenant?: string,
+  ownTenant?: string,
+): Promise<readonly string[]> {
   const ofBackup = ({ backup }: WorkloadSpec) =>
     referencesIn(Object.values(backup?.repository ?? {}), tenant).map(({ path }) => path);
   const wanted = new Set(all.flatMap(({ spec }) => [...secretPathsOf(spec.template, tenant), ...ofBackup(spec)]));

@@ -33,7 +33,14 @@ export class Attempt {
   fault(object: Named | null, { reason, message, hint }: Rejection, owner?: string): undefined {
     const isNamed = object === null || message.includes(objectText(object));
     const text = isNamed ? message : `${objectText(object)}: ${message}`;
-    this.faults.push({ object: object && idOf(object), path: [], reason, message: text, hint, ...(owner !== undefined && { owner }) });
+    this.faults.push({
+      object: object && idOf(object),
+      path: [],
+      reason,
+      message: text,
+      hint,
+      ...(owner !== undefined && { owner }),
+    });
   }
 
   /** What the store checks before it lets a command be decided. */

@@ -21,7 +21,11 @@ export const applyRoutes = routeGroup("plans", "Changing objects of all kinds at
     description:
       "It changes nothing, and a viewer gets the plan of an operator. A `spec` has the form that `GET /v1/objects` gives. " +
       "`uploads` count as artifacts of the cluster, and `secrets` as set.",
-    payload: Schema.Struct({ ...ApplyRequest.fields, uploads: Schema.optionalKey(listOf(Digest, objectsMax)), secrets: Schema.optionalKey(listOf(SecretPath, commitSecretsMax)) }),
+    payload: Schema.Struct({
+      ...ApplyRequest.fields,
+      uploads: Schema.optionalKey(listOf(Digest, objectsMax)),
+      secrets: Schema.optionalKey(listOf(SecretPath, commitSecretsMax)),
+    }),
     bodyBytesMax: planBytesMax,
     success: PlanAnswer,
   }),

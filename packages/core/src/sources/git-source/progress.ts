@@ -91,7 +91,11 @@ export function evaluateCommit(world: World, source: GitSource, applied: Applied
   for (const name of applied.workloads) {
     const workload = world.get(workloads, name);
     const state = workload === undefined ? "removed" : summariseWorkload(world, workload, now).state;
-    const because = (health: Evaluation["health"], fact: string) => ({ health, reason: `workload ${name} ${fact}`, workload: name });
+    const because = (health: Evaluation["health"], fact: string) => ({
+      health,
+      reason: `workload ${name} ${fact}`,
+      workload: name,
+    });
     if (workload !== undefined && state === "running" && awaitsRestart(world, workload))
       return because("pending", "is about to restart for a changed secret");
     if (["running", "succeeded", "scheduled", "stopping", "stopped", "removed"].includes(state)) continue;

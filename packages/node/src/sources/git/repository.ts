@@ -111,7 +111,9 @@ export class Repository {
       const faults =
         tree === undefined ? unsigned : await this.#apply(source, tree, commit, descends, call.signal).catch(asFaults);
       if (faults.length === 0) return;
-      const cut = faults.slice(0, faultsMax).map((fault) => ({ ...fault, message: cutLine(fault.message), hint: cutLine(fault.hint) }));
+      const cut = faults
+        .slice(0, faultsMax)
+        .map((fault) => ({ ...fault, message: cutLine(fault.message), hint: cutLine(fault.hint) }));
       call.signal.throwIfAborted();
       await this.#p.submit(RefuseGitCommit.of(source.id, { revision, base, commit, faults: cut }));
     } catch (error) {
