@@ -25,7 +25,7 @@ it("a commit that changes only a secret is healthy once its users have restarted
   commit("B");
   expect([applied().workloads, evaluate().reason]).toEqual([["web"], "workload web is about to restart for a changed secret"]);
   await m.settle();
-  expect(evaluate()).toEqual({ health: "pending", reason: "workload web is starting" });
+  expect(evaluate()).toEqual({ health: "pending", reason: "workload web is starting", workload: "web" });
   m.box("a1").silent = false;
   await m.pass();
   expect(evaluate().health).toBe("healthy");
