@@ -20,8 +20,8 @@ export async function measureDashboard({
   const browser = await openBrowser();
   if (browser === undefined) throw new Error("chromium must be on the PATH: apt install chromium");
   try {
-    const firstViewMs = await firstViews(browser, quick ? 3 : 15);
-    const frames = await frameTimes(browser, quick ? 2_000 : 10_000);
+    const firstViewMs = await firstViews(browser, quick ? 3 : 9);
+    const frames = await frameTimes(browser, quick ? 2_000 : 6_000);
     return { firstViewMs, nodes, changesPerSecond: changedPerFrame * framesPerSecond, frames, files: await fileSizes() };
   } finally {
     await browser.close();

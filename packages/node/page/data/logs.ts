@@ -5,7 +5,11 @@ import type { InstanceShown } from "@aether/core/internal/workloads/scheduler/sh
 import { openSocket } from "./api.ts";
 import { state, type Problem } from "./state.ts";
 
-interface LogReading extends Pick<LogsRequest, "lines" | "follow"> {
+export type Position = NonNullable<LogsRequest["from"]>;
+
+interface LogReading extends Pick<LogsRequest, "lines" | "follow" | "from"> {
+  /** All before it has come. As `from` it resumes the reading. */
+  readonly onPosition?: (position: Position) => void;
   readonly onBytes: (bytes: Uint8Array<ArrayBuffer>) => void;
   /** Null: all of it has come. It is not called once the reading was ended. */
   readonly onEnd: (problem: Problem | null) => void;
@@ -15,7 +19,10 @@ interface LogReading extends Pick<LogsRequest, "lines" | "follow"> {
 const creditMs = 100;
 
 /** Returns what ends it. */
-export function readLog({ workload, placement }: InstanceShown, { onBytes, onEnd, ...asked }: LogReading): () => void {
+export function readLog(
+  { workload, placement }: InstanceShown,
+  { onBytes, onPosition, onEnd, ...asked }: LogReading,
+): () => void {
   const [socket, credits] = [openSocket(apiPaths.access.logs(workload)), new Map<number, number>()];
   const send = (frame: object): void => (socket.readyState === socket.OPEN ? socket.send(JSON.stringify(frame)) : undefined);
   let [isOver, timer] = [false, 0];
@@ -43,7 +50,8 @@ export function readLog({ workload, placement }: InstanceShown, { onBytes, onEnd
   );
   socket.addEventListener("message", ({ data }: MessageEvent<string | ArrayBuffer>) => {
     if (typeof data === "string") {
-      const frame = JSON.parse(data) as Problem & { readonly t: string };
+      const frame = JSON.parse(data) as Problem & Position & { readonly t: string };
+      if (frame.t === "position" && !isOver) onPosition?.({ file: frame.file, offset: frame.offset });
       if (frame.t === "fault" || frame.t === "exit") end(frame.t === "fault" ? frame : null);
       return;
     }

@@ -7,13 +7,15 @@ import type { Hit } from "../text/search.ts";
 import { viewLines } from "../text/views.ts";
 import { may, state, update } from "./state.ts";
 
+type HitSource = () => readonly Hit[] | Promise<readonly Hit[]>;
+
 export interface View {
   /** At `#/NAME`. */
   readonly List?: FunctionComponent<{ readonly id: string }>;
   /** At `#/NAME/ID`. */
   readonly One?: FunctionComponent<{ readonly id: string }>;
-  /** Its objects and actions. It is called each time the search opens, and a refusal counts as none. */
-  readonly search?: () => readonly Hit[] | Promise<readonly Hit[]>;
+  /** Its objects and actions. Each source is called when the search opens, and a refusal counts as none. */
+  readonly search?: HitSource | readonly HitSource[];
   /** The labels of the buttons that its `slots` put on the page of another view's hit. */
   readonly actionsOn?: (hit: Hit) => readonly string[];
   /** What it adds to other views. */

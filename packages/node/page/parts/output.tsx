@@ -1,7 +1,7 @@
 /** The output of instances, live. A search reads their whole logs, and keeps the lines that match. */
 import type { InstanceShown } from "@aether/core/internal/workloads/scheduler/shapes";
 import { useEffect, useLayoutEffect, useMemo, useRef, useState } from "preact/hooks";
-import { readLog } from "../data/logs.ts";
+import { readLog, type Position } from "../data/logs.ts";
 import { state, type Problem } from "../data/state.ts";
 import { phrasePattern, plainText, splitLines } from "../text/log-lines.ts";
 import { counted, numberText } from "../text/words.ts";
@@ -9,8 +9,10 @@ import { Card, Failure } from "./basics.tsx";
 import { Download } from "./download.tsx";
 import { Search } from "./table.tsx";
 
-/** Each has a websocket, of which a member serves 512. */
+/** Each has a websocket, of which a member serves 512, and the command's forwarder 64. */
 const followedMax = 20;
+/** The other instances are read in turn. Each reading costs its node a TLS connection, so they are paced. */
+const turns = { everyMs: 100, atOnce: 4, restMs: 3_000 };
 const kept = { lines: 1_000, chars: 200_000 };
 const drawMs = 100;
 
@@ -36,7 +38,7 @@ class Transcript {
     this.#onChange = onChange;
   }
 
-  add({ placement, name }: InstanceShown, texts: readonly string[], rest: string): void {
+  #add({ placement, name }: InstanceShown, texts: readonly string[], rest: string): void {
     const lineOf = (text: string): Line => ({ key: this.#keys++, placement, name, text });
     const all = [...this.lines, ...texts.slice(-kept.lines).map(lineOf)].slice(-kept.lines);
     let chars = 0;
@@ -45,6 +47,18 @@ class Transcript {
     if (rest === "") this.open.delete(placement);
     else this.open.set(placement, lineOf(rest));
     this.#changed();
+  }
+
+  /** Takes the bytes of an instance's log, and keeps the lines that hold the phrase. */
+  writer(instance: InstanceShown, phrase: string): (bytes: Uint8Array) => void {
+    const [decoder, pattern] = [new TextDecoder(), phrasePattern(phrase)];
+    const matching = (texts: readonly string[]): readonly string[] => texts.map(plainText).filter((text) => pattern.test(text));
+    let rest = "";
+    return (bytes) => {
+      const split = splitLines(rest + decoder.decode(bytes, { stream: true }));
+      rest = split.rest;
+      this.#add(instance, matching(split.lines), matching([rest])[0] ?? "");
+    };
   }
 
   forget(placement: string): void {
@@ -68,12 +82,13 @@ export function Output({ name, instances }: { readonly name: string; readonly in
   const transcript = useMemo(() => new Transcript(() => setVersion((old) => old + 1)), []);
   const [box, isAtEnd] = [useRef<HTMLPreElement>(null), useRef(true)];
   const [phrase, followed] = [state.place.query["q"] ?? "", instances.slice(0, followedMax)];
+  const earlier = Math.ceil(200 / instances.length);
   useLayoutEffect(() => {
     if (isAtEnd.current) box.current!.scrollTop = box.current!.scrollHeight;
   }, [version]);
   const lines = useMemo(() => {
     const pattern = phrase === "" ? null : phrasePattern(phrase);
-    return [...transcript.lines, ...transcript.open.values()].map(({ key, name: source, text }) => (
+    return [...transcript.lines, ...transcript.open.values()].slice(-kept.lines).map(({ key, name: source, text }) => (
       <span key={key}>
         {followed.length > 1 && <span class="quiet">{source} </span>}
         {pattern === null ? text : text.split(pattern).map((part, at) => (at % 2 === 1 ? <mark>{part}</mark> : part))}
@@ -86,7 +101,7 @@ export function Output({ name, instances }: { readonly name: string; readonly in
   return (
     <Card title={`Output of ${name}`} tools={tools}>
       {followed.map((instance) => (
-        <Follower key={instance.placement} {...{ instance, transcript, phrase }} lines={Math.ceil(200 / followed.length)} />
+        <Follower key={instance.placement} {...{ instance, transcript, phrase }} lines={earlier} />
       ))}
       <pre
         ref={box}
@@ -107,9 +122,7 @@ export function Output({ name, instances }: { readonly name: string; readonly in
         </p>
       )}
       {instances.length > followedMax && (
-        <p class="more">
-          This is the output of the first {followedMax} instances. Choose any other in the list; the download has all.
-        </p>
+        <Rounds key={phrase} instances={instances.slice(followedMax)} {...{ transcript, phrase }} lines={earlier} />
       )}
     </Card>
   );
@@ -131,14 +144,9 @@ function Follower({ instance, transcript, phrase, lines }: FollowerProps) {
   useEffect(() => {
     onEnd(null);
     if (!hasStarted) return;
-    const [decoder, pattern] = [new TextDecoder(), phrasePattern(phrase)];
-    const matching = (texts: readonly string[]): readonly string[] => texts.map(plainText).filter((text) => pattern.test(text));
-    let rest = "";
-    const onBytes = (bytes: Uint8Array): void => {
-      const split = splitLines(rest + decoder.decode(bytes, { stream: true }));
-      rest = split.rest;
-      transcript.add(instance, matching(split.lines), matching([rest])[0] ?? "");
-    };
+    // It may have been read in turn until now.
+    transcript.forget(instance.placement);
+    const onBytes = transcript.writer(instance, phrase);
     const stop = readLog(instance, { lines: phrase === "" ? lines : undefined, follow: true, onBytes, onEnd });
     return () => {
       stop();
@@ -151,5 +159,72 @@ function Follower({ instance, transcript, phrase, lines }: FollowerProps) {
         <button onClick={() => setAttempt(attempt + 1)}>Try again</button>
       </Failure>
     )
+  );
+}
+
+interface Cursor {
+  readonly onBytes: (bytes: Uint8Array) => void;
+  from?: Position;
+  /** While it is being read. */
+  stop?: (() => void) | undefined;
+  outcome?: "read" | "missing";
+}
+
+/** Reads one instance after the other, each from where it was left, and tells how many it has reached. */
+function Rounds({
+  instances,
+  transcript,
+  phrase,
+  lines,
+}: Omit<FollowerProps, "instance"> & { readonly instances: readonly InstanceShown[] }) {
+  const [latest, cursors] = [useRef(instances), useRef(new Map<string, Cursor>()).current];
+  const [, redraw] = useState({});
+  latest.current = instances;
+  useEffect(() => {
+    let [queue, open, restUntil] = [new Array<InstanceShown>(), 0, 0];
+    const drop = (placement: string): void => {
+      cursors.get(placement)!.stop?.();
+      cursors.delete(placement);
+      transcript.forget(placement);
+    };
+    const beginRound = (): void => {
+      queue = latest.current.filter((instance) => instance.state !== "placed").toReversed();
+      const present = new Set(queue.map(({ placement }) => placement));
+      // Its lines stay: a Follower may have taken it over.
+      for (const placement of cursors.keys()) if (!present.has(placement)) cursors.delete(placement);
+    };
+    const timer = setInterval(() => {
+      if (document.hidden || open === turns.atOnce) return;
+      if (queue.length === 0 && open === 0 && performance.now() > restUntil) beginRound();
+      const instance = queue.pop();
+      if (instance === undefined) return;
+      const cursor = cursors.get(instance.placement) ?? { onBytes: transcript.writer(instance, phrase) };
+      cursors.set(instance.placement, cursor);
+      open++;
+      cursor.stop = readLog(instance, {
+        // Without a position, a log that was empty at the last turn is new from its first line.
+        ...{ lines: phrase === "" && cursor.outcome !== "read" ? lines : undefined, from: cursor.from, follow: false },
+        onBytes: cursor.onBytes,
+        onPosition: (position) => (cursor.from = position),
+        onEnd: (problem) => {
+          [cursor.stop, cursor.outcome] = [undefined, problem === null ? "read" : "missing"];
+          [open, restUntil] = [open - 1, performance.now() + turns.restMs];
+          redraw({});
+        },
+      });
+    }, turns.everyMs);
+    return () => {
+      clearInterval(timer);
+      for (const placement of cursors.keys()) drop(placement);
+    };
+  }, []);
+  const count = (outcome: Cursor["outcome"]): number => [...cursors.values()].filter((each) => each.outcome === outcome).length;
+  const missing = count("missing");
+  return (
+    <p class="more">
+      The first {followedMax} instances are live. The others are read in turn: {numberText(count("read"))} of{" "}
+      {numberText(instances.length)} so far.
+      {missing > 0 && ` The output of ${counted(missing, "instance")} is missing.`}
+    </p>
   );
 }

@@ -74,13 +74,13 @@ export function Palette({ onClose }: { readonly onClose: () => void }) {
       </ul>
       <p class="more" role="status">
         {pending > 0 ? "Reading…" : `${counted(count, "result")}.`} {count > resultsMax && `These are the best ${resultsMax}. `}
-        {failed.length > 0 && `Not searched, for lack of an answer: ${failed.join(", ")}.`}
+        {failed.length > 0 && `Not searched, for lack of an answer: ${[...new Set(failed)].join(", ")}.`}
       </p>
     </dialog>
   );
 }
 
-const keyOf = ({ hit, title }: Result): string => `${hit.kind}/${title}`;
+const keyOf = ({ hit, title }: Result): string => `${hit.kind}/${title}/${hit.detail}`;
 
 interface OptionProps {
   readonly id: string;
@@ -117,11 +117,13 @@ function useIndex(): { readonly index: readonly Indexed[]; readonly pending: num
   };
   useEffect(() => {
     void loadAllViews().then(() => {
-      const searching = availableViews().filter(([name, { search }]) => search !== undefined && isOffered(name));
+      const searching = availableViews().flatMap(([name, { search = [] }]) =>
+        isOffered(name) ? [search].flat().map((source) => ({ name, source })) : [],
+      );
       setAll((old) => ({ ...old, pending: searching.length }));
-      for (const [name, { search }] of searching)
+      for (const { name, source } of searching)
         Promise.resolve()
-          .then(search)
+          .then(source)
           .then(add, (error: unknown) => add([], problemOf(error).reason === "forbidden" ? [] : [viewLines.get(name)!.title]));
     });
   }, []);

@@ -1,6 +1,5 @@
 /** An application is the services that name it. This sums them up, and lays out who uses whom. */
 import type { ServiceShown } from "@aether/core/internal/delivery/application/shapes";
-import { aether } from "./command.ts";
 
 export interface Application {
   readonly name: string;
@@ -105,7 +104,3 @@ function assignRows(uses: ReadonlyMap<string, readonly string[]>): ReadonlyMap<s
     rows.set(name, Math.min(...below(name).map((used) => rows.get(used)!)) - 1);
   return rows;
 }
-
-/** Of one service, or else of all. Empty for a service with its application's name: the command would remove the whole application. */
-export const removalCommand = (application: string, service = ""): string =>
-  service === application ? "" : aether`app remove ${service || application}`;

@@ -11,7 +11,7 @@ import { Callout, Card, Empty, Facts, Heading, Loaded, Mark, Status, ThingLink, 
 import { Steps } from "../parts/steps.tsx";
 import { matching, Search, Table } from "../parts/table.tsx";
 import { aether } from "../text/command.ts";
-import { allowedVerbs } from "../text/steering.ts";
+import { allowedVerbs, type Verb } from "../text/steering.ts";
 import type { Hit } from "../text/search.ts";
 import { toneOf } from "../text/tones.ts";
 import { durationText, numberText, sentenceCase, shareText } from "../text/words.ts";
@@ -72,7 +72,8 @@ function Deployments() {
   );
 }
 
-function Deployment({ id }: { readonly id: string }) {
+/** The view of operations draws it too. */
+export function Deployment({ id }: { readonly id: string }) {
   const read = useWorld<DeploymentShown>(apiPaths.deployments.get(id), ["deployment", "placement", "routing"]);
   const { value } = read;
   const isMeasured = !isPast() && ["observing", "waiting", "holding"].includes(value?.state ?? "");
@@ -82,11 +83,23 @@ function Deployment({ id }: { readonly id: string }) {
   });
   // While traffic is measured, the live comparison of both sides replaces the one on record.
   const judgement = traffic.value?.judgement ?? value?.judgement ?? null;
+  // A candidate that is judged worse gets no button to promote it: that is left to the CLI, which wants --force.
+  const isWorse = [value?.judgement, judgement].some((one) => one?.verdict === "worse");
+  const verbs = (value === undefined ? [] : allowedVerbs(value)).filter((verb) => verb !== "promote" || !isWorse);
+  const atGate = value?.state === "waiting" ? verbs.filter((verb) => verb !== "rollback") : [];
+  const hasStopped = ["waiting", "rolling-back", "rolled-back", "failed"].includes(value?.state ?? "");
   return (
     <>
       <Heading title={id} status={value && <Status of={value.state} />}>
-        {value && <Steering deployment={value} isWorse={[value.judgement, judgement].some((one) => one?.verdict === "worse")} />}
+        <Steering id={id} verbs={verbs.filter((verb) => !atGate.some((each) => each === verb))} />
       </Heading>
+      <section aria-label="Gate" aria-live="polite">
+        {value && hasStopped && (
+          <Callout tone={toneOf(value.state)} text={sentenceCase(value.reason || value.state)}>
+            <Steering id={id} verbs={atGate} />
+          </Callout>
+        )}
+      </section>
       <Loaded read={read}>{(deployment) => <Details deployment={deployment} judgement={judgement} />}</Loaded>
     </>
   );
@@ -98,20 +111,18 @@ interface EvaluatedDeployment {
 }
 
 function Details({ deployment, judgement }: EvaluatedDeployment) {
-  const { application, service, version, strategy, state, reason, by, requestedAt, until, rollsBackAt, steps, step, timeline } =
+  const { application, service, version, strategy, state, by, requestedAt, until, rollsBackAt, steps, step, timeline } =
     deployment;
-  const needsAttention = ["waiting", "rolling-back", "rolled-back", "failed"].includes(state);
   const titles = steps.map(
     ({ split, observeMs, gate }) =>
       `${gate ? "gate, " : ""}${shareText(split)}${observeMs ? ` for ${durationText(observeMs)}` : ""}`,
   );
   return (
     <>
-      {needsAttention && <Callout tone={toneOf(state)} text={sentenceCase(reason || state)} />}
       <div class="card">
         <Facts
           of={{
-            Application: application,
+            Application: <ThingLink thing={`application/${application}`} />,
             Service: service,
             Version: version,
             Strategy: strategy,
@@ -186,10 +197,8 @@ function Sides({ deployment: { stable, candidate }, judgement }: EvaluatedDeploy
   );
 }
 
-/** The deployment's buttons. A candidate that is judged worse gets none to promote it: that is left to the CLI, which wants --force. */
-function Steering({ deployment, isWorse }: { readonly deployment: DeploymentShown; readonly isWorse: boolean }) {
-  const { id } = deployment;
-  const [verbs, paths] = [allowedVerbs(deployment), apiPaths.deployments];
+function Steering({ id, verbs }: { readonly id: string; readonly verbs: readonly Verb[] }) {
+  const paths = apiPaths.deployments;
   return (
     <>
       {verbs.includes("pause") && (
@@ -212,7 +221,7 @@ function Steering({ deployment, isWorse }: { readonly deployment: DeploymentShow
           <Field label="Reason, for the log" name="reason" />
         </Action>
       )}
-      {verbs.includes("promote") && !isWorse && (
+      {verbs.includes("promote") && (
         <Action
           label="Promote"
           command={aether`app promote ${id}`}

@@ -1,12 +1,15 @@
 /** One view for every kind of operation. It is drawn from the steps, waves and blocker that the API gives, so a new kind needs no code here. */
 import { apiPaths } from "@aether/core/internal/api/client-paths";
+import type { DeploymentSummary } from "@aether/core/internal/delivery/application/shapes";
 import type { OperationAnswer, OperationSummary } from "@aether/core/internal/maintenance/operation/routes";
+import type { ComponentChildren } from "preact";
+import { useMemo } from "preact/hooks";
 import { call } from "../data/api.ts";
 import { href } from "../data/navigation.ts";
 import { shown } from "../data/state.ts";
 import { useWorld } from "../data/use-read.ts";
 import type { View } from "../data/views.ts";
-import { Card, Empty, Facts, Heading, Loaded, Status, ThingLink, Time } from "../parts/basics.tsx";
+import { Bar, Card, Empty, Facts, Heading, Loaded, Status, ThingLink, Time } from "../parts/basics.tsx";
 import { Timeline } from "../parts/events.tsx";
 import { Gate, OperationTools, Plan } from "../parts/operations/gate.tsx";
 import { StateBar, StepStrip, Waves } from "../parts/operations/progress.tsx";
@@ -15,7 +18,9 @@ import { Targets } from "../parts/operations/targets.tsx";
 import { matching, Search, Table } from "../parts/table.tsx";
 import { operationTones, stepsOf } from "../text/operations.ts";
 import { withQuery } from "../text/place.ts";
-import { durationText, numberText, openingCase, sentenceCase } from "../text/words.ts";
+import { toneOf, type Tone } from "../text/tones.ts";
+import { counted, durationText, numberText, openingCase, sentenceCase } from "../text/words.ts";
+import { Deployment } from "./deployments.tsx";
 
 type List = { readonly operations: readonly OperationSummary[] };
 
@@ -29,7 +34,8 @@ const kindText = (kind: string): string => sentenceCase(kind.replaceAll("-", " "
 
 export const view: View = {
   List: Operations,
-  One: Operation,
+  // A deployment's id is SERVICE.RELEASE.
+  One: ({ id }) => (/^[^/]+\.\d+$/.test(id) ? <Deployment id={id} /> : <Operation id={id} />),
   search: async () =>
     (await call<List>(`${apiPaths.operations.list}?consistency=stale`)).operations
       .toReversed()
@@ -43,45 +49,77 @@ export const view: View = {
   slots: { "node.cards": NodeRole },
 };
 
+/** A line of the list. An application's rollout counts its steps, and every other operation its nodes. */
+interface Line extends Pick<OperationSummary, "id" | "kind" | "title"> {
+  readonly requested: { readonly by: string; readonly at: number };
+  readonly state: string;
+  readonly tone: Tone;
+  readonly isOpen: boolean;
+  readonly progress: () => ComponentChildren;
+}
+
+const lineOfOperation = ({ counts, total, endedAt, ...one }: OperationSummary): Line => ({
+  ...one,
+  tone: operationTones[one.state],
+  isOpen: endedAt === null,
+  progress: () => [<StateBar counts={counts} />, `${numberText(counts.done)} of ${counted(total, "node")}`],
+});
+
+function lineOfDeployment({ id, application, version, state, step, steps, by, requestedAt }: DeploymentSummary): Line {
+  const done = state === "completed" ? steps.length : Math.max(0, step - 1);
+  return {
+    id,
+    state,
+    kind: "application-rollout",
+    title: `${id} of ${application}${version && `, version ${version}`}`,
+    requested: { by, at: requestedAt },
+    tone: toneOf(state),
+    isOpen: !["completed", "rolled-back", "failed", "cancelled"].includes(state),
+    progress: () => [<Bar part={done / steps.length} tone="good" />, `${done} of ${counted(steps.length, "step")}`],
+  };
+}
+
 function Operations() {
   const read = useWorld<List>(apiPaths.operations.list, nouns);
-  const others = shown().operations.filter(({ kind }) => kind !== "operation" && kind !== "reboot");
+  const rollouts = useWorld<{ readonly deployments: readonly DeploymentSummary[] }>(apiPaths.deployments.list, ["deployment"]);
+  const lines = useMemo(
+    () =>
+      [
+        ...(read.value?.operations ?? []).map(lineOfOperation),
+        ...(rollouts.value?.deployments ?? []).map(lineOfDeployment),
+      ].toSorted((a, b) => Number(b.isOpen) - Number(a.isOpen) || b.requested.at - a.requested.at),
+    [read.value, rollouts.value],
+  );
+  const others = shown().operations.filter(({ kind }) => !["operation", "reboot", "deployment"].includes(kind));
+  const table = () => (
+    <Table
+      label="Operations, the open ones first"
+      rows={matching(lines, (one) => [one.id, one.kind, one.title, one.state, one.requested.by])}
+      keyOf={({ id }) => id}
+      empty={lines.length === 0 ? <Empty>No rollout, migration, reboot or upgrade has run lately.</Empty> : null}
+      columns={{
+        Operation: ({ id, title }) => <a href={href({ view: "operations", id })}>{title}</a>,
+        State: ({ state, tone }) => <Status of={state} tone={tone} />,
+        Kind: ({ kind }) => kindText(kind),
+        Done: ({ progress }) => <span class="status">{progress()}</span>,
+        Requested: ({ requested }) => <Time at={requested.at} />,
+        By: ({ requested }) => requested.by,
+      }}
+    />
+  );
   return (
     <>
       <Heading title="Operations">
         <Search label="Filter operations" />
       </Heading>
       <div class="card">
-        <Loaded read={read}>
-          {({ operations }) => (
-            <Table
-              label="Operations, the open ones first"
-              rows={matching(operations, (one) => [one.id, one.kind, one.title, one.state, one.requested.by])
-                .toReversed()
-                .toSorted((a, b) => Number(a.endedAt !== null) - Number(b.endedAt !== null))}
-              keyOf={({ id }) => id}
-              empty={operations.length === 0 ? <Empty>No rollout, migration, reboot or upgrade has run lately.</Empty> : null}
-              columns={{
-                Operation: ({ id, title }) => <a href={href({ view: "operations", id })}>{title}</a>,
-                State: ({ state }) => <Status of={state} tone={operationTones[state]} />,
-                Kind: ({ kind }) => kindText(kind),
-                Nodes: ({ counts, total }) => (
-                  <span class="status">
-                    <StateBar counts={counts} /> {numberText(counts.done)} of {numberText(total)} done
-                  </span>
-                ),
-                Requested: ({ requested }) => <Time at={requested.at} />,
-                By: ({ requested }) => requested.by,
-              }}
-            />
-          )}
-        </Loaded>
+        <Loaded read={read}>{() => <Loaded read={rollouts}>{table}</Loaded>}</Loaded>
       </div>
       <RoleInstallations />
       {others.length > 0 && (
         <Card title="Other work under way">
           <Table
-            label="Deployments, drains, fences and installations"
+            label="Drains, fences and installations"
             rows={others}
             keyOf={({ kind, thing }) => kind + thing}
             columns={{

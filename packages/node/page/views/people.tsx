@@ -13,9 +13,12 @@ import { Card, Command, Heading, Loaded, Status, Time } from "../parts/basics.ts
 import { rowTools } from "../parts/guards.tsx";
 import { matching, Search, Table } from "../parts/table.tsx";
 import { aether } from "../text/command.ts";
+import type { Hit } from "../text/search.ts";
 import { cut, numberText, sizeText } from "../text/words.ts";
 
 type People = typeof OperatorsAnswer.Type;
+type LoginList = { readonly logins: readonly LoginAnswer[] };
+type TenantList = { readonly tenants: readonly TenantShown[] };
 
 export const view: View = {
   List: () => (
@@ -29,15 +32,26 @@ export const view: View = {
       <Tenants />
     </>
   ),
-  search: async () => {
-    const [{ operators }, { tenants }] = await Promise.all([
-      call<People>(`${apiPaths.operators.list}?consistency=stale`),
-      call<{ readonly tenants: readonly TenantShown[] }>(`${apiPaths.tenants.list}?consistency=stale`),
-    ]);
-    const hit = (kind: string, name: string) => ({ kind, name, to: { view: "people", query: { q: name } } });
-    return [...operators.map(({ name }) => hit("Person", name)), ...tenants.map(({ name }) => hit("Tenant", name))];
-  },
+  search: [
+    async () =>
+      (await call<People>(`${apiPaths.operators.list}?consistency=stale`)).operators.map(({ name, role }) =>
+        hitOf("Person", name, role),
+      ),
+    async () =>
+      (await call<LoginList>(`${apiPaths.logins.list}?consistency=stale`)).logins.flatMap(({ name, account, until }) =>
+        until > shown().now ? hitOf("Login", name, account) : [],
+      ),
+    async () =>
+      (await call<TenantList>(`${apiPaths.tenants.list}?consistency=stale`)).tenants.map(({ name }) => hitOf("Tenant", name)),
+  ],
 };
+
+const hitOf = (kind: string, name: string, detail = ""): Hit => ({
+  kind,
+  name,
+  detail,
+  to: { view: "people", query: { q: name } },
+});
 
 const named = (name: string) => [name, name === state.session?.name && <span class="quiet"> (you)</span>];
 
@@ -114,7 +128,7 @@ const Revoke = ({
 );
 
 function Logins() {
-  const all = useWorld<{ readonly logins: readonly LoginAnswer[] }>(apiPaths.logins.list, ["login"]).value?.logins ?? [];
+  const all = useWorld<LoginList>(apiPaths.logins.list, ["login"]).value?.logins ?? [];
   const logins = all.filter(({ until }) => until > shown().now);
   return logins.length === 0 ? null : (
     <Card title="Logins at the identity provider">
@@ -183,12 +197,7 @@ function Sessions() {
 const cores = (millis: number): string => numberText(millis / 1_000);
 
 function Tenants() {
-  const tenants = useWorld<{ readonly tenants: readonly TenantShown[] }>(apiPaths.tenants.list, [
-    "tenant",
-    "placement",
-    "volume",
-    "operator",
-  ]).value?.tenants;
+  const tenants = useWorld<TenantList>(apiPaths.tenants.list, ["tenant", "placement", "volume", "operator"]).value?.tenants;
   const share =
     (key: keyof TenantShown["used"], text: (amount: number) => string) =>
     ({ used, quota }: TenantShown) =>

@@ -14,12 +14,15 @@ import { rowTools } from "../parts/guards.tsx";
 import { NodeLink } from "../parts/instances.tsx";
 import { matching, Search, Table } from "../parts/table.tsx";
 import { aether } from "../text/command.ts";
+import type { Hit } from "../text/search.ts";
 import type { Tone } from "../text/tones.ts";
 import { counted, shareText } from "../text/words.ts";
 
 type Routings = { readonly routings: readonly RoutingShown[] };
 type Certificates = { readonly acme: string | null; readonly certificates: readonly HostCertificate[] };
+type EntranceList = { readonly entrances: readonly EntranceShown[] };
 
+const renewalLabel = (source: HostCertificate["source"]): string => (source === "secret" ? "Read again" : "Renew");
 const routeText = (route: Route): string => ("port" in route ? `TCP port ${route.port}` : route.host + route.path);
 
 export const view: View = {
@@ -33,16 +36,42 @@ export const view: View = {
       <Entrances />
     </>
   ),
-  search: async () =>
-    (await call<Routings>(`${apiPaths.routings.list}?consistency=stale`)).routings.flatMap(({ service, routes, addresses }) =>
-      routes.map((route, at) => ({
-        kind: "Route",
-        name: addresses?.[at] ?? routeText(route),
-        detail: service,
-        to: { view: "routes", query: { q: service } },
-      })),
-    ),
+  search: [findRoutes, findCertificates, findEntrances],
 };
+
+async function findRoutes(): Promise<readonly Hit[]> {
+  const { routings } = await call<Routings>(`${apiPaths.routings.list}?consistency=stale`);
+  return routings.flatMap(({ service, routes, addresses }) =>
+    routes.map((route, at) => ({
+      kind: "Route",
+      name: addresses?.[at] ?? routeText(route),
+      detail: service,
+      to: { view: "routes", query: { q: service } },
+    })),
+  );
+}
+
+async function findCertificates(): Promise<readonly Hit[]> {
+  return (await call<Certificates>(`${apiPaths.tls.list}?consistency=stale`)).certificates.map(({ host, state, source }) => ({
+    kind: "Certificate",
+    name: host,
+    state,
+    to: { view: "routes", query: { q: host } },
+    isRow: true,
+    actions: may(apiPaths.tls.renew(host), "POST") ? [renewalLabel(source)] : [],
+  }));
+}
+
+async function findEntrances(): Promise<readonly Hit[]> {
+  const { entrances } = await call<EntranceList>(`${apiPaths.entrances.list}?consistency=stale`);
+  return entrances.map(({ node, state, host }) => ({
+    kind: "Entrance",
+    name: node,
+    state,
+    detail: host ?? "",
+    to: { view: "routes" },
+  }));
+}
 
 function RouteTable() {
   const read = useWorld<Routings>(apiPaths.routings.list, ["routing", "entrance"]);
@@ -144,7 +173,7 @@ function CertificateCard() {
                 may(apiPaths.tls.renew(host), "POST") &&
                 rowTools(
                   <Action
-                    label={source === "secret" ? "Read again" : "Renew"}
+                    label={renewalLabel(source)}
                     command={aether`ingress tls renew ${host}`}
                     path={apiPaths.tls.renew(host)}
                     done={`The certificate of ${host} is being renewed.`}
@@ -169,7 +198,7 @@ const entranceTones: Readonly<Record<EntranceShown["state"], Tone>> = {
 };
 
 function Entrances() {
-  const read = useWorld<{ readonly entrances: readonly EntranceShown[] }>(apiPaths.entrances.list, ["entrance", "agent"]);
+  const read = useWorld<EntranceList>(apiPaths.entrances.list, ["entrance", "agent"]);
   return (
     <Card title="Entrances">
       <Loaded read={read}>

@@ -1,10 +1,11 @@
 /** Secrets by name, with what uses them. No route gives a value, so the page can set one and never show one. */
 import { apiPaths } from "@aether/core/internal/api/client-paths";
 import type { StoreShown } from "@aether/core/internal/workloads/secret-store/routes";
+import { purposeOf } from "@aether/core/internal/workloads/secret/names";
 import type { SecretListed, SecretShown } from "@aether/core/internal/workloads/secret/routes";
 import { call, refusal, request } from "../data/api.ts";
 import { href } from "../data/navigation.ts";
-import { isPast } from "../data/state.ts";
+import { isPast, mayChange, state as page } from "../data/state.ts";
 import { useWorld } from "../data/use-read.ts";
 import type { View } from "../data/views.ts";
 import { Action, type Running } from "../parts/action.tsx";
@@ -22,6 +23,10 @@ const bytesMax = 64 * 1_024;
 const namePattern = String.raw`\s*[\w.\-]+(\/[\w.\-]+)*\s*`;
 const tones = { ready: "good", unreadable: "bad", removed: "idle" } as const;
 
+/** A session changes none of those that members use themselves. A tenant's names lie in its own folder. */
+const isOfMembers = (name: string): boolean => page.session?.tenant == null && purposeOf(name) !== undefined;
+const ofMembersText = "Members use this secret themselves, so only the command line changes it.";
+
 export const view: View = {
   List: Secrets,
   One: Secret,
@@ -31,7 +36,7 @@ export const view: View = {
       kind: "Secret",
       name,
       to: { view: "secrets", id: name },
-      actions: ["Set a new value"],
+      actions: isOfMembers(name) ? [] : ["Set a new value"],
     })),
   ],
 };
@@ -113,8 +118,10 @@ function Secret({ id }: { readonly id: string }) {
   return (
     <>
       <Heading title={id} status={secret && <Status of={secret.state} tone={tones[secret.state]} />}>
-        {(secret ?? isAbsent) && <SetSecret name={id} known={secret === undefined || isAbsent ? [] : [secret]} />}
-        {secret && !isAbsent && secret.usedBy.length === 0 && (
+        {(secret ?? isAbsent) && !isOfMembers(id) && (
+          <SetSecret name={id} known={secret === undefined || isAbsent ? [] : [secret]} />
+        )}
+        {secret && !isAbsent && !isOfMembers(id) && secret.usedBy.length === 0 && (
           <Action
             label="Remove"
             question={`Remove ${id}?`}
@@ -128,6 +135,11 @@ function Secret({ id }: { readonly id: string }) {
           </Action>
         )}
       </Heading>
+      {isOfMembers(id) && mayChange() && (
+        <Callout tone="idle" text={ofMembersText}>
+          <Command text={aether`secret set ${id} -`} />
+        </Callout>
+      )}
       {isPast() ? <NoPast /> : <Loaded read={read}>{(one) => <Details secret={one} />}</Loaded>}
     </>
   );
@@ -173,6 +185,19 @@ const Details = ({ secret: { name, state, revision, usedBy, onChange, history } 
 /** The command never has the value: it reads a file, or standard input. */
 const sourceOf = ({ from, value }: Answers): string => (from === "file" ? `@${value || "FILE"}` : "-");
 
+const NameField = ({ typed }: { readonly typed: string }) => (
+  <Field
+    label="Name"
+    name="name"
+    placeholder="db/password"
+    pattern={namePattern}
+    hint="Letters, digits and _ . - /"
+    fault={isOfMembers(typed) ? ofMembersText : undefined}
+    maxLength={256}
+    required
+  />
+);
+
 /** Without `name` it asks for one. */
 function SetSecret({ name, known }: { readonly name?: string; readonly known: readonly SecretListed[] }) {
   const nameOf = (answers: Answers): string => name ?? (answers["name"]?.trim() || "NAME");
@@ -200,17 +225,7 @@ function SetSecret({ name, known }: { readonly name?: string; readonly known: re
         const users = cut(old?.usedBy.join(", ") ?? "", 300);
         return (
           <>
-            {name === undefined && (
-              <Field
-                label="Name"
-                name="name"
-                placeholder="db/password"
-                pattern={namePattern}
-                hint="Letters, digits and _ . - /"
-                maxLength={256}
-                required
-              />
-            )}
+            {name === undefined && <NameField typed={nameOf(answers)} />}
             <Select
               label="Source"
               name="from"

@@ -2,6 +2,7 @@
 import { apiPaths } from "@aether/core/internal/api/client-paths";
 import type { TokenAnswer } from "@aether/core/internal/cluster/agent-token/routes";
 import type { ImageTokenShown } from "@aether/core/internal/metal/image-token/routes";
+import { call } from "../data/api.ts";
 import { shown } from "../data/state.ts";
 import { useWorld } from "../data/use-read.ts";
 import type { View } from "../data/views.ts";
@@ -11,6 +12,7 @@ import { Card, Empty, Heading, Loaded, Status, Time } from "../parts/basics.tsx"
 import { rowTools } from "../parts/guards.tsx";
 import { matching, Search, Table } from "../parts/table.tsx";
 import { aether } from "../text/command.ts";
+import type { Hit } from "../text/search.ts";
 import { numberText } from "../text/words.ts";
 
 type Token = TokenAnswer | ImageTokenShown;
@@ -26,9 +28,25 @@ export const view: View = {
       <ImageTokens />
     </>
   ),
-  search: () => [{ kind: "Action", name: "Add a node", detail: "join token", to: { view: "tokens" }, button: "Add a node" }],
+  search: [
+    () => [{ kind: "Action", name: "Add a node", detail: "join token", to: { view: "tokens" }, button: "Add a node" }],
+    () => findTokens("Join token", apiPaths.agentTokens.list),
+    () => findTokens("Image token", apiPaths.imageTokens.list),
+  ],
   slots: { "nodes.tools": AddNode },
 };
+
+async function findTokens(kind: string, path: string): Promise<readonly Hit[]> {
+  return (await call<{ readonly tokens: readonly Token[] }>(`${path}?consistency=stale`)).tokens.map((token) => ({
+    kind,
+    name: token.id,
+    state: stateOf(token),
+    detail: ("name" in token && token.name) || "",
+    to: { view: "tokens", query: { q: token.id } },
+    isRow: true,
+    actions: stateOf(token) === "valid" ? ["Revoke"] : [],
+  }));
+}
 
 /** A token expires without an event. */
 const stateOf = ({ state, expires }: Token): string => (state === "valid" && expires <= shown().now ? "expired" : state);

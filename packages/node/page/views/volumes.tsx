@@ -16,6 +16,7 @@ import { JobHistory, OpenJobs, useJobs } from "../parts/volumes/jobs.tsx";
 import { CouldLose, lossAgeMs } from "../parts/volumes/loss.tsx";
 import { MachineSnapshots } from "../parts/volumes/machine-snapshots.tsx";
 import { aether } from "../text/command.ts";
+import type { Hit } from "../text/search.ts";
 import { estimateLoss, volumeState } from "../text/volumes.ts";
 import { sentenceCase, sizeText } from "../text/words.ts";
 
@@ -27,17 +28,33 @@ const catalogNouns = ["volume-backup", "volume-job", "volume", "workload"];
 export const view: View = {
   List: Volumes,
   One: Volume,
-  search: async () =>
-    (await call<List<VolumeShown>>(`${apiPaths.workloads.volumes}?consistency=stale`)).volumes.map(({ id, node }) => ({
-      kind: "Volume",
-      name: id,
-      to: { view: "volumes", id },
-      detail: node,
-      actions: ["Take a snapshot", "Restore", "Migrate"],
-    })),
+  search: [findVolumes, findCopies],
   actionsOn: ({ kind, detail }) => (kind === "Workload" && detail?.startsWith("vm") === true ? ["Take a snapshot"] : []),
   slots: { "workload.cards": MachineSnapshots },
 };
+
+async function findVolumes(): Promise<readonly Hit[]> {
+  const { volumes } = await call<List<VolumeShown>>(`${apiPaths.workloads.volumes}?consistency=stale`);
+  return volumes.map(({ id, node, standalone }) => ({
+    kind: "Volume",
+    name: id,
+    to: { view: "volumes", id },
+    detail: node,
+    actions: ["Take a snapshot", "Back up now", "Restore", "Migrate", ...(standalone ? ["Grow", "Delete"] : [])],
+  }));
+}
+
+/** A machine's snapshot is found as that of each of its disks. */
+async function findCopies(): Promise<readonly Hit[]> {
+  const { volumes } = await call<List<CatalogShown>>(`${apiPaths.volumeBackups.list}?consistency=stale`);
+  return volumes.flatMap(({ volume: id, snapshots, backups }) => {
+    const row = { detail: `of ${id}`, to: { view: "volumes", id }, isRow: true, actions: ["Restore"] };
+    return [
+      ...snapshots.map(({ name }) => ({ ...row, kind: "Snapshot", name })),
+      ...backups.map((backup) => ({ ...row, kind: "Volume backup", name: backup.id })),
+    ];
+  });
+}
 
 const VolumeStatus = ({ of }: { readonly of: VolumeShown | undefined }) => {
   const [text, tone] = of === undefined ? (["absent", "idle"] as const) : volumeState(of);

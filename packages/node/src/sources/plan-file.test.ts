@@ -108,7 +108,11 @@ it("an artifact that the cluster lacks is a fault at its line", async () => {
 it("a tenant's file does not choose where the member connects", async () => {
   const as = (image: string) => plan(`image = "${image}"`, { check: true }, undefined, { name: "ann@shop", role: "operator" });
   expect(faultsOf(await as("127.0.0.1:1/a:1"))).toEqual([expect.stringContaining("no registry on its own machine")]);
-  expect(faultsOf(await as("registry.invalid/a:1"))).toEqual([expect.stringContaining("only if an operator")]);
+  for (const host of ["registry.invalid", "ghcr.io.invalid", "ghcr.io:8443"])
+    expect(faultsOf(await as(`${host}/a:1`)), host).toEqual([expect.stringContaining("only if an operator")]);
+  // A check makes no connection.
+  for (const image of ["docker.io/library/nginx:1", "index.docker.io/a/b", "GHCR.io/a/b:1"])
+    expect(faultsOf(await as(image)), image).toEqual([]);
   expect(faultsOf(await as(`registry.invalid/a@sha256:${"a".repeat(64)}`))).toEqual([]);
 });
 

@@ -4,16 +4,17 @@ import { confirmByName } from "../../base/terminal/confirm.ts";
 import { exit } from "../../base/terminal/failure.ts";
 import { printResult } from "../../base/terminal/result.ts";
 import { followUntil } from "./follow.ts";
-import { readServices, servicesNamed, withApplications } from "./targets.ts";
+import { readServices, serviceOf, servicesNamed, withApplications } from "./targets.ts";
 
 const patienceMs = 600_000;
 
-/** `aether app remove NAME`. */
+/** `aether app remove NAME [--service NAME]`. */
 export const run: Run = (call, shell) =>
   withApplications(call, shell, async (connection) => {
-    const [{ api }, name] = [connection, call.arg("name")];
+    const [{ api }, only] = [connection, call.text("service")];
+    const name = only ?? call.arg("name");
     const all = await readServices(api);
-    const named = servicesNamed(all, name);
+    const named = only === undefined ? servicesNamed(all, name) : [serviceOf(all, call.arg("name"), only)];
     const services = named.map((each) => each.name);
     const isWhole = all.every((each) => each.application !== named[0]?.application || named.includes(each));
     const jobs = (isWhole ? named[0]?.jobs : undefined)?.map((job) => job.name) ?? [];

@@ -44,6 +44,15 @@ export function servicesNamed(
   throw new Failure(exit.notFound, message, meant === undefined ? "see: aether app list" : `did you mean ${meant}?`, "not_found");
 }
 
+/** One service of an application, whatever else has its name. */
+export function serviceOf(all: readonly ServiceShown[], application: string, given: string): ServiceShown {
+  const own = servicesNamed(all, application);
+  const found = own.find(({ name }) => name === given.toLowerCase());
+  if (found !== undefined) return found;
+  const message = `${printable(application)} has no service ${printable(given.slice(0, 60))}`;
+  throw new Failure(exit.notFound, message, `it has ${own.map(({ name }) => name).join(", ")}`, "not_found");
+}
+
 const namesOf = (all: readonly ServiceShown[]): readonly string[] => [
   ...new Set(all.flatMap(({ application, name }) => [application, name])),
 ];

@@ -1,5 +1,6 @@
 /** What the dashboard shows of an application and its workloads, in Chromium on a real cluster of one node. */
-import { existsSync, readFileSync } from "node:fs";
+import { existsSync, readFileSync, writeFileSync } from "node:fs";
+import { join } from "node:path";
 import { serveLargeFleet } from "@aether/node/internal/monitoring/dashboard-page/testing/large-fleet";
 import type { Browser } from "playwright-core";
 import { afterAll, afterEach, beforeAll, describe, expect, it, onTestFinished } from "vitest";
@@ -25,14 +26,6 @@ const get = async (url: string): Promise<string> => (await fetch(url)).text();
 async function highest(title: RegExp): Promise<number> {
   const label = await tab.page.getByRole("img", { name: title }).getAttribute("aria-label");
   return Number(/at most ([\d,.]+)/.exec(label ?? "")?.[1]?.replace(",", ""));
-}
-
-/** Types into the search, and takes the first result once all views have answered. */
-async function find(words: string, first: RegExp): Promise<void> {
-  await tab.page.keyboard.press("Control+k");
-  await tab.page.getByRole("combobox", { name: "Search for" }).fill(words);
-  await tab.sees(/\d results?\./, tab.page.getByRole("dialog"));
-  expect(await tab.page.getByRole("option", { selected: true }).textContent()).toMatch(first);
 }
 
 describe.skipIf(chromiumPath === undefined)("applications in the dashboard", { timeout: 240_000 }, () => {
@@ -131,19 +124,37 @@ describe.skipIf(chromiumPath === undefined)("applications in the dashboard", { t
   });
 
   it("the search finds an object and an action by keyboard, and changes nothing by itself", async () => {
-    await find("MARKET", /^market.*Application/);
+    await tab.find("MARKET", /^market.*Application/);
     expect(await tab.barriers()).toEqual([]);
     await tab.page.keyboard.press("Enter");
     await tab.sees("market", tab.page.getByRole("heading", { level: 1 }));
-    await find("restart web", /^Restart web-r1/);
+    await tab.find("restart web", /^Restart web-r1/);
     await tab.page.keyboard.press("Enter");
     await tab.sees("Restart web-r1?", tab.page.getByRole("dialog"));
     await tab.page.keyboard.press("Escape");
     await tab.page.getByRole("dialog").waitFor({ state: "detached" });
-    await find("back up now", /^Back up now/);
+    await tab.find("back up now", /^Back up now/);
     await tab.page.keyboard.press("Enter");
     await tab.sees("Back up now", tab.page.locator("button:focus"));
     expect(tab.requests.filter((request) => /^POST .*(web-r1|backups)/.test(request))).toEqual([]);
+  });
+
+  it("of more instances than are followed, each line comes once, and the search reads all", async () => {
+    const command = `echo early; until [ -e ${shell.folder}/go ]; do sleep 2; done; echo late; exec sleep 600`;
+    writeFileSync(
+      join(shell.folder, "many.toml"),
+      `name = "many"\ncommand = "${command}"\nreplicas = 22\ncpu = 0.01\nmemory = "16MiB"`,
+    );
+    await typed("aether run many.toml");
+    await tab.goTo("#/workloads/many");
+    const count = async (word: string) => (await tab.page.getByRole("log").innerText()).split(word).length - 1;
+    await expect.poll(() => count("early"), patiently).toBe(22);
+    writeFileSync(join(shell.folder, "go"), "");
+    await expect.poll(() => count("late"), patiently).toBe(22);
+    expect(await count("early")).toBe(22);
+    await tab.page.getByLabel("Search the output").fill("early");
+    await tab.sees("Found 22 lines.");
+    await tab.keep("searched");
   });
 
   it("times are the browser's, and UTC on request, also after a reload", async () => {
@@ -183,7 +194,7 @@ describe.skipIf(chromiumPath === undefined)("applications in the dashboard", { t
     await tab.link("Nodes").click();
     await tab.button("CPU").click();
     await tab.sees(/^box99.* 99%/, tab.page.getByRole("row").nth(1));
-    await find("worker-4321", /^worker-4321/);
+    await tab.find("worker-4321", /^worker-4321/);
     await tab.page.keyboard.press("Escape");
     await tab.goTo("#/workloads/wide");
     await tab.sees("20 of 5,000", tab.region("Instances"));

@@ -4,7 +4,7 @@ import { join } from "node:path";
 import { quoted } from "@aether/core/internal/kernel/text/shell-quote";
 import { has } from "@aether/node/internal/agent/workloads/runtime/vm/testing/guests";
 import { endWorkIn } from "@aether/node/internal/cluster/configuration/agent-folder";
-import type { Browser } from "playwright-core";
+import type { Browser, Locator } from "playwright-core";
 import { afterAll, afterEach, beforeAll, describe, expect, it, onTestFinished } from "vitest";
 import { chromiumPath, openBrowser } from "../../delivery/deploy/testing/browser.ts";
 import { PageShell } from "../../testing/page-shell.ts";
@@ -14,6 +14,7 @@ import { isKeepingScreenshots, Tab } from "./testing/tab.ts";
 const markup = `<img src=x onerror=alert(1)><script>alert(2)</script>"'&amp;`;
 const cutTables = `[...document.querySelectorAll(".table")].filter((box) => box.scrollWidth > box.clientWidth).map((box) => box.ariaLabel)`;
 const soon = { timeout: 90_000, interval: 250 };
+const slowly = { ...soon, interval: 1_000 };
 const shell = Object.assign(new PageShell(), { runMs: 280_000 });
 let [browser, tab] = [] as unknown as [Browser, Tab];
 
@@ -36,6 +37,22 @@ async function confirm(label: string): Promise<void> {
   await dialog().waitFor({ state: "detached" });
 }
 
+const joinHost = (name: string, line: string): Promise<string> =>
+  typed(`${line} --data-dir "$PWD/${name}" --foreground >${name}.log 2>&1 & echo $! >${name}.pid`);
+
+async function killHost(name: string): Promise<void> {
+  if (!existsSync(at(`${name}.pid`))) return;
+  await shell.run(`kill -9 $(cat ${name}.pid); rm ${name}.pid`);
+  await endWorkIn(at(name), "kill");
+}
+
+/** Opens a button's question, and agrees. */
+async function act(label: string, typedName?: string): Promise<void> {
+  await tab.button(`${label}…`).click();
+  if (typedName !== undefined) await field(`Type ${typedName} to confirm`).fill(typedName);
+  await confirm(label);
+}
+
 async function expectNoBarriers(): Promise<void> {
   expect(await tab.barriers()).toEqual([]);
 }
@@ -51,10 +68,7 @@ describe.skipIf(chromiumPath === undefined || !has("restic"))("the dashboard's d
 
   afterAll(async () => {
     await browser?.close();
-    if (existsSync(at("host.pid"))) {
-      await shell.run("kill -9 $(cat host.pid)");
-      await endWorkIn(at("host"), "kill");
-    }
+    for (const host of ["attic", "cellar"]) await killHost(host);
     await shell.dispose();
   });
 
@@ -87,6 +101,13 @@ describe.skipIf(chromiumPath === undefined || !has("restic"))("the dashboard's d
     await expectNoBarriers();
   });
 
+  it("a secret that members use has a command in place of buttons", async () => {
+    await tab.goTo("#/secrets/alerts%2Fhook");
+    await tab.sees("never shown");
+    await tab.sees("aether secret set alerts/hook -");
+    expect(await tab.page.locator(".heading button").count()).toBe(0);
+  });
+
   it("a volume tells what it could lose, and is restored from a snapshot and from a backup", async () => {
     await tab.link("Volumes").click();
     await tab.sees("everything", row("notes.0.data"));
@@ -99,6 +120,11 @@ describe.skipIf(chromiumPath === undefined || !has("restic"))("the dashboard's d
     await tab.button("Take a snapshot…").click();
     await field("Name").fill("three");
     await confirm("Take a snapshot");
+    await tab.sees("succeeded", row("Snapshot three"));
+    for (const [label, job] of Object.entries({ Verify: "Verification", "Read the repository": "Listing of the repository" })) {
+      await tab.button(label).click();
+      await tab.sees("succeeded", row(job));
+    }
 
     // The instance adds one line to what it finds.
     for (const [card, lines] of [
@@ -106,7 +132,10 @@ describe.skipIf(chromiumPath === undefined || !has("restic"))("the dashboard's d
       ["Snapshots", 4],
     ] as const) {
       rmSync(at("lines-seen"));
-      await tab.region(card).getByRole("button", { name: "Restore…" }).click();
+      // The heading's button offers the newest copy, which is the snapshot.
+      await (card === "Backups" ? tab.region(card) : tab.page.locator(".heading"))
+        .getByRole("button", { name: "Restore…" })
+        .click();
       const asked = tab.requests.length;
       await field("Type notes.0.data to confirm").fill("notes-0-data");
       await press("Restore");
@@ -119,23 +148,53 @@ describe.skipIf(chromiumPath === undefined || !has("restic"))("the dashboard's d
     }
     await expectNoBarriers();
     await tab.picture("volume", 800);
-    await tab.region("Snapshots").getByRole("button", { name: "Remove…" }).click();
-    await confirm("Remove");
+    await tab.goTo("#/");
+    await tab.find("three", /^three of notes.0.data.*Snapshot/);
+    await tab.page.keyboard.press("Enter");
+    await act("Remove");
     await tab.sees("It has no snapshots");
   });
 
-  it.skipIf(!has("qemu-system-x86_64"))("a virtual machine is put back to its snapshot", async () => {
+  it("the keyboard alone grows and deletes a volume, and the focus is never lost", async () => {
+    const { keyboard } = tab.page;
+    const enter = (control: Locator) => tab.tabTo(control).then(() => keyboard.press("Enter"));
+    await enter(tab.link("Volumes"));
+    await enter(tab.link("scratch"));
+    await enter(tab.button("Grow…"));
+    await tab.sees("aether volume grow scratch --size 1GiB", dialog());
+    await keyboard.press("Enter");
+    await tab.sees(/Size1 GiB/);
+    await tab.sees("Grow…", tab.page.locator("button:focus"));
+    await enter(tab.button("Delete…"));
+    await dialog().waitFor();
+    await keyboard.press("Escape");
+    await dialog().waitFor({ state: "detached" });
+    await keyboard.press("Enter");
+    await dialog().locator("input:focus").waitFor();
+    await keyboard.type("scratch");
+    await enter(dialog().getByRole("button", { name: "Delete" }));
+    await tab.page.locator("main:focus").waitFor();
+    await expect.poll(async () => (await shell.run("aether volume show scratch")).code, slowly).toBe(3);
+  });
+
+  it.skipIf(!has("qemu-system-x86_64"))("a virtual machine is put back to its snapshot, and cloned from it", async () => {
     await typed("aether run pc.toml && aether workload stop pc");
     await tab.goTo("#/workloads/pc");
     await tab.button("Take a snapshot…").click();
     await field("Name").fill("clean");
     await confirm("Take a snapshot");
     await tab.sees("the machine was off", row("clean"));
-    await tab.button("Revert…").click();
-    await field("Type pc to confirm").fill("pc");
-    await confirm("Revert");
-    await expect.poll(() => typed("aether volume job list pc"), { ...soon, interval: 1_000 }).toMatch(/rollback.*succeeded/);
+    await act("Revert", "pc");
+    await expect.poll(() => typed("aether volume job list pc"), slowly).toMatch(/rollback.*succeeded/);
     await expectNoBarriers();
+    await tab.button("Clone…").click();
+    await field("Name of the new workload").fill("twin");
+    await confirm("Clone");
+    await expect.poll(() => typed("aether volume job list twin"), slowly).toMatch(/clone.*succeeded/);
+    await typed("aether workload stop twin");
+    await row("clean").getByRole("button", { name: "Remove…" }).click();
+    await confirm("Remove");
+    await tab.sees("It has no snapshots");
   });
 
   it("a host joins with the line that the page shows, and a token that is left is revoked", async () => {
@@ -149,14 +208,14 @@ describe.skipIf(chromiumPath === undefined || !has("restic"))("the dashboard's d
     await tab.sees("No host has joined yet", dialog());
     await expectNoBarriers();
     const line = await dialog().locator("code").innerText();
-    await typed(`${line} --data-dir "$PWD/host" --foreground >host.log 2>&1 & echo $! >host.pid`);
+    await joinHost("attic", line);
     await tab.sees("1 host has joined", dialog());
     await confirm("Close");
     expect(await tab.page.content()).not.toContain("aether1.");
     await tab.sees("ok", row("attic"));
     expect(await typed("aether node show attic -o json")).toContain('"note":"a=b"');
-    await tab.link("Join tokens").click();
-    await row("1 of 2").getByRole("button", { name: "Revoke…" }).click();
+    await tab.find("revoke token attic", /^Revoke \w+ attic/);
+    await tab.page.keyboard.press("Enter");
     await confirm("Revoke");
     await tab.sees("revoked", row("1 of 2"));
   });
@@ -174,28 +233,80 @@ describe.skipIf(chromiumPath === undefined || !has("restic"))("the dashboard's d
     await tab.sees("attic", row("notes.0.data"));
   });
 
-  it("a rollout waits at its gate, is approved, fails, is tried again, and is called off", async () => {
-    await typed("aether cluster scale --agents 1 && aether node label a1 rack=r7");
+  it("a second host dies with a replicated volume, whose waiting job is cancelled", async () => {
+    const made = await typed("aether agent token create --name cellar --label rack=r7 --label shelf=yes");
+    await joinHost("cellar", /aether agent join .*/.exec(made)![0]);
+    await typed("aether run diary.toml && aether node label attic shelf=yes");
+    await tab.goTo("#/volumes/diary.0.data");
+    await tab.sees("its replica is on attic");
+    await killHost("cellar");
+    await tab.goTo("#/nodes/cellar");
+    await tab.sees(/suspected|lost/, state());
+    await tab.goTo("#/volumes/diary.0.data");
+    await act("Take a snapshot");
+    await tab.sees(/Snapshot.* is /, tab.page.locator(".callout"));
+    await tab.button("Cancel").click();
+    await tab.sees(/is being cancelled|cancelled/, tab.page.locator("main :is(.callout, tr)"));
+  });
+
+  it("a rollout is approved, fails, is tried again, goes on, is paused, and leaves out the dead host", async () => {
+    const gate = tab.region("Gate");
     await typed("aether artifact upload system.img --name debian --version 13 && aether apply fleet.toml --yes");
     await tab.link("Operations").click();
     await row("unapproved").getByRole("link").click();
-    await tab.sees("It waits for an approval", tab.region("Gate"));
+    await tab.sees("It waits for an approval", gate);
     await tab.sees(/Wave 1.*1 pending.*Wave 2.*1 pending/, tab.region("Waves"));
     await tab.picture("operation", 700);
-    await tab.region("Gate").getByRole("button", { name: "Approve…" }).click();
-    await tab.sees(/Wave 1: a1.*Wave 2: attic.*aether operation approve \w{8} \w{16}/s, dialog());
+    await gate.getByRole("button", { name: "Approve…" }).click();
+    await tab.sees(/Wave 1: attic.*Wave 2: cellar.*aether operation approve \w{8} \w{16}/s, dialog());
     await expectNoBarriers();
     await confirm("Approve");
-    await tab.sees("failed", state());
-    await tab.sees(/check \d failed/, tab.page.getByRole("list", { name: "Steps" }));
+    await tab.sees(/check 1 failed/, tab.page.getByRole("list", { name: "Steps" }));
     await expectNoBarriers();
-    await tab.button("Retry…").click();
-    await confirm("Retry");
+    await act("Retry");
     await tab.sees("was retried", tab.region("Timeline"));
-    await tab.button("Call off…").click();
-    await confirm("Call off");
+    // The page may still show the first failure.
+    const id = tab.page.url().slice(-8);
+    await expect
+      .poll(async () => JSON.parse(await typed(`aether operation show ${id} -o json || true`)), slowly)
+      .toMatchObject({ state: "failed" });
+    await tab.page.reload();
+    await act("Skip the failed nodes");
+    await tab.sees("cellar cannot begin", gate);
+    await act("Pause");
+    await tab.sees("admin has paused it", gate);
+    await tab.button("Resume").click();
+    await tab.sees("cellar cannot begin", gate);
+    await expectNoBarriers();
+
+    // Only a node that is ready to change its host waits for the budget. So this one blocker is made up; the request is real.
+    const blocker = { why: "too many", command: `aether operation resume ${id} --max-unavailable 2`, until: null };
+    const answer = JSON.parse(await typed(`aether operation show ${id} -o json`)) as object;
+    const reads = new RegExp(`/v1/operations/${id}\\?`);
+    await tab.page.route(reads, (route) => route.fulfill({ json: { ...answer, blocker } }));
+    await act("Raise the budget");
+    await tab.page.unroute(reads);
+    await tab.sees("Unavailable at most2");
+    await act("Skip cellar");
+    await tab.sees("completed", state());
+  });
+
+  it("a rollout is called off", async () => {
+    await typed("echo more >>system.img && aether artifact upload system.img --name debian --version 14");
+    await typed("sed -i s/debian:13/debian:14/ fleet.toml && aether apply fleet.toml --yes");
+    await tab.link("Operations").click();
+    await row("unapproved").getByRole("link").click();
+    await act("Call off");
     await tab.sees("admin has cancelled it", tab.region("Gate"));
-    await tab.button("Call off…").waitFor({ state: "detached" });
+  });
+
+  it("the dead host's volume goes on with its replica", async () => {
+    await typed("aether fence confirm cellar --reason unplugged");
+    await tab.goTo("#/volumes/diary.0.data");
+    await tab.button("Promote…").waitFor();
+    await expectNoBarriers();
+    await act("Promote", "diary.0.data");
+    await tab.sees(/Nodeattic.*Promoted.*from cellar/);
   });
 
   it("a route's address leads to its service, and its certificate is renewed", async () => {
@@ -204,6 +315,8 @@ describe.skipIf(chromiumPath === undefined || !has("restic"))("the dashboard's d
     expect(await (await fetch(url!)).text()).toMatch(/^shop 1 /);
     await tab.sees("issued", tab.region("Certificates"));
     await tab.sees("serving", tab.region("Entrances"));
+    await tab.find("certificate shop", /^shop.localhost.*Certificate/);
+    await tab.page.keyboard.press("Enter");
     await tab.button("Renew").click();
     await tab.sees("aether ingress tls renew shop.localhost", tab.page.locator(".notice"));
     await expect.poll(() => typed("aether cluster history certificate/shop.localhost"), soon).toMatch(/Renewal/i);
@@ -243,8 +356,7 @@ describe.skipIf(chromiumPath === undefined || !has("restic"))("the dashboard's d
       "#/nodes/n1",
     ])) {
       await phone.goTo(hash);
-      await phone.keep(`phone ${hash}`);
-      if (isKeepingScreenshots) await tab.goTo(hash).then(() => tab.keep(`desk ${hash}`));
+      if (isKeepingScreenshots) await tab.goTo(hash).then(() => tab.keep("operator"));
       expect(await phone.page.locator("main").innerText(), hash).not.toMatch(/cannot be drawn|undefined|NaN|\[object/);
       expect(
         await phone.page

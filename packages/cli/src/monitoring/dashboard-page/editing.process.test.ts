@@ -186,6 +186,18 @@ describe.skipIf(chromiumPath === undefined)("changing things in the dashboard", 
     await tab.sees("Stable 80% Candidate 20%");
   });
 
+  it("a file with an alert receiver is planned, and left to the command line", async () => {
+    write({ "pager.toml": '[receivers.oncall]\ntype = "webhook"\nurl = "http://127.0.0.1:1/"\n' });
+    await tab.goTo("#/create?kind=vm&as=file");
+    await choose("Open files", "pager.toml");
+    await tab.sees("pager.toml, with 1 file");
+    await tab.button("Show the plan").click();
+    await tab.sees(/Adds the receiver oncall.*only the command line applies/s, dialog());
+    expect(await tab.button("Apply").count()).toBe(0);
+    await confirm("Back");
+    await tab.button("Discard my changes").click();
+  });
+
   it("what git owns is changed by the patch that the page gives; drift is shown with its patch", async () => {
     const commit = "git -c user.name=Ann -c user.email=ann@example.org commit -qam";
     write({ "live/idle.toml": '# Kept.\nname = "idle"\ncommand = "exec sleep 600"\ncpu = 0.05\nmemory = "32MiB"\n' });

@@ -57,7 +57,7 @@ describe.skipIf(chromiumPath === undefined)("the dashboard", { timeout: 240_000 
     await typed(`sed -i 's/"1"/"2"/' blueprint.toml && aether deploy blueprint.toml --strategy canary`);
     await tab.sees("Deployment web.2 is observing", tab.region("Newest events"));
     await tab.sees("web.2", tab.region("Running operations"));
-    await tab.picture("overview", 470);
+    await tab.picture("overview", 760);
   });
 
   it("the first screen is kept current by one stream, and asks besides only for what runs", async () => {
@@ -78,15 +78,17 @@ describe.skipIf(chromiumPath === undefined)("the dashboard", { timeout: 240_000 
 
   it("a deployment shows both versions, and is paused, promoted and rolled back", async () => {
     for (let count = 0; count < 200; count++) await (await fetch(address)).text();
-    await tab.region("Running operations").getByRole("link").click();
+    await tab.link("Operations").click();
+    await tab.sees(/^web.2 of shop.*observing.*Application rollout/, tab.page.getByRole("row").nth(1));
+    await tab.page.getByRole("link", { name: "web.2 of shop" }).click();
     await tab.sees("Stable 95% Candidate 5%");
     await tab.sees(/Requests1\d\d/, tab.region("Both versions"));
-    await tab.picture("deployment", 650);
+    await tab.picture("deployment", 760);
     expect(await tab.barriers()).toEqual([]);
     await tab.button("Pause").press("Enter");
     await tab.sees("waiting", tab.page.locator(".heading .status"));
     expect(await tab.page.evaluate("document.activeElement.tagName")).toBe("MAIN");
-    await tab.button("Resume").click();
+    await tab.region("Gate").getByRole("button", { name: "Resume" }).click();
     await tab.sees("observing", tab.page.locator(".heading .status"));
     await tab.button("Promote").click();
     await tab.sees("Stable 75% Candidate 25%");
@@ -278,7 +280,7 @@ describe.skipIf(chromiumPath === undefined)("the dashboard", { timeout: 240_000 
 
   it("the dead member becomes an alert, which is acknowledged and silenced", async () => {
     await deathIsTold;
-    await tab.picture("member-down", 409);
+    await tab.picture("member-down", 760);
     expect(await tab.barriers()).toEqual([]);
 
     await tab.link("All alerts").click();

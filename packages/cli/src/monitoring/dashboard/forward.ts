@@ -3,15 +3,15 @@ import { once } from "node:events";
 import { createServer, type AddressInfo, type Socket } from "node:net";
 import { apiPaths } from "@aether/core/internal/api/client-paths";
 import { reject, type Rejection } from "@aether/core/internal/kernel/command";
-import type { Overview } from "@aether/core/internal/monitoring/overview/shapes";
-import { openHttpClient } from "@aether/node/internal/cluster/client/http-client";
 import { openHop } from "@aether/node/internal/cluster/client/open-hop";
 import { tunnelStream } from "@aether/node/internal/cluster/client/tunnel-stream";
 import { refuseUpgrade } from "@aether/node/internal/base/http/problem";
 import { clientTls } from "@aether/node/internal/base/pki/tls";
 import type { WebSocket } from "ws";
+import { clientOf } from "../../base/context/api.ts";
 import type { Context } from "../../base/context/contexts.ts";
 import { readCredentials } from "../../base/context/credentials.ts";
+import { openHttpsApi } from "../../base/context/https-api.ts";
 import { exit, Failure } from "../../base/terminal/failure.ts";
 import { printable } from "../../base/terminal/printable.ts";
 import type { Shell } from "../../base/terminal/shell.ts";
@@ -58,10 +58,12 @@ function dialler(context: Context): () => Promise<WebSocket | Rejection> {
     open: async (endpoint) => openHop(endpoint, apiPaths.dashboard.tunnel, await readTls()),
     // Of the routes that tell it, only the overview is open to a tenant's people.
     isStale: async (endpoint) => {
-      const client = openHttpClient({ endpoints: [endpoint], tls: await readTls(), timeoutMs: probeMs });
-      const answer = await client.call("GET", apiPaths.overview.get);
-      client.close();
-      return answer.ok && (answer.body as Overview).status.stale;
+      const api = openHttpsApi([endpoint], await readCredentials(context));
+      try {
+        return (await clientOf(api).overview.get({ timeoutMs: probeMs })).status.stale;
+      } finally {
+        api.close();
+      }
     },
   });
 }

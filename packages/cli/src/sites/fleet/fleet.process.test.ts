@@ -146,7 +146,7 @@ describe("a site and its hub", { timeout: 300_000 }, () => {
       writeFileSync(path("kiosk.json"), JSON.stringify(kiosk.seal(null)));
       await atHub(`site import ${path("kiosk.json")}`);
       await tab.sees("node b is lost");
-      await tab.picture("sites", 250);
+      await tab.picture("sites", 330);
       expect(await tab.barriers()).toEqual([]);
       await tab.page.setViewportSize({ width: 390, height: 800 });
       await tab.link("kiosk-9").click();

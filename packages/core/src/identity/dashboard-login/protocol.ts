@@ -18,6 +18,9 @@ export function dashboardOriginOf(memberAddress: string): string | null {
 /** Browsers send a fragment to no server. */
 export const linkOf = (origin: string, code: string): string => `${origin}/#code=${code}`;
 
+/** A session applies no objects of these kinds. They name a secret of the members, and the address that they send it to. */
+export const sendingKinds: readonly ["receiver", "fencing"] = ["receiver", "fencing"];
+
 /** POST `{code}` signs in, GET tells the session, DELETE signs out. */
 export const sessionPath = "/session";
 

@@ -1,5 +1,6 @@
 /** The plan of a draft, and the button that applies exactly that plan. */
 import { apiPaths } from "@aether/core/internal/api/client-paths";
+import type * as protocol from "@aether/core/internal/identity/dashboard-login/protocol";
 import type { FileChange, FileFault } from "@aether/core/internal/sources/file/routes";
 import type { DriftPatch } from "@aether/core/internal/sources/git-source/routes";
 import { useEffect, useRef, useState } from "preact/hooks";
@@ -17,6 +18,11 @@ import { Download, Patch } from "../patch.tsx";
 import { FaultList } from "./file-editor.tsx";
 
 type Plan = NonNullable<Planned["plan"]>;
+
+const sendingKinds: typeof protocol.sendingKinds = ["receiver", "fencing"];
+
+const barredText = ({ kind, name }: Plan["objects"][number]): string =>
+  `The ${kind} ${name} can send the members' secrets, so only the command line applies this file.`;
 
 interface Props {
   readonly draft: Draft;
@@ -45,7 +51,9 @@ export function Review({ draft, object, onClose, onApplied }: Props) {
   useEffect(makePlan, [replace]);
   useEffect(() => () => closed.abort(), []);
   const [plan, faults] = [planned?.plan ?? null, planned?.faults ?? []];
-  const canApply = plan !== null && plan.changes.length > 0 && faults.length === 0 && problem?.reason !== "stale";
+  const isReady = plan !== null && plan.changes.length > 0 && faults.length === 0 && problem?.reason !== "stale";
+  const barred = isReady ? plan.objects.find(({ kind }) => sendingKinds.some((each) => each === kind)) : undefined;
+  const canApply = isReady && barred === undefined;
   // Without the values for `${env:NAME}`, which are often passwords. The command takes them from its shell, and names those that are missing.
   const command = aether`apply ${fileNameOf(draft)} --stage ${draft.stage} --replace?${replace}`;
   const submit = (event: Event): void => {
@@ -65,6 +73,7 @@ export function Review({ draft, object, onClose, onApplied }: Props) {
         <div class="fields" role="status">
           <FaultList faults={faults} />
           {plan !== null && <PlanDetails planned={planned!} plan={plan} object={object} />}
+          {barred && <Callout tone="warn" text={barredText(barred)} />}
         </div>
         {problem !== undefined && (
           <Failure problem={problem.reason === "stale" ? { ...problem, hint: "nothing was changed" } : problem} />
@@ -88,7 +97,7 @@ export function Review({ draft, object, onClose, onApplied }: Props) {
             </button>
           )}
         </div>
-        {canApply && (
+        {isReady && (
           <SameCommand text={command}>
             <Download name={fileNameOf(draft)} text={draft.text} />
           </SameCommand>

@@ -6,7 +6,6 @@ import { call, failure, request } from "../../data/api.ts";
 import { goTo, href } from "../../data/navigation.ts";
 import { mayChange, shown, state } from "../../data/state.ts";
 import type { Slots } from "../../data/views.ts";
-import { removalCommand } from "../../text/applications.ts";
 import { randomHex } from "../../text/bytes.ts";
 import { aether } from "../../text/command.ts";
 import { placeOfThing, type Place } from "../../text/place.ts";
@@ -159,7 +158,7 @@ export function ApplicationTools({ name, services }: Slots["application.tools"])
       <PlanLink to={{ view: "edit", id, query: { as: "file" } }}>Edit</PlanLink>
       <Action
         label="Remove"
-        command={({ service }) => removalCommand(name, service)}
+        command={({ service }) => aether`app remove ${name} --service ${service}`}
         method="DELETE"
         path={apiPaths.applications.remove(name)}
         run={remove}

@@ -8,7 +8,6 @@ import { nodeHealths } from "@aether/core/internal/monitoring/overview/shapes";
 import { execFileSync } from "node:child_process";
 import fc from "fast-check";
 import { describe, expect, it } from "vitest";
-import { removalCommand } from "../../../page/text/applications.ts";
 import { merged } from "../../../page/text/merge.ts";
 import { keepChosen, type Option } from "../../../page/text/options.ts";
 import { formatHash, parsePlace, placeOfThing } from "../../../page/text/place.ts";
@@ -174,9 +173,4 @@ it("a session of a member of 0.5.0 may read, and a newer one keeps its routes", 
   const may = (line: string): boolean => withRoutes(old).routes.some((route) => pathPattern(route).test(line));
   expect(["GET /v1/workloads/web", "PUT /v1/objects"].map(may)).toEqual([true, false]);
   expect(withRoutes({ ...old, tenant: "team", routes: [] })).toMatchObject({ tenant: "team", routes: [] });
-});
-
-it("no command is shown for a service that has its application's name", () => {
-  const commands = ["", "web", "shop"].map((service) => removalCommand("shop", service));
-  expect(commands).toEqual(["aether app remove shop", "aether app remove web", ""]);
 });

@@ -4,6 +4,7 @@
  * the members' own secrets, or changes what members run and whom they trust.
  */
 import { allRoutes, routeGroups } from "@aether/core/internal/api/routes";
+import { sendingKinds } from "@aether/core/internal/identity/dashboard-login/protocol";
 import { reject, type Rejection } from "@aether/core/internal/kernel/command";
 import type { Identity } from "@aether/core/internal/kernel/event";
 import type { RoutePolicy } from "@aether/core/internal/kernel/route";
@@ -64,9 +65,6 @@ export const listRoutes = (person: Identity): string[] =>
     .filter((route) => isOpenTo(route, person.role, tenantOf(person)))
     .map(({ method, path }) => `${method} ${path}`);
 
-/** Objects of these kinds name a secret of the members, and the address that they send it to. */
-const sendingKinds: ReadonlySet<string> = new Set(["receiver", "fencing"]);
-
 /** Refuses those requests of `sessionRoutes` that would send, replace or remove a secret that members use themselves. */
 export function validateSessionRequest(
   { route, caller }: Pick<Call, "route" | "caller">,
@@ -74,7 +72,7 @@ export function validateSessionRequest(
 ): Rejection | null {
   if (route === applyRoutes.routes.apply) {
     const { objects, owner, prune } = payload as ApplyRequest;
-    const sending = objects.find(({ kind }) => sendingKinds.has(kind));
+    const sending = objects.find(({ kind }) => sendingKinds.some((each) => each === kind));
     if (sending !== undefined) return refuseSession(`declare ${objectText(sending)}, which can send the members' secrets`);
     // An owner may have objects of those kinds, and the request does not name what it prunes.
     return prune === true && owner !== undefined ? refuseSession("prune an owner's objects") : null;

@@ -10,7 +10,7 @@ import { readPoint, type OperationDeps } from "../../cluster/gateway/operations.
 import { handle, type Handler } from "../../cluster/server/handler.ts";
 import type { MemberSecrets } from "../secrets/service.ts";
 import { InputFault } from "../../base/process/input-fault.ts";
-import { parseImageName } from "./reference.ts";
+import { dockerHub, parseImageName } from "./reference.ts";
 import { readLogin, resolveImage } from "./resolve.ts";
 
 const resolveMs = 20_000;
@@ -37,10 +37,25 @@ export const imageHandlers: readonly Handler<OperationDeps & { readonly secrets:
   }),
 ];
 
+/**
+ * A tenant names only a repository there, and neither the address nor where the registry refers to. A test for public addresses would not
+ * do: behind a proxy the member resolves no name, and a public address may be one that trusts the member.
+ */
+const publicRegistries: readonly string[] = [
+  dockerHub,
+  "ghcr.io",
+  "quay.io",
+  "registry.k8s.io",
+  "registry.gitlab.com",
+  "gcr.io",
+  "public.ecr.aws",
+  "mcr.microsoft.com",
+];
+
 /** Why a member does not connect to this registry for the caller. */
 export function tenantRefusal(world: World, caller: Identity, host: string): Rejection | null {
   const tenant = tenantOf(caller);
-  if (tenant === undefined) return null;
+  if (tenant === undefined || publicRegistries.includes(host)) return null;
   if (isLoopback(new URL(`https://${host}`)))
     return reject("forbidden", "a member asks no registry on its own machine for a tenant", "name the image by its digest");
   const path = loginPath(host, tenant);

@@ -14,6 +14,12 @@ memory = "64MiB"
 volumes = [{ name = "data", path = "data", size = "10MiB" }]
 files = [{ path = "key", content = "\${secrets:notes/key}" }]
 backup = { repository = "${folder}/repository", password = "\${secrets:notes/key}" }`,
+  "diary.toml": `name = "diary"
+command = "echo dear >data/page; exec sleep 3000"
+cpu = 0.1
+memory = "64MiB"
+volumes = [{ name = "data", path = "data", size = "10MiB", replicate_every = "5s" }]
+constraints = { labels = { shelf = "yes" } }`,
   // The agents of this cluster were not started by systemd, so they refuse to change their host.
   "fleet.toml": `[host_deployments.workers]
 system = { driver = "image", artifact = "debian:13" }
@@ -41,5 +47,6 @@ export async function writeDataScene({ folder }: PageShell): Promise<readonly st
     `cp fixtures/applications/shop/* . && sed -i 's/instances = 2/instances = 1/' blueprint.toml`,
     `printf '[[services.routes]]\\nhost = "shop.localhost"\\ntls = "cluster"\\n' >>blueprint.toml && aether deploy blueprint.toml`,
     "aether tenant set bakery --cpu 4 && aether operator add ada",
+    "printf hook | aether secret set alerts/hook - && aether volume create scratch --size 8MiB",
   ];
 }

@@ -11,6 +11,11 @@ const axeFile = createRequire(import.meta.url).resolve("axe-core/axe.min.js");
 const keptFolder = process.env["AETHER_SCREENSHOTS"];
 export const isKeepingScreenshots = keptFolder !== undefined;
 
+let keptCount = 0;
+
+/** After the last control the focus passes through the body. */
+const unmarkedFocus = `((focused) => focused === document.body || getComputedStyle(focused).outlineStyle !== "none" ? null : focused.outerHTML)(document.activeElement)`;
+
 export class Tab {
   readonly page: Page;
   /** "GET http://…". */
@@ -60,8 +65,29 @@ export class Tab {
     await this.page.locator(".loading").first().waitFor({ state: "detached" });
   }
 
+  /** Types into the search, until all views have answered and the first result is the one that is meant. */
+  async find(words: string, first: RegExp): Promise<void> {
+    await this.page.keyboard.press("Control+k");
+    await this.page.getByRole("combobox", { name: "Search for" }).fill(words);
+    await this.sees(/\d results?\./, this.page.getByRole("dialog"));
+    await this.sees(first, this.page.getByRole("option", { selected: true }));
+  }
+
+  /** Presses Tab until the control has the focus. Every stop on the way must show that it has it. */
+  async tabTo(control: Locator): Promise<void> {
+    await control.waitFor();
+    for (let presses = 0; presses < 100; presses++) {
+      await this.page.keyboard.press("Tab");
+      const unmarked = await this.page.evaluate<string | null>(unmarkedFocus);
+      if (unmarked !== null) throw new Error(`the focus cannot be seen at ${unmarked}`);
+      if ((await control.and(this.page.locator(":focus")).count()) > 0) return;
+    }
+    throw new Error(`Tab does not lead to ${String(control)}`);
+  }
+
   /** What axe-core finds, of any impact: all its rules in the tab's colours and, unless tests are short, contrast in the others too. */
   async barriers(): Promise<readonly string[]> {
+    await this.keep(String(++keptCount));
     const [hasAxe, isDark] = await this.page.evaluate<boolean[]>(
       `["axe" in window, matchMedia("(prefers-color-scheme: dark)").matches]`,
     );
@@ -83,10 +109,15 @@ export class Tab {
     return found;
   }
 
-  /** The whole page, for a person to check, if `AETHER_SCREENSHOTS` names a folder. */
+  /** The whole page at its size and at a phone's, for a person to check, if `AETHER_SCREENSHOTS` names a folder. */
   async keep(name: string): Promise<void> {
-    if (keptFolder !== undefined)
-      await this.page.screenshot({ path: join(keptFolder, `${name.replaceAll(/\W+/g, "-")}.png`), fullPage: true });
+    if (keptFolder === undefined) return;
+    const own = this.page.viewportSize()!;
+    for (const size of own.width > 360 ? [{ width: 360, height: 740 }, own] : [own]) {
+      await this.page.setViewportSize(size);
+      const file = `${size.width} ${new URL(this.page.url()).hash.slice(0, 40)} ${name}`.replaceAll(/\W+/g, "-");
+      await this.page.screenshot({ path: join(keptFolder, `${file}.png`), fullPage: true });
+    }
   }
 
   /** Only for `npm run screenshots`. */

@@ -6,6 +6,8 @@ import { apiPaths } from "@aether/core/internal/api/client-paths";
 import { linkOf, sessionPath, type SignInAnswer } from "@aether/core/internal/identity/dashboard-login/protocol";
 import { withStatus } from "@aether/core/internal/monitoring/health/wording";
 import type { NodeHealth, NodeLine, OverviewFrame } from "@aether/core/internal/monitoring/overview/shapes";
+import type { LogsRequest } from "@aether/core/internal/workloads/exec/routes";
+import { WebSocketServer, type WebSocket } from "ws";
 import { listRoutes } from "../../dashboard/session-routes.ts";
 import { pageFiles } from "../files.ts";
 import { answersOfLargeFleet } from "./large-work.ts";
@@ -59,6 +61,7 @@ export async function serveLargeFleet(size: number): Promise<LargeFleet> {
     const rest = { members: [], operations: [], operationsOmitted: 0, verdict, entries: [] };
     response.write(line({ t: "overview", index, now: Date.now(), cluster, status, nodes, ...rest }));
   });
+  const sockets = new WebSocketServer({ server }).on("connection", serveLog);
   await once(server.listen(0, "127.0.0.1"), "listening");
   const change: LargeFleet["change"] = (numbers, health) => {
     const changed = numbers.map((number) => (nodes[number - 1] = lineOf(number, health(number))));
@@ -76,7 +79,20 @@ export async function serveLargeFleet(size: number): Promise<LargeFleet> {
     change,
     stop() {
       clearInterval(heartbeat);
+      for (const socket of sockets.clients) socket.terminate();
       server.close().closeAllConnections();
     },
   };
+}
+
+/** Each instance writes a line a second. */
+function serveLog(socket: WebSocket): void {
+  const write = (): void => socket.send(Buffer.from(`\u0001${new Date().toISOString()} GET /basket 200\n`));
+  socket.on("error", () => socket.terminate());
+  socket.once("message", (request: Buffer) => {
+    write();
+    if (!(JSON.parse(request.toString()) as LogsRequest).follow) return socket.send(JSON.stringify({ t: "exit", code: 0 }));
+    const timer = setInterval(write, 1_000);
+    socket.on("close", () => clearInterval(timer));
+  });
 }
