@@ -197,11 +197,11 @@ function Notice() {
           <Mark tone={notice.tone} />
           <p>
             {notice.text} <span class="quiet">{notice.hint}</span>
-            {notice.command !== undefined && <Command text={notice.command} />}
           </p>
           <button class="plain" onClick={() => update({ notice: null })}>
             Close
           </button>
+          {notice.command !== undefined && <Command text={notice.command} />}
         </div>
       )}
     </div>

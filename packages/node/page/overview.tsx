@@ -53,7 +53,7 @@ export function Overview() {
         </Card>
       )}
       <Running />
-      <div class="columns">
+      <div class={isLarge ? "columns" : "columns even"}>
         <div>
           {isOffered("nodes") && <FleetMap />}
           {!isLarge && <Operations />}

@@ -31,7 +31,7 @@ interface InstancesProps {
 export const Instances = ({ rows, empty, onNode = false, chosen, tools }: InstancesProps) => (
   <Table
     label="Instances"
-    pageRows={onNode ? 50 : 20}
+    pageRows={onNode ? 50 : 10}
     rows={rows}
     empty={empty}
     keyOf={({ placement }) => placement}

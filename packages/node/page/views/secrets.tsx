@@ -20,7 +20,7 @@ type List = { readonly secrets: readonly SecretListed[] };
 
 const nouns = ["secret", "workload", "certificate"];
 const bytesMax = 64 * 1_024;
-const namePattern = String.raw`\s*[\w.\-]+(\/[\w.\-]+)*\s*`;
+const namePattern = String.raw`\s*(?!(.*\/)?\.\.?(\/|\s*$))[\w.\-]+(\/[\w.\-]+)*\s*`;
 const tones = { ready: "good", unreadable: "bad", removed: "idle" } as const;
 
 /** A session changes none of those that members use themselves. A tenant's names lie in its own folder. */

@@ -98,7 +98,7 @@ function VolumeTable({ volumes, catalogs }: List<VolumeShown> & { readonly catal
         "Could lose": ({ volume, catalog }) => volume && <CouldLose volume={volume} catalog={catalog} />,
         State: ({ volume }) => <VolumeStatus of={volume} />,
         Node: ({ volume }) => volume?.node,
-        Size: ({ volume }) => volume && `${sizeText(volume.sizeBytes)}, ${volume.driver}`,
+        Size: ({ volume }) => volume && <span class="status">{`${sizeText(volume.sizeBytes)}, ${volume.driver}`}</span>,
         Replica: ({ volume }) =>
           volume?.copies?.flatMap(({ node }) => (node === volume.node ? [] : node)).join(", ") ?? volume?.replication?.node,
         "Last backup": ({ catalog }) => catalog?.backups[0] && <Time at={catalog.backups.at(-1)!.at} />,

@@ -197,6 +197,6 @@ describe.skipIf(chromiumPath === undefined)("applications in the dashboard", { t
     await tab.find("worker-4321", /^worker-4321/);
     await tab.page.keyboard.press("Escape");
     await tab.goTo("#/workloads/wide");
-    await tab.sees("20 of 5,000", tab.region("Instances"));
+    await tab.sees("10 of 5,000", tab.region("Instances"));
   });
 });

@@ -76,10 +76,11 @@ describe.skipIf(chromiumPath === undefined || !has("restic"))("the dashboard's d
     const value = `sesame-${"x".repeat(300)}\nzweite Zeile ü`;
     await tab.link("Secrets").click();
     await tab.button("Set a secret…").click();
-    await field("Name").fill("notes/../key");
+    await field("Name").fill("alerts/key");
     await field("Value").fill(value);
     await press("Set a secret");
-    await dialog().getByRole("alert").waitFor();
+    await tab.sees("only the command line changes it", dialog());
+    await tab.sees(/may not change a secret/, dialog().getByRole("alert"));
     await field("Name").fill("notes/key");
     await tab.sees("aether secret set notes/key -", dialog());
     await expectNoBarriers();
@@ -121,10 +122,13 @@ describe.skipIf(chromiumPath === undefined || !has("restic"))("the dashboard's d
     await field("Name").fill("three");
     await confirm("Take a snapshot");
     await tab.sees("succeeded", row("Snapshot three"));
-    for (const [label, job] of Object.entries({ Verify: "Verification", "Read the repository": "Listing of the repository" })) {
-      await tab.button(label).click();
-      await tab.sees("succeeded", row(job));
-    }
+    await tab.button("Read the repository").click();
+    await tab.sees("succeeded", row("Listing of the repository"));
+    // The first backup is verified by itself.
+    const verified = tab.page.getByRole("row").filter({ hasText: /^Verification.*succeeded/ });
+    await verified.waitFor();
+    await tab.button("Verify").click();
+    await verified.nth(1).waitFor();
 
     // The instance adds one line to what it finds.
     for (const [card, lines] of [
@@ -190,7 +194,7 @@ describe.skipIf(chromiumPath === undefined || !has("restic"))("the dashboard's d
     await tab.button("Clone…").click();
     await field("Name of the new workload").fill("twin");
     await confirm("Clone");
-    await expect.poll(() => typed("aether volume job list twin"), slowly).toMatch(/clone.*succeeded/);
+    await expect.poll(() => typed("aether volume job list pc"), slowly).toMatch(/clone.*succeeded/);
     await typed("aether workload stop twin");
     await row("clean").getByRole("button", { name: "Remove…" }).click();
     await confirm("Remove");
@@ -236,6 +240,8 @@ describe.skipIf(chromiumPath === undefined || !has("restic"))("the dashboard's d
   it("a second host dies with a replicated volume, whose waiting job is cancelled", async () => {
     const made = await typed("aether agent token create --name cellar --label rack=r7 --label shelf=yes");
     await joinHost("cellar", /aether agent join .*/.exec(made)![0]);
+    await tab.link("Nodes").click();
+    await tab.sees(/^cellarok/, tab.page.getByRole("row"));
     await typed("aether run diary.toml && aether node label attic shelf=yes");
     await tab.goTo("#/volumes/diary.0.data");
     await tab.sees("its replica is on attic");
@@ -301,7 +307,8 @@ describe.skipIf(chromiumPath === undefined || !has("restic"))("the dashboard's d
   });
 
   it("the dead host's volume goes on with its replica", async () => {
-    await typed("aether fence confirm cellar --reason unplugged");
+    // It is refused while the host's last heartbeat is recent.
+    await expect.poll(async () => (await shell.run("aether fence confirm cellar --reason unplugged")).code, slowly).toBe(0);
     await tab.goTo("#/volumes/diary.0.data");
     await tab.button("Promote…").waitFor();
     await expectNoBarriers();

@@ -33,6 +33,7 @@ kind = "vm"
 image = "./blank.raw"
 cpu = 0.1
 memory = "64MiB"
+stop = { grace = "1s" }
 volumes = [{ name = "root", path = "/", size = "8MiB" }]`,
   "blank.raw": "\0".repeat(2 ** 20),
 });

@@ -115,6 +115,7 @@ export class Tab {
     const own = this.page.viewportSize()!;
     for (const size of own.width > 360 ? [{ width: 360, height: 740 }, own] : [own]) {
       await this.page.setViewportSize(size);
+      await this.page.evaluate("scrollTo(0, 0)");
       const file = `${size.width} ${new URL(this.page.url()).hash.slice(0, 40)} ${name}`.replaceAll(/\W+/g, "-");
       await this.page.screenshot({ path: join(keptFolder, `${file}.png`), fullPage: true });
     }
