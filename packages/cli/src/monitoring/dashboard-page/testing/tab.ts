@@ -14,7 +14,8 @@ export const isKeepingScreenshots = keptFolder !== undefined;
 let keptCount = 0;
 
 /** After the last control the focus passes through the body. */
-const unmarkedFocus = `((focused) => focused === document.body || getComputedStyle(focused).outlineStyle !== "none" ? null : focused.outerHTML)(document.activeElement)`;
+const unmarkedFocus = `((focused) =>
+  focused === document.body || getComputedStyle(focused).outlineStyle !== "none" ? null : focused.outerHTML)(document.activeElement)`;
 
 export class Tab {
   readonly page: Page;
