@@ -133,8 +133,8 @@ export const parts: readonly Part[] = [
   }),
   part({
     name: "sites",
-    about: "a hub with 250 to 2,000 simulated sites: its cost, and the time until a change is listed",
-    minutes: 10,
+    about: "a hub with 500 to 2,000 simulated sites: its cost, and the time until a change is listed",
+    minutes: 5,
     quickMinutes: 1,
     scene: null,
     measure: measureSites,

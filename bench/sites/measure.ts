@@ -1,6 +1,6 @@
 /** A hub of three real members, and simulated sites that send real summaries, each over a TLS connection of its own. */
 import { agentAddressOf } from "@aether/core/internal/cluster/agent-protocol/endpoint";
-import { heartbeatMs } from "@aether/core/internal/sites/fleet/protocol";
+import { heartbeatMs, silentMs } from "@aether/core/internal/sites/fleet/protocol";
 import type { SiteListed } from "@aether/core/internal/sites/fleet/routes";
 import { sideBySide } from "@aether/cli/internal/base/provider/concurrency";
 import { postSummary } from "@aether/node/internal/sites/fleet/post";
@@ -18,13 +18,16 @@ export async function measureSites(stage: Stage): Promise<SitesData> {
   const [cluster, { quick }] = [await stage.aether(undefined, undefined, true), stage.options];
   const fleet = new Fleet(cluster, await cluster.harness.material("operator", "bench"));
   try {
-    const points: SitesPoint[] = [];
-    for (const size of quick ? [0, 150, 300] : [0, 250, 500, 1_000, 2_000]) {
-      report(`  ${size} sites`);
+    const [points, [sizes, most]] = [new Array<SitesPoint>(), quick ? [[0, 150], 300] : [[0, 500, 1_000], 2_000]];
+    for (const size of sizes) {
       await fleet.growTo(size);
       points.push(await measurePoint(fleet, quick));
     }
-    return { points, burst: await measureBurst(fleet), lostWithLeader: await killLeader(fleet) };
+    await fleet.growTo(most);
+    const burst = await measureBurst(fleet);
+    // After this time the rows alone would call the sites silent, so the answers rest on the heartbeats that the members have shared.
+    const [last] = await Promise.all([measurePoint(fleet, quick), pause(quick ? 0 : silentMs)]);
+    return { points: [...points, last], burst, lostWithLeader: await killLeader(fleet) };
   } finally {
     fleet.stop();
     await stage.end(cluster);
@@ -46,6 +49,7 @@ class Fleet {
   #addressOf = (place: number): string => this.cluster.harness.nodes[place % 3]?.address ?? "";
 
   async growTo(size: number): Promise<void> {
+    report(`  ${size} sites`);
     const places = Array.from({ length: size - this.sites.length }, (_, at) => this.sites.length + at);
     this.sites.push(...places.map((place) => new SimulatedSite(`shop-${place}`)));
     const add = async (place: number): Promise<void> => {
@@ -94,10 +98,10 @@ async function timed(work: () => Promise<unknown>): Promise<number> {
 }
 
 async function measurePoint(fleet: Fleet, quick: boolean): Promise<SitesPoint> {
-  const [{ cluster, sites }, windowMs] = [fleet, quick ? heartbeatMs / 3 : 2 * heartbeatMs];
+  const [{ cluster, sites }, windowMs] = [fleet, quick ? heartbeatMs / 3 : heartbeatMs];
   const applied = async (): Promise<number> => (await cluster.facts(0))?.applied ?? Number.NaN;
   // Members that have just started still compile, and the first point is taken from all others.
-  await pause(quick ? 2_000 : sites.length === 0 ? 60_000 : 15_000);
+  await pause(quick ? 2_000 : sites.length === 0 ? 30_000 : 5_000);
   const [from, before] = [await applied(), cluster.pids.map(cpuMsOf)];
   await pause(windowMs);
   const cpuPercent = cluster.pids.map((pid, at) => (100 * (cpuMsOf(pid) - (before[at] ?? 0))) / windowMs);
@@ -125,9 +129,7 @@ async function measureBurst(fleet: Fleet): Promise<SitesData["burst"]> {
   return { ms, retries: fleet.retries - before };
 }
 
-/** By then the rows alone would call every site silent, so the answers rest on the heartbeats that the members have shared. */
 async function killLeader(fleet: Fleet): Promise<number> {
-  await pause(fleet.sites.length > 500 ? 4 * heartbeatMs : 1_000);
   const leader = await fleet.cluster.leader();
   await fleet.cluster.signal(leader, "SIGKILL");
   const lists = await Promise.all([1, 2].map((ahead) => eventually("a member lists", 60_000, () => fleet.list(leader + ahead))));
