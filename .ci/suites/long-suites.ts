@@ -67,7 +67,7 @@ export const longSuites: readonly Suite[] = [
   },
   {
     name: "flips",
-    about: "two guests flip a real bond under DRBD, while cables are pulled and agents and leaders die",
+    about: "two guests flip a real bond under DRBD, while cables are pulled and agents, leaders and a box die",
     cost: "alone",
     image: "drbd",
     process: ["packages/cli/src/sites/bond-flip"],

@@ -1,4 +1,4 @@
-/** Two guests with real bonds and DRBD, under a writer that must go on writing. Each test needs those before it. */
+/** Two guests with real bonds and DRBD, under a writer that checks its records at each start. Each test needs those before it. */
 import { afterAll, beforeAll, describe, it } from "vitest";
 import { guestObstacle } from "@aether/node/internal/testing/guest/guest";
 import { EmulatedSite } from "../testing/emulated-site.ts";
@@ -22,4 +22,5 @@ describe.skipIf(guestObstacle() !== null)("a flip of the bond between two boxes"
   it("returns to the first mode without faults", async ({ annotate }) => {
     await annotate(`the gap was ${Math.round(await story.flipBack(site))} ms`);
   });
+  it("goes back when the writer's box dies, and the other copy has every acknowledged write", () => story.writersBoxDies(site));
 });

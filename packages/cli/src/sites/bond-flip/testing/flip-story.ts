@@ -3,6 +3,7 @@ import assert from "node:assert/strict";
 import type { OperationAnswer } from "@aether/core/internal/maintenance/operation/routes";
 import type { FlipMode } from "@aether/core/internal/sites/bond-flip/protocol";
 import type { SiteStatus } from "@aether/core/internal/sites/status/status";
+import type { VolumeShown } from "@aether/core/internal/storage/volume/shapes";
 import type { Box } from "../../testing/box.ts";
 import { oneCopy } from "../../testing/drbd-story.ts";
 import type { EmulatedSite } from "../../testing/emulated-site.ts";
@@ -157,4 +158,23 @@ async function replaceLeader(site: EmulatedSite): Promise<void> {
   await site.until("a member leads", () => site.leader());
   await site.operator.killMember(await site.leader());
   await site.aether("cluster", "start");
+}
+
+/** The last part. The writer checks its records on the other copy, which has got them all over the bond. */
+export async function writersBoxDies(site: EmulatedSite): Promise<void> {
+  const { node } = await site.operator.json<VolumeShown>("volume", "show", "writer.0.data");
+  const [[dying, other], { starts }] = [node === "a" ? [site.a, site.b] : [site.b, site.a], site.writes] as const;
+  await beforeSwitch(dying, killAgent);
+  const flip = await SiteFlip.start(site, tried, { linkTimeout: "20s" });
+  await onBoth(site, (box) => flip.untilNoted(box, '"phase":"verified"'));
+  assert.equal(await readMode(other), `${tried}/${old}`);
+  await dying.powerOff();
+  await site.until("the other box goes back", async () => (await switchesOf(other)).includes(old));
+  await site.aether("operation", "cancel", flip.id, "--detach");
+  await flip.untilNoted(other);
+  assert.equal(await readMode(other), `${old}/${old}`);
+  await site.until("the box is lost", async () => /\blost\b/.test(await site.aether("node", "show", dying.name)));
+  await site.aether("fence", "confirm", dying.name, "--reason", "unplugged");
+  await site.until("the writer starts again", () => site.writes.starts > starts);
+  await site.writesGoOn();
 }
