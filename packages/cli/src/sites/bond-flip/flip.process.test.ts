@@ -22,5 +22,8 @@ describe.skipIf(guestObstacle() !== null)("a flip of the bond between two boxes"
   it("returns to the first mode without faults", async ({ annotate }) => {
     await annotate(`the gap was ${Math.round(await story.flipBack(site))} ms`);
   });
+  it("flips to 802.3ad and back, with each end as the other's LACP partner", async ({ annotate }) => {
+    await annotate(`the gaps were ${(await story.aggregate(site)).map(Math.round).join(" and ")} ms`);
+  });
   it("goes back when the writer's box dies, and the other copy has every acknowledged write", () => story.writersBoxDies(site));
 });

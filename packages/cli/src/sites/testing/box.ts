@@ -68,7 +68,7 @@ export class Box {
       ...disks.map((disk) => ["-drive", `if=virtio,format=raw,cache=unsafe,file=${disk}`]),
       ...cables.map(({ own, peer }, at) => [
         ["-netdev", `socket,id=cable${at + 1},udp=127.0.0.1:${peer},localaddr=127.0.0.1:${own}`],
-        ["-device", `virtio-net-pci,id=eth${at + 1},netdev=cable${at + 1},romfile=,mac=${macOf(address, at + 1)}`],
+        ["-device", `${card},id=eth${at + 1},netdev=cable${at + 1},mac=${macOf(address, at + 1)}`],
       ]),
       ["-monitor", "unix:.monitor,server=on,wait=off"],
     ].flat(2);
@@ -121,5 +121,8 @@ export class Box {
     await once(monitor, "close");
   }
 }
+
+/** Linux runs LACP only on a port that tells its speed and duplex. */
+const card = "virtio-net-pci,romfile=,speed=1000,duplex=full";
 
 const macOf = (address: string, port: number): string => `52:54:00:77:0${address.at(-1)}:0${port}`;

@@ -1,5 +1,6 @@
 /** Flips of a real bond under faults, while the site's writer writes through DRBD over it. The parts run in the order of this file. */
 import assert from "node:assert/strict";
+import { isDeepStrictEqual } from "node:util";
 import type { OperationAnswer } from "@aether/core/internal/maintenance/operation/routes";
 import type { FlipMode } from "@aether/core/internal/sites/bond-flip/protocol";
 import type { SiteStatus } from "@aether/core/internal/sites/status/status";
@@ -14,6 +15,7 @@ const wrapper = "/usr/local/sbin/ip";
 const killAgent = "kill -9 $(cat /payload/agent.pid)";
 
 const onBoth = <A>({ a, b }: EmulatedSite, work: (box: Box) => Promise<A>): Promise<A[]> => Promise.all([a, b].map(work));
+const writersNode = async ({ operator }: EmulatedSite) => (await operator.json<VolumeShown>("volume", "show", "writer.0.data")).node;
 const switchesOf = async (box: Box): Promise<readonly string[]> => (await readSwitches(box)).map(({ mode }) => mode);
 
 /** Runs the script in the box at each change of the mode, before `ip` gets the commands in $batch. So a fault meets that very moment. */
@@ -154,22 +156,41 @@ export async function flipBack(site: EmulatedSite): Promise<number> {
   return gapMs;
 }
 
+/** Each end is the other's LACP partner. Resolves with the gaps there and back, in ms. */
+export async function aggregate(site: EmulatedSite): Promise<readonly number[]> {
+  const gapMs = await measureGap(site, "802.3ad");
+  await expectBoot(site, "802.3ad");
+  const addresses = await onBoth(site, (box) => box.run("cat /sys/class/net/bond0/address"));
+  const wanted = addresses.toReversed().map((address) => ({ partner: address.trim(), ports: 2 }));
+  await site.until("each end names the other as its partner", async () => {
+    const { nodes } = await site.operator.json<SiteStatus>("site", "status");
+    const ends = nodes.flatMap(({ bonds }) => ("unknown" in bonds ? [] : bonds.map(({ lacp }) => lacp)));
+    return isDeepStrictEqual(ends, wanted);
+  });
+  return [gapMs, await flipBack(site)];
+}
+
 async function replaceLeader(site: EmulatedSite): Promise<void> {
   await site.until("a member leads", () => site.leader());
   await site.operator.killMember(await site.leader());
   await site.aether("cluster", "start");
 }
 
-/** The last part. The writer checks its records on the other copy, which has got them all over the bond. */
+/**
+ * The last part. The dead agent holds the flip in the new mode, and the box dies there. The writer then checks the records of all parts on
+ * the other copy, which has got them over the bond.
+ */
 export async function writersBoxDies(site: EmulatedSite): Promise<void> {
-  const { node } = await site.operator.json<VolumeShown>("volume", "show", "writer.0.data");
-  const [[dying, other], { starts }] = [node === "a" ? [site.a, site.b] : [site.b, site.a], site.writes] as const;
+  const [dying, other] = (await writersNode(site)) === "a" ? [site.a, site.b] : [site.b, site.a];
+  const { starts } = site.writes;
   await beforeSwitch(dying, killAgent);
   const flip = await SiteFlip.start(site, tried, { linkTimeout: "20s" });
   await onBoth(site, (box) => flip.untilNoted(box, '"phase":"verified"'));
   assert.equal(await readMode(other), `${tried}/${old}`);
+  await site.writesGoOn();
   await dying.powerOff();
   await site.until("the other box goes back", async () => (await switchesOf(other)).includes(old));
+  // The cluster would wait out the time for the confirmation.
   await site.aether("operation", "cancel", flip.id, "--detach");
   await flip.untilNoted(other);
   assert.equal(await readMode(other), `${old}/${old}`);
@@ -177,4 +198,5 @@ export async function writersBoxDies(site: EmulatedSite): Promise<void> {
   await site.aether("fence", "confirm", dying.name, "--reason", "unplugged");
   await site.until("the writer starts again", () => site.writes.starts > starts);
   await site.writesGoOn();
+  assert.equal(await writersNode(site), other.name);
 }

@@ -123,7 +123,10 @@ export class SiteFlip {
   }
 }
 
-/** The longest time, in ms, in which no ping of a got its answer from b around the change of a flip that completes. They are 20 ms apart. */
+/**
+ * The longest time, in ms, in which no ping of a got its answer from b, from a second before the change until a has settled. They are 20 ms
+ * apart. The flip must complete.
+ */
 export async function measureGap(site: EmulatedSite, to: FlipMode): Promise<number> {
   const flip = await SiteFlip.start(site, to);
   await flip.untilNoted(site.a, '"phase"');
@@ -133,7 +136,7 @@ export async function measureGap(site: EmulatedSite, to: FlipMode): Promise<numb
   await flip.endsAs("completed");
   const [{ at } = assert.fail("a has not changed its mode")] = await readSwitches(site.a);
   const times = [...pings.matchAll(/^\[([\d.]+)\] \d+ bytes/gm)].map(([, seconds]) => 1_000 * Number(seconds));
-  const [first, last] = [times.findLastIndex((time) => time < at - 1_000), times.findIndex((time) => time > at + 1_000)];
-  assert.ok(first >= 0 && last >= 0, `the pings do not span the flip:\n${pings.slice(-400)}`);
-  return Math.max(...times.slice(first + 1, last + 1).map((time, index) => time - (times[first + index] ?? time)));
+  const first = times.findLastIndex((time) => time < at - 1_000);
+  assert.ok(first >= 0 && times.some((time) => time > at + 1_000), `the pings do not span the flip:\n${pings.slice(-400)}`);
+  return Math.max(...times.slice(first + 1).map((time, index) => time - (times[first + index] ?? time)));
 }
