@@ -17,7 +17,9 @@ const [site, rows] = [new EmulatedSite(), [["to", "longest gap between answers, 
 process.once("SIGINT", () => void site.dispose().finally(() => process.exit(130)));
 try {
   await startForFlips(site);
-  const rounds = Array.from({ length: parsed.request.options.rounds }, (_, at) => (at % 2 === 0 ? "balance-rr" : "active-backup"));
+  const rounds = Array.from({ length: parsed.request.options.rounds }, (_, at) =>
+    at % 2 === 0 ? "balance-rr" : "active-backup",
+  );
   for (const to of [...rounds, "802.3ad", "active-backup"] as const) {
     const gapMs = await measureGap(site, to);
     console.error(`flipped to ${to}: ${whole(gapMs)} ms`);

@@ -15,7 +15,8 @@ const wrapper = "/usr/local/sbin/ip";
 const killAgent = "kill -9 $(cat /payload/agent.pid)";
 
 const onBoth = <A>({ a, b }: EmulatedSite, work: (box: Box) => Promise<A>): Promise<A[]> => Promise.all([a, b].map(work));
-const writersNode = async ({ operator }: EmulatedSite) => (await operator.json<VolumeShown>("volume", "show", "writer.0.data")).node;
+const writersNode = async ({ operator }: EmulatedSite) =>
+  (await operator.json<VolumeShown>("volume", "show", "writer.0.data")).node;
 const switchesOf = async (box: Box): Promise<readonly string[]> => (await readSwitches(box)).map(({ mode }) => mode);
 
 /** Runs the script in the box at each change of the mode, before `ip` gets the commands in $batch. So a fault meets that very moment. */
