@@ -98,6 +98,7 @@ export function batchLines({ bond, ports, mode, primary }: ModeChange, { devices
   if (own === undefined) throw new Error(`${bond} does not exist`);
   // The first port becomes the active one, before the primary can be named.
   const ordered = ports.toSorted((a, b) => Number(b === primary) - Number(a === primary));
+  const [up, addPorts] = [`link set dev ${bond} up`, ordered.map((port) => `link set dev ${port} master ${bond}`)];
   return [
     `link set dev ${bond} down`,
     ...ports.flatMap((port) => [`link set dev ${port} nomaster`, `link set dev ${port} down`]),
@@ -105,9 +106,9 @@ export function batchLines({ bond, ports, mode, primary }: ModeChange, { devices
     // A bond that has lost its last port draws a new address.
     `link set dev ${bond} address ${own.address}`,
     // Up before it gets its ports. Linux announces the link of a bond that is down up to a second late (linkwatch_urgent_event in
-    // link_watch.c), and systemd-networkd waits for that with the addresses.
-    `link set dev ${bond} up`,
-    ...ordered.map((port) => `link set dev ${port} master ${bond}`),
+    // link_watch.c), and systemd-networkd waits for that with the addresses. But under LACP the first port starts a timer of 8 s in which no
+    // port carries packets, and only coming up cuts that short (bond_3ad_initiate_agg_selection in bond_3ad.c).
+    ...(mode === "802.3ad" ? [...addPorts, up] : [up, ...addPorts]),
     ...(mode === "active-backup" && primary !== null ? [`link set dev ${bond} type bond primary ${primary}`] : []),
     // A device that goes down keeps its IPv4 addresses, and loses those of IPv6 and all routes.
     ...devices.flatMap(({ ifname, addr_info }) =>

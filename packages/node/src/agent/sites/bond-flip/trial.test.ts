@@ -19,6 +19,9 @@ class End {
   packetMs = 0;
   isCutOff = false;
   hasLink = true;
+  /** For so long after its change of the mode, it answers no ping. */
+  deafMs = 0;
+  #deafUntil = 0;
   switches = 0;
   /** A write of the bond's files waits for it. */
   disk = Promise.resolve();
@@ -34,6 +37,7 @@ class End {
   }
 
   #receive(text: string): void {
+    if (text.includes('"ping"') && Date.now() < this.#deafUntil) return;
     if (this.packetMs === 0) return this.#onText?.(text);
     this.busyUntil = Math.max(this.busyUntil, Date.now()) + this.packetMs;
     setTimeout(() => this.#onText?.(text), this.busyUntil - Date.now());
@@ -56,7 +60,7 @@ class End {
       readBond: async () => ({ ...bond, mode: this.mode, ports: ports.map((name) => ({ name, up: this.hasLink })) }),
       readRoutes: async () => (this.lacksRoute || (this.losesRoute && this.mode === to) ? [] : [route]),
       addRoutes: async () => void (this.lacksRoute = false),
-      prepare: async (mode) => async () => void ([this.mode, this.switches] = [mode, this.switches + 1]),
+      prepare: async (mode) => async () => void ([this.mode, this.switches, this.#deafUntil] = [mode, this.switches + 1, Date.now() + this.deafMs]),
       writeFile: () => this.disk,
     };
     return new Trial(this.note, p).run();
@@ -107,6 +111,15 @@ it("does not take a busy peer's late answers for loss", async () => {
   const [a, b] = [new End("coordinator"), new End("participant")];
   b.packetMs = 25;
   expect(await outcomeOf(a, b)).toEqual([`verified ${to}`, `verified ${to}`]);
+});
+
+it.each([
+  [7_000, `verified ${to}`],
+  [15_000, `reverted ${from}`],
+])("waits until the link's timeout for ports that carry nothing for %d ms", async (deafMs, outcome) => {
+  const [a, b] = [new End("coordinator"), new End("participant")];
+  b.deafMs = deafMs;
+  expect(await outcomeOf(a, b)).toEqual([outcome, outcome]);
 });
 
 it("lets a participant that has verified and rebooted find a coordinator that has flipped", async () => {

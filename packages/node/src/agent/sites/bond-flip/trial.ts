@@ -127,7 +127,7 @@ export class Trial {
     // A moment longer, in which a peer that has a fault can tell it.
     const heardBy = Math.min(deadline, linkDeadline + 2 * beatMs);
     await this.#until("the other end was not heard in the new mode", heardBy, () => this.#peer.is("probing", "verified"));
-    const loss = await this.#probe();
+    const loss = await this.#probe(linkDeadline);
     if (loss !== null) throw new Error(`in the mode ${to}, ${bond} ${loss}`);
     // A route can have been lost since.
     await this.#untilFaultless(linkDeadline);
@@ -257,13 +257,17 @@ export class Trial {
     return lost === undefined ? null : `lacks the route ${lost}`;
   }
 
-  /** Null if few enough packets are lost. It tries twice, because a port can have its link a moment before it carries packets. */
-  async #probe(mayRepeat = true): Promise<string | null> {
+  /**
+   * Null if few enough packets are lost. It tries twice, because a port can have its link a moment before it carries packets. LACP names a
+   * partner seconds before that, so until `linkDeadline` a try without any answer does not count.
+   */
+  async #probe(linkDeadline = -Infinity, mayRepeat = true): Promise<string | null> {
     const probe = await this.#peer.probe((ms) => this.#tick("", Infinity, ms));
     this.#note = { ...this.#note, probe };
     const { sent, lost } = probe;
     if (100 * lost <= this.#note.order.maxLossPercent * sent) return null;
-    return mayRepeat ? this.#probe(false) : `has lost ${lost} of ${sent} packets`;
+    if (lost === sent && this.#now < linkDeadline) return this.#probe(linkDeadline, mayRepeat);
+    return mayRepeat ? this.#probe(linkDeadline, false) : `has lost ${lost} of ${sent} packets`;
   }
 
   async #until(otherwise: string, deadline: number, isSo: () => boolean): Promise<void> {
