@@ -142,8 +142,8 @@ export const parts: readonly Part[] = [
   part({
     name: "operator",
     about: "the operator for Kubernetes: latencies, 1,000 objects, memory, idle writes (needs npm run test:tools)",
-    minutes: 3,
-    quickMinutes: 1,
+    minutes: 4,
+    quickMinutes: 2.5,
     scene: null,
     measure: measureOperator,
   }),

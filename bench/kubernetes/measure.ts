@@ -5,17 +5,17 @@ import { marksOf } from "@aether/kubernetes/internal/deployment/marks";
 import { readyOf, virtualDeployments as avds } from "@aether/kubernetes/internal/kinds/resources";
 import { Informer } from "@aether/kubernetes/internal/kube/informer";
 import { hasKubernetes } from "@aether/kubernetes/internal/testing/kube-cluster";
-import { idleMachine, Stage as KubeStage, type Read } from "@aether/kubernetes/internal/testing/stage";
+import { idleMachine, Stage as KubeStage, type LoggedEvent, type Read } from "@aether/kubernetes/internal/testing/stage";
 import { pause, report, type Stage } from "../stage.ts";
 import type { OperatorData } from "./tables.ts";
 
 /** No node has the label, so no guest takes the processors. The scheduler still tries each. */
 const waiting = { ...idleMachine, constraints: { labels: { bench: "none" } } };
 
-async function msUntil(what: string, act: () => Promise<unknown>, holds: () => boolean): Promise<number> {
+async function msUntil(what: string, act: () => Promise<unknown>, holds: () => boolean, everyMs = 2): Promise<number> {
   const began = performance.now();
   await act();
-  for (; !holds(); await pause(2)) if (performance.now() - began > 180_000) throw new Error(`waited 3 minutes for ${what}`);
+  for (; !holds(); await pause(everyMs)) if (performance.now() - began > 180_000) throw new Error(`waited 3 minutes for ${what}`);
   return performance.now() - began;
 }
 
@@ -44,21 +44,44 @@ export async function measureOperator(bench: Stage): Promise<OperatorData> {
       "the burst",
       () => Promise.all(Array.from({ length: 8 }, create)),
       () => seen.settled.size === objects,
+      20,
     );
 
     report(`${objects} objects took ${Math.round(burstMs)} ms; now one at a time`);
+    // By default the alerts about the waiting workloads would begin after two minutes. So they fire throughout the idle time.
+    await stage.run("alert", "rule", "set", "workload-unplaced", "--for", "5s");
     const { applyMs, statusMs } = await measureLatencies(stage, seen, quick ? 10 : 100);
 
-    // The last events of Kubernetes are still being written, ten a second.
-    const writes = (): number => stage.countWrites() + seen.entries.count;
-    for (let before = -1; before !== writes(); await pause(2_000)) before = writes();
-    const [idleSeconds, before] = [quick ? 5 : 60, writes()];
+    report("waiting for the alerts, the backup and the checkpoint that follow");
+    const changed = seen.events.length;
+    await msUntil(
+      "the cluster to rest",
+      () => Promise.resolve(),
+      () => isAtRest(seen.events, changed, objects),
+      500,
+    );
+    const [idleSeconds, logged, written] = [quick ? 5 : 60, seen.events.length, stage.listWrites().length];
     await pause(idleSeconds * 1_000);
+    const writes = [
+      ...seen.events.slice(logged).map(({ type, actor }) => `${type} by ${actor}`),
+      ...stage.listWrites().slice(written),
+    ];
+    for (const write of writes) report(`written while idle: ${write}`);
     const peakKiB = Number(/VmHWM:\s*(\d+)/.exec(readFileSync(`/proc/${operator.process.pid}/status`, "utf8"))?.[1]);
-    return { objects, burstMs, peakMiB: peakKiB / 1_024, applyMs, statusMs, idleSeconds, idleWrites: writes() - before };
+    return { objects, burstMs, peakMiB: peakKiB / 1_024, applyMs, statusMs, idleSeconds, idleWrites: writes.length };
   } finally {
     await bench.end(running);
   }
+}
+
+/** Changes have their effects in the log for up to two minutes: alerts, a backup, and last the checkpoint that signs it all. */
+function isAtRest(events: readonly LoggedEvent[], changed: number, objects: number): boolean {
+  const alerts = events.filter(({ id }) => id.startsWith("workload-unplaced:"));
+  const subjects = alerts
+    .flatMap(({ id, subjects: shared, added }) => shared ?? added ?? id)
+    .filter((id) => id.includes("burst-"));
+  const isBackedUp = events.slice(changed).some(({ type }) => type === "BackupRecorded");
+  return subjects.length >= objects && isBackedUp && events.at(-1)?.type === "CheckpointRecorded";
 }
 
 /** As another tenant, because the burst takes all 1,000 workloads that one may have. */
@@ -72,7 +95,8 @@ async function measureLatencies(stage: KubeStage, seen: Awaited<ReturnType<typeo
     const workload = marksOf({ namespace, name }, { name: "lab@lab", tenant: "lab" }).name;
     const create = () => stage.create(avds, name, { spec: waiting }, { namespace });
     const isStopped = (): boolean => seen.informer.get({ namespace, name })?.status?.["state"] === "stopped";
-    applyMs.push(await msUntil(name, create, () => seen.things.has(workload)));
+    const from = seen.events.length;
+    applyMs.push(await msUntil(name, create, () => seen.events.slice(from).some(({ id }) => id === workload)));
     await msUntil(
       name,
       () => Promise.resolve(),
@@ -83,16 +107,11 @@ async function measureLatencies(stage: KubeStage, seen: Awaited<ReturnType<typeo
   return { applyMs, statusMs };
 }
 
-/** `settled`: the objects whose status has the scheduler's answer. `things` and `entries`: of Aether's log. */
+/** `settled`: the objects whose status has the scheduler's answer. `events`: of Aether's log. */
 async function watchBoth(stage: KubeStage, signal: AbortSignal) {
-  const [settled, things, entries] = [new Set<string>(), new Set<string>(), { count: 0 }];
+  const settled = new Set<string>();
   const onChange = (object: Read): void => {
     if (readyOf(object)?.reason === "Unschedulable") settled.add(object.metadata.name);
   };
-  const onEntry = ({ events }: { readonly events: readonly unknown[] }): void => {
-    entries.count++;
-    for (const { id } of events as readonly { readonly id: string }[]) things.add(id);
-  };
-  await new Promise<void>((onOpen, onError) => void stage.aether.follow(onOpen, onEntry, signal).catch(onError));
-  return { informer: new Informer(stage.kube.client, avds, { onChange }, signal), settled, things, entries };
+  return { informer: new Informer(stage.kube.client, avds, { onChange }, signal), settled, events: await stage.recordEvents() };
 }

@@ -10,6 +10,8 @@ operator:
   enabled: true
   # One works, and the others wait for its Lease.
   replicas: 1
+  # An operator that cannot renew its Lease in two thirds of this ends, and the next takes over after all of it. At least 15.
+  leaseSeconds: 15
   # Only this namespace is served, and the operator gets rights only there. Default: all.
   namespace: ""
   # Serves AetherCluster and AetherMachine. The operator may then read any Secret of the served namespaces, for the bootstrap data.

@@ -37,6 +37,10 @@ rules:
   - apiGroups: [aether.infra]
     resources: [aetherclusterstatuses/status, aethernodestatuses/status]
     verbs: [update]
+  - apiGroups: [apiextensions.k8s.io]
+    resources: [customresourcedefinitions]
+    resourceNames: [aethervirtualdeployments.aether.infra, aethermachines.infrastructure.cluster.x-k8s.io]
+    verbs: [get]
   - apiGroups: [""]
     resources: [secrets]
     verbs: [get]
@@ -162,6 +166,7 @@ spec:
           args:
             - operator
             - --lease=aether-operator
+            - --lease-seconds=15
             - --health-port=9440
             - --cluster-api
           env:
@@ -169,19 +174,20 @@ spec:
             - { name: NODE_OPTIONS, value: --max-semi-space-size=4 }
           ports:
             - { name: health, containerPort: 9440 }
-          # On a busy Node it can take longer to start than the liveness probe waits.
+          # On a busy Node it is slow to start and to answer, and a restart would only add to the work.
           startupProbe:
             httpGet: { path: /healthz, port: health }
-            periodSeconds: 3
-            timeoutSeconds: 5
-            failureThreshold: 100
+            periodSeconds: 5
+            timeoutSeconds: 10
+            failureThreshold: 60
           livenessProbe:
             httpGet: { path: /healthz, port: health }
-            timeoutSeconds: 5
+            periodSeconds: 30
+            timeoutSeconds: 20
+            failureThreshold: 4
           readinessProbe:
             httpGet: { path: /readyz, port: health }
-            periodSeconds: 3
-            timeoutSeconds: 5
+            timeoutSeconds: 10
           resources:
             limits:
               memory: 512Mi

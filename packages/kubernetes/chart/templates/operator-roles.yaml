@@ -31,6 +31,10 @@ rules:
   - apiGroups: [aether.infra]
     resources: [aetherclusterstatuses/status, aethernodestatuses/status]
     verbs: [update]
+  - apiGroups: [apiextensions.k8s.io]
+    resources: [customresourcedefinitions]
+    resourceNames: [aethervirtualdeployments.aether.infra, aethermachines.infrastructure.cluster.x-k8s.io]
+    verbs: [get]
   {{- end }}
   {{- if or .Values.operator.readSecrets .Values.operator.clusterApi }}
   - apiGroups: [""]

@@ -44,6 +44,7 @@ spec:
           args:
             - operator
             - --lease={{ $name }}
+            - --lease-seconds={{ .Values.operator.leaseSeconds }}
             - --health-port=9440
             {{- if .Values.operator.clusterApi }}
             - --cluster-api
@@ -56,19 +57,20 @@ spec:
             - { name: NODE_OPTIONS, value: --max-semi-space-size=4 }
           ports:
             - { name: health, containerPort: 9440 }
-          # On a busy Node it can take longer to start than the liveness probe waits.
+          # On a busy Node it is slow to start and to answer, and a restart would only add to the work.
           startupProbe:
             httpGet: { path: /healthz, port: health }
-            periodSeconds: 3
-            timeoutSeconds: 5
-            failureThreshold: 100
+            periodSeconds: 5
+            timeoutSeconds: 10
+            failureThreshold: 60
           livenessProbe:
             httpGet: { path: /healthz, port: health }
-            timeoutSeconds: 5
+            periodSeconds: 30
+            timeoutSeconds: 20
+            failureThreshold: 4
           readinessProbe:
             httpGet: { path: /readyz, port: health }
-            periodSeconds: 3
-            timeoutSeconds: 5
+            timeoutSeconds: 10
           resources: {{- toYaml .Values.operator.resources | nindent 12 }}
           securityContext:
             allowPrivilegeEscalation: false

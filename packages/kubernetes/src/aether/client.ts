@@ -4,6 +4,7 @@ import { clientRoutes } from "@aether/core/internal/api/client-routes";
 import type { Entry, Operations } from "@aether/core/internal/api/operations";
 import { fillPath } from "@aether/core/internal/kernel/route";
 import { readBody, readLines, withQuery, type Query } from "../base/http.ts";
+import { shareReads } from "../base/shared-reads.ts";
 import type { Access } from "./access.ts";
 import { AetherError, Connection, type RequestOptions } from "./connection.ts";
 
@@ -25,6 +26,10 @@ export type Answer<G extends keyof Operations, K extends keyof Operations[G]> = 
 export interface Aether extends Calls {
   /** As of the last renewal. */
   readonly access: () => Access;
+  /** Goes on with the certificates of a renewal that was kept elsewhere, if they are later than its own. */
+  readonly adopt: (pem: string) => void;
+  /** `artifacts.get`, for many callers at once. */
+  readonly readArtifact: (name: string) => Promise<Answer<"artifacts", "get">>;
   /**
    * Gives the entries that the caller may see from now on, until the connection ends. `onOpen` is called first: what happened before must be
    * read.
@@ -33,7 +38,7 @@ export interface Aether extends Calls {
   close(): void;
 }
 
-/** The client renews its certificate and follows a rotation of the CA. `onRenewed` may keep the result for the next start. */
+/** The client renews its certificate and follows a rotation of the CA. `onRenewed` may keep the result for the next start, and is repeated until it succeeds. */
 export function connectAether(access: Access, onRenewed?: (access: Access) => Promise<void>): Aether {
   const connection = new Connection(access, onRenewed);
   const bind = (line: string) => {
@@ -54,9 +59,12 @@ export function connectAether(access: Access, onRenewed?: (access: Access) => Pr
     group,
     Object.fromEntries(Object.entries<string>(lines).map(([key, line]) => [key, bind(line)])),
   ]);
+  const calls = Object.fromEntries(groups) as Calls;
   return {
-    ...(Object.fromEntries(groups) as Calls),
+    ...calls,
     access: () => connection.access,
+    adopt: (pem) => connection.adopt(pem),
+    readArtifact: shareReads((name) => calls.artifacts.get(name)),
     follow: async (onOpen, onEntry, signal) => {
       // With `progress`, a member sends a line every 5 s, and ends the feed when it has no leader.
       const answer = await connection.open("GET", "/v1/events?follow=true&progress=true", { signal, timeoutMs: 20_000 });

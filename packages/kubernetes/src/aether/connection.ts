@@ -10,6 +10,7 @@ import { isRecord, parseJson } from "@aether/core/internal/kernel/json";
 import { errorText } from "@aether/core/internal/kernel/text/error-text";
 import { readBody, send } from "../base/http.ts";
 import { log } from "../base/log.ts";
+import { pause, retryMs } from "../base/pause.ts";
 import { formatCertificates, identityOf, withCertificates, type Access } from "./access.ts";
 
 /** A member's refusal, or `not_ready` when none answers. A write may then have taken effect. */
@@ -39,6 +40,7 @@ export class Connection {
   #agent: Agent;
   #endpoints: readonly string[];
   #renewedAt = -Infinity;
+  readonly #closing = new AbortController();
   readonly #onRenewed: ((access: Access) => Promise<void>) | undefined;
 
   constructor(access: Access, onRenewed?: (access: Access) => Promise<void>) {
@@ -83,7 +85,14 @@ export class Connection {
     this.#endpoints = [...this.#endpoints.slice(1), ...this.#endpoints.slice(0, 1)];
   }
 
+  adopt(pem: string): void {
+    const kept = withCertificates(this.access, pem);
+    if (kept.certificate.validFromDate > this.access.certificate.validFromDate)
+      [this.access, this.#agent] = [kept, agentFor(kept)];
+  }
+
   close(): void {
+    this.#closing.abort();
     this.#agent.destroy();
   }
 
@@ -112,10 +121,22 @@ export class Connection {
     if (formatCertificates(renewed) === formatCertificates(this.access)) return;
     // Requests under way keep the old agent, whose idle connections end by their timeout.
     [this.access, this.#agent] = [renewed, agentFor(renewed)];
-    await this.#onRenewed?.(renewed);
+    await this.#keep();
     log("info", "certificate-renewed", { name: renewed.name, until: renewed.certificate.validToDate });
     // A rotation waits until it has seen each person with the new certificate, which is safe to show once it is kept.
     if (isRotated) await ask();
+  }
+
+  /** Nothing is due any more after a renewal, so nothing else would store it, and the next start would have an expired certificate. */
+  async #keep(): Promise<void> {
+    const { signal } = this.#closing;
+    for (let failures = 0; !signal.aborted; await pause(retryMs(failures++, 60_000), signal)) {
+      try {
+        return await this.#onRenewed?.(this.access);
+      } catch (error) {
+        log("warn", "certificate-not-kept", { name: this.access.name, error: errorText(error) });
+      }
+    }
   }
 }
 

@@ -51,7 +51,7 @@ async function claim({ pass, machine, prepare }: MachineWork, aether: Aether, wa
       ? take(wanted.labels)
       : Promise.reject(error as Error),
   );
-  return aether.machineClaims.get(name);
+  return (await findClaimed(pass, aether, name)) ?? Promise.reject(new Error(`the claim ${name} has ended at once`));
 }
 
 /** Before anything is made under that name. */
@@ -60,13 +60,13 @@ async function noteClaim(pass: Pass<AetherMachine>, name: string): Promise<void>
     await pass.patch({ metadata: { annotations: { [claimKey]: name } } });
 }
 
-/** From now on its own machine's events wake the object, so a rack's installation does not wake all at each step. Without one, any machine's do. */
+/** From now on its own machine's events wake the object. One without a machine tries again with a back-off, or each event would wake all. */
 async function findClaimed(pass: Pass<AetherMachine>, aether: Aether, name: string): Promise<MachineShown | undefined> {
   const seen = await ifFound(aether.machineClaims.get(name));
-  const topics = seen === undefined ? [topic.noun("machine")] : [seen.name, seen.node ?? seen.name].map(topic.thing);
-  for (const each of topics) pass.watch(each);
+  if (seen === undefined) return undefined;
+  for (const each of [seen.name, seen.node ?? seen.name]) pass.watch(topic.thing(each));
   // It may have changed before it was watched.
-  return seen && ifFound(aether.machineClaims.get(name));
+  return ifFound(aether.machineClaims.get(name));
 }
 
 /** The finalizer stays until the disks are wiped. */

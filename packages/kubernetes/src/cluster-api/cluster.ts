@@ -26,5 +26,7 @@ export async function reconcileCluster(pass: Pass<AetherCluster>, owners: Inform
     .slice(0, domainsMax)
     .map(({ name, labels, available }) => ({ name, controlPlane: available, attributes: labels }));
   const status = { initialization: { provisioned: true }, failureDomains: domains.length === 0 ? undefined : failureDomains };
-  return ready("Provisioned", "", { status, again: refreshMs });
+  const isSpread = domains.length > 1 || spec?.failureDomains?.by === "None";
+  const advice = "with fewer than two failure domains, the control plane's machines may share a node; see spec.failureDomains.by";
+  return ready("Provisioned", isSpread ? "" : advice, { status, again: refreshMs });
 }

@@ -3,6 +3,7 @@ import {
   clusterNameLabel,
   findOwner,
   hasPauseAnnotation,
+  isOfMachine,
   machines,
   type AetherCluster,
   type AetherMachine,
@@ -65,7 +66,11 @@ export async function reconcileMachine(pass: Pass<AetherMachine>, provider: Prov
   if (spec.providerID === undefined && providerID !== undefined && outcome.state === "ready")
     await pass.patch({ spec: { providerID } });
   const isElsewhere = node !== undefined && node !== status?.node;
-  const place = isElsewhere && { node, failureDomain: (await readDomains()).find(({ nodes }) => nodes.includes(node))?.name };
+  const place = isElsewhere && {
+    node,
+    failureDomain: (await readDomains()).find(({ nodes }) => nodes.includes(node))?.name,
+    clusterId: pass.connect().access().clusterId,
+  };
   // The spec is what a move keeps, so the status follows from it.
   const initialization = pass.object.spec.providerID === undefined ? undefined : { provisioned: true };
   return { ...outcome, status: { initialization, ...(addresses && { addresses }), ...place } };
@@ -77,8 +82,8 @@ export async function reconcileMachine(pass: Pass<AetherMachine>, provider: Prov
  */
 export function findParent(pass: Pass<VirtualDeployment>, provider: Provider | undefined): Parent | undefined {
   const owner = findOwner(pass.object, aetherMachines);
-  if (owner === undefined) return undefined;
-  const machine = provider && pass.read(provider.aetherMachines, owner.name);
+  if (owner === undefined && !isOfMachine(pass.object)) return undefined;
+  const machine = provider && pass.read(provider.aetherMachines, owner?.name);
   const cluster = provider && pass.read(provider.clusters, pass.object.metadata.labels?.[clusterNameLabel]);
   const isUnseen = (machine === undefined || cluster === undefined) && !pass.isDeleted;
   return {

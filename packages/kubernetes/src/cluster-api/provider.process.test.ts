@@ -1,8 +1,12 @@
 /** The rows of Cluster API's contract v1beta2, with the provider installed from clusterctl's components. The tests follow one another. */
+import { randomUUID } from "node:crypto";
 import { setTimeout as sleep } from "node:timers/promises";
 import { has } from "@aether/node/internal/agent/workloads/runtime/vm/testing/guests";
-import { afterAll, beforeAll, describe, expect, it, onTestFailed, vi } from "vitest";
+import { afterAll, beforeAll, describe, expect, it, onTestFailed, onTestFinished, vi } from "vitest";
 import { parseAllDocuments } from "yaml";
+import { parseAccess } from "../aether/access.ts";
+import { connectAether } from "../aether/client.ts";
+import { plan } from "../deployment/owned-workload.ts";
 import { clusters, machines } from "../kinds/provider.ts";
 import { clusterctlFiles } from "../kinds/release-files.ts";
 import {
@@ -105,6 +109,8 @@ describe.skipIf(!hasKubernetes || !has("qemu-system-x86_64"))("the Cluster API p
     expect(await statusOf("one", aetherClusters)).toMatchObject({ initialization: { provisioned: true } });
     await stage.patch(aetherClusters, "one", { spec: { failureDomains: { by: "Slot" } } });
     await domains().toMatchObject([{ name: "c1-1" }, { name: "c1-2" }, { name: "c2-3" }]);
+    await stage.patch(aetherClusters, "one", { spec: { failureDomains: { by: "Label" } } });
+    await until("one", aetherClusters).toMatch(/^True Provisioned: with fewer than two failure domains/);
     await stage.patch(aetherClusters, "one", { spec: { failureDomains: { by: "None" } } });
     await domains().toBeUndefined();
     await stage.patch(aetherClusters, "one", { spec: { failureDomains: null } });
@@ -159,11 +165,47 @@ describe.skipIf(!hasKubernetes || !has("qemu-system-x86_64"))("the Cluster API p
       ["cp", "w1", "w2", "w3"].map(async (name) => String((await statusOf(name))?.["failureDomain"])),
     );
     expect(domains.toSorted()).toEqual(["c1", "c1", "c2", "c2"]);
+    // The domain was only a preference, and is dropped without a restart.
+    await expect.poll(async () => (await stage.workload("w1"))?.spec.constraints.labels ?? {}, patience).toEqual({});
+    expect(await stage.workload("w1")).toMatchObject({ revision: 1, earlier: [] });
     await addMachine(stage, "nowhere", { virtualMachine }, { failureDomain: "c9" });
     await until("nowhere").toBe("False UnknownFailureDomain: no node is in the failure domain c9; there are c1, c2");
     await stage.create(secrets, "ignition", { stringData: { value: "{}", format: "ignition" } });
     await addMachine(stage, "flatcar", { virtualMachine }, { bootstrap: { dataSecretName: "ignition" } });
     await until("flatcar").toMatch(/^False UserDataInvalid: .*Ignition/);
+  });
+
+  it("a restore that drops the deployment's owner, or keeps a former one, restarts nothing", async () => {
+    const before = [await stage.startsOf("cp"), await stage.startsOf("w2")];
+    for (const key of ["cp", "w2"]) {
+      const [machine, { metadata }] = [(await stage.get(aetherMachines, key))!, (await stage.get(avds, key))!];
+      const ownerOf = async () => (await stage.get(avds, key))?.metadata.ownerReferences?.[0]?.uid;
+      await stage.patch(avds, key, { metadata: { ownerReferences: null } });
+      await expect.poll(ownerOf, patience).toBe(machine.metadata.uid);
+      // The garbage collector deletes it, and the provider makes it again.
+      await stage.patch(avds, key, { metadata: ownedBy({ ...machine, metadata: { ...machine.metadata, uid: randomUUID() } }) });
+      await expect.poll(ownerOf, patience).toBe(machine.metadata.uid);
+      await until(key, avds).toMatch(/^True Running/);
+      await until(key).toMatch(/^True Running/);
+      expect((await stage.get(avds, key))?.metadata.uid).not.toBe(metadata.uid);
+    }
+    expect([await stage.startsOf("cp"), await stage.startsOf("w2")]).toEqual(before);
+  });
+
+  it("a machine that another management cluster has taken over is not taken back", async () => {
+    const { name, spec, owner = "" } = (await stage.workload("w3"))!;
+    const other = connectAether(parseAccess(await stage.addPerson("other", "--tenant", "shop"), "other"));
+    onTestFinished(() => other.close());
+    const applyAs = async (person: string): Promise<unknown> => {
+      const objects = [
+        { kind: "workload", name, spec: { ...spec, labels: { ...spec.labels, "kubernetes/by": `${person}@shop` } } },
+      ];
+      return (await plan(other, { objects, owner: owner.replace("k8s@shop", person), takeOver: true }))();
+    };
+    await applyAs("other");
+    await until("w3").toMatch(/^False Conflict: .* belongs to the owner .*other@shop/);
+    await applyAs("k8s");
+    await until("w3").toMatch(/^True Running/);
   });
 
   it("a pause holds up even a deletion, and a move restarts nothing, although the bootstrap data is gone", async () => {
@@ -198,6 +240,9 @@ describe.skipIf(!hasKubernetes || !has("qemu-system-x86_64"))("the Cluster API p
     await stage.run("fleet", "owner", "remove", `workload/${name}`, "--yes");
     await stage.aether.workloads.remove(name, { body: {} });
     await expect.poll(async () => (await stage.workload("w3"))?.state, patience).toBe("removed");
+    // The machine w1 is deleted and paused. Its deployment vanishes, and its virtual machine must go all the same.
+    await stage.patch(avds, "w1", { metadata: { finalizers: [] } });
+    await stage.remove(avds, "w1");
     for (const key of ["w1", "w3"]) await setPause(key, null);
     await until("w3").toMatch(/^False MachineLost/);
     // The garbage collector deletes an AetherMachine whose Machine is gone.

@@ -1,10 +1,22 @@
 /** An AetherMachine's virtual machine is an AetherVirtualDeployment of its name, which it owns. */
-import { clusterNameLabel, findOwner, watchFilterLabel, type AetherMachine } from "../kinds/provider.ts";
+import type { WorkloadShown } from "@aether/core/internal/workloads/scheduler/shapes";
+import { marksOf } from "../deployment/marks.ts";
+import { isOwn, removeWorkload } from "../deployment/owned-workload.ts";
+import { stoppingText } from "../deployment/status.ts";
+import {
+  clusterNameLabel,
+  findOwner,
+  isOfMachine,
+  machineMark,
+  watchFilterLabel,
+  type AetherMachine,
+} from "../kinds/provider.ts";
 import { aetherMachines, readyOf, virtualDeployments } from "../kinds/resources.ts";
 import type { DeploymentSpec, VirtualDeployment } from "../kinds/virtual-deployment.ts";
 import type { Informer } from "../kube/informer.ts";
 import type { Pass } from "../reconcile/controller.ts";
-import { ready, stalled, unknown, working, type Outcome } from "../reconcile/outcome.ts";
+import { Interruption, ready, stalled, unknown, working, type Outcome } from "../reconcile/outcome.ts";
+import { topic } from "../reconcile/topics.ts";
 import { labelsWithin, namesDomain } from "./failure-domains.ts";
 import type { MachineWork, Observation } from "./machine-work.ts";
 
@@ -12,11 +24,13 @@ export async function observeVirtualMachine(work: MachineWork, deployments: Info
   const { pass, machine } = work;
   const [{ kube }, { metadata, spec }] = [pass.context, pass.object];
   const deployment = pass.read(deployments, metadata.name) ?? (await kube.get<VirtualDeployment>(virtualDeployments, metadata));
-  if (deployment === undefined && spec.providerID !== undefined)
-    return { outcome: stalled("MachineLost", "its AetherVirtualDeployment is gone; delete the Machine") };
+  // Also for a machine that has run: the new object finds its workload, and never makes a second.
   if (deployment === undefined) return { outcome: await create(work) };
-  if (!isOwn(pass.object, deployment))
-    return { outcome: stalled("Conflict", `the AetherVirtualDeployment ${metadata.name} is not this machine's; delete it`) };
+  if (!isOfMachine(deployment))
+    return {
+      outcome: stalled("Conflict", `somebody else has made an AetherVirtualDeployment ${metadata.name}; use another name`),
+    };
+  await adopt(pass, deployment);
   const [instance] = deployment.status?.instances ?? [];
   // A domain that the Machine does not name was only a preference. Kept, it would leave the machine without a node, or hold up a drain.
   const own = spec.virtualMachine?.constraints?.labels ?? {};
@@ -43,18 +57,51 @@ export async function deleteVirtualMachine(
   const [{ kube }, { metadata }] = [pass.context, pass.object];
   pass.read(deployments, metadata.name);
   const deployment = await kube.get<VirtualDeployment>(virtualDeployments, metadata);
-  if (deployment === undefined || !isOwn(pass.object, deployment)) return pass.removeFinalizer();
+  if (deployment === undefined) return removeLeftWorkload(pass);
+  if (!isOfMachine(deployment)) return pass.removeFinalizer();
+  await adopt(pass, deployment);
   if (deployment.metadata.deletionTimestamp === undefined) await kube.remove(virtualDeployments, deployment.metadata);
   const { status, message = "" } = readyOf(deployment) ?? {};
   return working("Deleting", status === "True" ? "its virtual machine is being stopped" : message, { again: 5_000 });
 }
 
-const isOwn = ({ metadata }: AetherMachine, deployment: VirtualDeployment): boolean =>
-  findOwner(deployment, aetherMachines)?.uid === metadata.uid;
+/** The object may have gone without its workload, as with its CRD. */
+async function removeLeftWorkload(pass: Pass<AetherMachine>): Promise<Outcome | undefined> {
+  const aether = pass.connect();
+  const marks = marksOf(pass.object.metadata, aether.access());
+  pass.watch(topic.thing(marks.name));
+  const whyKept = async (workload: WorkloadShown) => (isOwn(marks, workload) ? undefined : "it is not this machine's");
+  const stopping = await removeWorkload({ pass, aether, marks }, true, whyKept);
+  return stopping && working("Deleting", stoppingText(stopping));
+}
+
+/** Puts back the owner that a restore has dropped, as the contract demands. Ends the pass while the object has an earlier owner. */
+async function adopt({ object, context }: Pass<AetherMachine>, deployment: VirtualDeployment): Promise<void> {
+  const [owner, { resourceVersion, ownerReferences = [], deletionTimestamp }] = [
+    findOwner(deployment, aetherMachines),
+    deployment.metadata,
+  ];
+  if (owner?.uid === object.metadata.uid) return;
+  // The garbage collector's deletion is under way. With this machine as the owner, it would take the virtual machine along.
+  if (owner !== undefined || deletionTimestamp !== undefined)
+    throw new Interruption(working("Waiting", "its earlier AetherVirtualDeployment is being deleted", { again: "retry" }));
+  const metadata = { resourceVersion, ownerReferences: [...ownerReferences, referenceTo(object)] };
+  await context.kube.patch(virtualDeployments, deployment.metadata, { metadata });
+}
+
+const referenceTo = ({ apiVersion, kind, metadata: { name, uid } }: AetherMachine) => ({
+  apiVersion,
+  kind,
+  name,
+  uid,
+  controller: true,
+});
 
 async function create({ pass, machine, prepare }: MachineWork): Promise<Outcome> {
-  const { secretName, domain } = await prepare();
-  const { namespace, name, uid, labels = {} } = pass.object.metadata;
+  const { secretName, domain: chosen } = await prepare();
+  const { namespace, name, labels = {} } = pass.object.metadata;
+  // A machine that has run has its place, and its spec must be as it was.
+  const domain = pass.object.spec.providerID === undefined || namesDomain(machine) ? chosen : undefined;
   const { rootVolume, volumes = [], constraints, cloudInit, ...keys } = pass.object.spec.virtualMachine ?? {};
   const spec: DeploymentSpec = {
     ...keys,
@@ -66,8 +113,13 @@ async function create({ pass, machine, prepare }: MachineWork): Promise<Outcome>
   };
   // No other label is copied: Flux and Argo CD prune by theirs.
   const own = { [clusterNameLabel]: machine.spec.clusterName, [watchFilterLabel]: labels[watchFilterLabel] };
-  const ownerReferences = [{ apiVersion: aetherMachines.apiVersion, kind: aetherMachines.kind, name, uid, controller: true }];
-  const metadata = { namespace, name, labels: own, ownerReferences };
+  const metadata = {
+    namespace,
+    name,
+    labels: own,
+    annotations: { [machineMark]: "" },
+    ownerReferences: [referenceTo(pass.object)],
+  };
   await pass.context.kube.create(virtualDeployments, { metadata, spec });
   return starting;
 }

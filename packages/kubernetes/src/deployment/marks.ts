@@ -12,6 +12,7 @@ export interface Marks {
   /** The path of the secret that holds the user data. */
   readonly userData: string;
   readonly labels: Readonly<Record<string, string>>;
+  readonly person: string;
   readonly isOwner: (stored: string) => boolean;
   /** Whether this is the owner of an object of this name under any credentials. */
   readonly isNamesake: (stored: string) => boolean;
@@ -38,6 +39,7 @@ export function marksOf(ref: Ref, { name: person, tenant }: Pick<Access, "name" 
     owner,
     userData: `kubernetes/${name}/user-data`,
     labels: { [labelKeys.object]: keyOf(ref).slice(0, 128), [labelKeys.by]: person },
+    person,
     isOwner: (stored) => stored === qualified(owner, tenant),
     isNamesake: (stored) => stored.startsWith(`kubernetes/${digest}/`),
   };

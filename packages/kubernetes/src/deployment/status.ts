@@ -2,14 +2,15 @@
 import type { InstanceShown, WorkloadShown } from "@aether/core/internal/workloads/scheduler/shapes";
 import { vmProviderId } from "../base/provider-id.ts";
 import { ready, unknown, working, type Outcome } from "../reconcile/outcome.ts";
+import { labelKeys } from "./marks.ts";
 
 const listedMax = 100;
 
 export const noWorkload = { state: undefined, replicas: 0, readyReplicas: 0, instances: undefined };
 
-export function describeWorkload(workload: WorkloadShown, isStopWanted: boolean): Outcome {
+export function describeWorkload(workload: WorkloadShown, isStopWanted: boolean, clusterId: string): Outcome {
   const { name, state, instances, desired, waiting } = workload;
-  const more = { status: showWorkload(workload) };
+  const more = { status: { ...showWorkload(workload), clusterId } };
   const count = `${workload.ready} of ${desired} instances are ready`;
   const details = [count, ...instanceMessages(instances)].join("; ");
   if (state === "running") return ready("Running", count, more);
@@ -32,9 +33,9 @@ const instanceMessages = (instances: readonly InstanceShown[]): readonly string[
     .slice(0, 3)
     .map(({ name, state, message }) => `${name} is ${state}${message === "" ? "" : `: ${message}`}`);
 
-export const showWorkload = ({ name, owner, state, ready: readyReplicas, instances, volumes }: WorkloadShown) => ({
+export const showWorkload = ({ name, spec, state, ready: readyReplicas, instances, volumes }: WorkloadShown) => ({
   workload: name,
-  owner,
+  person: spec.labels[labelKeys.by],
   state,
   replicas: new Set(instances.map((each) => each.name)).size,
   readyReplicas,

@@ -25,7 +25,7 @@ export async function buildSpec(
   const { file, sources } = parseSpec(spec, marks);
   const named = digestOf(canonicalJson(sources));
   const pin = async ({ key, text }: (typeof sources)[number]) => {
-    const { digest, file: name } = await aether.artifacts.get(text);
+    const { digest, file: name } = await aether.readArtifact(text);
     return [key, { digest, name }] as const;
   };
   // A name keeps its content while the spec keeps its names: scaling must not restart machines on an image that was uploaded since.

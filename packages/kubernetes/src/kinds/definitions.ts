@@ -46,6 +46,7 @@ const conditions = {
 };
 const addresses = listOf(table({ type: text("Hostname or InternalIP."), address: text("The name or address.") }));
 const initialization = table({ provisioned: truth("It has been ready once. This never goes back.") });
+const clusterId = text("The Aether cluster that has it. The credentials of another are refused.");
 const volumeKeys = sections.volumes.keys;
 
 const virtualDeployment: Definition = {
@@ -66,7 +67,8 @@ const virtualDeployment: Definition = {
   ),
   status: {
     workload: text("Its name in Aether."),
-    owner: text("The workload's owner in Aether."),
+    person: text("Whose credentials have applied the workload."),
+    clusterId,
     state: text("As aether workload list shows it."),
     replicas: whole("The instances that have a node."),
     readyReplicas: whole("The instances that are ready."),
@@ -246,6 +248,7 @@ const machine: Definition = {
     addresses,
     failureDomain: text("Where it runs.", { minLength: 1, maxLength: 256 }),
     node: text("The node of Aether that it runs on, or that it is."),
+    clusterId,
   },
   columns: { Cluster: clusterColumn, Node: ".status.node", "ProviderID+": ".spec.providerID" },
 };

@@ -59,6 +59,11 @@ export type Machine = KubeObject<{
 export const clusterNameLabel = "cluster.x-k8s.io/cluster-name";
 export const watchFilterLabel = "cluster.x-k8s.io/watch-filter";
 
+/** The annotation of an AetherVirtualDeployment that the AetherMachine of its name has made. A restore keeps it, and may drop the owner. */
+export const machineMark = "aether.infra/of-machine";
+
+export const isOfMachine = ({ metadata }: KubeObject): boolean => metadata.annotations?.[machineMark] !== undefined;
+
 export const hasPauseAnnotation = ({ metadata }: KubeObject): boolean =>
   metadata.annotations?.["cluster.x-k8s.io/paused"] !== undefined;
 

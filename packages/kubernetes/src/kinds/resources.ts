@@ -33,6 +33,8 @@ export interface Condition {
 export interface Status {
   readonly observedGeneration?: number;
   readonly conditions?: readonly Condition[];
+  /** Of the Aether cluster in which the object has a machine. */
+  readonly clusterId?: string;
 }
 
 export const readyOf = ({ status }: KubeObject<unknown, Status>): Condition | undefined =>

@@ -35,7 +35,7 @@ export interface InstanceStatus {
 
 export interface DeploymentStatus extends Status {
   readonly workload?: string;
-  readonly owner?: string;
+  readonly person?: string;
   readonly state?: string;
   readonly readyReplicas?: number;
   readonly instances?: readonly InstanceStatus[];

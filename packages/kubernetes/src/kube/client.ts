@@ -35,7 +35,16 @@ export interface WatchEvent<T> {
 /** An object to write. Its `apiVersion` and `kind` are filled in. */
 export type Written = { readonly metadata: Ref & object } & Readonly<Record<string, unknown>>;
 
+interface Sending {
+  readonly body?: string;
+  readonly type?: string;
+  readonly accept?: string;
+  readonly signal?: AbortSignal;
+  readonly silenceMs: number;
+}
+
 const [answerMs, pageSize] = [30_000, 250];
+const onlyMetadata = "application/json;as=PartialObjectMetadata;g=meta.k8s.io;v=v1";
 
 export class KubeClient {
   readonly config: KubeConfig;
@@ -110,11 +119,23 @@ export class KubeClient {
     await this.request("DELETE", pathOf(resource, ref), { preconditions: { uid: ref.uid } }).catch(ignoreMissing);
   }
 
-  /** Whether its CRD is being deleted. Discovery then omits `create`, and unlike the CRD it may be read without a role. */
+  /**
+   * Whether its CRD is being deleted. A role for one namespace cannot read the CRD. Then discovery tells, by omitting `create`, but it
+   * is each server's own cache, and may be a moment behind.
+   */
   async isTerminating({ apiVersion, plural }: Resource): Promise<boolean> {
+    try {
+      const path = `/apis/apiextensions.k8s.io/v1/customresourcedefinitions/${plural}.${apiVersion.split("/", 1).join()}`;
+      const answer = await this.#open("GET", path, { accept: onlyMetadata, silenceMs: answerMs });
+      return (JSON.parse(await readBody(answer).catch(unanswered)) as KubeObject).metadata.deletionTimestamp !== undefined;
+    } catch (error) {
+      if (!hasStatus(error, 403)) throw error;
+    }
     type Discovery = { readonly resources: readonly { readonly name: string; readonly verbs: readonly string[] }[] };
     const { resources } = await this.request<Discovery>("GET", `/apis/${apiVersion}`);
-    return resources.find(({ name }) => name === plural)?.verbs.includes("create") === false;
+    const found = resources.find(({ name }) => name === plural);
+    if (found === undefined) throw new KubeError(404, `the server does not list ${plural}`);
+    return !found.verbs.includes("create");
   }
 
   /** Any request with JSON. Throws a {@link KubeError}. */
@@ -135,11 +156,11 @@ export class KubeClient {
   async #open(
     method: string,
     path: string,
-    { body, type, signal, silenceMs }: { body?: string; type?: string; signal?: AbortSignal; silenceMs: number },
+    { body, type, accept = "application/json", signal, silenceMs }: Sending,
   ): Promise<IncomingMessage> {
     const [{ server }, token] = [this.config, this.config.token()];
     const headers = {
-      accept: "application/json",
+      accept,
       "user-agent": this.#manager,
       ...(body !== undefined && { "content-type": type, "content-length": Buffer.byteLength(body) }),
       ...(token !== undefined && { authorization: `Bearer ${token}` }),

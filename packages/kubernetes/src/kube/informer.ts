@@ -33,9 +33,11 @@ export class Informer<T extends KubeObject = KubeObject> {
     return this.#objects.values();
   }
 
-  /** Takes the answer to a write, so that the next pass does not act on the object as it was before. */
-  remember(written: T, before: T): void {
-    if (this.get(before.metadata) === before) this.#objects.set(keyOf(before.metadata), trimmed(written));
+  /** Takes the answer to a write, so that the next pass does not act on the object as it was before. Returns it as it is kept. */
+  remember(written: T, { metadata }: T): T {
+    const object = trimmed(written);
+    if (this.get(metadata)?.metadata.resourceVersion === metadata.resourceVersion) this.#objects.set(keyOf(metadata), object);
+    return object;
   }
 
   async #run(kube: KubeClient, signal: AbortSignal, onSynced: () => void): Promise<void> {

@@ -17,7 +17,7 @@ interface LeaseSpec {
 }
 type Lease = KubeObject<LeaseSpec>;
 
-const [durationSeconds, giveUpMs, everyMs] = [15, 10_000, 2_000];
+export const leaseSecondsLeast = 15;
 
 /** The API server demands six digits of fraction. */
 const microTime = (): string => new Date().toISOString().replace("Z", "000Z");
@@ -28,11 +28,13 @@ const microTime = (): string => new Date().toISOString().replace("Z", "000Z");
  */
 export async function whileLeading(
   kube: KubeClient,
-  { identity, ...ref }: Ref & { readonly identity: string },
+  { identity, seconds = leaseSecondsLeast, ...ref }: Ref & { readonly identity: string; readonly seconds?: number },
   stop: AbortSignal,
   lead: (signal: AbortSignal) => Promise<void>,
 ): Promise<"stopped" | "lost"> {
-  const claim = claimer(kube, ref, identity);
+  // The proportions of client-go's defaults: 15, 10 and 2 s.
+  const [giveUpMs, everyMs] = [(seconds * 10_000) / 15, (seconds * 2_000) / 15];
+  const claim = claimer(kube, ref, identity, seconds);
   let claimedAt: number | undefined;
   while (!stop.aborted && (claimedAt = await claim()) === undefined) await pause(everyMs, stop);
   if (claimedAt === undefined) return "stopped";
@@ -59,7 +61,7 @@ export async function whileLeading(
 }
 
 /** The function that takes or renews the Lease. It resolves with the time before its write, or undefined if it does not hold the Lease. */
-function claimer(kube: KubeClient, ref: Ref, identity: string): () => Promise<number | undefined> {
+function claimer(kube: KubeClient, ref: Ref, identity: string, durationSeconds: number): () => Promise<number | undefined> {
   let seen = { version: "", at: 0 };
   return async () => {
     try {

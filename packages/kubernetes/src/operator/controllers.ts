@@ -70,7 +70,12 @@ export async function runControllers(
     capi?.provider.clusters,
     capi?.provider.machines,
   ];
-  const queues = [credentials.protection, ...controllers.map(({ queue }) => queue), ...(mirror ? [mirror.queue] : [])];
+  const queues = [
+    credentials.protection,
+    credentials.renewals,
+    ...controllers.map(({ queue }) => queue),
+    ...(mirror ? [mirror.queue] : []),
+  ];
   // With half a list, an owner would seem to be missing.
   await Promise.race([Promise.all(informers.map(async (informer) => informer?.synced)), stopped]);
   if (!signal.aborted) {

@@ -7,10 +7,10 @@ import { parseArgs } from "node:util";
 import { errorText } from "@aether/core/internal/kernel/text/error-text";
 import { log } from "../base/log.ts";
 import { pause, retryMs } from "../base/pause.ts";
-import { aetherMachines, virtualDeployments } from "../kinds/resources.ts";
+import * as kinds from "../kinds/resources.ts";
 import { KubeClient } from "../kube/client.ts";
 import { loadKubeConfig } from "../kube/config.ts";
-import { whileLeading } from "../kube/lease.ts";
+import { leaseSecondsLeast, whileLeading } from "../kube/lease.ts";
 import { runControllers, type Settings } from "./controllers.ts";
 
 const usage = `usage: aether-kubernetes operator [FLAGS]
@@ -22,6 +22,7 @@ Keeps Aether as the objects of Kubernetes say. Of several operators with one Lea
 --watch-filter VALUE  serve only objects whose label cluster.x-k8s.io/watch-filter has this value
 --kubeconfig FILE     outside a pod; its context's namespace counts as the operator's own
 --lease NAME          the Lease in the operator's own namespace (aether-operator)
+--lease-seconds N     how long it holds; an operator that cannot renew it in two thirds of that ends (${leaseSecondsLeast})
 --health-port PORT    answer /healthz and /readyz there (nowhere)
 
 example: aether-kubernetes operator --kubeconfig ~/.kube/config --cluster-api
@@ -33,6 +34,7 @@ const options = {
   "watch-filter": { type: "string", default: "" },
   kubeconfig: { type: "string" },
   lease: { type: "string", default: "aether-operator" },
+  "lease-seconds": { type: "string", default: String(leaseSecondsLeast) },
   "health-port": { type: "string" },
   help: { type: "boolean", short: "h", default: false },
 } as const;
@@ -43,6 +45,9 @@ export async function main(words: readonly string[], stop: AbortSignal): Promise
     process.stdout.write(usage);
     return 0;
   }
+  const seconds = Number(values["lease-seconds"]);
+  if (!Number.isInteger(seconds) || seconds < leaseSecondsLeast || seconds > 3_600)
+    throw new Error(`--lease-seconds must be a whole number from ${leaseSecondsLeast} to 3600`);
   const kube = new KubeClient(loadKubeConfig(values.kubeconfig), "aether-operator");
   const settings = {
     namespace: values.namespace || undefined,
@@ -59,20 +64,28 @@ export async function main(words: readonly string[], stop: AbortSignal): Promise
   await awaitDefinitions(kube, settings, stop);
   // An operator that waits for the Lease is ready too, or no rollout of its Deployment would end.
   isReady = true;
-  const lease = { namespace: kube.config.namespace, name: values.lease, identity: `${hostname()}_${randomUUID()}` };
+  const lease = { namespace: kube.config.namespace, name: values.lease, seconds, identity: `${hostname()}_${randomUUID()}` };
   const end = await whileLeading(kube, lease, stop, (signal) => {
     setMaxListeners(0, signal);
     return runControllers(kube, settings, signal);
   });
-  if (end === "lost") log("error", "lease-lost", { message: "another operator may work by now, so this one ends" });
+  const hint = "if its Node is short of CPU, raise the chart's operator.resources or operator.leaseSeconds";
+  if (end === "lost") log("error", "lease-lost", { message: "another operator may work by now, so this one ends", hint });
   return end === "lost" ? 1 : 0;
 }
 
 /** Until the server answers, has our CRDs, and lets us read. */
-async function awaitDefinitions(kube: KubeClient, { namespace, isProvider }: Settings, stop: AbortSignal): Promise<void> {
+async function awaitDefinitions(kube: KubeClient, settings: Settings, stop: AbortSignal): Promise<void> {
+  const { namespace, watchFilter, isProvider } = settings;
+  const resources = [
+    kinds.virtualDeployments,
+    kinds.volumeMigrations,
+    ...(isProvider ? [kinds.aetherClusters, kinds.aetherMachines, kinds.aetherMachineTemplates] : []),
+    ...((namespace ?? watchFilter) === undefined ? [kinds.clusterStatuses, kinds.nodeStatuses] : []),
+  ];
   for (let failures = 0; !stop.aborted; await pause(retryMs(failures++), stop)) {
     try {
-      for (const resource of [virtualDeployments, ...(isProvider ? [aetherMachines] : [])])
+      for (const resource of resources)
         await kube.list(resource, { namespace, fieldSelector: "metadata.name=-" }, () => undefined);
       return;
     } catch (error) {

@@ -1,6 +1,7 @@
 /** The read-only status objects of the cluster and its nodes, read with the credentials of the operator's own namespace. */
 import { isSameJson } from "@aether/core/internal/kernel/canonical-json";
 import { readPages, type Aether, type Answer } from "../aether/client.ts";
+import { log } from "../base/log.ts";
 import { pause } from "../base/pause.ts";
 import { clusterStatuses, nodeStatuses, type Status } from "../kinds/resources.ts";
 import { hasStatus } from "../kube/client.ts";
@@ -18,6 +19,7 @@ const [refreshMs, gapMs, alertsMax] = [15_000, 200, 20];
 
 export function mirrorCluster(context: Context, namespace: string) {
   const mirrors = { cluster: new Mirror(context, clusterStatuses), nodes: new Mirror(context, nodeStatuses) };
+  let wasRefused = false;
   const queue = new WorkQueue("status", async () => {
     const began = performance.now();
     try {
@@ -36,6 +38,9 @@ export function mirrorCluster(context: Context, namespace: string) {
       await mirrors.nodes.show(new Map(nodes.map((node) => [node.name, describeNode(node, facts.get(node.name))])));
     } catch (error) {
       if (!(error instanceof Interruption)) throw error;
+      // There may be no object yet that could say it.
+      if (error.outcome?.reason === "Refused" && !wasRefused) log("warn", "no-status-objects", { message: error.message });
+      wasRefused = error.outcome?.reason === "Refused";
       if (error.outcome !== undefined) for (const mirror of Object.values(mirrors)) mirror.doubt(error.outcome);
     }
     // However often things change, reading them takes a tenth of the time at most.

@@ -23,7 +23,7 @@ describe.skipIf(!hasKubernetes || !has("qemu-system-x86_64"))("the operator", { 
   beforeAll(async () => {
     await stage.start();
     await stage.setCredentials("aether-system", await stage.addPerson("status", "--role", "viewer"));
-    await stage.startOperator();
+    await stage.startOperator({ preload: import.meta.resolve("../testing/log-requests.ts") });
   }, 600_000);
   afterAll(() => stage.dispose(), 200_000);
 
@@ -32,10 +32,12 @@ describe.skipIf(!hasKubernetes || !has("qemu-system-x86_64"))("the operator", { 
     mkdirSync(join(site, "templates"), { recursive: true });
     writeFileSync(join(site, "Chart.yaml"), "{apiVersion: v2, name: site, version: 1.0.0}");
     const spec = { ...withData, constraints: { labels: { disk: "ssd" } }, environment: { logLevel: "debug" } };
-    writeFileSync(
-      join(site, "templates/web.yaml"),
-      JSON.stringify({ ...avds, plural: undefined, metadata: { name: "web" }, spec }),
-    );
+    const write = (more = {}): void =>
+      writeFileSync(
+        join(site, "templates/web.yaml"),
+        JSON.stringify({ ...avds, plural: undefined, metadata: { name: "web" }, spec: { ...spec, ...more } }),
+      );
+    write();
     let isInstalled = false;
     const installing = kube
       .run("helm", ["install", "site", site, "-n", "shop", "--wait", "--timeout=5m"])
@@ -54,6 +56,24 @@ describe.skipIf(!hasKubernetes || !has("qemu-system-x86_64"))("the operator", { 
     await kube.kubectl(["-n", "shop", "wait", "avd/web", "--for=condition=Ready"]);
     expect(await kube.kubectl(["-n", "shop", "get", "aether"])).toMatch(/web +True +Running +n1 /);
     await expect.poll(() => eventsOf("web")).toMatch(/Normal +Running/);
+    write({ memory: "48Mi" });
+    expect(await kube.run("helm", ["upgrade", "site", site, "-n", "shop", "--wait", "--timeout=5m"])).toMatchObject({ code: 0 });
+    expect(await stage.workload("web")).toMatchObject({ revision: 2, instances: [{ revision: 2, ready: true }] });
+  });
+
+  it("new objects cost one apply each, no plan, and share their reads of the artifact", async () => {
+    const [operator, names] = [stage.operators[0]!, Array.from({ length: 40 }, (_, at) => `many-${at}`)];
+    const from = operator.log().length;
+    // Nothing is done without credentials, so that all then begin at once.
+    await stage.addNamespace("many");
+    for (const name of names) await stage.create(avds, name, { spec: { ...idleMachine, replicas: 0 } }, { namespace: "many" });
+    await stage.setCredentials("many", stage.accessOf("k8s"));
+    for (const name of names) await until(`many/${name}`).toMatch(/^True Running/);
+    const count = (request: string): number => operator.log().slice(from).split(`request ${request}`).length - 1;
+    expect([count("PUT /v1/objects"), count("POST /v1/objects/plan")]).toEqual([names.length, 0]);
+    expect(count("GET /v1/artifacts/")).toBeLessThan(names.length);
+    await stage.remove(namespaces, "/many");
+    for (const name of names) await until(`many/${name}`).toBe("gone");
   });
 
   it("scaling restarts nothing, not even after a newer image was uploaded, and nobody else changes the workload", async () => {
@@ -102,6 +122,7 @@ describe.skipIf(!hasKubernetes || !has("qemu-system-x86_64"))("the operator", { 
 
   it.each([
     [{ memory: "much" }, /^False InvalidSpec: spec\.memory: memory must be a size/],
+    [{ memory: "much", desiredState: "Stopped" }, /^False InvalidSpec: spec\.memory/],
     [{ image: "./disk.raw" }, /^False InvalidSpec: spec\.image: .* is no name of an artifact/],
     [{ environment: { A: "${env:PATH}" } }, /^False InvalidSpec: spec\.environment\.A: /],
     [{ pool: "other" }, /^False Refused: .*may not use the pool other/],
@@ -164,18 +185,27 @@ describe.skipIf(!hasKubernetes || !has("qemu-system-x86_64"))("the operator", { 
   });
 
   it("nothing is written while nothing changes, and a stop by hand is reported", async () => {
-    const writes = async () => ({
-      kubernetes: stage.countWrites(),
-      aether: (await stage.workload("web"))?.version,
-    });
+    // These are tried again and again: by the scheduler, and by the operator.
+    await stage.create(avds, "waits", { spec: { ...idleMachine, constraints: { labels: { disk: "none" } } } });
+    await stage.create(avds, "refused", { spec: { ...idleMachine, pool: "other" } });
+    await until("waits").toMatch(/^False Unschedulable/);
+    await until("refused").toMatch(/^False Refused/);
+    // Events are written in order.
+    await stage.create(avds, "mark", { spec: { ...idleMachine, memory: "much" } });
+    await expect.poll(() => eventsOf("mark"), patience).toMatch(/InvalidSpec/);
+    const ofShop = () => stage.listWrites().filter((write) => write.includes("/namespaces/shop/"));
     await sleep(3_000);
-    const before = await writes();
+    const [before, all, events] = [ofShop(), stage.listWrites(), await stage.recordEvents()];
     // Longer than every period of the operator. The bench waits for a whole minute.
     await sleep(20_000);
-    expect(await writes()).toEqual(before);
+    // The members still write the backup and the checkpoint that follow the tests above. An alert of theirs is a change to show.
+    expect([ofShop(), events.filter(({ actor }) => actor.startsWith("operator:"))]).toEqual([before, []]);
+    if (!events.some(({ type }) => type.startsWith("Alert"))) expect(stage.listWrites()).toEqual(all);
+    for (const name of ["waits", "refused", "mark"]) await stage.remove(avds, name);
     await stage.aether.workloads.stop(stage.workloadName("web"));
     await until("web").toMatch(/^False Stopped/);
-    expect((await writes()).kubernetes).toBeGreaterThan(before.kubernetes);
+    expect(ofShop().length).toBeGreaterThan(before.length);
+    expect(events).toContainEqual(expect.objectContaining({ type: "WorkloadStopped", actor: "operator:root" }));
     await stage.aether.workloads.start(stage.workloadName("web"));
     await until("web").toMatch(/^True Running/);
   });
@@ -185,11 +215,39 @@ describe.skipIf(!hasKubernetes || !has("qemu-system-x86_64"))("the operator", { 
     const volumes = await ids();
     await kube.kubectl(["-n", "shop", "delete", "avd/web"]);
     expect([(await stage.workload("web"))?.state, await ids()]).toEqual(["removed", volumes]);
+    // An object of that name in another cluster of Kubernetes neither boots on them nor deletes them.
+    await stage.setCredentials("shop", await stage.addPerson("staging", "--tenant", "shop"));
+    await stage.create(avds, "probe", { spec: { ...idleMachine, replicas: 0 } });
+    await expect.poll(async () => (await stage.workload("probe"))?.owner, patience).toMatch(/staging@shop$/);
+    await stage.create(avds, "web", { spec: { ...withData, deletionPolicy: "DeleteVolumes" } });
+    await until("web").toMatch(/^False Conflict: .* was last applied by k8s@shop/);
+    await kube.kubectl(["-n", "shop", "delete", "avd/web"]);
+    expect([(await stage.workload("web"))?.state, await ids()]).toEqual(["removed", volumes]);
+    await until("probe").toMatch(/^True Running/);
+    await stage.aether.workloads.stop(stage.workloadName("probe"));
+    await stage.setCredentials("shop", stage.accessOf("k8s"));
+    await expect.poll(async () => (await stage.workload("synced"))?.owner, patience).toMatch(/k8s@shop$/);
+    await stage.run("operator", "revoke", "staging@shop");
     await stage.create(avds, "web", { spec: { ...withData, deletionPolicy: "DeleteVolumes" } });
     await until("web").toMatch(/^True Running/);
     expect(await ids()).toEqual(volumes);
     await kube.kubectl(["-n", "shop", "delete", "avd/web"]);
     await expect.poll(() => stage.workload("web"), patience).toBeUndefined();
+  });
+
+  it("new credentials have not started the machine that a person had stopped, and those of another Aether cluster touch nothing", async () => {
+    expect(await stage.workload("probe")).toMatchObject({ state: "stopped" });
+    const { clusterId } = stage.aether.access();
+    await until("probe").toMatch(/^False Stopped/);
+    expect((await stage.get(avds, "probe"))?.status?.clusterId).toBe(clusterId);
+    await stage.patch(avds, "probe", { status: { clusterId: "former" } }, "status");
+    await stage.remove(avds, "probe");
+    await until("probe").toMatch(/^False CredentialsChanged: .* another Aether cluster/);
+    expect(await stage.workload("probe")).toMatchObject({ state: "stopped" });
+    const advice = /kubectl (.*)/.exec(await stage.readiness(avds, "probe"))?.[1] ?? "";
+    await kube.kubectl(advice.split(" "));
+    await until("probe").toBe("gone");
+    await expect.poll(() => stage.workload("probe"), patience).toBeUndefined();
   });
 
   it("an object that has merely gone missing deletes nothing, and is reported", async () => {
@@ -249,9 +307,12 @@ describe.skipIf(!hasKubernetes || !has("qemu-system-x86_64"))("the operator", { 
     await stage.run("cluster", "rotate-secret", "--yes").finally(() => clearInterval(using));
     expect((await stage.get(secrets, "aether-credentials")) as Secret | undefined).toHaveProperty(["data", "renewed.pem"]);
     await stage.operators.at(-1)?.stop();
+    // It is listed first, and has only the file with the old certificate.
+    await stage.addNamespace("aaa", stage.accessOf("k8s"));
     await stage.startOperator();
     await stage.patch(avds, "last", { spec: { priority: 10 } });
     await until("last").toMatch(/^True Running/);
+    await expect.poll(() => stage.get(secrets, "aaa/aether-credentials"), patience).toHaveProperty(["data", "renewed.pem"]);
   });
 
   it("Ready is unknown while the credentials are refused or Aether is away, and Kubernetes has refused nothing", async () => {

@@ -8,7 +8,7 @@ import { Informer } from "../kube/informer.ts";
 import { keyOf, type KubeObject, type Resource } from "../kube/objects.ts";
 import { WorkQueue } from "../kube/work-queue.ts";
 import type { Credentials } from "./credentials.ts";
-import { Interruption, nextStatus, outcomeOfRefusal, type Outcome } from "./outcome.ts";
+import { Interruption, nextStatus, outcomeOfRefusal, stalled, type Outcome } from "./outcome.ts";
 import type { Recorder } from "./recorder.ts";
 import { topic, type Topics } from "./topics.ts";
 
@@ -21,12 +21,13 @@ export interface Context {
   readonly recorder: Recorder;
 }
 
-type Reconciled = KubeObject<unknown, Status>;
+export type Reconciled = KubeObject<unknown, Status>;
 
 /** Undefined leaves the status as it is. */
 export type Reconcile<T extends Reconciled> = (pass: Pass<T>) => Promise<Outcome | undefined>;
 
 const finalizer = "aether.infra/finalizer";
+const clusterIdKey = "aether.infra/cluster-id";
 
 /** An informer whose changes wake the passes that have read from it. */
 export function informerOf<T extends KubeObject>(
@@ -45,6 +46,8 @@ export class Controller<T extends Reconciled> {
   readonly informer: Informer<T>;
   readonly queue: WorkQueue;
   readonly #subscriptions = new Map<string, (() => void)[]>();
+  /** Keys whose pass is under way. The watch may bring a pass's own write before its answer does, and that must not wake it again. */
+  readonly #active = new Set<string>();
   readonly #context: Context;
   readonly #reconcile: Reconcile<T>;
   readonly #isPausable: boolean;
@@ -56,7 +59,7 @@ export class Controller<T extends Reconciled> {
       this.#run(key).catch((error: unknown) => (error instanceof Interruption ? undefined : Promise.reject(error as Error))),
     );
     const onChange = ({ metadata }: T): void => {
-      this.queue.add(keyOf(metadata));
+      if (!this.#active.has(keyOf(metadata))) this.queue.add(keyOf(metadata));
       if (metadata.namespace !== undefined) context.credentials.protection.add(metadata.namespace);
     };
     this.informer = informerOf(context, resource, { onChange });
@@ -75,12 +78,18 @@ export class Controller<T extends Reconciled> {
     const pass = new Pass(this.#context, this.informer, object, (watched) =>
       ends.push(this.#context.topics.subscribe(watched, wake)),
     );
-    const found = await this.#reconcile(pass).catch((error: unknown) => {
-      if (error instanceof Interruption) return error.outcome;
-      return outcomeOfRefusal(error) ?? Promise.reject(error);
-    });
-    if (found !== undefined) await this.#report(pass, found);
-    return found?.again;
+    this.#active.add(key);
+    try {
+      const found = await this.#reconcile(pass).catch((error: unknown) => {
+        if (error instanceof Interruption) return error.outcome;
+        return outcomeOfRefusal(error) ?? Promise.reject(error);
+      });
+      if (found !== undefined) await this.#report(pass, found);
+      return found?.again;
+    } finally {
+      this.#active.delete(key);
+      if (this.informer.get(object.metadata)?.metadata.resourceVersion !== pass.object.metadata.resourceVersion) wake();
+    }
   }
 
   async #report(pass: Pass<T>, found: Outcome): Promise<void> {
@@ -110,10 +119,19 @@ export class Pass<T extends Reconciled> {
     return this.object.metadata.deletionTimestamp !== undefined;
   }
 
-  /** With the credentials of the object's namespace. Ends the pass unless Aether answers. */
-  connect(namespace = this.object.metadata.namespace ?? ""): Aether {
+  /** With the credentials of the object's namespace. Ends the pass unless Aether answers, and is the cluster that has its machine. */
+  connect(): Aether {
+    const { metadata, status } = this.object;
+    const { namespace = "", annotations } = metadata;
     this.watch(topic.credentials(namespace));
-    return this.context.credentials.open(namespace);
+    const aether = this.context.credentials.open(namespace);
+    const { clusterId } = aether.access();
+    const known = annotations?.[clusterIdKey] ?? status?.clusterId ?? clusterId;
+    if (known === clusterId) return aether;
+    // Going on would make a second machine, or take the first for deleted.
+    const annotate = `kubectl -n ${namespace} annotate ${this.#informer.resource.plural} --all --overwrite ${clusterIdKey}=${clusterId}`;
+    const next = `put those of ${known} back, or if this one was restored from it: ${annotate}`;
+    throw new Interruption(stalled("CredentialsChanged", `the namespace's credentials are of another Aether cluster; ${next}`));
   }
 
   /** Another object of the namespace, whose changes wake this one. */
@@ -138,10 +156,12 @@ export class Pass<T extends Reconciled> {
     throw new Interruption();
   }
 
-  /** Before anything is made in Aether. */
-  async addFinalizer(): Promise<void> {
+  /** Before anything is made in Aether. False if it has it already. */
+  async addFinalizer(): Promise<boolean> {
     const { finalizers = [] } = this.object.metadata;
-    if (!finalizers.includes(finalizer)) await this.patch({ metadata: { finalizers: [...finalizers, finalizer] } });
+    if (finalizers.includes(finalizer)) return false;
+    await this.patch({ metadata: { finalizers: [...finalizers, finalizer] } });
+    return true;
   }
 
   async removeFinalizer(): Promise<undefined> {
@@ -166,8 +186,7 @@ export class Pass<T extends Reconciled> {
     const written = await writing.catch((error: unknown) =>
       Promise.reject(hasStatus(error, 404) ? new Interruption() : (error as Error)),
     );
-    this.#informer.remember(written, this.object);
-    this.object = written;
+    this.object = this.#informer.remember(written, this.object);
     this.context.topics.publish(topic.object(this.#informer.resource, written.metadata));
   }
 }

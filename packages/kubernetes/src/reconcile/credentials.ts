@@ -27,6 +27,8 @@ export class Credentials {
   readonly informer: Informer<Secret>;
   /** Of namespaces. A namespace or a chart is deleted in any order, so a finalizer keeps the Secret while it is in use. */
   readonly protection: WorkQueue;
+  /** Of namespaces whose Secret has changed. */
+  readonly renewals: WorkQueue;
   /** By the digest of the access file. */
   readonly sessions = new Map<string, Session>();
   readonly #byNamespace = new Map<string, Session | Outcome>();
@@ -35,6 +37,7 @@ export class Credentials {
   constructor(o: CredentialsOptions) {
     this.#o = o;
     this.protection = new WorkQueue("credentials", (namespace) => this.#protect(namespace));
+    this.renewals = new WorkQueue("renewals", (namespace) => this.#catchUp(namespace));
     const selection = { namespace: o.namespace, fieldSelector: `metadata.name=${name}` };
     this.informer = new Informer(
       o.kube,
@@ -59,6 +62,7 @@ export class Credentials {
     const { namespace = "" } = secret.metadata;
     const [before, now] = [this.#byNamespace.get(namespace), isGone ? undefined : this.#connect(secret)];
     this.protection.add(namespace);
+    this.renewals.add(namespace);
     if (now === before) return;
     if (now === undefined) this.#byNamespace.delete(namespace);
     else this.#byNamespace.set(namespace, now);
@@ -70,7 +74,7 @@ export class Credentials {
   }
 
   #connect({ data = {} }: Secret): Session | Outcome {
-    const [file, renewed = ""] = [data[accessKey], data[renewedKey]];
+    const [file, renewed] = [data[accessKey], renewalIn(data)];
     if (file === undefined)
       return stalled(
         "CredentialsInvalid",
@@ -78,11 +82,13 @@ export class Credentials {
       );
     const digest = hash("sha256", file);
     const known = this.sessions.get(digest);
+    // The Secret that has made the session may lack the renewal.
+    known?.aether.adopt(renewed);
     if (known !== undefined) return known;
     try {
       const given = parseAccess(Buffer.from(file, "base64"), `${accessKey} of the Secret ${name}`);
-      const access = withRenewal(given, Buffer.from(renewed, "base64").toString());
-      const session: Session = new Session(access, this.#o.topics, (next) => this.#keep(session, next));
+      const access = withRenewal(given, renewed);
+      const session: Session = new Session(access, this.#o.topics, (next) => this.#keep(session.namespaces, next));
       this.sessions.set(digest, session);
       return session;
     } catch (error) {
@@ -91,9 +97,18 @@ export class Credentials {
   }
 
   /** Under a key of its own, so that Flux or Helm, which manage the access file, see no drift and undo nothing. */
-  async #keep({ namespaces }: Session, access: Access): Promise<void> {
+  async #keep(namespaces: Iterable<string>, access: Access): Promise<void> {
     const data = { [renewedKey]: Buffer.from(formatCertificates(access)).toString("base64") };
-    for (const namespace of namespaces) await this.#o.kube.patch(secrets, { namespace, name }, { data });
+    await Promise.all(Array.from(namespaces, (namespace) => this.#o.kube.patch(secrets, { namespace, name }, { data })));
+  }
+
+  /** A Secret that came after a renewal works through the shared session, and must go on working when it is the last one. */
+  async #catchUp(namespace: string): Promise<void> {
+    const [session, { data = {} } = {}] = [this.#byNamespace.get(namespace), this.secretOf(namespace)];
+    if (!(session instanceof Session)) return;
+    const own = withRenewal(parseAccess(Buffer.from(data[accessKey] ?? "", "base64"), name), renewalIn(data));
+    const current = session.aether.access();
+    if (formatCertificates(own) !== formatCertificates(current)) await this.#keep([namespace], current);
   }
 
   async #protect(namespace: string): Promise<void> {
@@ -110,6 +125,8 @@ export class Credentials {
     );
   }
 }
+
+const renewalIn = (data: Readonly<Record<string, string>>): string => Buffer.from(data[renewedKey] ?? "", "base64").toString();
 
 const missing = (namespace: string): Outcome =>
   working(

@@ -6,13 +6,13 @@ import { subscribe } from "node:diagnostics_channel";
 import { writeSync } from "node:fs";
 import type { ClientRequest, IncomingMessage } from "node:http";
 
-let spared = new URL(import.meta.url).searchParams.get("but");
+const spared = new URL(import.meta.url).searchParams.get("but");
 
 subscribe("http.client.response.finish", (message) => {
   const { request, response } = message as { request: ClientRequest; response: IncomingMessage };
   const write = `${request.method} ${request.path.replace(/\?.*/, "")}`;
   if ((response.statusCode ?? 0) >= 300 || /^GET |\/leases|\/events$|\/plan$|statuses/.test(write)) return;
-  if (write === spared && write.includes("/v1/secrets/")) return void (spared = null);
+  if (write === spared && /\/v1\/(secrets|machine-claims)\//.test(write)) return;
   writeSync(2, `killed after ${write}\n`);
   process.kill(process.pid, "SIGKILL");
 });

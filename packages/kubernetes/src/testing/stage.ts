@@ -4,6 +4,7 @@ import { once } from "node:events";
 import { readFileSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
 import { Operator } from "@aether/cli/internal/testing/operator";
+import type { Entry } from "@aether/core/internal/api/operations";
 import { freePorts } from "@aether/node/internal/delivery/dns/testing/servers";
 import { parseAccess } from "../aether/access.ts";
 import { connectAether, ifFound, type Aether } from "../aether/client.ts";
@@ -23,6 +24,20 @@ const clusterFile = (size: number): string =>
 
 /** A machine whose disk is blank: QEMU runs, and nothing boots, so it costs next to nothing. */
 export const idleMachine = { image: "blank", cpu: "100m", memory: "32Mi", stop: { grace: "0s" } };
+
+interface Container {
+  readonly args: readonly string[];
+  readonly env: readonly { readonly name: string; readonly value: string }[];
+}
+
+export interface LoggedEvent {
+  readonly type: string;
+  readonly id: string;
+  readonly actor: string;
+  /** Of an alert that many share. */
+  readonly subjects?: readonly string[];
+  readonly added?: readonly string[];
+}
 
 export interface RunningOperator {
   readonly process: ChildProcess;
@@ -46,7 +61,7 @@ export class Stage {
   /** For an Aether in another network namespace: an access file with endpoints that this one reaches. */
   reach = (access: string): string => access;
   readonly #auditLog = join(this.kube.folder, "audit.log");
-  #container = { args: [] as string[], env: [] as { name: string; value: string }[] };
+  readonly #ending = new AbortController();
 
   /** `size`: Aether's nodes. */
   constructor(size = 1) {
@@ -81,7 +96,6 @@ export class Stage {
         ? this.kube.run("kubectl", ["apply", "-f", "-"], source)
         : this.kube.run("helm", [...helm, ...source.map((each) => `--set=${each}`)]));
       if (code !== 0) throw new Error(stderr);
-      this.#container = (await this.get(deployments, "aether-system/aether-operator"))?.spec.template.spec.containers[0];
       this.kubeconfig = await this.kube.kubeconfigOf("aether-system", "aether-operator");
     };
     // One after the other: on a busy computer, a starting API server lets the members miss the time limit of their bootstrap.
@@ -122,10 +136,12 @@ export class Stage {
       : client.create(secrets, { metadata, data }));
   }
 
-  /** As its Deployment says, but with a free port. `nodeFlags` are for Node.js. */
-  async startOperator(...nodeFlags: readonly string[]): Promise<RunningOperator> {
-    const [{ args, env }, [port = 0]] = [this.#container, await freePorts(1)];
-    const words = [...nodeFlags, builtProgram, ...args, `--health-port=${port}`, `--kubeconfig=${this.kubeconfig}`];
+  /** As its Deployment says, but with a free port and these `flags`. `preload` is a module that runs first. */
+  async startOperator({ preload, flags = [] }: { preload?: string; flags?: readonly string[] } = {}): Promise<RunningOperator> {
+    const { args, env }: Container = (await this.get(deployments, "aether-system/aether-operator"))!.spec.template.spec
+      .containers[0];
+    const [[port = 0], nodeFlags] = [await freePorts(1), preload === undefined ? [] : [`--import=${preload}`]];
+    const words = [...nodeFlags, builtProgram, ...args, ...flags, `--health-port=${port}`, `--kubeconfig=${this.kubeconfig}`];
     const variables = Object.fromEntries(env.map(({ name, value }) => [name, value]));
     const child = spawn(process.execPath, words, { stdio: ["ignore", "ignore", "pipe"], env: variables });
     let log = "";
@@ -138,11 +154,23 @@ export class Stage {
     return running;
   }
 
-  /** Of all operators to Kubernetes, without those to the Lease. */
-  countWrites(): number {
+  /** "VERB PATH" of all operators' writes to Kubernetes, without those to the Lease. */
+  listWrites(): readonly string[] {
     return readFileSync(this.#auditLog, "utf8")
       .split("\n")
-      .filter((line) => line !== "" && !line.includes("/leases")).length;
+      .slice(0, -1)
+      .map((line) => JSON.parse(line) as { verb: string; requestURI: string })
+      .flatMap(({ verb, requestURI }) => (requestURI.includes("/leases") ? [] : `${verb} ${requestURI.replace(/\?.*/, "")}`));
+  }
+
+  /** A list that gains each event of Aether's log from now on. */
+  async recordEvents(): Promise<readonly LoggedEvent[]> {
+    const all: LoggedEvent[] = [];
+    const note = ({ events, actor }: Entry): void => {
+      for (const event of events as readonly LoggedEvent[]) all.push({ ...event, actor });
+    };
+    await new Promise<void>((onOpen, onError) => void this.aether.follow(onOpen, note, this.#ending.signal).catch(onError));
+    return all;
   }
 
   /** The lines in which Kubernetes has refused any operator something. */
@@ -191,6 +219,7 @@ export class Stage {
 
   async dispose(): Promise<void> {
     for (const operator of this.operators) await operator.stop("SIGKILL");
+    this.#ending.abort();
     this.aether?.close();
     await Promise.all([this.kube.dispose(), this.cli.dispose()]);
   }

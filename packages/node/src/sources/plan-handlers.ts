@@ -23,12 +23,17 @@ export const planHandlers: readonly Handler<PlanParts>[] = [
   }),
 ];
 
-export async function makePlan(d: PlanParts, payload: PlanRequest, caller: Identity): Promise<PlanAnswer | Rejection> {
+export async function makePlan(
+  d: PlanParts,
+  payload: PlanRequest & { readonly fit?: boolean },
+  caller: Identity,
+): Promise<PlanAnswer | Rejection> {
   // So the job that checks a pull request needs no credential that can change anything. Viewers read every object anyway.
   const actor = { ...caller, role: "operator" } as const;
   const planned = planObjects(objectRegistry, d.store.world, payload, { actor, at: d.clock(), bits: "0".repeat(32) });
   if ("rejected" in planned) return planned;
   const { plan, after } = planned;
+  if (payload.fit === false) return { ...plan, fit: { instances: 0, complete: false, waiting: [] } };
   const demands = plan.faults.length > 0 ? [] : listDemands(after, plan.changes);
   const { names, needs } = listBidders(after, demands);
   const body: Announcement = { v: bidVersion, pools: {}, requests: [{ pool: "default", reservation: noReservation, needs }] };

@@ -24,8 +24,12 @@ export const ApplyRequest = Schema.Struct({
 });
 export type ApplyRequest = typeof ApplyRequest.Type;
 
-/** `rollOut`: as in `ApplyFleet`. */
-export const applyFields = { ...ApplyRequest.fields, revision: hex(16, 16), rollOut: optional(Schema.Boolean) };
+/** `rollOut`: as in `ApplyFleet`. The revision "new" stands for any plan that only adds objects, so a program need not plan first. */
+export const applyFields = {
+  ...ApplyRequest.fields,
+  revision: Schema.Union([hex(16, 16), Schema.Literal("new")]),
+  rollOut: optional(Schema.Boolean),
+};
 
 /** It concerns many things, so its id is a constant. Each object needs the right to its own command. */
 export const ApplyObjects = defineCommand({

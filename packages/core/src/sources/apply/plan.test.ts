@@ -10,10 +10,11 @@ import { operator } from "../../testing/rules-bench.ts";
 import { SetPool } from "../../workloads/pool/commands.ts";
 import { defaultPool } from "../../workloads/pool/state.ts";
 import { tenants } from "../../workloads/tenant/state.ts";
-import { StopWorkload } from "../../workloads/workload/commands.ts";
+import { RemoveWorkload, StopWorkload } from "../../workloads/workload/commands.ts";
 import { workloads } from "../../workloads/workload/state.ts";
 import { ApplyBench, blueprintText, workloadText } from "../testing/apply-bench.ts";
 import { objectsIn } from "../testing/files.ts";
+import { ApplyObjects } from "./commands.ts";
 import { planObjects } from "./plan.ts";
 
 const ann: Identity = { name: "ann@shop", role: "operator" };
@@ -71,6 +72,17 @@ describe("an apply", () => {
     const files = { "web.toml": workloadText("replicas = 2") };
     expect(bench.tryFiles(files, {}, meanwhile("web"))).toMatchObject({ reason: "stale" });
     expect(bench.tryFiles(files, {}, meanwhile("db"))).toMatchObject({ events: [{ type: "WorkloadDeclared" }] });
+  });
+
+  it("needs no plan for new objects, and then touches none that is there, or was removed", () => {
+    const create = (more = "") => {
+      const { request } = bench.planned({ "web.toml": workloadText(more) });
+      return bench.try(ApplyObjects.unparsed("objects", { ...request, revision: "new" }));
+    };
+    expect(create()).toMatchObject({ events: [{ type: "WorkloadDeclared" }] });
+    expect(create("replicas = 2")).toMatchObject({ reason: "stale" });
+    bench.must(RemoveWorkload.of("web", {}));
+    expect(create()).toMatchObject({ reason: "stale" });
   });
 
   it("leaves a stopped workload alone until its file changes", () => {

@@ -20,11 +20,12 @@ export const applyRoutes = routeGroup("plans", "Changing objects of all kinds at
     summary: "What applying these objects would change, and whether their instances would find nodes",
     description:
       "It changes nothing, and a viewer gets the plan of an operator. A `spec` has the form that `GET /v1/objects` gives. " +
-      "`uploads` count as artifacts of the cluster, and `secrets` as set.",
+      "`uploads` count as artifacts of the cluster, and `secrets` as set. With `fit: false` no node is asked, and the answer's `fit` is empty.",
     payload: Schema.Struct({
       ...ApplyRequest.fields,
       uploads: Schema.optionalKey(listOf(Digest, objectsMax)),
       secrets: Schema.optionalKey(listOf(SecretPath, commitSecretsMax)),
+      fit: Schema.optionalKey(Schema.Boolean),
     }),
     bodyBytesMax: planBytesMax,
     success: PlanAnswer,
@@ -35,7 +36,9 @@ export const applyRoutes = routeGroup("plans", "Changing objects of all kinds at
     method: "PUT",
     path: "/v1/objects",
     summary: "Apply these objects in one entry, if their plan still has this revision",
-    description: "Leave out the `spec` of each object that the plan does not change.",
+    description:
+      "Leave out the `spec` of each object that the plan does not change. " +
+      "The revision `new` needs no plan: it holds if all changes add objects of unused names, without a warning.",
     payload: Schema.Struct(applyFields),
     success: Written,
     command: (_world, { payload }) => ApplyObjects.unparsed("objects", payload),

@@ -44,7 +44,9 @@ export async function createVolume(aether: Aether, request: CreateVolumeRequest,
   if (typeof resumed === "object") return { volume: describe(resumed, places) };
   const { sizeBytes, nodes } = await plan(aether, asked, request.capacityRange, places);
   const [lacks, tried] = [[resumed ?? []].flat(), nodes.findIndex((node) => known && node === known.standalone?.requestedNode)];
-  for (const node of nodes.slice(tried + 1, placesTriedMax)) {
+  // On another node than the scheduler's choice, the pod may never run, or its other volumes may be apart. Refused, it chooses again.
+  const isChosen = (request.accessibilityRequirements?.preferred.length ?? 0) > 0;
+  for (const node of nodes.slice(tried + 1, isChosen ? 1 : placesTriedMax)) {
     await readUnlessDeleting(aether, id, signal);
     const body = { ...asked, sizeBytes, ...(node !== undefined && { node }) };
     const volume = (await create(aether, id, body)) ?? (await awaitReady(aether, id, signal));

@@ -139,7 +139,10 @@ describe.skipIf(!canRunGuests)("the controller", { timeout: 500_000 }, () => {
     expect(await cluster.aether("volume", "list")).toContain("foreign");
   });
 
-  it("puts a volume on the first node that can have it, or where the chosen machine has migrated to", async () => {
+  it("puts a volume on the chosen node or nowhere, else on the first that can have it, or where the chosen machine has migrated to", async () => {
+    const both = [on("gone"), on("n1")];
+    const chosen = { accessibilityRequirements: { preferred: both, requisite: both } };
+    expect(await driver.code("CreateVolume", asked("second", chosen))).toBe("RESOURCE_EXHAUSTED");
     expect((await create("second", within(on("gone"), on("n1")))).accessibleTopology).toEqual([on("n1")]);
     expect(await driver.code("CreateVolume", asked("second", within(on("n2"))))).toBe("ALREADY_EXISTS");
     const topology = [on("n1"), { segments: { "topology.aether.infra/instance": "worker.0" } }];

@@ -14,7 +14,7 @@ const [blockBytes, MiB] = [4_096, 2 ** 20];
 const mark = Buffer.from("csi.aether.infra: this disk was blank, and is being formatted\n".padEnd(blockBytes, "\0"));
 
 /** Formats the disk if it is blank, and otherwise repairs what is safe to repair. It must not be mounted. */
-export async function prepareFileSystem(disk: Disk): Promise<void> {
+export async function prepareFileSystem(disk: Disk, isReadOnly: boolean): Promise<void> {
   const handle = await open(disk.path, "r+");
   try {
     // While it is open, no other disk can get its name.
@@ -25,6 +25,7 @@ export async function prepareFileSystem(disk: Disk): Promise<void> {
     const isUnfinished = superblock?.wasMounted !== true && (await read(handle, markAt, blockBytes)).equals(mark);
     // Exit code 4: errors are left. One above 4 is no finding, such as a feature that e2fsck does not know.
     if (superblock !== undefined && !isUnfinished) return await runProgram("e2fsck", ["-p", disk.path], (code) => code !== 4);
+    if (isReadOnly) throw new CsiError("FAILED_PRECONDITION", `volume ${disk.volume} has no ext4, and is to be read-only`);
     if (!isUnfinished) await refuseUnlessBlank(handle, disk);
     await write(handle, mark, markAt);
     const options = ["-q", "-F", "-t", "ext4", "-T", "default", "-b", `${blockBytes}`, "-m", "0", "-E", "nodiscard"];

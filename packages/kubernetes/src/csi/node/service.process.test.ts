@@ -120,6 +120,10 @@ describe.skipIf(!canMount)("the node plugin", { timeout: 120_000 }, () => {
     const { stage, publish } = plug("data");
     const twice = async (call: string, request: object) => [await driver.call(call, request), await driver.call(call, request)];
     expect(await driver.code("NodePublishVolume", publish)).toBe("FAILED_PRECONDITION");
+    for (const volumeCapability of [mounted("SINGLE_NODE_READER_ONLY"), mounted(undefined, { mountFlags: ["ro"] })])
+      expect(await driver.outcome("NodeStageVolume", { ...stage, volumeCapability })).toMatch(
+        /has no ext4, and is to be read-only/,
+      );
     for (const script of ["echo kept >note", "grep -x kept note"]) {
       await twice("NodeStageVolume", {
         ...stage,

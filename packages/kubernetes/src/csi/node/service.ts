@@ -55,14 +55,15 @@ function checkPath(path: string, field: string): string {
 
 async function stage(request: Request, signal: AbortSignal): Promise<void> {
   const path = checkPath(request.stagingTargetPath, "a staging path");
-  const asked = checkCapability(request.volumeCapability).mount;
+  const { mount: asked, accessMode } = checkCapability(request.volumeCapability);
   const [disk, found] = [await awaitDisk(request.volumeId, signal), await findMount(path)];
   if (found !== undefined && (asked === null || !isFileSystemOf(found, disk)))
     throw new CsiError("ALREADY_EXISTS", `something else is mounted at ${path}`);
   if (asked === null) return;
   if (found === undefined) {
+    const isReadOnly = accessMode?.mode === accessModes.reader || asked.mountFlags.includes("ro");
     // Then it is in use, and e2fsck must not touch it.
-    if (!(await listMounts()).some((each) => isFileSystemOf(each, disk))) await prepareFileSystem(disk);
+    if (!(await listMounts()).some((each) => isFileSystemOf(each, disk))) await prepareFileSystem(disk, isReadOnly);
     await mkdir(path, { recursive: true });
     await mount(disk.path, path, asked.mountFlags, "ext4");
   }
