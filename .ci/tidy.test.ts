@@ -102,7 +102,7 @@ describe("source files", () => {
         /^packages\/node\/page\/(console|views)\//.test(file) ||
         file === "packages/kubernetes/src/aether-kubernetes.ts" ||
         file === "packages/kubernetes/src/csi/testing/sanity.ts" ||
-        file === "packages/kubernetes/src/testing/die-after-write.ts" ||
+        /^packages\/kubernetes\/src\/testing\/(die-after-write|log-requests)\.ts$/.test(file) ||
         file === "packages/node/src/aetherd.ts" ||
         file === "packages/node/src/daemon/aetherd-agent.ts" ||
         file === "packages/node/src/installer/aether-installer.ts" ||

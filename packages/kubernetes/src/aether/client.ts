@@ -38,7 +38,10 @@ export interface Aether extends Calls {
   close(): void;
 }
 
-/** The client renews its certificate and follows a rotation of the CA. `onRenewed` may keep the result for the next start, and is repeated until it succeeds. */
+/**
+ * The client renews its certificate and follows a rotation of the CA. `onRenewed` may keep the result for the next start, and is repeated
+ * until it succeeds.
+ */
 export function connectAether(access: Access, onRenewed?: (access: Access) => Promise<void>): Aether {
   const connection = new Connection(access, onRenewed);
   const bind = (line: string) => {

@@ -101,5 +101,5 @@ function limitRefusal(world: World, tenant: string | null, diskBytes: number): R
   if (tenant === null) return null;
   const { reserved, instances } = sumAccount(world, "tenant", tenant);
   const excess = quotaExcess(world, tenant, { reserved: plus(reserved, { diskBytes }), instances });
-  return excess && reject("conflict", `with this volume, ${excess.detail}`, `see: aether tenant show ${tenant}`);
+  return excess && reject("too_large", `with this volume, ${excess.detail}`, `see: aether tenant show ${tenant}`);
 }

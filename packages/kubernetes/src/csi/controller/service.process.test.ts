@@ -261,4 +261,9 @@ describe.skipIf(!canRunGuests)("the controller", { timeout: 500_000 }, () => {
     );
     expect(codes.filter((code) => code !== "DEADLINE_EXCEEDED")).toEqual(["RESOURCE_EXHAUSTED"]);
   });
+
+  it("says when the tenant's quota is used up", async () => {
+    await cluster.aether("tenant", "set", "shop", "--disk", "16MiB");
+    expect(await driver.outcome("CreateVolume", asked("over"))).toMatch(/^RESOURCE_EXHAUSTED: .*tenant shop would hold/);
+  });
 });
