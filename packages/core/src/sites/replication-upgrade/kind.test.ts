@@ -46,3 +46,7 @@ it("adds no copy beyond a quota that has filled since the plan", () => {
   bind("stock.0.data");
   expect(add()).toEqual({ is: "waiting", why: "till.0.data: tenant shop would hold 3 GiB of 2 GiB" });
 });
+
+it("refuses three copies on DRBD 8.4", () => {
+  expect(planUpgrade(planned().bench.world, { copies: 3 })).toMatchObject({ message: expect.stringContaining("keeps only two") });
+});

@@ -113,7 +113,7 @@ function volumeRefusal(world: World, volume: Volume, copies: number): Rejection 
 function whyNoDrbd(world: World, node: string, primary: string, copies: number): string | null {
   const [version, other] = [drbdOfNode(world, node)?.version, drbdOfNode(world, primary)?.version];
   if (version === undefined) return `${node} has no DRBD: its agent needs AETHER_DRBD, AETHER_DRBD_SECRET and AETHER_LVM`;
-  if (copies > 2 && parseInt(version) < 9) return `${node} has DRBD ${version}, which keeps only two; three copies need DRBD 9`;
+  if (copies > 2 && parseInt(version) < 9) return `${node} has DRBD ${version}, which keeps only two; ask for two copies`;
   return parseInt(version) === parseInt(other ?? version) ? null : `${node} has DRBD ${version}, and ${primary} has ${other}`;
 }
 
