@@ -9,6 +9,7 @@ import { fencingBlock } from "./fencing/tables.ts";
 import { loadResult, type PartName, type PointsData, type Results, type Saved } from "./results.ts";
 import { machinesBlock } from "./machines/tables.ts";
 import { rolloutsBlock } from "./rollouts/tables.ts";
+import { nomadBlock } from "./nomad/tables.ts";
 import { operatorBlock } from "./kubernetes/tables.ts";
 import { secretsBlock } from "./secrets/tables.ts";
 import { startupBlock } from "./startup/tables.ts";
@@ -53,6 +54,7 @@ const blocks: { readonly [P in PartName]: (data: Results[P]) => string } = {
   rollouts: rolloutsBlock,
   startup: startupBlock,
   secrets: secretsBlock,
+  nomad: nomadBlock,
   sites: sitesBlock,
   operator: operatorBlock,
   telemetry: telemetryBlock,

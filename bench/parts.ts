@@ -22,6 +22,7 @@ import { measureMigration } from "./migration/measure.ts";
 import { measureVolumeMigration } from "./migration/volume.ts";
 import { measureAddresses } from "./names/addresses.ts";
 import { measureNames } from "./names/measure.ts";
+import { measureNomad } from "./nomad/measure.ts";
 import { measureCommits, measureReads } from "./points.ts";
 import { measureReplay } from "./replay.ts";
 import { measureRestart } from "./restart.ts";
@@ -122,6 +123,14 @@ export const parts: readonly Part[] = [
     quickMinutes: 1.5,
     scene: null,
     measure: measureStartup,
+  }),
+  part({
+    name: "nomad",
+    about: "three nodes beside Nomad: commands, idle cost, 100 replicas, a node's death (needs root, Nomad and 8 GiB of memory)",
+    minutes: 6,
+    quickMinutes: 6,
+    scene: null,
+    measure: measureNomad,
   }),
   part({
     name: "secrets",

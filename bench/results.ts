@@ -9,6 +9,7 @@ import type { AddressesData, NamesData } from "./names/figures.ts";
 import type { MachinesData } from "./machines/tables.ts";
 import type { RolloutsData } from "./rollouts/tables.ts";
 import type { DashboardData } from "./dashboard/tables.ts";
+import type { NomadData } from "./nomad/tables.ts";
 import type { SitesData } from "./sites/tables.ts";
 import type { OperatorData } from "./kubernetes/tables.ts";
 import type { SecretsData } from "./secrets/tables.ts";
@@ -244,6 +245,7 @@ export interface Results {
   readonly rollouts: RolloutsData;
   readonly startup: StartupData;
   readonly secrets: SecretsData;
+  readonly nomad: NomadData;
   readonly sites: SitesData;
   readonly operator: OperatorData;
   readonly telemetry: TelemetryData;

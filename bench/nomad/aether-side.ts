@@ -1,0 +1,32 @@
+/** Aether as `npm start` makes it, without entrances, by the command that npm links. */
+import { mkdirSync, mkdtempSync, writeFileSync } from "node:fs";
+import { join } from "node:path";
+import { output, type Job, type Side } from "./side.ts";
+
+const root = join(import.meta.dirname, "../..");
+
+export function aetherSide(folder: string): Side {
+  const env = { PATH: process.env["PATH"], HOME: folder, AETHER_DNS_UPSTREAM: "none" };
+  const aether = (...args: string[]): Promise<string> => output(join(root, "packages/cli/bin/aether.js"), args, env);
+  const write = (into: string, { name, replicas, script }: Job): string => {
+    const file = join(into, `${name}.toml`);
+    const command = JSON.stringify(["sh", "-c", `NODE=$AETHER_NODE; ${script}`]);
+    writeFileSync(file, `command = ${command}\nreplicas = ${replicas}\ncpu = 0.25\nmemory = "16MiB"\n`);
+    return file;
+  };
+  return {
+    async start() {
+      mkdirSync(join(folder, "jobs"));
+      await aether("cluster", "bootstrap", join(root, "fixtures/clusters/start.toml"));
+      // `cpu` is also an instance's limit, so a small one would slow its start.
+      await aether("pool", "set", "default", "--cpu-overcommit", "100");
+    },
+    submit: async (job) => void (await aether("run", write(join(folder, "jobs"), job), "--detach")),
+    async submitAll(jobs) {
+      const files = mkdtempSync(join(folder, "jobs/"));
+      for (const job of jobs) write(files, job);
+      await aether("apply", files, "--detach", "--yes");
+    },
+    list: () => aether("workload", "list"),
+  };
+}

@@ -1,0 +1,61 @@
+/** The figures of the part `nomad` as markdown. Pure. */
+import { fixed, markdown, whole } from "../markdown.ts";
+import { median } from "../statistics.ts";
+
+export interface DayFigures {
+  readonly idlePercent: number;
+  readonly idleMiB: number;
+  readonly runMs: readonly number[];
+  readonly listMs: readonly number[];
+  readonly replicasMs: number;
+  readonly loadedMiB: number;
+  readonly updateMs: number;
+  readonly deathMs: number;
+}
+
+export interface SeparateFigures {
+  readonly hundredMs: number;
+  /** Not tried where ten times the memory of the hundred is more than the machine has. */
+  readonly thousand: { readonly ms: number } | { readonly neededMiB: number };
+}
+
+export type SideFigures = DayFigures & SeparateFigures;
+
+export interface NomadData {
+  /** Of the `node` on the PATH, which starts the command `aether`. */
+  readonly nodeVersion: string;
+  readonly nomadVersion: string;
+  readonly aether: SideFigures;
+  readonly nomad: SideFigures;
+}
+
+type Row = readonly [what: string, of: (side: SideFigures) => number, format: (value: number) => string, goal?: number];
+
+const seconds = (ms: number): string => `${fixed(ms / 1_000, ms < 1_000 ? 3 : 1)} s`;
+const mebibytes = (value: number): string => `${whole(value)} MiB`;
+
+const rows: readonly Row[] = [
+  ["command until the process runs", ({ runMs }) => median(runMs), seconds, 1],
+  ["list the workloads", ({ listMs }) => median(listMs), seconds, 1.5],
+  ["idle memory, PSS of three nodes", ({ idleMiB }) => idleMiB, mebibytes, 1.5],
+  ["idle CPU, share of a core", ({ idlePercent }) => idlePercent, (value) => `${fixed(value, 1)} %`, 1],
+  ["100 replicas running", ({ replicasMs }) => replicasMs, seconds, 0.1],
+  ["memory with 105 processes, without their own", ({ loadedMiB }) => loadedMiB, mebibytes, 0.07],
+  ["rolling update of 5 replicas", ({ updateMs }) => updateMs, seconds],
+  ["a node's death, until its replicas run elsewhere", ({ deathMs }) => deathMs, seconds],
+  ["100 separate workloads running", ({ hundredMs }) => hundredMs, seconds],
+];
+
+const formatThousand = ({ thousand }: SideFigures): string =>
+  "ms" in thousand ? seconds(thousand.ms) : `would need ${whole(thousand.neededMiB / 1_024)} GiB`;
+
+export const nomadBlock = ({ aether, nomad, nodeVersion, nomadVersion }: NomadData): string =>
+  markdown([
+    ["", `Aether, by Node ${nodeVersion}`, `Nomad ${nomadVersion}`, "ratio", "goal"],
+    ...rows.map(([what, of, format, goal]) => {
+      const ratio = of(aether) / of(nomad);
+      const verdict = goal === undefined ? "" : `≤ ${goal}×: ${ratio <= goal ? "reached" : "**missed**"}`;
+      return [what, format(of(aether)), format(of(nomad)), `${fixed(ratio, ratio < 0.2 ? 3 : 2)}×`, verdict];
+    }),
+    ["1,000 more of them", formatThousand(aether), formatThousand(nomad), "", ""],
+  ]);
