@@ -10,6 +10,7 @@ import { bundlePage as bundleConsole } from "../packages/cli/src/workloads/conso
 import { writeStubs } from "../packages/compat/src/stubs.ts";
 import { definitionsYaml } from "../packages/kubernetes/src/kinds/definitions.ts";
 import { bundlePage } from "../packages/node/src/monitoring/dashboard-page/bundle.ts";
+import { commonChunk } from "./common-chunk.ts";
 import { clientDeclarations } from "./package/client-types.ts";
 import { listContents, packageFiles } from "./package/contents.ts";
 import { bundledPackages, thirdPartyNotices } from "./package/notices.ts";
@@ -24,11 +25,14 @@ const copyOf = (daemon: string): string => at(`packages/cli/dist/${daemon}.js`);
 /** Native modules, and those that ws looks for but does not need: found in node_modules at run time. */
 const external = ["classic-level", "msgpackr-extract", "node-pty", "bufferutil", "utf-8-validate"];
 
-/** Importing node:http reads its getter `WebSocket`, which loads undici and costs an agent 2 MiB. Requiring it does not. */
-const requireHttp: Plugin = {
-  name: "require-http",
+/**
+ * Importing a module of Node's reads all its getters, which load more of Node: `WebSocket` of node:http loads undici, and costs an agent 2 MiB.
+ * Requiring it does not.
+ */
+const requireBuiltins: Plugin = {
+  name: "require-builtins",
   setup(plugin) {
-    plugin.onResolve({ filter: /^node:http$/ }, ({ kind, path }) =>
+    plugin.onResolve({ filter: /^node:(?:crypto|fs|http|tls|util)$/ }, ({ kind, path }) =>
       kind === "require-call" ? null : { path, namespace: "required" },
     );
     plugin.onLoad({ filter: /./, namespace: "required" }, ({ path }) => ({ contents: `module.exports = require("${path}");` }));
@@ -111,11 +115,11 @@ const metafiles = [
   await bundle(["aether", "client"], "packages/cli", {
     splitting: true,
     chunkNames: "parts/[name]-[hash]",
-    plugins: [embedPage(/console\/bundle\.ts$/, consolePage)],
+    plugins: [commonChunk, requireBuiltins, embedPage(/console\/bundle\.ts$/, consolePage)],
   }),
   await bundle(["aetherd", "daemon/aetherd-agent", "installer/aether-installer"], "packages/node", {
     entryNames: "[name]",
-    plugins: [requireHttp, embedPage(/dashboard-page\/bundle\.ts$/, page)],
+    plugins: [requireBuiltins, embedPage(/dashboard-page\/bundle\.ts$/, page)],
   }),
   page.metafile!,
   consolePage.metafile!,

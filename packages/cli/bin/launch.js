@@ -2,13 +2,13 @@
  * Starts a command of Aether on a node that is new enough. Plain JavaScript that old nodes understand: this is all that they ever
  * run of it.
  */
-import { spawn } from "node:child_process";
-import { existsSync, realpathSync } from "node:fs";
-import module, { createRequire } from "node:module";
-import { Socket } from "node:net";
-import { homedir } from "node:os";
-import { dirname, join } from "node:path";
-import { fileURLToPath, pathToFileURL } from "node:url";
+import module from "node:module";
+
+// Required, not imported: an import reads every getter of a module, and each of those loads more of Node.
+const require = module.createRequire(import.meta.url);
+const { existsSync, realpathSync } = require("node:fs");
+const { dirname, join } = require("node:path");
+const { fileURLToPath, pathToFileURL } = require("node:url");
 
 const wanted = [22, 19];
 /** The pipe by which a re-executed command learns that whoever started it is gone. */
@@ -42,7 +42,7 @@ export async function launch(name, shim, source) {
 /** Compiled code is kept between runs: in the checkout, or where this user's caches are. */
 function cacheFolder(file, isCheckout) {
   if (isCheckout) return join(dirname(file), "../../../node_modules/.cache/aether");
-  return join(process.env["XDG_CACHE_HOME"] || join(homedir(), ".cache"), "aether");
+  return join(process.env["XDG_CACHE_HOME"] || join(require("node:os").homedir(), ".cache"), "aether");
 }
 
 function isNewEnough(version) {
@@ -53,7 +53,7 @@ function isNewEnough(version) {
 /** The node that came with the package, wherever npm has put it. */
 function findBrought(file) {
   try {
-    const manifest = createRequire(file).resolve(`node-${process.platform}-${process.arch}/package.json`);
+    const manifest = module.createRequire(file).resolve(`node-${process.platform}-${process.arch}/package.json`);
     return join(dirname(manifest), "bin", "node");
   } catch {
     return null;
@@ -70,7 +70,7 @@ function reexecute(name, file) {
   const env = { ...process.env, [marker]: String(process.pid) };
   // the rest of what this node was given may be nothing that the other one knows
   const memory = process.execArgv.filter((option) => option.startsWith("--max-semi-space-size="));
-  const child = spawn(node, [...memory, file, ...process.argv.slice(2)], {
+  const child = require("node:child_process").spawn(node, [...memory, file, ...process.argv.slice(2)], {
     stdio: ["inherit", "inherit", "inherit", "pipe"],
     env,
   });
@@ -95,6 +95,7 @@ const end = () => process.kill(process.pid, "SIGKILL");
 
 /** kill -9 of the starter must be kill -9 of the command: half a command running on unseen would be worse than none. */
 function endWithStarter() {
+  const { Socket } = require("node:net");
   const pipe = new Socket({ fd: lifeline, readable: true, writable: false });
   pipe.on("end", end);
   pipe.on("error", end);

@@ -78,13 +78,13 @@ const groupRenames: readonly Rename[] = [
   ...["chassis", "chassis vlan"].map((group): Rename => [group, `machine ${group}`]),
 ];
 
-const withAliases =
-  (renames: readonly Rename[]) =>
-  <Named extends CommandSpec | Group>(named: Named): Named => {
-    const path = named.path.join(" ");
-    const aliases = renames.filter(([, now]) => now === path).map(([old]) => old.split(" "));
-    return aliases.length === 0 ? named : { ...named, aliases };
+function withAliases(renames: readonly Rename[]) {
+  const byPath = Map.groupBy(renames, (rename) => rename[1]);
+  return <Named extends CommandSpec | Group>(named: Named): Named => {
+    const aliases = byPath.get(named.path.join(" "))?.map(([old]) => old.split(" "));
+    return aliases === undefined ? named : { ...named, aliases };
   };
+}
 
 export const addCommandAliases: (command: CommandSpec) => CommandSpec = withAliases(commandRenames);
 export const addGroupAliases: (group: Group) => Group = withAliases(groupRenames);

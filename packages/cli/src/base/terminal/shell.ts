@@ -1,5 +1,4 @@
 /** What a command may touch of the process that runs it: its streams, its environment, its terminal. */
-import { createInterface } from "node:readline/promises";
 import { homedir } from "node:os";
 import { join, resolve } from "node:path";
 import { isatty } from "node:tty";
@@ -51,6 +50,7 @@ export const painter =
     enabled ? `\u001B[${codes[color][0]}m${text}\u001B[${codes[color][1]}m` : text;
 
 async function askOn(input: NodeJS.ReadableStream, output: NodeJS.WritableStream, question: string): Promise<string> {
+  const { createInterface } = await import("node:readline/promises");
   const lines = createInterface({ input, output });
   const left = new Promise<never>((_, reject) => {
     const leave = (): void => reject(new Failure(exit.interrupted, "interrupted: nothing was changed", ""));
@@ -70,7 +70,7 @@ const columnsOf = (terminal: number | undefined, told: string | undefined): numb
 
 /** The shell of this process. A reader that goes away (`| head`) ends it quietly. */
 export function processShell(noColor: boolean): Shell {
-  const { env, stdout, stderr, stdin } = process;
+  const { env, stdout, stderr } = process;
   const [inIsTerminal, outIsTerminal, errIsTerminal] = [isatty(0), isatty(1), isatty(2)];
   stdout.on("error", (error: NodeJS.ErrnoException) => {
     process.exit(error.code === "EPIPE" ? 0 : 1);
@@ -96,7 +96,7 @@ export function processShell(noColor: boolean): Shell {
     paint: painter(wantsColor && outIsTerminal),
     paintErr: painter(wantsColor && errIsTerminal),
     home,
-    ask: (question) => askOn(stdin, stderr, question),
+    ask: (question) => askOn(process.stdin, stderr, question),
   };
 }
 

@@ -48,7 +48,11 @@ export async function unpack(archive: AsyncIterable<Buffer>, folder: string): Pr
 }
 
 /** The part of a release's id behind the version. */
-export const buildOf = (daemon: Uint8Array, node: string): string => finishBuild(createHash("sha256").update(daemon), node);
+export function buildOf(daemon: Uint8Array | Iterable<Uint8Array>, node: string): string {
+  const hash = createHash("sha256");
+  for (const piece of daemon instanceof Uint8Array ? [daemon] : daemon) hash.update(piece);
+  return finishBuild(hash, node);
+}
 
 /** The same, without holding the file in memory. */
 export const buildOfFile = async (daemon: string, node: string): Promise<string> =>

@@ -7,8 +7,8 @@ import { buildOf } from "./archive.ts";
 
 export const ownPlatform = `${process.platform}-${process.arch}`;
 
-/** `daemon`: the bytes of aetherd.js. `node`: the version of the Node that runs it. */
-export function identifyRelease(daemon: Uint8Array, node: string, platform: string): AetherRelease {
+/** `daemon`: the bytes of aetherd.js, whole or in pieces. `node`: the version of the Node that runs it. */
+export function identifyRelease(daemon: Uint8Array | Iterable<Uint8Array>, node: string, platform: string): AetherRelease {
   const levels = { oldest: featureLevelOldest, newest: featureLevel };
   return { id: `${version}+${buildOf(daemon, node)}`, version, node, platform, levels, nodeOptions: daemonNodeOptions };
 }

@@ -1,5 +1,5 @@
 /** The program that this process runs, and how it becomes another one. */
-import { accessSync, constants, openSync, readFileSync } from "node:fs";
+import { accessSync, constants, openSync, readSync } from "node:fs";
 import { dirname, join } from "node:path";
 import { errorText } from "@aether/core/internal/kernel/text/error-text";
 import type { AetherRelease } from "@aether/core/internal/cluster/upgrade/release";
@@ -28,10 +28,16 @@ export function ownProgram(): Program {
   const fd = openSync(file, "r");
   const files = { node: "/proc/self/exe", daemon: `/proc/self/fd/${fd}`, root: dirname(file) };
   own = {
-    release: identifyRelease(readFileSync(fd), process.versions.node, ownPlatform),
+    release: identifyRelease(piecesOf(fd), process.versions.node, ownPlatform),
     files: file.endsWith(".js") ? files : null,
   };
   return own;
+}
+
+/** Not as a whole: glibc would never give those megabytes back. Each piece overwrites the one before. */
+function* piecesOf(fd: number): Generator<Uint8Array> {
+  const piece = Buffer.allocUnsafe(1 << 16);
+  for (let bytes = readSync(fd, piece); bytes > 0; bytes = readSync(fd, piece)) yield piece.subarray(0, bytes);
 }
 
 export type CommandLine = readonly [string, ...string[]];

@@ -1,0 +1,37 @@
+/**
+ * esbuild makes a chunk for each set of commands that share some code, and Node takes a millisecond to load a chunk, however small. If every
+ * command imports all that most of them need, that stays in one piece.
+ */
+import { join, relative } from "node:path";
+import type { Plugin } from "esbuild";
+
+const root = join(import.meta.dirname, "..");
+
+/** None of them may need Effect: startup.test.ts. */
+export const commonModules: readonly string[] = [
+  "main.ts",
+  ...["with-feature", "list-items", "poll", "stale-reads"].map((name) => `base/context/${name}.ts`),
+  ...["confirm", "counted", "interrupt", "progress", "result", "screen", "span", "table", "wait"].map(
+    (name) => `base/terminal/${name}.ts`,
+  ),
+  "base/nodes/profile.ts",
+  "base/placement/read.ts",
+  "base/placement/text.ts",
+];
+
+const imports = commonModules.map((file) => `import "./packages/cli/src/${file}";`).join("");
+
+export const commonChunk: Plugin = {
+  name: "common-chunk",
+  setup(build) {
+    build.onResolve({ filter: /^@aether\/|^\..*\.ts$/ }, async ({ kind, path, resolveDir }) => {
+      if (kind !== "dynamic-import") return undefined;
+      const found = await build.resolve(path, { kind: "import-statement", resolveDir });
+      return found.errors.length > 0 ? found : { namespace: "later", path: relative(root, found.path) };
+    });
+    build.onLoad({ namespace: "later", filter: /./ }, ({ path }) => ({
+      contents: `${imports} export * from ${JSON.stringify(`./${path}`)};`,
+      resolveDir: root,
+    }));
+  },
+};
