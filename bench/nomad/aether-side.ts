@@ -1,5 +1,5 @@
 /** Aether as `npm start` makes it, without entrances, by the command that npm links. */
-import { mkdirSync, mkdtempSync, writeFileSync } from "node:fs";
+import { mkdirSync, mkdtempSync, readFileSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
 import { output, type Job, type Side } from "./side.ts";
 
@@ -17,7 +17,9 @@ export function aetherSide(folder: string): Side {
   return {
     async start() {
       mkdirSync(join(folder, "jobs"));
-      await aether("cluster", "bootstrap", join(root, "fixtures/clusters/start.toml"));
+      const started = readFileSync(join(root, "fixtures/clusters/start.toml"), "utf8");
+      writeFileSync(join(folder, "cluster.toml"), `${started}\n[members]\nentrances = false\n`);
+      await aether("cluster", "bootstrap", join(folder, "cluster.toml"));
       // `cpu` is also an instance's limit, so a small one would slow its start.
       await aether("pool", "set", "default", "--cpu-overcommit", "100");
     },

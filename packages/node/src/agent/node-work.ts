@@ -140,9 +140,7 @@ export class NodeWork implements Work {
 
   private constructor(o: NodeWorkOptions, store: TaskStore, runtimes: Runtimes, stored: StoredWork) {
     const readSecret = secretsIn(o.folder.path);
-    this.#o = o;
-    this.#store = store;
-    this.runtimes = runtimes;
+    [this.#o, this.#store, this.runtimes] = [o, store, runtimes];
     this.#needs = new Needs(o.clock, (need) => probeNeed(need, runtimes, readSecret, this.#supervisor.tasks));
     this.#risks = new Risks({ ...o, labels: () => ownView(this.#view, o.node)?.labels ?? {}, things: () => this.#view.things });
     this.meter = new Meter(o.folder.path, runtimes.launcher);
@@ -208,6 +206,7 @@ export class NodeWork implements Work {
   #buildWorkPorts(secrets: TaskSecrets): WorkPorts {
     return {
       ...this.#o,
+      quietStartMs: 2_000,
       deadman: this.#deadman,
       store: this.#store,
       resources: this.#resources,

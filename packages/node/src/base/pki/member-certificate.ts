@@ -33,6 +33,7 @@ export class MemberCertificate implements TlsMaterial {
   #turn: Promise<unknown> = Promise.resolve();
   /** The file as it was last read or written. */
   #onFile: string;
+  #expiry: { readonly of: string; readonly at: number } | undefined;
   #checking: Promise<void> | null = null;
 
   constructor(material: TlsMaterial, configuration: Configuration, log: Log) {
@@ -49,7 +50,10 @@ export class MemberCertificate implements TlsMaterial {
 
   /** When the certificate expires, in Unix milliseconds. */
   get until(): number {
-    return new X509Certificate(this.certificate).validToDate.getTime();
+    // Each peer asks once a second.
+    if (this.#expiry?.of !== this.certificate)
+      this.#expiry = { of: this.certificate, at: new X509Certificate(this.certificate).validToDate.getTime() };
+    return this.#expiry.at;
   }
 
   /** Reloads, switches or renews the certificate, as needed. Never rejects: a failure is kept in {@link fault}, and logged once. */

@@ -32,7 +32,16 @@ interface Launch extends Confinement, Pick<Whereabouts, "daemonCgroup"> {
   readonly mark: string;
 }
 
-const pollMs = { running: 500, perWatch: 20, ending: 10 };
+interface Watch {
+  readonly exited: Promise<Exit>;
+  readonly poll: () => void;
+  /** Its shim is a living child of this process. */
+  isOwn: boolean;
+}
+
+const pollMs = { running: 500, ending: 10 };
+/** A shim that is a child of this process is checked at its exit anyway. So among many, its turn comes at every few polls, up to this many. */
+const [turnsMax, watchesPerTurn] = [10, 4];
 /** How long the shim may take to write the last output. */
 const flushMs = 1_000;
 const tmpfsMagic = 0x01_02_19_94;
@@ -45,7 +54,10 @@ export class Launcher {
    */
   guardOf: GuardOf = async () => null;
   /** The running programs that are polled for their end, by task folder. `poll` polls at once. */
-  readonly #watches = new Map<string, { readonly exited: Promise<Exit>; readonly poll: () => void }>();
+  readonly #watches = new Map<string, Watch>();
+  /** One for all watches, so that the agent wakes as seldom for a hundred as for one. */
+  #timer: NodeJS.Timeout | undefined;
+  #turn = 0;
 
   constructor(dataDir: string) {
     this.#dataDir = dataDir;
@@ -109,7 +121,11 @@ export class Launcher {
       child.stderr.once("data", (line: Buffer) => resolve(line.toString().trim()));
       child.stderr.once("close", () => resolve("its shim has ended; check that sh, setsid and dd are installed"));
     });
-    child.once("exit", () => this.#watches.get(folder)?.poll()).unref();
+    const onExit = (): void => {
+      const watch = this.#watches.get(folder);
+      if (watch !== undefined) Object.assign(watch, { isOwn: false }).poll();
+    };
+    child.once("exit", onExit).unref();
     child.stdin.on("error", () => undefined);
     try {
       const shim = processOf(child.pid ?? 0);
@@ -187,19 +203,28 @@ export class Launcher {
     const known = this.#watches.get(task.folder);
     if (known !== undefined) return known.exited;
     const [ended, leader] = [Promise.withResolvers<void>(), leaderOf(task)];
+    let hasEnded = false;
     const poll = (): void => {
-      if (isAlive(leader) || runs(task, launch)) return;
-      clearInterval(timer);
+      if (hasEnded || isAlive(leader) || runs(task, launch)) return;
+      hasEnded = true;
       // The shim does this too, unless it was killed.
       signalGroup(leader, "SIGKILL");
       ended.resolve();
     };
-    // A shim that is a child of this process is checked at its exit anyway, so it is polled less often.
     const isOwn = processOf(launch.shim?.pid ?? 0)?.parent === process.pid;
-    const timer = setInterval(poll, pollMs.running + (isOwn ? pollMs.perWatch * this.#watches.size : 0)).unref();
+    this.#timer ??= setInterval(() => this.#pollInTurn(), pollMs.running).unref();
     const exited = ended.promise.then(() => sweep(task, launch)).finally(() => this.#watches.delete(task.folder));
-    this.#watches.set(task.folder, { exited, poll });
+    this.#watches.set(task.folder, { exited, poll, isOwn });
     return exited;
+  }
+
+  #pollInTurn(): void {
+    const turns = Math.min(turnsMax, Math.ceil(this.#watches.size / watchesPerTurn));
+    let place = this.#turn++;
+    for (const { isOwn, poll } of this.#watches.values()) if (place++ % turns === 0 || !isOwn) poll();
+    if (turns > 0) return;
+    clearInterval(this.#timer);
+    this.#timer = undefined;
   }
 }
 

@@ -48,6 +48,8 @@ export interface StoredWork {
 export interface WorkPorts extends Pick<AgentPorts, "boot" | "clock" | "log"> {
   /** The data folder was made on another machine, which may still run. */
   readonly isOtherMachine?: boolean;
+  /** For so long a new task that merely starts is not reported. Most run by then, and cost the log one entry instead of three. */
+  readonly quietStartMs?: number;
   /** Calls for one task never overlap. */
   readonly store: {
     /** Resolves when it is durable. */

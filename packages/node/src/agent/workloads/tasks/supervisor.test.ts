@@ -29,6 +29,34 @@ it("tells at once that a task has let go of what it held", async () => {
   expect(held).toBe(0);
 });
 
+describe("a new task whose start is quiet", () => {
+  let told: unknown[];
+  beforeEach(async () => {
+    [node.options, told] = [{ quietStartMs: 2_000 }, []];
+    await node.restartAgent();
+    node.onChange = () => void (node.report() && told.push(node.report()?.phase));
+  });
+
+  it("is first reported when it runs", async () => {
+    await node.show(placed());
+    expect(new Set(told)).toEqual(new Set(["running"]));
+  });
+
+  it("is reported as starting when that takes long", async () => {
+    node.prepare = forEver;
+    await node.show(placed());
+    await pass(1_999);
+    expect(told).toEqual([]);
+    await pass(1);
+    expect(told).toEqual(["starting"]);
+  });
+
+  it("says at once what it waits for", async () => {
+    await node.show(placed({ singleton: true }));
+    expect(node.report()).toMatchObject({ phase: "starting", message: "it waits for the node's lease" });
+  });
+});
+
 describe("a singleton that stays", () => {
   beforeEach(() => node.show(placed({ singleton: true, stay: true, restart })));
 

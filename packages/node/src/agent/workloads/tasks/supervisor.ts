@@ -29,6 +29,8 @@ export class Supervisor implements Work {
   readonly #preloads: Preloads;
   /** By volume: the index of the order that was carried out. */
   readonly #deletions = new Map<string, number | "under-way">();
+  /** New tasks in their `quietStartMs`. */
+  readonly #quiet = new Set<string>();
   #orders: Orders | null = null;
   #placements: ReadonlyMap<string, PlacementView> = new Map();
   #volumes: ReadonlyMap<string, VolumeOrder> = new Map();
@@ -80,11 +82,14 @@ export class Supervisor implements Work {
     if (orders.view !== this.#orders?.view)
       [this.#placements, this.#volumes] = [placementsOf(orders.view), volumesOf(orders.view)];
     this.#orders = orders;
+    const added: string[] = [];
     for (const [id, placement] of this.#placements) {
       if (placement.wanted === "ended" || this.#runners.has(id)) continue;
+      added.push(id);
       const health = hasCheck(placement.template) ? "unknown" : "unchecked";
       this.#runners.set(id, new TaskRunner(this.#p, this.#supervision, newRecord(id, { run: placement.run, health })));
     }
+    this.#keepQuiet(added);
     this.#fenced = [...this.#runners.values()].filter(
       ({ record }) => isLaunched(record) && this.#placements.get(record.id)?.wanted === "ended",
     );
@@ -99,6 +104,7 @@ export class Supervisor implements Work {
     const states: Record<string, unknown> = {};
     for (const [id, { record, report }] of this.#runners) {
       if (!isFinal(record.report.phase)) running.push(placementsInView.key(id));
+      if (this.#quiet.has(id) && report?.phase === "starting" && report.message === "") continue;
       if (report !== null && (this.#placements.get(id)?.wanted ?? "ended") !== "ended")
         states[placementsInView.key(id)] = this.#preloads.addTo(id, report);
     }
@@ -118,6 +124,16 @@ export class Supervisor implements Work {
     this.#preloads.obey(new Map());
     this.#cancelLeaseTimer?.();
     await Promise.all([...this.#runners.values()].map((runner) => runner.close()));
+  }
+
+  #keepQuiet(ids: readonly string[]): void {
+    const { quietStartMs, clock, onChange } = this.#p;
+    if (quietStartMs === undefined || ids.length === 0) return;
+    for (const id of ids) this.#quiet.add(id);
+    clock.after(quietStartMs, () => {
+      for (const id of ids) this.#quiet.delete(id);
+      if (!this.#isClosed) onChange();
+    });
   }
 
   #wanted(id: string): Wanted {

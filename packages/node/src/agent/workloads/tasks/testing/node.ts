@@ -21,6 +21,7 @@ export class Node {
   #leaseUntil = 0;
   #things: Record<string, unknown> = {};
   isOtherMachine = false;
+  options: Pick<WorkPorts, "quietStartMs"> = {};
   disk = works;
   readonly signals: string[] = [];
   secrets: NonNullable<WorkPorts["secrets"]> = { fetchSecrets: async () => null, rewriteOf: async () => null };
@@ -87,6 +88,7 @@ export class Node {
       exec: () => Promise.reject(new Error("not used")),
     };
     const ports: WorkPorts = {
+      ...this.options,
       boot,
       isOtherMachine: this.isOtherMachine,
       clock: { now: () => Date.now(), after },
