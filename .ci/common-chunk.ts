@@ -7,8 +7,8 @@ import type { Plugin } from "esbuild";
 
 const root = join(import.meta.dirname, "..");
 
-/** None of them may need Effect: startup.test.ts. */
-export const commonModules: readonly string[] = [
+/** Every command pays for these, so none may need Effect. launch.process.test.ts holds their size. */
+const commonModules: readonly string[] = [
   "main.ts",
   ...["with-feature", "list-items", "poll", "stale-reads"].map((name) => `base/context/${name}.ts`),
   ...["confirm", "counted", "interrupt", "progress", "result", "screen", "span", "table", "wait"].map(

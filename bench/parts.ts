@@ -127,8 +127,8 @@ export const parts: readonly Part[] = [
   part({
     name: "nomad",
     about: "three nodes beside Nomad: commands, idle cost, 100 replicas, a node's death (needs root, Nomad and 8 GiB of memory)",
-    minutes: 6,
-    quickMinutes: 6,
+    minutes: 9,
+    quickMinutes: 9,
     scene: null,
     measure: measureNomad,
   }),

@@ -11,7 +11,8 @@ import type { DayFigures, SeparateFigures } from "./tables.ts";
 
 const [story = "", folder = "", nomad] = process.argv.slice(2);
 const side = nomad === undefined ? aetherSide(folder) : nomadSide(folder, nomad);
-const [settleMs, idleMs] = [30_000, 10_000];
+/** V8 and Go both give memory back within two minutes. */
+const [settleMs, idleMs] = [110_000, 10_000];
 
 /** Each process says that it runs, and where, with a line in the file of its `mark`. */
 const jobOf = (name: string, replicas: number, mark = name): Job => ({

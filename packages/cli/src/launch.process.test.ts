@@ -1,5 +1,5 @@
 import { spawn, spawnSync } from "node:child_process";
-import { mkdtempSync, readFileSync, readdirSync, rmSync } from "node:fs";
+import { mkdtempSync, readFileSync, readdirSync, rmSync, statSync, symlinkSync, writeFileSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { afterAll, describe, expect, it } from "vitest";
@@ -30,7 +30,38 @@ describe("the command as npm installs it", () => {
     expect(mistyped.stderr).toMatch(/^error: .*\n.*did you mean: aether cluster/);
   });
 
-  it("does so also when an old node starts the bundle itself", () => {
+  it.each([
+    ["v18.20.4", "brought"],
+    ["v20.20.2", "brought"],
+    ["v22.9.0", "brought"],
+    ["v22.18.0", "brought"],
+    ["v22.19.0", "own"],
+    ["v22.21.1", "own"],
+    ["v26.0.0", "own"],
+  ])("starts only one node: where the machine's is %s, the %s one", (nodeVersion, which) => {
+    const folder = mkdtempSync(join(home, "a path-"));
+    const own = `#!/bin/sh\nif [ "$1" = --version ]; then echo ${nodeVersion}; else shift; printf '%s|' own "$@"; fi\n`;
+    writeFileSync(join(folder, "node"), own, { mode: 0o755 });
+    symlinkSync(bin, join(folder, "aether"));
+    const words = ["version", "--context", "two words"];
+    const run = spawnSync("aether", words, { env: { ...env, PATH: `${folder}:/usr/bin:/bin` }, encoding: "utf8" });
+    expect(run).toMatchObject({ status: 0, stderr: "" });
+    expect(run.stdout).toContain(which === "own" ? "own|version|--context|two words|" : `aether ${version} (node v24.`);
+  });
+
+  it("loads few files for a list, because each costs a millisecond", () => {
+    const hook = `import { registerHooks } from "node:module";
+      registerHooks({ load: (url, context, next) => (console.log(url), next(url, context)) })`;
+    const args = ["--import", `data:text/javascript,${hook}`, bin, "workload", "list"];
+    const run = spawnSync(process.execPath, args, { env, encoding: "utf8" });
+    expect(run.stderr).toContain("no cluster is chosen");
+    const parts = run.stdout.split("\n").filter((url) => url.includes("/dist/parts/"));
+    expect(parts.length).toBeGreaterThan(0);
+    expect(parts.length).toBeLessThanOrEqual(12);
+    expect(parts.reduce((bytes, url) => bytes + statSync(new URL(url)).size, 0)).toBeLessThan(500_000);
+  });
+
+  it("hands over also when an old node starts the bundle itself", () => {
     const run = spawnSync(process.execPath, [...old, join(import.meta.dirname, "aether.ts"), "clster"], {
       env,
       encoding: "utf8",

@@ -1,22 +1,25 @@
 /** On the local provider a member's daemon stands for its machine, so the agent of that node ends when the daemon has died. */
 import { isAlive } from "./process-table.ts";
-import { readRecord } from "./registry.ts";
+import { readRecord, type InstanceRecord } from "./registry.ts";
 
 export const memberRegistryVariable = "AETHER_LOCAL_MEMBERS";
 
 const [pollMs, pollsMin] = [500, 3];
 
 /** Whether the member's process ended unasked. Restarts and upgrades keep the process, and the provider records a stop before it happens. */
-export async function hasDied(registryDir: string, name: string): Promise<boolean> {
-  const record = await readRecord(registryDir, name);
-  return record?.power === "on" && record.process !== null && !isAlive(record.process);
-}
+export const hasDied = async (registryDir: string, name: string): Promise<boolean> =>
+  isDead(await readRecord(registryDir, name));
+
+const isDead = (record: InstanceRecord | null): boolean =>
+  record?.power === "on" && record.process !== null && !isAlive(record.process);
 
 /** Calls `onDead` at every poll once the member has been dead for `pollsMin` polls in a row. */
 export function watchMember(registryDir: string, name: string, onDead: () => void): void {
-  let polls = 0;
+  let [polls, record]: [number, InstanceRecord | null] = [0, null];
   const poll = async (): Promise<void> => {
-    polls = (await hasDied(registryDir, name).catch(() => false)) ? polls + 1 : 0;
+    // The record names another process only after this one has ended.
+    if (!record?.process || !isAlive(record.process)) record = await readRecord(registryDir, name).catch(() => null);
+    polls = isDead(record) ? polls + 1 : 0;
     if (polls >= pollsMin) onDead();
   };
   setInterval(() => void poll(), pollMs).unref();

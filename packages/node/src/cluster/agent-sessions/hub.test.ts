@@ -196,6 +196,14 @@ describe("receipts", () => {
     expect(box.frames.filter((frame) => frame.t === "view" && Object.keys(frame.things).length === 0)).toEqual([]);
   });
 
+  it("that answer orders are not held up, however many releases follow each other", async () => {
+    for (let release = 0; release < 1_000; release++) {
+      box.states = { "job/web": `runs ${release}` };
+      await place("web", "box", `v${release}`);
+    }
+    expect(stateOf("web")).toBe("runs 999");
+  });
+
   it("of 500 things that start at once are recorded within seconds", async () => {
     const ids = Array.from({ length: 500 }, (_, n) => `job-${n}`);
     for (const id of ids) lab.submit(PlaceJob.of(id, { node: "box", text: "v1", needs: 3 }));

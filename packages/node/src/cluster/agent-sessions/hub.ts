@@ -171,6 +171,7 @@ export class Hub {
       holdsName: false,
       fault: undefined,
       telemetry: null,
+      unanswered: new Set(),
       recording: false,
       leaving: false,
     };

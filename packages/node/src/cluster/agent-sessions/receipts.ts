@@ -50,7 +50,9 @@ export class Recorder {
     // The frame is not kept meanwhile: the agent sends the newest states again.
     if (waitMs > 0) return new Promise((resolve) => timers.after(Math.min(waitMs, deadlineMs), () => resolve(null)));
     const states = Object.entries(frame.states);
-    const bytes = JSON.stringify(frame.states).length + states.length * entryBytes;
+    // The answer to an order costs only its size. The cluster sets the pace of orders, and would otherwise wait for its own limit.
+    const unasked = states.filter(([thing]) => !session.unanswered.delete(thing));
+    const bytes = JSON.stringify(frame.states).length + unasked.length * entryBytes;
     const shares = Math.max(1, session.sent.size / thingsPerShare);
     this.#paidAt.set(session.name, Math.max(timers.now(), this.#paidAt.get(session.name) ?? 0) + bytes / bytesPerMs / shares);
     const { epoch, boot, sequence } = frame.stamp;

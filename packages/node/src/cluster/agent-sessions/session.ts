@@ -15,6 +15,8 @@ export interface Session {
   readonly level: number;
   /** Each thing of its view as it was sent: its JSON, or the feature level that the agent would need to read it. */
   readonly sent: Map<string, string | number>;
+  /** The things of its view that have changed since their last receipt. */
+  readonly unanswered: Set<string>;
   /** Cluster time at which it gets a new certificate. */
   renewAt: number;
   /** Whether the agent's row gives the lease to this boot of the agent. */

@@ -123,6 +123,8 @@ export class Views {
     for (const [thing, rendered] of changes) {
       if (session.observeOnly === true && !ofObservers.test(thing)) continue;
       this.#record(session, thing, rendered);
+      if (rendered === undefined) session.unanswered.delete(thing);
+      else if (!whole) session.unanswered.add(thing);
       if (rendered === undefined) removed.push(JSON.stringify(thing));
       else (typeof rendered === "number" ? refused : things).push(`${JSON.stringify(thing)}:${rendered}`);
     }

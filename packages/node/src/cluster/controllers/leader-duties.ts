@@ -21,6 +21,7 @@ import type { ControllerContext, NodeController } from "../runner/controller.ts"
 import { checkpointDue, checkpointMs, type CheckpointPace, checkpointStatement } from "./checkpoint.ts";
 import { makeContactClock } from "./member-silence.ts";
 import { makeMembershipExecutor } from "./membership.ts";
+import { roundMs } from "./peer-rounds.ts";
 
 export interface LeaderDutiesOptions {
   readonly cluster: { readonly id: string; readonly name: string };
@@ -48,7 +49,7 @@ export interface LeaderDutiesOptions {
 /** How long a leader's clock is off before it hands over, and between two tries. */
 const wrongClockMs = 5_000;
 const transferMs = 5_000;
-/** Between two samples of what changes without an entry: Raft's progress, peer status and clocks. */
+/** Between two samples of what changes without an entry: Raft's progress and peer status. */
 const sampleMs = 200;
 
 export const leaderControllers = (o: LeaderDutiesOptions): readonly NodeController[] => [
@@ -154,7 +155,8 @@ function clockController(o: LeaderDutiesOptions): NodeController {
   return {
     name: "clocks",
     watches: [],
-    gapMs: sampleMs,
+    // What it knows of the clocks comes with these rounds.
+    gapMs: roundMs,
     start: (context) => {
       /** Since when this member's clock has been off, or since it last tried to hand over because of that. */
       let wrongSince: number | null = null;
