@@ -139,6 +139,8 @@ export const separate: Readonly<Record<string, string>> = {
   hosts: "./hosts.ts",
   upgrade: "./upgrade.ts",
   driver: "./raft-driver.ts",
+  instances: "./instances.ts",
+  upload: "./upload.ts",
   leases: "./leases.ts",
   microvm: "./microvm.ts",
   git: "./git.ts",

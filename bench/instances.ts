@@ -1,0 +1,59 @@
+/**
+ * `npm run bench -- instances [--agents N]`: twenty instances for each simulated node, in workloads of 1,000 replicas, until all are placed
+ * and reported. The goal is 60 s for 100,000, with the lists and the verdict of `aether health` under a second afterwards.
+ */
+import { join } from "node:path";
+import { specOf } from "@aether/core/internal/workloads/spec/testing/specs";
+import type { WorkloadsAnswer } from "@aether/core/internal/workloads/workload/routes";
+import { requireOpenFiles, spentOn } from "./agents/meters.ts";
+import { Market } from "./auctions/market.ts";
+import { commitLine, machineLine } from "./machine.ts";
+import { fixed, whole } from "./markdown.ts";
+import { parseBench } from "./options.ts";
+import { residentMiB } from "./process-costs.ts";
+import { pause, Stage } from "./stage.ts";
+import { sum } from "./statistics.ts";
+
+const program = join(import.meta.dirname, "../packages/node/dist/aetherd.js");
+const parsed = parseBench(process.argv.slice(2), { program, results: "", scratch: "" });
+if (!parsed.ok) throw new Error(parsed.why);
+const { options } = parsed.request;
+requireOpenFiles(options.agents);
+
+const [replicas, withinMs] = [1_000, 240_000];
+const workloads = Math.ceil((20 * options.agents) / replicas);
+const wanted = workloads * replicas;
+
+async function measure(market: Market): Promise<void> {
+  const { fleet } = market;
+  const [{ place, term }, began] = [await fleet.leader(), performance.now()];
+  const seconds = (): string => fixed((performance.now() - began) / 1_000, 1);
+  const countReady = async (): Promise<number> =>
+    sum((await fleet.read<typeof WorkloadsAnswer.Type>(place, "/v1/workloads")).workloads.map(({ ready }) => ready));
+  const { cpuMs } = await spentOn(fleet.cluster.pids, async () => {
+    const placed = (await market.place(workloads, specOf({ replicas }), wanted, withinMs)).length;
+    console.log(`${whole(placed)} of ${whole(wanted)} instances are placed on ${whole(options.agents)} nodes after ${seconds()} s`);
+    let ready = await countReady();
+    for (; ready < wanted && performance.now() - began < withinMs; ready = await countReady()) await pause(1_000);
+    console.log(`${whole(ready)} are reported after ${seconds()} s`);
+  });
+  console.log(`CPU of all members for each: ${fixed(cpuMs / wanted, 2)} ms; elections: ${(await fleet.leader()).term - term}`);
+  console.log(`resident: ${fleet.cluster.pids.map((pid) => whole(residentMiB(pid))).join(" / ")} MiB`);
+  for (const path of ["/v1/workloads", "/v1/nodes", "/v1/verdict"])
+    console.log(`GET ${path}: ${whole((await spentOn([], () => fleet.read(place, path))).ms)} ms`);
+}
+
+const stage = new Stage({ ...options, etcd: false });
+for (const signal of ["SIGINT", "SIGTERM"] as const)
+  process.once(signal, () => void stage.dispose().finally(() => process.exit(130)));
+let market: Market | undefined;
+try {
+  console.log(`${commitLine()}\n${machineLine()}`);
+  const cluster = await stage.aether(undefined, undefined, true);
+  market = new Market(cluster, await cluster.harness.material("operator", "bench"));
+  await market.fleet.add(options.agents);
+  await measure(market);
+} finally {
+  market?.fleet.stop();
+  await stage.dispose();
+}
