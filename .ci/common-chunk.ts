@@ -19,7 +19,7 @@ const commonModules: readonly string[] = [
   "base/placement/text.ts",
 ];
 
-const imports = commonModules.map((file) => `import "./packages/cli/src/${file}";`).join("");
+const imports = commonModules.map((file) => `import ${JSON.stringify(`./packages/cli/src/${file}`)};`).join("");
 
 export const commonChunk: Plugin = {
   name: "common-chunk",

@@ -32,7 +32,9 @@ async function measure(market: Market): Promise<void> {
     sum((await fleet.read<typeof WorkloadsAnswer.Type>(place, "/v1/workloads")).workloads.map(({ ready }) => ready));
   const { cpuMs } = await spentOn(fleet.cluster.pids, async () => {
     const placed = (await market.place(workloads, specOf({ replicas }), wanted, withinMs)).length;
-    console.log(`${whole(placed)} of ${whole(wanted)} instances are placed on ${whole(options.agents)} nodes after ${seconds()} s`);
+    console.log(
+      `${whole(placed)} of ${whole(wanted)} instances are placed on ${whole(options.agents)} nodes after ${seconds()} s`,
+    );
     let ready = await countReady();
     for (; ready < wanted && performance.now() - began < withinMs; ready = await countReady()) await pause(1_000);
     console.log(`${whole(ready)} are reported after ${seconds()} s`);

@@ -44,7 +44,9 @@ try {
   for (let round = 1; round <= rounds; round++) {
     shell('head -c 1G /dev/urandom >"$1"; rm -f "$1".?; sync');
     ours.push(await msOf(() => upload(String(round))));
-    byHand.push(await msOf(() => shell('for n in 1 2 3; do cp --reflink=never "$1" "$1.$n"; sync "$1.$n"; sha256sum "$1.$n"; done')));
+    byHand.push(
+      await msOf(() => shell('for n in 1 2 3; do cp --reflink=never "$1" "$1.$n"; sync "$1.$n"; sha256sum "$1.$n"; done')),
+    );
   }
   console.log(`upload ${range(ours)} ms, by hand ${range(byHand)} ms: ${fixed(median(ours) / median(byHand), 2)}×`);
 } finally {

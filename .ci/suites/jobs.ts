@@ -34,6 +34,8 @@ export const checks: Readonly<Record<string, readonly string[]>> = {
     "!**/*.md",
     "!**/results/**",
     "!**/chart/templates/**",
+    // It is a shell script as well, which a semicolon in the wrong place would break.
+    "!**/bin/aether.js",
   ],
 };
 

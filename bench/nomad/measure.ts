@@ -34,7 +34,9 @@ async function runStory(story: string, args: readonly string[]): Promise<SideFig
   const namespaces = ["--net", "--pid", "--fork", "--mount-proc", "--kill-child"];
   const program = [process.execPath, join(import.meta.dirname, "story.ts"), story, folder, ...args];
   try {
-    return JSON.parse(await output("unshare", [...namespaces, "sh", "-c", '"$@"; exit $?', "sh", ...program], env)) as SideFigures;
+    return JSON.parse(
+      await output("unshare", [...namespaces, "sh", "-c", '"$@"; exit $?', "sh", ...program], env),
+    ) as SideFigures;
   } finally {
     rmSync(folder, { recursive: true, force: true, maxRetries: 3 });
   }

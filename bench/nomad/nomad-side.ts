@@ -17,7 +17,11 @@ const configuration = (folder: string, name: string, at: number) => ({
   ports: { http: portOf(at, 0), rpc: portOf(at, 1), serf: portOf(at, 2) },
   disable_update_check: true,
   consul: { auto_advertise: false, server_auto_join: false, client_auto_join: false },
-  server: { enabled: true, bootstrap_expect: 3, server_join: { retry_join: [`127.0.0.1:${portOf(0, 2)}`], retry_interval: "1s" } },
+  server: {
+    enabled: true,
+    bootstrap_expect: 3,
+    server_join: { retry_join: [`127.0.0.1:${portOf(0, 2)}`], retry_interval: "1s" },
+  },
   client: {
     enabled: true,
     network_interface: "lo",

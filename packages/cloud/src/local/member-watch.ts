@@ -7,8 +7,7 @@ export const memberRegistryVariable = "AETHER_LOCAL_MEMBERS";
 const [pollMs, pollsMin] = [500, 3];
 
 /** Whether the member's process ended unasked. Restarts and upgrades keep the process, and the provider records a stop before it happens. */
-export const hasDied = async (registryDir: string, name: string): Promise<boolean> =>
-  isDead(await readRecord(registryDir, name));
+export const hasDied = async (registryDir: string, name: string): Promise<boolean> => isDead(await readRecord(registryDir, name));
 
 const isDead = (record: InstanceRecord | null): boolean =>
   record?.power === "on" && record.process !== null && !isAlive(record.process);
