@@ -24,9 +24,9 @@ export const kubernetesSuites: readonly Suite[] = [
   },
   {
     name: "kubelet",
-    about: "a real kubelet in an emulated machine, with the CSI driver's image and chart",
+    about: "a real kubelet in an emulated machine, with the pods of the CSI driver and the operator",
     process: ["packages/kubernetes/src/csi/kubelet.process.test.ts"],
-    covers: ["packages/kubernetes/src/csi", "packages/kubernetes/chart/templates/csi-node.yaml", ".ci/package/image.ts"],
+    covers: ["packages/kubernetes/src/csi", "packages/kubernetes/chart", ".ci/package/image.ts"],
     cost: "core",
   },
 ];

@@ -1,23 +1,25 @@
 /**
- * A real kubelet in a machine that a real agent has started. The node plugin runs there from the shipped image, as the chart's DaemonSet has
- * it. The sidecars exist only as images, so the test makes their calls, and no scheduler runs.
+ * A real kubelet in a machine that a real agent has started. Both parts of the CSI driver and the operator run there from the shipped image, as
+ * the chart has them. The sidecars exist only as images, so the test makes their calls, and no scheduler runs.
  */
 import { randomUUID } from "node:crypto";
-import { readFileSync } from "node:fs";
+import { readFileSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
 import { canRunGuests } from "@aether/node/internal/agent/workloads/runtime/vm/testing/guests";
 import { afterAll, beforeAll, describe, expect, it, onTestFailed, vi } from "vitest";
 import manifest from "../../../cli/package.json" with { type: "json" };
 import { instanceOfProviderId } from "../base/provider-id.ts";
+import { virtualDeployments } from "../kinds/resources.ts";
 import type { KubeObject } from "../kube/objects.ts";
 import { hasKubernetes, KubeCluster } from "../testing/kube-cluster.ts";
+import { chart, idleMachine } from "../testing/stage.ts";
 import { Driver, MiB, mounted } from "./testing/driver.ts";
 import { buildNodeDisk, hasContainerd } from "./testing/kubelet-guest.ts";
 import { TenantCluster } from "./testing/tenant-cluster.ts";
 
 interface PodSpec {
-  readonly containers: readonly { readonly volumeMounts: readonly object[] }[];
-  readonly volumes: readonly object[];
+  readonly containers: readonly { readonly image: string; readonly volumeMounts?: readonly object[] }[];
+  readonly volumes?: readonly object[];
 }
 type Segments = Readonly<Record<string, string>>;
 
@@ -76,36 +78,32 @@ describe.skipIf(!canRunGuests || !hasKubernetes || !hasContainerd)("a kubelet in
     expect(await cluster.inGuest("worker", "cat /sys/block/vd*/serial")).not.toContain("pvc-");
   }
 
-  /** As the DaemonSet's controller and the admission of service accounts would make it. */
-  async function startNodePlugin(): Promise<void> {
-    type DaemonSet = KubeObject<{ template: { spec: PodSpec } }>;
-    const { spec } = (await get<DaemonSet>("/apis/apps/v1/namespaces/default/daemonsets/aether-csi-node")).spec.template;
-    const data = { "ca.crt": readFileSync(kube.caFile, "utf8"), namespace: "default" };
-    await post("/api/v1/namespaces/default/configmaps", { metadata: { name: "account" }, data });
+  /** As the controller of `owner` and the admission of service accounts would make it, without sidecars. The Node has no network but its own. */
+  async function startPod(name: string, owner: string): Promise<void> {
+    type Owner = KubeObject<{ template: { spec: PodSpec } }>;
+    const { spec } = (await get<Owner>(`/apis/apps/v1/namespaces/default/${owner}`)).spec.template;
     const account = {
       name: "account",
       projected: { sources: [{ serviceAccountToken: { path: "token" } }, { configMap: { name: "account" } }] },
     };
-    const mount = { name: "account", mountPath: "/var/run/secrets/kubernetes.io/serviceaccount" };
-    const containers = spec.containers.map((each) => ({ ...each, volumeMounts: [...each.volumeMounts, mount] }));
-    await post(pods, {
-      metadata: { name: "plugin" },
-      spec: { ...spec, nodeName, containers, volumes: [...spec.volumes, account] },
-    });
+    const mount = { name: "account", mountPath: "/var/run/secrets/kubernetes.io/serviceaccount", readOnly: true };
+    const containers = spec.containers
+      .filter(({ image }) => image.startsWith("localhost/"))
+      .map((each) => ({ ...each, volumeMounts: [...(each.volumeMounts ?? []), mount] }));
+    const volumes = [...(spec.volumes ?? []), account];
+    await post(pods, { metadata: { name }, spec: { ...spec, nodeName, hostNetwork: true, containers, volumes } });
   }
 
   beforeAll(async () => {
     await cluster.start();
     await kube.start({ controllers: ["attachdetach", "persistentvolume-binder"] });
-    const values = [
-      "--set=operator.enabled=false",
-      "--set=csi.enabled=true",
-      `--set=image.tag=${manifest.version}`,
-      "--skip-crds",
-    ];
-    expect(await kube.run("helm", ["install", "aether", join(import.meta.dirname, "../../chart"), ...values])).toMatchObject({
-      code: 0,
-    });
+    // An emulated Node can stall for longer than the default Lease allows.
+    const values = `--set=csi.enabled=true,operator.leaseSeconds=120,image.tag=${manifest.version}`;
+    expect(await kube.run("helm", ["install", "aether", chart, values])).toMatchObject({ code: 0 });
+    const data = { "ca.crt": readFileSync(kube.caFile, "utf8"), namespace: "default" };
+    await post("/api/v1/namespaces/default/configmaps", { metadata: { name: "account" }, data });
+    const stringData = { "access.pem": cluster.readAccessForGuests() };
+    await post("/api/v1/namespaces/default/secrets", { metadata: { name: "aether-credentials" }, stringData });
     const settings = `image = "${buildNodeDisk(cluster.operator.folder, kube)}"\nmemory = "1280MiB"\ncpu = 1\ncommand = ["sh", "/start-kubelet.sh"]
 [environment]\nAPI_PORT = "${kube.port}"\n[stop]\ngrace = "0s"\n[[volumes]]\nname = "state"\npath = "/var"\nsize = "1GiB"`;
     await cluster.runMachine("worker", settings);
@@ -123,7 +121,7 @@ describe.skipIf(!canRunGuests || !hasKubernetes || !hasContainerd)("a kubelet in
     await untilMatches(`/api/v1/nodes/${nodeName}`, { status: { conditions } });
     const { providerID } = (await get<KubeObject<{ providerID: string }>>(`/api/v1/nodes/${nodeName}`)).spec;
     expect([providerID, instanceOfProviderId(providerID)]).toEqual(["aether://vm/worker-0", "worker.0"]);
-    await startNodePlugin();
+    await startPod("plugin", "daemonsets/aether-csi-node");
     const drivers = [{ name: "csi.aether.infra", nodeID: "worker.0", allocatable: { count: 24 } }];
     await untilMatches(`/apis/storage.k8s.io/v1/csinodes/${nodeName}`, { spec: { drivers } });
   });
@@ -167,5 +165,36 @@ describe.skipIf(!canRunGuests || !hasKubernetes || !hasContainerd)("a kubelet in
       },
     );
     expect(await cluster.inGuest("worker", "cat /var/log/pods/default_plugin_*/*/* | grep -c disk-formatted")).toBe("1");
+  });
+
+  it("runs the controller's pod, whose user reads the credentials and makes the sidecars' socket", async () => {
+    showLogs();
+    await startPod("controller", "deployments/aether-csi-controller");
+    await untilMatches(`${pods}/controller`, { status: { phase: "Running" } });
+    const sockets = "stat -c '%F %u' /var/lib/kubelet/pods/*/volumes/*/socket/csi.sock";
+    await expect
+      .poll(() => cluster.inGuest("worker", sockets).catch(String), { timeout: 300_000, interval: 5_000 })
+      .toBe("socket 65532");
+    expect(await get(`${pods}/controller`)).toMatchObject({ status: { containerStatuses: [{ restartCount: 0 }] } });
+  });
+
+  it("runs the operator's pod, which passes its probes, makes a machine, and gives up its Lease when it is deleted", async () => {
+    showLogs();
+    const [pod, disk] = [`${pods}/operator`, join(cluster.operator.folder, "blank.raw")];
+    const objects = "/apis/aether.infra/v1alpha1/namespaces/default/aethervirtualdeployments";
+    const lease = "/apis/coordination.k8s.io/v1/namespaces/default/leases/aether-operator";
+    const isHealthy = { status: { containerStatuses: [{ started: true, ready: true, restartCount: 0 }] } };
+    await startPod("operator", "deployments/aether-operator");
+    writeFileSync(disk, Buffer.alloc(MiB));
+    await cluster.aether("artifact", "upload", disk, "--name", "blank@shop");
+    await kube.client.create(virtualDeployments, { metadata: { namespace: "default", name: "web" }, spec: idleMachine });
+    await untilMatches(pod, isHealthy);
+    await untilMatches(`${objects}/web`, { status: { state: "running", readyReplicas: 1 } });
+    expect(await cluster.aether("workload", "list")).toMatch(/^web-\w+ .*running/m);
+    expect(await get(pod)).toMatchObject(isHealthy);
+    expect(await get(lease)).toMatchObject({ spec: { holderIdentity: expect.stringContaining(nodeName), leaseTransitions: 0 } });
+    // It is process 1 of its container, which SIGTERM ends only if it has a handler.
+    await kube.client.request("DELETE", pod);
+    await untilMatches(lease, { spec: { holderIdentity: "" } });
   });
 });
