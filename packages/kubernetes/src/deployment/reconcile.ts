@@ -1,18 +1,18 @@
 /** An AetherVirtualDeployment is one workload, which it owns. Every step can be repeated, and nothing is remembered between two passes. */
 import type { WorkloadShown } from "@aether/core/internal/workloads/scheduler/shapes";
 import { succeeds } from "@aether/core/internal/kernel/succeeds";
-import { ifFound } from "../aether/client.ts";
+import { ifFound, isRefused } from "../aether/client.ts";
 import { findOwner, hasPauseAnnotation, isMovedAway, isOfMachine } from "../kinds/provider.ts";
 import { aetherMachines } from "../kinds/resources.ts";
 import type { VirtualDeployment } from "../kinds/virtual-deployment.ts";
 import type { Pass } from "../reconcile/controller.ts";
-import { paused, ready, stalled, working, type Outcome } from "../reconcile/outcome.ts";
+import { outcomeOf, paused, ready, refusalText, stalled, working, type Outcome } from "../reconcile/outcome.ts";
 import { topic } from "../reconcile/topics.ts";
 import { labelKeys, marksOf } from "./marks.ts";
 import { again, isOwn, plan, removeWorkload, type WorkloadWork } from "./owned-workload.ts";
 import { describeWorkload, noWorkload, showWorkload, stoppingText } from "./status.ts";
 import { readUserData } from "./user-data.ts";
-import { buildSpec, parseSpec, specDigest } from "./workload-spec.ts";
+import { buildSpec, specDigest } from "./workload-spec.ts";
 
 /** What an AetherMachine that owns the object demands. `isProvisioned`: its machine has run, perhaps under another cluster of Kubernetes. */
 export interface Parent {
@@ -55,19 +55,33 @@ async function converge(work: Work): Promise<Outcome | undefined> {
     if (parent?.isProvisioned === true)
       return stalled("MachineLost", `workload ${marks.name} is gone; delete its Machine`, { status: noWorkload, again: "retry" });
     if (!isStopWanted) return apply(work, workload);
-    parseSpec(spec, marks);
+    await planSpec(work, workload);
     return ready("Stopped", "it is made when it is to run", { status: noWorkload });
   }
   const isStopped = workload.state === "stopped" || workload.state === "stopping";
   const isApplied = workload.spec.labels[labelKeys.spec] === specDigest(spec);
   // An apply starts a workload. So a changed spec waits while that is to be stopped, and a take-over while it is.
-  if (!isStopWanted && (!isApplied || (!isStopped && !marks.isOwner(workload.owner ?? "")))) return apply(work, workload);
+  if (!isStopWanted && (!isApplied || (!isStopped && !marks.isOwner(workload.owner ?? ""))))
+    return apply(work, workload).catch((error: unknown) => describeUnchanged(workload, error));
   if (spec.desiredState !== undefined && isStopped !== isStopWanted) {
     await aether.workloads[isStopWanted ? "stop" : "start"](marks.name, { ifVersion: workload.version });
     return again(work);
   }
-  if (!isApplied) parseSpec(spec, marks);
-  return describeWorkload(workload, isStopWanted, aether.access().clusterId);
+  const found = describeWorkload(workload, isStopWanted, aether.access().clusterId);
+  if (isApplied) return found;
+  return planSpec(work, workload).then(
+    () => ({ ...found, message: `${found.message}; the changed spec applies at its next start` }),
+    (error: unknown) => describeUnchanged(workload, error),
+  );
+}
+
+/** Why a change is refused, and what has become of the workload. Throws an error that is no refusal. */
+function describeUnchanged(workload: WorkloadShown, error: unknown): Outcome {
+  // The conflicts of a workload that exists, such as a volume that would shrink, do not end by themselves.
+  const found = isRefused(error, "conflict") ? stalled("Refused", refusalText(error), { again: "retry" }) : outcomeOf(error);
+  if (found === undefined) throw error;
+  const message = `${found.message}. The workload is unchanged, and ${workload.state}`;
+  return { ...found, message, status: showWorkload(workload) };
 }
 
 /** A machine that was moved here has no status, and takes its workload from whoever has it. Only once, or two clusters would take turns. */
@@ -95,19 +109,29 @@ async function createAtOnce({ pass, aether, marks, parent }: Work): Promise<bool
 }
 
 async function apply(work: Work, workload: WorkloadShown | undefined): Promise<undefined> {
-  const { pass, aether, marks } = work;
+  const commit = await planSpec(work, workload);
+  await commit();
+  return again(work);
+}
+
+/** Throws what is wrong with the spec, also for a machine that is stopped: Helm and Flux must not pass what fails at its start. */
+async function planSpec(
+  { pass, aether, marks, parent }: Work,
+  workload: WorkloadShown | undefined,
+): Promise<() => Promise<void>> {
   const { spec, metadata } = pass.object;
   const before = workload?.state === "removed" ? undefined : workload?.spec;
   const objects = [{ kind: "workload", name: marks.name, spec: await buildSpec(aether, spec, marks, before) }];
   const ref = spec.cloudInit?.userDataSecretRef;
   // A machine that has run does not need it again, and Cluster API may have deleted it.
   const base64 =
-    ref && work.parent?.isProvisioned !== true ? await readUserData(pass.context.kube, metadata.namespace, ref) : undefined;
+    ref && parent?.isProvisioned !== true ? await readUserData(pass.context.kube, metadata.namespace, ref) : undefined;
   const isTaken = workload?.owner !== undefined && !marks.isOwner(workload.owner);
   const commit = await plan(aether, { objects, owner: marks.owner, ...(isTaken && { takeOver: true }) });
-  if (base64 !== undefined) await aether.secrets.set(marks.userData, { body: { base64 } });
-  await commit();
-  return again(work);
+  return async () => {
+    if (base64 !== undefined) await aether.secrets.set(marks.userData, { body: { base64 } });
+    await commit();
+  };
 }
 
 async function remove(work: Work): Promise<Outcome | undefined> {

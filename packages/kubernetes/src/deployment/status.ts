@@ -17,12 +17,20 @@ export function describeWorkload(workload: WorkloadShown, isStopWanted: boolean,
   if (state === "stopped" && isStopWanted) return ready("Stopped", "it is stopped, as its spec says", more);
   if (state === "stopped")
     return working("Stopped", `it is stopped; set desiredState: Running, or: aether workload start ${name}`, more);
+  const refused = waiting === null ? undefined : findRefused(workload);
+  if (refused !== undefined) return working("StartRefused", `${refused.node} has refused it: ${refused.message}`, more);
   if (waiting !== null) return working("Unschedulable", waiting.reasons.map(({ text }) => text).join("; "), more);
   if (state === "starting") return working("Starting", details, more);
   if (state === "stopping") return working("Stopping", stoppingText(workload), more);
   const isOnlyLost = instances.every((each) => each.ready || each.state === "unknown") && state === "degraded";
   return isOnlyLost ? unknown("NodeLost", details, more) : working("Degraded", `${details}; see: aether logs ${name}`, more);
 }
+
+/** An instance that waits because its node could not start it. The scheduler's reason is then only that it avoids that node. */
+const findRefused = ({ instances, earlier, revision, run }: WorkloadShown): InstanceShown | undefined =>
+  earlier
+    .filter((each) => each.revision === revision && each.run === run && !instances.some(({ name }) => name === each.name))
+    .find((each, at, all) => each.state === "refused" && all.findIndex(({ name }) => name === each.name) === at);
 
 export const stoppingText = ({ instances }: WorkloadShown): string =>
   ["its instances are being stopped", ...instanceMessages(instances)].join("; ");

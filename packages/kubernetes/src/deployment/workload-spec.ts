@@ -23,16 +23,17 @@ export async function buildSpec(
   before: WorkloadSpec | undefined,
 ): Promise<WorkloadSpec> {
   const { file, sources } = parseSpec(spec, marks);
+  const { tenant } = aether.access();
   const named = digestOf(canonicalJson(sources));
   const pin = async ({ key, text }: (typeof sources)[number]) => {
-    const { digest, file: name } = await aether.readArtifact(text);
+    // NAME@TENANT is what the cluster's operators call it, and what they have uploaded.
+    const { digest, file: name } = await aether.readArtifact(text.replace(/@([^:]+)/, (all, of) => (of === tenant ? "" : all)));
     return [key, { digest, name }] as const;
   };
   // A name keeps its content while the spec keeps its names: scaling must not restart machines on an image that was uploaded since.
   const pinned =
     before?.labels[labelKeys.sources] === named ? pinnedIn(before) : Object.fromEntries(await Promise.all(sources.map(pin)));
   const labels = { ...file.labels, ...marks.labels, [labelKeys.spec]: specDigest(spec), [labelKeys.sources]: named };
-  const { tenant } = aether.access();
   return { ...toSpec(file, pinned as Pinned), labels, ...(tenant !== undefined && { tenant }) };
 }
 
@@ -61,12 +62,17 @@ export function parseSpec(spec: DeploymentSpec, { name, userData }: Pick<Marks, 
     throw invalid(
       paths.map(({ key, text }) => `spec.${key}: ${text} is no name of an artifact; see: aether artifact upload --help`),
     );
-  if (faults.length > 0) throw invalid(faults.map(({ path, message, hint }) => `${formatPath(path)}: ${message}; ${hint}`));
+  if (faults.length > 0)
+    throw invalid(faults.map(({ path, message, hint }) => `${formatPath(path)}: ${message}; ${asYaml(hint)}`));
   return workload;
 }
 
 const invalid = (faults: readonly string[]): Interruption =>
   new Interruption(stalled("InvalidSpec", faults.slice(0, 5).join(". ")));
+
+/** The hints are written for files, and an object names artifacts. */
+const asYaml = (hint: string): string =>
+  hint.replace('"./FILE"', "ARTIFACT").replaceAll(/\b([a-z_]+) = /g, (_all, key: string) => `${camelCase(key)}: `);
 
 const formatPath = (path: readonly (string | number)[]): string =>
   `spec${path.map((part) => (typeof part === "number" ? `[${part}]` : `.${camelCase(part)}`)).join("")}`;

@@ -64,6 +64,7 @@ const virtualDeployment: Definition = {
         { required: ["name"], description: "In place of userData. It is copied into Aether's secrets when the spec changes." },
       ),
     }),
+    { description: "The keys of a workload file of kind vm, in camel case." },
   ),
   status: {
     workload: text("Its name in Aether."),

@@ -86,6 +86,7 @@ describe.skipIf(!hasKubernetes || !has("qemu-system-x86_64"))("the operator", { 
     }
     await expect.poll(() => stage.startsOf("web"), patience).toEqual(before);
     await expect(stage.aether.workloads.remove(stage.workloadName("web"), { body: {} })).rejects.toThrow("belongs to the owner");
+    await expect(stage.run("workload", "remove", stage.workloadName("web"), "--yes")).rejects.toThrow("object in Kubernetes");
   });
 
   it("flux finds no drift in what the operator has reconciled, and finds a real one", async () => {
@@ -123,6 +124,9 @@ describe.skipIf(!hasKubernetes || !has("qemu-system-x86_64"))("the operator", { 
   it.each([
     [{ memory: "much" }, /^False InvalidSpec: spec\.memory: memory must be a size/],
     [{ memory: "much", desiredState: "Stopped" }, /^False InvalidSpec: spec\.memory/],
+    [{ pool: "other", desiredState: "Stopped" }, /^False Refused: .*may not use the pool other/],
+    [{ image: undefined }, /^False InvalidSpec: spec\.image: a vm needs an image; for example: image: ARTIFACT$/],
+    [{ image: "blank@other" }, /^False Waiting: there is no artifact "blank@other"/],
     [{ image: "./disk.raw" }, /^False InvalidSpec: spec\.image: .* is no name of an artifact/],
     [{ environment: { A: "${env:PATH}" } }, /^False InvalidSpec: spec\.environment\.A: /],
     [{ pool: "other" }, /^False Refused: .*may not use the pool other/],
@@ -136,6 +140,24 @@ describe.skipIf(!hasKubernetes || !has("qemu-system-x86_64"))("the operator", { 
     expect(await stage.workload("wrong")).toBeUndefined();
     await stage.remove(avds, "wrong");
     await until("wrong").toBe("gone");
+  });
+
+  it("says why a node has refused the machine, and why Aether refuses a change, also while it is stopped", async () => {
+    const withRoot = (size: string) => ({ image: "blank@shop", volumes: [{ name: "root", path: "/", size }] });
+    await stage.create(avds, "tight", { spec: { ...idleMachine, ...withRoot("1Mi"), deletionPolicy: "DeleteVolumes" } });
+    await until("tight").toMatch(/^False StartRefused: n1 has refused it: .* does not fit the volume root: give it 2 MiB/);
+    await expect.poll(() => eventsOf("tight"), patience).toMatch(/Warning +StartRefused/);
+    await stage.patch(avds, "tight", { spec: withRoot("8Mi") });
+    await until("tight").toMatch(/^True Running/);
+    await stage.patch(avds, "tight", { spec: withRoot("4Mi") });
+    await until("tight").toMatch(/^False Refused: .* cannot shrink; .* unchanged, and running$/);
+    await stage.patch(avds, "tight", { spec: { desiredState: "Stopped" } });
+    await until("tight").toMatch(/^False Refused: .* cannot shrink; .* unchanged, and stopped$/);
+    expect((await stage.get(avds, "tight"))?.status).toMatchObject({ state: "stopped", conditions: [{}, { type: "Stalled" }] });
+    await stage.patch(avds, "tight", { spec: withRoot("16Mi") });
+    await until("tight").toMatch(/^True Stopped: .* applies at its next start$/);
+    expect(await stage.workload("tight")).toMatchObject({ state: "stopped", volumes: [{ sizeBytes: 2 ** 23 }] });
+    await kube.kubectl(["-n", "shop", "delete", "avd/tight"]);
   });
 
   it("the status objects show the cluster and its nodes, whatever others write there", async () => {

@@ -40,6 +40,9 @@ export function outcomeOfRefusal(error: unknown): Outcome | undefined {
   return (isFinal ? stalled : working)(isFinal ? "Refused" : "Waiting", refusalText(error), { again: "retry" });
 }
 
+export const outcomeOf = (error: unknown): Outcome | undefined =>
+  error instanceof Interruption ? error.outcome : outcomeOfRefusal(error);
+
 const messageCharsMax = 2_000;
 
 /** The same as before if nothing has changed, so that it need not be written. */

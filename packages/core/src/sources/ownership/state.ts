@@ -20,7 +20,7 @@ export const ownedRefusal = (id: string, { owner }: OwnershipRow): Rejection =>
     `${id.replace("/", " ")} belongs to the owner ${owner}`,
     owner.startsWith("git:")
       ? `change it by a commit; or first: aether git suspend ${owner.replace(/^git:|@.*/g, "")} --reason TEXT`
-      : `change it in that owner's files; or first: aether fleet owner remove ${id}`,
+      : `change ${owner.startsWith("kubernetes/") ? "its object in Kubernetes (kubectl get avd -A -o wide)" : "it in that owner's files"}; or first: aether fleet owner remove ${id}`,
   );
 
 export function evolveOwnership(
