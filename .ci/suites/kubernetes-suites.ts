@@ -19,7 +19,12 @@ export const kubernetesSuites: readonly Suite[] = [
     name: "csi",
     about: "the CSI driver's controller, with disks of a real guest",
     process: ["packages/kubernetes/src/csi/controller"],
-    covers: ["packages/kubernetes/src/csi", "packages/kubernetes/src/aether", "packages/core/src/storage"],
+    covers: [
+      "packages/kubernetes/src/csi",
+      "packages/kubernetes/src/aether",
+      "packages/core/src/storage",
+      "packages/node/src/agent/storage/drivers",
+    ],
     cost: "core",
   },
   {

@@ -4,12 +4,12 @@ import { runTool, tolerate } from "../../workloads/runtime/tool.ts";
 /** A raw disk counts as blank if this many bytes at its start are zero. LVM zeroes as much of a new volume. */
 export const headBytes = 4096;
 
-/** Zeros where the file is missing or shorter. */
-export async function readHead(file: string): Promise<Buffer> {
-  const hex = await runTool("od", ["-An", "-v", "-tx1", `-N${headBytes}`, "--", file]).catch(
+/** Zeros where the file is missing or shorter. `from` must lie within it. */
+export async function readHead(file: string, from = 0, bytes = headBytes): Promise<Buffer> {
+  const hex = await runTool("od", ["-An", "-v", "-tx1", `-j${from}`, `-N${bytes}`, "--", file]).catch(
     tolerate(/No such file or directory$/),
   );
-  return Buffer.concat([Buffer.from((hex ?? "").replaceAll(/\s/g, ""), "hex")], headBytes);
+  return Buffer.concat([Buffer.from((hex ?? "").replaceAll(/\s/g, ""), "hex")], bytes);
 }
 
 /** The fields of a qcow2 header, whether or not `head` is one. Offsets: QEMU's docs/interop/qcow2. */
@@ -23,8 +23,26 @@ export function parseQcow2Header(head: Buffer) {
     sizeBytes: numberAt(24),
     isEncrypted: head.readUInt32BE(32) !== 0,
     firstTableAt: numberAt(40),
+    snapshots: { count: head.readUInt32BE(60), at: numberAt(64) },
     incompatibleFeatures: version >= 3 ? head.readBigUInt64BE(72) : 0n,
   };
+}
+
+/** It holds 1,000 snapshots with the longest names that Aether gives. */
+const snapshotTableBytesMax = 2 ** 18;
+
+/** The size that the disk had when the snapshot was taken, which qemu-img does not tell. Undefined if the image does not say. */
+export async function readSnapshotSize(image: string, name: string): Promise<number | undefined> {
+  const { snapshots } = parseQcow2Header(await readHead(image));
+  const table = await readHead(image, snapshots.at, Math.min(snapshots.count * 256, snapshotTableBytesMax));
+  for (let [at, left] = [0, snapshots.count]; left > 0 && at + 56 <= table.length; left--) {
+    const extraBytes = table.readUInt32BE(at + 36);
+    const nameAt = at + 40 + extraBytes + table.readUInt16BE(at + 12);
+    const end = nameAt + table.readUInt16BE(at + 14);
+    if (table.toString("utf8", nameAt, end) === name) return extraBytes < 16 ? undefined : Number(table.readBigUInt64BE(at + 48));
+    at = Math.ceil(end / 8) * 8;
+  }
+  return undefined;
 }
 
 const dataFileFeature = 4n;

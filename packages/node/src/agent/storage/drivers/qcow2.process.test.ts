@@ -81,6 +81,8 @@ it.skipIf(!has("qemu-img") || !has(qemu))(
     expect(
       statSync(join((await driver.takeSnapshot(id, "big").then(() => driver.openSnapshot(id, "big"))).path, "disk.raw")).size,
     ).toBe(16 * MiB);
+    // A copy of it must not get more room than its own volume has.
+    expect(statSync(join((await driver.openSnapshot(id, "1")).path, "disk.raw")).size).toBe(8 * MiB);
     await driver.rollBack(id, "2");
     expectByte(0);
     await expect(driver.replace(id, MiB, "device", () => Promise.resolve())).rejects.toThrow("no file disk.raw");

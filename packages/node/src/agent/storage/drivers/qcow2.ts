@@ -19,7 +19,7 @@ import {
   type Pool,
   type Snapshot,
 } from "./content.ts";
-import { refuseChangedHeader } from "./disk-head.ts";
+import { readSnapshotSize, refuseChangedHeader } from "./disk-head.ts";
 import { isFile, makeFolder, move, removeFolder, withScratch } from "./folder-content.ts";
 import { wholeMiB } from "./shape.ts";
 
@@ -94,6 +94,9 @@ export class Qcow2Driver implements DiskDriver {
     if (!(await hasSnapshot(this, id, name))) throw noSnapshot(id, name);
     await makeFolder(path);
     await hold((over) => extract(folder, name, join(path, "disk.raw"), over));
+    // qemu-img pads it to the size that the image has now.
+    const sizeBytes = await readSnapshotSize(imageIn(folder), prefix + name);
+    if (sizeBytes !== undefined) await runTool("truncate", ["--size", `<${sizeBytes}`, "--", join(path, "disk.raw")]);
     return { type: "folder", path, close: () => removeFolder(path) };
   }
 
