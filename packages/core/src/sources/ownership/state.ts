@@ -15,13 +15,16 @@ export const ownerships: Table<OwnershipRow, "owner" | "drifted"> = {
 };
 
 export const ownedRefusal = (id: string, { owner }: OwnershipRow): Rejection =>
-  reject(
-    "conflict",
-    `${id.replace("/", " ")} belongs to the owner ${owner}`,
-    owner.startsWith("git:")
-      ? `change it by a commit; or first: aether git suspend ${owner.replace(/^git:|@.*/g, "")} --reason TEXT`
-      : `change ${owner.startsWith("kubernetes/") ? "its object in Kubernetes (kubectl get avd -A -o wide)" : "it in that owner's files"}; or first: aether fleet owner remove ${id}`,
-  );
+  reject("conflict", `${id.replace("/", " ")} belongs to the owner ${owner}`, howToChange(id, owner));
+
+function howToChange(id: string, owner: string): string {
+  if (owner.startsWith("git:"))
+    return `change it by a commit; or first: aether git suspend ${owner.replace(/^git:|@.*/g, "")} --reason TEXT`;
+  const what = owner.startsWith("kubernetes/")
+    ? "its object in Kubernetes (kubectl get avd -A -o wide)"
+    : "it in that owner's files";
+  return `change ${what}; or first: aether fleet owner remove ${id}`;
+}
 
 export function evolveOwnership(
   row: OwnershipRow | undefined,
