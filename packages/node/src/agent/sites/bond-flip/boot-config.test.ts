@@ -68,6 +68,18 @@ describe("the files of a flip", () => {
     expect(existsSync(join(root, path))).toBe(false);
   });
 
+  it("are refused with a setting that keeps the kernel from making the bond in the new mode", async () => {
+    const hostSetting = (lines: string) => hostWith(networkd, { [`${networkd}bond0.netdev`]: `${netdev}${lines}\n` });
+    const [fromLacp, toLacp] = [
+      { ...forth, from: "802.3ad" },
+      { ...forth, to: "802.3ad" },
+    ] as const;
+    await expect(flip(hostSetting("Mode=802.3ad\nAdActorSystemPriority=100"), fromLacp)).rejects.toThrow(/sets AdActorSystemPri/);
+    await expect(flip(hostSetting("ARPValidate=none"), toLacp)).rejects.toThrow(/sets ARPValidate/);
+    await expect(flip(hostSetting("Mode=802.3ad\nLACPTransmitRate=fast"), fromLacp)).resolves.toBeDefined();
+    await expect(flip(hostSetting("ARPIntervalSec=1s\nARPValidate=all"), forth)).resolves.toBeDefined();
+  });
+
   it.each([
     [networkd, "run/NetworkManager/devices/9", "[device]\nmanaged=true\n", /NetworkManager configures bond0/],
     [networkd, "etc/network/interfaces.d/storage", "iface bond0 inet static\n", /ifupdown configures bond0/],

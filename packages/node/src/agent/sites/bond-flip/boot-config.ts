@@ -35,12 +35,19 @@ export async function planBootConfig(root: string, wanted: Wanted): Promise<Boot
   const ownYaml = (manager === "netplan" && (await readIfThere(yaml))) || "";
   const configured = /^ +mode: "(.*)"$/m.exec(ownYaml)?.[1] ?? valueOf(netdev.text, "Bond", "Mode") ?? "balance-rr";
   if (configured !== from) throw new Error(`${bond} runs as ${from}, but its next boot would make it ${configured}`);
+  const unfit = unfitKeysOf(to).find((key) => !["", "0"].includes(valueOf(netdev.text, "Bond", key) ?? ""));
+  if (unfit !== undefined)
+    throw new Error(`${netdev.name} sets ${unfit}, so no boot could make ${bond} in the mode ${to}; remove that setting`);
   const ofMode: Planned =
     manager === "netplan" ? await netplanFile(yaml, wanted) : [dropInOf(root, netdev.name), `[Bond]\nMode=${to}\n`];
   const planned = [...(await portFiles(root, wanted)), ofMode];
   const files = planned.map(async ([path, text]) => ({ path, before: await readIfThere(path), after: `${heading}${text}` }));
   return { manager, files: await Promise.all(files) };
 }
+
+/** systemd-networkd passes these on in any mode. The kernel then refuses to make the bond at all (`unsuppmodes` in bond_options.c). */
+const unfitKeysOf = (mode: Wanted["to"]): readonly string[] =>
+  mode === "802.3ad" ? ["ARPIntervalSec", "ARPValidate"] : ["AdActorSystemPriority", "AdActorSystem", "AdUserPortKey"];
 
 const dropInOf = (root: string, unit: string): string => join(root, "etc/systemd/network", `${unit}.d`, dropIn);
 

@@ -16,7 +16,7 @@ import { bootId } from "../../workloads/runtime/processes.ts";
 import { DrbdReader } from "../facts/drbd-reader.ts";
 import { planBootConfig, writeConfigFile } from "./boot-config.ts";
 import { flipFolder, readNote, saveNote } from "./note.ts";
-import { addRoutes, deviceTowards, prepareChange, readDevices, readRoutes } from "./running-mode.ts";
+import { addRoutes, checkBridges, deviceTowards, prepareChange, readDevices, readRoutes } from "./running-mode.ts";
 import { FlipSteps, type FlipPorts } from "./steps.ts";
 import { Trial } from "./trial.ts";
 import { peerSocket } from "./udp-socket.ts";
@@ -63,13 +63,15 @@ async function inspect(root: string, order: FlipOrder): ReturnType<FlipPorts["in
     throw new Error(`${name} monitors its ports by ARP, which the kernel would switch off for ${to}; use miimon`);
   const [{ manager, files }, devices] = [await planBootConfig(root, order), await readDevices(name)];
   for (const file of files) await checkLasting(file.path);
+  const names = devices.map(({ ifname }) => ifname);
+  await checkBridges(root, names, order.linkTimeoutMs);
   const routes = await readRoutes(devices);
   const byNexthop = routes.find((route) => route.includes(" nhid "));
   if (byNexthop !== undefined)
     throw new Error(`the route ${byNexthop} uses a nexthop object, which a flip would delete; give the route its own gateway`);
   if (path !== null) {
     const device = await deviceTowards(path.own, path.peer);
-    if (devices.every(({ ifname }) => ifname !== device)) throw new Error(`it reaches ${path.peer} by ${device}, not by ${name}`);
+    if (!names.includes(device)) throw new Error(`it reaches ${path.peer} by ${device}, not by ${name}`);
     await checkPortIsFree(path.own, udpPort);
   }
   const addresses = devices

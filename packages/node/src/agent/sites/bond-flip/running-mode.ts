@@ -4,8 +4,9 @@
  */
 import { spawn } from "node:child_process";
 import { once } from "node:events";
+import { join } from "node:path";
 import { text } from "node:stream/consumers";
-import { listFolder } from "@aether/cloud/internal/local/durable-file";
+import { listFolder, readIfThere } from "@aether/cloud/internal/local/durable-file";
 import type { FlipMode } from "@aether/core/internal/sites/bond-flip/protocol";
 import { runTool, toolEnvironment } from "../../workloads/runtime/tool.ts";
 
@@ -37,6 +38,9 @@ export interface ModeChange {
   readonly routes: readonly string[];
 }
 
+/** A daemon of rapid STP makes `stp_state` 2, and does not wait out the delay. */
+const kernelStp = 1;
+
 const ip = (...words: readonly string[]): Promise<string> => runTool("ip", words, { timeout: 30_000 });
 
 export async function readDevices(bond: string): Promise<readonly Device[]> {
@@ -59,6 +63,22 @@ export async function readRoutes(devices: readonly Device[]): Promise<readonly s
       (line) => devices.some(({ ifname }) => line.includes(` dev ${ifname} `)) && !/ proto (?!static |dhcp |boot )/.test(line),
     )
     .map((line) => line.replaceAll(/ (?:linkdown|dead|(?:rt_)?(?:offload|trap)|expires \S+)(?= )/g, "").trim());
+}
+
+/**
+ * Throws if a bridge would outlast the link's timeout. Under STP a port that gets its link back listens and then learns, each for the forward
+ * delay (br_stp_timer.c). Such a flip could only fail, and its way back would block the port once more.
+ */
+export async function checkBridges(root: string, names: readonly string[], linkTimeoutMs: number): Promise<void> {
+  for (const name of names) {
+    const read = async (file: string) => Number(await readIfThere(join(root, "sys/class/net", name, "bridge", file)));
+    // The delay is in hundredths of a second.
+    const blockedMs = (await read("stp_state")) === kernelStp ? 2 * 10 * (await read("forward_delay")) : 0;
+    if (blockedMs >= linkTimeoutMs)
+      throw new Error(
+        `the bridge ${name} runs STP, and would pass nothing for ${blockedMs / 1_000} s; switch STP off, or raise --link-timeout`,
+      );
+  }
 }
 
 /** The device by which packets from `own` to `peer` leave. */
