@@ -21,6 +21,7 @@ import { readIfThere } from "@aether/cloud/internal/local/durable-file";
 import { localAgentProvider, localProvider, withClusterLock } from "../../base/provider/local-cluster.ts";
 import { provider } from "../../base/provider/provider-call.ts";
 import { countDoomedAgents } from "./destroy-agents.ts";
+import { closeAudit } from "./destroy-audit.ts";
 import { doomedBalancers } from "./destroy-balancers.ts";
 import { doomedChanges } from "./destroy-lost-changes.ts";
 import { doomedWork } from "./destroy-lost-work.ts";
@@ -53,7 +54,14 @@ export const run: Run = async (call, shell) => {
       return { left, text: leftText(left) };
     };
     const { destroyOnHosts } = await import("../hosts/destroy.ts");
-    return destroyOnHosts(call, shell, { name, settings: hosts, journal, backups, work });
+    return destroyOnHosts(call, shell, {
+      name,
+      settings: hosts,
+      journal,
+      backups,
+      work,
+      closeAudit: () => closeAudit(shell, name),
+    });
   }
   const atMost = call.integer("at-most");
   const settings = journal?.cloud ?? plan?.cloud ?? null;
@@ -114,6 +122,7 @@ async function destroyLocal(call: Invocation, shell: Shell, name: string, { fold
   }
   const what = `this ends ${counted(names.length, "instance")} of cluster ${name} and removes the data and the cluster's keys`;
   await confirmByName(shell, what + work, name, call.switched("yes"));
+  await closeAudit(shell, name);
   const kept = await keepSecretForBackups(shell, folder);
   const progress = follow(shell);
   await withClusterLock(folder, "cluster destroy", async () => {
@@ -147,6 +156,7 @@ async function destroyInCloud(
   }
   const what = `this deletes ${counted(names.length, "instance")} of cluster ${name} at ${doomed.settings.provider}, with all data and keys`;
   await confirmByName(shell, what + work, name, call.switched("yes"));
+  await closeAudit(shell, name);
   const kept = await keepSecretForBackups(shell, folder);
   const progress = follow(shell);
   const act = async (): Promise<void> => {

@@ -30,6 +30,8 @@ export interface Doomed {
   readonly journal: Journal | null;
   /** Text about its workloads and volumes, appended to the confirmation question. */
   readonly work?: string;
+  /** Runs after the confirmation, while the members still do. */
+  readonly closeAudit?: () => Promise<void>;
   /** Given the hosts that are cleaned, returns the backups that remain, and a text that tells the user of them. */
   readonly backups: (hosts: readonly string[]) => { readonly left: readonly string[]; readonly text: string };
 }
@@ -75,6 +77,7 @@ export async function destroyOnHosts(call: Invocation, shell: Shell, doomed: Doo
     name,
     call.switched("yes"),
   );
+  await doomed.closeAudit?.();
   const kept = await keepSecretForBackups(shell, folder);
   await withClusterLock(folder, "cluster destroy", async () => {
     if ((await readIfThere(folder.installations)) !== recorded)

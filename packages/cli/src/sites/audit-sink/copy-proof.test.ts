@@ -51,6 +51,10 @@ it("tells the time of the last signed entry, which shows a copy whose end was cu
   expect(verdict(copy.slice(0, 12)).runs).toMatchObject([{ signedUpTo: 9, signedAt: 9_000 }]);
 });
 
+it("names a gap before the first checkpoint as a gap", () => {
+  expect(faults(copy.toSpliced(2, 1))).toBe("entries 3 to 3 are missing");
+});
+
 it("a range that is asked for must be there, and signed to its end", () => {
   expect(faults(copy.slice(5), { from: 1 })).toBe("entries 1 to 5 are missing");
   expect(faults(copy.slice(0, 12), { to: 18 })).toContain("no checkpoint covers entry 18");

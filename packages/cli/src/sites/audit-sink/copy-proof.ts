@@ -161,14 +161,14 @@ export class CopyProof {
 
   #runsOf(cluster: string, links: ReadonlyMap<number, Link>): readonly Run[] {
     const starts = [...links.keys()].filter((index) => index <= this.#range.to && !links.has(index - 1));
-    const runs = starts.toSorted((a, b) => a - b).map((from) => this.#runFrom(cluster, links, from));
+    const runs = starts.toSorted((a, b) => a - b).map((from, at) => this.#runFrom(cluster, links, from, at < starts.length - 1));
     // Another cluster's entries in the same files do not fill this one's gap.
     for (const [at, { from }] of runs.slice(1).entries())
       this.#fault(`entries ${(runs[at]?.to ?? 0) + 1} to ${from - 1} are missing`);
     return runs;
   }
 
-  #runFrom(cluster: string, links: ReadonlyMap<number, Link>, from: number): Run {
+  #runFrom(cluster: string, links: ReadonlyMap<number, Link>, from: number, endsInGap: boolean): Run {
     let [index, chain, checkpoints, foreign] = [from, from === 1 ? hex(chainGenesis) : links.get(from)?.before, 0, 0];
     let signedUpTo: number | null = null;
     let signedIn = "";
@@ -187,10 +187,10 @@ export class CopyProof {
     }
     if (foreign > (signedUpTo ?? 0))
       this.#fault(`the checkpoint in entry ${foreign} is of another CA; after a rotation of the secret, give the newest CA`);
-    else if (signedUpTo === null)
+    else if (signedUpTo === null && !endsInGap)
       this.#fault(`no checkpoint covers entries ${from} to ${index - 1}; one follows a change within a minute`);
     // No digest covers a line's `cluster`, so the newest signer has to vouch for it.
-    else if (signedIn !== cluster)
+    else if (signedUpTo !== null && signedIn !== cluster)
       this.#fault(`entries ${from} to ${index - 1} name cluster ${cluster}, but were signed in cluster ${signedIn}`);
     const signedAt = links.get(signedUpTo ?? 0)?.at ?? null;
     return { cluster, from, to: index - 1, chain: chain ?? "", checkpoints, signedUpTo, signedAt };

@@ -88,7 +88,10 @@ function parseTarget(call: Invocation): SinkTarget {
   const url = URL.parse(given);
   const type = given.startsWith("/") ? "file" : url?.protocol === "tls:" ? "syslog" : url?.protocol === "https:" ? "https" : null;
   if (type === null)
-    throw usage("the target must be an absolute folder, tls://HOST[:PORT] for syslog, or https://HOST/PATH", help);
+    throw usage(
+      "the target must be the absolute path of a folder on the members, tls://HOST[:PORT] for syslog, or https://HOST/PATH",
+      help,
+    );
   const [headers, clientCertificate] = [call.texts("header"), call.switched("client-certificate")];
   if (headers.length > 0 && type !== "https") throw usage("--header is only for HTTPS", help);
   if (clientCertificate && type !== "syslog") throw usage("--client-certificate is only for syslog", help);

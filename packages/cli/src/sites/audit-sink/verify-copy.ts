@@ -43,7 +43,7 @@ export const run: Run = async (call, shell) => {
     throw new Failure(
       exit.failed,
       `the copy is NOT proven: ${printable(result.faults.join("; "))}`,
-      "give the files of all members, also rotated ones; --from-index and --to-index verify a part",
+      "missing entries may be in another member's file, or in a rotated one; if an entry was altered, keep this copy as evidence",
     );
   if (call.output !== "json") shell.out(result.runs.map(runText).join(""));
   if (result.damagedLines > 0) shell.err(`note: ${counted(result.damagedLines, "damaged line")} left out\n`);

@@ -1,0 +1,52 @@
+/** A sink's copy outlives `aether cluster destroy`. It can be verified only up to its last checkpoint, and only with the cluster's CA. */
+import { readFile } from "node:fs/promises";
+import { join } from "node:path";
+import { setTimeout as sleep } from "node:timers/promises";
+import { writeDurably } from "@aether/cloud/internal/local/durable-file";
+import { checkpointMs } from "@aether/node/internal/cluster/controllers/checkpoint";
+import { clientOf, type Api } from "../../base/context/api.ts";
+import { connectContext } from "../../base/context/connection.ts";
+import { contextOfCluster, readContexts } from "../../base/context/contexts.ts";
+import { Failure } from "../../base/terminal/failure.ts";
+import type { Shell } from "../../base/terminal/shell.ts";
+import { waitFor } from "../../base/terminal/wait.ts";
+
+const askMs = 1_500;
+/** No cursor is recorded for a checkpoint, so its delivery cannot be seen. A sink that keeps up has it within a second. */
+const deliveryMs = 3_000;
+
+/** Call it before anything is deleted. It does nothing if the cluster has no sink, or if no member answers. */
+export async function closeAudit(shell: Shell, name: string): Promise<void> {
+  try {
+    const context = contextOfCluster(await readContexts(shell.home), (cluster) => cluster.name === name);
+    if (context === undefined || context.endpoints.length === 0) return;
+    const connection = await connectContext(context);
+    try {
+      const { sinks } = await clientOf(connection.api).auditSinks.list({ query: { consistency: "stale" }, timeoutMs: askMs });
+      if (sinks.length === 0) return;
+      const file = join(shell.home, "audit", `${name}-${context.cluster.id.slice(0, 8)}-ca.pem`);
+      await writeDurably(file, await readFile(context.ca, "utf8"));
+      shell.err(`note: the CA is kept; to verify a sink's copy: aether cluster audit verify COPY --ca ${file}\n`);
+      await awaitCheckpoint(shell, connection.api);
+    } finally {
+      connection.close();
+    }
+  } catch (error) {
+    if (!(error instanceof Failure)) throw error;
+  }
+}
+
+async function awaitCheckpoint(shell: Shell, api: Api): Promise<void> {
+  const read = () => clientOf(api).cluster.get({ timeoutMs: 5_000 });
+  shell.err("waiting up to a minute for a checkpoint that signs the last entries of the audit copy\n");
+  try {
+    const { index } = await read();
+    await waitFor({ what: "a checkpoint", withinMs: checkpointMs + 10_000, everyMs: 500 }, async () =>
+      ((await read()).checkpoint?.index ?? 0) >= index ? { ready: true } : { waiting: "none has come" },
+    );
+    await sleep(deliveryMs);
+  } catch (error) {
+    if (!(error instanceof Failure)) throw error;
+    shell.err(`warning: the last entries of the audit copy stay unsigned: ${error.message}\n`);
+  }
+}
