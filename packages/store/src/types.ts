@@ -148,7 +148,7 @@ export interface EventStoreOptions {
   readonly maxInFlight: number;
   /** Called when the store cannot go on, as after a failed write or damage on disk. It must end the process. */
   readonly onFatal: (e: Error) => never;
-  /** Told of every command refused as `forbidden`, so that the node can record the refusals. Must not throw. */
+  /** Told of every command refused for its role or by a gate, so that the node can record the refusals. Must not throw. */
   readonly onDenied?: (s: Submission, r: Rejection) => void;
   /** Which events make members remember a state digest to compare. Default: those of type `CheckpointRecorded`. */
   readonly isCheckpoint?: (e: DomainEvent) => boolean;

@@ -263,6 +263,21 @@ function machines(): void {
   });
 }
 
+function site(): void {
+  step("a signed profile forbids a restart, and the refusal names its gate", async () => {
+    const [signers, profile] = [join(journey.operator.folder, "allowed_signers"), join(journey.operator.folder, "shop.toml")];
+    const text = 'name = "shop"\nversion = 1\n[operations]\nrestart = "disabled"\n';
+    writeFileSync(signers, `release ${testKey.signer.key}\n`);
+    writeFileSync(profile, text);
+    writeFileSync(`${profile}.sig`, testKey.sign("aether-profile", text));
+    await journey.aether(`cluster signer set ${signers}`);
+    await journey.aether(`site profile adopt ${profile} --yes`);
+    // The profile stays in force, and the later steps show that it holds back nothing that the cluster does by itself.
+    await journey.aether("cluster signer remove --yes");
+    expect(await journey.aether("workload restart db", 4)).toContain("gate disabled: the site's profile shop forbids");
+  });
+}
+
 function failures(): void {
   step("the leader dies", async () => {
     const leader = await journey.leader();
@@ -343,5 +358,6 @@ describe.skipIf(!canRunGuestbook)("the guestbook's journey", () => {
   operations();
   commits();
   machines();
+  site();
   failures();
 });

@@ -15,6 +15,8 @@ export interface Rejection {
   readonly reason: Reason;
   readonly message: string;
   readonly hint: string;
+  /** The gate of a site that has refused. The leader records such a refusal like one of access. */
+  readonly gate?: string;
 }
 
 /**

@@ -213,6 +213,7 @@ export class Decider {
     const at = Math.max(this.parts.options.now(), this.at, this.parts.state().at);
     const decision = type.decide(this.overlay, command, { actor, at, bits: this.parts.options.drawBits() });
     if (isRejection(decision)) {
+      if (decision.gate !== undefined) this.parts.options.onDenied?.(s, decision);
       this.observe(this.refused(decision), done);
       return;
     }

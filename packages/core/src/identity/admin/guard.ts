@@ -55,8 +55,8 @@ const acts = new Map([
   on(OidcProviderSet, () => "choose the provider of logins"),
   // A cluster file names the bundle, image and ssh keys of new members, and folders and git hooks on running ones.
   on(ClusterConfigured, () => "apply a cluster file"),
-  // Members adopt signed profiles. An operator's command writes this event only in a restore, which checks no signature.
-  on(SiteProfileAdopted, () => "restore a site's profile"),
+  // A restore checks no signature.
+  on(SiteProfileAdopted, ({ isRestored }) => isRestored === true && "restore a site's profile"),
   // A sink writes on a member's disk or shows its certificate, and it records what operators do.
   ...[AuditSinkSet, AuditSinkRemoved].map((event) => on<unknown>(event, () => "change the audit sinks")),
   on(InstanceAdopted, () => "name a member's machine"),

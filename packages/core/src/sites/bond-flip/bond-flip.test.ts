@@ -1,10 +1,13 @@
 import { describe, expect, it } from "vitest";
 import { Guards } from "../../fencing/fence/guards.ts";
+import type { Command } from "../../kernel/command.ts";
 import { OperationBench, operationId as id } from "../../maintenance/operation/testing/operation-bench.ts";
 import { whyProtected } from "../../maintenance/protection/state.ts";
+import { registry } from "../../registry.ts";
 import { whyNoTurn } from "../../workloads/scheduler/migratable.ts";
 import type { Bond, DrbdDevice, DrbdPeer } from "../facts/events.ts";
 import { NodeFactsReported } from "../facts/events.ts";
+import { adopted } from "../profile/testing/profiles.ts";
 import type { FlipRequest } from "./commands.ts";
 import { planFlip } from "./plan.ts";
 
@@ -159,4 +162,29 @@ describe("a flip", () => {
     site.must({ type: "RevokeAgent", id: "a" });
     expect([site.run(), site.orders.has("b revert")]).toEqual(["needs-operator", true]);
   });
+});
+
+it("a profile sets a flip's limits, which a request only tightens, and never holds fences back for hours", () => {
+  const planUnder = (time: string, asked: Partial<FlipRequest> = {}) => {
+    const site = new Site();
+    site.apply([adopted(`[thresholds]\nflip_max_loss_percent = 0\nflip_confirm_within = "${time}"`)]);
+    return planFlip(site.world, { ...request, ...asked }, site.now);
+  };
+  expect(planUnder("2m", { confirmWithinMs: 600_000 })).toMatchObject({ confirmWithinMs: 120_000, maxLossPercent: 0 });
+  expect(planUnder("2m", { confirmWithinMs: 30_000 })).toMatchObject({ confirmWithinMs: 30_000 });
+  expect(planUnder("24h")).toMatchObject({ confirmWithinMs: 900_000 });
+  expect(planUnder("5s")).toMatchObject({ rejected: true, hint: expect.stringContaining("lower --link-timeout") });
+});
+
+it("a profile that forbids flips refuses a request, and the approval of one that was requested before", () => {
+  // The bench's own nouns of operations have no gates.
+  const outcome = ({ world, now }: Site, command: Command) =>
+    registry.command(command.type)!.decide(world, command, { actor: { name: "ann", role: "operator" }, at: now, bits: "" });
+  const [before, after] = [new Site().request(), new Site()];
+  const approval = { type: "ApproveOperation", id, digest: before.show(id).digest };
+  expect(outcome(before, approval)).toMatchObject({ events: [{ type: "OperationApproved" }] });
+  for (const site of [before, after]) site.apply([adopted('operations.bond_flip = "disabled"')]);
+  const refusal = { gate: "disabled", message: "gate disabled: the site's profile boxes forbids a bond's flip" };
+  expect(outcome(before, approval)).toMatchObject(refusal);
+  expect(outcome(after, { type: "FlipBond", id, ...request, digest: after.plan() })).toMatchObject(refusal);
 });

@@ -11,6 +11,9 @@ export const deviceNamePattern = /^\w[\w.-]{0,14}$/;
 export const DeviceName = matching(deviceNamePattern, "the name of a network device, such as bond0");
 export const FlipMode = Schema.Literals(flipModes).annotate({ expected: flipModes.join(", ") });
 
+/** No end is fenced for silence in this time, so it is also how long a dead box can hold up a failover. */
+export const confirmWithinMsMax = 900_000;
+
 export const flipRequestFields = {
   bond: DeviceName,
   to: FlipMode,
@@ -19,7 +22,7 @@ export const flipRequestFields = {
   /** For active-backup: the port of each node, or one name for both. Default: the first by name. */
   primary: Schema.optional(listOf(DeviceName, 2)),
   udpPort: Schema.optional(between(1, 65_535)),
-  confirmWithinMs: Schema.optional(between(10_000, 900_000)),
+  confirmWithinMs: Schema.optional(between(10_000, confirmWithinMsMax)),
   linkTimeoutMs: Schema.optional(between(1_000, 120_000)),
   windows: Schema.optional(Policy.fields.windows),
 };

@@ -8,7 +8,7 @@ import { bondsOf } from "../facts/fresh.ts";
 import { isUnknown } from "../facts/protocol.ts";
 import { nodeFacts } from "../facts/state.ts";
 import { thresholdsOf } from "../profile/state.ts";
-import { deviceNamePattern, FlipBond, type FlipRequest } from "./commands.ts";
+import { confirmWithinMsMax, deviceNamePattern, FlipBond, type FlipRequest } from "./commands.ts";
 import { findObstacle, findOtherWork } from "./gates.ts";
 import { bondFlip } from "./kind.ts";
 import { flipModes } from "./protocol.ts";
@@ -38,6 +38,7 @@ export const flipRules = [
 function buildRequest(world: World, asked: FlipRequest): OperationRequest<FlipSpec> | Rejection {
   const { bond, to, windows = [] } = asked;
   const nodes = asked.nodes?.length ? asked.nodes : nodesWith(world, bond);
+  if (nodes.length === 0) return reject("not_found", `no node has a bond ${bond}`, "see: aether site status");
   if (new Set(nodes).size !== 2) {
     const found = asked.nodes?.length ? "" : `, and ${nodes.length} ${nodes.length === 1 ? "node has" : "nodes have"} ${bond}`;
     return reject(
@@ -61,8 +62,11 @@ function buildRequest(world: World, asked: FlipRequest): OperationRequest<FlipSp
   if (from === undefined) return refusal(`${bond} has the mode ${modes[0]}`, `a flip goes between ${flipModes.join(", ")}`);
   if (from === to) return refusal(`${bond} has the mode ${to} already`);
   const spec: FlipSpec = { bond, from, to, ends: ends.toSorted((a, b) => (a.node < b.node ? -1 : 1)), ...limitsOf(world, asked) };
-  if (spec.confirmWithinMs <= spec.linkTimeoutMs)
-    return reject("invalid", "the time for the confirmation must be longer than the link's timeout", "raise --confirm-within");
+  if (spec.confirmWithinMs <= spec.linkTimeoutMs) {
+    const isRuled = spec.confirmWithinMs === thresholdsOf(world).flipConfirmWithinMs;
+    const hint = isRuled ? "lower --link-timeout: the site's profile allows no more time" : "raise --confirm-within";
+    return reject("invalid", "the time for the confirmation must be longer than the link's timeout", hint);
+  }
   const obstacle = findObstacle(world, spec);
   if (obstacle !== null) return refusal(obstacle.why);
   return { spec, targets: spec.ends.map(({ node }) => ({ node })), policy: { waves: [], maxUnavailable: 2, windows } };
@@ -106,7 +110,7 @@ function limitsOf(world: World, asked: FlipRequest) {
   const { flipConfirmWithinMs: ruled, flipMaxLossPercent } = thresholdsOf(world);
   return {
     udpPort: asked.udpPort ?? defaults.udpPort,
-    confirmWithinMs: Math.min(asked.confirmWithinMs ?? ruled ?? defaults.confirmWithinMs, ruled ?? Infinity),
+    confirmWithinMs: Math.min(asked.confirmWithinMs ?? ruled ?? defaults.confirmWithinMs, ruled ?? Infinity, confirmWithinMsMax),
     linkTimeoutMs: asked.linkTimeoutMs ?? defaults.linkTimeoutMs,
     maxLossPercent: flipMaxLossPercent ?? defaults.maxLossPercent,
   };

@@ -14,4 +14,10 @@ export const signedProfileFields = {
 export const Adoption = Schema.Struct({ ...signedProfileFields, profile: profileFile.schema, by: text(128), at: Timestamp });
 export type Adoption = typeof Adoption.Type;
 
-export const SiteProfileAdopted = defineEvent({ type: "SiteProfileAdopted", v: 1, level: 6, fields: { adoption: Adoption } });
+/** `isRestored`: it comes from a backup, and its signatures were not checked. */
+export const SiteProfileAdopted = defineEvent({
+  type: "SiteProfileAdopted",
+  v: 1,
+  level: 6,
+  fields: { adoption: Adoption, isRestored: Schema.optionalKey(Schema.Literal(true)) },
+});

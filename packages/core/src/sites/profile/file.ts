@@ -52,7 +52,11 @@ const storage = table({
 /** Read with `thresholdsOf`. Whoever reads a key has its default. */
 const thresholds = table({
   flipMaxLossPercent: optional(whole(0, 100), "1", "A flip is taken back if its probes lose more."),
-  flipConfirmWithinMs: optional(duration(5_000), '"1m"', "A node takes a flip back unless it is confirmed in this time."),
+  flipConfirmWithinMs: optional(
+    duration(5_000),
+    '"1m"',
+    "A node takes a flip back unless it is confirmed in this time, and after 15 minutes at most.",
+  ),
   syncBytesPerSecond: optional(size(1), '"50MiB"', "The most that a replication upgrade copies in a second."),
   syncMaxLatencyMs: optional(duration(1), '"50ms"', "A replication upgrade slows down while writes take longer."),
 });

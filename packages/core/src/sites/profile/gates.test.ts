@@ -1,18 +1,23 @@
 import { describe, expect, it } from "vitest";
+import { UpgradeStarted } from "../../cluster/upgrade/events.ts";
 import type { Command } from "../../kernel/command.ts";
 import type { Identity } from "../../kernel/event.ts";
+import type { Noun } from "../../kernel/noun.ts";
 import { MigrationBench } from "../../maintenance/migration/testing/migration-bench.ts";
+import { OperationRequested } from "../../maintenance/operation/events.ts";
 import { operations } from "../../maintenance/operation/state.ts";
 import { image, RolloutBench } from "../../maintenance/rollout/testing/rollout-bench.ts";
 import { operationCatalog, registry } from "../../registry.ts";
 import { VolumeSnapshotsListed } from "../../storage/backup/events.ts";
-import { VolumeBound } from "../../storage/volume/events.ts";
+import { VolumeJobRequested } from "../../storage/job/events.ts";
+import { VolumeBound, VolumeOriginSet } from "../../storage/volume/events.ts";
 import { operator } from "../../testing/rules-bench.ts";
 import { localVolume, machineTemplate } from "../../workloads/migration/testing/machine.ts";
 import { placements } from "../../workloads/placement/state.ts";
 import { defaultBackupPolicy } from "../../workloads/spec/backup.ts";
 import { specOf } from "../../workloads/spec/testing/specs.ts";
 import { WorkloadDeclared } from "../../workloads/workload/events.ts";
+import { withSiteGates } from "./gates.ts";
 import { gatedEntries } from "./risk-classes.ts";
 import { adopted } from "./testing/profiles.ts";
 
@@ -146,6 +151,44 @@ describe("operators", () => {
       expect(refused).toMatch(/^gate versions: /);
     const reboot = { type: "RequestReboot", id, nodes: ["a3"] };
     expect(shop.outcome(registry.command(reboot.type)!.parse(reboot) as Command, operator)).toMatch(/^gate disabled/);
+  });
+});
+
+describe("whichever command leads to it", () => {
+  /** Of a command that decides this event. */
+  function outcomeOf(classes: string, event: object, actor = operator, type = "RestartWorkload"): string {
+    const noun = { commands: [{ type, roles: [actor.role], decide: () => ({ events: [event] }) }] } as unknown as Noun;
+    const shop = new Shop(classes);
+    shop.try({ type: "AddOperator", id: "ann", role: "operator" });
+    const decision = withSiteGates(noun).commands[0]!.decide(shop.world, { type, id }, { actor, at: shop.now, bits: "" });
+    return "rejected" in decision ? `gate ${decision.gate}` : decision.events.length === 0 ? "nothing" : "ok";
+  }
+  const requested = (kind: string, spec: object = {}) => ({ type: OperationRequested.type, id, kind, spec, policy: {} });
+
+  it.each([
+    ["restore_new", { type: VolumeOriginSet.type }],
+    ["restore_new", { type: VolumeJobRequested.type, task: { kind: "clone" } }],
+    ["volume_migration", requested("volume-migration")],
+    ["upgrade", { type: UpgradeStarted.type }],
+    ["upgrade", requested("agent-upgrade")],
+    ["replication_upgrade", requested("replication-upgrade")],
+  ])("%s can be disabled: %j", (key, event) => {
+    expect([outcomeOf("", event), outcomeOf(`${key} = "disabled"`, event)]).toEqual(["ok", "gate disabled"]);
+  });
+
+  it("a tenant's people do not start what needs two people", () => {
+    expect(outcomeOf('migration = "two-people"', requested("vm-migration"), deploy)).toBe("gate two-people");
+  });
+
+  it("the leader starts no rollout that was disabled since its request, and a rollback is never held", () => {
+    const [classes, leader] = ['rollout = "disabled"', { name: "n1", role: "member" } as const];
+    expect(outcomeOf(classes, requested("rollout"), leader, "AdvanceRollout")).toBe("nothing");
+    expect(outcomeOf(classes, requested("rollout", { direction: "back" }))).toBe("ok");
+  });
+
+  it("an upgrade of agents alone is held to the versions too", () => {
+    const to = (release: string) => outcomeOf('[versions]\nmax = "0.6.9"', requested("agent-upgrade", { release }));
+    expect([to("0.6.9"), to("0.7.0")]).toEqual(["ok", "gate versions"]);
   });
 });
 

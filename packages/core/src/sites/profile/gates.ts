@@ -12,8 +12,9 @@ import { tenantOf } from "../../kernel/tenancy.ts";
 import { spanText } from "../../kernel/text/span-text.ts";
 import type { World } from "../../kernel/world.ts";
 import { agentUpgradeKind, type AgentUpgradeOrder } from "../../maintenance/agent-upgrade/order.ts";
-import { OperationRequested } from "../../maintenance/operation/events.ts";
+import { OperationApproved, OperationRequested } from "../../maintenance/operation/events.ts";
 import type { Policy } from "../../maintenance/operation/policy.ts";
+import { operations } from "../../maintenance/operation/state.ts";
 import { singleOperatorRefusal, twoPeopleFields } from "../../maintenance/operation/two-people.ts";
 import { nextOpening } from "../../maintenance/operation/windows.ts";
 import { RebootRequested } from "../../maintenance/reboot/events.ts";
@@ -67,10 +68,12 @@ const ofEvent = new Map<string, GatedOperation>([
 ]);
 
 function operationOf(world: World, event: DomainEvent): GatedOperation | undefined {
-  if (is(OperationRequested, event)) {
-    // A rollback is a person's answer to a fault, and waits for nothing.
-    if (event.kind === "rollout" && (event.spec as RolloutSpec).direction === "back") return undefined;
-    return gatedEntries.find(([, { kinds }]) => kinds?.includes(event.kind))?.[0];
+  if (is(OperationRequested, event)) return operationOfRequest(event);
+  if (is(OperationApproved, event)) {
+    // A request can wait for weeks, and a profile that has come since must be able to keep it from beginning.
+    const row = world.get(operations, event.id)?.row;
+    const operation = row && operationOfRequest(row);
+    return operation && riskClassOf(world, operation) === "disabled" ? operation : undefined;
   }
   if (!is(VolumeJobRequested, event)) return ofEvent.get(event.type);
   const { kind } = event.task;
@@ -78,7 +81,16 @@ function operationOf(world: World, event: DomainEvent): GatedOperation | undefin
   return ({ snapshot: "snapshot", clone: "restoreNew", rollback: "restore" } as Record<string, GatedOperation>)[kind];
 }
 
-const gateRefusal = (gate: string, why: string, hint: string): Rejection => reject("forbidden", `gate ${gate}: ${why}`, hint);
+function operationOfRequest({ kind, spec }: { readonly kind: string; readonly spec: unknown }): GatedOperation | undefined {
+  // A rollback is a person's answer to a fault, and waits for nothing.
+  if (kind === "rollout" && (spec as RolloutSpec).direction === "back") return undefined;
+  return gatedEntries.find(([, { kinds }]) => kinds?.includes(kind))?.[0];
+}
+
+const gateRefusal = (gate: string, why: string, hint: string): Rejection => ({
+  ...reject("forbidden", `gate ${gate}: ${why}`, hint),
+  gate,
+});
 const gatesHint = "see the classes and windows: aether site gate list";
 
 /** The event as it may be written. */

@@ -75,8 +75,8 @@ function compareProfiles(before: EdgeProfile | undefined, after: EdgeProfile): P
 }
 
 export const profileRules = [
-  AdoptSiteProfile.decidedBy((world, { text, signatures, digest, by, lacks }, { at }) => {
-    const planned = planAdoption(world, { text, signatures }, lacks, at);
+  AdoptSiteProfile.decidedBy((world, { text, signatures, digest }, { actor: { name: by }, at }) => {
+    const planned = planAdoption(world, { text, signatures }, [], at);
     if ("rejected" in planned) return planned;
     const [{ profile, plan }, before] = [planned, world.get(siteProfiles, profileId)?.row];
     // Signers also sign profiles for other kinds of site, which may have no gates.

@@ -14,7 +14,6 @@ import { VolumeBound } from "../../storage/volume/events.ts";
 import { volumes } from "../../storage/volume/state.ts";
 import type { World } from "../../kernel/world.ts";
 import { MigrationBench } from "../../maintenance/migration/testing/migration-bench.ts";
-import { memberOf } from "../../testing/rules-bench.ts";
 import { localVolume } from "../../workloads/migration/testing/machine.ts";
 import { NodeFactsReported } from "../facts/events.ts";
 import { AgentReported } from "../../cluster/agent/events.ts";
@@ -45,11 +44,12 @@ class Site extends OperationBench {
     signatures = [ada.sign(profileNamespace, text)],
     { lacks = [] as string[], digest = "", by = "ops" } = {},
   ): string {
-    const planned = planAdoption(this.world, { text, signatures }, [], this.now);
+    const planned = planAdoption(this.world, { text, signatures }, lacks, this.now);
+    if (lacks.length > 0 && "rejected" in planned) return planned.message;
     const quoted = digest || ("rejected" in planned ? "0".repeat(16) : planned.plan.digest);
     const done = this.try(
-      { type: "AdoptSiteProfile", id: profileId, text, signatures, digest: quoted, by, lacks },
-      memberOf("n1"),
+      { type: "AdoptSiteProfile", id: profileId, text, signatures, digest: quoted },
+      { name: by, role: "operator" },
     );
     return "rejected" in done ? done.message : done.events.length > 0 ? "adopted" : "unchanged";
   }
@@ -99,7 +99,7 @@ describe("a site adopts a profile", () => {
     expect([site.adopt(profileText("", 6)), site.adopt(text)]).toEqual(["adopted", expect.stringMatching(/higher one/)]);
     const [{ restore }, now] = [siteProfile.backup!, site.world.get(siteProfiles, profileId)!.row];
     expect([restore(profileId, now, row), restore(profileId, now, undefined)]).toEqual([expect.any(String), expect.any(String)]);
-    expect(restore(profileId, undefined, row)).toMatchObject([{ adoption: row }]);
+    expect(restore(profileId, undefined, row)).toMatchObject([{ adoption: row, isRestored: true }]);
   });
 
   it("of another name only from an admin, since one for another kind of site may have no gates", () => {

@@ -24,6 +24,6 @@ export const siteProfile = defineNoun({
     restore: (id, now, wanted) =>
       now !== undefined || id !== profileId
         ? "a restore does not change a profile; see: aether site profile adopt --help"
-        : decoded(Adoption, wanted, (adoption) => [SiteProfileAdopted.of(id, { adoption })]),
+        : decoded(Adoption, wanted, (adoption) => [SiteProfileAdopted.of(id, { adoption, isRestored: true })]),
   },
 });

@@ -9,7 +9,7 @@ import { siteProfileRoutes } from "@aether/core/internal/sites/profile/routes";
 import { profileId } from "@aether/core/internal/sites/profile/state";
 import { isBidAnswer } from "@aether/core/internal/workloads/bid/answer";
 import { bidTopic, bidVersion, noReservation, type Announcement } from "@aether/core/internal/workloads/bid/protocol";
-import { readPoint, submitAsMember, type OperationDeps } from "../../cluster/gateway/operations.ts";
+import { readPoint, submitCommand, type OperationDeps } from "../../cluster/gateway/operations.ts";
 import { handle, type Handler } from "../../cluster/server/handler.ts";
 import { bidRulesOf } from "../../workloads/scheduler/announcement.ts";
 import type { AuctionPorts } from "../../workloads/scheduler/controller.ts";
@@ -21,19 +21,17 @@ const [answerMs, askAgainMs, rounds] = [1_500, 500, 3];
 
 export const profileHandlers: readonly Handler<Parts>[] = [
   handle(plan, async (p: Parts, { payload }) => {
-    const lacks = await findLacks(p, payload);
-    const planned = "rejected" in lacks ? lacks : planAdoption(p.store.world, payload, lacks, p.clock());
+    const planned = await planWithNodes(p, payload);
     return "rejected" in planned ? planned : planned.plan;
   }),
-  handle(adopt, async (p: Parts, { payload, caller }) => {
-    const lacks = await findLacks(p, payload);
-    if ("rejected" in lacks) return lacks;
-    return submitAsMember(p, AdoptSiteProfile.unparsed(profileId, { ...payload, by: caller.name, lacks }));
+  handle(adopt, async (p: Parts, request) => {
+    const planned = await planWithNodes(p, request.payload);
+    return "rejected" in planned ? planned : submitCommand(p, request, AdoptSiteProfile.unparsed(profileId, request.payload));
   }),
 ];
 
 /** Nodes probe only for a profile that is signed. */
-async function findLacks(p: Parts, signed: Pick<Adoption, "text" | "signatures">) {
+async function planWithNodes(p: Parts, signed: Pick<Adoption, "text" | "signatures">) {
   const index = await readPoint(p, "linearizable");
   const planned = typeof index === "number" ? planAdoption(p.store.world, signed, [], p.clock()) : index;
   if ("rejected" in planned) return planned;
@@ -41,7 +39,12 @@ async function findLacks(p: Parts, signed: Pick<Adoption, "text" | "signatures">
   let lacks = needs.length === 0 ? [] : await askNodes(p, needs);
   // A probe that is slower than a bid goes on, and its result is kept for the next one.
   for (let round = 1; round < rounds && lacks.length > 0; round++) lacks = await sleep(askAgainMs).then(() => askNodes(p, needs));
-  return lacks.slice(0, 16).map((lack) => lack.slice(0, 400));
+  return planAdoption(
+    p.store.world,
+    signed,
+    lacks.map((lack) => lack.slice(0, 400)),
+    p.clock(),
+  );
 }
 
 /** A node that does not answer has not shown the capability. */
