@@ -57,7 +57,7 @@ function refuseUnlessReading(call: Invocation): void {
     "name one context; a pattern takes commands such as list, show, status and health",
   ];
   if (!readingVerbs.has(path.at(-1) ?? "") || localCommands.test(path.join(" ")))
-    throw usage(`aether ${path.join(" ")} does not run on many contexts: only commands that read a cluster do`, hint);
+    throw usage(`aether ${path.join(" ")} does not run on many contexts`, hint);
   const given = flags.find(({ name, kind }) => endless.includes(name) && kind === "switch" && call.switched(name));
   if (given !== undefined) throw usage(`--${given.name} does not go with many contexts`, "name one context");
   if (call.text("endpoint") !== undefined) throw usage("--endpoint does not go with many contexts", "name one context");

@@ -4,6 +4,7 @@ import type { Run } from "../../base/terminal/command.ts";
 import { counted } from "../../base/terminal/counted.ts";
 import { exit, usage } from "../../base/terminal/failure.ts";
 import { printResult } from "../../base/terminal/result.ts";
+import { isProfile, loadProfile } from "../../sites/profile/files.ts";
 import { inFile } from "../../sources/files.ts";
 import { readForReview } from "../../sources/review.ts";
 import { withAbsolutePaths } from "../../workloads/workload/file.ts";
@@ -22,19 +23,27 @@ export const run: Run = async (call, shell) => {
     shell.out(`${JSON.stringify(schemaOf(), null, 2)}\n`);
     return exit.done;
   }
-  const { objects, clusters, others, warnings, sopsFiles, secrets } = await readForReview(call, shell);
+  const profiles: string[] = [];
+  for (const path of call.texts("file")) if (await isProfile(path)) profiles.push(path);
+  for (const path of profiles) await loadProfile(path);
+  const texts = (flag: string) => call.texts(flag).filter((text) => flag !== "file" || !profiles.includes(text));
+  const { objects, clusters, others, warnings, sopsFiles, secrets } = await readForReview({ ...call, texts }, shell);
   const cluster = findClusterFile(clusters);
   if (cluster !== undefined) await readClusterFile(cluster.file, shell);
   for (const { document, workloads } of objects)
     for (const workload of workloads) await inFile(document.file, checkLocalArtifact(withAbsolutePaths(document.file, workload)));
   const listed = objects.map(({ kind: noun, name, document }) => ({ noun, name, file: document.file }));
-  const found = `${counted(objects.length, "object")}${cluster === undefined ? "" : " and the cluster's own file"}`;
+  const found = [
+    ...(objects.length > 0 || profiles.length === 0 ? [counted(objects.length, "object")] : []),
+    ...(profiles.length > 0 ? [counted(profiles.length, "profile")] : []),
+    ...(cluster === undefined ? [] : ["the cluster's own file"]),
+  ].join(" and ");
   const result = { objects: listed, secrets, cluster: cluster?.file ?? null, warnings };
   printResult(
     call,
     shell,
     result,
-    `no faults in ${counted(clusters.length + others.length + sopsFiles.length, "file")}: ${found}`,
+    `no faults in ${counted(clusters.length + others.length + sopsFiles.length + profiles.length, "file")}: ${found}`,
   );
   return exit.done;
 };

@@ -35,7 +35,11 @@ export const run: Run = (call, shell) => {
 
 function parseRequest(call: Invocation): FlipRequest {
   const to = flipModes.find((mode) => mode === call.text("to")?.toLowerCase());
-  if (to === undefined) throw usage("--to takes the new mode", `one of ${flipModes.join(", ")}`);
+  if (to === undefined)
+    throw usage(
+      `--to takes the new mode${call.text("to") ? `, not ${printable(call.text("to") ?? "")}` : ""}`,
+      `one of ${flipModes.join(", ")}`,
+    );
   const [nodes, primary] = [call.texts("node").map((node) => node.toLowerCase()), call.texts("primary")];
   if (nodes.length !== 0 && nodes.length !== 2) throw usage("a link has two ends", "give --node twice, or not at all");
   if (primary.length > 2) throw usage("a link has two ends", "give --primary once for both, or once for each");

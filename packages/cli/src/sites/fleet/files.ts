@@ -1,4 +1,7 @@
 /** `aether site export`, `add` and `import`: summaries that travel as files. */
+import { hash } from "node:crypto";
+import { existsSync } from "node:fs";
+import { dirname } from "node:path";
 import * as Schema from "effect/Schema";
 import { writeDurably } from "@aether/cloud/internal/local/durable-file";
 import { parseJson } from "@aether/core/internal/kernel/json";
@@ -16,17 +19,17 @@ import { readTextFile } from "../../base/terminal/text-file.ts";
 
 export const exportSummary: Run = async (call, shell) => {
   const use = async ({ api, context: { cluster } }: Connection): Promise<void> => {
-    const [text, file] = [
-      `${JSON.stringify(await clientOf(api).siteHub.export())}\n`,
-      call.text("file") ?? `${cluster.name}-summary.json`,
-    ];
+    const envelope = await clientOf(api).siteHub.export();
+    const [text, file] = [`${JSON.stringify(envelope)}\n`, call.text("file") ?? `${cluster.name}-summary.json`];
     if (file === "-") return shell.out(text);
+    if (!existsSync(dirname(file))) throw usage(`there is no folder ${dirname(file)}`, "if it is a stick, mount it");
+    const { key } = openSummary(envelope);
     await writeDurably(file, text, 0o644);
     printResult(
       call,
       shell,
-      { site: cluster.name, file },
-      `wrote ${file}; the hub takes it with site add at first, then with site import`,
+      { site: cluster.name, file, key },
+      `wrote ${file}, with key ${key}; the hub takes it with site add at first, then with site import`,
     );
   };
   await withFeature("sites", call, shell, use, 6);
@@ -48,22 +51,23 @@ const endsAll = (failure: Failure): boolean => failure.reason === "feature_level
 
 /** One bad file on a stick does not keep the others out. */
 async function takeFiles(call: Invocation, shell: Shell, verb: string, send: Send): Promise<number> {
-  const use = async ({ api }: Connection): Promise<number> => {
-    const files: { file: string; site: string | null; changed: boolean; error: string | null }[] = [];
+  const use = async ({ api, context }: Connection): Promise<number> => {
+    const files: { file: string; site: string | null; key: string | null; changed: boolean; error: string | null }[] = [];
     const failures: Failure[] = [];
     for (const file of call.texts("file")) {
       try {
-        const { site, envelope } = await readEnvelope(file);
-        files.push({ file, site, changed: (await send(api, site, envelope)).changed, error: null });
+        const { site, key, envelope } = await readEnvelope(file);
+        files.push({ file, site, key, changed: (await send(api, site, envelope)).changed, error: null });
       } catch (error) {
         if (!(error instanceof Failure) || endsAll(error)) throw error;
         failures.push(error);
-        files.push({ file, site: null, changed: false, error: error.message });
+        files.push({ file, site: null, key: null, changed: false, error: error.message });
       }
     }
-    const lines = files.map(({ file, site, changed, error }) =>
-      printable(`${file}: ${error ?? (changed ? `${verb} ${site}` : `the hub has this or a newer summary of ${site}`)}`),
-    );
+    const lines = files.map(({ file, site, key, changed, error }) => {
+      const taken = `${context.cluster.name} has ${verb} ${site}, whose key is ${key}`;
+      return printable(`${file}: ${error ?? (changed ? taken : `the hub has this or a newer summary of ${site}`)}`);
+    });
     const [first] = failures;
     if (first === undefined || files.length > 1 || call.output === "json") printResult(call, shell, { files }, lines.join("\n"));
     if (first === undefined) return exit.done;
@@ -73,11 +77,16 @@ async function takeFiles(call: Invocation, shell: Shell, verb: string, send: Sen
   return withFeature("sites", call, shell, use, 6);
 }
 
-async function readEnvelope(file: string): Promise<{ readonly site: string; readonly envelope: Envelope }> {
+async function readEnvelope(file: string) {
   const hint = "at the site: aether site export";
   const envelope = parseJson(await readTextFile(file, { what: "the summary", hint, bytesMax: envelopeBytesMax }));
   if (!Schema.is(Envelope)(envelope)) throw usage(`${file} is no site's summary`, hint);
+  return { ...openSummary(envelope), envelope };
+}
+
+/** `key`: the pin of the site's CA, which two people can compare. */
+function openSummary(envelope: Envelope): { readonly site: string; readonly key: string } {
   const statement = readStatement(envelope);
   if ("rejected" in statement) throw refused(statement);
-  return { site: statement.site, envelope };
+  return { site: statement.site, key: hash("sha256", Buffer.from(statement.keys[0] ?? "", "base64")).slice(0, 32) };
 }

@@ -1,7 +1,7 @@
 /** A hub of three members, and a site of one that reaches it only through a proxy. Only the proxy knows the name `hub.test`. */
 import { execFileSync } from "node:child_process";
 import { once } from "node:events";
-import { appendFileSync, readFileSync, writeFileSync } from "node:fs";
+import { appendFileSync, mkdirSync, readFileSync, writeFileSync } from "node:fs";
 import { createServer } from "node:http";
 import { connect, type AddressInfo } from "node:net";
 import { join } from "node:path";
@@ -93,6 +93,7 @@ describe("a site and its hub", { timeout: 300_000 }, () => {
       /lacks what profile boxes needs: n1 lacks firecracker/,
     );
     const file = await signed(2, 'topology.min_nodes = 2\nstorage.drivers = ["folder"]\noperations.restart = "operator"');
+    expect(await atShop(`validate ${file}`)).toContain("no faults in 1 file: 1 profile");
     expect(await atShop(`site profile adopt ${file}`, 4)).toMatch(/\+ operations.restart = "operator"[^]*1 of 2 nodes[^]*--yes/);
     expect(await atShop(`site profile adopt ${file} --yes`)).toContain("shop-1 has adopted version 2 of boxes");
     await expect.poll(() => listed(), patiently).toMatchObject({ summary: { profile: { version: 2, deviations: 1 } } });
@@ -108,10 +109,16 @@ describe("a site and its hub", { timeout: 300_000 }, () => {
     expect(await atShop("site gate list")).toMatch(/^restart +operator/m);
     expect(await atShop("workload restart web", 4)).toContain("error: gate operator: only the site's operators may start");
     await atShop("context use shop-1");
+    await expect
+      .poll(() => atShop("events -o json"), patiently)
+      .toMatch(/gate operator: RestartWorkload web.*operator:clerk@till/);
+    expect(await atShop("events --for site-profile/current")).toMatch(/operator:\S+ +SiteProfileAdopted/);
   });
 
   it("summaries travel on a stick, and a bad file keeps no other out", async () => {
-    await atShop(`site export --file ${path("own.json")}`);
+    expect(await atShop(`site export --file ${path("stick/own.json")}`, 2)).toContain("there is no folder");
+    const key = /with key (\w{32});/.exec(await atShop(`site export --file ${path("own.json")}`))?.[1];
+    expect(await atShop(`site add ${path("own.json")}`, 2)).toContain("shop-1 is this cluster itself");
     const operations = [
       { id: "0a1b2c3d", kind: "bond-flip", title: "bond0 to balance-rr", state: "unapproved", done: 0, total: 2 },
     ];
@@ -124,9 +131,10 @@ describe("a site and its hub", { timeout: 300_000 }, () => {
     writeFileSync(path("kiosk.json"), `\uFEFF${JSON.stringify(kiosk.seal(null))}\r\n`);
     writeFileSync(path("forged.json"), JSON.stringify(kiosk.copy({ keys: [makeSiteKey()] }).seal(null)));
     expect(await atHub(`site import ${path("kiosk.json")}`, 3)).toContain("aether site add FILE");
-    await atHub(`site add ${path("kiosk.json")}`);
+    expect(await atHub(`site add ${path("kiosk.json")}`)).toMatch(/central has added kiosk-9, whose key is \w{32}/);
+    expect(await atHub("site list")).toMatch(/; -o wide adds .*PROFILE/);
     expect(await atHub(`site import ${path("forged.json")} ${path("kiosk.json")} ${path("own.json")}`, 4)).toMatch(
-      /has not signed this\n.*this or a newer summary of kiosk-9\n.*shop-1\n/,
+      new RegExp(`has not signed this\\n.*this or a newer summary of kiosk-9\\n.*shop-1(, whose key is ${key})?\\n`),
     );
     const shown = await atHub("site show kiosk-9");
     expect(shown).toContain("is lost\\u001b[2J");
@@ -195,5 +203,13 @@ describe("a site and its hub", { timeout: 300_000 }, () => {
     expect(await atShop("--context shop-* workload list --watch", 2)).toContain("--watch does not go");
     expect(await atShop("--context shop-* volume backup list web.0.data --refresh", 1)).toContain("this would change something");
     await atShop("--context mill-* health", 3);
+  });
+
+  it("a destroyed site leaves an audit copy that is signed to its last change, and the CA for it", async () => {
+    mkdirSync(path("audit"));
+    await atShop(`cluster audit sink set archive ${path("audit")}`);
+    const { index } = await shop.json<{ index: number }>("setting", "set", "last", "1");
+    const ca = /--ca (\S+)/.exec(await atShop("cluster destroy shop-1 --yes"))?.[1];
+    await atShop(`cluster audit verify ${path("audit")} --ca ${ca} --to-index ${index}`);
   });
 });

@@ -24,9 +24,13 @@ export const list: Run = async (call, shell) => {
   const sites = listed.sites.filter(isWanted);
   const sorted = sites.toSorted((a, b) => worstFirst.indexOf(a.health) - worstFirst.indexOf(b.health));
   const counts = [...Map.groupBy(sorted, ({ health }) => health)].map(([health, some]) => `${some.length} ${health}`);
-  const table = renderTable(columns(listed.now, shell.paint), sorted, call.output === "wide", shell.columns);
+  const isWide = call.output === "wide";
+  const filled = columns(listed.now, shell.paint).filter(({ cell }) => isWide || sorted.some((site) => !/^-?$/.test(cell(site))));
+  const table = renderTable(filled, sorted, isWide, shell.columns);
+  const left = filled.flatMap(({ title }) => (table.slice(0, table.indexOf("\n")).includes(title) ? [] : title));
+  const more = left.length === 0 ? "" : `; -o wide adds ${left.join(", ")}`;
   const none = listed.sites.length === 0 ? "no site reports to this cluster; see: aether site connect --help" : "no site matches";
-  const words = sites.length === 0 ? none : `${table}\n${counted(sites.length, "site")}: ${counts.join(", ")}`;
+  const words = sites.length === 0 ? none : `${table}\n${counted(sites.length, "site")}: ${counts.join(", ")}${more}`;
   printResult(call, shell, { ...listed, sites }, words);
   return exit.done;
 };

@@ -1,5 +1,6 @@
 /** The hub's rules. Each checks the site's signature itself. */
 import { actorRefusal } from "../../cluster/cluster/access.ts";
+import { theCluster } from "../../cluster/cluster/state.ts";
 import { isSameJson } from "../../kernel/canonical-json.ts";
 import { nothing, reject, type DecideContext, type Decision, type Rejection } from "../../kernel/command.ts";
 import type { DomainEvent } from "../../kernel/event.ts";
@@ -14,6 +15,7 @@ import { isSignedBy, readStatement, type Envelope, type Statement } from "./stat
 export const noSite = (name: string): Rejection => reject("not_found", `there is no site ${name}`, "see: aether site list");
 
 const replaceHint = "if this is the site that counts now: aether site add FILE --replace";
+const altered = reject("invalid", "the summary was changed after it was signed", "export it again");
 
 /** A member must not take a file for a sign of life, nor a person bring in a heartbeat. */
 function openEnvelope(id: string, envelope: Envelope, via: "network" | "file"): Statement | Rejection {
@@ -38,7 +40,10 @@ function decideReport(world: World, id: string, envelope: Envelope, via: "networ
   const [statement, site] = [openEnvelope(id, envelope, via), world.get(sites, id)?.row];
   if ("rejected" in statement) return statement;
   if (site === undefined) return reject("not_found", `there is no site ${id}`, "to trust it: aether site add FILE");
-  if (!isFromSite(envelope, site)) return reject("forbidden", `the key of site ${id} has not signed this`, replaceHint);
+  if (!isFromSite(envelope, site))
+    return isSignedBy(envelope, statement.keys)
+      ? reject("forbidden", `the key of site ${id} has not signed this`, replaceHint)
+      : altered;
   const order = orderOf(site, world.get(siteReports, id)?.row, statement);
   if (order.is === "conflict") return reject("conflict", `site ${id}: ${order.why}`, replaceHint);
   return order.is === "old" ? nothing : { events: reportEvents(world, statement, now) };
@@ -47,8 +52,9 @@ function decideReport(world: World, id: string, envelope: Envelope, via: "networ
 function decideAdd(world: World, { id, envelope, replace }: typeof commands.AddSite.Type, context: DecideContext): Decision {
   const [statement, isKnown] = [actorRefusal(world, context) ?? openEnvelope(id, envelope, "file"), world.get(sites, id)];
   if ("rejected" in statement) return statement;
-  if (!isSignedBy(envelope, statement.keys))
-    return reject("invalid", "the summary was changed after it was signed", "export it again");
+  if (!isSignedBy(envelope, statement.keys)) return altered;
+  if (statement.clusterId === theCluster(world)?.row.clusterId)
+    return reject("invalid", `${id} is this cluster itself`, "name the hub: aether --context HUB site add FILE");
   if (isKnown !== undefined && replace !== true) return decideReport(world, id, envelope, "file", context.at);
   if (isKnown === undefined && world.count(sites) >= sitesMax)
     return reject("too_many", `a hub has at most ${sitesMax} sites`, "connect this one to another hub");

@@ -270,6 +270,12 @@ describe("a stranger", () => {
     expect([await hub.hear(stranger), hub.events]).toEqual([expect.stringMatching(/knows no site/), []]);
   });
 
+  it("who has edited a site's file is not offered for trust", () => {
+    const file = site.seal(null, hub.now + 1);
+    const edited = { ...file, statement: file.statement.replace("healthy", "warning") };
+    expect(hub.file("ImportSiteSummary", edited)).toBe("the summary was changed after it was signed");
+  });
+
   it("gets a refusal for any damaged summary", async () => {
     site.change({ health: "critical" });
     const envelope = site.seal((hub.now += 1_000));
