@@ -14,6 +14,7 @@ export const programsNeeded: Readonly<Record<string, readonly string[]>> = {
 /** The only skips that `npm run test:all` accepts: a part of the test's title, and why no installed tool would help. */
 export const acceptedSkips: Readonly<Record<string, string>> = {
   "(AETHER_SMOKE=yes and its credentials)": "it rents real machines",
+  "(AETHER_TEST_DRBD9)": "Debian has no package of DRBD 9",
   "is refused where it may not be read": "root may read everything",
   "is a cloud-config to cloud-init": "an installed cloud-init would configure this computer",
 };

@@ -16,7 +16,7 @@ export const replicateCommand: CommandSpec = {
   ],
   args: [{ name: "volume", about: "only this volume, or several with commas", optional: true }],
   flags: [
-    { name: "copies", kind: "integer", placeholder: "N", about: "2; DRBD 8.4 keeps no more" },
+    { name: "copies", kind: "integer", placeholder: "N", about: "2, or 3 with DRBD 9 (default 2)" },
     { ...texts("to", "NODE", "a node that may get copies (default: any with DRBD)"), completion: "node" },
     text("bandwidth", "SIZE", "the most to copy each second (default: the profile's, or 50MiB)"),
     duration("max-latency", "the copy rests while writes take longer (default: the profile's, or 50ms)"),

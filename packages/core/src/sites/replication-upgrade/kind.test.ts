@@ -48,5 +48,5 @@ it("adds no copy beyond a quota that has filled since the plan", () => {
 });
 
 it("refuses three copies on DRBD 8.4", () => {
-  expect(planUpgrade(planned().bench.world, { copies: 3 })).toMatchObject({ message: expect.stringContaining("keeps only two") });
+  expect(planUpgrade(planned().bench.world, { copies: 3 })).toMatchObject({ message: expect.stringContaining("need DRBD 9") });
 });

@@ -58,7 +58,10 @@ export function planUpgrade(world: World, request: UpgradeRequest): UpgradePlan 
   const { syncBytesPerSecond = 50 * 2 ** 20, syncMaxLatencyMs = 50 } = thresholdsOf(world);
   const { bytesPerSecond = clamp(syncBytesPerSecond, 250 * 1_024, 2 ** 32), maxLatencyMs = clamp(syncMaxLatencyMs, 1, 60_000) } =
     request;
-  return { spec: { copies, limits: { bytesPerSecond, maxLatencyMs }, volumes: planned }, notes: listNotes(world, ids.length) };
+  return {
+    spec: { copies, limits: { bytesPerSecond, maxLatencyMs }, volumes: planned },
+    notes: listNotes(world, ids.length, copies),
+  };
 }
 
 /** Why the tenant may not have so much more disk, as a clause, or null. */
@@ -68,10 +71,11 @@ export function whyOverQuota(world: World, tenant: string | null, diskBytes: num
   return quotaExcess(world, tenant, { reserved: plus(reserved, { diskBytes }), instances })?.detail ?? null;
 }
 
-function listNotes(world: World, count: number): readonly string[] {
+function listNotes(world: World, count: number, copies: number): readonly string[] {
   const voters = joinedMembers(world).filter(mayVote).length;
   return [
     ...(count > volumesMax ? [`${count - volumesMax} more volumes are left for another upgrade`] : []),
+    ...(copies > 2 ? ["a virtual machine with three copies does not migrate live"] : []),
     ...(voters < 3
       ? [
           `the cluster has ${voters} of the 3 members that it needs to outlast one: ` +
@@ -113,7 +117,7 @@ function volumeRefusal(world: World, volume: Volume, copies: number): Rejection 
 function whyNoDrbd(world: World, node: string, primary: string, copies: number): string | null {
   const [version, other] = [drbdOfNode(world, node)?.version, drbdOfNode(world, primary)?.version];
   if (version === undefined) return `${node} has no DRBD: its agent needs AETHER_DRBD, AETHER_DRBD_SECRET and AETHER_LVM`;
-  if (copies > 2 && parseInt(version) < 9) return `${node} has DRBD ${version}, which keeps only two; ask for two copies`;
+  if (copies > 2 && parseInt(version) < 9) return `${node} has DRBD ${version}, which keeps only two; three copies need DRBD 9`;
   return parseInt(version) === parseInt(other ?? version) ? null : `${node} has DRBD ${version}, and ${primary} has ${other}`;
 }
 

@@ -77,6 +77,20 @@ describe("a live migration", () => {
     expect([site.row.node, site.row.drbd?.secondPrimary, site.guests]).toEqual(["a1", null, ["a1 running"]]);
   });
 
+  it("does not go on with three copies", () => {
+    const site = new Site("device");
+    site.migrate();
+    site.settle("transfer");
+    const { incarnation } = site.world.get(agents, "a3")!.row;
+    site.apply([events.DrbdCopyAdded.of(id, { node: "a3", incarnation, address: "10.0.0.3", slot: 2, limits })]);
+    site.settle();
+    expect([site.row.node, site.row.drbd?.secondPrimary, site.migrate()]).toEqual([
+      "a1",
+      null,
+      expect.stringContaining("three copies"),
+    ]);
+  });
+
   it("never lets two kernels mount a file system", () => {
     expect(new Site("folder").migrate()).toContain("is a file system");
   });

@@ -3,7 +3,8 @@
  *
  * Invariants:
  * - A current copy has every acknowledged write: the primary freezes when it loses an awaited copy, until that is outdated here. A copy
- *   becomes current only by the primary's answer to an order in which it was awaited already.
+ *   becomes current only by the primary's answer to an order in which it was awaited already. DRBD may also go on without a copy whose
+ *   disk it has marked Outdated, so a promotion needs that copy's own report.
  * - Without a person only a current copy is promoted, and only when the primary has let go of the volume or is proven off.
  * - Only a person ends the state `diverged`.
  */

@@ -87,6 +87,8 @@ function whyVolumeStays(world: World, volume: Volume): string | null {
   if (row.driver === "drbd") {
     // Two kernels must never mount one ext4.
     if (row.drbd?.type === "folder") return `its DRBD volume ${id} is a file system, and no device`;
+    // DRBD 9 lets a primary go on without a peer that it reaches through a third copy, so the target could lack writes.
+    if (peersOf(row).length > 1) return `its DRBD volume ${id} has three copies, and two primaries are safe only with two`;
     const hasPeer = peersOf(row).some((copy) => isCurrent(world, copy));
     return hasPeer ? null : `its volume ${id} has no current copy on another node (see: aether volume show ${id})`;
   }

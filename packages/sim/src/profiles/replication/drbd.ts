@@ -81,6 +81,7 @@ export class Resource {
       disk,
       type: "folder",
       connections,
+      idleSlots: [],
       connectionChanges: this.#connectionChanges,
       writes: { ...this.writes },
     };
@@ -114,6 +115,7 @@ export class Resource {
         for (const slot of this.peers.keys()) this.#hangUp(slot);
         return void (this.isAttached = this.isFrozen = false);
       case "configure":
+      case "forget":
         return;
       default:
         return this.#control(action.do, action.slot);

@@ -73,6 +73,9 @@ export function* listActions(at: Situation, memory: Memory): Iterable<Action> {
   const peers = isLinked ? otherCopies(at).filter(mayConnect) : [];
   for (const { slot } of state?.connections ?? [])
     if (peers.every((copy) => copy.slot !== slot)) yield { do: "disconnect", slot };
+  // A diverged peer stays, so that the node's facts go on showing the split brain.
+  for (const slot of state?.isFrozen === false ? state.idleSlots : [])
+    if (otherCopies(at).every((copy) => copy.slot !== slot || copy.state === "leaving")) yield { do: "forget", slot };
   if (own === undefined || order.drbd === undefined) return;
   if (own.state === "leaving" || own.state === "preparing") {
     const [{ trial }, { type }] = [own, order.drbd];

@@ -37,8 +37,14 @@ export const attachLine = ({ major, minor }: Resource, data: string, metadata: s
   ...(major < 9 ? [fencing] : []),
 ];
 
-/** The policies for a split brain are DRBD's default, which is to disconnect. */
-export function connectLines({ major, name }: Resource, settings: Settings, peer: End, secret: string): readonly Words[] {
+/** The policies for a split brain are DRBD's default, which is to disconnect. `paths`: of a peer that DRBD 9 knows already. */
+export function connectLines(
+  { major, name }: Resource,
+  settings: Settings,
+  peer: End,
+  secret: string,
+  paths: readonly Words[] | undefined,
+): readonly Words[] {
   const [ends, id] = [[settings.own, peer].map((end) => endText(end, settings.port)), String(peer.slot)];
   const options = [
     "--protocol=C",
@@ -49,7 +55,9 @@ export function connectLines({ major, name }: Resource, settings: Settings, peer
   ];
   if (major < 9) return [["connect", name, ...ends, ...options]];
   return [
-    ["new-peer", name, id, `--_name=copy${id}`, fencing, ...options],
+    ...(paths?.map((path) => ["del-path", name, id, ...path]) ?? [
+      ["new-peer", name, id, `--_name=copy${id}`, fencing, ...options],
+    ]),
     ["new-path", name, id, ...ends],
     ["connect", name, id],
   ];
@@ -72,15 +80,6 @@ export function configureLines({ major, name, minor }: Resource, settings: Setti
     ...settings.peers.map((peer) => ["net-options", ...endsOf(peer), twoPrimaries(settings)]),
   ];
 }
-
-/** With force, because an orderly disconnect outdates the secondary's disk and lets the primary go on. `ends`: for 8.4. */
-export const disconnectLines = ({ major, name }: Resource, slot: number, ends: Words): readonly Words[] =>
-  major < 9
-    ? [["disconnect", ...ends, "--force"]]
-    : [
-        ["disconnect", name, String(slot), "--force"],
-        ["del-peer", name, String(slot)],
-      ];
 
 export function peerLine(
   { major, name, minor }: Resource,

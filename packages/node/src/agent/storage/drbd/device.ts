@@ -4,7 +4,7 @@ import type { Epoch } from "@aether/core/internal/kernel/view";
 
 /** A connection that is configured, whether or not it is up. */
 export interface Connection {
-  /** -1: it leads to none of the order's copies. */
+  /** Negative: it leads to none of the order's copies. */
   readonly slot: number;
   readonly isConnected: boolean;
   readonly isPeerPrimary: boolean;
@@ -21,6 +21,8 @@ export interface DeviceState {
   readonly isFrozen: boolean;
   readonly type: DrbdOrder["type"];
   readonly connections: readonly Connection[];
+  /** The peers that DRBD 9 knows and does not dial. A freeze belongs to such a peer, and would end with it. */
+  readonly idleSlots: readonly number[];
   /** Counts the changes of its connections' states. */
   readonly connectionChanges: number;
   /** Sums since the device was made. */
@@ -43,7 +45,7 @@ export type Action =
   | { readonly do: "attach"; readonly slot: number }
   | { readonly do: "configure"; readonly settings: Settings }
   | { readonly do: "connect"; readonly slot: number; readonly settings: Settings }
-  | { readonly do: "disconnect" | "verify" | "pause-sync" | "resume-sync"; readonly slot: number }
+  | { readonly do: "disconnect" | "forget" | "verify" | "pause-sync" | "resume-sync"; readonly slot: number }
   /** `isAlone`: without a peer's consent. `epoch`: of the promotion in the log, which a recovery may lose. */
   | { readonly do: "promote"; readonly isAlone: boolean; readonly epoch: Epoch | null }
   /** `resume` lets the held requests succeed without the peer. `fail` drops the connections and the disk, so that they fail. */

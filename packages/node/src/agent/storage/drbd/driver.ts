@@ -8,7 +8,8 @@ import type { Disk, DiskDriver } from "../../workloads/runtime/runtime.ts";
 import { reasonOf } from "../../workloads/tasks/record.ts";
 import { volumesOf } from "../../workloads/tasks/view.ts";
 import { LvmDriver } from "../drivers/lvm.ts";
-import type { FollowerPorts } from "./follower.ts";
+import { nodeIdOf } from "./connections.ts";
+import type { Follower, FollowerPorts } from "./follower.ts";
 import { Followers } from "./followers.ts";
 import { dataOf, KernelDevice } from "./kernel-device.ts";
 import { readEvents, watchEvents, type DrbdHost } from "./kernel.ts";
@@ -38,7 +39,7 @@ export class DrbdDriver implements DiskDriver {
       return device;
     };
     this.followers = new Followers(ports, this.#deviceOf);
-    this.#stopWatching = watchEvents((event) => this.#onEvent(event, parseInt(host.version)));
+    this.#stopWatching = watchEvents((event) => this.#onEvent(event));
   }
 
   obey(orders: Pick<Orders, "view" | "settled">): void {
@@ -145,18 +146,21 @@ export class DrbdDriver implements DiskDriver {
     throw new Error(`the volume ${id} is not promoted here: ${why}`);
   }
 
-  #onEvent(event: DrbdEvent | null, major: number): void {
+  #onEvent(event: DrbdEvent | null): void {
     if (event === null) {
       for (const device of this.#devices.values()) device.connectionChanges++;
       return this.followers.wakeAll();
     }
     const id = volumeOf(event.fields) ?? "";
     const device = this.#devices.get(id);
-    if (device === undefined) return;
-    if (event.fields.has("connection")) device.connectionChanges++;
-    if (splitBrainIn(event) === null) this.followers.of(id).wake();
-    else this.followers.of(id).noteSplitBrain(major < 9 ? null : Number(event.fields.get("peer-node-id")));
+    if (device !== undefined) deliver(event, device, this.followers.of(id));
   }
+}
+
+export function deliver(event: DrbdEvent, device: KernelDevice, follower: Follower): void {
+  if (event.fields.has("connection")) device.connectionChanges++;
+  if (splitBrainIn(event) === null) follower.wake();
+  else follower.noteSplitBrain(device.major < 9 ? null : nodeIdOf(event));
 }
 
 /** Undefined for a resource that is not Aether's. */

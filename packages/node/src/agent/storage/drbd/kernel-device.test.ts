@@ -6,7 +6,6 @@ import { afterEach, beforeEach, expect, it, vi } from "vitest";
 import { buildFilter } from "../drivers/lvm-command.ts";
 import { LvmDriver } from "../drivers/lvm.ts";
 import { KernelDevice } from "./kernel-device.ts";
-import { parseVersion } from "./kernel.ts";
 
 const id = "db.0.data";
 let folder = "";
@@ -72,9 +71,4 @@ it("leaves LVM's filter alone on a node whose DRBD is not Aether's", async () =>
   install("lvm", "");
   await new LvmDriver("data").has(id);
   expect(calls()).not.toContain("config");
-});
-
-it("refuses a module on which the driver has not passed its tests", () => {
-  expect(parseVersion("version: 8.4.11 (api:1/proto:86-101)\n")).toBe("8.4.11");
-  expect(() => parseVersion("version: 9.2.18 (api:2/proto:118-123)\n")).toThrow("not tested on DRBD 9.2.18; load Linux's own");
 });

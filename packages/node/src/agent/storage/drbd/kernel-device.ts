@@ -20,6 +20,7 @@ import { isMounted, type LvmDriver } from "../drivers/lvm.ts";
 import { forgetPromotion, lostPromotions, notePromotion } from "../drivers/promotion-note.ts";
 import { checkType, wholeMiB } from "../drivers/shape.ts";
 import * as lines from "./command-lines.ts";
+import { findSlot, isIdle, listPaths, nodeIdOf, parseConnection, type Ends } from "./connections.ts";
 import type { Action, Connection, Device, DeviceState } from "./device.ts";
 import { drbdsetup, readEvents, refuseHelper, type DrbdHost } from "./kernel.ts";
 
@@ -48,16 +49,18 @@ const firstMinor = 1_000;
 
 export class KernelDevice implements Device {
   connectionChanges = 0;
+  /** Of DRBD's version. */
+  readonly major: number;
   readonly #p: DevicePorts;
   readonly #id: string;
   readonly #notes: DataNotes;
   #minor: number | undefined;
   #type: Disk["type"] | undefined;
   /** The addresses of 8.4's connection, which its events lack. */
-  #ends: readonly string[] | undefined;
+  #ends: Ends | undefined;
 
   constructor(ports: DevicePorts, id: string) {
-    [this.#p, this.#id] = [ports, id];
+    [this.#p, this.#id, this.major] = [ports, id, parseInt(ports.host.version)];
     this.#notes = new DataNotes({ place: volumeFolder(ports.dataDir, id), files: ownThreads });
   }
 
@@ -70,9 +73,10 @@ export class KernelDevice implements Device {
     const isFrozen = (resource.get("suspended") ?? "no") !== "no";
     // LVM scans all block devices, and would wait for a frozen one that only this follower can resume.
     this.#type ??= order?.type ?? (isFrozen ? undefined : (await this.#p.lvm.describe(dataOf(this.#id)))?.type);
-    const links = events.filter(({ object, fields }) => object === "connection" && fields.get("connection") !== "StandAlone");
+    const links = events.filter(({ object }) => object === "connection");
     const connections: Connection[] = [];
-    for (const link of links) connections.push(parseConnection(link, events, await this.#slotOf(link, order)));
+    for (const link of links)
+      if (!isIdle(link)) connections.push(parseConnection(link, events, await this.#slotOf(link, events, order)));
     // The fifth and eighth fields (Documentation/block/stat.rst).
     const stat = (await readFile(`/sys/block/drbd${this.#minor}/stat`, "utf8").catch(() => "")).trim().split(/\s+/);
     return {
@@ -81,6 +85,7 @@ export class KernelDevice implements Device {
       isFrozen,
       type: this.#type ?? null,
       connections,
+      idleSlots: this.major < 9 ? [] : links.filter(isIdle).map(nodeIdOf),
       connectionChanges: connectionChanges === this.connectionChanges ? connectionChanges : -this.connectionChanges,
       writes: { count: Number(stat[4] ?? 0), ms: Number(stat[7] ?? 0) },
     };
@@ -103,6 +108,8 @@ export class KernelDevice implements Device {
         return this.#connect(action.settings);
       case "disconnect":
         return this.#disconnect(action.slot);
+      case "forget":
+        return runAll([["del-peer", resource.name, String(action.slot)]]);
       case "promote":
         await refuseHelper();
         if (action.epoch !== null) await notePromotion(this.#p.dataDir, this.#id, action.epoch);
@@ -277,7 +284,10 @@ export class KernelDevice implements Device {
     const [data, metadata] = [await lvm.activate(dataOf(id)), await lvm.activate(metadataOf(id))];
     const resource = this.#withMinor();
     if (state === null) for (const line of lines.resourceLines(resource, slot)) await drbdsetup(line).catch(tolerate(/exists/));
-    await runTool("drbdmeta", lines.metadataLine(resource, metadata, "apply-al"));
+    await runTool("drbdmeta", lines.metadataLine(resource, metadata, "apply-al")).catch((error: unknown) => {
+      if (!errorText(error).includes("No valid meta data")) throw error;
+      throw new Error(`DRBD ${this.#p.host.version} cannot read the metadata of ${id}; load the module that it was made with`);
+    });
     await drbdsetup(lines.attachLine(resource, data, metadata));
   }
 
@@ -286,15 +296,16 @@ export class KernelDevice implements Device {
     this.#ends = undefined;
     // drbdsetup shows its arguments to the node's users for a moment, so each resource has a secret of its own.
     const secret = createHmac("sha256", this.#p.host.secret).update(this.#name).digest("base64url");
-    for (const line of settings.peers.flatMap((peer) => lines.connectLines(this.#resource, settings, peer, secret)))
-      // DRBD 9 keeps the peer and the path of a connection that it has given up.
-      await (line[0] === "connect" ? drbdsetup(line) : drbdsetup(line).catch(tolerate(/exists|in use/i)));
+    const events = this.major < 9 ? [] : await readEvents(this.#name);
+    for (const peer of settings.peers)
+      await runAll(lines.connectLines(this.#resource, settings, peer, secret, listPaths(events, peer.slot)));
   }
 
   async #disconnect(slot: number): Promise<void> {
-    const ends = this.#resource.major < 9 ? await this.#readEnds() : [];
+    const peer = this.major < 9 ? await this.#readEnds() : [this.#name, String(slot < 0 ? ~slot : slot)];
     this.#ends = undefined;
-    await runAll(lines.disconnectLines(this.#resource, slot, ends));
+    // With force, because an orderly disconnect outdates the secondary's disk and lets the primary go on.
+    await drbdsetup(["disconnect", ...peer, "--force"]);
   }
 
   async #fail(): Promise<void> {
@@ -316,14 +327,14 @@ export class KernelDevice implements Device {
     if (await isMounted(this.#mountPoint)) await runTool("umount", [this.#mountPoint], slow);
   }
 
-  async #slotOf({ fields }: DrbdEvent, order: DrbdOrder | undefined): Promise<number> {
-    if (this.#resource.major >= 9) return Number(fields.get("peer-node-id"));
-    const [own, remote] = (this.#ends ??= await this.#readEnds());
-    const copyAt = (end: string | undefined) => order?.copies.find((copy) => lines.endText(copy, order.port) === end);
-    return copyAt(own) === undefined ? -1 : (copyAt(remote)?.slot ?? -1);
+  /** In DRBD 9 the negative slot is the complement of the node id, which `disconnect` needs. */
+  async #slotOf(link: DrbdEvent, events: readonly DrbdEvent[], order: DrbdOrder | undefined): Promise<number> {
+    if (this.major < 9) return findSlot(order, (this.#ends ??= await this.#readEnds())) ?? -1;
+    const slot = nodeIdOf(link);
+    return findSlot(order, listPaths(events, slot)?.[0]) === slot ? slot : ~slot;
   }
 
-  async #readEnds(): Promise<readonly string[]> {
+  async #readEnds(): Promise<Ends> {
     const shown = await drbdsetup(["show", this.#name]);
     return ["_this_host", "_remote_host"].map(
       (section) => new RegExp(`${section} \\{\\s*address\\s+(\\w+) (\\S+);`).exec(shown)?.slice(1).join(":") ?? "",
@@ -337,7 +348,7 @@ export class KernelDevice implements Device {
   }
 
   get #resource(): lines.Resource {
-    return { major: parseInt(this.#p.host.version), name: this.#name, minor: this.#minor ?? -1 };
+    return { major: this.major, name: this.#name, minor: this.#minor ?? -1 };
   }
 
   get #name(): string {
@@ -351,21 +362,4 @@ export class KernelDevice implements Device {
 
 async function runAll(commands: readonly (readonly string[])[]): Promise<void> {
   for (const words of commands) await drbdsetup(words);
-}
-
-function parseConnection({ fields }: DrbdEvent, events: readonly DrbdEvent[], slot: number): Connection {
-  const isOwn = (event: DrbdEvent): boolean =>
-    event.object === "peer-device" && event.fields.get("peer-node-id") === fields.get("peer-node-id");
-  const peer = events.find(isOwn)?.fields;
-  const replication = peer?.get("replication") ?? "Off";
-  const isPaused = peer?.get("resync-suspended")?.includes("user") === true;
-  const busy = replication.startsWith("Verify") ? "verifying" : isPaused ? "paused" : "syncing";
-  return {
-    slot,
-    isConnected: fields.get("connection") === "Connected",
-    isPeerPrimary: fields.get("role") === "Primary",
-    isPeerUpToDate: peer?.get("peer-disk") === "UpToDate",
-    activity: replication === "Off" || replication === "Established" ? "none" : busy,
-    outOfSyncBytes: 1_024 * Number(peer?.get("out-of-sync") ?? 0),
-  };
 }

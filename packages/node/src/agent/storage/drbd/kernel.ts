@@ -28,19 +28,14 @@ export async function openDrbd(): Promise<DrbdHost> {
   if (secret.length < secretCharsMin)
     throw new Error(`AETHER_DRBD_SECRET must have at least ${secretCharsMin} characters, and be the same on all nodes`);
   if (!existsSync("/proc/drbd")) await runTool("modprobe", ["drbd", `usermode_helper=${noHelper}`]);
-  const version = parseVersion(await readFile("/proc/drbd", "utf8"));
+  const [, version] = /^version: (\S{1,32})/m.exec(await readFile("/proc/drbd", "utf8")) ?? [];
+  if (version === undefined || !/^(?:8\.4|9\.[2-9])\./.test(version))
+    throw new Error(`volumes cannot use DRBD ${version}; load Linux's own module (8.4), or LINBIT's 9.2 or newer`);
   const isUnused = !(await readEvents("all")).some(({ object }) => object === "resource");
   if (isUnused) await writeFile(helperFile, noHelper);
   await refuseHelper();
   // As drbdsetup prints it.
   return { address: isIP(given) === 6 ? new URL(`http://[${given}]`).hostname.slice(1, -1) : given, secret, version };
-}
-
-/** Throws for a module on which the driver has not passed its tests. */
-export function parseVersion(procDrbd: string): string {
-  const [, version = "of an unknown version"] = /^version: (\S{1,32})/m.exec(procDrbd) ?? [];
-  if (version.startsWith("8.4.")) return version;
-  throw new Error(`volumes are not tested on DRBD ${version}; load Linux's own module (8.4), or unset AETHER_DRBD`);
 }
 
 /** DRBD takes the exit codes 3 to 7 of its helper for leave to write alone, and drbdadm also ends with 3 for a mistake in its usage. */

@@ -1,6 +1,7 @@
 /**
  * The machine `db` on a DRBD volume, with the real rules, followers and kernel, in one guest. Only QEMU is a model. The three nodes share
- * that kernel, so each has an address on the loopback, a volume group, and its own name before the volume's id.
+ * that kernel, so each has an address on the loopback, a volume group, and its own name before the volume's id. A story takes
+ * a network of its own, since it leaves its resources behind.
  */
 import assert from "node:assert/strict";
 import { setTimeout as sleep } from "node:timers/promises";
@@ -8,6 +9,7 @@ import { MigrationBench, nodeNames, type NodeName } from "@aether/core/internal/
 import { newTarget } from "@aether/core/internal/maintenance/operation/state";
 import { replicationUpgrade } from "@aether/core/internal/sites/replication-upgrade/kind";
 import { planUpgrade } from "@aether/core/internal/sites/replication-upgrade/plan";
+import type { SyncLimits } from "@aether/core/internal/storage/drbd/order";
 import { viewersOf, volumes } from "@aether/core/internal/storage/volume/state";
 import { volumeView } from "@aether/core/internal/storage/volume/view";
 import { volumesInView } from "@aether/core/internal/storage/volume/view-key";
@@ -16,19 +18,22 @@ import { localVolume } from "@aether/core/internal/workloads/migration/testing/m
 import { emptyView } from "../../../link/view.ts";
 import { runTool } from "../../../workloads/runtime/tool.ts";
 import { LvmDriver } from "../../drivers/lvm.ts";
+import { roleLine } from "../command-lines.ts";
+import { deliver } from "../driver.ts";
 import type { FollowerPorts } from "../follower.ts";
 import { Followers } from "../followers.ts";
-import { KernelDevice } from "../kernel-device.ts";
-import { watchEvents, type DrbdHost } from "../kernel.ts";
+import { dataOf, KernelDevice } from "../kernel-device.ts";
+import { drbdsetup, watchEvents, type DrbdHost } from "../kernel.ts";
 
 export const id = "db.0.data";
 export const size = { sizeBytes: 4 * 2 ** 20, type: "device" } as const;
 const patienceMs = 240_000;
 
-export const sh = (script: string): Promise<string> => runTool("sh", ["-ec", script]);
+export const sh = (script: string): Promise<string> => runTool("sh", ["-ec", script], { timeout: 2 * patienceMs });
 
 export function portsOf(node: string): FollowerPorts {
-  const tell = (what: string, fields?: object): void => console.log(node, what, JSON.stringify(fields));
+  const tell = (what: string, fields?: object): void =>
+    console.log(Math.round(process.uptime()), node, what, JSON.stringify(fields));
   const after = (ms: number, work: () => void) => {
     const timer = setTimeout(work, ms);
     return () => clearTimeout(timer);
@@ -37,15 +42,19 @@ export function portsOf(node: string): FollowerPorts {
 }
 
 class PlayedNode {
-  readonly address: string;
+  address: string;
+  readonly resource: string;
+  readonly logicalVolume: string;
   readonly device: KernelDevice;
   readonly followers: Followers;
 
-  constructor(name: NodeName, host: DrbdHost) {
-    this.address = `127.0.1.${name[1]}`;
+  constructor(name: NodeName, host: DrbdHost, network: number) {
+    const ownId = `${name}-${network}-${id}`;
+    [this.address, this.resource] = [`127.0.${network}.${name[1]}`, `aether-${ownId}`];
+    this.logicalVolume = `/dev/${name}/aether.${dataOf(ownId)}`;
     this.followers = new Followers(portsOf(name), () => this.device);
     const own = { host: { ...host, address: this.address }, dataDir: `/tmp/${name}.agent`, lvm: new LvmDriver(name) };
-    this.device = new KernelDevice({ ...own, orderOf: () => this.followers.orderOf(id) }, `${name}-${id}`);
+    this.device = new KernelDevice({ ...own, orderOf: () => this.followers.orderOf(id) }, ownId);
   }
 
   get isOpen(): boolean {
@@ -57,28 +66,41 @@ class PlayedNode {
   start = (): Promise<void> => this.followers.of(id).exclusively(() => this.device.promoteOnlyCopy(size));
   write = async (text: string) => sh(`echo ${text} | dd of=${await this.path()} bs=4096 conv=sync,fsync oflag=direct`);
   read = async () => sh(`dd if=${await this.path()} bs=4096 count=1 iflag=direct | head -n 1`);
+  isFrozen = async (): Promise<boolean> => (await this.device.read())?.isFrozen === true;
+  sum = (): Promise<string> => sh(`dd if=${this.logicalVolume} bs=1M iflag=direct status=none | md5sum`);
 
-  async setCable(isPlugged: boolean): Promise<void> {
-    for (const end of ["-s", "-d"]) await sh(`iptables ${isPlugged ? "-D" : "-A"} INPUT ${end} ${this.address} -j DROP`);
+  async setRole(role: "primary" | "secondary", isForced = false): Promise<void> {
+    const minor = Number((await this.path()).slice("/dev/drbd".length));
+    await drbdsetup(roleLine({ major: this.device.major, name: this.resource, minor }, role, isForced));
+  }
+
+  /** To all nodes, or to one. */
+  async setCable(isPlugged: boolean, to?: PlayedNode): Promise<void> {
+    const other = to?.address ?? "0/0";
+    for (const ends of [`${this.address} -d ${other}`, `${other} -d ${this.address}`])
+      await sh(`iptables ${isPlugged ? "-D" : "-A"} INPUT -s ${ends} -j DROP`);
   }
 }
 
 export class PlayedSite extends MigrationBench {
   readonly hosts: Readonly<Record<NodeName, PlayedNode>>;
+  hasLeader = true;
   readonly #version: string;
   #sequence = 1_000_000;
 
-  constructor(host: DrbdHost) {
+  constructor(host: DrbdHost, network: number) {
     super({ singleton: true, volumes: [{ ...localVolume, sizeBytes: size.sizeBytes, driver: "drbd" }] });
     this.#version = host.version;
-    this.hosts = { a1: new PlayedNode("a1", host), a2: new PlayedNode("a2", host), a3: new PlayedNode("a3", host) };
+    const node = (name: NodeName) => new PlayedNode(name, host, network);
+    this.hosts = { a1: node("a1"), a2: node("a2"), a3: node("a3") };
     watchEvents((event) => {
-      for (const [name, { device, followers }] of Object.entries(this.hosts)) {
-        if (event?.fields.get("name") !== `aether-${name}-${id}`) continue;
-        if (event.fields.has("connection")) device.connectionChanges++;
-        followers.wakeAll();
-      }
+      for (const { resource, device, followers } of Object.values(this.hosts))
+        if (event?.fields.get("name") === resource) deliver(event, device, followers.of(id));
     });
+  }
+
+  get primary(): PlayedNode {
+    return this.hosts[this.row.node as NodeName];
   }
 
   get row() {
@@ -87,32 +109,32 @@ export class PlayedSite extends MigrationBench {
 
   stateOf = (node: NodeName) => this.row.drbd?.copies.find((copy) => copy.node === node)?.state;
 
+  reviewVolume = () => this.try({ type: "ReviewDrbd", id }, memberOf("n1"));
+
   /** Orders and reports pass, and the leader reviews the volume, until the condition holds. */
   async until(what: string, isSo: () => unknown): Promise<void> {
-    console.log(`until ${what}`);
+    console.log(Math.round(process.uptime()), `until ${what}`);
     for (const end = performance.now() + patienceMs; ; await sleep(300)) {
       for (const name of nodeNames) if (!this.off.has(name)) this.#exchange(name);
       if (await isSo()) return;
-      this.try({ type: "ReviewDrbd", id }, memberOf("n1"));
+      if (this.hasLeader) this.reviewVolume();
       assert.ok(performance.now() < end, `it never came about that ${what}: ${JSON.stringify(this.row)}`);
     }
   }
 
+  untilWhole = (): Promise<void> =>
+    this.until("all copies are current", () => this.row.drbd?.copies.every(({ state }) => state === "current"));
+
+  /** Its agent reports its address. */
+  announce(name: NodeName): void {
+    const drbd = { address: this.hosts[name].address, version: this.#version };
+    this.#send(name, "ReportAgent", name, { version: "0.6.0", level: 6, running: 0, strays: [], refused: [], obeys: null, drbd });
+  }
+
   /** The steps of an upgrade after its snapshot. */
-  async replicate(...to: readonly NodeName[]): Promise<void> {
-    for (const name of nodeNames) {
-      const drbd = { address: this.hosts[name].address, version: this.#version };
-      this.#send(name, "ReportAgent", name, {
-        version: "0.6.0",
-        level: 6,
-        running: 0,
-        strays: [],
-        refused: [],
-        obeys: null,
-        drbd,
-      });
-    }
-    const plan = planUpgrade(this.world, { copies: (this.row.drbd?.copies.length ?? 1) + to.length, to, maxLatencyMs: 60_000 });
+  async replicate(to: readonly NodeName[], limits: Partial<SyncLimits> = { maxLatencyMs: 60_000 }): Promise<void> {
+    for (const name of nodeNames) this.announce(name);
+    const plan = planUpgrade(this.world, { copies: (this.row.drbd?.copies.length ?? 1) + to.length, to, ...limits });
     if ("rejected" in plan) throw new Error(plan.message);
     const target = newTarget("0000abcd", this.row.node, 0);
     const context = { world: this.world, now: this.now, spec: plan.spec, target, isLate: false };
@@ -125,14 +147,22 @@ export class PlayedSite extends MigrationBench {
     }
   }
 
-  /** Its resource stays in the kernel as it is, cut off. */
-  async lose(name: NodeName): Promise<void> {
+  /** Its resource stays in the kernel as it is. */
+  stopAgent(name: NodeName): void {
     this.off.add(name);
     this.hosts[name].followers.close();
-    await this.hosts[name].setCable(false);
+  }
+
+  fence(name: NodeName): void {
     this.contact(name, "lost");
     this.try({ type: "ConfirmFence", id: name, because: "burnt" });
     this.settle();
+  }
+
+  async lose(name: NodeName): Promise<void> {
+    this.stopAgent(name);
+    await this.hosts[name].setCable(false);
+    this.fence(name);
     this.try({ type: "ShutDownAgent", id: name, force: true, reason: "burnt" });
   }
 

@@ -5,6 +5,7 @@ import { createRequire } from "node:module";
 import { setTimeout as sleep } from "node:timers/promises";
 import { emptyView } from "../../../link/view.ts";
 import { LvmDriver } from "../../drivers/lvm.ts";
+import { metadataLine } from "../command-lines.ts";
 import { DrbdDriver } from "../driver.ts";
 import { KernelDevice } from "../kernel-device.ts";
 import { openDrbd, readEvents } from "../kernel.ts";
@@ -29,6 +30,14 @@ async function incomplete(): Promise<void> {
   await assert.rejects(file(), /calls this copy of half.0.data inconsistent/);
   await driver.rollBack(id, "good");
   assert.equal(readFileSync(await file(), "utf8"), "whole");
+  await deviceOf(id).release();
+  const otherFormat = metadataLine(
+    { major: deviceOf(id).major < 9 ? 9 : 8, name: id, minor: 999 },
+    `/dev/a1/aether.drbdmd_${id}`,
+    "create-md",
+  );
+  await sh(`blkdiscard -f -z /dev/a1/aether.drbdmd_${id}; drbdmeta ${otherFormat.join(" ")}`);
+  await assert.rejects(file(), /load the module that it was made with/);
   await driver.setAside(id, "1");
   assert.deepEqual([await driver.has(id), await driver.listAside(id)], [false, [`a1/aether-aside.drbd_${id}+1`]]);
 }
@@ -50,6 +59,8 @@ async function strays(): Promise<void> {
 
 const stories = {
   twoPrimaries: async () => (await import("./two-primaries.ts")).twoPrimaries(host),
+  secondaries: async () => (await import("./faults.ts")).secondaries(host),
+  failover: async () => (await import("./faults.ts")).failover(host),
   incomplete,
   strays,
 };

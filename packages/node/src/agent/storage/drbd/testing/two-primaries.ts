@@ -3,27 +3,25 @@ import assert from "node:assert/strict";
 import { open } from "node:fs/promises";
 import type { NodeName } from "@aether/core/internal/maintenance/migration/testing/migration-bench";
 import { drbdsetup, type DrbdHost } from "../kernel.ts";
-import { roleLine } from "../command-lines.ts";
-import { id, PlayedSite } from "./played-site.ts";
+import { PlayedSite } from "./played-site.ts";
 
 export async function twoPrimaries(host: DrbdHost): Promise<void> {
-  const site = new PlayedSite(host);
+  const site = new PlayedSite(host, 1);
   const { a1, a2 } = site.hosts;
   async function expectOnePrimary(secondary: NodeName): Promise<void> {
-    const minor = Number((await site.hosts[secondary].path()).slice("/dev/drbd".length));
-    const promotion = roleLine({ major: parseInt(host.version), name: `aether-${secondary}-${id}`, minor }, "primary");
-    await site.until("DRBD allows one primary", async () => !/two-primaries\s+yes/.test(await drbdsetup(["show", "all"])));
-    await assert.rejects(drbdsetup(promotion), /Multiple primaries not allowed/);
+    const shown = () => drbdsetup(["show", site.hosts[secondary].resource]);
+    await site.until("DRBD allows one primary", async () => !/two-primaries\s+yes/.test(await shown()));
+    await assert.rejects(site.hosts[secondary].setRole("primary"), /Multiple primaries not allowed/);
   }
   async function beginMigration(to: NodeName): Promise<void> {
     assert.match(site.migrate(to), /^[\da-f]{8}$/);
     site.settle("transfer");
-    await site.until(`${to} is the second primary`, () => site.hosts[to].isOpen && site.hosts[site.row.node as NodeName].isOpen);
+    await site.until(`${to} is the second primary`, () => site.hosts[to].isOpen && site.primary.isOpen);
   }
 
   await a1.start();
   await a1.write("first");
-  await site.replicate("a2");
+  await site.replicate(["a2"]);
   await expectOnePrimary("a2");
 
   await beginMigration("a2");
