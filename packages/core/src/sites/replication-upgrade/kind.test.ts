@@ -2,6 +2,8 @@ import { expect, it } from "vitest";
 import { MigrationBench, nodeNames } from "../../maintenance/migration/testing/migration-bench.ts";
 import { newTarget } from "../../maintenance/operation/state.ts";
 import { request } from "../../storage/backup/review.ts";
+import { DrbdCopyAdopted, DrbdCopyMarked, DrbdCopyReported } from "../../storage/drbd/events.ts";
+import { volumes } from "../../storage/volume/state.ts";
 import { memberOf } from "../../testing/rules-bench.ts";
 import { VolumeBound, VolumeUsed } from "../../storage/volume/events.ts";
 import { GiB } from "../../workloads/spec/testing/specs.ts";
@@ -49,4 +51,20 @@ it("adds no copy beyond a quota that has filled since the plan", () => {
 
 it("refuses three copies on DRBD 8.4", () => {
   expect(planUpgrade(planned().bench.world, { copies: 3 })).toMatchObject({ message: expect.stringContaining("need DRBD 9") });
+});
+
+it.for([
+  ["diverged", "lost", "failed"],
+  ["outdated", "differs", "failed"],
+  ["outdated", "lost", "waiting"],
+] as const)("waits for an adopted copy only if it needs no person: %s and %s is %s", ([state, link, verdict]) => {
+  const [{ bench, add, context }, id] = [planned(), "till.0.data"];
+  const [begun, node] = [add(), context.spec.volumes[0]?.to[0] ?? ""];
+  if (begun?.is === "beginning") bench.apply(begun.events);
+  bench.apply([DrbdCopyAdopted.of(id, { node }), DrbdCopyMarked.of(id, { node, state })]);
+  const stamp = { epoch: { generation: 1, index: 1 }, boot: "boot", sequence: 6_000 };
+  const own = { isPrimary: true, needsToBeAlone: false, disk: "usable", type: "device", fault: null } as const;
+  const report = { ...own, index: bench.world.get(volumes, id)!.row.index, links: [{ node, state: link }] };
+  bench.apply([DrbdCopyReported.of(id, { node: "a2", stamp, state: report })]);
+  expect(replicationUpgrade.steps.at(-1)?.observe(context).is).toBe(verdict);
 });

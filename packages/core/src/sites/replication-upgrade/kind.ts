@@ -16,7 +16,7 @@ import { listSnapshots } from "../../storage/backup/target.ts";
 import { whyPrimaryUnsure } from "../../storage/drbd/decide.ts";
 import * as events from "../../storage/drbd/events.ts";
 import { isPresent } from "../../storage/drbd/review.ts";
-import { copiesOf, copyOn, isCurrent, linkTo, peersOf, reportOf, whyDegraded } from "../../storage/drbd/state.ts";
+import { copiesOf, copyOn, isCurrent, linkTo, needsResync, peersOf, reportOf, whyDegraded } from "../../storage/drbd/state.ts";
 import { parentOf, restoreOf, volumeJobs } from "../../storage/job/state.ts";
 import { volumes, type Volume } from "../../storage/volume/state.ts";
 import { findCandidate } from "../../workloads/scheduler/eligibility.ts";
@@ -225,6 +225,14 @@ const switchOver: Step<UpgradeSpec> = {
     const rows = plannedFor(context).flatMap(({ id }) => world.get(volumes, id) ?? []);
     const late = rows.find(({ row }) => peersOf(row).some((copy) => copy.trial === undefined && !isCurrent(world, copy)));
     if (stopped !== null) return next === undefined ? done : again;
+    // The operation holds the volume, so nobody could resync the copy while it waits.
+    const [broken] = rows.flatMap(({ id, row }) =>
+      peersOf(row).flatMap((copy) => (needsResync(world, row, copy) ? { id, ...copy } : [])),
+    );
+    if (broken !== undefined)
+      return failed(
+        `the copy on ${broken.node} differs from its primary; afterwards: aether volume resync ${broken.id} ${broken.node}`,
+      );
     if (late !== undefined) return waiting(`${late.id}: ${whyDegraded(world, late)}`);
     if (next === undefined) return done;
     const why = paused === null ? findBlocker(world, context.spec, context.now)?.why : "the operation is paused";

@@ -3,7 +3,7 @@ import type { Condition, Finding } from "../../kernel/condition.ts";
 import type { World } from "../../kernel/world.ts";
 import { volumes, type VolumeRow } from "../volume/state.ts";
 import { isPrimaryOff } from "./review.ts";
-import { isCurrent, linkTo, peersOf, whyDegraded } from "./state.ts";
+import { isCurrent, needsResync, peersOf, whyDegraded } from "./state.ts";
 
 const volumesAt = (world: World, node: string) => world.by(volumes, "is", `drbd/on/${node}`).map(({ id }) => id);
 
@@ -24,7 +24,7 @@ export const volumeDegraded: Condition<VolumeRow> = {
         summary: `${summary}, and its primary ${row.node} is off`,
         next: { when: "to go on without the newest writes", command: `aether volume choose ${id} ${peers[0]?.node}` },
       };
-    const odd = peers.find(({ node, state }) => state === "diverged" || linkTo(world, row, node)?.state === "differs");
+    const odd = peers.find((copy) => needsResync(world, row, copy));
     if (odd === undefined) return { summary, next: { when: "to see why", command: `aether volume show ${id}` } };
     const next = { when: `if the data on ${row.node} is the right one`, command: `aether volume resync ${id} ${odd.node}` };
     return { ...urgent, summary, next };

@@ -48,6 +48,10 @@ export function reportOf(world: World, row: VolumeRow, node: string): DrbdReport
 export const linkTo = (world: World, row: VolumeRow, node: string) =>
   reportOf(world, row, row.node)?.links.find((link) => link.node === node);
 
+/** Whether only a person can make the copy current again. */
+export const needsResync = (world: World, row: VolumeRow, { node, state }: DrbdCopy): boolean =>
+  state === "diverged" || linkTo(world, row, node)?.state === "differs";
+
 /** Why the volume has less redundancy than it is meant to have, as a clause, or null. */
 export function whyDegraded(world: World, { row }: { readonly row: VolumeRow }): string | null {
   if (row.wanted !== "kept") return null;
