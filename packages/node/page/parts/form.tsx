@@ -28,8 +28,10 @@ export function Dialog({ title, wide = false, onClose, children }: DialogProps) 
       queueMicrotask(() => document.activeElement === document.body && main?.focus({ preventScroll: true }));
     };
   }, []);
+  // `close` alone comes late: a key that is pressed meanwhile finds the page still asking. A file chooser's `cancel` bubbles up here.
+  const end = ({ target }: Event): void => void (target === dialog.current && onClose());
   return (
-    <dialog ref={dialog} class={wide ? "wide" : undefined} aria-labelledby={id} onClose={onClose}>
+    <dialog ref={dialog} class={wide ? "wide" : undefined} aria-labelledby={id} onCancel={end} onClose={end}>
       <h2 id={id}>{title}</h2>
       {children}
     </dialog>
@@ -37,7 +39,7 @@ export function Dialog({ title, wide = false, onClose, children }: DialogProps) 
 }
 
 export const CloseButton = ({ children }: Children) => (
-  <button type="button" onClick={(event) => event.currentTarget.closest("dialog")!.close()}>
+  <button type="button" onClick={(event) => event.currentTarget.closest("dialog")!.dispatchEvent(new Event("cancel"))}>
     {children}
   </button>
 );

@@ -32,9 +32,11 @@ export function Palette({ onClose }: { readonly onClose: () => void }) {
   );
   useLayoutEffect(() => dialog.current!.showModal(), []);
   useLayoutEffect(() => document.querySelector(`#found-${chosen}`)?.scrollIntoView({ block: "nearest" }), [chosen, query]);
+  // Not by the event `close`, which comes so late that it would close the next search.
+  const close = (): void => (dialog.current!.close(), onClose());
   const open = (result: Result | undefined): void => {
     if (result === undefined) return;
-    dialog.current!.close();
+    close();
     goTo(result);
   };
   const onKeyDown = (event: KeyboardEvent): void => {
@@ -49,8 +51,8 @@ export function Palette({ onClose }: { readonly onClose: () => void }) {
       ref={dialog}
       class="palette"
       aria-label="Search"
-      onClose={onClose}
-      onClick={({ target }) => target === dialog.current && dialog.current?.close()}
+      onCancel={close}
+      onClick={({ target }) => target === dialog.current && close()}
     >
       <input
         role="combobox"
