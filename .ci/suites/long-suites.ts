@@ -1,7 +1,18 @@
-/** The end of table.ts: suites that install whole systems under emulation. */
+/** The end of table.ts: suites that run whole systems under emulation. */
 import { domains, type Suite } from "./suite.ts";
 
 export const longSuites: readonly Suite[] = [
+  {
+    name: "browsers",
+    about: "a day's work in the dashboard, from the reference application to a machine's migration, in Chromium and Firefox",
+    cost: "alone",
+    process: ["packages/cli/src/monitoring/dashboard-page/whole-day.process.test.ts"],
+    covers: [
+      "packages/node/page",
+      "packages/node/src/monitoring/dashboard",
+      "packages/cli/src/monitoring/dashboard-page/testing",
+    ],
+  },
   {
     name: "lab",
     about: "two emulated machines, from empty disks to nodes",

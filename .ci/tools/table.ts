@@ -27,6 +27,7 @@ export const tools: readonly Tool[] = [
   { for: "the scripts that cloud machines boot with", bare: ["shellcheck"] },
   { for: "completions", apt: ["zsh"] },
   { for: "the dashboard and the deploy trial", apt: ["chromium"] },
+  { for: "the dashboard in a second browser", bare: ["firefox-esr"] },
   { for: "clusters on hosts, and addresses in the kernel", apt: ["openssh-client", "mmdebstrap", "iproute2", "nftables"] },
   { for: "virtual machines and the Debian guest", apt: ["qemu-system-x86", "qemu-utils", "busybox-static", "e2fsprogs"] },
   { for: "seeds of virtual machines, and LLDP", apt: ["libarchive-tools", "socat"] },

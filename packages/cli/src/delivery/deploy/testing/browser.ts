@@ -6,10 +6,13 @@ import { chromium, type Browser } from "playwright-core";
 import { readAnswer, type Exchange } from "./load.ts";
 import { hostOf, type Entrance } from "./site.ts";
 
-export const chromiumPath = (process.env["PATH"] ?? "")
-  .split(delimiter)
-  .map((folder) => join(folder, "chromium"))
-  .find(existsSync);
+export const findProgram = (name: string): string | undefined =>
+  (process.env["PATH"] ?? "")
+    .split(delimiter)
+    .map((folder) => join(folder, name))
+    .find(existsSync);
+
+export const chromiumPath = findProgram("chromium");
 
 const offline = [
   "--disable-gpu",
@@ -19,7 +22,7 @@ const offline = [
   "--disable-component-update",
   "--disable-sync",
   "--no-proxy-server",
-  "--host-resolver-rules=MAP *.test 127.0.0.1, MAP * ~NOTFOUND, EXCLUDE 127.*",
+  "--host-resolver-rules=MAP *.test 127.0.0.1, MAP *.localhost 127.0.0.1, MAP * ~NOTFOUND, EXCLUDE 127.*",
 ];
 
 /** Each window would draw its toolbar in a renderer of its own. This list replaces Playwright's, so it repeats what matters of that. */

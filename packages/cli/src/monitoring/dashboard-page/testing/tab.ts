@@ -1,9 +1,10 @@
 /** Somebody's browser tab on the dashboard, with a record of what it asked for and what went wrong in it. */
-import { readFileSync } from "node:fs";
+import { readFileSync, statSync } from "node:fs";
 import { createRequire } from "node:module";
 import { join } from "node:path";
 import type axe from "axe-core";
 import type { Browser, BrowserContextOptions, Locator, Page } from "playwright-core";
+import { giveFolder } from "./firefox.ts";
 
 const images = join(import.meta.dirname, "../../../../../../docs/images");
 const axeFile = createRequire(import.meta.url).resolve("axe-core/axe.min.js");
@@ -23,9 +24,11 @@ export class Tab {
   readonly requests: string[] = [];
   /** Uncaught errors, what the Content Security Policy refused, and alert boxes. */
   readonly faults: string[] = [];
+  readonly #isFirefox: boolean;
 
   constructor(page: Page) {
     this.page = page;
+    this.#isFirefox = page.context().browser()?.browserType().name() === "firefox";
     page.setDefaultTimeout(60_000);
     page.on("request", (request) => this.requests.push(`${request.method()} ${request.url()}`));
     page.on("pageerror", (error) => this.faults.push(String(error.stack)));
@@ -44,6 +47,13 @@ export class Tab {
     return tab;
   }
 
+  /** A second tab of the same profile. */
+  async another(hash: string): Promise<Tab> {
+    const tab = new Tab(await this.page.context().newPage());
+    await tab.page.goto(new URL(hash, this.page.url()).href);
+    return tab;
+  }
+
   button = (name: string): Locator => this.page.getByRole("button", { name, exact: true });
   link = (name: string): Locator => this.page.getByRole("link", { name, exact: true }).first();
   region = (name: string | RegExp): Locator => this.page.getByRole("region", { name });
@@ -57,6 +67,21 @@ export class Tab {
       .catch(async () => {
         throw new Error(`${this.page.url()} does not show ${String(text)}, but:\n${await this.page.locator("body").innerText()}`);
       });
+  }
+
+  /** Presses a button of the dialog, and waits until that has closed. */
+  async confirm(label: string): Promise<void> {
+    const dialog = this.page.getByRole("dialog");
+    await dialog.getByRole("button", { name: label, exact: true }).click();
+    await dialog.waitFor({ state: "detached" }).catch(async () => {
+      throw new Error(`after ${label}, the dialog still shows:\n${await dialog.innerText()}`);
+    });
+  }
+
+  /** Gives a file or a folder to the chooser that this button opens. */
+  async choose(button: string, path: string): Promise<void> {
+    const [chooser] = await Promise.all([this.page.waitForEvent("filechooser"), this.button(button).click()]);
+    await (this.#isFirefox && statSync(path).isDirectory() ? giveFolder(chooser, path) : chooser.setFiles(path));
   }
 
   /** To an address within the page, until nothing loads there any more. */
@@ -89,18 +114,16 @@ export class Tab {
   /** What axe-core finds, of any impact: all its rules in the tab's colours and, unless tests are short, contrast in the others too. */
   async barriers(): Promise<readonly string[]> {
     await this.keep(String(++keptCount));
-    const [hasAxe, isDark] = await this.page.evaluate<boolean[]>(
-      `["axe" in window, matchMedia("(prefers-color-scheme: dark)").matches]`,
-    );
-    if (!hasAxe) await this.page.evaluate(readFileSync(axeFile, "utf8"));
-    const [own, other] = isDark ? (["dark", "light"] as const) : (["light", "dark"] as const);
+    if (!(await this.page.evaluate(`"axe" in window`))) await this.page.evaluate(readFileSync(axeFile, "utf8"));
+    const schemes = await this.#schemes();
+    const own = schemes.at(-1)!;
     const found: string[] = [];
-    for (const colorScheme of process.env["AETHER_TESTS"] === "short" ? [own] : [other, own]) {
-      await this.page.emulateMedia({ colorScheme });
+    for (const colorScheme of process.env["AETHER_TESTS"] === "short" ? [own] : schemes) {
+      if (!this.#isFirefox) await this.page.emulateMedia({ colorScheme });
       const options = {
         resultTypes: ["violations"],
         preload: false,
-        ...(colorScheme === other && { runOnly: ["color-contrast"] }),
+        ...(colorScheme !== own && { runOnly: ["color-contrast"] }),
       };
       const violations = await this.page.evaluate<axe.Result[]>(
         `axe.run(${JSON.stringify(options)}).then((all) => all.violations)`,
@@ -110,16 +133,27 @@ export class Tab {
     return found;
   }
 
-  /** The whole page at its size and at a phone's, for a person to check, if `AETHER_SCREENSHOTS` names a folder. */
+  /** The whole page at its size and at a phone's, light and dark, for a person to check, if `AETHER_SCREENSHOTS` names a folder. */
   async keep(name: string): Promise<void> {
-    if (keptFolder === undefined) return;
-    const own = this.page.viewportSize()!;
+    // In Firefox a screenshot injects a style, which the page's policy refuses.
+    if (keptFolder === undefined || this.#isFirefox) return;
+    const [own, schemes] = [this.page.viewportSize()!, await this.#schemes()];
     for (const size of own.width > 360 ? [{ width: 360, height: 740 }, own] : [own]) {
       await this.page.setViewportSize(size);
       await this.page.evaluate("scrollTo(0, 0)");
       const file = `${size.width} ${new URL(this.page.url()).hash.slice(0, 40)} ${name}`.replaceAll(/\W+/g, "-");
-      await this.page.screenshot({ path: join(keptFolder, `${file}.png`), fullPage: true });
+      for (const colorScheme of schemes) {
+        await this.page.emulateMedia({ colorScheme });
+        await this.page.screenshot({ path: join(keptFolder, `${colorScheme}-${file}.png`), fullPage: true });
+      }
     }
+  }
+
+  /** The tab's own comes last. Firefox cannot be switched. */
+  async #schemes(): Promise<readonly ("light" | "dark")[]> {
+    if (this.#isFirefox) return ["light"];
+    const isDark = await this.page.evaluate(`matchMedia("(prefers-color-scheme: dark)").matches`);
+    return isDark ? ["light", "dark"] : ["dark", "light"];
   }
 
   /** Only for `npm run screenshots`. */
