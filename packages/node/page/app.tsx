@@ -8,7 +8,7 @@ import { clockText, zoneText } from "./data/clock.ts";
 import { adjust, href, readPast } from "./data/navigation.ts";
 import { signOut } from "./data/session.ts";
 import { isPast, may, state, stateListeners, update } from "./data/state.ts";
-import { loadAllViews, loadedViews, loadView } from "./data/views.ts";
+import { isOffered, loadAllViews, loadedViews, loadView } from "./data/views.ts";
 import { Overview } from "./overview.tsx";
 import { Callout, Command, Empty, Failure, Heading, Loading, Mark, Status } from "./parts/basics.tsx";
 import { Navigation } from "./parts/navigation.tsx";
@@ -167,6 +167,7 @@ function Content() {
   const [error] = useErrorBoundary() as [unknown, unknown];
   const { view, id } = state.place;
   useLayoutEffect(() => void (viewLines.has(view) && loadView(view)), []);
+  if (id === "" && !isOffered(view)) return <Heading title="This view is not open to you" />;
   const loaded = view === "" ? { List: Overview, One: undefined } : loadedViews.get(view);
   if (loaded === undefined && viewLines.has(view)) return <Loading />;
   const Chosen = loaded === "failed" ? undefined : id === "" ? loaded?.List : loaded?.One;

@@ -1,6 +1,6 @@
 /** A file that is being written in the page, and the member's plan of it. */
 import { apiPaths } from "@aether/core/internal/api/client-paths";
-import type { Beside, FilePlan } from "@aether/core/internal/sources/file/routes";
+import type { Beside, FileFault, FilePlan } from "@aether/core/internal/sources/file/routes";
 import { packedFolderEnding } from "@aether/core/internal/workloads/spec/archives";
 import { base64Of } from "../text/bytes.ts";
 import { call, failure } from "./api.ts";
@@ -50,12 +50,17 @@ export async function planDraft(draft: Draft, options: { check?: boolean; replac
     stage: draft.stage,
     ...options,
   };
+  // The member's hint for a missing file is for somebody at a terminal.
+  const withRemedy = (fault: FileFault): FileFault =>
+    [...beside].some(([path, { type }]) => type === "none" && path.startsWith(".") && fault.message.endsWith(` ${path}`))
+      ? { ...fault, hint: "give it to the page with Open files, or Open a folder" }
+      : fault;
   for (let round = 0; round < roundsMax; round++) {
     work.signal.throwIfAborted();
     work.report({ text: "Making the plan" });
     const body = { ...request, beside: Object.fromEntries(beside) };
     const answer = await call<FilePlan>(apiPaths.files.plan, { method: "POST", body });
-    if (answer.needs.length === 0) return { ...answer, uploads: [...uploads.values()] };
+    if (answer.needs.length === 0) return { ...answer, faults: answer.faults.map(withRemedy), uploads: [...uploads.values()] };
     for (const { path: written, what } of answer.needs) {
       const { path, found } = findLocal(draft.files, written);
       const isFile = found instanceof File;

@@ -61,6 +61,7 @@ export function Chart({ title, unit, top, series, lines, beginsWith }: ChartProp
   const last = series.times.findLastIndex(isKnown);
   const at = pointed === null ? last : first + pointed;
   const isOld = last >= 0 && series.times.length - 1 - last > 3;
+  const moment = clockText(series.times[at] ?? 0).slice(5);
   const text = (value: number | null | undefined): string => (value == null ? "no sample" : numberText(value) + unit);
   // The newest step may not have reached every line yet.
   const valueOf = ({ values }: Line) => values[at] ?? (pointed === null ? values[at - 1] : null);
@@ -68,7 +69,7 @@ export function Chart({ title, unit, top, series, lines, beginsWith }: ChartProp
   return (
     <figure>
       <figcaption>
-        {title} <span class="quiet">{(pointed !== null || isOld) && clockText(series.times[at] ?? 0).slice(5)}</span>{" "}
+        {title} <span class="quiet">{pointed === null ? isOld && `until ${moment}` : moment}</span>{" "}
         {lines.length === 1 && <b>{text(valueOf(lines[0]!))}</b>}
       </figcaption>
       <div ref={box} role="img" aria-label={`${title} over time, at most ${text(highest)}`} />

@@ -23,6 +23,8 @@ export function Dialog({ title, wide = false, onClose, children }: DialogProps) 
   useLayoutEffect(() => {
     const [element, main] = [dialog.current!, document.querySelector("main")];
     element.showModal();
+    // Else a typed 2 would turn 10 instances into 210.
+    element.querySelector<HTMLInputElement>("input:focus")?.select();
     return () => {
       element.close();
       queueMicrotask(() => document.activeElement === document.body && main?.focus({ preventScroll: true }));

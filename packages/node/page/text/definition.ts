@@ -20,7 +20,11 @@ export function describeSpec({
 }: {
   readonly template: object;
 }): readonly (readonly [string, readonly Item[]])[] {
-  return present({ ...template, ...spec }).map(([key, value]) => [sentenceCase(wordsOf(key)), itemsOf(key, value)]);
+  // `references` is a mark for older agents, and no setting.
+  return present({ ...template, ...spec, references: null }).map(([key, value]) => [
+    sentenceCase(wordsOf(key)),
+    itemsOf(key, value),
+  ]);
 }
 
 const isFields = (value: unknown): value is Fields => typeof value === "object" && value !== null && !Array.isArray(value);

@@ -85,6 +85,14 @@ const fieldMaker =
     return { label, path, value, write, ...(/[\n\r]/.test(value) && { type: "lines" }), ...extras };
   };
 
+const checkField = (label: string, path: Path, isOn: boolean, on: unknown, off?: unknown): FormField => ({
+  label,
+  path,
+  type: "check",
+  value: isOn ? "on" : "",
+  write: (to, answer) => setAt(to, path, answer ? structuredClone(on) : off),
+});
+
 function commonFields(tree: Table, base: Path, isVm = false) {
   const [field, command, variables] = [
     fieldMaker(tree, base),
@@ -102,6 +110,9 @@ function commonFields(tree: Table, base: Path, isVm = false) {
     cpu: field("CPU cores", ["cpu"], { parse: numberOf, placeholder: isVm ? "1" : "0.5" }),
     memory: field("Memory", ["memory"], { placeholder: isVm ? "512MiB" : "256MiB" }),
     port: field("Port inside", ["ports", 0, "to"], { parse: numberOf, hint: "The one that it listens on." }),
+    listens: checkField("It listens on the port in $PORT", [...base, "ports"], valueAt(tree, [...base, "ports"]) !== undefined, [
+      { name: "http" },
+    ]),
     health: field("Health check path", ["health", "path"], { hint: "Such as /healthz." }),
     variables: field("Variables", ["environment"], {
       type: "lines",
@@ -118,38 +129,42 @@ function commonFields(tree: Table, base: Path, isVm = false) {
   };
 }
 
-/** The size of the first volume that `isMeant`, and the path too unless that is fixed. Without a size there is no volume. */
-function volumeFields(tree: Table, label: string, blank: Table, isMeant: (volume: Table) => boolean): readonly FormField[] {
-  const volumes = tablesAt(tree, ["volumes"]);
-  const at = volumes.some(isMeant) ? volumes.findIndex(isMeant) : volumes.length;
-  const field = fieldMaker(tree, ["volumes", at]);
-  const size = field(label, ["size"], {
-    hint: blank["path"] === "/" ? "Empty: the disk is lost at each stop or update." : "Such as 1GiB. Empty: no volume.",
-    write: (target, answer) =>
-      setAt(target, ["volumes", at], answer && { ...blank, ...(valueAt(target, ["volumes", at]) as Table), size: answer }),
+/** The size of the root disk, or the size and path of the first volume, of the table at `base`. Without a size there is no volume. */
+function volumeFields(tree: Table, base: Path, isRoot = false): readonly FormField[] {
+  const list = [...base, "volumes"];
+  const volumes = tablesAt(tree, list);
+  const found = volumes.findIndex(({ path }) => !isRoot || path === "/");
+  const at = found < 0 ? volumes.length : found;
+  const blankOf = (now: Table): Table => {
+    const isContainer = valueAt(now, [...base, "kind"]) === "container" || valueAt(now, [...base, "image"]) !== undefined;
+    return isRoot ? { name: "root", path: "/" } : { name: "data", path: isContainer ? "/data" : "data" };
+  };
+  const field = fieldMaker(tree, [...list, at]);
+  const size = field(isRoot ? "Root disk size" : "Volume size", ["size"], {
+    hint: isRoot ? "Empty: the disk is lost at each stop or update." : "Such as 1GiB. Empty: no volume.",
+    write: (to, answer) =>
+      setAt(to, [...list, at], answer && { ...blankOf(to), ...(valueAt(to, [...list, at]) as Table), size: answer }),
   });
   const path = field("Volume path", ["path"], {
-    placeholder: formatValue(blank["path"]),
-    isShown: (now) => tablesAt(now, ["volumes"]).length >= Math.max(at + 1, volumes.length),
+    placeholder: formatValue(blankOf(tree)["path"]),
+    isShown: (now) => tablesAt(now, list).length >= Math.max(at + 1, volumes.length),
   });
-  return blank["path"] === "/" ? [size] : [size, path];
+  return isRoot ? [size] : [size, path];
 }
 
 function workloadGroups(tree: Table): readonly FieldGroup[] {
   const machineKeys = ["engine", "machine", "kernel", "cdrom", "firmware", "cloud_init", "display", "network"];
   const inferred = machineKeys.some((key) => key in tree) ? "vm" : "image" in tree || "build" in tree ? "container" : "process";
   const [kind, field] = [tree["kind"] ?? inferred, fieldMaker(tree, [])];
-  const { image, artifact, command, cpu, memory, port, health, variables } = commonFields(tree, [], kind === "vm");
+  const { image, artifact, command, cpu, memory, port, health, listens, variables } = commonFields(tree, [], kind === "vm");
   const count = field("Instances", ["replicas"], { parse: numberOf, placeholder: "1" });
   const size = [...(tree["type"] === "daemon" ? [] : [count]), cpu, memory];
-  const check = (label: string, key: string, isOn: boolean, on: unknown, off: unknown): FormField =>
-    field(label, [key], { type: "check", value: isOn ? "on" : "", write: (to, answer) => setAt(to, [key], answer ? on : off) });
   if (kind === "vm") {
     const disk = { ...image, label: "Disk image", placeholder: "", hint: "A qcow2 or raw file, such as a cloud image." };
     const cdrom = field("Installation CD", ["cdrom"], { type: "program", hint: "An ISO file. It boots if the disk does not." });
-    const root = volumeFields(tree, "Root disk size", { name: "root", path: "/" }, ({ path }) => path === "/");
+    const root = volumeFields(tree, [], true);
     const userData = field("cloud-init user data", ["cloud_init", "user_data"], { type: "lines", placeholder: "#cloud-config" });
-    const screen = check("It has a screen", "display", (tree["display"] ?? "cdrom" in tree) === true, true, false);
+    const screen = checkField("It has a screen", ["display"], (tree["display"] ?? "cdrom" in tree) === true, true, false);
     const network = field("Network", ["network", "name"], { hint: "Empty: a private one, behind its node." });
     return [
       { title: "What runs", fields: [disk, cdrom, userData, screen] },
@@ -158,8 +173,7 @@ function workloadGroups(tree: Table): readonly FieldGroup[] {
     ];
   }
   const isProcess = kind === "process";
-  const listens = check("It listens on the port in $PORT", "ports", "ports" in tree, [{ name: "http" }], undefined);
-  const volume = volumeFields(tree, "Volume size", { name: "data", path: isProcess ? "data" : "/data" }, () => true);
+  const volume = volumeFields(tree, []);
   return [
     { title: "What runs", fields: [isProcess ? artifact : image, command, variables] },
     { title: "Size", fields: [...size, ...volume] },
@@ -207,7 +221,7 @@ function releaseFields(tree: Table, base: Path): readonly FormField[] {
   ];
 }
 
-function applicationGroups(tree: Table): readonly FieldGroup[] {
+function applicationGroups(tree: Table, isNew: boolean): readonly FieldGroup[] {
   return ["services", "jobs"].flatMap((list) =>
     tablesAt(tree, [list]).map((table, at): FieldGroup => {
       const [base, title] = [[list, at], `${list === "jobs" ? "Job" : "Service"} ${formatValue(table["name"])}`.trim()];
@@ -231,14 +245,30 @@ function applicationGroups(tree: Table): readonly FieldGroup[] {
           setAt(to, [...base, "version"], answer.split(/[/:]/).at(-1)!.slice(0, 64));
         },
       });
+      const isAlone = tablesAt(tree, ["services"]).length === 1;
+      const name = field("Service name", ["name"], { hint: "Unique in the cluster." });
+      const uses = field("Uses", ["uses"], {
+        value: [table["uses"] ?? []].flat().map(formatValue).join(", "),
+        parse: (answer) => answer.match(/[^\s,]+/g) ?? [],
+        hint: "Other services. In a variable, ${services:NAME} is the address of one.",
+      });
       const fields = [
+        ...(!isAlone && (isNew || isBlank) ? [name] : []),
         ...program.map((each) => (each === common.command || version === "" ? each : versioned(each))),
         common.variables,
         field("Version", ["version"], { value: "", placeholder: version, hint: "Empty: it follows the program's name." }),
-        field("Instances", ["instances"], { parse: numberOf, placeholder: "1" }),
+        field("Instances", ["instances"], {
+          parse: numberOf,
+          placeholder: "1",
+          ...(!isNew && { hint: "A number from Scale stays, unless you change this one." }),
+        }),
         common.cpu,
         common.memory,
+        ...volumeFields(tree, base),
+        ...(isAlone && !("uses" in table) ? [] : [uses]),
         ...(route !== undefined && "port" in route ? [] : [host]),
+        // A route brings a port with it.
+        ...("image" in table || route !== undefined ? [] : [common.listens]),
         ...(hasImage ? [common.port] : []),
         common.health,
       ];
@@ -250,11 +280,17 @@ function applicationGroups(tree: Table): readonly FieldGroup[] {
 /** None for a file that is neither a workload's nor a blueprint. */
 export function formOf(tree: Table, isNew: boolean): readonly FieldGroup[] {
   const isWorkload = !("id" in tree) && ["name", "command", "artifact", "image"].some((key) => key in tree);
-  const groups = "services" in tree ? applicationGroups(tree) : isWorkload ? workloadGroups(tree) : [];
+  const groups = "services" in tree ? applicationGroups(tree, isNew) : isWorkload ? workloadGroups(tree) : [];
   const write = (to: Table, answer: string): void => void (to["name"] = answer);
   const name = fieldMaker(tree, [])("Name", ["name"], { write, hint: "Lower-case letters, digits and hyphens." });
   return isNew && groups.length > 0 ? [{ title: "", fields: [name] }, ...groups] : groups;
 }
+
+/** With a blank service at the end. One that had the application's name for lack of its own keeps it. */
+export const withNewService = (tree: Table): Table => ({
+  ...tree,
+  services: [...tablesAt(tree, ["services"]).map((service) => ({ name: tree["name"], ...service })), {}],
+});
 
 export const fieldName = ({ path }: FormField): string => path.join(".");
 

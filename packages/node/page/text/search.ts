@@ -9,6 +9,8 @@ export interface Hit {
   /** Also searched, and shown beside the name. */
   readonly detail?: string;
   readonly state?: string;
+  /** Of a workload that is a release or a job, and is changed only with its application. */
+  readonly application?: string | undefined;
   /** The labels of the buttons on its page. Each is found as "LABEL NAME", and leads to that button. */
   readonly actions?: readonly string[];
   /** The object has no page of its own: its buttons are in the row of a table that begins with its name. */
@@ -31,6 +33,9 @@ export interface Indexed {
   readonly text: string;
 }
 
+/** The command line's words for what a button does. */
+const synonyms: Readonly<Record<string, string>> = { Terminal: "shell exec", Screen: "console", Logs: "output" };
+
 export const indexHit = (hit: Hit): Indexed => ({
   hit,
   name: hit.name.toLowerCase(),
@@ -50,7 +55,7 @@ export function findHits(index: readonly Indexed[], query: string, limit: number
     if (!rests.has(label))
       rests.set(
         label,
-        words.filter((word) => !` ${label.toLowerCase()}`.includes(` ${word}`)),
+        words.filter((word) => !` ${label.toLowerCase()} ${synonyms[label] ?? ""}`.includes(` ${word}`)),
       );
     return rests.get(label)!;
   };

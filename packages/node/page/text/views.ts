@@ -56,9 +56,11 @@ export const viewLines: ReadonlyMap<string, ViewLine> = new Map<string, ViewLine
   // Cluster
   ["alerts", { title: "Alerts", group: "Cluster", needs: apiPaths.alerts.list, nouns: ["alert"] }],
   ["people", { title: "People", group: "Cluster", needs: apiPaths.operators.list }],
+  ["tenants", { title: "Tenants", group: "Cluster", needs: apiPaths.tenants.list }],
   ["log", { title: "Log", group: "Cluster", needs: apiPaths.overview.search }],
 
   // Outside the navigation
+  ["logs", { title: "Logs" }],
   ["terminal", { title: "Terminal" }],
   ["files", { title: "Files" }],
   ["screen", { title: "Screen" }],

@@ -17,7 +17,7 @@ import { FindingsAbout } from "../parts/verdict.tsx";
 import { groupApplications, type Application } from "../text/applications.ts";
 import { withQuery } from "../text/place.ts";
 import type { Hit } from "../text/search.ts";
-import { worstFirst } from "../text/tones.ts";
+import { toneOf, worstFirst } from "../text/tones.ts";
 import { cut, shareText } from "../text/words.ts";
 
 export const view: View = { List: Applications, One: OneApplication, search };
@@ -115,8 +115,11 @@ function Details({ application }: { readonly application: Application }) {
     <>
       <FindingsAbout things={things} />
       {services.map(
-        (service) =>
-          service.state === "degraded" && <Callout key={service.name} tone="warn" text={`${service.name}: ${service.trouble}`} />,
+        (one) =>
+          one.trouble !== null &&
+          (one.state === "degraded" || one.state === "deploying") && (
+            <Callout key={one.name} tone={toneOf(one.state)} text={`${one.name} is ${one.state}: ${one.trouble}`} />
+          ),
       )}
       <div class="card">
         <Facts

@@ -1,7 +1,9 @@
 /** A new application, container, process or virtual machine. */
 import { apiPaths } from "@aether/core/internal/api/client-paths";
-import { setFilter } from "../data/navigation.ts";
+import type { TenantShown } from "@aether/core/internal/workloads/tenant/routes";
+import { href, setFilter } from "../data/navigation.ts";
 import { may, state } from "../data/state.ts";
+import { useWorld } from "../data/use-read.ts";
 import type { View } from "../data/views.ts";
 import { Choice, Heading } from "../parts/basics.tsx";
 import { PlanLink } from "../parts/edit/tools.tsx";
@@ -42,8 +44,23 @@ function Create() {
       <Heading title="Create">
         <Choice label="What to create" options={kinds.map((each) => each.title)} value={title} onChoose={choose} />
       </Heading>
-      <p class="quiet about">{about}</p>
+      <p class="quiet about">
+        {about} {state.session!.tenant !== null && <Policy tenant={state.session!.tenant} />}
+      </p>
       <Workbench key={kind} id={kind} isNew file={{ text }} />
+    </>
+  );
+}
+
+const nouns = { container: "images", process: "programs", vm: "virtual machines" };
+
+function Policy({ tenant }: { readonly tenant: string }) {
+  const policy = useWorld<TenantShown>(apiPaths.tenants.get(tenant), ["tenant"]).value?.policy;
+  return policy === undefined ? null : (
+    <>
+      The tenant <a href={href({ view: "tenants" })}>{tenant}</a> may run{" "}
+      {policy.kinds.map((kind) => nouns[kind]).join(", ") || "nothing"}. Its public host names:{" "}
+      {policy.hosts?.join(", ") || "none"}.
     </>
   );
 }

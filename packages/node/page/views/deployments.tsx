@@ -2,6 +2,7 @@
 import { apiPaths } from "@aether/core/internal/api/client-paths";
 import type { DeploymentShown, DeploymentSummary, SideShown } from "@aether/core/internal/delivery/application/shapes";
 import type { Counts, Judgement } from "@aether/core/internal/delivery/deployment/canary-analysis";
+import type { WorkloadShown } from "@aether/core/internal/workloads/scheduler/shapes";
 import { call } from "../data/api.ts";
 import { isPast, shown } from "../data/state.ts";
 import { useRead, useWorld } from "../data/use-read.ts";
@@ -10,6 +11,7 @@ import { Action, Field } from "../parts/action.tsx";
 import { Callout, Card, Empty, Facts, Heading, Loaded, Mark, Status, ThingLink, Time } from "../parts/basics.tsx";
 import { Steps } from "../parts/steps.tsx";
 import { matching, Search, Table } from "../parts/table.tsx";
+import { Secrets } from "../parts/workload/definition.tsx";
 import { aether } from "../text/command.ts";
 import { allowedVerbs, type Verb } from "../text/steering.ts";
 import type { Hit } from "../text/search.ts";
@@ -88,6 +90,7 @@ export function Deployment({ id }: { readonly id: string }) {
   const verbs = (value === undefined ? [] : allowedVerbs(value)).filter((verb) => verb !== "promote" || !isWorse);
   const atGate = value?.state === "waiting" ? verbs.filter((verb) => verb !== "rollback") : [];
   const hasStopped = ["waiting", "rolling-back", "rolled-back", "failed"].includes(value?.state ?? "");
+  const isHindered = value?.rollsBackAt != null || (value?.state === "queued" && value.reason !== "");
   return (
     <>
       <Heading title={id} status={value && <Status of={value.state} />}>
@@ -99,10 +102,22 @@ export function Deployment({ id }: { readonly id: string }) {
             <Steering id={id} verbs={atGate} />
           </Callout>
         )}
+        {value && isHindered && (
+          <Callout tone={value.state === "queued" ? "busy" : "warn"} text={sentenceCase(value.reason)}>
+            {value.candidate && <ThingLink thing={`workload/${value.workload}`}>Open {value.workload}</ThingLink>}
+          </Callout>
+        )}
       </section>
+      {value?.rollsBackAt != null && <SecretsOf workload={value.workload} />}
       <Loaded read={read}>{(deployment) => <Details deployment={deployment} judgement={judgement} />}</Loaded>
     </>
   );
+}
+
+/** One that is not set is the usual reason why a release does not start. */
+function SecretsOf({ workload }: { readonly workload: string }) {
+  const { value } = useWorld<WorkloadShown>(apiPaths.workloads.get(workload), ["workload"]);
+  return value === undefined ? null : <Secrets workload={value} />;
 }
 
 interface EvaluatedDeployment {

@@ -38,8 +38,9 @@ function Edit({ id }: { readonly id: string }) {
 
 export const view: View = {
   One: Edit,
-  actionsOn({ kind, detail = "" }) {
-    if (kind === "Workload") return ["Edit", "Scale", "Remove", ...(detail.startsWith("vm") ? ["Migrate"] : [])];
+  actionsOn({ kind, detail = "", application }) {
+    if (kind === "Workload")
+      return [...(application === undefined ? ["Edit", "Scale", "Remove"] : []), ...(detail.startsWith("vm") ? ["Migrate"] : [])];
     return kind === "Application" ? ["New release", "Edit", "Remove"] : kind === "Service" ? ["Scale", "Go back"] : [];
   },
   slots: { "workload.tools": WorkloadTools, "application.tools": ApplicationTools, "service.tools": ServiceTools },

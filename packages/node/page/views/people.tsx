@@ -1,9 +1,8 @@
-/** Who may use the cluster, who is signed in, and the tenants. */
+/** Who may use the cluster, and who is signed in. */
 import { apiPaths } from "@aether/core/internal/api/client-paths";
 import type { SessionLine } from "@aether/core/internal/identity/dashboard-login/routes";
 import type { LoginAnswer } from "@aether/core/internal/identity/login/routes";
 import type { OperatorsAnswer } from "@aether/core/internal/identity/operator/routes";
-import type { TenantShown } from "@aether/core/internal/workloads/tenant/routes";
 import { call } from "../data/api.ts";
 import { mayChange, shown, state } from "../data/state.ts";
 import { useWorld } from "../data/use-read.ts";
@@ -14,11 +13,10 @@ import { rowTools } from "../parts/guards.tsx";
 import { matching, Search, Table } from "../parts/table.tsx";
 import { aether } from "../text/command.ts";
 import type { Hit } from "../text/search.ts";
-import { cut, numberText, sizeText } from "../text/words.ts";
+import { cut } from "../text/words.ts";
 
 type People = typeof OperatorsAnswer.Type;
 type LoginList = { readonly logins: readonly LoginAnswer[] };
-type TenantList = { readonly tenants: readonly TenantShown[] };
 
 export const view: View = {
   List: () => (
@@ -29,7 +27,6 @@ export const view: View = {
       <AccessFiles />
       <Logins />
       <Sessions />
-      <Tenants />
     </>
   ),
   search: [
@@ -41,8 +38,6 @@ export const view: View = {
       (await call<LoginList>(`${apiPaths.logins.list}?consistency=stale`)).logins.flatMap(({ name, account, until }) =>
         until > shown().now ? hitOf("Login", name, account) : [],
       ),
-    async () =>
-      (await call<TenantList>(`${apiPaths.tenants.list}?consistency=stale`)).tenants.map(({ name }) => hitOf("Tenant", name)),
   ],
 };
 
@@ -92,7 +87,8 @@ function AccessFiles() {
       </Loaded>
       {mayChange() && (
         <p class="more next">
-          A browser cannot issue an access file. To add a person: <Command text="aether operator add NAME" />
+          A browser cannot issue an access file. For a tenant's person:{" "}
+          <Command text="aether operator add NAME --tenant TENANT" /> Without the tenant, it is an operator of the whole cluster.
         </p>
       )}
     </Card>
@@ -190,33 +186,6 @@ function Sessions() {
           />
         )}
       </Loaded>
-    </Card>
-  );
-}
-
-const cores = (millis: number): string => numberText(millis / 1_000);
-
-function Tenants() {
-  const tenants = useWorld<TenantList>(apiPaths.tenants.list, ["tenant", "placement", "volume", "operator"]).value?.tenants;
-  const share =
-    (key: keyof TenantShown["used"], text: (amount: number) => string) =>
-    ({ used, quota }: TenantShown) =>
-      text(used[key]) + (quota[key] == null ? "" : ` of ${text(quota[key])}`);
-  return !tenants?.length ? null : (
-    <Card title="Tenants">
-      <Table
-        label="Tenants, with what they use of their quotas"
-        rows={matching(tenants, ({ name, people }) => [name, ...people])}
-        keyOf={({ name }) => name}
-        columns={{
-          Tenant: ({ name }) => name,
-          People: ({ people }) => cut(people.join(", "), 120),
-          Instances: share("instances", numberText),
-          Cores: share("cpuMillis", cores),
-          Memory: share("memoryBytes", sizeText),
-          Disk: share("diskBytes", sizeText),
-        }}
-      />
     </Card>
   );
 }

@@ -41,6 +41,7 @@ async function search(): Promise<readonly Hit[]> {
       name,
       to: { view: "workloads", id: name },
       state: now,
+      application,
       detail: `${kind} ${type}${application === undefined ? "" : ` of ${application}`}`,
       actions: now === "stopped" || now === "stopping" ? ["Start"] : whileRunning,
     };
@@ -117,7 +118,7 @@ function Details({ workload }: { readonly workload: WorkloadShown }) {
   const watched = asked === undefined && instances.length > 0 ? instances : all.filter((each) => each === chosen);
   // The auction of the instance that the address names comes first, then the one that has failed, then that of the first instance.
   const auction = asked?.auction ?? waiting?.auction ?? chosen?.auction;
-  const things = [`workload/${name}`, `auction/${name}`, `alert/*:${name}`, ...(chosen ? [`placement/${chosen.placement}`] : [])];
+  const things = [`workload/${name}`, `auction/${name}`, `alert/*:${name}`, `placement/${asked?.placement ?? `${name}.*`}`];
   return (
     <>
       {waiting !== null && (

@@ -31,11 +31,7 @@ const field = (label: string) => dialog().getByLabel(label, { exact: true });
 const row = (text: string | RegExp) => tab.page.getByRole("row").filter({ hasText: text }).first();
 const state = () => tab.page.locator(".heading .status");
 const press = (label: string) => dialog().getByRole("button", { name: label, exact: true }).click();
-
-async function confirm(label: string): Promise<void> {
-  await press(label);
-  await dialog().waitFor({ state: "detached" });
-}
+const confirm = (label: string) => tab.confirm(label);
 
 const joinHost = (name: string, line: string): Promise<string> =>
   typed(`${line} --data-dir "$PWD/${name}" --foreground >${name}.log 2>&1 & echo $! >${name}.pid`);
@@ -331,8 +327,9 @@ describe.skipIf(chromiumPath === undefined || !has("restic"))("the dashboard's d
 
   it("a person is revoked, and an unused link is voided", async () => {
     const link = await typed("aether dashboard --print 2>/dev/null");
+    await tab.link("Tenants").click();
+    await tab.sees(/0 of 4.*container, vm/, row("bakery"));
     await tab.link("People").click();
-    await tab.sees("0 of 4", row("bakery"));
     await row("ada").getByRole("button", { name: "Revoke…" }).click();
     await field("Reason, for the log").fill(markup);
     await tab.sees(`aether operator revoke ada --reason ${quoted(markup)}`, dialog());

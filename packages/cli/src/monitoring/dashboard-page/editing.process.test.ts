@@ -29,12 +29,8 @@ const dialog = () => tab.page.getByRole("dialog");
 const field = (label: string) => tab.page.getByLabel(label, { exact: true });
 const confirm = (label: string) => dialog().getByRole("button", { name: label, exact: true }).click();
 const sameCommand = () => dialog().locator(".same code").innerText();
+const choose = (button: string, path: string) => tab.choose(button, join(shell.folder, path));
 const headingState = () => tab.page.locator(".heading > .status");
-
-async function choose(button: string, path: string): Promise<void> {
-  const [chooser] = await Promise.all([tab.page.waitForEvent("filechooser"), tab.button(button).click()]);
-  await chooser.setFiles(join(shell.folder, path));
-}
 
 async function download(name: string): Promise<void> {
   const [file] = await Promise.all([tab.page.waitForEvent("download"), tab.button(`Download ${name}`).click()]);
@@ -43,7 +39,9 @@ async function download(name: string): Promise<void> {
 
 async function scale(count: number): Promise<void> {
   await tab.button("Scale…").click();
-  await dialog().getByLabel("Instances").fill(String(count));
+  await dialog().locator("input:focus").waitFor();
+  await tab.page.keyboard.type(String(count));
+  expect(await sameCommand()).toMatch(new RegExp(`--instances ${count}$`));
   await confirm("Scale");
 }
 
@@ -116,6 +114,7 @@ describe.skipIf(chromiumPath === undefined)("changing things in the dashboard", 
     await scale(3);
     await tab.sees("aether workload scale clock --instances 3", tab.page.locator(".notice"));
     await tab.sees("3 of 3");
+    await tab.sees("Instance clock.2", tab.region("Timeline"));
     expect(await typed("aether export workload/clock")).toMatch(/^(?=[^]*priority = 70)[^]*replicas = 3/);
   });
 
@@ -186,6 +185,41 @@ describe.skipIf(chromiumPath === undefined)("changing things in the dashboard", 
     await tab.sees("Stable 80% Candidate 20%");
   });
 
+  it("a form makes two services; the one that waits for a secret leads to it; their logs are read together", async () => {
+    const fill = async (group: string, answers: Readonly<Record<string, string>>): Promise<void> => {
+      for (const [label, text] of Object.entries({ ...answers, "CPU cores": "0.05", Memory: "32MiB" }))
+        await tab.page.getByRole("group", { name: group, exact: true }).getByLabel(label, { exact: true }).fill(text);
+    };
+    await tab.goTo("#/create");
+    await field("Name").fill("till");
+    await field("Program").fill("./absent.py");
+    await tab.sees("Open files", tab.page.locator(".field", { has: field("Program") }));
+    const Command = 'echo "open with $KEY"; exec sleep 600';
+    await fill("Service", { Program: "", Command, Variables: "KEY=${secrets:till/key}", "Public host name": "" });
+    await tab.button("Add a service").click();
+    await fill("Service", { "Service name": "store", Command: "echo stocked; exec sleep 600", "Volume size": "8MiB" });
+    await tab.button("Show the plan").click();
+    await tab.sees(/Note:.*till\/key/, dialog());
+    await confirm("Apply");
+    await tab.sees(/till is deploying.*till\/key/, tab.page.locator(".callout"));
+    await tab.link("till.1").click();
+    await tab.sees("till/key", tab.region("Gate"));
+    expect(await tab.barriers()).toEqual([]);
+    await tab.link("till/key").click();
+    await tab.button("Set a new value…").click();
+    await field("Value").fill("sesame");
+    await tab.confirm("Set a new value");
+
+    await tab.find("logs till application", /^Logs till/);
+    await tab.page.keyboard.press("Enter");
+    for (const line of ["till-r1.0 open with sesame", "store-r1.0 stocked"]) await tab.sees(line, tab.page.getByRole("log"));
+    expect(await tab.barriers()).toEqual([]);
+    await tab.find("shell store", /^Terminal store-r1/);
+    await tab.find("scale store", /^Scale store/);
+    expect(await tab.page.getByRole("option", { name: /^Scale/ }).count()).toBe(1);
+    await tab.page.keyboard.press("Escape");
+  });
+
   it("a file with an alert receiver is planned, and left to the command line", async () => {
     write({ "pager.toml": '[receivers.oncall]\ntype = "webhook"\nurl = "http://127.0.0.1:1/"\n' });
     await tab.goTo("#/create?kind=vm&as=file");
@@ -249,6 +283,7 @@ describe.skipIf(chromiumPath === undefined)("changing things in the dashboard", 
     tab = await Tab.open(browser, link, { colorScheme: "dark", viewport: { width: 360, height: 740 }, hasTouch: true });
     await tab.page.locator("main h1").waitFor();
     await tab.goTo("#/create?kind=process");
+    await tab.sees("The tenant team may run programs.");
     await field("Name").fill("tick");
     await choose("Choose a file as Program", "tick.sh");
     await field("CPU cores").fill("0.05");
@@ -259,5 +294,9 @@ describe.skipIf(chromiumPath === undefined)("changing things in the dashboard", 
     expect(await tab.barriers()).toEqual([]);
     await confirm("Apply");
     await tab.sees("tick", tab.page.getByRole("log"));
+    await tab.goTo("#/tenants");
+    await tab.sees(/^team1.*process/, tab.page.getByRole("row"));
+    await tab.goTo("#/nodes");
+    await tab.sees("not open to you");
   });
 });

@@ -17,7 +17,7 @@ export interface Editor {
 }
 
 const theme = EditorView.theme({
-  "&": { height: "min(36rem, 65vh)", color: "var(--text)" },
+  "&": { height: "clamp(12rem, 100vh - 25rem, 36rem)", color: "var(--text)" },
   "&.cm-focused": { outline: "2px solid var(--accent)", outlineOffset: "-2px" },
   ".cm-scroller": { fontFamily: "var(--mono)", lineHeight: "1.5" },
   ".cm-content": { caretColor: "var(--text)" },

@@ -6,7 +6,7 @@ import { useRef, useState } from "preact/hooks";
 import { parse, stringify } from "smol-toml";
 import type { Draft } from "../../data/draft.ts";
 import { useWorld } from "../../data/use-read.ts";
-import { fieldName, formOf, withAnswers, type FormField, type Table } from "../../text/file-form.ts";
+import { fieldName, formOf, withAnswers, withNewService, type FormField, type Table } from "../../text/file-form.ts";
 import { pathAtLine } from "../../text/toml-place.ts";
 import { hintText } from "../../text/words.ts";
 import { Callout, Empty } from "../basics.tsx";
@@ -18,6 +18,8 @@ interface Props {
   readonly isNew: boolean;
   readonly faults: readonly FileFault[] | undefined;
   readonly onChange: (change: Partial<Draft>) => void;
+  /** For a text that needs other fields. */
+  readonly onRestart: (draft: Draft) => void;
 }
 
 export function treeOf(text: string): Table | null {
@@ -28,25 +30,25 @@ export function treeOf(text: string): Table | null {
   }
 }
 
-export function FileForm({ draft, isNew, faults, onChange }: Props) {
+export function FileForm({ draft, isNew, faults, onChange, onRestart }: Props) {
   const [first] = useState(() => ({ text: draft.text, tree: treeOf(draft.text) }));
   const [groups] = useState(() => (first.tree === null ? [] : formOf(first.tree, isNew)));
   const [form, placed] = [useRef<HTMLFormElement>(null), useRef<readonly (readonly [FileFault, FormField | undefined])[]>([])];
-  const artifacts = useWorld<{ artifacts: ArtifactSummary[] }>(apiPaths.artifacts.list, ["artifact"]).value?.artifacts ?? [];
+  const names = namesOf(useWorld<{ artifacts: ArtifactSummary[] }>(apiPaths.artifacts.list, ["artifact"]).value?.artifacts ?? []);
   if (groups.length === 0) return <Empty>This file has no form{first.tree === null && " until its syntax is right"}.</Empty>;
   const [fields, tree] = [groups.flatMap((group) => group.fields), treeOf(draft.text) ?? {}];
   if (faults !== undefined) placed.current = faults.map((fault) => [fault, findField(fields, draft.text, fault)]);
   const read = (change: Partial<Draft> = {}): void => {
     const text = stringify(withAnswers(first.tree!, fields, answersOf(form.current!)));
-    onChange({ ...change, text: text === stringify(first.tree!) ? first.text : `${text.trimEnd()}\n` });
+    onChange({
+      ...change,
+      text: text === stringify(first.tree!) ? first.text : `${text.trimEnd()}\n`,
+    });
   };
   const attach = (field: FormField, [file]: readonly File[]): void => {
     (form.current!.elements.namedItem(fieldName(field)) as HTMLInputElement).value = `./${file!.name}`;
     read({ files: new Map(draft.files).set(file!.name, file!) });
   };
-  const names = artifacts.flatMap(({ tags }) =>
-    tags.flatMap((tag) => (tag.temporary ? [] : `${tag.name.split("@")[0]}:${tag.version}`)),
-  );
   // A form that is still empty is not wrong yet.
   const known = draft.text === draft.original && isNew ? [] : placed.current;
   const control = (field: FormField) => (
@@ -79,18 +81,30 @@ export function FileForm({ draft, isNew, faults, onChange }: Props) {
         return title === "" ? (
           body
         ) : (
-          <details open={!isFolded}>
+          <details open={!isFolded || title === "Service"}>
             <summary>{title}</summary>
             {body}
           </details>
         );
       })}
+      {"services" in tree && <AddService onAdd={() => onRestart({ ...draft, text: stringify(withNewService(tree)) })} />}
       <div role="status">
         <FaultList faults={known.flatMap(([fault, field]) => (isFolded || field === undefined ? [fault] : []))} />
       </div>
     </form>
   );
 }
+
+const namesOf = (artifacts: readonly ArtifactSummary[]): readonly string[] =>
+  artifacts.flatMap(({ tags }) => tags.flatMap((tag) => (tag.temporary ? [] : `${tag.name.split("@")[0]}:${tag.version}`)));
+
+const AddService = ({ onAdd }: { readonly onAdd: () => void }) => (
+  <p class="more">
+    <button type="button" onClick={onAdd}>
+      Add a service
+    </button>
+  </p>
+);
 
 interface ControlProps {
   readonly field: FormField;
@@ -102,7 +116,12 @@ interface ControlProps {
 
 function Control({ field, fault, names, onFile }: ControlProps) {
   const { label, type, value, options, placeholder = "", hint } = field;
-  const named = { label, name: fieldName(field), hint, fault: fault && `${fault.message}. ${hintText(fault.hint)}` };
+  const named = {
+    label,
+    name: fieldName(field),
+    hint,
+    fault: fault && `${fault.message}. ${hintText(fault.hint)}`,
+  };
   if (type === "check") return <Check label={label} name={named.name} checked={value !== ""} />;
   if (options !== undefined) return <Select {...named} options={options} value={value} />;
   return (

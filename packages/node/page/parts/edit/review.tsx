@@ -42,7 +42,10 @@ export function Review({ draft, object, onClose, onApplied }: Props) {
   const [{ planned, progress, problem }, setAttempt] = useState<Attempt>({});
   const [replace, setReplace] = useState(false);
   const closed = useRef(new AbortController()).current;
-  const workOn = (kept: Attempt): Work => ({ signal: closed.signal, report: (next) => setAttempt({ ...kept, progress: next }) });
+  const workOn = (kept: Attempt): Work => ({
+    signal: closed.signal,
+    report: (next) => setAttempt({ ...kept, progress: next }),
+  });
   const makePlan = (): void =>
     void planDraft(draft, { replace }, workOn({})).then(
       (made) => setAttempt({ planned: made }),
@@ -112,7 +115,10 @@ async function applyPlan({ plan, uploads }: Planned, replace: boolean, work: Wor
   for (const file of uploads) await (await import("../../data/upload.ts")).uploadFile(file, work);
   work.signal.throwIfAborted();
   work.report({ text: "Applying" });
-  await request(apiPaths.plans.apply, { method: "PUT", body: { objects: plan!.objects, revision: plan!.revision, replace } });
+  await request(apiPaths.plans.apply, {
+    method: "PUT",
+    body: { objects: plan!.objects, revision: plan!.revision, replace },
+  });
 }
 
 function PlanDetails({

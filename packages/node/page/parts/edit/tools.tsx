@@ -67,7 +67,11 @@ function ScaleWorkload({ workload: { name, spec: shownSpec } }: { readonly workl
     // Declaring it would also start it.
     if (isStopped(now)) throw failure(`${name} is ${now.state}`, "start it first");
     const body = { spec: { ...now.spec, replicas: Number(count) } };
-    await request(apiPaths.workloads.declare(name), { method: "PUT", body, ifVersion: now.version });
+    await request(apiPaths.workloads.declare(name), {
+      method: "PUT",
+      body,
+      ifVersion: now.version,
+    });
   };
   return (
     <Action
@@ -105,9 +109,17 @@ function Migrate({ workload: { name, instances } }: { readonly workload: Workloa
   const run = async (answers: Answers): Promise<void> => {
     const [id, chosen] = [randomHex(4), chosenBy(answers)];
     if (chosen === undefined) throw failure("the chosen instance no longer runs there", "choose an instance again");
-    const body = { placement: chosen.placement, to: answers["to"] || undefined, verify: "verify" in answers };
+    const body = {
+      placement: chosen.placement,
+      to: answers["to"] || undefined,
+      verify: "verify" in answers,
+    };
     await request(apiPaths.migrations.start(id), { method: "PUT", body });
-    goTo(placeOfThing(`operation/${id}`), { text: `${name} is migrating.`, command: commandOf(answers), tone: "good" });
+    goTo(placeOfThing(`operation/${id}`), {
+      text: `${name} is migrating.`,
+      command: commandOf(answers),
+      tone: "good",
+    });
   };
   return (
     <Action
@@ -208,7 +220,11 @@ export function ServiceTools({ service: { name, total, previous, state: phase } 
         label="Scale"
         command={({ count, reason }) => aether`app scale ${name} --instances ${count} --reason ${reason}`}
         path={apiPaths.applications.scale(name)}
-        body={({ count, reason }) => ({ total: Number(count), floor: Number(count), cause: reason || "set by hand" })}
+        body={({ count, reason }) => ({
+          total: Number(count),
+          floor: Number(count),
+          cause: reason || "set by hand",
+        })}
         question={`Scale ${name}`}
         done={({ count }) => `${name} gets ${counted(Number(count), "instance")}.`}
       >

@@ -19,6 +19,8 @@ import { Review } from "./review.tsx";
 const drafts = new Map<string, Draft>();
 addEventListener("beforeunload", (event) => drafts.size > 0 && event.preventDefault());
 
+const staleText = "It was changed since you began. Your file would undo that change: check the plan, or discard yours.";
+
 interface Props {
   /** KIND/NAME of the object that is edited, or the name of a template. */
   readonly id: string;
@@ -41,16 +43,15 @@ export function Workbench({ id, isNew, file }: Props) {
   const onApplied = (changes: readonly FileChange[], command: string): void => {
     restart();
     setReviewing(false);
-    goTo(placeOfThing(thingOf(changes)), { text: `${fileNameOf(draft)} is applied.`, command, tone: "good" });
+    goTo(placeOfThing(thingOf(changes)), {
+      text: `${fileNameOf(draft)} is applied.`,
+      command,
+      tone: "good",
+    });
   };
   return (
     <>
-      {isStale && isChanged && (
-        <Callout
-          tone="warn"
-          text="It was changed since you began. Your file would undo that change: check the plan, or discard yours."
-        />
-      )}
+      {isStale && isChanged && <Callout tone="warn" text={staleText} />}
       {problem !== null && <Failure problem={problem} />}
       <section class="card workbench" aria-label={fileNameOf(draft)}>
         <header>
@@ -69,7 +70,7 @@ export function Workbench({ id, isNew, file }: Props) {
         {mode === "File" ? (
           <FileEditor key={generation} text={draft.text} faults={faults} onChange={(text) => change({ text })} />
         ) : (
-          <FileForm key={generation} draft={draft} isNew={isNew} faults={faults} onChange={change} />
+          <FileForm key={generation} draft={draft} isNew={isNew} faults={faults} onChange={change} onRestart={restart} />
         )}
         <Choices key={`choices ${generation}`} draft={draft} onChange={change} />
         <footer class="tools">
@@ -129,7 +130,10 @@ function useDraft(id: string, file: Props["file"]) {
 
 /** The faults of this very draft, once typing has rested and the member has answered. */
 function useFaults(draft: Draft) {
-  const [found, setFound] = useState<{ readonly of?: Draft; readonly faults?: readonly FileFault[] }>({});
+  const [found, setFound] = useState<{
+    readonly of?: Draft;
+    readonly faults?: readonly FileFault[];
+  }>({});
   const setFaults = (faults: readonly FileFault[]): void => setFound({ of: draft, faults });
   useEffect(() => {
     const over = new AbortController();
@@ -144,7 +148,11 @@ function useFaults(draft: Draft) {
 async function withFiles(draft: Draft, chosen: readonly File[]): Promise<Draft> {
   const folder = chosen[0]!.webkitRelativePath.split("/")[0]!;
   const added = chosen.map((file) => [file.webkitRelativePath.slice(folder.length + 1) || file.name, file] as const);
-  const next = { ...draft, files: new Map([...(folder === "" ? draft.files : []), ...added]), ...(folder !== "" && { folder }) };
+  const next = {
+    ...draft,
+    files: new Map([...(folder === "" ? draft.files : []), ...added]),
+    ...(folder !== "" && { folder }),
+  };
   const texts = added.filter(([path]) => /^[^./][^/]*\.toml$/i.test(path) && !/^(?:pyproject|cargo|cluster)\.toml$/i.test(path));
   const own = texts.find(([path]) => path.toLowerCase() === "blueprint.toml") ?? (texts.length === 1 ? texts[0] : undefined);
   if (own !== undefined) return { ...next, name: own[0], text: await readText(own[1]) };

@@ -89,7 +89,7 @@ export function Secrets({ workload: { secrets = [], tenant } }: Props) {
         rows={secrets.map((name) => ({ name, kept: value?.secrets.find((secret) => secret.name === name) }))}
         keyOf={({ name }) => name}
         columns={{
-          Secret: ({ name, kept }) => (kept === undefined ? name : <ThingLink thing={`secret/${name}`} />),
+          Secret: ({ name }) => <ThingLink thing={`secret/${name}`} />,
           State: ({ kept }) => value && (kept === undefined ? "not set, or in an external store" : <Status of={kept.state} />),
           Changed: ({ kept }) => kept && <Time at={kept.changedAt} />,
         }}

@@ -8,7 +8,15 @@ import { parseWorkloadFile } from "@aether/core/internal/workloads/file/parse";
 import fc from "fast-check";
 import { parse, stringify } from "smol-toml";
 import { describe, expect, it, onTestFinished } from "vitest";
-import { fieldName, formOf, parseCommand, withAnswers, type FormField, type Table } from "../../../page/text/file-form.ts";
+import {
+  fieldName,
+  formOf,
+  parseCommand,
+  withAnswers,
+  withNewService,
+  type FormField,
+  type Table,
+} from "../../../page/text/file-form.ts";
 import { packFolder as packInPage } from "../../../page/text/pack.ts";
 import { complete, pathAtLine, schemaKindOf } from "../../../page/text/toml-place.ts";
 import { shellWord } from "../../../page/text/words.ts";
@@ -83,6 +91,24 @@ describe("a form", () => {
       },
     ]);
     expect(parseBlueprint(stringify(tree), around)).toHaveProperty("ok");
+  });
+
+  it("adds a service with a volume, which the first one uses", () => {
+    const tree = parse(stringify(withNewService(parse('name = "till"\n[[services]]\ncommand = ["web"]'))));
+    const typed = {
+      "0.uses": "store",
+      "1.name": "store",
+      "1.image": "redis:7",
+      "1.volumes.0.size": "1GiB",
+      "1.ports.0.to": "6379",
+    };
+    const answers = Object.fromEntries(Object.entries(typed).map(([key, answer]) => [`services.${key}`, answer]));
+    const filledIn = withAnswers(tree, fieldsOf(tree), answers);
+    expect(filledIn["services"]).toEqual([
+      { name: "till", command: ["web"], uses: ["store"] },
+      { name: "store", image: "redis:7", volumes: [{ name: "data", path: "/data", size: "1GiB" }], ports: [{ to: 6_379 }] },
+    ]);
+    expect(parseBlueprint(stringify(filledIn), around)).toHaveProperty("ok");
   });
 
   it("changes nothing of the reference application unless something is typed", () => {

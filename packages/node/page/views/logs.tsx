@@ -1,0 +1,75 @@
+/** The output of a workload or of all services of an application, at `#/logs/KIND%2FNAME`. The filter `service` chooses one. */
+import { apiPaths } from "@aether/core/internal/api/client-paths";
+import type { InstanceShown, WorkloadShown } from "@aether/core/internal/workloads/scheduler/shapes";
+import { useEffect, useState } from "preact/hooks";
+import { href, setFilter } from "../data/navigation.ts";
+import { isPast, state } from "../data/state.ts";
+import { useWorld } from "../data/use-read.ts";
+import type { View } from "../data/views.ts";
+import { serviceNouns, type ServiceList } from "../parts/applications.tsx";
+import { Empty, Failure, Heading, Loaded, ThingLink } from "../parts/basics.tsx";
+import { Output } from "../parts/output.tsx";
+import { withQuery } from "../text/place.ts";
+
+const LogsLink = ({ id, query = {} }: { readonly id: string; readonly query?: Readonly<Record<string, string>> }) =>
+  isPast() ? null : (
+    <a class="button" href={href({ view: "logs", id, query })}>
+      Logs
+    </a>
+  );
+
+export const view: View = {
+  One: Logs,
+  actionsOn: ({ kind }) => (["Application", "Service", "Workload"].includes(kind) ? ["Logs"] : []),
+  slots: {
+    "application.tools": ({ name }) => <LogsLink id={`application/${name}`} />,
+    "service.tools": ({ service }) => <LogsLink id={`application/${service.application}`} query={{ service: service.name }} />,
+    "workload.tools": ({ workload }) => <LogsLink id={`workload/${workload.name}`} />,
+  },
+};
+
+function Logs({ id }: { readonly id: string }) {
+  const [[kind, name = ""], service = ""] = [id.split("/"), state.place.query["service"]];
+  const path = kind === "application" ? withQuery(apiPaths.applications.list, { application: name }) : null;
+  const read = useWorld<ServiceList>(path, serviceNouns);
+  const services = read.value?.services.filter(({ application }) => application === name) ?? [];
+  const sides = services.flatMap((one) => (service === "" || one.name === service ? one.sides : []));
+  const output = (workloads: readonly string[]) => <Together key={service} name={service || name} workloads={workloads} />;
+  const present =
+    path === null ? output([name]) : <Loaded read={read}>{() => output(sides.map((side) => side.workload))}</Loaded>;
+  return (
+    <>
+      <Heading title={`Logs of ${name}`} status={<ThingLink thing={id}>Back to {name}</ThingLink>}>
+        {services.length > 1 && (
+          <select aria-label="Service" value={service} onChange={(event) => setFilter("service", event.currentTarget.value)}>
+            <option value="">All services</option>
+            {services.map((one) => (
+              <option key={one.name}>{one.name}</option>
+            ))}
+          </select>
+        )}
+      </Heading>
+      {isPast() ? <Empty>Output is not shown in the past.</Empty> : present}
+    </>
+  );
+}
+
+function Together({ name, workloads }: { readonly name: string; readonly workloads: readonly string[] }) {
+  const [known, setKnown] = useState<ReadonlyMap<string, readonly InstanceShown[]>>(new Map());
+  const instances = workloads.flatMap((workload) => known.get(workload) ?? []);
+  return (
+    <div class="tall">
+      {workloads.map((workload) => (
+        <Reader key={workload} workload={workload} onRead={(own) => setKnown((old) => new Map(old).set(workload, own))} />
+      ))}
+      {instances.length > 0 ? <Output name={name} instances={instances} /> : <Empty>{name} has no instance.</Empty>}
+    </div>
+  );
+}
+
+/** Without current instances, as after a stop, the last one still has its output. */
+function Reader({ workload, onRead }: { readonly workload: string; readonly onRead: (own: readonly InstanceShown[]) => void }) {
+  const { value, problem } = useWorld<WorkloadShown>(apiPaths.workloads.get(workload), ["workload", "placement"]);
+  useEffect(() => value && onRead(value.instances.length > 0 ? value.instances : value.earlier.slice(0, 1)), [value]);
+  return problem ? <Failure problem={problem} /> : null;
+}
