@@ -163,9 +163,8 @@ function findButton(label: string, { name, isRow }: Hit): HTMLElement | undefine
   );
   // Another row's button of the same label would act on another object.
   const own = all.find((button) => rowOf(button) === name);
-  return isRow
-    ? own
-    : (own ??
-        all.find((button) => rowOf(button) === undefined) ??
-        (state.place.id !== "" && all.length === 1 ? all[0] : undefined));
+  if (isRow) return own;
+  const outside = all.find((button) => rowOf(button) === undefined);
+  // On an object's own page, a row of its name is another object: an application's service can have that name.
+  return state.place.id === "" ? (own ?? outside) : (outside ?? own ?? (all.length === 1 ? all[0] : undefined));
 }

@@ -3,7 +3,7 @@ import { writeFileSync } from "node:fs";
 import { join } from "node:path";
 import { canRunGuests } from "@aether/node/internal/agent/workloads/runtime/vm/testing/guests";
 import type { Browser } from "playwright-core";
-import { afterAll, afterEach, beforeAll, beforeEach, describe, expect, it } from "vitest";
+import { afterAll, beforeAll, beforeEach, describe, expect, it } from "vitest";
 import { chromiumPath, openBrowser } from "../../delivery/deploy/testing/browser.ts";
 import { canRunGuestbook, guestbookHost } from "../../journey/testing/guestbook.ts";
 import { Journey } from "../../journey/testing/journey.ts";
@@ -11,7 +11,7 @@ import { firefoxPath, openFirefox } from "./testing/firefox.ts";
 import { painted, painterDisk, screenColour } from "./testing/painter.ts";
 import { Tab } from "./testing/tab.ts";
 
-const patiently = { timeout: 180_000, interval: 500 };
+const patiently = { timeout: 120_000, interval: 500 };
 const browsers = [
   ["Chromium", chromiumPath, openBrowser],
   ["Firefox", firefoxPath, openFirefox],
@@ -62,8 +62,6 @@ for (const [name, path, open] of browsers)
       onTestFailed(() => void (hasFailed = true));
     });
 
-    afterEach(() => expect(tab.faults).toEqual([]));
-
     afterAll(async () => {
       await browser?.close();
       await journey?.operator.run("cluster", "destroy", "--yes");
@@ -100,7 +98,9 @@ for (const [name, path, open] of browsers)
     it("its API is scaled", async () => {
       await openGuestbook();
       await row("Services", /^api/).getByRole("button", { name: "Scale…" }).click();
-      await dialog().getByLabel("Instances").fill("3");
+      await dialog().locator("input:focus").waitFor();
+      await tab.page.keyboard.type("3");
+      expect(await dialog().locator(".same code").innerText()).toBe("aether app scale api --instances 3");
       await tab.confirm("Scale");
       await tab.sees("3 of 3", row("Services", /^api/));
     });
@@ -165,7 +165,6 @@ for (const [name, path, open] of browsers)
       await expect.poll(colour, patiently).toBe(painted.blue);
       await tab.page.keyboard.press("a");
       await expect.poll(colour, patiently).toBe(painted.green);
-      expect(await tab.barriers()).toEqual([]);
     });
 
     it("it migrates with its memory, and an open screen follows it", async () => {
@@ -180,7 +179,7 @@ for (const [name, path, open] of browsers)
       await tab.confirm("Migrate");
       await tab.sees("completed", state());
       await tab.keep("migrated");
-      expect(tab.faults).toEqual([]);
+      watcher.faults.push(...tab.faults);
       await tab.page.close();
       tab = watcher;
       await tab.page.bringToFront();
@@ -188,6 +187,7 @@ for (const [name, path, open] of browsers)
       await expect.poll(colour, patiently).toBe(painted.green);
       await tab.page.keyboard.press("a");
       await expect.poll(colour, patiently).toBe(painted.cyan);
+      tab.faults.push(...(await tab.barriers()));
     });
 
     it("the database's volume is restored, and the entry after its snapshot is gone", async () => {
@@ -212,5 +212,10 @@ for (const [name, path, open] of browsers)
         .locator("canvas")
         .waitFor();
       if (name === "Chromium") await tab.picture("guestbook", 820);
+    });
+
+    it("no script has failed, the policy has refused nothing, and the screen had no barrier", () => {
+      // Firefox reports a websocket that the page closes before it is open as a script's error.
+      expect(tab.faults.filter((fault) => !/connection to (the server at )?ws:/.test(fault))).toEqual([]);
     });
   });

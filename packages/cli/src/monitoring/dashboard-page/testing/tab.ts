@@ -50,7 +50,7 @@ export class Tab {
   /** A second tab of the same profile. */
   async another(hash: string): Promise<Tab> {
     const tab = new Tab(await this.page.context().newPage());
-    await tab.page.goto(new URL(hash, this.page.url()).href);
+    await tab.page.evaluate(`void setTimeout(() => location.assign(${JSON.stringify(new URL(hash, this.page.url()))}))`);
     return tab;
   }
 
