@@ -68,3 +68,13 @@ it.for([
   bench.apply([DrbdCopyReported.of(id, { node: "a2", stamp, state: report })]);
   expect(replicationUpgrade.steps.at(-1)?.observe(context).is).toBe(verdict);
 });
+
+it("does not return to a volume that has got its new copy and lost another", () => {
+  const [{ bench, add, context }, id] = [planned(), "till.0.data"];
+  const [begun, node] = [add(), context.spec.volumes[0]?.to[0] ?? ""];
+  if (begun?.is === "beginning") bench.apply(begun.events);
+  bench.apply([DrbdCopyAdopted.of(id, { node })]);
+  // As if the plan had counted on a further copy, whose node has left since.
+  context.spec = { ...context.spec, copies: 3 };
+  expect(add()).toEqual({ is: "beginning", events: [] });
+});

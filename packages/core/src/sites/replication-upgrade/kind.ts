@@ -36,9 +36,14 @@ const plannedFor = ({ spec, target }: Context) => spec.volumes.filter(({ from })
 const snapshotName = ({ target }: Context): string => `upgrade-${target.operation}`;
 const snapshotJob = ({ planned, target }: Turn): string => jobId(planned.id, target.operation);
 
+/** A volume that has adopted its new copies is done, even if it has lost another since. */
 function findNext(context: Context): PlannedVolume | undefined {
-  const isDone = (row: Volume["row"] | undefined): boolean => row !== undefined && copiesOf(row) >= context.spec.copies;
-  return plannedFor(context).find(({ id }) => !isDone(context.world.get(volumes, id)?.row));
+  return plannedFor(context).find(({ id, to }) => {
+    const row = context.world.get(volumes, id)?.row;
+    if (row === undefined) return true;
+    const adopted = peersOf(row).filter(({ node, trial }) => trial === undefined && to.includes(node));
+    return copiesOf(row) < context.spec.copies && adopted.length < to.length;
+  });
 }
 
 /** The turn, or why it cannot go on. */
