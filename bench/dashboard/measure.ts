@@ -20,32 +20,38 @@ export async function measureDashboard({
   const browser = await openBrowser();
   if (browser === undefined) throw new Error("chromium must be on the PATH: apt install chromium");
   try {
-    const firstViewMs = await firstViews(browser, quick ? 3 : 9);
+    const views = await firstViews(browser, quick ? 3 : 9);
+    const [firstViewMs, applicationsMs] = [views.map(([ms]) => ms), views.map(([, ms]) => ms)];
     const frames = await frameTimes(browser, quick ? 2_000 : 6_000);
-    return { firstViewMs, nodes, changesPerSecond: changedPerFrame * framesPerSecond, frames, files: await fileSizes() };
+    const changesPerSecond = changedPerFrame * framesPerSecond;
+    return { firstViewMs, applicationsMs, nodes, changesPerSecond, frames, files: await fileSizes() };
   } finally {
     await browser.close();
   }
 }
 
 /** A task that is queued in an animation frame runs after that frame is painted. */
-const noteFirstView = `window.firstView = new Promise((painted) => {
-  const seen = () => document.querySelector(".verdict") && requestAnimationFrame(() => setTimeout(() => painted(performance.now())));
-  new MutationObserver(seen).observe(document, { childList: true, subtree: true });
-})`;
+const noteFirstView = `{
+  const painted = (isThere) => new Promise((done) => {
+    const seen = () => isThere() && requestAnimationFrame(() => setTimeout(() => done(performance.now())));
+    new MutationObserver(seen).observe(document, { childList: true, subtree: true });
+  });
+  const hasApplications = () => document.querySelector("section[aria-label=Applications]:not(:has(.loading))");
+  window.firstView = Promise.all([painted(() => document.querySelector(".verdict")), painted(hasApplications)]);
+}`;
 
-async function firstViews(browser: Browser, rounds: number): Promise<readonly number[]> {
+async function firstViews(browser: Browser, rounds: number): Promise<readonly (readonly [number, number])[]> {
   const operator = new Operator("local", readFileSync(join(import.meta.dirname, "../../fixtures/clusters/start.toml"), "utf8"));
   operator.env["AETHER_WATCHDOG"] = "off";
   try {
     const { code, stderr } = await operator.bootstrap();
     if (code !== 0) throw new Error(stderr);
-    const times: number[] = [];
+    const times: [number, number][] = [];
     for (let round = 0; round < rounds; round++) {
       const { page } = await Tab.open(browser, "about:blank");
       await page.addInitScript(noteFirstView);
       await page.goto((await operator.run("dashboard", "--print")).stdout.trim());
-      times.push(await page.evaluate<number>("firstView"));
+      times.push(await page.evaluate<[number, number]>("firstView"));
       await page.context().close();
     }
     return times;

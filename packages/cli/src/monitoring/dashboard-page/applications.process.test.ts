@@ -72,7 +72,6 @@ describe.skipIf(chromiumPath === undefined)("applications in the dashboard", { t
     expect(await highest(/^Requests/)).toBeGreaterThan(0);
     expect(await highest(/^Latency/)).toBeGreaterThan(0);
     expect(await tab.barriers()).toEqual([]);
-    await tab.picture("application", 800);
   });
 
   it("a job is run from there, and its failed run leads to its output", async () => {

@@ -185,6 +185,41 @@ describe.skipIf(chromiumPath === undefined)("changing things in the dashboard", 
     await tab.sees("Stable 80% Candidate 20%");
   });
 
+  it("a form makes two services; the one that waits for a secret leads to it; their logs are read together", async () => {
+    const fill = async (group: string, answers: Readonly<Record<string, string>>): Promise<void> => {
+      for (const [label, text] of Object.entries({ ...answers, "CPU cores": "0.05", Memory: "32MiB" }))
+        await tab.page.getByRole("group", { name: group, exact: true }).getByLabel(label, { exact: true }).fill(text);
+    };
+    await tab.goTo("#/create");
+    await field("Name").fill("till");
+    await field("Program").fill("./absent.py");
+    await tab.sees("Open files", tab.page.locator(".field", { has: field("Program") }));
+    const Command = 'echo "open with $KEY"; exec sleep 600';
+    await fill("Service", { Program: "", Command, Variables: "KEY=${secrets:till/key}", "Public host name": "" });
+    await tab.button("Add a service").click();
+    await fill("Service", { "Service name": "store", Command: "echo stocked; exec sleep 600", "Volume size": "8MiB" });
+    await tab.button("Show the plan").click();
+    await tab.sees(/Note:.*till\/key/, dialog());
+    await confirm("Apply");
+    await tab.sees(/till is deploying.*till\/key/, tab.page.locator(".callout"));
+    await tab.link("till.1").click();
+    await tab.sees("till/key", tab.region("Gate"));
+    expect(await tab.barriers()).toEqual([]);
+    await tab.link("till/key").click();
+    await tab.button("Set a new value…").click();
+    await field("Value").fill("sesame");
+    await tab.confirm("Set a new value");
+
+    await tab.find("logs till application", /^Logs till/);
+    await tab.page.keyboard.press("Enter");
+    for (const line of ["till-r1.0 open with sesame", "store.0 stocked"]) await tab.sees(line, tab.page.getByRole("log"));
+    expect(await tab.barriers()).toEqual([]);
+    await tab.find("shell store", /^Terminal store/);
+    await tab.find("scale store", /^Scale store/);
+    expect(await tab.page.getByRole("option", { name: /^Scale/ }).count()).toBe(1);
+    await tab.page.keyboard.press("Escape");
+  });
+
   it("a file with an alert receiver is planned, and left to the command line", async () => {
     write({ "pager.toml": '[receivers.oncall]\ntype = "webhook"\nurl = "http://127.0.0.1:1/"\n' });
     await tab.goTo("#/create?kind=vm&as=file");
