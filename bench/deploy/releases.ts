@@ -22,10 +22,11 @@ export async function measureReleases(site: Site, count: number): Promise<Releas
   const deploy = (version: number) => site.deploy("web", { version, deployment, instances: 1, checkMs: 100 });
   await site.reaches(await site.deploy("web", { version: 0, instances: 1, deployment: 'healthy_for = "0s"' }), "completed");
   const load = new Load("web", site.entrances, { perSecond: 200, longMs: 200 });
-  const [switchMs, confirmedMs] = [new Array<number>(), new Array<number>()];
+  const [switchMs, confirmedMs, releaseMs] = [new Array<number>(), new Array<number>(), new Array<number>()];
   try {
     for (let version = 1; version <= count; version++) {
       if (version % 10 === 1) report(`release ${version}`);
+      const began = performance.now();
       const id = await deploy(version);
       await site.reaches(id, "waiting");
       // The first answers of a new process are slow, which is not the switch's doing.
@@ -35,6 +36,7 @@ export async function measureReleases(site: Site, count: number): Promise<Releas
         ...site.entrances.map((entrance) => firstAnswerOf(version, entrance)),
       ]);
       const { timeline } = await site.reaches(id, "completed");
+      releaseMs.push(performance.now() - began);
       const { entries } = await site.call<HistoryAnswer>("GET", `/v1/history/routing/web?from=${index}`);
       const orderedAt = entries.find(({ events }) => events.some(({ type }) => type === "RoutingSet"))?.at ?? Number.NaN;
       switchMs.push(Math.max(...answeredAt) - orderedAt);
@@ -45,7 +47,7 @@ export async function measureReleases(site: Site, count: number): Promise<Releas
   }
   const lost = load.exchanges.filter((each) => each.lost !== undefined);
   for (const each of lost.slice(0, 10)) report(`lost: ${JSON.stringify(each)}`);
-  return { switchMs, confirmedMs, requests: load.exchanges.length, lost: lost.length };
+  return { switchMs, confirmedMs, releaseMs, requests: load.exchanges.length, lost: lost.length };
 }
 
 async function firstAnswerOf(version: number, entrance: Entrance): Promise<number> {

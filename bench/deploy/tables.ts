@@ -7,6 +7,8 @@ export interface Releases {
   /** For each release: until the last entrance answered from it, and until the log said that all had confirmed it. */
   readonly switchMs: readonly number[];
   readonly confirmedMs: readonly number[];
+  /** From each release's request to its end. */
+  readonly releaseMs: readonly number[];
   readonly requests: number;
   readonly lost: number;
 }
@@ -27,6 +29,8 @@ export interface Comparison {
   readonly upstream: string;
   readonly entrance: readonly Round[];
   readonly alone: readonly Round[];
+  /** HAProxy alone, with fixed values for the forwarding headers that an entrance adds. */
+  readonly forwarding: readonly Round[];
 }
 
 export interface DeployData {
@@ -39,17 +43,23 @@ export const splitPercent = 5;
 const ratioMin = 0.95;
 
 export function deployBlock({ releases, shares, comparisons }: DeployData): string {
-  const { switchMs, confirmedMs, requests, lost } = releases;
+  const { switchMs, confirmedMs, releaseMs, requests, lost } = releases;
   const goals = [
     atMost("blue-green switch, p99", quantile(switchMs, 0.99), 20, " ms"),
     atMost(`lost of ${whole(requests)} requests in ${switchMs.length} releases`, lost, 0, ""),
+    atMost(
+      "time of the last 20 releases against the first 20",
+      median(releaseMs.slice(-20)) / median(releaseMs.slice(0, 20)),
+      1.1,
+      " ×",
+    ),
     ...shares.map(shareGoal),
     ...comparisons.map(rateGoal),
   ];
   const times = Object.entries({ "the last entrance answers from the new release": switchMs, "all have confirmed": confirmedMs });
   const spread = times.map(([what, ms]) => [what, ...[median(ms), quantile(ms, 0.99), highest(ms)].map((one) => fixed(one, 1))]);
-  const rates = comparisons.flatMap(({ upstream, entrance, alone }) =>
-    Object.entries({ entrance, "HAProxy alone": alone }).map(([name, rounds]) => [
+  const rates = comparisons.flatMap(({ upstream, entrance, alone, forwarding }) =>
+    Object.entries({ entrance, "HAProxy alone": alone, "HAProxy with the same headers": forwarding }).map(([name, rounds]) => [
       upstream,
       name,
       whole(median(rounds.map(({ perSecond }) => perSecond))),

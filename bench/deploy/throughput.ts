@@ -21,6 +21,18 @@ interface Proxy {
 
 const defaults = "defaults\n  mode http\n  timeout connect 2s\n  timeout client 60s\n  timeout server 60s\n  http-reuse always\n";
 
+const forwardingRules = (host: string): string =>
+  Object.entries({
+    "x-forwarded-for": "127.0.0.1",
+    "x-forwarded-proto": "http",
+    "x-forwarded-port": "80",
+    "x-forwarded-host": host,
+    "x-real-ip": "127.0.0.1",
+    forwarded: `for=127.0.0.1;host=${host};proto=http`,
+  })
+    .map(([name, value]) => `  http-request set-header ${name} ${value}\n`)
+    .join("");
+
 /** Behind a service in Node the instance is the limit. Behind one that costs next to nothing the proxy is. */
 export async function compareWithHaproxy(site: Site, options: BenchOptions): Promise<readonly Comparison[]> {
   const file = join(site.operator.folder, "fixed.cfg");
@@ -44,8 +56,10 @@ export async function compareWithHaproxy(site: Site, options: BenchOptions): Pro
 async function compare(site: Site, service: string, { rounds, seconds }: BenchOptions): Promise<Omit<Comparison, "upstream">> {
   const { routings } = await site.call<{ routings: RoutingShown[] }>("GET", "/v1/routings");
   const instance = routings.find((each) => each.service === service)!.sides[0]!.instances[0]!;
-  const [file, port] = [join(site.operator.folder, "alone.cfg"), await freePort()];
-  writeFileSync(file, `${defaults}listen alone\n  bind 127.0.0.1:${port}\n  server one ${instance.host}:${instance.port}\n`);
+  const [file, port, forwardingPort] = [join(site.operator.folder, "alone.cfg"), await freePort(), await freePort()];
+  const listen = (on: number): string =>
+    `listen at${on}\n  bind 127.0.0.1:${on}\n  server one ${instance.host}:${instance.port}\n`;
+  writeFileSync(file, defaults + listen(port) + listen(forwardingPort) + forwardingRules(hostOf(service)));
   const child = spawn("haproxy", ["-db", "-n", "1000", "-f", file], { stdio: "ignore" });
   try {
     await site.until("HAProxy listens", () => get({ port }).catch(() => undefined));
@@ -53,13 +67,14 @@ async function compare(site: Site, service: string, { rounds, seconds }: BenchOp
     const sides = [
       { port: entrancePort, pids: haproxiesIn(site.proxyOf(node)!.pid), rounds: new Array<Round>() },
       { port, pids: [child.pid!], rounds: new Array<Round>() },
+      { port: forwardingPort, pids: [child.pid!], rounds: new Array<Round>() },
     ] as const;
     for (const side of sides) await wrk(side, service, 1);
     for (let round = 1; round <= rounds; round++) {
       report(`wrk to ${service}, round ${round}`);
       for (const side of round % 2 === 0 ? sides : sides.toReversed()) side.rounds.push(await wrk(side, service, seconds));
     }
-    return { entrance: sides[0].rounds, alone: sides[1].rounds };
+    return { entrance: sides[0].rounds, alone: sides[1].rounds, forwarding: sides[2].rounds };
   } finally {
     child.kill("SIGKILL");
   }
