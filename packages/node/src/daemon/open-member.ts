@@ -60,8 +60,8 @@ export async function openMember(
       return checkRejoin(d, lifecycle, store, found);
     },
     onFatal: d.fatal,
-    onDenied: ({ command: { type, id }, actor }, { gate }) =>
-      d.refusals.note(gate === undefined ? type : `gate ${gate}: ${type} ${id}`, `${actor.role}:${actor.name}`, ""),
+    onDenied: ({ command: { type }, actor }, { gate }) =>
+      d.refusals.note(gate === undefined ? type : `gate ${gate}: ${type}`, `${actor.role}:${actor.name}`, ""),
     onRecovered: (why) => d.log.warn("state-rebuilt", { why }),
   });
 }

@@ -79,9 +79,11 @@ const groupRenames: readonly Rename[] = [
 ];
 
 function withAliases(renames: readonly Rename[]) {
-  const byPath = Map.groupBy(renames, (rename) => rename[1]);
+  // Not by Map.groupBy: Node 18 and 20 load this before they hand over to a newer one.
+  const byPath = new Map<string, string[][]>();
+  for (const [old, now] of renames) byPath.set(now, [...(byPath.get(now) ?? []), old.split(" ")]);
   return <Named extends CommandSpec | Group>(named: Named): Named => {
-    const aliases = byPath.get(named.path.join(" "))?.map(([old]) => old.split(" "));
+    const aliases = byPath.get(named.path.join(" "));
     return aliases === undefined ? named : { ...named, aliases };
   };
 }

@@ -1,12 +1,12 @@
 /** A sink's copy outlives `aether cluster destroy`. It can be verified only up to its last checkpoint, and only with the cluster's CA. */
-import { readFile } from "node:fs/promises";
 import { join } from "node:path";
 import { setTimeout as sleep } from "node:timers/promises";
-import { writeDurably } from "@aether/cloud/internal/local/durable-file";
+import { readIfThere, writeDurably } from "@aether/cloud/internal/local/durable-file";
 import { checkpointMs } from "@aether/node/internal/cluster/controllers/checkpoint";
 import { clientOf, type Api } from "../../base/context/api.ts";
 import { connectContext } from "../../base/context/connection.ts";
 import { contextOfCluster, readContexts } from "../../base/context/contexts.ts";
+import type { Journal } from "../../base/home/journal.ts";
 import { Failure } from "../../base/terminal/failure.ts";
 import type { Shell } from "../../base/terminal/shell.ts";
 import { waitFor } from "../../base/terminal/wait.ts";
@@ -15,25 +15,32 @@ const askMs = 1_500;
 /** No cursor is recorded for a checkpoint, so its delivery cannot be seen. A sink that keeps up has it within a second. */
 const deliveryMs = 3_000;
 
-/** Call it before anything is deleted. It does nothing if the cluster has no sink, or if no member answers. */
-export async function closeAudit(shell: Shell, name: string): Promise<void> {
+/** Call it before anything is deleted. The CA is kept unless a member says that the cluster has no sink. */
+export async function closeAudit(shell: Shell, name: string, journal: Journal | null): Promise<void> {
+  const id = journal?.identity?.clusterId;
+  const contexts = await readContexts(shell.home).catch(ignoreFailure);
+  const context =
+    contexts && contextOfCluster(contexts, (cluster) => (id === undefined ? cluster.name === name : cluster.id === id));
+  if (context === undefined || context.endpoints.length === 0) return;
+  const connection = await connectContext(context).catch(ignoreFailure);
   try {
-    const context = contextOfCluster(await readContexts(shell.home), (cluster) => cluster.name === name);
-    if (context === undefined || context.endpoints.length === 0) return;
-    const connection = await connectContext(context);
-    try {
-      const { sinks } = await clientOf(connection.api).auditSinks.list({ query: { consistency: "stale" }, timeoutMs: askMs });
-      if (sinks.length === 0) return;
-      const file = join(shell.home, "audit", `${name}-${context.cluster.id.slice(0, 8)}-ca.pem`);
-      await writeDurably(file, await readFile(context.ca, "utf8"));
-      shell.err(`note: the CA is kept; to verify a sink's copy: aether cluster audit verify COPY --ca ${file}\n`);
-      await awaitCheckpoint(shell, connection.api);
-    } finally {
-      connection.close();
-    }
-  } catch (error) {
-    if (!(error instanceof Failure)) throw error;
+    const query = { consistency: "stale" } as const;
+    const listed =
+      connection && (await clientOf(connection.api).auditSinks.list({ query, timeoutMs: askMs }).catch(ignoreFailure));
+    const ca = await readIfThere(context.ca);
+    if (listed?.sinks.length === 0 || ca === null) return;
+    const file = join(shell.home, "audit", `${name}-${context.cluster.id.slice(0, 8)}-ca.pem`);
+    await writeDurably(file, ca);
+    if (connection === undefined || listed === undefined) return;
+    shell.err(`note: the CA is kept; to verify a sink's copy: aether cluster audit verify COPY --ca ${file}\n`);
+    await awaitCheckpoint(shell, connection.api);
+  } finally {
+    connection?.close();
   }
+}
+
+function ignoreFailure(error: unknown): undefined {
+  if (!(error instanceof Failure)) throw error;
 }
 
 async function awaitCheckpoint(shell: Shell, api: Api): Promise<void> {

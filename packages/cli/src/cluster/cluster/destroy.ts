@@ -60,7 +60,7 @@ export const run: Run = async (call, shell) => {
       journal,
       backups,
       work,
-      closeAudit: () => closeAudit(shell, name),
+      closeAudit: () => closeAudit(shell, name, journal),
     });
   }
   const atMost = call.integer("at-most");
@@ -122,7 +122,7 @@ async function destroyLocal(call: Invocation, shell: Shell, name: string, { fold
   }
   const what = `this ends ${counted(names.length, "instance")} of cluster ${name} and removes the data and the cluster's keys`;
   await confirmByName(shell, what + work, name, call.switched("yes"));
-  await closeAudit(shell, name);
+  await closeAudit(shell, name, journal);
   const kept = await keepSecretForBackups(shell, folder);
   const progress = follow(shell);
   await withClusterLock(folder, "cluster destroy", async () => {
@@ -156,7 +156,7 @@ async function destroyInCloud(
   }
   const what = `this deletes ${counted(names.length, "instance")} of cluster ${name} at ${doomed.settings.provider}, with all data and keys`;
   await confirmByName(shell, what + work, name, call.switched("yes"));
-  await closeAudit(shell, name);
+  await closeAudit(shell, name, journal);
   const kept = await keepSecretForBackups(shell, folder);
   const progress = follow(shell);
   const act = async (): Promise<void> => {

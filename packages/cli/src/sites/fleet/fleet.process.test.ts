@@ -1,7 +1,7 @@
 /** A hub of three members, and a site of one that reaches it only through a proxy. Only the proxy knows the name `hub.test`. */
 import { execFileSync } from "node:child_process";
 import { once } from "node:events";
-import { appendFileSync, mkdirSync, readFileSync, writeFileSync } from "node:fs";
+import { appendFileSync, mkdirSync, readdirSync, readFileSync, writeFileSync } from "node:fs";
 import { createServer } from "node:http";
 import { connect, type AddressInfo } from "node:net";
 import { join } from "node:path";
@@ -109,9 +109,7 @@ describe("a site and its hub", { timeout: 300_000 }, () => {
     expect(await atShop("site gate list")).toMatch(/^restart +operator/m);
     expect(await atShop("workload restart web", 4)).toContain("error: gate operator: only the site's operators may start");
     await atShop("context use shop-1");
-    await expect
-      .poll(() => atShop("events -o json"), patiently)
-      .toMatch(/gate operator: RestartWorkload web.*operator:clerk@till/);
+    await expect.poll(() => atShop("events -o json"), patiently).toMatch(/gate operator: RestartWorkload.*operator:clerk@till/);
     expect(await atShop("events --for site-profile/current")).toMatch(/operator:\S+ +SiteProfileAdopted/);
   });
 
@@ -211,5 +209,13 @@ describe("a site and its hub", { timeout: 300_000 }, () => {
     const { index } = await shop.json<{ index: number }>("setting", "set", "last", "1");
     const ca = /--ca (\S+)/.exec(await atShop("cluster destroy shop-1 --yes"))?.[1];
     await atShop(`cluster audit verify ${path("audit")} --ca ${ca} --to-index ${index}`);
+  });
+
+  it("keeps the CA also of a cluster whose members cannot say whether it has sinks", async () => {
+    const ca = readFileSync(join(hub.home, "clusters/central/pki/ca.pem"), "utf8");
+    await atHub("cluster stop");
+    await atHub("cluster destroy central --yes");
+    const folder = join(hub.home, "audit");
+    expect(readdirSync(folder).map((file) => readFileSync(join(folder, file), "utf8"))).toEqual([ca]);
   });
 });

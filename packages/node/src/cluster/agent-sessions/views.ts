@@ -124,7 +124,8 @@ export class Views {
       if (session.observeOnly === true && !ofObservers.test(thing)) continue;
       this.#record(session, thing, rendered);
       if (rendered === undefined) session.unanswered.delete(thing);
-      else if (!whole) session.unanswered.add(thing);
+      // An agent's own row changes with its own receipts, which is no order.
+      else if (!whole && !thing.startsWith("agent/")) session.unanswered.add(thing);
       if (rendered === undefined) removed.push(JSON.stringify(thing));
       else (typeof rendered === "number" ? refused : things).push(`${JSON.stringify(thing)}:${rendered}`);
     }

@@ -55,9 +55,11 @@ export function connectLines(
   ];
   if (major < 9) return [["connect", name, ...ends, ...options]];
   return [
-    ...(paths?.map((path) => ["del-path", name, id, ...path]) ?? [
-      ["new-peer", name, id, `--_name=copy${id}`, fencing, ...options],
-    ]),
+    ...(paths ?? []).map((path) => ["del-path", name, id, ...path]),
+    // The secret may have changed since the peer was made.
+    paths === undefined
+      ? ["new-peer", name, id, `--_name=copy${id}`, fencing, ...options]
+      : ["net-options", name, id, ...options],
     ["new-path", name, id, ...ends],
     ["connect", name, id],
   ];

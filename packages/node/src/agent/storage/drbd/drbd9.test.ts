@@ -25,7 +25,7 @@ it("changes the path of a known peer, and keeps the peer and its freeze", () => 
     connectLines({ major: 9, name: "r", minor: 1 }, settings, peerAt("10.0.0.30"), "secret", listPaths(events, slot)).map(
       ([command]) => command,
     );
-  expect(commands(2)).toEqual(["del-path", "new-path", "connect"]);
+  expect(commands(2)).toEqual(["del-path", "net-options", "new-path", "connect"]);
   expect(commands(1)).toEqual(["new-peer", "new-path", "connect"]);
 });
 

@@ -51,6 +51,11 @@ describe("a new task whose start is quiet", () => {
     expect(told).toEqual(["starting"]);
   });
 
+  it("is reported at once to a recovered cluster, whose row may say that it runs", async () => {
+    await node.show(placed(), { settled: false });
+    expect(node.report()?.phase).toBe("starting");
+  });
+
   it("says at once what it waits for", async () => {
     await node.show(placed({ singleton: true }));
     expect(node.report()).toMatchObject({ phase: "starting", message: "it waits for the node's lease" });

@@ -89,7 +89,8 @@ export class Supervisor implements Work {
       const health = hasCheck(placement.template) ? "unknown" : "unchecked";
       this.#runners.set(id, new TaskRunner(this.#p, this.#supervision, newRecord(id, { run: placement.run, health })));
     }
-    this.#keepQuiet(added);
+    // A recovered cluster must hear of each task before it settles: its row may still say "running".
+    if (orders.settled) this.#keepQuiet(added);
     this.#fenced = [...this.#runners.values()].filter(
       ({ record }) => isLaunched(record) && this.#placements.get(record.id)?.wanted === "ended",
     );
