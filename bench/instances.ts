@@ -41,7 +41,7 @@ async function measure(market: Market): Promise<void> {
   });
   console.log(`CPU of all members for each: ${fixed(cpuMs / wanted, 2)} ms; elections: ${(await fleet.leader()).term - term}`);
   console.log(`resident: ${fleet.cluster.pids.map((pid) => whole(residentMiB(pid))).join(" / ")} MiB`);
-  for (const path of ["/v1/workloads", "/v1/nodes", "/v1/verdict"])
+  for (const path of ["/v1/workloads", "/v1/nodes?role=agent", "/v1/verdict"])
     console.log(`GET ${path}: ${whole((await spentOn([], () => fleet.read(place, path))).ms)} ms`);
 }
 
