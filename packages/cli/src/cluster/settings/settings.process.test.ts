@@ -85,10 +85,13 @@ describe("settings of any text and size", { timeout: 120_000 }, () => {
     expect(keysOf(whole).filter((key) => key.startsWith("many."))).toEqual(
       Array.from({ length: 1_200 }, (_, at) => `many.${at}`).toSorted(),
     );
-    const small = { NODE_OPTIONS: "--max-old-space-size=28" };
+    // V8 gives up when the young generation would not fit into the old one, however little of it is alive.
+    const small = { NODE_OPTIONS: "--max-old-space-size=28 --max-semi-space-size=2" };
     const listed = await operator.begin(["settings", "list", "-o", "json"], small).ended;
     expect((JSON.parse(listed.stdout) as SettingsAnswer).settings).toEqual(whole.settings);
-    const table = (await operator.begin(["settings", "list"], small).ended).stdout.trimEnd().split("\n");
+    const tabled = await operator.begin(["settings", "list"], small).ended;
+    expect(tabled.stderr).toBe("");
+    const table = tabled.stdout.trimEnd().split("\n");
     expect(table.map((line) => line.split(" ")[0])).toEqual(["KEY", ...keysOf(whole)]);
     expect(table.filter((line) => line.length > 80)).toEqual([]);
     expect(keysOf(await operator.json("thresholds", "list"))).toHaveLength(6);

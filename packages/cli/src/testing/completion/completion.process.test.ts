@@ -54,7 +54,14 @@ describe("completion in bash", () => {
 
   it("knows the nouns of the registry", () => {
     expect(tab("aether cluster history restor")).toEqual(["restoration/", "restoration-part/"]);
-    expect(tab("aether events --for no")).toEqual(["node/", "node-reboot/", "node-pin/", "node-role/", "node-system/"]);
+    expect(tab("aether events --for no")).toEqual([
+      "node/",
+      "node-reboot/",
+      "node-facts/",
+      "node-pin/",
+      "node-role/",
+      "node-system/",
+    ]);
   });
 
   it("asks for names that only files and clusters know", () => {
