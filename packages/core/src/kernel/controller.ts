@@ -22,6 +22,7 @@ export interface Controller {
 
 /** Ids of the noun's things that changed, sorted. */
 export function changedIds({ changed }: Wakeup, noun: string): readonly string[] {
-  const prefix = `${noun}/`;
-  return [...changed].flatMap((thing) => (thing.startsWith(prefix) ? [thing.slice(prefix.length)] : [])).toSorted();
+  const [prefix, ids] = [`${noun}/`, new Array<string>()];
+  for (const thing of changed) if (thing.startsWith(prefix)) ids.push(thing.slice(prefix.length));
+  return ids.toSorted();
 }

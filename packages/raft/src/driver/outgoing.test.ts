@@ -37,12 +37,11 @@ describe("what only tells the commit index", () => {
     expect(left()).toEqual([]);
   });
 
-  it("leaves by itself after 10 ms when nothing follows, the newest word for each follower, once", async () => {
+  it("leaves by itself after 2 ms when nothing follows, the newest word for each follower, once", async () => {
     const { clock, outgoing, left } = setUp();
     outgoing.send([told(2, 8), told(3, 8)]);
-    await clock.advance(5);
+    await clock.advance(1);
     outgoing.send([told(2, 9)]);
-    await clock.advance(4);
     expect(left()).toEqual([]);
     await clock.advance(1);
     expect(left()).toEqual([told(2, 9), told(3, 8)]);
@@ -56,17 +55,17 @@ describe("what only tells the commit index", () => {
       outgoing.send([told(2, commit)]);
       await clock.advance(1);
     }
-    expect(left().length).toBeGreaterThanOrEqual(3);
+    expect(left().length).toBeGreaterThanOrEqual(15);
   });
 
-  it("waits its own 10 ms, also when the one of another follower is due", async () => {
+  it("waits its own 2 ms, also when the one of another follower is due", async () => {
     const { clock, outgoing, left } = setUp();
     outgoing.send([told(2, 8)]);
-    await clock.advance(6);
+    await clock.advance(1);
     outgoing.send([told(3, 8)]);
-    await clock.advance(4);
+    await clock.advance(1);
     expect(left()).toEqual([told(2, 8)]);
-    await clock.advance(6);
+    await clock.advance(1);
     expect(left()).toEqual([told(3, 8)]);
   });
 
@@ -81,7 +80,7 @@ describe("what only tells the commit index", () => {
     };
     const outgoing = new Outgoing({ send: (batch) => void sent.push(...batch) }, early);
     outgoing.send([told(2, 8)]);
-    now += 9.999;
+    now += 1.999;
     timers.shift()?.run();
     expect(timers.map(({ ms }) => ms)).toEqual([1]);
     now += 1;
@@ -96,7 +95,7 @@ describe("what only tells the commit index", () => {
       const asks = message(2, { t: "app", prev: { term: 2, index: asked }, entries: [], commit: 8 });
       for (let beat = 0; beat < 3; beat += 1) {
         outgoing.send([asks]);
-        await clock.advance(6);
+        await clock.advance(1);
         outgoing.send([heartbeat(2, 8)]);
       }
       expect(left().filter((e) => e === asks).length).toBeGreaterThanOrEqual(1);

@@ -1,7 +1,7 @@
 import type { Clock, Envelope, NodeId, Transport } from "../types.ts";
 
-/** How long an empty append may wait for an append that supersedes it. A heartbeat comes every 100 ms. */
-const holdMs = 10;
+/** How long an empty append may wait for an append that supersedes it. Followers apply that much later, and their agents wait for it. */
+const holdMs = 2;
 
 interface Held {
   readonly envelope: Envelope;

@@ -57,11 +57,12 @@ export async function transferTo(api: Api, transfer: Transfer): Promise<readonly
 
 /** Returns early when the member expects another offset, as happens when it also receives the file from elsewhere. */
 async function sendParts(api: Api, { digest, bytes, read, say }: Transfer, from: number): Promise<void> {
+  const { append } = clientOf(api).artifacts;
   let offset = from;
   for await (const body of read(from)) {
     if (offset + body.length > bytes) break;
     say(from === 0 ? "uploading" : "resuming", offset);
-    const { received } = await clientOf(api).artifacts.append(digest, {
+    const { received } = await append(digest, {
       query: { offset, bytes },
       body,
       idempotencyKey: digest,

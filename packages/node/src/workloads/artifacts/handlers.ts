@@ -1,5 +1,4 @@
 /** Handlers of the routes that need artifacts' bytes. */
-import { buffer } from "node:stream/consumers";
 import * as Option from "effect/Option";
 import * as Schema from "effect/Schema";
 import { noArtifact } from "@aether/core/internal/workloads/artifact/find";
@@ -40,9 +39,10 @@ async function receivePart(service: ArtifactService, { call: { url }, req, res }
     const hint = `send ?offset=N&bytes=SIZE, and at most ${partBytes} bytes with their content-length`;
     return sendProblem(res, reject("invalid", "this is no part of an artifact", hint), undefined, { connection: "close" });
   }
-  const part = await buffer(req).catch(() => null);
-  if (part === null) return void res.destroy();
-  const answer = await appendPart(service, { ...query, digest }, part);
+  // `buffer` of node:stream/consumers would copy the bytes twice more, through a Blob.
+  const pieces = (await req.toArray().catch(() => null)) as Buffer[] | null;
+  if (pieces === null) return void res.destroy();
+  const answer = await appendPart(service, { ...query, digest }, Buffer.concat(pieces));
   if ("rejected" in answer) return sendProblem(res, answer);
   res.writeHead(200, { "content-type": "application/json" }).end(JSON.stringify(answer));
 }
