@@ -1,11 +1,12 @@
 /**
  * Fails when a decision that the speed stands on has been lost: group commit, coalescing, encoding once, a heap that does not
- * grow, and two members that do not wait for the third. On one cluster of our own; no etcd.
+ * grow, two members that do not wait for the third, and a small footprint. No etcd takes part.
  */
 import { basename } from "node:path";
 import { freePort } from "@aether/node/internal/testing/cluster-harness";
 import { untilCaughtUp } from "./catching-up.ts";
 import { fill } from "./fill.ts";
+import { guardLocalCluster, guardNewMember } from "./footprint.ts";
 import { inspect, type Inspector } from "./inspector.ts";
 import type { BenchCluster } from "./load.ts";
 import { costsOf } from "./process-costs.ts";
@@ -39,15 +40,18 @@ interface Watched {
 }
 
 export async function measureGuards(stage: Stage): Promise<GuardsData> {
+  const footprint = await guardLocalCluster();
   const ports = [await freePort(), await freePort(), await freePort()];
   const program = stage.options.builds[0]?.program ?? "";
   const cluster = await stage.aether(program, (place) => [`--inspect=127.0.0.1:${ports[place]}`]);
   const inspectors: Inspector[] = [];
   try {
     for (const port of ports) inspectors.push(await inspect(port, basename(program)));
+    footprint.push(...(await guardNewMember(cluster, inspectors[0]!, program)));
     await fill({ name: "aether", cluster }, { events: smallKeys, keys: smallKeys });
     const watched = { stage, cluster, inspectors };
     const guards = [
+      ...footprint.map(({ name, rule, measured, holds }) => verdict(name, rule, measured, holds)),
       await groupCommit(watched),
       await independence(watched),
       ...(await coalescingAndEncoding(watched)),

@@ -12,6 +12,8 @@ export interface Inspector {
   stopCounting(): Promise<void>;
   /** Bytes in use after a full collection. */
   heapBytes(): Promise<number>;
+  /** The value of an expression in the daemon. */
+  evaluate(expression: string): Promise<unknown>;
   close(): void;
 }
 
@@ -69,6 +71,8 @@ export async function inspect(port: number, program: string): Promise<Inspector>
       await ask("HeapProfiler.collectGarbage");
       return ((await ask("Runtime.getHeapUsage")) as { usedSize: number }).usedSize;
     },
+    evaluate: async (expression) =>
+      ((await ask("Runtime.evaluate", { expression, returnByValue: true })) as { result: { value?: unknown } }).result.value,
     close: () => ws.terminate(),
   };
 }

@@ -45,10 +45,11 @@ describe("verdicts on the targets", () => {
   });
 
   it("asks for twice the rate at every loaded point, and for no more p99", () => {
-    const m = measured("commits", points(side("aether", 2_000, 2, 9), side("etcd", 1_000, 4, 10)));
-    expect(row(m, "committed writes")).toMatchObject({ reached: "2.00× / 2.00× / 2.00×", verdict: "reached" });
+    const m = measured("commits", points(side("aether", 3_000, 2, 9), side("etcd", 1_000, 4, 10)));
+    expect(row(m, "committed writes")).toMatchObject({ reached: "3.00× / 3.00×", verdict: "reached" });
+    expect(row(m, "the same at 1,000")).toMatchObject({ reached: "3.00×", verdict: "missed" });
     expect(row(m, "p99 of writes")).toMatchObject({ reached: "0.90× / 0.90× / 0.90×", verdict: "reached" });
-    const slower = measured("commits", points(side("aether", 1_990, 5, 11), side("etcd", 1_000, 4, 10)));
+    const slower = measured("commits", points(side("aether", 2_990, 5, 11), side("etcd", 1_000, 4, 10)));
     expect(row(slower, "committed writes").verdict).toBe("missed");
     expect(row(slower, "p99 of writes").verdict).toBe("missed");
     expect(row(slower, "writes/s").verdict).toBe("missed");

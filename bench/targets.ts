@@ -80,11 +80,14 @@ export const targetRows = (m: Measured): TargetRow[] =>
 function underLoad({ commits, reads }: Measured): Row[] {
   const at = (points: readonly number[], key: "perSecond" | "p50" | "p99"): number[] =>
     points.map((inFlight) => against(commits?.data, "aether", inFlight, key));
+  const resident = pair(commits?.data.sides, ({ residentMiB }) => highest(residentMiB));
   const read = (name: string): Outcome => ratios([against(reads?.data, name, 256, "perSecond")], atLeast(1));
   return [
-    ["committed writes/s at 64, 256, 1,000 in flight", "≥ 2× etcd, aim 3×", ratios(at(loaded, "perSecond"), atLeast(2))],
-    ["p99 of writes at the same points", "≤ 1× etcd", ratios(at(loaded, "p99"), atMost(1))],
-    ["one writer at a time: writes/s", "≥ 1× etcd", ratios(at([1], "perSecond"), atLeast(1))],
+    ["committed writes/s at 64 and 256 in flight", "≥ 3× etcd", ratios(at([64, 256], "perSecond"), atLeast(3))],
+    ["the same at 1,000", "≥ 4× etcd", ratios(at([1_000], "perSecond"), atLeast(4))],
+    ["p99 of writes at these three points", "≤ 1× etcd", ratios(at(loaded, "p99"), atMost(1))],
+    ["the largest member's memory after that load", "≤ 1.5× etcd", ratios([resident], atMost(1.5))],
+    ["one writer at a time: writes/s", "≥ 1.2× etcd", ratios(at([1], "perSecond"), atLeast(1.2))],
     ["one writer at a time: p50", "≤ 1× etcd", ratios(at([1], "p50"), atMost(1))],
     ["linearizable reads/s at 256 in flight, one request a message on both sides", "≥ 1× etcd", read("aether, one a message")],
     ["linearizable reads/s, batched by the client", "≥ 1× etcd", read("aether")],
@@ -149,7 +152,7 @@ function overTime({ growth, snapshot, replay, guards }: Measured): Row[] {
       ratios(sent === undefined ? [] : [sent.during.p99 / Math.min(sent.healthy.p99, sent.down.p99)], bearable),
     ],
     ["replay of events on one core", "≥ 300,000/s", evaluate([rate], atLeast(300_000), `${whole(rate)}/s`)],
-    ["guards of the design (below)", "all hold", held === undefined ? unmeasured : guarded(held)],
+    ["guards of the design", "all hold", held === undefined ? unmeasured : guarded(held)],
   ];
 }
 

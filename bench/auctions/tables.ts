@@ -9,12 +9,15 @@ export const auctionsBlock = (data: AuctionsData): string =>
   [targetsTable(auctionGoals(data)), ...[bursts, alone, bidders, facts].map((block) => block(data))].join("\n\n");
 
 const allBidders = 5_000;
+const wantedRates = { workloads: 2_000, replicas: 5_000 };
 
 export function auctionGoals({ steps, bidders: all, overbooked, placedTwice, elections }: AuctionsData): readonly TargetRow[] {
   const inTime = all.find(({ asked }) => asked >= allBidders)?.rounds.map((round) => round.inTime) ?? [];
   return [
     ...steps.flatMap((step) =>
-      step.bursts.map((each) => atLeast(`placements/s, ${whole(step.nodes)} nodes, many ${each.what}`, each.perSecond, 2_000)),
+      step.bursts.map((each) =>
+        atLeast(`placements/s, ${whole(step.nodes)} nodes, many ${each.what}`, each.perSecond, wantedRates[each.what]),
+      ),
     ),
     atLeast(`bids of ${whole(allBidders)} inside ${windowMs} ms, median`, median(inTime), allBidders),
     atMost("overbooked nodes", overbooked, 0, ""),

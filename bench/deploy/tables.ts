@@ -45,6 +45,7 @@ const ratioMin = 0.95;
 export function deployBlock({ releases, shares, comparisons }: DeployData): string {
   const { switchMs, confirmedMs, releaseMs, requests, lost } = releases;
   const goals = [
+    atMost("blue-green switch, median", quantile(switchMs, 0.5), 5, " ms"),
     atMost("blue-green switch, p99", quantile(switchMs, 0.99), 20, " ms"),
     atMost(`lost of ${whole(requests)} requests in ${switchMs.length} releases`, lost, 0, ""),
     atMost(

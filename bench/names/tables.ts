@@ -9,6 +9,12 @@ const typical = (loads: readonly Load[], figure: keyof Load): number => median(l
 export function namesBlock({ services, pace, sides, deaths }: NamesData): string {
   const goals = [
     atMost(`p99 at ${pace} queries a second`, typical(sides[0]?.paced ?? [], "p99Ms"), 2, " ms"),
+    atMost(
+      "the same against dnsmasq",
+      typical(sides[0]?.paced ?? [], "p99Ms") / typical(sides[1]?.paced ?? [], "p99Ms"),
+      1,
+      " ×",
+    ),
     ...Object.entries(deaths).map(([what, ms]) =>
       atMost(`new answer after the ${what}'s death, worst`, Math.max(...ms) / 1_000, 5, " s"),
     ),

@@ -11,8 +11,8 @@ import type { DayFigures, SeparateFigures } from "./tables.ts";
 
 const [story = "", folder = "", nomad] = process.argv.slice(2);
 const side = nomad === undefined ? aetherSide(folder) : nomadSide(folder, nomad);
-/** V8 and Go both give memory back within two minutes. */
-const [settleMs, idleMs] = [110_000, 10_000];
+/** V8 and Go both give memory back in the first two minutes, by collections that are no cost of idling. */
+const [settleMs, idleMs, loadedMs] = [130_000, 30_000, 10_000];
 
 /** Each process says that it runs, and where, with a line in the file of its `mark`. */
 const jobOf = (name: string, replicas: number, mark = name): Job => ({
@@ -58,7 +58,7 @@ async function day(): Promise<DayFigures> {
     return performance.now() - began;
   });
   const replicasMs = await submitted(jobOf("many", 100));
-  await sleep(idleMs);
+  await sleep(loadedMs);
   const loadedMiB = proportionalMiB();
   await submitted(jobOf("rolled", 5));
   await sleep(3_000);

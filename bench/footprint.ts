@@ -1,0 +1,105 @@
+/** Guards of what a node costs when little happens. They count bytes, wake-ups, entries and collections, which other load hardly changes. */
+import { readFileSync, statSync, writeFileSync } from "node:fs";
+import { join } from "node:path";
+import { apiPaths } from "@aether/core/internal/api/client-paths";
+import { partBytes } from "@aether/core/internal/workloads/artifact/names";
+import { clientTls } from "@aether/node/internal/base/pki/tls";
+import { openHttpClient } from "@aether/node/internal/cluster/client/http-client";
+import { Operator } from "../packages/cli/src/testing/operator.ts";
+import type { AetherCluster } from "./aether-cluster.ts";
+import type { Inspector } from "./inspector.ts";
+import { fixed } from "./markdown.ts";
+import type { Guard } from "./results.ts";
+import { pause } from "./stage.ts";
+import { highest } from "./statistics.ts";
+
+const MiB = 2 ** 20;
+const [idleSeconds, replicas, uploadParts] = [15, 60, 200];
+
+const atMost = (name: string, most: number, what: string, measured: number): Guard => ({
+  name,
+  rule: `at most ${most} ${what}`,
+  measured: fixed(measured, 1),
+  holds: measured <= most,
+});
+
+/** `cluster` has just been formed from `program`, and `inspector` looks into its first member. */
+export async function guardNewMember(cluster: AetherCluster, inspector: Inspector, program: string): Promise<Guard[]> {
+  // V8 leaves the least room between two collections in a process that has been idle.
+  for (let turn = 0; turn < 3; turn++) await inspector.heapBytes().then(() => pause(4_000));
+  const bytes = (await inspector.heapBytes()) + statSync(program).size;
+  await inspector.evaluate(`globalThis.fullCollections = 0;
+    new PerformanceObserver((list) => {
+      fullCollections += list.getEntries().filter(({ detail }) => detail.kind === perf_hooks.constants.NODE_PERFORMANCE_GC_MAJOR).length;
+    }).observe({ type: "gc" }); var perf_hooks = process.getBuiltinModule("perf_hooks");`);
+  await sendParts(cluster);
+  return [
+    atMost("code", 58, "MiB of heap and source in a new member", bytes / MiB),
+    atMost(
+      "buffers",
+      8,
+      `full collections while a member receives ${uploadParts} MiB`,
+      Number(await inspector.evaluate("fullCollections")),
+    ),
+  ];
+}
+
+async function sendParts({ harness }: AetherCluster): Promise<void> {
+  const tls = clientTls(await harness.material("operator", "bench"), { clusterId: harness.clusterId });
+  const client = openHttpClient({ endpoints: [harness.node("n1").address], tls });
+  const [path, body] = [apiPaths.artifacts.append(`sha256:${"0".repeat(64)}`), Buffer.alloc(partBytes)];
+  try {
+    for (let part = 0; part < uploadParts; part++) {
+      const answer = await client.call("PUT", `${path}?offset=${part * partBytes}&bytes=${uploadParts * partBytes}`, { body });
+      if (!answer.ok) throw new Error(answer.rejection.message);
+    }
+  } finally {
+    client.close();
+  }
+}
+
+/** Three nodes that are members and agents. */
+export async function guardLocalCluster(): Promise<Guard[]> {
+  const operator = new Operator(
+    "guards",
+    '[cluster]\nname = "{name}"\nsize = 3\n[cloud]\nprovider = "local"\n[local]\nmember_agents = true\n',
+  );
+  const aether = async (...words: string[]): Promise<string> => {
+    const { code, stdout, stderr } = await operator.run(...words);
+    if (code !== 0) throw new Error(`aether ${words.join(" ")} ended with ${code}: ${stderr}`);
+    return stdout;
+  };
+  const logIndex = async (): Promise<number> =>
+    (JSON.parse(await aether("setting", "list", "-o", "json")) as { index: number }).index;
+  try {
+    await aether("cluster", "bootstrap", operator.file);
+    await aether("pool", "set", "default", "--cpu-overcommit", "100");
+    await pause(5_000);
+    const [ofMember = NaN, ofAgent = NaN] = await Promise.all(
+      (["instances", "agent-instances"] as const).map((kind) =>
+        mostWakeUps(operator.instances(kind).map(({ process }) => process!.pid)),
+      ),
+    );
+    const before = await logIndex();
+    const file = join(operator.folder, "many.toml");
+    writeFileSync(file, `command = ["sleep", "600"]\nreplicas = ${replicas}\nmemory = "16MiB"\n`);
+    await aether("run", file);
+    await pause(2_000);
+    return [
+      atMost("idle member", 80, "wake-ups a second", ofMember),
+      atMost("idle agent", 10, "wake-ups a second", ofAgent),
+      atMost("quiet starts", 1.5, `entries for each of ${replicas} replicas`, ((await logIndex()) - before) / replicas),
+    ];
+  } finally {
+    await operator.dispose();
+  }
+}
+
+/** Of the main threads. */
+async function mostWakeUps(pids: readonly number[]): Promise<number> {
+  const sleeps = (pid: number): number =>
+    Number(/^voluntary_ctxt_switches:\s+(\d+)/m.exec(readFileSync(`/proc/${pid}/status`, "utf8"))?.[1]);
+  const before = pids.map(sleeps);
+  await pause(idleSeconds * 1_000);
+  return highest(pids.map((pid, at) => (sleeps(pid) - before[at]!) / idleSeconds));
+}
