@@ -1,7 +1,7 @@
 import { describe, expect, it } from "vitest";
 import { readFileSync } from "node:fs";
 import { separate, parseBench } from "./options.ts";
-import { defaultPage, partBlock, partNames, withBlocks } from "./page.ts";
+import { pages, partBlock, partNames, withBlocks } from "./page.ts";
 import { parts } from "./parts.ts";
 import { countsOf } from "./inspector.ts";
 import { minimums } from "./guards.ts";
@@ -12,7 +12,9 @@ import { windowOf } from "./snapshot.ts";
 
 const page = ["# Speed", "<!-- measured: reads -->", "old", "<!-- /measured -->", "prose stays"].join("\n");
 
-describe("the page of results", () => {
+describe("the pages of results", () => {
+  const text = pages.map((file) => readFileSync(file, "utf8")).join("\n");
+
   it("replaces what was measured and keeps what was written", () => {
     const written = withBlocks(page, { reads: "new" });
     expect(written).toContain("new");
@@ -32,14 +34,12 @@ describe("the page of results", () => {
   });
 
   it("has a block for the targets and for every part that can be measured", () => {
-    const text = readFileSync(defaultPage, "utf8");
     const blocks = [...text.matchAll(/<!-- measured: ([a-z]+) -->/g)].map(([, name = ""]) => name);
     expect(blocks.toSorted()).toEqual(["targets", ...partNames].toSorted());
     expect(parts.map(({ name }) => name).toSorted()).toEqual([...partNames].toSorted());
   });
 
   it("names no command that the bench does not take", () => {
-    const text = readFileSync(defaultPage, "utf8");
     const known = new Set<string>([...partNames, "page", ...Object.keys(separate)]);
     const commands = [...text.matchAll(/npm run bench -- ([^`\n#|]+)/g)].map(([, args = ""]) => args.trim());
     expect(commands.length).toBeGreaterThan(3);

@@ -1,5 +1,5 @@
-/** `npm run bench -- page`: writes the measured blocks of docs/evidence/speed.md, and the curves, from the results on disk. */
-import { existsSync, readFileSync, writeFileSync } from "node:fs";
+/** `npm run bench -- page`: writes the measured blocks of the pages in docs/evidence, and the curves, from the results on disk. */
+import { globSync, readFileSync, writeFileSync } from "node:fs";
 import { join, relative } from "node:path";
 import { agentsBlock } from "./agents/tables.ts";
 import { auctionsBlock } from "./auctions/tables.ts";
@@ -117,9 +117,8 @@ export function readMeasured(folder: string): Measured {
   return Object.fromEntries(partNames.map((part) => [part, loadResult(folder, part)]));
 }
 
-/** Writes the page from the results in `folder`. */
-export function writePage(page: string, folder: string): void {
-  if (!existsSync(page)) throw new Error(`there is no ${page}`);
+/** Writes the pages from the results in `folder`. */
+export function writePages(folder: string): void {
   const measured = readMeasured(folder);
   for (const part of ["commits", "reads"] as const) {
     const data = measured[part]?.data;
@@ -129,8 +128,10 @@ export function writePage(page: string, folder: string): void {
     targets: targetsBlock(measured),
     ...Object.fromEntries(partNames.map((part) => [part, partBlock(part, measured[part] as never)])),
   };
-  writeFileSync(page, withBlocks(readFileSync(page, "utf8"), texts));
-  console.error(`wrote ${relative(".", page)}`);
+  for (const page of pages) {
+    writeFileSync(page, withBlocks(readFileSync(page, "utf8"), texts));
+    console.error(`wrote ${relative(".", page)}`);
+  }
 }
 
-export const defaultPage = join(import.meta.dirname, "../docs/evidence/speed.md");
+export const pages = globSync(join(import.meta.dirname, "../docs/evidence/{speed,benchmarks/*}.md"));

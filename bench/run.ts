@@ -5,7 +5,7 @@
 import { join, relative } from "node:path";
 import { machineLine, commitLine } from "./machine.ts";
 import { optionLines, parseBench, separate, type Request } from "./options.ts";
-import { defaultPage, partBlock, readMeasured, targetsBlock, writePage } from "./page.ts";
+import { partBlock, readMeasured, targetsBlock, writePages } from "./page.ts";
 import { parts, type Part } from "./parts.ts";
 import { loadResult, saveResult } from "./results.ts";
 import { report, Stage, type Scene } from "./stage.ts";
@@ -26,7 +26,7 @@ function help(): string {
     "",
     "Parts (all, when none is named), and about how long each takes:",
     ...parts.map(({ name, minutes, about }) => row(name, `${minutes} min`, about)),
-    row("page", "", "writes docs/evidence/speed.md and the curves from the results of the parts"),
+    row("page", "", "writes the tables in docs/evidence and the curves from the results of the parts"),
     ...Object.keys(separate).map((name) => row(name, "", `runs bench/${separate[name]?.slice(2)}`)),
     "",
     "Options:",
@@ -49,7 +49,7 @@ async function main(args: readonly string[]): Promise<number> {
     return 0;
   }
   if (first === "page") {
-    writePage(defaultPage, request.options.out);
+    writePages(request.options.out);
     return 0;
   }
   const unknown = request.parts.filter((name) => !parts.some((part) => part.name === name));

@@ -1,4 +1,4 @@
-/** The part `agents`, step by step. The method is in docs/evidence/speed.md. */
+/** The part `agents`, step by step. The method is in docs/evidence/benchmarks/fleet.md. */
 import { execFile } from "node:child_process";
 import { join } from "node:path";
 import { promisify } from "node:util";

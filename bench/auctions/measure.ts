@@ -1,4 +1,4 @@
-/** The part `auctions`, step by step. The method is in docs/evidence/speed.md. */
+/** The part `auctions`, step by step. The method is in docs/evidence/benchmarks/workloads.md. */
 import { requireOpenFiles, step } from "../agents/meters.ts";
 import type { BenchOptions } from "../options.ts";
 import type { Stage } from "../stage.ts";

@@ -1,4 +1,4 @@
-/** The part `deploy`. The method is in docs/evidence/speed.md. */
+/** The part `deploy`. The method is in docs/evidence/benchmarks/delivery.md. */
 import { execFileSync } from "node:child_process";
 import { hasHaproxy, Site } from "@aether/cli/internal/delivery/deploy/testing/site";
 import type { Stage } from "../stage.ts";

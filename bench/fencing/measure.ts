@@ -1,4 +1,4 @@
-/** The part `fencing`. The method is in docs/evidence/speed.md. */
+/** The part `fencing`. The method is in docs/evidence/benchmarks/workloads.md. */
 import { readFileSync, statSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
 import { beatMs } from "@aether/core/internal/cluster/agent-protocol/times";

@@ -1,4 +1,4 @@
-/** The part `addresses`. The method is in docs/evidence/speed.md. */
+/** The part `addresses`. The method is in docs/evidence/benchmarks/delivery.md. */
 import { execFile } from "node:child_process";
 import { join } from "node:path";
 import { promisify } from "node:util";

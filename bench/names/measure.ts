@@ -1,4 +1,4 @@
-/** The part `names`. The method is in docs/evidence/speed.md. */
+/** The part `names`. The method is in docs/evidence/benchmarks/delivery.md. */
 import { execFile } from "node:child_process";
 import { Resolver } from "node:dns/promises";
 import { existsSync, globSync, readFileSync, writeFileSync } from "node:fs";

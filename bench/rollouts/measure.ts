@@ -1,4 +1,4 @@
-/** The part `rollouts`: what the control plane adds to the time of each wave. The method is in docs/evidence/speed.md. */
+/** The part `rollouts`: what the control plane adds to the time of each wave. The method is in docs/evidence/benchmarks/fleet.md. */
 import { hash } from "node:crypto";
 import { RecordAgentContact, ReportAgent } from "@aether/core/internal/cluster/agent/commands";
 import { AgentJoined } from "@aether/core/internal/cluster/agent/events";

@@ -1,4 +1,4 @@
-/** The part `startup`. The method is in docs/evidence/speed.md. */
+/** The part `startup`. The method is in docs/evidence/benchmarks/workloads.md. */
 import { execFile } from "node:child_process";
 import { mkdtempSync, rmSync } from "node:fs";
 import { tmpdir } from "node:os";

@@ -53,7 +53,11 @@ export const storiesOf = (form: Form): readonly Story[] => [
   ...Object.entries(faultsOf(form)).map(([service, fault]) => ({
     service,
     instances: 1,
-    pace: { perSecond: fault.isJudged ? form.bad.perSecond : 15, longMs: 4_000, tailMs: service === "slow" ? 0 : tailMs },
+    pace: {
+      perSecond: fault.isJudged ? form.bad.perSecond : 15,
+      // Beside a slow release the stable side's long requests must stay well under 5 %, or they are its 95th percentile.
+      ...(service === "slow" ? { longMs: 12_000 } : { longMs: 4_000, tailMs }),
+    },
     tell: (scene: Scene) => badRelease(scene, fault),
   })),
   { service: control, instances: 1, pace: { perSecond: 3, longMs: 15_000 }, first: undrained, tell: withoutDrain },
