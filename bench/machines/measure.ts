@@ -1,4 +1,4 @@
-/** The part `machines`: simulated boxes go from their first call to active, on the real protocol. The method is in docs/evidence/benchmarks/fleet.md. */
+/** The part `machines`: simulated boxes go from their first call to active. The method is in docs/evidence/benchmarks/fleet.md. */
 import { hash } from "node:crypto";
 import { agentAddressOf } from "@aether/core/internal/cluster/agent-protocol/endpoint";
 import { fleetIn } from "@aether/core/internal/metal/fleet-file/testing/files";
