@@ -1,4 +1,4 @@
-/** Guards of what a node costs when little happens. They count bytes, wake-ups, entries and collections, which other load hardly changes. */
+/** Guards of what a node costs when little happens. They count bytes, wake-ups, entries and collections, not time. */
 import { readFileSync, statSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
 import { apiPaths } from "@aether/core/internal/api/client-paths";
@@ -10,7 +10,7 @@ import type { AetherCluster } from "./aether-cluster.ts";
 import type { Inspector } from "./inspector.ts";
 import { fixed } from "./markdown.ts";
 import type { Guard } from "./results.ts";
-import { pause } from "./stage.ts";
+import { pause, type Stage } from "./stage.ts";
 import { highest } from "./statistics.ts";
 
 const MiB = 2 ** 20;
@@ -20,7 +20,8 @@ const atMost = (name: string, most: number, what: string, measured: number): Gua
   name,
   rule: `at most ${most} ${what}`,
   measured: fixed(measured, 1),
-  holds: measured <= most,
+  // Zero is what a counter says that sees nothing.
+  holds: measured > 0 && measured <= most,
 });
 
 /** `cluster` has just been formed from `program`, and `inspector` looks into its first member. */
@@ -33,6 +34,8 @@ export async function guardNewMember(cluster: AetherCluster, inspector: Inspecto
       fullCollections += list.getEntries().filter(({ detail }) => detail.kind === perf_hooks.constants.NODE_PERFORMANCE_GC_MAJOR).length;
     }).observe({ type: "gc" }); var perf_hooks = process.getBuiltinModule("perf_hooks");`);
   await sendParts(cluster);
+  // One more collection, which an observer that works must count.
+  await inspector.heapBytes().then(() => pause(200));
   return [
     atMost("code", 58, "MiB of heap and source in a new member", bytes / MiB),
     atMost(
@@ -58,12 +61,13 @@ async function sendParts({ harness }: AetherCluster): Promise<void> {
   }
 }
 
-/** Three nodes that are members and agents. */
-export async function guardLocalCluster(): Promise<Guard[]> {
+/** Three nodes that are members and agents, always of the default build. */
+export async function guardLocalCluster(stage: Stage): Promise<Guard[]> {
   const operator = new Operator(
     "guards",
     '[cluster]\nname = "{name}"\nsize = 3\n[cloud]\nprovider = "local"\n[local]\nmember_agents = true\n',
   );
+  const running = stage.watch({ stop: () => operator.dispose() });
   const aether = async (...words: string[]): Promise<string> => {
     const { code, stdout, stderr } = await operator.run(...words);
     if (code !== 0) throw new Error(`aether ${words.join(" ")} ended with ${code}: ${stderr}`);
@@ -91,7 +95,7 @@ export async function guardLocalCluster(): Promise<Guard[]> {
       atMost("quiet starts", 1.5, `entries for each of ${replicas} replicas`, ((await logIndex()) - before) / replicas),
     ];
   } finally {
-    await operator.dispose();
+    await stage.end(running);
   }
 }
 

@@ -40,7 +40,7 @@ interface Watched {
 }
 
 export async function measureGuards(stage: Stage): Promise<GuardsData> {
-  const footprint = await guardLocalCluster();
+  const footprint = await guardLocalCluster(stage);
   const ports = [await freePort(), await freePort(), await freePort()];
   const program = stage.options.builds[0]?.program ?? "";
   const cluster = await stage.aether(program, (place) => [`--inspect=127.0.0.1:${ports[place]}`]);
