@@ -50,7 +50,7 @@ describe("the command as npm installs it", () => {
     ["v26.0.0", "own"],
   ])("starts only one node: where the machine's is %s, the %s one", (nodeVersion, which) => {
     const folder = mkdtempSync(join(home, "a path-"));
-    const own = `#!/bin/sh\nif [ "$1" = --version ]; then echo ${nodeVersion}; else shift; printf '%s|' own "$@"; fi\n`;
+    const own = `#!/bin/sh\nif [ "$1" = --version ]; then echo ${nodeVersion}; else shift 2; printf '%s|' own "$@"; fi\n`;
     writeFileSync(join(folder, "node"), own, { mode: 0o755 });
     symlinkSync(bin, join(folder, "aether"));
     const words = ["version", "--context", "two words"];

@@ -350,8 +350,7 @@ export interface StateMachine {
 }
 
 export interface Clock {
-  /** Milliseconds, monotonic. */
-  now(): number;
+  now(): number; // milliseconds, monotonic
   after(ms: number, f: () => void): () => void;
   /** Runs f after the current burst of I/O callbacks (setImmediate). */
   immediate(f: () => void): void;
@@ -364,6 +363,7 @@ export interface DriverOptions {
   readonly maxInputsPerTurn: number;
   readonly maxTurnMs: number;
   readonly stallMs: number; // a write that takes longer makes the disk count as sick
+  readonly holdMs?: number; // an append without entries waits so long for one that supersedes it
   readonly applyLagMax: number; // with more committed entries than this unapplied, a leader refuses proposals
   readonly applyLagBytesMax: number;
   /** Any storage failure or broken invariant ends here; must not return. */

@@ -72,7 +72,7 @@ export class MemberLoop implements Driver {
     this.stats = { turns: 0, inputs: 0, batches: 0, groups: 0, lateTicks: 0 };
     this.#core = core;
     this.#role = core.status().role;
-    this.#outgoing = new Outgoing(transport, clock);
+    this.#outgoing = new Outgoing(transport, clock, options.holdMs);
     this.#writer = new GroupCommit(log, clock, options.stallMs, boot.hard, {
       durable: (batches) => this.#durable(batches),
       sick: (sick) => this.#step({ k: "stall", sick }),

@@ -1,7 +1,7 @@
 import type { Clock, Envelope, NodeId, Transport } from "../types.ts";
 
 /** How long an empty append may wait for an append that supersedes it. Followers apply that much later, and their agents wait for it. */
-const holdMs = 2;
+const defaultHoldMs = 2;
 
 interface Held {
   readonly envelope: Envelope;
@@ -11,19 +11,21 @@ interface Held {
 /**
  * Sends messages to other members, and coalesces empty appends. An append without entries only carries the commit index or probes the
  * follower, as the next append does too. Sent alone it costs a round trip, as much as the commit that it announces. So one is held for
- * each follower, and dropped when a later append supersedes it. Otherwise it is sent after {@link holdMs}.
+ * each follower, and dropped when a later append supersedes it. Otherwise it is sent after `holdMs`.
  *
  * Safety: Raft allows the network to delay or lose any message. No commit waits for an empty append.
  */
 export class Outgoing {
   readonly #transport: Pick<Transport, "send">;
   readonly #clock: Clock;
+  readonly #holdMs: number;
   readonly #held = new Map<NodeId, Held>();
   #cancelTimer: (() => void) | null = null;
 
-  constructor(transport: Pick<Transport, "send">, clock: Clock) {
+  constructor(transport: Pick<Transport, "send">, clock: Clock, holdMs = defaultHoldMs) {
     this.#transport = transport;
     this.#clock = clock;
+    this.#holdMs = holdMs;
   }
 
   /** Holds empty appends, and sends the rest at once and in order. No envelope may be addressed to this member. */
@@ -50,12 +52,12 @@ export class Outgoing {
   #hold(envelope: Envelope): void {
     const since = this.#held.get(envelope.to)?.since ?? this.#clock.now();
     this.#held.set(envelope.to, { envelope, since });
-    this.#cancelTimer ??= this.#clock.after(holdMs, () => this.#onTimer());
+    this.#cancelTimer ??= this.#clock.after(this.#holdMs, () => this.#onTimer());
   }
 
   #onTimer(): void {
     this.#cancelTimer = null;
-    this.#sendHeldUntil(this.#clock.now() - holdMs);
+    this.#sendHeldUntil(this.#clock.now() - this.#holdMs);
   }
 
   #sendHeldUntil(cutoff: number): void {

@@ -84,7 +84,7 @@ export async function startOn(parts: StartParts): Promise<void> {
     clock,
     rng: () => cluster.stream(`rng/${node.name}`).next(),
     addressOf: (id) => `sim:${id}`,
-    options: { ...node.build.defaultDriverOptions, ...raftPace(plan), onFatal },
+    options: { ...node.build.defaultDriverOptions, ...raftPace(plan), holdMs, onFatal },
     limits: { ...node.build.defaultLimits, ...limits },
     checks: "full",
   });
@@ -100,6 +100,8 @@ export async function startOn(parts: StartParts): Promise<void> {
   startRounds(cluster, node, process, running, watermarks);
 }
 
+/** As long as from one of the fastest heartbeats to the next, so that a held append meets one. Members hold it for a shorter time. */
+const holdMs = 10;
 const raftPace = ({ tickMs, electionTicks, heartbeatTicks }: Cluster["plan"]) => ({ tickMs, electionTicks, heartbeatTicks });
 
 type FirstBoot = Omit<Boot, "applied" | "membership">;

@@ -80,7 +80,12 @@ export class MemberFaultInjector {
     if (node.gone || leader === undefined || staying.length < 3 || !isSettled(this.#cluster)) return;
     const going = staying.filter((one) => one === node || one.leaving);
     const changes = going.map(({ member }) => ({ op: "remove", id: member as number }) as const);
-    if (!this.#keepsIntactQuorum(leader.driver.status().membership, changes)) return;
+    const { membership } = leader.driver.status();
+    // The learners that stay become voters, also one whose damaged disk is not found out yet.
+    const promoted = staying
+      .filter((one) => !going.includes(one) && membership.learners.includes(one.member as number))
+      .map(({ member }) => ({ op: "addVoter", id: member as number }) as const);
+    if (![changes, [...changes, ...promoted]].every((some) => this.#keepsIntactQuorum(membership, some))) return;
     node.leaving = true;
     this.counts.leaves += 1;
     this.#cluster.world.tell(node.name, `is told to leave${force ? ", by force" : ""}`);
