@@ -1,5 +1,5 @@
 /** Guards of what a node costs when little happens. They count bytes, wake-ups, entries and collections, not time. */
-import { readFileSync, statSync, writeFileSync } from "node:fs";
+import { statSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
 import { apiPaths } from "@aether/core/internal/api/client-paths";
 import { partBytes } from "@aether/core/internal/workloads/artifact/names";
@@ -9,6 +9,7 @@ import { Operator } from "../packages/cli/src/testing/operator.ts";
 import type { AetherCluster } from "./aether-cluster.ts";
 import type { Inspector } from "./inspector.ts";
 import { fixed } from "./markdown.ts";
+import { wakeUpsOf } from "./process-costs.ts";
 import type { Guard } from "./results.ts";
 import { pause, type Stage } from "./stage.ts";
 import { highest } from "./statistics.ts";
@@ -99,11 +100,8 @@ export async function guardLocalCluster(stage: Stage): Promise<Guard[]> {
   }
 }
 
-/** Of the main threads. */
 async function mostWakeUps(pids: readonly number[]): Promise<number> {
-  const sleeps = (pid: number): number =>
-    Number(/^voluntary_ctxt_switches:\s+(\d+)/m.exec(readFileSync(`/proc/${pid}/status`, "utf8"))?.[1]);
-  const before = pids.map(sleeps);
+  const before = pids.map(wakeUpsOf);
   await pause(idleSeconds * 1_000);
-  return highest(pids.map((pid, at) => (sleeps(pid) - before[at]!) / idleSeconds));
+  return highest(pids.map((pid, at) => (wakeUpsOf(pid) - before[at]!) / idleSeconds));
 }

@@ -31,6 +31,9 @@ const fieldOf = (pid: number, file: string, pattern: RegExp): number =>
   Number(pattern.exec(readFileSync(`/proc/${pid}/${file}`, "utf8"))?.[1] ?? Number.NaN);
 const writtenBytesOf = (pid: number): number => fieldOf(pid, "io", /^write_bytes: (\d+)/m);
 
+/** How often the main thread has gone to sleep, and so woken up. */
+export const wakeUpsOf = (pid: number): number => fieldOf(pid, "status", /^voluntary_ctxt_switches:\s+(\d+)/m);
+
 /** Resident memory, MiB. */
 export const residentMiB = (pid: number): number => fieldOf(pid, "status", /^VmRSS:\s+(\d+)/m) / 1024;
 

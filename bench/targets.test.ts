@@ -44,7 +44,7 @@ describe("verdicts on the targets", () => {
     expect(new Set(targetRows({}).map(({ verdict }) => verdict))).toEqual(new Set(["not measured"]));
   });
 
-  it("asks for twice the rate at every loaded point, and for no more p99", () => {
+  it("asks for three times the rate under load, four times at 1,000, and for no more p99", () => {
     const m = measured("commits", points(side("aether", 3_000, 2, 9), side("etcd", 1_000, 4, 10)));
     expect(row(m, "committed writes")).toMatchObject({ reached: "3.00× / 3.00×", verdict: "reached" });
     expect(row(m, "the same at 1,000")).toMatchObject({ reached: "3.00×", verdict: "missed" });
