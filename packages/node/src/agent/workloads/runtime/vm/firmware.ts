@@ -120,11 +120,12 @@ rm -rf ${folder}; mkdir -m 700 ${folder}; mv ${tpmKeyFile} ${folder}; chown -R +
 if chown +$uid -- ${state} 2>/dev/null; then as="${asUser({ uid: "$uid", gid }).join(" ")}"
 else echo "aether: the state of the TPM cannot get another owner, so swtpm runs as root"; fi`;
   return [
-    `rm -f tpm; as=; (umask 77; : >>${state}) || exit 1`,
+    `rm -f tpm tpm-pid; as=; (umask 77; : >>${state}) || exit 1`,
     ...(user === null ? [] : [giveUpRoot(user)]),
+    // The socket appears before swtpm has set its mode and listens; if it moves then, swtpm ends. The pid file comes after both.
     `(cd ${folder} && exec $as swtpm socket --tpm2 --tpmstate backend-uri=file:///proc/self/fd/3,mode=0600 --ctrl type=unixio,path=tpm \\
-  --key pwdfile=${tpmKeyFile},mode=aes-256-cbc,kdf=pbkdf2,remove=true) 3<${state} &
-until [ -S ${folder}/tpm ]; do kill -0 $! 2>/dev/null || exit 1; sleep 0.02; done`,
+  --pid file=tpm-pid --key pwdfile=${tpmKeyFile},mode=aes-256-cbc,kdf=pbkdf2,remove=true) 3<${state} &
+until [ -s ${folder}/tpm-pid ]; do kill -0 $! 2>/dev/null || exit 1; sleep 0.02; done`,
     ...(user === null ? [] : [`mv ${folder}/tpm tpm`]),
   ];
 }
