@@ -84,7 +84,7 @@ export async function startOn(parts: StartParts): Promise<void> {
     clock,
     rng: () => cluster.stream(`rng/${node.name}`).next(),
     addressOf: (id) => `sim:${id}`,
-    options: { ...node.build.defaultDriverOptions, ...raftPace(plan), holdMs, onFatal },
+    options: { ...node.build.defaultDriverOptions, ...raftPace(plan), ...(!plan.holdsAsShipped && { holdMs }), onFatal },
     limits: { ...node.build.defaultLimits, ...limits },
     checks: "full",
   });

@@ -14,5 +14,7 @@ export function withEverything<P extends { readonly seed: number }>(plan: P, off
     backupsPerS: off("backup", draw.between(0.02, 0.06)),
     restorers: off("restore", 1),
     restoreEveryMs: draw.between(2_000, 8_000) * 2,
+    // Lower seeds are named by tests and records, and must stay the same runs.
+    ...(plan.seed > 10_000 && { holdsAsShipped: true }),
   };
 }

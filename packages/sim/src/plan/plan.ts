@@ -143,6 +143,8 @@ export interface Plan extends ServicesPlan {
   readonly replication?: ReplicationPlan;
   readonly flips?: FlipsPlan;
   readonly short?: boolean;
+  /** Empty appends are held for the time that members use, not for the simulator's longer one. */
+  readonly holdsAsShipped?: boolean;
 }
 
 /** The numbers of members to draw from. A repeated one is more likely. */
