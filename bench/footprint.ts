@@ -69,11 +69,7 @@ export async function guardLocalCluster(stage: Stage): Promise<Guard[]> {
     '[cluster]\nname = "{name}"\nsize = 3\n[cloud]\nprovider = "local"\n[local]\nmember_agents = true\n',
   );
   const running = stage.watch({ stop: () => operator.dispose() });
-  const aether = async (...words: string[]): Promise<string> => {
-    const { code, stdout, stderr } = await operator.run(...words);
-    if (code !== 0) throw new Error(`aether ${words.join(" ")} ended with ${code}: ${stderr}`);
-    return stdout;
-  };
+  const aether = async (...words: string[]): Promise<string> => (await operator.succeed(...words)).stdout;
   const logIndex = async (): Promise<number> =>
     (JSON.parse(await aether("setting", "list", "-o", "json")) as { index: number }).index;
   try {

@@ -28,8 +28,7 @@ const workload = (round: number): string => `command = ["sleep", "600"]\nreplica
 let count = 0;
 
 async function aether(line: string): Promise<string> {
-  const { code, stdout, stderr } = await operator.run(...line.split(" "));
-  if (code !== 0) throw new Error(`aether ${line} ended with ${code}: ${stdout}${stderr}`);
+  const { stdout, stderr } = await operator.succeed(...line.split(" "));
   return stdout + stderr;
 }
 

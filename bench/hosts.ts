@@ -23,11 +23,7 @@ const operator = operatorIn(
   names.map((name) => `address = "${name}"\nlogin = "admin@${name}"`),
 );
 
-async function aether(...words: readonly string[]): Promise<string> {
-  const { code, stderr } = await operator.run(...words);
-  if (code !== 0) throw new Error(`aether ${words.join(" ")} ended with ${code}:\n${stderr}`);
-  return stderr;
-}
+const aether = async (...words: readonly string[]): Promise<string> => (await operator.succeed(...words)).stderr;
 
 async function measure(what: string): Promise<readonly string[]> {
   const seconds: number[] = [];

@@ -46,10 +46,7 @@ async function measure(name: string, starting: ReturnType<typeof runProbe>, work
 
 async function aether(): Promise<void> {
   const operator = new Operator("bench", toml);
-  const type = async (...words: string[]): Promise<void> => {
-    const { code, stderr } = await operator.run("cluster", ...words);
-    if (code !== 0) throw new Error(stderr);
-  };
+  const type = async (...words: string[]): Promise<void> => void (await operator.succeed("cluster", ...words));
   try {
     operator.command = installFirstRelease(join(operator.folder, "first")).command;
     await type("bootstrap", "--config", operator.file);

@@ -17,11 +17,7 @@ const operator = new Operator(
 const file = join(operator.folder, "payload");
 const shell = (script: string): void => void execFileSync("sh", ["-ec", script, "sh", file]);
 
-async function aether(...words: string[]): Promise<string> {
-  const ended = await operator.run(...words);
-  if (ended.code !== 0) throw new Error(`aether ${words.join(" ")} ended with ${ended.code}: ${ended.stderr}`);
-  return ended.stdout;
-}
+const aether = async (...words: string[]): Promise<string> => (await operator.succeed(...words)).stdout;
 
 /** The command ends at a quorum. Repeated, it would hash the file again, so the members are asked. */
 async function upload(version: string): Promise<void> {

@@ -97,9 +97,7 @@ class Site {
   }
 
   async aether(...words: readonly string[]): Promise<string> {
-    const { code, stdout, stderr } = await this.#operator.run(...words);
-    if (code !== 0) throw new Error(`aether ${words.join(" ")}: ${stderr}`);
-    return stdout;
+    return (await this.#operator.succeed(...words)).stdout;
   }
 
   stop(): Promise<void> {

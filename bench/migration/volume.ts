@@ -114,8 +114,6 @@ class Site {
   stop = (): Promise<void> => this.#operator.dispose();
 
   async #aether(line: string): Promise<string> {
-    const { code, stdout, stderr } = await this.#operator.run(...line.split(" "));
-    if (code !== 0) throw new Error(`aether ${line}: ${stderr}`);
-    return stdout;
+    return (await this.#operator.succeed(...line.split(" "))).stdout;
   }
 }

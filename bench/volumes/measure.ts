@@ -97,8 +97,7 @@ class Site {
   }
 
   async aether(...words: readonly string[]): Promise<void> {
-    const { code, stderr } = await this.#operator.run(...words);
-    if (code !== 0) throw new Error(`aether ${words.join(" ")}: ${stderr}`);
+    await this.#operator.succeed(...words);
   }
 
   async shell(script: string): Promise<string> {

@@ -118,6 +118,13 @@ export class Operator {
     return this.begin(words).ended;
   }
 
+  /** Runs it, and throws unless it ends with 0. */
+  async succeed(...words: readonly string[]): Promise<Ended> {
+    const ended = await this.run(...words);
+    if (ended.code !== 0) throw new Error(`aether ${words.join(" ")} ended with ${ended.code}:\n${ended.stdout}${ended.stderr}`);
+    return ended;
+  }
+
   /** Runs it, expects exit code 0, and parses its output as JSON. */
   async json<A>(...words: readonly string[]): Promise<A> {
     const ended = await this.run(...words, "-o", "json");
