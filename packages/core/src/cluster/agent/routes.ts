@@ -80,7 +80,7 @@ export const agentRoutes = routeGroup("agentPeers", "Traffic between members abo
     roles: ["member"],
     summary: "Tell the leader which agents were heard",
     payload: Schema.Struct({ relay: text(64), names: Names }),
-    success: Schema.Struct({ index: Index, withheld: Names }),
+    success: Schema.Struct({ index: Index, withheld: Names, unsure: Schema.optionalKey(Schema.Boolean) }),
   }),
   ask: route({
     method: "POST",

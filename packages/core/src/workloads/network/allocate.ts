@@ -1,5 +1,6 @@
 /** Gives an instance its MAC and IP address in the entry that first places it (docs/internals/workloads/vm-networks.md). */
 import { firstLost } from "../../cluster/agent/port-reuse-horizon.ts";
+import { agents } from "../../cluster/agent/state.ts";
 import type { DomainEvent } from "../../kernel/event.ts";
 import { ipText } from "../../kernel/ip.ts";
 import type { World } from "../../kernel/world.ts";
@@ -16,7 +17,7 @@ export interface NicOffer {
   readonly events: readonly DomainEvent[];
 }
 
-/** By then a node that has missed the change counts as lost. */
+/** By then a node that has missed the change counts as suspected or lost. */
 const heldMs = 300_000;
 
 const obstacle = (detail: string): Reason => ({ reason: "network", detail });
@@ -67,8 +68,10 @@ export class NicAllocator {
     const [reserved, hold] = [explainReserved(this.#world, network, address), this.#world.get(addressHolds, address)?.row];
     if (reserved !== undefined || hold === undefined || hold.tenant === tenant) return reserved;
     if (this.#now < hold.at + heldMs) return "held back for 5 minutes after another tenant had it";
-    const lost = firstLost(this.#world);
-    return lost && `held back while ${lost.node} is lost, which may still send another tenant's traffic there`;
+    // Elections in a row can keep a silent node from being lost for any time.
+    const [lost, [suspected]] = [firstLost(this.#world)?.node, this.#world.by(agents, "silent", "suspected").map(({ id }) => id).toSorted()];
+    const silent = lost === undefined ? suspected && `${suspected} is suspected` : `${lost} is lost`;
+    return silent && `held back while ${silent}, which may still send another tenant's traffic there`;
   }
 
   #isTaken(instance: string, held: string): boolean {

@@ -218,7 +218,8 @@ export class Hub {
     const now = this.#p.clock.now();
     const { applied, world } = this.#p.store;
     if (this.#horizon?.index !== applied) this.#horizon = { index: applied, lost: firstLost(world) };
-    const terms = { leaseMs, beatMs, giveWayMs: giveWayMs(this.#sessions.size), horizon: this.#horizon };
+    const horizon = this.#relay.isUnsure ? { ...this.#horizon, unsure: true } : this.#horizon;
+    const terms = { leaseMs, beatMs, giveWayMs: giveWayMs(this.#sessions.size), horizon };
     send(session.link, { t: "confirmed", n, lease: granted && session.holdsName, ...terms });
     if (now >= session.renewAt) void this.#renew(session, now);
     this.#p.onConfirmed?.(session, () => this.#renew(session, now));

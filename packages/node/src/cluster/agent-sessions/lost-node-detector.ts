@@ -119,7 +119,9 @@ class Term {
       return isLost || isFencedOff(this.#context.world, name);
     });
     if (this.#returned.size > 0) this.#context.wake();
-    return { index: this.#p.store.applied, withheld };
+    const [longest] = this.#heard.values();
+    const isUnsure = longest !== undefined && (longest.relay === null || now - longest.at > 2 * lostMs);
+    return { index: this.#p.store.applied, withheld, ...(isUnsure && { unsure: true }) };
   }
 
   /** One pass of the controller: returns the commands that record changes of contact and complete handovers. */

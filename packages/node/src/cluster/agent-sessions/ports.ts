@@ -47,6 +47,8 @@ export interface Heard {
 export interface Confirmation {
   readonly index: number;
   readonly withheld: readonly string[];
+  /** A node may have been silent for long and yet is not lost, since grace times have put that off. */
+  readonly unsure?: boolean;
 }
 
 export interface ConfirmedSession {

@@ -21,6 +21,8 @@ export class Relay {
   /** Reports that the leader has confirmed at an index which the agents' views have not reached yet. */
   #rounds: readonly Round[] = [];
   #viewed: number;
+  /** {@link Confirmation.unsure}, as the leader said last. */
+  isUnsure = false;
 
   constructor(p: SessionPorts, confirm: (session: Session, n: number, granted: boolean) => void) {
     this.#tellLeader = p.tellLeader;
@@ -44,6 +46,7 @@ export class Relay {
     const names = beats.map(([{ name }]) => name).filter((name) => !unfit.has(name));
     const confirmation = await this.#tellLeader({ relay: this.#name, names });
     if (confirmation === null) return;
+    this.isUnsure = confirmation.unsure === true;
     this.#rounds = [...this.#rounds, { index: confirmation.index, withheld: [...confirmation.withheld, ...unfit], beats }].slice(
       -roundsMax,
     );

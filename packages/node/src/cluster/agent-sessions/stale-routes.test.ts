@@ -6,6 +6,7 @@ import type { Horizon } from "@aether/core/internal/cluster/agent-protocol/frame
 import { RevokeAgent } from "@aether/core/internal/cluster/agent/commands";
 import { OpenEntrance } from "@aether/core/internal/delivery/ingress/commands";
 import { defaultSettings } from "@aether/core/internal/delivery/ingress/settings";
+import { PortHolds, settleMs } from "../../agent/workloads/resources/port-holds.ts";
 import type { AgentCertificate } from "./ports.ts";
 import { Standbys } from "./standbys.ts";
 import { joinBox, type LabBox } from "./testing/lab-box.ts";
@@ -27,6 +28,23 @@ it("each confirmation names the node that is lost, until it returns", async () =
   edge.plugged = true;
   await lab.clock.advance(40_000);
   expect(horizon).toEqual({ index: lab.members[0].store.applied });
+});
+
+it("a port stays held while elections keep a silent node from being lost", async () => {
+  const folder = { read: async () => null, save: async () => undefined };
+  const holds = new PortHolds({ folder, clock: lab.clock, log: { info: () => undefined, warn: () => undefined } });
+  other.restart({ onHorizon: (told) => holds.confirm(told) });
+  edge.plugged = false;
+  await holds.hold({ tenant: null, workload: "shop", type: "service" }, { http: 20_001 });
+  for (let elections = 0; elections < 20; elections++) {
+    lab.depose();
+    lab.elect();
+    await lab.clock.advance(20_000);
+  }
+  expect([edge.row?.contact, holds.ports]).toEqual(["suspected", [20_001]]);
+  edge.plugged = true;
+  await lab.clock.advance(settleMs + 40_000);
+  expect(holds.ports).toEqual([]);
 });
 
 it("an entrance hears in its session that the last older agent was upgraded", async () => {

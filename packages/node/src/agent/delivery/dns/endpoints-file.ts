@@ -18,6 +18,7 @@ export class EndpointsFile {
   #saving: Promise<void> = Promise.resolve();
   #cancelPause: (() => void) | undefined;
   #isBehind = false;
+  #hasFailed = false;
   #isClosed = false;
 
   constructor(ports: FilePorts, directory: Directory) {
@@ -55,8 +56,13 @@ export class EndpointsFile {
 
   async #save(): Promise<void> {
     this.#isBehind = false;
-    await this.#p.folder
-      .save(endpointsFile, Object.fromEntries(this.#directory.things))
-      .catch((error: unknown) => this.#p.log.warn("endpoints-not-saved", { why: reasonOf(error) }));
+    try {
+      await this.#p.folder.save(endpointsFile, Object.fromEntries(this.#directory.things));
+      this.#hasFailed = false;
+    } catch (error) {
+      if (!this.#hasFailed) this.#p.log.warn("endpoints-not-saved", { why: reasonOf(error) });
+      // It is tried again after the pause: the next change may not come before the restart.
+      this.#hasFailed = this.#isBehind = true;
+    }
   }
 }

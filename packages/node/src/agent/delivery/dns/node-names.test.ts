@@ -35,6 +35,17 @@ it("a first start waits long for the services of wait_for, and not for the other
   expect(all()).toEqual([undefined, undefined, undefined, undefined]);
 });
 
+it("a start waits on while a service is healthy but its lasting address leads nowhere yet", () => {
+  const names = namesWith(() => 0);
+  const db = { node: "a1", pool: "default", host: "127.0.0.1", ports: [{ name: "sql", protocol: "tcp", port: 5_432 }] };
+  const task = { id: "web.0.a", workload: "web", tenant: null, template: specOf({}, { uses: ["db"] }).template } as Task;
+  const awaitedWith = (sides: readonly object[]) => {
+    names.directory.take({ whole: true, things: { "endpoint/db.0.a": db, "service-address/db": { ports: [], sides } }, removed: [] });
+    return names.awaitedBy(task);
+  };
+  expect([awaitedWith([]), awaitedWith([{ workload: "db", weight: 100 }])]).toEqual(["db", undefined]);
+});
+
 it("below feature level 6 a task waits for no lasting address, and none takes the name of a host that it knows", async () => {
   const names = namesWith(() => 0);
   const db = { node: "a1", pool: "default", host: "127.0.0.1", ports: [{ name: "sql", protocol: "tcp", port: 5_432 }] };

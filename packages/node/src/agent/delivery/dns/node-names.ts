@@ -164,9 +164,11 @@ export class NodeNames {
    */
   awaitedBy({ id, workload, tenant, template, serviceVariables: ofLastStart }: Task): string | undefined {
     const { directory } = this;
+    // A first release is healthy some seconds before it gets its share. Until then its lasting address has no side, and refuses.
+    const isServed = (service: string): boolean =>
+      directory.instancesOf(service, tenant).length > 0 && directory.addressOf(service, tenant)?.sides.length !== 0;
     const absent = (template.waitFor ?? template.uses)?.find(
-      (service) =>
-        ![workload, serviceOfWorkload(workload)].includes(service) && directory.instancesOf(service, tenant).length === 0,
+      (service) => ![workload, serviceOfWorkload(workload)].includes(service) && !isServed(service),
     );
     const awaited =
       absent ?? template.uses?.find((service) => this.#hasAddresses && directory.addressOf(service, tenant) === undefined);

@@ -35,7 +35,7 @@ interface Hold {
 }
 
 /**
- * After this long a silent node is `lost`, also under a new leader that grants it two minutes. And a node that has returned has all endpoints,
+ * After this long a silent node is `lost`, or the leader has said that it is `unsure`. And a node that has returned has all endpoints,
  * which takes up to 160 s when many agents reconnect at once.
  */
 export const settleMs = 300_000;
@@ -100,7 +100,8 @@ export class PortHolds {
   confirm(horizon: Horizon = { index: 0 }): boolean {
     const [now, before] = [this.#p.clock.now(), this.#holds.size];
     // After a gap in confirmations, all waits start again: without a leader no node is declared lost, and a recovery restarts the indexes.
-    const hadGap = now - this.#confirmedAt > leaseMs;
+    // So they do while the leader is unsure: each election or stall gives a silent node more time, without any end.
+    const hadGap = now - this.#confirmedAt > leaseMs || horizon.unsure === true;
     [this.#confirmedAt, this.#lost] = [now, horizon.lost];
     for (const [port, hold] of this.#holds) {
       if (hadGap) Object.assign(hold, this.#newHold(hold.owner));
