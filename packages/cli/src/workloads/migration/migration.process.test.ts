@@ -56,7 +56,9 @@ describe.skipIf(!canRunGuests || !canMakeLan)("a running machine", { timeout: 50
     // Only this monitor tells the moment. The guest has no checks that would need it.
     const monitor = phase === "switchover" ? await Monitor.open(source.runFolder, "qmp", ending.signal) : undefined;
     if (monitor !== undefined) monitor.onEvent = (name) => name === "STOP" && stopped.resolve(guest.signalMembers("SIGSTOP"));
-    const command = operator.begin(["workload", "migrate", "db", "--bandwidth", bandwidth]);
+    // At 2 MiB/s the default pause takes 200 KiB, and the guest may dirty more than that however much it is slowed.
+    const pause = bandwidth === "2MiB" ? ["--max-pause", "1s"] : [];
+    const command = operator.begin(["workload", "migrate", "db", "--bandwidth", bandwidth, ...pause]);
     const failed = command.ended.then(({ code, stderr }) =>
       code === 0 ? sleep(1_000_000, 0, ending) : Promise.reject(new Error(stderr)),
     );

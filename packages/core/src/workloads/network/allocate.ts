@@ -69,7 +69,13 @@ export class NicAllocator {
     if (reserved !== undefined || hold === undefined || hold.tenant === tenant) return reserved;
     if (this.#now < hold.at + heldMs) return "held back for 5 minutes after another tenant had it";
     // Elections in a row can keep a silent node from being lost for any time.
-    const [lost, [suspected]] = [firstLost(this.#world)?.node, this.#world.by(agents, "silent", "suspected").map(({ id }) => id).toSorted()];
+    const [lost, [suspected]] = [
+      firstLost(this.#world)?.node,
+      this.#world
+        .by(agents, "silent", "suspected")
+        .map(({ id }) => id)
+        .toSorted(),
+    ];
     const silent = lost === undefined ? suspected && `${suspected} is suspected` : `${lost} is lost`;
     return silent && `held back while ${silent}, which may still send another tenant's traffic there`;
   }

@@ -92,19 +92,22 @@ describe("a range", () => {
     expect([addressesOf("early"), addressesOf("late")]).toEqual([["192.0.2.102"], ["192.0.2.100"]]);
   });
 
-  it.each(["lost", "suspected"] as const)("holds a freed address back from other tenants, for 5 minutes and while a node is %s", async (contact) => {
-    await run("theirs", {}, { tenant: "shop" });
-    await m.order("RemoveWorkload", "theirs", { purge: true });
-    await run("ours", {}, on("a"));
-    expect(addressesOf("ours")).toEqual(["192.0.2.102"]);
-    await m.contact("b", contact);
-    await m.pass(300_000);
-    await run("fixed", { address: "192.0.2.100" }, on("a"));
-    expect(m.why("fixed")).toEqual([expect.stringContaining(`192.0.2.100 is held back while b is ${contact}`)]);
-    await m.contact("b", "reachable");
-    await m.pass(20_000);
-    expect(addressesOf("fixed")).toEqual(["192.0.2.100"]);
-  });
+  it.each(["lost", "suspected"] as const)(
+    "holds a freed address back from other tenants, for 5 minutes and while a node is %s",
+    async (contact) => {
+      await run("theirs", {}, { tenant: "shop" });
+      await m.order("RemoveWorkload", "theirs", { purge: true });
+      await run("ours", {}, on("a"));
+      expect(addressesOf("ours")).toEqual(["192.0.2.102"]);
+      await m.contact("b", contact);
+      await m.pass(300_000);
+      await run("fixed", { address: "192.0.2.100" }, on("a"));
+      expect(m.why("fixed")).toEqual([expect.stringContaining(`192.0.2.100 is held back while b is ${contact}`)]);
+      await m.contact("b", "reachable");
+      await m.pass(20_000);
+      expect(addressesOf("fixed")).toEqual(["192.0.2.100"]);
+    },
+  );
 
   it("lets the second of two workloads that were declared with one address wait", async () => {
     m.must("DeclareWorkload", "one", { spec: machine({ address: "192.0.2.50" }) });

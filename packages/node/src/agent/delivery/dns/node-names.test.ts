@@ -40,7 +40,11 @@ it("a start waits on while a service is healthy but its lasting address leads no
   const db = { node: "a1", pool: "default", host: "127.0.0.1", ports: [{ name: "sql", protocol: "tcp", port: 5_432 }] };
   const task = { id: "web.0.a", workload: "web", tenant: null, template: specOf({}, { uses: ["db"] }).template } as Task;
   const awaitedWith = (sides: readonly object[]) => {
-    names.directory.take({ whole: true, things: { "endpoint/db.0.a": db, "service-address/db": { ports: [], sides } }, removed: [] });
+    names.directory.take({
+      whole: true,
+      things: { "endpoint/db.0.a": db, "service-address/db": { ports: [], sides } },
+      removed: [],
+    });
     return names.awaitedBy(task);
   };
   expect([awaitedWith([]), awaitedWith([{ workload: "db", weight: 100 }])]).toEqual(["db", undefined]);
