@@ -34,7 +34,8 @@ function ofService(world: World, service: Service): AddressRow | undefined {
     (release) => release ?? [],
   );
   const weights = running.length < 2 ? [wholeWeight] : [wholeWeight - (split ?? 0), split ?? 0];
-  const isHidden = stable === undefined && split === null;
+  // A first release in place has the service's name already. Its users start as soon as it is healthy, and must not be refused.
+  const isHidden = stable === undefined && split === null && candidate?.release.inPlace !== true;
   return buildAddress(
     releases.map(({ spec }) => spec),
     isHidden ? [] : running.map(({ workload, release }, at) => buildSide(workload, weights[at] ?? 0, release.spec)),

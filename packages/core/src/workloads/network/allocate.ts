@@ -17,7 +17,7 @@ export interface NicOffer {
   readonly events: readonly DomainEvent[];
 }
 
-/** By then a node that has missed the change counts as suspected or lost. */
+/** By then a node that has missed the change counts as suspected or lost, unless no leader has lasted for long enough to notice. */
 const heldMs = 300_000;
 
 const obstacle = (detail: string): Reason => ({ reason: "network", detail });

@@ -7,6 +7,7 @@ import { RevokeAgent } from "@aether/core/internal/cluster/agent/commands";
 import { OpenEntrance } from "@aether/core/internal/delivery/ingress/commands";
 import { defaultSettings } from "@aether/core/internal/delivery/ingress/settings";
 import { PortHolds, settleMs } from "../../agent/workloads/resources/port-holds.ts";
+import { Liveness } from "./lost-node-detector.ts";
 import type { AgentCertificate } from "./ports.ts";
 import { Standbys } from "./standbys.ts";
 import { joinBox, type LabBox } from "./testing/lab-box.ts";
@@ -42,9 +43,19 @@ it("a port stays held while elections keep a silent node from being lost", async
     await lab.clock.advance(20_000);
   }
   expect([edge.row?.contact, holds.ports]).toEqual(["suspected", [20_001]]);
+  expect(holds.obstacle({ tenant: null, workload: "bank", type: "service" }, 20_001)).toContain("is held");
   edge.plugged = true;
   await lab.clock.advance(settleMs + 40_000);
   expect(holds.ports).toEqual([]);
+});
+
+it("a leader that stalls, and so finds nobody lost, is unsure after a minute of a node's silence", async () => {
+  const liveness = new Liveness({ store: lab.leader, timers: lab.clock, gateway: { barrier: async () => 1 } });
+  liveness.start({ world: lab.leader.world, wake: () => undefined } as never);
+  const isUnsure = async (...names: string[]) => (await liveness.confirm({ relay: "n1", names }))?.unsure === true;
+  const seen = [await isUnsure("edge", "other")];
+  for (const ms of [59_000, 2_000]) seen.push(await lab.clock.advance(ms).then(() => isUnsure("other")));
+  expect(seen).toEqual([false, false, true]);
 });
 
 it("an entrance hears in its session that the last older agent was upgraded", async () => {

@@ -30,6 +30,13 @@ describe("a lasting address", () => {
     expect([...site.world.all(addresses)].map(({ id }) => id)).toEqual(["web"]);
   });
 
+  it("leads to a first release in place before that has its share, as the service's name does", async () => {
+    const { site, shares } = openSite();
+    for (const node of ["a1", "a2"]) site.box(node).lacks = { process: "it is full" };
+    await site.deploy(`[[services]]\nname = "web"\ncommand = ["db"]\nsingleton = true\n${port}\n${client('"web"')}`);
+    expect(shares()).toEqual(["web 100%"]);
+  });
+
   it("follows the shares of a deployment, and its rollback", async () => {
     const { site, shares } = openSite();
     await site.deploy(serviceText(1) + client('"web"'));

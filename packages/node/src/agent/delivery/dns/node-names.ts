@@ -164,7 +164,7 @@ export class NodeNames {
    */
   awaitedBy({ id, workload, tenant, template, serviceVariables: ofLastStart }: Task): string | undefined {
     const { directory } = this;
-    // A first release is healthy some seconds before it gets its share. Until then its lasting address has no side, and refuses.
+    // A first release's endpoints may get the service's name a moment before its lasting address gets a side. Without one, that refuses.
     const isServed = (service: string): boolean =>
       directory.instancesOf(service, tenant).length > 0 && directory.addressOf(service, tenant)?.sides.length !== 0;
     const absent = (template.waitFor ?? template.uses)?.find(

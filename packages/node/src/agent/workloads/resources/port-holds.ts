@@ -45,6 +45,7 @@ export class PortHolds {
   readonly #holds = new Map<number, Hold>();
   #confirmedAt = -Infinity;
   #lost: Horizon["lost"];
+  #isUnsure = false;
   #saving = Promise.resolve();
 
   constructor(p: HoldPorts) {
@@ -59,7 +60,7 @@ export class PortHolds {
   get advice(): string {
     const node = this.#lost?.node;
     return node === undefined
-      ? `it is free after ${settleMs / 60_000} minutes in which all nodes are heard`
+      ? `it is free after ${settleMs / 60_000} minutes in which one leader hears all nodes`
       : `the lost node ${node} may still route there; if it is off for good: aether node shutdown ${node} --force --reason gone`;
   }
 
@@ -101,7 +102,8 @@ export class PortHolds {
     const [now, before] = [this.#p.clock.now(), this.#holds.size];
     // After a gap in confirmations, all waits start again: without a leader no node is declared lost, and a recovery restarts the indexes.
     // So they do while the leader is unsure: each election or stall gives a silent node more time, without any end.
-    const hadGap = now - this.#confirmedAt > leaseMs || horizon.unsure === true;
+    this.#isUnsure = horizon.unsure === true;
+    const hadGap = now - this.#confirmedAt > leaseMs || this.#isUnsure;
     [this.#confirmedAt, this.#lost] = [now, horizon.lost];
     for (const [port, hold] of this.#holds) {
       if (hadGap) Object.assign(hold, this.#newHold(hold.owner));
@@ -117,9 +119,9 @@ export class PortHolds {
   /** Resolves when the pending writes are done. */
   close = (): Promise<void> => this.#saving;
 
-  /** Whether a node is still lost that may have missed the change. While the hold's index is Infinity, any lost node counts. */
+  /** Whether a node is lost, or may be, that may have missed the change. While the hold's index is Infinity, any lost node counts. */
   #isBlocked({ index }: Hold): boolean {
-    return this.#lost !== undefined && this.#lost.index <= index;
+    return this.#isUnsure || (this.#lost !== undefined && this.#lost.index <= index);
   }
 
   #newHold(owner: Owner): Hold {
