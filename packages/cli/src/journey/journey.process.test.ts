@@ -68,7 +68,7 @@ function step(title: string, act: () => Promise<void>): void {
     await act();
     await nextVisits(5);
     hasFailed = false;
-    expect(visitor.lost.splice(0)).toEqual([]);
+    expect(visitor.lost.splice(0), journey.readApiErrors()).toEqual([]);
     expect(await visitor.missing()).toEqual([]);
   });
 }

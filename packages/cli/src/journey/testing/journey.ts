@@ -8,6 +8,7 @@ import type { EntranceShown } from "@aether/core/internal/delivery/ingress/route
 import { ProxyFolder } from "@aether/node/internal/agent/delivery/ingress/proxy-folder";
 import { DebianRoot } from "@aether/node/internal/agent/maintenance/rollout/packages/testing/debian-root";
 import { isAlive, parseProcess, signalGroup } from "@aether/node/internal/agent/workloads/runtime/processes";
+import { textIn } from "@aether/node/internal/agent/monitoring/telemetry/reading";
 import { endWorkIn } from "@aether/node/internal/cluster/configuration/agent-folder";
 import { Upstream } from "@aether/node/internal/sources/git/testing/upstream";
 import { parse, stringify } from "smol-toml";
@@ -80,6 +81,22 @@ export class Journey {
   }
 
   leader = async (): Promise<string> => (await this.operator.json<{ leader: string }>("cluster", "status")).leader;
+
+  /** The API's last exceptions with their times, which tell the service that has failed it. */
+  readApiErrors(): string {
+    const logs = globSync(join(this.#dataOf("*"), "tasks", "api-r*", "output.log")).map((file) => textIn(file));
+    const errors = logs.flatMap((log) => log.split(/(?=^\[[^\]]+\] ERROR)/m).slice(1));
+    return errors
+      .map((error) =>
+        error
+          .split("\n")
+          .filter((line) => /\] ERROR|^[\w.]+(?:Error|Disconnected)\b/.test(line))
+          .join(" "),
+      )
+      .toSorted()
+      .slice(-3)
+      .join("\n");
+  }
 
   killProxy(node: string): void {
     const guard = new ProxyFolder(this.#dataOf(node)).leaderOf("proxy");

@@ -129,10 +129,11 @@ describe("an instance that is to stop", () => {
   }
   const another = { "endpoint/api.1.b": endpointRow(1) };
 
-  it("waits for its last connection", async () => {
+  it("waits for its last connection, and then for nodes that are late", { timeout: 30_000 }, async () => {
     const { client, drained } = await leaving(another);
-    expect(await Promise.race([drained, sleep(1_600, "waits")])).toBe("waits");
+    expect(await Promise.race([drained, sleep(3_600, "waits")])).toBe("waits");
     client.destroy();
+    expect(await Promise.race([drained, sleep(2_000, "waits")])).toBe("waits");
     await expect(drained).resolves.toBeUndefined();
   });
 

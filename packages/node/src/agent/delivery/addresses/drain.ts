@@ -12,9 +12,9 @@ import type { Task } from "../../workloads/runtime/runtime.ts";
 
 /**
  * `look`: between two polls. `unlist`: the longest wait for the leader to remove the endpoint. `quiet`: how long the instance must be without
- * connections after that. It can be short, because other nodes learn of the removal when this one does.
+ * connections after that. Other nodes learn of the removal when this one does, but a busy one may take seconds to change its rules.
  */
-const timesMs = { look: 200, unlist: 5_000, quiet: 1_000 };
+const timesMs = { look: 200, unlist: 5_000, quiet: 3_000 };
 /** ESTABLISHED, SYN_RECV and CLOSE_WAIT in the kernel's tcp_states.h: an answer may still be due. */
 const openStates = new Set(["01", "03", "08"]);
 
