@@ -349,7 +349,7 @@ function failures(): void {
 }
 
 describe.skipIf(!canRunGuestbook)("the guestbook's journey", () => {
-  beforeAll(() => (journey = new Journey()).begin(), 240_000);
+  beforeAll(() => (journey = new Journey()).begin().then(() => journey.moveEntrances()), 240_000);
   afterAll(async () => {
     await visitor?.leave();
     await journey.operator.dispose();

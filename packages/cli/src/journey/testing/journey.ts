@@ -1,5 +1,6 @@
 /** The guestbook's operator, on the cluster of `npm start`: a copy of the application's folder to edit, and the ways to harm the cluster. */
 import { execFileSync } from "node:child_process";
+import { randomInt } from "node:crypto";
 import { cpSync, globSync, readFileSync, writeFileSync } from "node:fs";
 import { userInfo } from "node:os";
 import { join } from "node:path";
@@ -33,6 +34,12 @@ export class Journey {
     const { uid, username } = userInfo();
     Object.assign(this.operator.env, { DB_USER: uid === 0 ? "nobody" : username, DB_PROGRAMS: postgresPrograms });
     await this.aether(`cluster bootstrap --config ${this.operator.file}`);
+  }
+
+  /** While a node is down, the cluster of another test would take its default address, and answer the visitor. */
+  async moveEntrances(): Promise<void> {
+    const network = `127.${randomInt(1, 255)}.${randomInt(1, 255)}`;
+    for (const n of [1, 2, 3]) await this.aether(`ingress open n${n} --address ${network}.${n}`);
   }
 
   /** Resolves with all that it has printed. */
