@@ -68,16 +68,13 @@ export class NicAllocator {
     const [reserved, hold] = [explainReserved(this.#world, network, address), this.#world.get(addressHolds, address)?.row];
     if (reserved !== undefined || hold === undefined || hold.tenant === tenant) return reserved;
     if (this.#now < hold.at + heldMs) return "held back for 5 minutes after another tenant had it";
+    const heldWhile = (silence: string): string =>
+      `held back while ${silence}, which may still send another tenant's traffic there`;
+    const lost = firstLost(this.#world);
+    if (lost !== undefined) return heldWhile(`${lost.node} is lost`);
     // Elections in a row can keep a silent node from being lost for any time.
-    const [lost, [suspected]] = [
-      firstLost(this.#world)?.node,
-      this.#world
-        .by(agents, "silent", "suspected")
-        .map(({ id }) => id)
-        .toSorted(),
-    ];
-    const silent = lost === undefined ? suspected && `${suspected} is suspected` : `${lost} is lost`;
-    return silent && `held back while ${silent}, which may still send another tenant's traffic there`;
+    const suspected = this.#world.by(agents, "silent", "suspected").map(({ id }) => id);
+    return suspected.length === 0 ? undefined : heldWhile(`${suspected.toSorted()[0]} is suspected`);
   }
 
   #isTaken(instance: string, held: string): boolean {
