@@ -4,7 +4,7 @@ import { readFile, rm } from "node:fs/promises";
 import { createServer } from "node:net";
 import { join } from "node:path";
 import type { Duplex } from "node:stream";
-import { stalledMs, type MigrationLimits, type MigrationProgress } from "@aether/core/internal/workloads/migration/protocol";
+import type { MigrationLimits, MigrationProgress } from "@aether/core/internal/workloads/migration/protocol";
 import { lendToEngine } from "../runtime/vm/engine-user.ts";
 import { endDiskCopy } from "../runtime/vm/disk-copy.ts";
 import { listDrives, type Drive, type Monitor } from "../runtime/vm/monitor.ts";
@@ -15,6 +15,7 @@ import { Control, seedPieceBytes } from "./control.ts";
 import { exchangeDigests } from "./digests.ts";
 import { blockingOptions, whileWritesFlow } from "./held-writes.ts";
 import { exportDrives } from "./nbd.ts";
+import { watchProgress } from "./progress.ts";
 import type { Purpose } from "./transport.ts";
 
 export interface Sending {
@@ -128,7 +129,7 @@ async function mirrorDrives(s: Sending, drives: readonly Drive[]): Promise<void>
       ...(limits.verify && blockingOptions(speed)),
     });
   }
-  const [report, began] = [watchProgress(s), performance.now()];
+  const [report, began] = [watchProgress(s.onProgress), performance.now()];
   await monitor.watch<readonly BlockJob[]>("query-block-jobs", (all) => {
     const jobs = checkMirrors(all);
     const [totalBytes, doneBytes] = [sum(jobs.map(({ len }) => len)), sum(jobs.map(({ offset }) => offset))];
@@ -155,7 +156,7 @@ async function compareDisks(s: Sending, drives: readonly Drive[]): Promise<() =>
   };
   await exportDrives(monitor, runFolder, drives, false);
   control.send({ t: "compare", disks: drives.map(({ id, bytes }) => ({ id, bytes })) });
-  const [report, began, totalBytes] = [watchProgress(s), performance.now(), sum(drives.map(({ bytes }) => bytes))];
+  const [report, began, totalBytes] = [watchProgress(s.onProgress), performance.now(), sum(drives.map(({ bytes }) => bytes))];
   let doneBytes = 0;
   const comparing = compareAll(drives, digest, (bytes, unequal) => [(doneBytes = bytes), refuseUnequal(unequal, unequalMax)]);
   const watching = monitor.watch<readonly BlockJob[]>("query-block-jobs", (all) => {
@@ -186,7 +187,7 @@ async function sendMemory(s: Sending, mirrors: number): Promise<void> {
   // A mirror may have failed meanwhile, for example on a full disk.
   if (mirrors > 0) checkMirrors(await monitor.ask("query-block-jobs"));
   await monitor.ask("migrate", { uri: `unix:${await offerSocket(s, "memory")}` });
-  const report = watchProgress(s);
+  const report = watchProgress(s.onProgress);
   await monitor.watch<MigrationInfo>("query-migrate", (info) => {
     if (hasEnded(info)) throw failureOf(info);
     const { status, ram, "cpu-throttle-percentage": throttlePercent = 0 } = info;
@@ -220,23 +221,6 @@ function checkMirrors(all: readonly BlockJob[]): readonly BlockJob[] {
   const ended = jobs.find(({ status }) => status === "concluded");
   if (ended !== undefined) throw mirrorFailure(ended);
   return jobs;
-}
-
-/** Reports progress, and throws when there has been none for too long. */
-function watchProgress({ onProgress }: Sending): (progress: MigrationProgress) => void {
-  let lowest = { bytes: Infinity, at: performance.now() };
-  return (progress) => {
-    const { stage, remainingBytes, totalBytes } = progress;
-    // A mirror counts its work first.
-    if (totalBytes > 0 && remainingBytes < lowest.bytes) lowest = { bytes: remainingBytes, at: performance.now() };
-    const next = stage === "disks" ? "allow more bandwidth" : "allow a longer pause or more bandwidth";
-    const cause =
-      stage === "checksums"
-        ? "no block was compared; check the link and both nodes' disks"
-        : `the guest has changed its ${stage} faster than it could be sent; ${next}`;
-    if (performance.now() - lowest.at > stalledMs) throw new Error(`for ${stalledMs / 1_000} s ${cause}`);
-    onProgress(progress);
-  };
 }
 
 /** The path of a socket that takes one connection of QEMU. The target is dialled first, because QEMU stands still while it connects. */
