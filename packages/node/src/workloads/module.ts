@@ -17,7 +17,7 @@ import { accessHandlers } from "./exec/handlers.ts";
 import { StreamService } from "./exec/service.ts";
 import { relayMigrations } from "./migration/relay.ts";
 import { imageHandlers } from "./registry/handlers.ts";
-import { workloadController, type AuctionPorts } from "./scheduler/controller.ts";
+import { workloadController, type SchedulerPorts } from "./scheduler/controller.ts";
 import { migrationAuctionController } from "./scheduler/migration-auctions.ts";
 import { auctionHandlers } from "./scheduler/handlers.ts";
 import { rebalanceController } from "./scheduler/self-rebalance.ts";
@@ -78,7 +78,7 @@ export const workloadsModule = defineModule({
       },
     };
   },
-  controllers: (p: AuctionPorts) => [workloadController(p), migrationAuctionController(p), rebalanceController(p)],
+  controllers: (p: SchedulerPorts) => [workloadController(p), migrationAuctionController(p), rebalanceController(p)],
   handlers: (serve) => {
     serve(artifactHandlers, (s) => s.artifacts);
     serve([...auctionHandlers, ...usageHandlers], (s) => ({ ...s.operations, agents: s.agents }));

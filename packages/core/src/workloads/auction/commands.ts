@@ -31,6 +31,8 @@ export const DecideAuctions = defineCommand({
     needs: Names,
     /** By the name of each asked node's session: its unchecked answer, or null when it was late. */
     answers: Schema.Record(Schema.String, Schema.Unknown),
+    /** Some node may have been silent for long, though its row does not say so: this leader has not lasted for long enough to judge it. */
+    unsure: Schema.optionalKey(Schema.Boolean),
   },
 });
 

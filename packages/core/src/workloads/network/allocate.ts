@@ -17,7 +17,7 @@ export interface NicOffer {
   readonly events: readonly DomainEvent[];
 }
 
-/** By then a node that has missed the change counts as suspected or lost, unless no leader has lasted for long enough to notice. */
+/** By then a node that has missed the change counts as suspected or lost, or the leader is unsure of it. */
 const heldMs = 300_000;
 
 const obstacle = (detail: string): Reason => ({ reason: "network", detail });
@@ -27,12 +27,13 @@ export class NicAllocator {
   readonly #world: World;
   readonly #bits: string;
   readonly #now: number;
+  readonly #isUnsure: boolean;
   readonly #taken = new Set<string>();
   /** By network and tenant: no lower address of the range is free for them. */
   readonly #cursors = new Map<string, bigint>();
 
-  constructor(world: World, bits: string, now: number) {
-    [this.#world, this.#bits, this.#now] = [world, bits, now];
+  constructor(world: World, bits: string, now: number, isUnsure: boolean) {
+    [this.#world, this.#bits, this.#now, this.#isUnsure] = [world, bits, now, isUnsure];
   }
 
   /** It takes nothing yet, because the auction may still fail. */
@@ -72,9 +73,10 @@ export class NicAllocator {
       `held back while ${silence}, which may still send another tenant's traffic there`;
     const lost = firstLost(this.#world);
     if (lost !== undefined) return heldWhile(`${lost.node} is lost`);
-    // Elections in a row can keep a silent node from being lost for any time.
+    // Elections in a row can keep a silent node from being lost, or even suspected, for any time.
     const suspected = this.#world.by(agents, "silent", "suspected").map(({ id }) => id);
-    return suspected.length === 0 ? undefined : heldWhile(`${suspected.toSorted()[0]} is suspected`);
+    if (suspected.length > 0) return heldWhile(`${suspected.toSorted()[0]} is suspected`);
+    return this.#isUnsure ? heldWhile("the leader has not heard some node") : undefined;
   }
 
   #isTaken(instance: string, held: string): boolean {

@@ -32,11 +32,16 @@ export class Batch {
   #bytes = 0;
   readonly #fields = new Map<string, readonly [Selection, Field]>();
 
-  constructor(world: World, { answers, needs }: Pick<typeof DecideAuctions.Type, "answers" | "needs">, bits: string, now = 0) {
+  constructor(
+    world: World,
+    { answers, needs, unsure = false }: Pick<typeof DecideAuctions.Type, "answers" | "needs" | "unsure">,
+    bits: string,
+    now = 0,
+  ) {
     this.world = world;
     this.bits = bits;
     this.ledger = new Ledger(world);
-    this.nics = new NicAllocator(world, bits, now);
+    this.nics = new NicAllocator(world, bits, now, unsure);
     this.bidders = new Bidders(world, this.ledger, answers);
     this.announced = new Set(needs);
   }

@@ -46,6 +46,11 @@ export class Liveness implements NodeController {
     return term === this.#term ? term.renew(heard) : null;
   }
 
+  /** {@link Confirmation.unsure}: a node may have been silent for long, though its row does not say so. */
+  get isUnsure(): boolean {
+    return this.#term?.isUnsure ?? true;
+  }
+
   onRole(role: Role): void {
     this.#outage.onRole(role);
   }
@@ -119,9 +124,12 @@ class Term {
       return isLost || isFencedOff(this.#context.world, name);
     });
     if (this.#returned.size > 0) this.#context.wake();
+    return { index: this.#p.store.applied, withheld, ...(this.isUnsure && { unsure: true }) };
+  }
+
+  get isUnsure(): boolean {
     const [longest] = this.#heard.values();
-    const isUnsure = longest !== undefined && (longest.relay === null || now - longest.at > 2 * lostMs);
-    return { index: this.#p.store.applied, withheld, ...(isUnsure && { unsure: true }) };
+    return longest !== undefined && (longest.relay === null || this.#p.timers.now() - longest.at > 2 * lostMs);
   }
 
   /** One pass of the controller: returns the commands that record changes of contact and complete handovers. */

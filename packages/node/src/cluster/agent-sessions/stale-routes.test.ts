@@ -58,6 +58,16 @@ it("a leader that stalls, and so finds nobody lost, is unsure after a minute of 
   expect(seen).toEqual([false, false, true]);
 });
 
+it("a new leader is unsure, also for its auctions, until it has heard every node", async () => {
+  const liveness = new Liveness({ store: lab.leader, timers: lab.clock, gateway: { barrier: async () => 1 } });
+  const term = liveness.start({ world: lab.leader.world, wake: () => undefined, wakeIn: () => undefined } as never);
+  await term.reconcile({ sweep: true } as never, 0);
+  const seen = [liveness.isUnsure];
+  for (const name of ["edge", "other"])
+    seen.push(await liveness.confirm({ relay: "n1", names: [name] }).then(() => liveness.isUnsure));
+  expect(seen).toEqual([true, true, false]);
+});
+
 it("an entrance hears in its session that the last older agent was upgraded", async () => {
   edge.restart({ level: 6 });
   other.restart({ level: 5 });

@@ -86,7 +86,7 @@ export class BatchAnnouncement {
   }
 
   /** The command carries every asked node's answer, or null if it gave none. The rule picks the winners from them. */
-  command(replies: readonly Reply[]): Command {
+  command(replies: readonly Reply[], isUnsure = false): Command {
     const heard = new Map(replies.map(({ name, body, fault }) => [name, fault ?? body]));
     const answers = Object.fromEntries(Array.from(this.nodes, (name) => [name, heard.get(name) ?? null]));
     const { lots } = this;
@@ -95,6 +95,7 @@ export class BatchAnnouncement {
       selections: [...this.#selections.values()],
       needs: [...this.#needs],
       answers,
+      ...(isUnsure && { unsure: true }),
     });
   }
 

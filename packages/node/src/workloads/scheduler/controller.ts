@@ -48,6 +48,8 @@ export interface AuctionPorts {
   readonly askAgents: (question: Question) => Promise<readonly Reply[]>;
 }
 
+export type SchedulerPorts = AuctionPorts & { readonly liveness: { readonly isUnsure: boolean } };
+
 /** Instances that one pass plans before it lets the member do other work. */
 const plannedMax = 5_000;
 /** The pause after a batch that changed nothing, and after one that the store refused. */
@@ -57,7 +59,7 @@ const holdingMax = 8;
 /** A plan reads all of a workload's instances, so a large one is not planned for each receipt. */
 const [largeInstances, pauseMsPerInstance] = [100, 0.1];
 
-export const workloadController = (ports: AuctionPorts): NodeController => ({
+export const workloadController = (ports: SchedulerPorts): NodeController => ({
   name: "workloads",
   watches: [
     workloads,
@@ -84,7 +86,7 @@ export const workloadController = (ports: AuctionPorts): NodeController => ({
 
 class Scheduler implements Reconciler {
   readonly #context: ControllerContext;
-  readonly #p: AuctionPorts;
+  readonly #p: SchedulerPorts;
   readonly #world: World;
   readonly #candidates: Candidates;
   readonly #queue = new AuctionQueue();
@@ -102,7 +104,7 @@ class Scheduler implements Reconciler {
   /** What a batch threw. The next pass throws it, so that the runner logs it and backs off. */
   readonly #errors: unknown[] = [];
 
-  constructor(context: ControllerContext, ports: AuctionPorts) {
+  constructor(context: ControllerContext, ports: SchedulerPorts) {
     [this.#context, this.#p, this.#world] = [context, ports, context.world];
     this.#candidates = new Candidates(context.world);
   }
@@ -265,7 +267,8 @@ class Scheduler implements Reconciler {
         entries.push(entry);
       }
       this.#candidates.asked(announcement.nodes);
-      const answer = await this.#context.submit(announcement.command(await this.#p.askAgents(announcement.question())));
+      const replies = await this.#p.askAgents(announcement.question());
+      const answer = await this.#context.submit(announcement.command(replies, this.#p.liveness.isUnsure));
       if (answer.ok) [outcome, restMs] = [answer.answer as Outcome, answer.changed ? 0 : idleMs];
     } catch (error) {
       this.#errors.push(error);

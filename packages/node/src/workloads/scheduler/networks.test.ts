@@ -109,6 +109,20 @@ describe("a range", () => {
     },
   );
 
+  it("holds it back while the leader has not heard some node, which no leader may have lasted long enough to suspect", async () => {
+    await run("theirs", {}, { tenant: "shop" });
+    await m.order("RemoveWorkload", "theirs", { purge: true });
+    m.liveness.isUnsure = true;
+    await m.pass(300_000);
+    await run("fixed", { address: "192.0.2.100" });
+    expect(m.why("fixed")).toEqual([
+      expect.stringContaining("192.0.2.100 is held back while the leader has not heard some node"),
+    ]);
+    m.liveness.isUnsure = false;
+    await m.pass(20_000);
+    expect(addressesOf("fixed")).toEqual(["192.0.2.100"]);
+  });
+
   it("lets the second of two workloads that were declared with one address wait", async () => {
     m.must("DeclareWorkload", "one", { spec: machine({ address: "192.0.2.50" }) });
     await run("two", { address: "192.0.2.50" });

@@ -57,6 +57,7 @@ export class Market {
   readonly entries: (readonly DomainEvent[])[] = [];
   readonly questions: Question[] = [];
   readonly runner: Runner;
+  readonly liveness = { isUnsure: false };
   /** Stands for each copy of a volume. */
   copy = () => Promise.resolve({ afterMs: 0, bytes: 1 });
   /** Called after each entry. */
@@ -72,7 +73,7 @@ export class Market {
       (line) => this.logged.push(line),
       () => new Date(0),
     );
-    const ports = { timers: clock, askAgents: (question: Question) => this.#ask(question) };
+    const ports = { timers: clock, liveness: this.liveness, askAgents: (question: Question) => this.#ask(question) };
     const replicas = replicationController({ ...ports, copyVolume: () => this.copy() });
     this.runner = new Runner([workloadController(ports), replicas, volumeJobController(ports), ...this.moreControllers(ports)], {
       node: "n1",
