@@ -89,7 +89,8 @@ function putProgram(o: DebianOptions, tree: string, platform: string): void {
   for (const { name, from } of moduleFiles(platform, { platform: "linux", arch: o.arch })) copy(from, join(tree, home, name));
   const start = (name: string, options: readonly string[]): string =>
     `#!/bin/sh\nexec ${[`/${home}/bin/node`, ...options, `/${home}/bin/${name}.js`].join(" ")} "$@"\n`;
-  put(tree, "usr/bin/aether", start("aether", []), 0o755);
+  // As in bin/aether.js: a short command then ends before its first collection.
+  put(tree, "usr/bin/aether", start("aether", ["--min-semi-space-size=8"]), 0o755);
   put(tree, "usr/bin/aetherd", start("aetherd", daemonNodeOptions), 0o755);
 }
 
