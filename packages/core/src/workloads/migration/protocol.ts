@@ -23,7 +23,7 @@ export interface MigrationLimits {
   readonly keepMs?: number;
 }
 
-/** A source whose remaining bytes have not fallen below their last low, by more than it sends in a second, for so long reports `failed`. */
+/** A source that has come no closer to its end for so long reports `failed`. */
 export const stalledMs = 150_000;
 
 /**

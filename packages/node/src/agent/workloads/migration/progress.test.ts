@@ -1,35 +1,60 @@
 import { expect, it } from "vitest";
-import { watchProgress } from "./progress.ts";
+import type { MigrationProgress } from "@aether/core/internal/workloads/migration/protocol";
+import { mirrorProgress, watchProgress } from "./progress.ts";
 
-const MiB = 2 ** 20;
+const [MiB, GiB] = [2 ** 20, 2 ** 30];
 
-/** Sends at 2 MiB/s for an hour. Returns the second in which it was given up, and why. */
-function outcome(remainingAt: (second: number) => number): string {
+/** Takes one sample a second. Returns the second in which the migration was given up, and why. */
+function outcome(samples: Iterable<MigrationProgress>): string {
   let second = 0;
   const report = watchProgress(
     () => undefined,
     () => second * 1_000,
   );
   try {
-    for (; second < 3_600; second++)
-      report({
-        stage: "memory",
-        totalBytes: 2 ** 36,
-        remainingBytes: remainingAt(second),
-        bytesPerSecond: 2 * MiB,
-        throttlePercent: 99,
-      });
-    return "goes on";
+    for (const sample of samples) {
+      report(sample);
+      second++;
+    }
+    return "done";
   } catch (error) {
     return `${second}: ${(error as Error).message}`;
   }
 }
 
-it("a large machine on a slow link goes on, also if its guest undoes nine tenths of what is sent", () => {
-  expect([2, 0.2].map((gain) => outcome((second) => 2 ** 36 - second * gain * MiB))).toEqual(["goes on", "goes on"]);
+/** Up to 1,000 passes, each as large as `next` makes it from the last. */
+function* memory(totalBytes: number, bytesPerSecond: number, next: (bytes: number) => number): Iterable<MigrationProgress> {
+  for (
+    let [passes, bytes] = [0, totalBytes];
+    passes < 1_000 && bytes > bytesPerSecond;
+    [passes, bytes] = [passes + 1, next(bytes)]
+  )
+    for (let remainingBytes = bytes; remainingBytes > 0; remainingBytes -= bytesPerSecond)
+      yield { stage: "memory", totalBytes, remainingBytes, bytesPerSecond, throttlePercent: 0 };
+}
+
+it.each([0.3, 0.6, 0.85])("memory whose passes shrink to %d of the last is sent, though each takes minutes", (share) => {
+  expect(outcome(memory(64 * GiB, 110 * MiB, (bytes) => bytes * share))).toBe("done");
 });
 
-it("a remainder that swings is given up after 150 s, though each pass ends a page lower than the last", () => {
-  const swinging = (second: number): number => (7 - 2 * (second % 4)) * MiB - 4_096 * Math.floor(second / 4);
-  expect(outcome(swinging)).toMatch(/^15\d: for 150 s the guest has changed its memory faster than it could be sent/);
+it("memory whose passes hardly shrink is given up after 150 s, though each ends a page lower than the last", () => {
+  expect(outcome(memory(7 * MiB, 2 * MiB, (bytes) => bytes - 4_096))).toMatch(
+    /^15\d: for 150 s the guest has changed its memory faster than it could be sent/,
+  );
+});
+
+const mirror = (len: number, offset: number) => ({ status: "running", len, offset });
+const seconds = Array.from({ length: 600 }, (_, second) => second);
+
+it("a disk is sent at 2 MiB/s after 60 GiB of holes, which QEMU counts as done at once", () => {
+  expect(outcome(seconds.map((s) => mirrorProgress([mirror(64 * GiB, 60 * GiB + s * 2 * MiB)], s * 1_000)))).toBe("done");
+});
+
+it("a large disk is sent that QEMU has counted later than a small one", () => {
+  const at = (s: number) => [mirror(48 * MiB, 4 * MiB), mirror(s === 0 ? 0 : 64 * GiB, s * 2 * MiB)];
+  expect(outcome(seconds.map((s) => mirrorProgress(at(s), s * 1_000)))).toBe("done");
+});
+
+it("a disk whose guest writes as much as is sent is given up", () => {
+  expect(outcome(seconds.map((s) => mirrorProgress([mirror(GiB + s * MiB, s * MiB)], s * 1_000)))).toMatch(/^151: .* its disks/);
 });

@@ -3,13 +3,38 @@ import { stalledMs, type MigrationProgress } from "@aether/core/internal/workloa
 
 type Report = (progress: MigrationProgress) => void;
 
-/** Reports the progress of one stage, and throws when there has been none for too long. */
+interface Mirror {
+  readonly status: string;
+  readonly len: number;
+  readonly offset: number;
+}
+
+/** A mirror counts its work first, and a large one takes longer for that. The total is 0 until all have counted. */
+export function mirrorProgress(mirrors: readonly Mirror[], elapsedMs: number): MigrationProgress {
+  const counted = mirrors.every(({ status, len }) => len > 0 || status === "ready") ? mirrors : [];
+  const totalBytes = counted.reduce((total, { len }) => total + len, 0);
+  const doneBytes = counted.reduce((total, { offset }) => total + offset, 0);
+  const bytesPerSecond = Math.round(doneBytes / Math.max(1, elapsedMs / 1_000));
+  return { stage: "disks", totalBytes, remainingBytes: totalBytes - doneBytes, bytesPerSecond, throttlePercent: 0 };
+}
+
+/**
+ * Reports the progress of one stage, and throws when its remainder has reached no new low for too long. Memory is sent in passes, and its
+ * remainder falls to almost 0 in each. So there a pass counts if it begins a tenth below all earlier ones.
+ */
 export function watchProgress(onProgress: Report, now = () => performance.now()): Report {
   let lowest = { bytes: Infinity, at: now() };
+  let [lastBytes, smallestPassBytes] = [Infinity, Infinity];
   return (progress) => {
     const { stage, remainingBytes, totalBytes, bytesPerSecond } = progress;
-    // A mirror counts its work first. And a remainder that only swings sets small new lows by chance, while its guest is slowed by up to 99 %.
-    if (totalBytes > 0 && remainingBytes + bytesPerSecond < lowest.bytes) lowest = { bytes: remainingBytes, at: now() };
+    const isSmallerPass =
+      stage === "memory" && remainingBytes > lastBytes && remainingBytes < 0.9 * Math.min(totalBytes, smallestPassBytes);
+    if (isSmallerPass) smallestPassBytes = remainingBytes;
+    // Passes that never shrink end at small new lows by chance, while their guest is slowed by up to 99 %.
+    const marginBytes = stage === "memory" ? bytesPerSecond : 0;
+    if (isSmallerPass || (totalBytes > 0 && remainingBytes + marginBytes < lowest.bytes))
+      lowest = { bytes: remainingBytes, at: now() };
+    lastBytes = remainingBytes;
     const next = stage === "disks" ? "allow more bandwidth" : "allow a longer pause or more bandwidth";
     const cause =
       stage === "checksums"

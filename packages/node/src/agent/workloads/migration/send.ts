@@ -15,7 +15,7 @@ import { Control, seedPieceBytes } from "./control.ts";
 import { exchangeDigests } from "./digests.ts";
 import { blockingOptions, whileWritesFlow } from "./held-writes.ts";
 import { exportDrives } from "./nbd.ts";
-import { watchProgress } from "./progress.ts";
+import { mirrorProgress, watchProgress } from "./progress.ts";
 import type { Purpose } from "./transport.ts";
 
 export interface Sending {
@@ -132,10 +132,8 @@ async function mirrorDrives(s: Sending, drives: readonly Drive[]): Promise<void>
   const [report, began] = [watchProgress(s.onProgress), performance.now()];
   await monitor.watch<readonly BlockJob[]>("query-block-jobs", (all) => {
     const jobs = checkMirrors(all);
-    const [totalBytes, doneBytes] = [sum(jobs.map(({ len }) => len)), sum(jobs.map(({ offset }) => offset))];
-    const bytesPerSecond = Math.round(doneBytes / Math.max(1, (performance.now() - began) / 1_000));
     if (jobs.every(({ status }) => status === "ready")) return true;
-    report({ stage: "disks", totalBytes, remainingBytes: totalBytes - doneBytes, bytesPerSecond, throttlePercent: 0 });
+    report(mirrorProgress(jobs, performance.now() - began));
     return false;
   });
   // A mirror that is held back would catch up inside the guest's pause.
@@ -156,7 +154,11 @@ async function compareDisks(s: Sending, drives: readonly Drive[]): Promise<() =>
   };
   await exportDrives(monitor, runFolder, drives, false);
   control.send({ t: "compare", disks: drives.map(({ id, bytes }) => ({ id, bytes })) });
-  const [report, began, totalBytes] = [watchProgress(s.onProgress), performance.now(), sum(drives.map(({ bytes }) => bytes))];
+  const [report, began, totalBytes] = [
+    watchProgress(s.onProgress),
+    performance.now(),
+    drives.reduce((total, { bytes }) => total + bytes, 0),
+  ];
   let doneBytes = 0;
   const comparing = compareAll(drives, digest, (bytes, unequal) => [(doneBytes = bytes), refuseUnequal(unequal, unequalMax)]);
   const watching = monitor.watch<readonly BlockJob[]>("query-block-jobs", (all) => {
@@ -236,7 +238,6 @@ async function offerSocket({ runFolder, dial, signal }: Sending, purpose: Purpos
   return lendToEngine(runFolder, path, async (name) => name);
 }
 
-const sum = (numbers: readonly number[]): number => numbers.reduce((total, each) => total + each, 0);
 const failureOf = (info: MigrationInfo): Error =>
   new Error(`QEMU could not send the memory: ${info["error-desc"] ?? info.status}`);
 const mirrorFailure = ({ device, error = "it was cancelled" }: BlockJob): Error =>
