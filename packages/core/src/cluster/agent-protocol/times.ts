@@ -30,3 +30,8 @@ export const leaseWaitMs = Math.ceil(((leaseMs + stopMs) * (1 + drift)) / (1 - d
 export const suspectedMs = beatMs + confirmMs + 2 * relayMs;
 /** Not below {@link leaseWaitMs}: `lost` promises that there is no lease. */
 export const lostMs = 30_000 * timeScale;
+/**
+ * After this long a silent node is `lost`, or the leader has said that it is `unsure`. And a node that has returned has all endpoints,
+ * which takes up to 160 s when many agents reconnect at once.
+ */
+export const settleMs = 300_000;

@@ -31,7 +31,7 @@ export const DecideAuctions = defineCommand({
     needs: Names,
     /** By the name of each asked node's session: its unchecked answer, or null when it was late. */
     answers: Schema.Record(Schema.String, Schema.Unknown),
-    /** Some node may have been silent for long, though its row does not say so: this leader has not lasted for long enough to judge it. */
+    /** This leader has not heard all nodes for 5 minutes, so one may route by an old view though its row says `reachable`. */
     unsure: Schema.optionalKey(Schema.Boolean),
   },
 });

@@ -1,4 +1,5 @@
 /** Gives an instance its MAC and IP address in the entry that first places it (docs/internals/workloads/vm-networks.md). */
+import { settleMs } from "../../cluster/agent-protocol/times.ts";
 import { firstLost } from "../../cluster/agent/port-reuse-horizon.ts";
 import { agents } from "../../cluster/agent/state.ts";
 import type { DomainEvent } from "../../kernel/event.ts";
@@ -16,9 +17,6 @@ export interface NicOffer {
   /** None if the instance keeps what it has. */
   readonly events: readonly DomainEvent[];
 }
-
-/** By then a node that has missed the change counts as suspected or lost, or the leader is unsure of it. */
-const heldMs = 300_000;
 
 const obstacle = (detail: string): Reason => ({ reason: "network", detail });
 
@@ -68,7 +66,7 @@ export class NicAllocator {
   #explainUnavailable(tenant: string | null, network: VmNetwork, address: string): string | undefined {
     const [reserved, hold] = [explainReserved(this.#world, network, address), this.#world.get(addressHolds, address)?.row];
     if (reserved !== undefined || hold === undefined || hold.tenant === tenant) return reserved;
-    if (this.#now < hold.at + heldMs) return "held back for 5 minutes after another tenant had it";
+    if (this.#now < hold.at + settleMs) return "held back for 5 minutes after another tenant had it";
     const heldWhile = (silence: string): string =>
       `held back while ${silence}, which may still send another tenant's traffic there`;
     const lost = firstLost(this.#world);
@@ -76,7 +74,9 @@ export class NicAllocator {
     // Elections in a row can keep a silent node from being lost, or even suspected, for any time.
     const suspected = this.#world.by(agents, "silent", "suspected").map(({ id }) => id);
     if (suspected.length > 0) return heldWhile(`${suspected.toSorted()[0]} is suspected`);
-    return this.#isUnsure ? heldWhile("the leader has not heard some node") : undefined;
+    return this.#isUnsure
+      ? "held back until one leader has heard all nodes for 5 minutes, since another tenant had it"
+      : undefined;
   }
 
   #isTaken(instance: string, held: string): boolean {

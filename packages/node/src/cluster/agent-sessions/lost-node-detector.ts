@@ -2,7 +2,15 @@
  * The leader's side of agents' heartbeats: it confirms them, renews leases, and records silent agents as suspected or lost.
  * A relay is a member that holds agents' sessions and reports their heartbeats to the leader (relay.ts).
  */
-import { beatMs, confirmMs, leaseWaitMs, lostMs, relayMs, suspectedMs } from "@aether/core/internal/cluster/agent-protocol/times";
+import {
+  beatMs,
+  confirmMs,
+  leaseWaitMs,
+  lostMs,
+  relayMs,
+  settleMs,
+  suspectedMs,
+} from "@aether/core/internal/cluster/agent-protocol/times";
 import { CompleteHandover, contactsMax, RecordAgentContact } from "@aether/core/internal/cluster/agent/commands";
 import { agents, isMonitored, type AgentRow } from "@aether/core/internal/cluster/agent/state";
 import { isFencedOff } from "@aether/core/internal/fencing/fence/state";
@@ -24,6 +32,8 @@ const redialMs = 5;
 const arrivalsMin = 10;
 const relaySilentMs = 3 * relayMs;
 const barrierMs = 2_000;
+/** Only grace times keep a node that is silent for so long from being lost. */
+const longSilenceMs = 2 * lostMs;
 
 export class Liveness implements NodeController {
   readonly name = "agent-contact";
@@ -46,9 +56,9 @@ export class Liveness implements NodeController {
     return term === this.#term ? term.renew(heard) : null;
   }
 
-  /** {@link Confirmation.unsure}: a node may have been silent for long, though its row does not say so. */
+  /** A node may route by an old view though its row says `reachable`: it is silent, or has not had the time to catch up. */
   get isUnsure(): boolean {
-    return this.#term?.isUnsure ?? true;
+    return this.#term === null || this.#term.hasSilentNode || this.#p.timers.now() < this.#term.settledAt;
   }
 
   onRole(role: Role): void {
@@ -75,6 +85,8 @@ interface HeardRecord {
 
 /** What one leadership knows. All times are monotonic. */
 class Term {
+  /** By then the nodes that this leader has heard have a current view, however long they were away before. */
+  settledAt: number;
   readonly #p: LivenessPorts;
   readonly #context: ControllerContext;
   /** Agents that are not lost, the longest silent first: a pass reads only those that are overdue. */
@@ -97,6 +109,7 @@ class Term {
   constructor(p: LivenessPorts, context: ControllerContext, outageMs: number) {
     this.#p = p;
     this.#context = context;
+    this.settledAt = p.timers.now() + settleMs;
     this.#grantGrace(outageMs);
   }
 
@@ -117,19 +130,21 @@ class Term {
     const withheld = names.filter((name) => {
       const contact = this.#rowOf(name)?.contact;
       if (contact === undefined) return true;
+      const isLost = contact === "lost" || this.#losing.has(name);
+      if (isLost || now - (this.#heard.get(name)?.at ?? now) > longSilenceMs) this.settledAt = now + settleMs;
       this.#heard.delete(name);
       this.#heard.set(name, { at: now, relay });
-      const isLost = contact === "lost" || this.#losing.has(name);
       if (isLost || contact !== "reachable") this.#returned.add(name);
       return isLost || isFencedOff(this.#context.world, name);
     });
     if (this.#returned.size > 0) this.#context.wake();
-    return { index: this.#p.store.applied, withheld, ...(this.isUnsure && { unsure: true }) };
+    return { index: this.#p.store.applied, withheld, ...(this.hasSilentNode && { unsure: true }) };
   }
 
-  get isUnsure(): boolean {
+  /** {@link Confirmation.unsure} */
+  get hasSilentNode(): boolean {
     const [longest] = this.#heard.values();
-    return longest !== undefined && (longest.relay === null || this.#p.timers.now() - longest.at > 2 * lostMs);
+    return longest !== undefined && (longest.relay === null || this.#p.timers.now() - longest.at > longSilenceMs);
   }
 
   /** One pass of the controller: returns the commands that record changes of contact and complete handovers. */

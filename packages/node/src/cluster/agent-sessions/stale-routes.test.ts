@@ -3,10 +3,11 @@ import { EventEmitter } from "node:events";
 import { beforeEach, expect, it } from "vitest";
 import type { WebSocket } from "ws";
 import type { Horizon } from "@aether/core/internal/cluster/agent-protocol/frames";
+import { settleMs } from "@aether/core/internal/cluster/agent-protocol/times";
 import { RevokeAgent } from "@aether/core/internal/cluster/agent/commands";
 import { OpenEntrance } from "@aether/core/internal/delivery/ingress/commands";
 import { defaultSettings } from "@aether/core/internal/delivery/ingress/settings";
-import { PortHolds, settleMs } from "../../agent/workloads/resources/port-holds.ts";
+import { PortHolds } from "../../agent/workloads/resources/port-holds.ts";
 import { Liveness } from "./lost-node-detector.ts";
 import type { AgentCertificate } from "./ports.ts";
 import { Standbys } from "./standbys.ts";
@@ -58,14 +59,17 @@ it("a leader that stalls, and so finds nobody lost, is unsure after a minute of 
   expect(seen).toEqual([false, false, true]);
 });
 
-it("a new leader is unsure, also for its auctions, until it has heard every node", async () => {
+it("the auctions are unsure until a leader has heard all nodes for 5 minutes, and again when one returns from a long silence", async () => {
   const liveness = new Liveness({ store: lab.leader, timers: lab.clock, gateway: { barrier: async () => 1 } });
-  const term = liveness.start({ world: lab.leader.world, wake: () => undefined, wakeIn: () => undefined } as never);
-  await term.reconcile({ sweep: true } as never, 0);
-  const seen = [liveness.isUnsure];
-  for (const name of ["edge", "other"])
-    seen.push(await liveness.confirm({ relay: "n1", names: [name] }).then(() => liveness.isUnsure));
-  expect(seen).toEqual([true, true, false]);
+  liveness.start({ world: lab.leader.world, wake: () => undefined } as never);
+  const isUnsureAfter = async (minutes: number, ...names: string[]): Promise<boolean> => {
+    for (let beats = 0; beats < 2 * minutes; beats++)
+      await lab.clock.advance(30_000).then(() => liveness.confirm({ relay: "n1", names }));
+    return liveness.isUnsure;
+  };
+  expect([await isUnsureAfter(4, "edge", "other"), await isUnsureAfter(2, "edge", "other")]).toEqual([true, false]);
+  expect(await isUnsureAfter(2, "other")).toBe(true);
+  expect([await isUnsureAfter(4, "edge", "other"), await isUnsureAfter(2, "edge", "other")]).toEqual([true, false]);
 });
 
 it("an entrance hears in its session that the last older agent was upgraded", async () => {

@@ -115,9 +115,7 @@ describe("a range", () => {
     m.liveness.isUnsure = true;
     await m.pass(300_000);
     await run("fixed", { address: "192.0.2.100" });
-    expect(m.why("fixed")).toEqual([
-      expect.stringContaining("192.0.2.100 is held back while the leader has not heard some node"),
-    ]);
+    expect(m.why("fixed")).toEqual([expect.stringContaining("192.0.2.100 is held back until one leader has heard all nodes")]);
     m.liveness.isUnsure = false;
     await m.pass(20_000);
     expect(addressesOf("fixed")).toEqual(["192.0.2.100"]);

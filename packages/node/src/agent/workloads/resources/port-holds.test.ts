@@ -1,11 +1,11 @@
 import { randomInt } from "node:crypto";
 import { beforeEach, expect, it, onTestFinished } from "vitest";
 import type { Horizon } from "@aether/core/internal/cluster/agent-protocol/frames";
-import { beatMs } from "@aether/core/internal/cluster/agent-protocol/times";
+import { beatMs, settleMs } from "@aether/core/internal/cluster/agent-protocol/times";
 import { dynamicPorts } from "@aether/core/internal/workloads/spec/needs";
 import type { Template } from "@aether/core/internal/workloads/spec/spec";
 import { PortClaims } from "./addresses.ts";
-import { PortHolds, settleMs, type PortUser } from "./port-holds.ts";
+import { PortHolds, type PortUser } from "./port-holds.ts";
 
 const picks: number[] = [];
 const user = (workload: string, tenant: string | null = "red"): PortUser => ({ tenant, workload, type: "service" });

@@ -6,7 +6,7 @@
  * confirmed heartbeat: the member's index in the log, and the node that has been lost for longest.
  */
 import type { Horizon } from "@aether/core/internal/cluster/agent-protocol/frames";
-import { leaseMs } from "@aether/core/internal/cluster/agent-protocol/times";
+import { leaseMs, settleMs } from "@aether/core/internal/cluster/agent-protocol/times";
 import { serviceOfWorkload } from "@aether/core/internal/delivery/discovery/naming";
 import { heldPortsFile, type AgentFolder } from "../../folder.ts";
 import type { AgentClock, AgentPorts } from "../../ports.ts";
@@ -33,12 +33,6 @@ interface Hold {
   /** The log's index `settleMs` after the port was given up; Infinity until then. Only a node that was lost at or before it blocks the port. */
   index: number;
 }
-
-/**
- * After this long a silent node is `lost`, or the leader has said that it is `unsure`. And a node that has returned has all endpoints,
- * which takes up to 160 s when many agents reconnect at once.
- */
-export const settleMs = 300_000;
 
 export class PortHolds {
   readonly #p: HoldPorts;
