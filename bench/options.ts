@@ -50,7 +50,7 @@ const numbers = {
   seconds: { full: 2, quick: 1, about: "seconds of each measurement" },
   kills: { full: 15, quick: 2, about: "kills of the leader, per system" },
   restarts: { full: 5, quick: 2, about: "restarts of a member, per system" },
-  events: { full: 1_000_000, quick: 20_000, about: "events behind restart and memory" },
+  events: { full: 1_000_000, quick: 20_000, about: "events behind restart and memory, and of replay" },
   rows: { full: 100_000, quick: 2_000, about: "rows that those events are over" },
   "entries-most": { full: 5_000_000, quick: 40_000, about: "entries that growth goes up to" },
   "rows-most": { full: 1_000_000, quick: 20_000, about: "rows that growth and snapshot go up to" },
@@ -127,7 +127,8 @@ export function parseBench(args: readonly string[], defaults: Defaults): Parsed 
     out: values.out ?? (quick || builds.length > 0 ? defaults.scratch : defaults.results),
   };
   if (options.agents < 100) wrong.push("--agents");
-  if (wrong.length > 0) return { ok: false, why: `not a fit value of ${[...new Set(wrong)].join(", ")}` };
+  const expected = "counts are whole numbers above 0 (agents from 100, in flight up to 4096), and a build is NAME=FILE";
+  if (wrong.length > 0) return { ok: false, why: `${[...new Set(wrong)].join(", ")}: ${expected}` };
   return { ok: true, request: { parts, help, options } };
 }
 

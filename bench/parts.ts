@@ -282,7 +282,7 @@ export const parts: readonly Part[] = [
     name: "replay",
     about: "events replayed by one core, without a cluster",
     minutes: 1.5,
-    quickMinutes: 1.5,
+    quickMinutes: 0.3,
     scene: null,
     measure: measureReplay,
   }),

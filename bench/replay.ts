@@ -3,12 +3,14 @@ import { spawn } from "node:child_process";
 import { join } from "node:path";
 import { daemonNodeOptions } from "@aether/node/internal/base/process/node-options";
 import type { ReplayData } from "./results.ts";
+import type { Stage } from "./stage.ts";
 
 const program = join(import.meta.dirname, "apply.ts");
 
-export async function measureReplay(): Promise<ReplayData> {
+export async function measureReplay({ options }: Stage): Promise<ReplayData> {
   const text = await new Promise<string>((resolve, reject) => {
-    const child = spawn(process.execPath, [...daemonNodeOptions, program], { stdio: ["ignore", "pipe", "inherit"] });
+    const sizes = ["--events", String(options.events), "--rounds", String(options.rounds)];
+    const child = spawn(process.execPath, [...daemonNodeOptions, program, ...sizes], { stdio: ["ignore", "pipe", "inherit"] });
     let out = "";
     child.stdout.on("data", (chunk: Buffer) => {
       out += chunk.toString();

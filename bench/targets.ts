@@ -148,7 +148,7 @@ function overTime({ growth, snapshot, replay, guards }: Measured): Row[] {
     ["rate and p99 with more rows", "within 10 %", steady(changes?.rows)],
     [
       `others' p99 while a member is sent a snapshot of ${whole(sent?.rows ?? 1_000_000)} rows`,
-      "≤ 2× before",
+      "≤ 2× the best p99 before, with or without that member",
       ratios(sent === undefined ? [] : [sent.during.p99 / Math.min(sent.healthy.p99, sent.down.p99)], bearable),
     ],
     ["replay of events on one core", "≥ 300,000/s", evaluate([rate], atLeast(300_000), `${whole(rate)}/s`)],

@@ -1,5 +1,5 @@
 /**
- * Tables of docs/evidence/trust.md that programs make. A block stands between `<!-- NAME begins: made by COMMAND -->` and
+ * Tables of the manual that programs make. A block stands between `<!-- NAME begins: made by COMMAND -->` and
  * `<!-- NAME ends -->`; whoever runs the command rewrites what is between, and nothing else of the page.
  */
 import { readFile } from "node:fs/promises";
@@ -8,6 +8,7 @@ import { writeAtomically } from "@aether/cloud/internal/local/durable-file";
 
 const docs = join(import.meta.dirname, "../../../docs");
 export const trustPage = join(docs, "evidence/trust.md");
+export const runsPage = join(docs, "evidence/runs.md");
 export const mutantsPage = join(docs, "internals/testing/mutants.md");
 
 interface Place {
@@ -31,7 +32,7 @@ export function blockOf(page: string, name: string): string {
 }
 
 /** Rewrites one block of a page on disk, wholly or not at all. Rejects when the page has no such block. */
-export async function writeBlock(name: string, command: string, text: string, path = trustPage): Promise<void> {
+export async function writeBlock(name: string, command: string, text: string, path = runsPage): Promise<void> {
   const page = withBlock(await readFile(path, "utf8"), name, command, text);
   await writeAtomically(path, page, { draft: `${path}.${process.pid}` });
 }

@@ -6,6 +6,7 @@ import { errorText } from "@aether/core/internal/kernel/text/error-text";
  * from `run` is unexpected and is not caught.
  */
 export async function runProgram<O>(usage: string, parse: () => O, run: (options: O) => Promise<number>): Promise<void> {
+  if (process.argv.includes("--help") || process.argv.includes("-h")) return void process.stdout.write(usage);
   let options: O;
   try {
     options = parse();

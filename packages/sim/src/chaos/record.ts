@@ -1,4 +1,4 @@
-/** Reports the results of chaos runs: a line for each round, results/chaos.json, and the table in docs/evidence/trust.md. */
+/** Reports the results of chaos runs: a line for each round, results/chaos.json, and the table in docs/evidence/runs.md. */
 import { mkdir, writeFile } from "node:fs/promises";
 import { dirname, join } from "node:path";
 import { table, writeBlock } from "../page.ts";

@@ -2,7 +2,7 @@
 import { existsSync, mkdirSync, readFileSync } from "node:fs";
 import { dirname, join } from "node:path";
 import { writeAtomically } from "@aether/cloud/internal/local/durable-file";
-import { mutantsPage, table, writeBlock } from "../page.ts";
+import { mutantsPage, table, trustPage, writeBlock } from "../page.ts";
 import { root } from "./copy.ts";
 import type { Mutant } from "./patch.ts";
 import type { Outcome } from "./trial.ts";
@@ -77,7 +77,7 @@ export function merged(old: readonly Result[], results: readonly Result[], mutan
 export async function writeRecord(results: readonly Result[], path = recordFile): Promise<void> {
   mkdirSync(dirname(path), { recursive: true });
   await writeAtomically(path, `${JSON.stringify(results, null, 2)}\n`);
-  await writeBlock("mutants", command, renderPage(results));
+  await writeBlock("mutants", command, renderPage(results), trustPage);
   await writeBlock("mutants", command, mutantsTable(results), mutantsPage);
 }
 
@@ -94,7 +94,8 @@ export function renderPage(results: readonly Result[]): string {
     ["… within 100 seeds", within(100)],
     ["not caught, with the reason on record", results.filter(({ notCaughtBecause }) => notCaughtBecause !== null).length],
   ] as const;
-  return table(["", "count"], rows);
+  const builds = [...new Set(results.map(({ build }) => build))];
+  return `At ${builds.length === 1 ? "commit" : "the commits"} ${builds.join(", ")}.\n\n${table(["", "count"], rows)}`;
 }
 
 /** Every mutant with the rule that it breaks and what noticed, as docs/internals/testing/mutants.md has them. */

@@ -2,7 +2,7 @@ import { mkdtemp, readdir, readFile, rm } from "node:fs/promises";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { afterAll, beforeAll, describe, expect, it } from "vitest";
-import { blockOf, trustPage } from "../page.ts";
+import { blockOf, runsPage } from "../page.ts";
 import { putRecord, readRecords, type SoakRecord, soakPage } from "./record.ts";
 import { Soak } from "./soak.ts";
 
@@ -47,8 +47,8 @@ describe("records of soaks", () => {
     expect(page).not.toContain("steps");
   });
 
-  it("fit what docs/evidence/trust.md says", async () => {
-    expect(blockOf(await readFile(trustPage, "utf8"), "soak")).toBe(soakPage(await readRecords()));
+  it("fit what docs/evidence/runs.md says", async () => {
+    expect(blockOf(await readFile(runsPage, "utf8"), "soak")).toBe(soakPage(await readRecords()));
   });
 });
 

@@ -1,4 +1,4 @@
-/** What soaks (long series of simulated runs) leave behind: one record each, in a JSON file. docs/evidence/trust.md shows their sums. */
+/** What soaks (long series of simulated runs) leave behind: one record each, in a JSON file. docs/evidence/runs.md shows their sums. */
 import { execFileSync } from "node:child_process";
 import { readFile, rm, writeFile } from "node:fs/promises";
 import { cpus, release } from "node:os";
@@ -106,7 +106,7 @@ const notFaults = new Set(["faults.steps"]);
 const countPassed = ({ everything, short = false, runs, broken }: SoakRecord, isShort: boolean): number =>
   everything === true && short === isShort ? runs - broken.length : 0;
 
-/** The block "soak" of docs/evidence/trust.md. */
+/** The block "soak" of docs/evidence/runs.md. */
 export function soakPage(records: readonly SoakRecord[]): string {
   if (records.length === 0) return "No run is recorded yet.";
   const counts = sumCounts(records.map((record) => record.counts));

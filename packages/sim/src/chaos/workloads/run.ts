@@ -1,4 +1,4 @@
-/** `npm run chaos -- --workloads`: round after round, and their table in docs/evidence/trust.md. */
+/** `npm run chaos -- --workloads`: round after round, and their table in docs/evidence/runs.md. */
 import { table, writeBlock } from "../../page.ts";
 import { machineLine } from "../../soak/record.ts";
 import { drawPlan } from "./plan.ts";
