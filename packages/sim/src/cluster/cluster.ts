@@ -6,7 +6,6 @@ import type { OpenFenceDevice } from "@aether/node/internal/fencing/devices/fenc
 import type { NodeController } from "@aether/node/internal/cluster/runner/controller";
 import type { Liveness } from "@aether/node/internal/cluster/agent-sessions/lost-node-detector";
 import type { Question, Reply } from "@aether/node/internal/cluster/agent-sessions/questions";
-import { applyConfigChange, decodeConfigChange } from "@aether/raft/internal/core/config-change";
 import {
   type Entry,
   type EntryId,
@@ -21,6 +20,7 @@ import { presentBuild } from "../builds/build.ts";
 import { Answers } from "../checks/answers.ts";
 import { Candidacies } from "../checks/candidacies.ts";
 import { LivenessCheck, type OpenCall } from "./liveness-check.ts";
+import { membershipsAt } from "./memberships.ts";
 import { History, isQuorum } from "../checks/history.ts";
 import { hold, Violation } from "../checks/violation.ts";
 import type { Device, DeviceFaults } from "../disk/device.ts";
@@ -288,23 +288,7 @@ export class Cluster {
 
   /** Every membership that is in force at some member whose disk is open, or that a config entry in its log may bring. */
   memberships(): Membership[] {
-    const all: Membership[] = [];
-    for (const { opened, running } of this.nodes) {
-      if (opened === null) continue;
-      const { membership, applied } = running?.driver.status() ?? opened.store;
-      const { view } = opened.storage;
-      let current = membership;
-      all.push(current);
-      for (let i = Math.max(applied + 1, view.first()); i <= view.last().index; i++) {
-        const [entry] = view.read(i, i + 1, 1);
-        if (typeof entry === "string" || entry?.kind !== Kind.config) continue;
-        const next = applyConfigChange(current, decodeConfigChange(entry.data));
-        if ("reason" in next) continue;
-        current = next;
-        all.push(current);
-      }
-    }
-    return all;
+    return this.nodes.flatMap((node) => [...membershipsAt(node)]);
   }
 
   /** Would every such membership still have a quorum on healthy disks, were it not for these nodes? */
