@@ -46,7 +46,7 @@ function stage(instead: Partial<ProxyProcess> = {}) {
     await turn();
   };
   const stateOf = (thing: string) => () => entrance.observe().states[thing];
-  return { leases, applying, obey, finish, receipt: stateOf("routing/shop"), report: stateOf("entrance/edge") };
+  return { entrance, leases, applying, obey, finish, receipt: stateOf("routing/shop"), report: stateOf("entrance/edge") };
 }
 
 it("confirms a revision, and passes its lease on, only when the proxy has it", async () => {
@@ -60,6 +60,16 @@ it("confirms a revision, and passes its lease on, only when the proxy has it", a
   expect(receipt()).toEqual({ revision: 2, draining: [] });
   // A second is left for the guard's look and its kill.
   expect(leases.map((until) => until > leaseMs && until < leaseMs + stopMs - 1_000)).toEqual([true, true]);
+});
+
+it("counts a proxy that is starting as running, so that no drain ends before it, and no more when its start has failed", async () => {
+  const start = Promise.withResolvers<void>();
+  const { entrance, obey } = stage({ running: () => null, start: () => start.promise });
+  await obey(1);
+  expect(entrance.observe().running).toEqual(["entrance/edge"]);
+  start.reject(new Error("the port is taken"));
+  await turn();
+  expect(entrance.observe().running).toEqual([]);
 });
 
 it("leaves a running proxy its table while the view is not settled, and confirms nothing", async () => {

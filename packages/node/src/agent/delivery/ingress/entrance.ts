@@ -41,6 +41,8 @@ export class Entrance implements Work {
   /** The running `#run`, if there is one. `#isDue` makes it take another step. */
   #pass: Promise<void> | null = null;
   #isDue = false;
+  /** A proxy that is being started counts as running: otherwise a drain could end, and the proxy come up after it. */
+  #isStarting = false;
   #cancelPoll = (): void => undefined;
   #isClosed = false;
 
@@ -59,7 +61,7 @@ export class Entrance implements Work {
     const things = this.#orders?.view.things ?? {};
     const current = [...this.#states].filter(([thing, { of }]) => isDeepStrictEqual(of, things[thing]));
     return {
-      running: this.#p.proxy.running() === null ? [] : [entrancesInView.key(this.#p.node)],
+      running: this.#p.proxy.running() === null && !this.#isStarting ? [] : [entrancesInView.key(this.#p.node)],
       states: Object.fromEntries(current.map(([thing, { state }]) => [thing, state])),
     };
   }
@@ -85,8 +87,8 @@ export class Entrance implements Work {
 
   async #run(): Promise<void> {
     this.#cancelPoll();
-    // Yield once, so that `#wake` has stored this promise in `#pass` before the code below clears it.
-    await Promise.resolve();
+    // This also yields once, so that `#wake` has stored this promise in `#pass` before the code below clears it.
+    await this.#certificates.loaded;
     while (this.#isDue && !this.#isClosed && this.#orders !== null) {
       this.#isDue = false;
       await this.#step(this.#orders).catch((error: unknown) => this.#p.log.warn("entrance-stuck", { why: reasonOf(error) }));
@@ -102,7 +104,6 @@ export class Entrance implements Work {
     const { proxy, node } = this.#p;
     const own = entrancesInView.get(orders.view, node);
     let draining: readonly Draining[] | null = [];
-    await this.#certificates.loaded;
     try {
       if (own?.closing === false && orders.carries) draining = await this.#serve(orders, own);
       // After a recovery, the view may lack an entrance that should run. So only a settled view stops the proxy.
@@ -131,6 +132,7 @@ export class Entrance implements Work {
       // A proxy that its guard ends in the middle of a call has not failed.
       if (mayStartUntil <= clock.now()) this.#failure = null;
       if (mayStartUntil <= clock.now() || clock.now() < (this.#failure?.retryAt ?? 0)) return [];
+      this.#isStarting = true;
       await proxy.start(table, until);
       log.info("proxy-started", { proxy: proxy.running() ?? "", port: own.httpPort });
     } else if (!orders.settled) {
@@ -207,8 +209,8 @@ export class Entrance implements Work {
         state: { revision: routing.revision, draining: instances } satisfies RoutingReport,
       });
     }
-    const isNew = !isDeepStrictEqual(states, this.#states);
-    this.#states = states;
+    const isNew = this.#isStarting || !isDeepStrictEqual(states, this.#states);
+    [this.#states, this.#isStarting] = [states, false];
     if (isNew) this.#p.onChange();
   }
 
