@@ -85,8 +85,10 @@ export class FenceOperator {
       if (!needsProof) return [];
       // The fence will not get further by itself: it is over, a guard holds it back, or no level can prove it. What is left after a proof
       // has outlasted the lease.
+      // Nor does the operator wait once the tries are 5 minutes apart, as they are after the seventh: the run ends before the next.
+      const isSlow = this.#stateOf(id) === "unproven" && (rows.get(fences, id)?.row.rounds ?? 0) >= 7;
       const isBlocked =
-        ["cancelled", "proven"].includes(this.#stateOf(id)) || listHolds(rows, id).length > 0 || !this.#canProve(id);
+        isSlow || ["cancelled", "proven"].includes(this.#stateOf(id)) || listHolds(rows, id).length > 0 || !this.#canProve(id);
       if (wasReplaced || (isBlocked && row.contact === "lost")) this.#confirm(id);
       else if (isBlocked && (row.vacated || !isSilent(row)) && rows.get(fences, id)?.row.cause === "operator")
         cluster.order(CancelFence.of(id, because));
