@@ -35,8 +35,8 @@ describe.skipIf(!hasDpkg || !isLinux)("the Debian package (skipped without dpkg-
 
   it("has the commands, which run on the node that it brings", () => {
     const command = readFileSync(join(tree, "usr/bin/aether"), "utf8");
-    const [node = "", program = ""] = /exec (\S+) (\S+) /.exec(command)?.slice(1) ?? [];
-    const version = run(join(tree, node), join(tree, program), "version");
+    const [node = "", option = "", program = ""] = /exec (\S+) (\S+) (\S+) /.exec(command)?.slice(1) ?? [];
+    const version = run(join(tree, node), option, join(tree, program), "version");
     expect(version).toMatchObject({ status: 0, stderr: "" });
     const daemon = run(join(tree, node), join(tree, program.replace("aether.js", "aetherd.js")), "--config", "/nowhere");
     expect(daemon.stderr).toContain("/nowhere cannot be read");
