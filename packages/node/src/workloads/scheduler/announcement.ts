@@ -86,7 +86,7 @@ export class BatchAnnouncement {
   }
 
   /** The command carries every asked node's answer, or null if it gave none. The rule picks the winners from them. */
-  command(replies: readonly Reply[], isUnsure = false): Command {
+  command(replies: readonly Reply[], isUnsure: boolean): Command {
     const heard = new Map(replies.map(({ name, body, fault }) => [name, fault ?? body]));
     const answers = Object.fromEntries(Array.from(this.nodes, (name) => [name, heard.get(name) ?? null]));
     const { lots } = this;
