@@ -164,6 +164,15 @@ describe("a job's timeout", () => {
     expect([node.runs(), node.records.get("a")?.report]).toMatchObject([false, timedOut]);
   });
 
+  it("does not fail a run that had ended in time, though the agent hears of that later", async () => {
+    await node.show(job());
+    const tell = node.exitUnheard(0);
+    await pass(20_100);
+    tell();
+    await pass();
+    expect(node.report()?.phase).toBe("succeeded");
+  });
+
   it("counts through restarts and their delays", async () => {
     await node.show(job({ restart: { ...restart, delayMs: 15_000, delayMaxMs: 30_000 } }));
     node.exit(1);
@@ -448,6 +457,16 @@ describe("a singleton", () => {
     node.disk = works;
     await node.show(undefined, { leaseUntil: Date.now() + leaseMs });
     expect(node.report()).toMatchObject({ phase: "running", restarts: 0 });
+  });
+
+  it("that is a job does not run again if it had succeeded, though the agent hears of that after the lease", async () => {
+    await node.show(placed({ ...template, restart }, { type: "job" }), { leaseUntil: leaseMs });
+    const tell = node.exitUnheard(0);
+    await pass(leaseMs + 100);
+    tell();
+    await node.show(undefined, { leaseUntil: Date.now() + leaseMs });
+    await pass(5_000);
+    expect([node.report()?.phase, node.starts]).toEqual(["succeeded", [0]]);
   });
 
   it("does not start under the stored lease, because the node may have been fenced since", async () => {

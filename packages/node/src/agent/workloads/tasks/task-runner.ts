@@ -15,11 +15,11 @@ import type { StopCause, TaskRecord, WorkPorts } from "./ports.ts";
 import { isLaunched, reasonOf } from "./record.ts";
 import { afterExit, timeoutText, unknownExit } from "./restart-policy.ts";
 import { SecretWait } from "./secret-wait.ts";
+import { causeToStop, isOrdered, leaseLost } from "./stop-cause.ts";
 import type { Supervision, Wanted } from "./supervision.ts";
 
 export const retryMs = 5_000;
 const uncoveredRetryMs = 1_000;
-const leaseLost: StopCause = { why: "interrupted", message: "the node's lease has run out" };
 
 export class TaskRunner {
   readonly #p: WorkPorts;
@@ -209,6 +209,9 @@ export class TaskRunner {
     if (cause?.why === "rerun" && isHealthy && this.#p.secrets !== undefined && !(await this.#secrets.has(task, "newest")))
       return;
     if (cause !== null) {
+      // An exit is heard late. A job that has ended by itself must keep its result; its exit wakes the next step.
+      const mayBeDone = task.type === "job" && this.#record.cause === null && !isOrdered(cause);
+      if (mayBeDone && (await (await this.#p.runtimeOf(task)).observe(task)).state !== "running") return;
       run.unwatch?.();
       this.#record = { ...this.#record, cause };
       this.#tell({
@@ -217,7 +220,7 @@ export class TaskRunner {
       });
       // A full disk must not keep it running.
       await this.#p.store.save(this.#record).catch(() => undefined);
-      if (this.#p.resources.drain !== undefined && (cause.why === "ordered" || cause.why === "rerun")) {
+      if (this.#p.resources.drain !== undefined && isOrdered(cause)) {
         await this.#p.resources.drain(task, () => this.#isClosed || run.exit !== undefined || this.#lacksLease(task));
         // The next agent finds the cause, and drains on.
         if (this.#isClosed) return;
@@ -246,14 +249,8 @@ export class TaskRunner {
   }
 
   #causeToStop(task: Task, wanted: Wanted): StopCause | null {
-    const { verdict, eviction } = this.#run ?? {};
-    if (wanted === "stopped" || wanted === "deleted") return { why: "ordered", message: "" };
-    if (this.#isFenced || this.#lacksLease(task)) return leaseLost;
-    if (this.#leftMs() <= 0) return { why: "evicted", message: timeoutText(task) };
-    if (wanted === "as-is") return null;
-    if (wanted.run !== task.run) return { why: "rerun", message: "a restart was ordered" };
-    if (eviction !== undefined) return { why: "evicted", message: eviction };
-    return typeof verdict === "string" ? { why: "unhealthy", message: `its health check failed: ${verdict}` } : null;
+    const lacksLease = this.#isFenced || this.#lacksLease(task);
+    return causeToStop(task, wanted, { ...this.#run, lacksLease, isOverdue: this.#leftMs() <= 0 });
   }
 
   /** Takes over what the runtime has, after a start or a stop of this process or of an earlier one. */

@@ -47,10 +47,15 @@ export class Node {
   runs = (id = "a"): boolean => this.seen.get(id)?.state === "running";
 
   exit(code: number, id = "a"): void {
+    this.exitUnheard(code, id)();
+  }
+
+  /** The runtime knows of the exit, but tells the agent only when the result is called. */
+  exitUnheard(code: number, id = "a"): () => void {
     const exit = { code, signal: null, oom: false };
     this.seen.set(id, { state: "exited", exit });
     for (const disk of this.disks) if (disk.startsWith(`${id} `)) this.disks.delete(disk);
-    this.#exits.get(id)?.(exit);
+    return () => this.#exits.get(id)?.(exit);
   }
 
   restartAgent(boot = "first"): Promise<void> {

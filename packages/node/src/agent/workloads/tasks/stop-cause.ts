@@ -1,0 +1,32 @@
+/** Why the agent must stop a task that runs. */
+import type { Task } from "../runtime/runtime.ts";
+import type { StopCause } from "./ports.ts";
+import { timeoutText } from "./restart-policy.ts";
+import type { Wanted } from "./supervision.ts";
+
+export const leaseLost: StopCause = { why: "interrupted", message: "the node's lease has run out" };
+
+export interface Findings {
+  readonly lacksLease: boolean;
+  readonly isOverdue: boolean;
+  readonly eviction?: string;
+  /** Why its health check has failed. */
+  readonly verdict?: string | null;
+}
+
+/** The first cause that applies, or null. */
+export function causeToStop(
+  task: Task,
+  wanted: Wanted,
+  { lacksLease, isOverdue, eviction, verdict }: Findings,
+): StopCause | null {
+  if (wanted === "stopped" || wanted === "deleted") return { why: "ordered", message: "" };
+  if (lacksLease) return leaseLost;
+  if (isOverdue) return { why: "evicted", message: timeoutText(task) };
+  if (wanted === "as-is") return null;
+  if (wanted.run !== task.run) return { why: "rerun", message: "a restart was ordered" };
+  if (eviction !== undefined) return { why: "evicted", message: eviction };
+  return typeof verdict === "string" ? { why: "unhealthy", message: `its health check failed: ${verdict}` } : null;
+}
+
+export const isOrdered = ({ why }: StopCause): boolean => why === "ordered" || why === "rerun";
