@@ -30,6 +30,7 @@ export class BenchHost {
   /** Open, or being dialled. */
   readonly #links = new Set<Link>();
   #destination: string | null = null;
+  #skipsPause = false;
   #onView: () => void = () => undefined;
 
   constructor(identity: AgentIdentity, key: string, equipment: Equipment) {
@@ -82,8 +83,10 @@ export class BenchHost {
 
   /** Reconnects without a pause, to this member. Resolves with the view. */
   async moveTo(address: string): Promise<void> {
-    this.#destination = address;
+    [this.#destination, this.#skipsPause] = [address, true];
+    // The agent sets its timer now. It would give way to others for up to 3 s, which is no cost of the handshake.
     this.cut();
+    this.#skipsPause = false;
     await this.#nextView().finally(() => (this.#destination = null));
   }
 
@@ -100,7 +103,7 @@ export class BenchHost {
   #after(ms: number, f: () => void): () => void {
     let leaveQueue: (() => void) | undefined;
     const redials = (): boolean => this.#links.size === 0 && this.leaseUntil > 0 && this.#destination === null;
-    const cancel = after(ms, () => (redials() ? (leaveQueue = inTurn(f)) : f()));
+    const cancel = after(this.#skipsPause ? 0 : ms, () => (redials() ? (leaveQueue = inTurn(f)) : f()));
     return () => {
       cancel();
       leaveQueue?.();
