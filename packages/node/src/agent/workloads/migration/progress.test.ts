@@ -43,6 +43,13 @@ it("memory whose passes hardly shrink is given up after 150 s, though each ends 
   );
 });
 
+it("memory whose passes stay the same is given up only 150 s after QEMU has slowed its guest as much as it can", () => {
+  const passes = [...memory(2 * GiB, 110 * MiB, (bytes) => bytes)];
+  // QEMU's defaults: 20 % at first, and 10 more after every second pass.
+  const samples = passes.map((sample, s) => ({ ...sample, throttlePercent: Math.min(99, 20 + 10 * Math.floor(s / 38)) }));
+  expect(outcome(samples)).toMatch(/^455: /);
+});
+
 const mirror = (len: number, offset: number) => ({ status: "running", len, offset });
 const seconds = Array.from({ length: 600 }, (_, second) => second);
 
@@ -52,6 +59,14 @@ it("a disk is sent at 2 MiB/s after 60 GiB of holes, which QEMU counts as done a
 
 it("a large disk is sent that QEMU has counted later than a small one", () => {
   const at = (s: number) => [mirror(48 * MiB, 4 * MiB), mirror(s === 0 ? 0 : 64 * GiB, s * 2 * MiB)];
+  expect(outcome(seconds.map((s) => mirrorProgress(at(s), s * 1_000)))).toBe("done");
+});
+
+it.each([
+  ["has finished", 4_096, [mirror(80 * GiB, 0)]],
+  ["is under way", 0, []],
+])("a disk is sent whose guest's write %s while QEMU still counts", (_, offset, others) => {
+  const at = (s: number) => [...others, s === 0 ? mirror(4_096, offset) : mirror(64 * GiB, s * 2 * MiB)];
   expect(outcome(seconds.map((s) => mirrorProgress(at(s), s * 1_000)))).toBe("done");
 });
 
