@@ -128,10 +128,11 @@ class Term {
     )
       this.#countsFrom = Math.max(this.#countsFrom, now);
     const withheld = names.filter((name) => {
-      const contact = this.#rowOf(name)?.contact;
+      const { contact, observeOnly } = this.#rowOf(name) ?? {};
       if (contact === undefined) return true;
       const isLost = contact === "lost" || this.#losing.has(name);
-      if (isLost || now - (this.#heard.get(name)?.at ?? now) > longSilenceMs) this.settledAt = now + settleMs;
+      const wasAway = isLost || now - (this.#heard.get(name)?.at ?? now) > longSilenceMs;
+      if (wasAway && !observeOnly) this.settledAt = now + settleMs;
       this.#heard.delete(name);
       this.#heard.set(name, { at: now, relay });
       if (isLost || contact !== "reachable") this.#returned.add(name);

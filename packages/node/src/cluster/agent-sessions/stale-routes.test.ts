@@ -72,6 +72,16 @@ it("the auctions are unsure until a leader has heard all nodes for 5 minutes, an
   expect([await isUnsureAfter(4, "edge", "other"), await isUnsureAfter(2, "edge", "other")]).toEqual([true, false]);
 });
 
+it("the return of a node that only observes, and so routes nothing, leaves the auctions sure", async () => {
+  await joinBox(lab, "observer", { observeOnly: true });
+  const liveness = new Liveness({ store: lab.leader, timers: lab.clock, gateway: { barrier: async () => 1 } });
+  liveness.start({ world: lab.leader.world, wake: () => undefined } as never);
+  await liveness.confirm({ relay: "n1", names: ["observer"] });
+  await lab.clock.advance(settleMs);
+  await liveness.confirm({ relay: "n1", names: ["observer"] });
+  expect(liveness.isUnsure).toBe(false);
+});
+
 it("an entrance hears in its session that the last older agent was upgraded", async () => {
   edge.restart({ level: 6 });
   other.restart({ level: 5 });

@@ -26,13 +26,13 @@ export function connect(lab: Lab, certificate: AgentCertificate | null) {
 }
 
 /** Joins, and runs until it has a lease from the first member. */
-export async function joinBox(lab: Lab, name: string): Promise<LabBox> {
+export async function joinBox(lab: Lab, name: string, options: { observeOnly?: true } = {}): Promise<LabBox> {
   const secret = `${name} ${lab.entries.length}`;
   const hash = secretHash(secret);
   lab.submit(CreateAgentToken.of(tokenIdOf(hash), { hash, name }));
   await lab.clock.advance(0);
   const line = connect(lab, null);
-  await line.say({ t: "join", secret, name, request: hash });
+  await line.say({ t: "join", secret, name, request: hash, ...options });
   const box = new LabBox(lab, { ...(line.frames[0] as Frame<"joined">), addresses: [lab.members[0].address] });
   box.start();
   await lab.clock.advance(2_000);
