@@ -15,8 +15,9 @@ sh("for program in wrk nginx nft; do command -v $program || { echo $program is n
 
 const loads = {
   "small answers, kept alive": ["/small"],
-  "small answers, a connection each": ["/small", "--header", "Connection: close"],
   "answers of 1 MiB": ["/large"],
+  // Last, because it leaves most ports in TIME_WAIT for a minute, which can delay a new connection beyond wrk's timeout.
+  "small answers, a connection each": ["/small", "--header", "Connection: close"],
 };
 const folder = mkdtempSync(join(tmpdir(), "aether-addresses-"));
 chmodSync(folder, 0o755);
