@@ -15,9 +15,8 @@ sh("for program in wrk nginx nft; do command -v $program || { echo $program is n
 
 const loads = {
   "small answers, kept alive": ["/small"],
-  "answers of 1 MiB": ["/large"],
-  // Last, because it leaves most ports in TIME_WAIT for a minute, which can delay a new connection beyond wrk's timeout.
   "small answers, a connection each": ["/small", "--header", "Connection: close"],
+  "answers of 1 MiB": ["/large"],
 };
 const folder = mkdtempSync(join(tmpdir(), "aether-addresses-"));
 chmodSync(folder, 0o755);
@@ -27,7 +26,7 @@ const temporary = ["client_body", "proxy", "fastcgi", "uwsgi", "scgi"].map((name
 writeFileSync(
   join(folder, "nginx.conf"),
   `daemon off; master_process off; pid pid; events {}
-  http { access_log off; keepalive_requests 1000000; ${temporary} server { listen 80; root .; } }`,
+  http { access_log off; keepalive_requests 1000000; ${temporary} server { listen 80; listen 81; root .; } }`,
 );
 
 async function namespace(script: string): Promise<number | undefined> {
@@ -46,8 +45,10 @@ for (const [net, client] of [process.pid, plain].entries())
 
 try {
   const rig = new Rig(folder);
+  // Each path has its own port at nginx. A translated connection counts its sequence numbers and timestamps from another start, so what it
+  // leaves in TIME_WAIT there would turn away the relay's SYN from the same port, for a second or more.
   const lasting = async (protocol: "tcp" | "http"): Promise<string> => {
-    await rig.set(protocol, protocol, [[10_000, { host: "10.0.0.2", port: 80 }]]);
+    await rig.set(protocol, protocol, [[10_000, { host: "10.0.0.2", port: protocol === "tcp" ? 80 : 81 }]]);
     const { host, port } = await rig.use(protocol);
     return `${host}:${port}`;
   };
