@@ -3,6 +3,7 @@
  * them. `npm run bench -- --help` says what there is. Nothing here is run by the tests.
  */
 import { join, relative } from "node:path";
+import { useTools } from "../.ci/tools/environment.ts";
 import { machineLine, commitLine } from "./machine.ts";
 import { optionLines, parseBench, separate, type Request } from "./options.ts";
 import { partBlock, readMeasured, targetsBlock, writePages } from "./page.ts";
@@ -42,6 +43,7 @@ async function main(args: readonly string[]): Promise<number> {
     console.log(help());
     return 0;
   }
+  useTools();
   const [first] = request.parts;
   const program = first === undefined ? undefined : separate[first];
   if (program !== undefined) {
