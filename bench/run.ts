@@ -3,7 +3,7 @@
  * them. `npm run bench -- --help` says what there is. Nothing here is run by the tests.
  */
 import { join, relative } from "node:path";
-import { useTools } from "../.ci/tools/environment.ts";
+import "./tools.ts";
 import { machineLine, commitLine } from "./machine.ts";
 import { optionLines, parseBench, separate, type Request } from "./options.ts";
 import { partBlock, readMeasured, targetsBlock, writePages } from "./page.ts";
@@ -43,7 +43,6 @@ async function main(args: readonly string[]): Promise<number> {
     console.log(help());
     return 0;
   }
-  useTools();
   const [first] = request.parts;
   const program = first === undefined ? undefined : separate[first];
   if (program !== undefined) {
