@@ -3,6 +3,7 @@
  * them. `npm run bench -- --help` says what there is. Nothing here is run by the tests.
  */
 import { join, relative } from "node:path";
+// oxlint-disable-next-line import/no-unassigned-import -- it must run before the parts are loaded
 import "./tools.ts";
 import { machineLine, commitLine } from "./machine.ts";
 import { optionLines, parseBench, separate, type Request } from "./options.ts";

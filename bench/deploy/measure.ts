@@ -8,8 +8,7 @@ import { compareWithHaproxy } from "./throughput.ts";
 
 export async function measureDeploy(stage: Stage): Promise<DeployData> {
   const { quick } = stage.options;
-  if (!hasHaproxy)
-    throw new Error("haproxy is not installed; npm run test:tools fetches it");
+  if (!hasHaproxy) throw new Error("haproxy is not installed; npm run test:tools fetches it");
   execFileSync("sh", ["-c", "command -v wrk || { echo 'wrk is not installed: apt install wrk' >&2; false; }"]);
   const site = stage.watch(new Site(25));
   await site.form();
