@@ -114,7 +114,7 @@ export class Journey {
   /** All that run of this service, with their children. */
   killInstances(service: string): void {
     const files = globSync(join(this.#dataOf("*"), "tasks", `${service}-r*`, "pid"));
-    const running = files.map((file) => parseProcess(readFileSync(file, "utf8"))).filter(isAlive);
+    const running = files.map((file) => parseProcess(textIn(file))).filter(isAlive);
     expect(running).not.toEqual([]);
     for (const target of running) signalGroup(target, "SIGKILL");
   }

@@ -1,6 +1,6 @@
 /** Three members, each an entrance, and releases of the example shop on them. For the trial and the bench. */
 import { randomUUID } from "node:crypto";
-import { copyFileSync, globSync, readFileSync } from "node:fs";
+import { copyFileSync, globSync } from "node:fs";
 import { join } from "node:path";
 import { setTimeout as sleep } from "node:timers/promises";
 import type { DeploymentShown, DeployPlan } from "@aether/core/internal/delivery/application/shapes";
@@ -10,6 +10,7 @@ import { isFinal, type State } from "@aether/core/internal/delivery/deployment/t
 import { toSpec } from "@aether/core/internal/workloads/file/to-spec";
 import type { WorkloadSpec } from "@aether/core/internal/workloads/spec/spec";
 import { haproxyObstacle } from "@aether/node/internal/agent/delivery/ingress/haproxy/haproxy";
+import { textIn } from "@aether/node/internal/agent/monitoring/telemetry/reading";
 import { ProxyFolder } from "@aether/node/internal/agent/delivery/ingress/proxy-folder";
 import { freePort } from "@aether/node/internal/agent/delivery/ingress/testing/instance";
 import { parseProcess, type ProcessId } from "@aether/node/internal/agent/workloads/runtime/processes";
@@ -126,10 +127,10 @@ routes = [{ host = "${hostOf(service)}" }]`;
   /** The guard, which leads the proxy's process group. */
   proxyOf = (node: string): ProcessId | null => new ProxyFolder(this.#dataOf(node)).leaderOf("proxy");
 
-  /** `instance`: WORKLOAD.SLOT. */
+  /** `instance`: WORKLOAD.SLOT. Null also between two runs, when the agent has removed the file. */
   processOf(instance: string): ProcessId | null {
     const [file] = globSync(join(this.#dataOf("*"), "tasks", `${instance}.*`, "pid"));
-    return file === undefined ? null : parseProcess(readFileSync(file, "utf8"));
+    return file === undefined ? null : parseProcess(textIn(file));
   }
 
   async stop(): Promise<void> {
