@@ -53,6 +53,15 @@ it("counts the secrets that come with the objects as set, and writes none", () =
   expect(bench.planned(texts, { secrets: ["db/password"] }).events).toEqual(bench.planned(texts).events);
 });
 
+it("takes a node that is still checking a need for a late one, unless it lacks another", () => {
+  const texts = { "a.toml": workloadText('environment = { A = "${secrets:a}", B = "${secrets:b}" }') };
+  const lacks = { "secret:a": "the node is still checking it" };
+  expect(waiting(texts, lacks)).toEqual([expect.stringMatching(/^a 0\/1 late: 2 nodes did not answer in time/)]);
+  expect(waiting(texts, { ...lacks, "secret:b": "no such file" })).toEqual([
+    expect.stringMatching(/^a 0\/1 secret.*no such file/),
+  ]);
+});
+
 it("knows constraints, programs, ports, spreads and quotas", () => {
   expect(waiting({ "a.toml": workloadText('pool = "gpu"') })).toEqual(["a 0/1 pool: 2 nodes are in other pools"]);
   expect(waiting({ "a.toml": workloadText() }, { "program:sleep": "no sleep" })).toEqual([

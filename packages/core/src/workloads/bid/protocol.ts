@@ -73,6 +73,9 @@ export interface Announcement {
   readonly requests: readonly BidRequest[];
 }
 
+/** The lack of a need whose probe has not ended within the bid. Agents of earlier releases send these words, so they must not change. */
+export const uncheckedLack = "the node is still checking it";
+
 export interface BidAnswer {
   readonly v: number;
   readonly offer: Offer;

@@ -3,7 +3,7 @@ import { agents } from "../../cluster/agent/state.ts";
 import type { Bid, Tally } from "../auction/events.ts";
 import type { Reason } from "../auction/reasons.ts";
 import { isBidAnswer } from "../bid/answer.ts";
-import type { BidAnswer } from "../bid/protocol.ts";
+import { uncheckedLack, type BidAnswer } from "../bid/protocol.ts";
 import type { World } from "../../kernel/world.ts";
 import type { Constraints } from "../spec/spec.ts";
 import { findCandidate, ineligibility, type Candidate } from "./eligibility.ts";
@@ -36,8 +36,10 @@ export class Bidders {
     if ("reason" in bidder) return bidder;
     const reason = ineligibility(bidder, constraints);
     if (reason !== null) return { reason };
-    const need = needs.find((each) => Object.hasOwn(bidder.lacks, each));
-    if (need === undefined) return bidder;
+    const unmet = needs.filter((each) => Object.hasOwn(bidder.lacks, each));
+    const need = unmet.find((each) => bidder.lacks[each] !== uncheckedLack);
+    // A probe that is under way says nothing about the need, and the next auction has its answer.
+    if (need === undefined) return unmet.length === 0 ? bidder : { reason: "late" };
     return { reason: need.replace(/:.*/s, ""), detail: `${name}: ${bidder.lacks[need]}`.slice(0, detailCharsMax).toWellFormed() };
   }
 }

@@ -3,6 +3,7 @@
  * Answers that are slow to get are cached.
  */
 import { stat } from "node:fs/promises";
+import { uncheckedLack } from "@aether/core/internal/workloads/bid/protocol";
 import { fetchNeed } from "@aether/core/internal/workloads/secret/names";
 import { portKey } from "@aether/core/internal/workloads/spec/needs";
 import { parseStorageKey } from "@aether/core/internal/workloads/spec/storage";
@@ -64,7 +65,7 @@ export class Needs {
   #ask(need: string): Answer {
     const answer = this.#answers.get(need) ?? {
       // A network's probe runs four programs, which a busy node does not finish within a bid. A start checks it again.
-      lack: isSlow(need) || need.startsWith("network:") ? null : "the node is still checking it",
+      lack: isSlow(need) || need.startsWith("network:") ? null : uncheckedLack,
       freshUntil: 0,
       asking: undefined,
     };
