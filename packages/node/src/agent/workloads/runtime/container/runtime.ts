@@ -4,11 +4,12 @@
  */
 import { randomUUID } from "node:crypto";
 import { readdir, readFile, rm, stat, writeFile } from "node:fs/promises";
+import { setTimeout as sleep } from "node:timers/promises";
 import { writeInPlace } from "../../../delivery/dns/mounted-file.ts";
 import { execute } from "../execution.ts";
 import { isInitShell } from "../init.ts";
 import type { Launcher } from "../launcher.ts";
-import { sendSignal } from "../processes.ts";
+import { isAlive, processOf, sendSignal } from "../processes.ts";
 import type { ExecRequest, Execution, Inputs, Observation, ReadLogin, Runtime, Task } from "../runtime.ts";
 import { failureMessage, toolEnvironment } from "../tool.ts";
 import { prepareAssets } from "./assets.ts";
@@ -86,7 +87,18 @@ export class ContainerRuntime implements Runtime {
     });
   }
 
+  /**
+   * A job's container that has ended has no exit code until its engine has cleaned up. If it counted as running until then, a timeout or a
+   * lost lease would take its result. So this waits while the engine runs without a container.
+   */
   async observe(task: Task): Promise<Observation> {
+    const giveUpAt = performance.now() + cleanupMsMax;
+    const isEmpty = (): boolean => this.#launcher.runs(task) && !isAlive(processOf(this.#engine.pidOf(task) ?? 0));
+    while (task.type === "job" && isEmpty() && performance.now() < giveUpAt) await sleep(50);
+    return this.#observe(task);
+  }
+
+  async #observe(task: Task): Promise<Observation> {
     const seen = await this.#engine.observe(task, await this.#launcher.observe(task));
     const hasDisk = task.template.resources.diskBytes > 0;
     return seen.state === "running" && hasDisk ? { ...seen, unenforced: [...seen.unenforced, "disk"] } : seen;
@@ -94,7 +106,7 @@ export class ContainerRuntime implements Runtime {
 
   /** Signals go straight to the container's first process. So podman lives to clean up, and Docker's daemon need not answer. */
   async stop(task: Task, graceMs: number): Promise<void> {
-    const seen = await this.observe(task);
+    const seen = await this.#observe(task);
     if (seen.state !== "running") return;
     const pid = this.#engine.pidOf(task);
     if (pid === null) await this.#launcher.stop(task, "SIGKILL", 0);

@@ -1,0 +1,32 @@
+/** The time between a container's end and its engine's, with a script in podman's place. The real engines run in the guest. */
+import { expect, it, onTestFinished, vi } from "vitest";
+import { textIn } from "../../../monitoring/telemetry/reading.ts";
+import { Launcher } from "../launcher.ts";
+import type { Task } from "../runtime.ts";
+import { dataDirOf, disposeTask, taskOf } from "../testing/task.ts";
+import { pidFile } from "./podman.ts";
+import { ContainerRuntime } from "./runtime.ts";
+
+/** `engine` gets the pid file as $0. */
+async function observeUnder(engine: string, type: Task["type"]) {
+  vi.stubEnv("AETHER_CONTAINER_ENGINE", "podman");
+  const task = taskOf({ kind: "container" }, { type });
+  onTestFinished(() => disposeTask(task).finally(() => vi.unstubAllEnvs()));
+  const launcher = new Launcher(dataDirOf(task));
+  launcher.runFolder(task);
+  const command = ["/bin/sh", "-c", engine, pidFile(task)];
+  await launcher.start(task, { command, environment: { PATH: "/usr/bin:/bin" }, cwd: task.folder, limits: null });
+  await expect.poll(() => textIn(pidFile(task))).not.toBe("");
+  return new ContainerRuntime(dataDirOf(task), launcher).observe(task);
+}
+
+const cleansUpFor = (seconds: number): string => `true & wait; echo $! >"$0"; sleep ${seconds}`;
+
+it("a job whose engine still cleans up has ended, with the engine's exit code", async () => {
+  expect(await observeUnder(cleansUpFor(1), "job")).toMatchObject({ state: "exited", exit: { code: 0 } });
+});
+
+it("does not wait for a job that runs, nor for a service's engine", async () => {
+  expect(await observeUnder('sleep 50 & echo $! >"$0"; wait', "job")).toMatchObject({ state: "running" });
+  expect(await observeUnder(cleansUpFor(50), "service")).toMatchObject({ state: "running" });
+});
