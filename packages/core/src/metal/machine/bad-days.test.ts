@@ -68,6 +68,16 @@ it("a failed machine that has become a duplicate can be approved, as its refusal
   expect([first.ask(verbs.ApproveMachine), first.row.phase, first.ask(verbs.InstallMachine)]).toEqual(["ok", "failed", "ok"]);
 });
 
+it("a planned machine loses its plan, and says why, when its approved duplicate begins to install", () => {
+  const bench = new MachineBench();
+  const [first, facts] = [bench.box(1), anInventory(2)];
+  first.bootImage();
+  const second = bench.box({ ...facts, identity: { ...facts.identity, uuid: first.facts.identity.uuid } });
+  second.bootImage();
+  second.ask(verbs.ApproveMachine);
+  expect([first.row.phase, second.start(), first.row.phase]).toEqual(["install-pending", "ok", "inspected"]);
+});
+
 it("a wipe that has failed can be tried again, as the refusal says", () => {
   const bench = new MachineBench();
   const box = bench.box().activate();

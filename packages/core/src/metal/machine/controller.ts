@@ -71,7 +71,8 @@ function concerned(world: World, wakeup: Wakeup): readonly string[] {
     ...wakeup.due.flatMap(({ noun, id }) => (noun === machines.name ? [id] : [])),
     ...changed(agents.name).flatMap((name) => world.by(machines, "node", name).map(({ id }) => id)),
     ...revoked.flatMap((token) => world.by(machines, "token", token).map(({ id }) => id)),
-    ...own.flatMap(({ row }) => (row.serves ? machinesSharing(world, row.identity) : [])),
+    // From its first write on, a machine makes a duplicate of any other with its identity.
+    ...own.flatMap(({ row }) => (row.serves || row.disks !== "clean" ? machinesSharing(world, row.identity) : [])),
     ...(isRedeclared ? inPhases("inspected", "commissioned", "install-pending", "reprovisioning") : []),
     ...(isFreed ? inPhases("inspected") : []),
     ...(changed("volume").length > 0 ? inPhases("draining", "reprovisioning") : []),
