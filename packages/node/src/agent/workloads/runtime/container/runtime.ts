@@ -31,6 +31,8 @@ export class ContainerRuntime implements Runtime {
   readonly #engines: Readonly<Record<"podman" | "docker", { readonly engine: Engine; readonly images: Images }>>;
   /** The cached results of `foldersOf`, by task. Each start makes a new container, so a result holds only for the pid of its first process. */
   readonly #folders = new Map<string, { readonly pid: number | null; readonly folders: readonly string[] }>();
+  /** The tasks whose engine has no container yet. */
+  readonly #starting = new Set<string>();
 
   constructor(dataDir: string, launcher: Launcher, readLogin?: ReadLogin) {
     [this.#dataDir, this.#launcher] = [dataDir, launcher];
@@ -81,20 +83,25 @@ export class ContainerRuntime implements Runtime {
       await this.#engine.run(task, inputs, imageId);
     };
     // If the image has been removed behind the agent's back, it is fetched again for one more try.
-    await run().catch(async (error: unknown) => {
+    const runAgain = async (error: unknown): Promise<void> => {
       if (!(await this.#images.forgetIfGone(task).catch(() => false))) throw error;
       await run();
-    });
+    };
+    this.#starting.add(task.id);
+    await run()
+      .catch(runAgain)
+      .finally(() => this.#starting.delete(task.id));
   }
 
   /**
    * A job's container that has ended has no exit code until its engine has cleaned up. If it counted as running until then, a timeout or a
-   * lost lease would take its result. So this waits while the engine runs without a container.
+   * lost lease would take its result. So this waits while the engine runs without a container, but not during a start, which a fence must
+   * be able to end at once.
    */
   async observe(task: Task): Promise<Observation> {
     const giveUpAt = performance.now() + cleanupMsMax;
     const isEmpty = (): boolean => this.#launcher.runs(task) && !isAlive(processOf(this.#engine.pidOf(task) ?? 0));
-    while (task.type === "job" && isEmpty() && performance.now() < giveUpAt) await sleep(50);
+    while (task.type === "job" && !this.#starting.has(task.id) && isEmpty() && performance.now() < giveUpAt) await sleep(50);
     return this.#observe(task);
   }
 
