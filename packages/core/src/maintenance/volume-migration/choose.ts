@@ -11,7 +11,7 @@ import { spareCopyHolders, volumeMigrations } from "../../storage/migration/stat
 import { volumes } from "../../storage/volume/state.ts";
 import { tallyText } from "../../workloads/auction/reasons.ts";
 import { isBidAnswer } from "../../workloads/bid/answer.ts";
-import { noReservation, plus, type Reservation } from "../../workloads/bid/protocol.ts";
+import { noReservation, plus, uncheckedLack, type Reservation } from "../../workloads/bid/protocol.ts";
 import { computeScore, noBidText } from "../../workloads/bid/score.ts";
 import { MigrateInstance } from "../../workloads/migration/commands.ts";
 import { poolRules } from "../../workloads/pool/state.ts";
@@ -106,11 +106,13 @@ export function decideTarget(world: World, command: typeof ChooseVolumeTarget.Ty
   const [[best], sourceLack] = [able.toSorted((a, b) => b.score - a.score), lackIn(answers[plan.from], copierNeeds(plan))];
   if (best !== undefined && sourceLack === null)
     return { events: [beginMove(world, id, lot, best.node), ...beginStep(pass, lot.target, copy)] };
-  if ([plan.from, ...nodes].some((node) => !isBidAnswer(answers[node])) && at < lot.target.since + patienceMs) return nothing;
+  if ([plan.from, ...nodes].some((node) => isLate(answers[node])) && at < lot.target.since + patienceMs) return nothing;
   const lacks = [...scored.slice(0, 3).map(({ node, score }) => `${node}: ${score}`), ...selection.others.map(tallyText)];
   const why = sourceLack === null ? ["no node can take it", ...lacks].join("; ") : `it cannot be sent: ${sourceLack}`;
   return { events: endTarget(pass, lot.target, "failed", why).events };
 }
+
+const isLate = (answer: unknown): boolean => !isBidAnswer(answer) || Object.values(answer.lacks).includes(uncheckedLack);
 
 const lackIn = (answer: unknown, needs: readonly string[]): string | null =>
   isBidAnswer(answer) ? (needs.flatMap((need) => answer.lacks[need] ?? [])[0] ?? null) : "it does not answer";

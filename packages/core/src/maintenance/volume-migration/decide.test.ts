@@ -13,7 +13,7 @@ import { VolumeMoved, VolumeReleased, VolumeReplicaAssigned, VolumeUsed } from "
 import { volumes } from "../../storage/volume/state.ts";
 import { volumeView } from "../../storage/volume/view.ts";
 import { memberOf } from "../../testing/rules-bench.ts";
-import { bidVersion } from "../../workloads/bid/protocol.ts";
+import { bidVersion, uncheckedLack } from "../../workloads/bid/protocol.ts";
 import { localVolume, machineTemplate } from "../../workloads/migration/testing/machine.ts";
 import { templateOf } from "../../workloads/placement/decide.ts";
 import { placements } from "../../workloads/placement/state.ts";
@@ -319,6 +319,12 @@ describe("a volume's migration", () => {
     bench.apply([VolumeReleased.of("scratch", {})]);
     const again = { type: "CreateVolume", id: "scratch", sizeBytes: GiB };
     expect(bench.refusalOf(again)).toContain("the name scratch is taken");
+  });
+
+  it("waits for a node that is still checking a need", () => {
+    const bench = new Bench();
+    bench.request({ to: "a2", cold: true }, { "driver:folder": uncheckedLack });
+    expect(findMoveLot(bench.world, id)).toBeDefined();
   });
 
   it("is refused by name, and changes nothing", () => {

@@ -56,7 +56,7 @@ it("counts the secrets that come with the objects as set, and writes none", () =
 it("takes a node that is still checking a need for a late one, unless it lacks another", () => {
   const texts = { "a.toml": workloadText('environment = { A = "${secrets:a}", B = "${secrets:b}" }') };
   const lacks = { "secret:a": "the node is still checking it" };
-  expect(waiting(texts, lacks)).toEqual([expect.stringMatching(/^a 0\/1 late: 2 nodes did not answer in time/)]);
+  expect(waiting(texts, lacks)).toEqual([expect.stringMatching(/^a 0\/1 late: 2 nodes did not answer in time .a1: .* secret:a/)]);
   expect(waiting(texts, { ...lacks, "secret:b": "no such file" })).toEqual([
     expect.stringMatching(/^a 0\/1 secret.*no such file/),
   ]);

@@ -37,10 +37,12 @@ export class Bidders {
     const reason = ineligibility(bidder, constraints);
     if (reason !== null) return { reason };
     const unmet = needs.filter((each) => Object.hasOwn(bidder.lacks, each));
+    if (unmet.length === 0) return bidder;
+    const detail = (text = ""): string => `${name}: ${text}`.slice(0, detailCharsMax).toWellFormed();
     const need = unmet.find((each) => bidder.lacks[each] !== uncheckedLack);
     // A probe that is under way says nothing about the need, and the next auction has its answer.
-    if (need === undefined) return unmet.length === 0 ? bidder : { reason: "late" };
-    return { reason: need.replace(/:.*/s, ""), detail: `${name}: ${bidder.lacks[need]}`.slice(0, detailCharsMax).toWellFormed() };
+    if (need === undefined) return { reason: "late", detail: detail(`it is still checking ${unmet[0]}`) };
+    return { reason: need.replace(/:.*/s, ""), detail: detail(bidder.lacks[need]) };
   }
 }
 

@@ -45,3 +45,12 @@ it("a slow probe makes no bid late, runs once at a time, and its lack does not s
   now += 5_000;
   expect(await needs.lacks(["qemu"], 1)).toEqual({});
 });
+
+it("a first probe that hangs becomes a lack, so that the leader stops waiting for it", async () => {
+  let now = 0;
+  const hangs = () => Promise.withResolvers<null>().promise;
+  const needs = new Needs({ now: () => now, after: (ms, f) => clearTimeout.bind(null, setTimeout(f, ms)) }, hangs);
+  expect(await needs.lacks(["folder:/nfs"], 1)).toEqual({ "folder:/nfs": "the node is still checking it" });
+  now += 10_000;
+  expect(await needs.lacks(["folder:/nfs"], 1)).toEqual({ "folder:/nfs": "its check of folder:/nfs does not end" });
+});

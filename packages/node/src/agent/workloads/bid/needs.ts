@@ -24,13 +24,17 @@ type Lack = string | null;
 
 interface Answer {
   lack: Lack;
+  readonly firstAskedAt: number;
   freshUntil: number;
   asking: Promise<Lack> | undefined;
 }
 
 /** How long the answer for a slow need is cached. All other needs are probed for each bid. */
 const freshMs = { met: 300_000, lacking: 5_000 };
+/** The leader waits for a node that is still checking. A probe that hangs, as on a dead NFS server, must not make it wait for ever. */
+const uncheckedMsMax = 10_000;
 const answersMax = 2_000;
+const lackCharsMax = 200;
 const isSlow = (need: string): boolean => /^(?:driver:|user:|isolation:|machine-|[^:]*$)/.test(need);
 
 export class Needs {
@@ -66,12 +70,15 @@ export class Needs {
     const answer = this.#answers.get(need) ?? {
       // A network's probe runs four programs, which a busy node does not finish within a bid. A start checks it again.
       lack: isSlow(need) || need.startsWith("network:") ? null : uncheckedLack,
+      firstAskedAt: this.#clock.now(),
       freshUntil: 0,
       asking: undefined,
     };
     this.#answers.set(need, answer);
+    if (answer.lack === uncheckedLack && this.#clock.now() >= answer.firstAskedAt + uncheckedMsMax)
+      answer.lack = `its check of ${need} does not end`.slice(0, lackCharsMax);
     const probe = async (): Promise<Lack> => {
-      answer.lack = (await this.#probe(need).catch(reasonOf))?.slice(0, 200) ?? null;
+      answer.lack = (await this.#probe(need).catch(reasonOf))?.slice(0, lackCharsMax) ?? null;
       answer.asking = undefined;
       if (isSlow(need)) answer.freshUntil = this.#clock.now() + (answer.lack === null ? freshMs.met : freshMs.lacking);
       return answer.lack;
