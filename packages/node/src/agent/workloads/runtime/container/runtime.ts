@@ -83,8 +83,8 @@ export class ContainerRuntime implements Runtime {
       await this.#engine.run(task, inputs, imageId);
     };
     // If the image has been removed behind the agent's back, it is fetched again for one more try.
-    const runAgain = async (error: unknown): Promise<void> => {
-      if (!(await this.#images.forgetIfGone(task).catch(() => false))) throw error;
+    const runAgain = async (failure: unknown): Promise<void> => {
+      if (!(await this.#images.forgetIfGone(task).catch(() => false))) throw failure;
       await run();
     };
     this.#starting.add(task.id);
