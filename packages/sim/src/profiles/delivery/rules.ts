@@ -17,8 +17,8 @@ export type ReleaseEvent = DeploymentEvent | PlacementEvent | RoutingEvent;
 export class DeploymentRules {
   readonly #scene: Scene;
   readonly #proxies: readonly Proxy[];
-  /** Instances that were ordered to stop while their nodes were there, with the proxies that the cluster had to wait for. */
-  readonly #stopped = new Map<string, readonly Proxy[]>();
+  /** Instances that were ordered to stop while their nodes were there, with a test for the proxies that must not use them. */
+  readonly #stopped = new Map<string, (proxy: Proxy) => boolean>();
 
   constructor(scene: Scene, proxies: readonly Proxy[]) {
     [this.#scene, this.#proxies] = [scene, proxies];
@@ -33,7 +33,7 @@ export class DeploymentRules {
     }
     for (const proxy of this.#proxies) {
       const { simHost, inUse } = proxy;
-      const stopped = inUse.find((id) => this.#stopped.get(id)?.includes(proxy));
+      const stopped = inUse.find((id) => this.#stopped.get(id)?.(proxy));
       hold(stopped === undefined, "no proxy uses an instance that was ordered to stop", () => `${simHost.label} uses ${stopped}`);
     }
   }
@@ -54,13 +54,15 @@ export class DeploymentRules {
 
   /**
    * The proxies that the cluster must wait for. One that runs without a lease (`lasts`) is exempt once its node is lost or another boot has
-   * the node's name: it then serves stale routes by design.
+   * the node's name: it then serves stale routes by design, also if it starts only later, from a view that was under way.
    */
-  #awaited(): readonly Proxy[] {
+  #awaited(): (proxy: Proxy) => boolean {
     const { rows } = this.#scene;
     const live = liveEntrances(rows);
     const hasName = ({ name, boot }: Proxy["simHost"]): boolean => rows.get(agents, name)?.row.report?.stamp.boot === boot;
-    return this.#proxies.filter(({ simHost, lasts }) => !lasts || (live.includes(simHost.name) && hasName(simHost)));
+    const present = this.#proxies.filter(({ simHost }) => live.includes(simHost.name) && hasName(simHost));
+    const leased = this.#proxies.filter(({ lasts }) => !lasts);
+    return (proxy) => present.includes(proxy) || (leased.includes(proxy) && !proxy.lasts);
   }
 
   #routed(instances: readonly string[]): void {
@@ -85,7 +87,7 @@ export class DeploymentRules {
     }
     if (trigger !== "routing-confirmed") return;
     const stored = rows.get(routings, service)?.row.routing.sides;
-    for (const { simHost, serves, routings: own, refused } of this.#awaited()) {
+    for (const { simHost, serves, routings: own, refused } of this.#proxies.filter(this.#awaited())) {
       const listed = instancesOf(own[service]);
       // An entrance without a lease takes out the instances that fail its own checks.
       const expected = stored?.map((side) => ({
