@@ -64,6 +64,16 @@ describe("a threshold", () => {
     expect(showHistory(bench.world, "disk:*", 9)).toMatchObject([{ id: "disk:a1", resolved: { why: "gone" } }]);
   });
 
+  it("counts no samples of an earlier node of its name, also on a member that did not lead when that one went", () => {
+    const bench = benchOf("a1");
+    bench.wait(minutes(4), disk(95));
+    bench.apply(AgentRevoked.of("a1", { reason: "" }));
+    bench.judge.notice({ changed: new Set(["agent/a1"]), sweep: false }, bench.now, bench.now);
+    bench.join(["a1"]);
+    const after = (ms: number) => (bench.wait(ms, disk(95)), bench.firing);
+    expect([after(minutes(2)), after(minutes(4))]).toEqual([[], ["disk:a1 critical"]]);
+  });
+
   it("stays as it is for a judge without memory, and when the clock steps", () => {
     const bench = benchOf("a1", "a2");
     bench.wait(minutes(6), disk(85));

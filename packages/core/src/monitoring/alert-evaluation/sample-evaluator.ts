@@ -45,7 +45,9 @@ export class SampleEvaluator extends RuleEvaluator {
   changed(node: string): void {
     if (!this.isGone(node)) return;
     this.#points.delete(node);
-    if (this.streaks.has(node) || this.loggedLevel(node) > 0) this.dueAt = -Infinity;
+    // Only the leader reviews. A follower that kept the streak would hold it against the next node of this name.
+    this.streaks.delete(node);
+    if (this.loggedLevel(node) > 0) this.dueAt = -Infinity;
   }
 
   take({ samples, complete }: SampleRound, byScope: ReadonlyMap<string, Shares>, now: number): void {
