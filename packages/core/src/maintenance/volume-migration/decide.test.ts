@@ -323,7 +323,7 @@ describe("a volume's migration", () => {
 
   it("waits for a node that is still checking a need", () => {
     const bench = new Bench();
-    bench.request({ to: "a2", cold: true }, { "driver:folder": uncheckedLack });
+    bench.request({ to: "a2", cold: true }, { [`no-volume:folder:${volume}`]: uncheckedLack });
     expect(findMoveLot(bench.world, id)).toBeDefined();
   });
 
