@@ -6,6 +6,7 @@ import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { afterEach, beforeEach, describe, expect, it, onTestFinished, vi } from "vitest";
 import { killAfterMs, stopMs } from "@aether/core/internal/cluster/agent-protocol/times";
+import { quoted } from "@aether/core/internal/kernel/text/shell-quote";
 import type { Assignment } from "@aether/core/internal/workloads/placement/assignment";
 import type { PlacementReport } from "@aether/core/internal/workloads/placement/report";
 import type { Template } from "@aether/core/internal/workloads/spec/spec";
@@ -13,6 +14,7 @@ import { renderCoverScript } from "../agent/fencing/deadman/cover.ts";
 import { DeadmanProcess } from "../agent/fencing/deadman/deadman-process.ts";
 import { gateScript } from "../agent/fencing/deadman/script.ts";
 import type { NodeWork } from "../agent/node-work.ts";
+import { pidFile } from "../agent/workloads/runtime/container/podman.ts";
 import { Launcher, makeRunFolder } from "../agent/workloads/runtime/launcher.ts";
 import { isAlive, processOf, signalGroup, type ProcessId } from "../agent/workloads/runtime/processes.ts";
 import { ProcessRuntime } from "../agent/workloads/runtime/process.ts";
@@ -112,6 +114,41 @@ describe("when the lease ends", () => {
     await nextAgent();
     order(work, things, clock.now() + longMs);
     await expect.poll(report).toMatchObject({ phase: "failed", exit: { code: 0 }, message: "the node's lease has run out" });
+  });
+
+  describe("a container's job, with a script in podman's place", () => {
+    /** `engine` gets the pid file as $0, and ends when the file `go` is there. Resolves after the deadman's first pass. */
+    async function loseLeaseUnder(engine: string, lapsedAt = clock.now() + longMs) {
+      const task = taskOf({ kind: "container", stop: { signal: "SIGTERM", graceMs: 0 } }, { type: "job" });
+      makeRunFolder(task);
+      const script = `${engine}; echo; until [ -e go ]; do sleep 0.05; done`;
+      const child = spawn("sh", ["-c", script, pidFile(task)], { cwd: dataDir, detached: true });
+      const [leader, exited] = [processOf(child.pid ?? 0), once(child, "exit")];
+      onTestFinished(() => disposeTask(task).finally(() => signalGroup(leader, "SIGKILL")));
+      await once(child.stdout, "data");
+      const cover = renderCoverScript(task, { cgroups: [], mark: "" });
+      // The second cover has no process. It comes later in each pass, and tells that it was read.
+      deadman.write("job.cover", `${cover} since=1 start=${leader?.start} pid=${leader?.pid}\n`);
+      deadman.write("last.cover", `true >${quoted(join(dataDir, "passed"))}\n`);
+      deadman.write("lease", `1 ${lapsedAt}\n`);
+      void deadman.ensure(null);
+      await until(() => existsSync(join(dataDir, "passed")));
+      writeFileSync(join(dataDir, "go"), "");
+      return { exit: await exited, isMarked: existsSync(join(deadman.path, "job.ended")) };
+    }
+    const hasEnded = 'true & wait; echo $! >"$0"';
+
+    it("keeps its result if only the engine is left", async () => {
+      expect(await loseLeaseUnder(hasEnded)).toEqual({ exit: [0, null], isMarked: false });
+    });
+
+    it.each([
+      ["runs", 'sleep 600 & echo $! >"$0"', undefined],
+      ["has not begun", "true", undefined],
+      ["has an engine that outlasts the time for stopping", hasEnded, 1],
+    ])("is cut off if it %s", async (_, engine, lapsedAt) => {
+      expect(await loseLeaseUnder(engine, lapsedAt)).toEqual({ exit: [null, "SIGKILL"], isMarked: true });
+    });
   });
 
   it("neither a long grace nor a disk that hangs saves a singleton or its daemon", async () => {

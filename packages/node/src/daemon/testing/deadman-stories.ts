@@ -1,15 +1,15 @@
 /** Runs in the guest of deadman-guest.ts, and in that of the runtimes' test. */
 import assert from "node:assert/strict";
-import { chmodSync, copyFileSync, existsSync, mkdtempSync } from "node:fs";
+import { chmodSync, copyFileSync, existsSync, mkdtempSync, writeFileSync } from "node:fs";
 import { hostname } from "node:os";
 import { join } from "node:path";
 import { setTimeout as sleep } from "node:timers/promises";
 import { stopMs } from "@aether/core/internal/cluster/agent-protocol/times";
 import { DeadmanProcess } from "../../agent/fencing/deadman/deadman-process.ts";
 import { findFirstProcess } from "../../agent/workloads/runtime/container/docker/cgroup.ts";
-import { readLaunch } from "../../agent/workloads/runtime/launcher.ts";
+import { leaderOf, readLaunch } from "../../agent/workloads/runtime/launcher.ts";
 import { pidFile } from "../../agent/workloads/runtime/container/podman.ts";
-import { isAlive, processOf, sendSignal, signalGroup } from "../../agent/workloads/runtime/processes.ts";
+import { isAlive, processOf, sendSignal, signalGroup, type ProcessId } from "../../agent/workloads/runtime/processes.ts";
 import { assignmentOf } from "../../agent/workloads/runtime/testing/task.ts";
 import { textIn } from "../../agent/monitoring/telemetry/reading.ts";
 import { clock, openWork, order } from "./open-work.ts";
@@ -34,16 +34,21 @@ async function until(holds: () => boolean): Promise<void> {
 assert.deepEqual(work.observe().watchdog, watchdog === "off" ? undefined : { timeoutMs: 15_000, virtual: true });
 assert.equal(state(), "inactive");
 copyFileSync("/payload/image.tar", join(dataDir, "cached"));
-const assignment = assignmentOf({
-  singleton: true,
-  command: ["/bin/busybox", "sh", "-c", "trap 'echo >/asked/it' USR1; echo ready; while :; do /bin/busybox sleep 1; done"],
-  stop: { signal: "SIGUSR1", graceMs: 5_000 },
-  ...(story === "container" && {
-    kind: "container",
-    mounts: [{ source: asked, path: "/asked", readOnly: false }],
-    image: { digest: `sha256:${"a".repeat(64)}`, name: "image.tar" },
-  }),
-});
+const script = "trap 'echo >/asked/it' USR1; echo ready; until [ -e /asked/end ]; do /bin/busybox sleep 1; done";
+const assignment = assignmentOf(
+  {
+    singleton: true,
+    command: ["/bin/busybox", "sh", "-c", script],
+    stop: { signal: "SIGUSR1", graceMs: 5_000 },
+    ...(story !== "killed" && {
+      kind: "container",
+      mounts: [{ source: asked, path: "/asked", readOnly: false }],
+      image: { digest: `sha256:${"a".repeat(64)}`, name: "image.tar" },
+    }),
+  },
+  // A job is the harder case: the deadman must tell its container from its engine.
+  story === "killed" ? {} : { type: "job" },
+);
 order(work, { "placement/db": assignment }, clock.now() + 600_000);
 await until(() => output().includes("ready"));
 assert.equal(state(), watchdog === "off" ? "inactive" : "active");
@@ -59,6 +64,7 @@ else {
   process.once("exit", () => sendSignal(daemon, "SIGCONT"));
   const [first, guard, leaseUntil] = [processOf(pid), deadman.id, clock.now()];
   assert.ok(isAlive(first));
+  if (story === "ended") await endBeforeEngine(first, daemon || (leaderOf({ id: "db", folder })?.pid ?? 0));
   deadman.write("lease", `${leaseUntil} 0\n`);
   await until(() => !isAlive(first));
   const tookMs = clock.now() - leaseUntil;
@@ -67,3 +73,17 @@ else {
   process.stdout.write(`a container of user ${process.getuid?.()} got its signal, and was killed ${tookMs} ms after the lease\n`);
 }
 process.exit(0);
+
+/** The container ends by itself, and its engine stands still until the deadman has seen the end of the lease. */
+async function endBeforeEngine(first: ProcessId | null, engine: number): Promise<never> {
+  sendSignal(engine, "SIGSTOP");
+  writeFileSync(join(asked, "end"), "");
+  await until(() => !isAlive(first));
+  // A lease that ran out in the future gives the emulated engine its time.
+  deadman.write("lease", `1 ${clock.now() + 600_000}\n`);
+  await until(() => deadman.read("ready") === "");
+  sendSignal(engine, "SIGCONT");
+  await until(() => existsSync(join(folder, "exit")));
+  assert.equal(textIn(join(folder, "exit")), "0\n");
+  process.exit(0);
+}

@@ -16,11 +16,16 @@ export function renderCoverScript(task: Task, { cgroups, mark, daemonCgroup }: W
     pidfile: kind === "container" ? pidFile(task) : "",
     grace: String(stop.graceMs),
     ask: daemonCgroup === undefined ? renderStopRequest(task) : renderDaemonStopRequest(task),
+    ...(kind === "container" && task.type === "job" && { over: daemonCgroup === undefined ? podmanEnded : dockerEnded }),
   };
   return Object.entries(variables)
     .map(([name, value]) => `${name}=${quoted(value)}`)
     .join(" ");
 }
+
+/** `Engine.hasEnded` in shell. `found` says that the cgroup has a process. */
+const podmanEnded = 'inner=; read -r inner <"$pidfile"; [ -n "$inner" ] && ! lives "$inner"';
+const dockerEnded = '[ -z "$found" ] && read -r _ used <"$cgroup/cpu.stat" && [ "$used" -gt 0 ]';
 
 /** The shell command that asks the task to stop. `aside`, `contained` and `group` are shell functions of script.ts. */
 function renderStopRequest(task: Task): string {

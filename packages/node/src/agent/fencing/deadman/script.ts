@@ -1,8 +1,8 @@
 /**
  * The shell scripts of the deadman. Their files and rules are in docs/internals/fencing/leases.md. Times are milliseconds since the boot.
  * Each run of a singleton has a cover, the file ID.cover, which the deadman reads as shell variables: `pid` and `start` (its process),
- * `since` (when it began), `folder`, `cgroup`, `mark` (its AETHER_MARK), `pidfile` (a container's), `grace`, and `ask` (the command that
- * asks it to stop).
+ * `since` (when it began), `folder`, `cgroup`, `mark` (its AETHER_MARK), `pidfile` (a container's), `grace`, `ask` (the command that
+ * asks it to stop), and `over` (the test whether it has ended by itself, so that only its engine is left).
  * `lives PID [START]` tests whether a process runs, and sets `state`, `parent` and `born` (its start time).
  */
 import { killAfterMs, stopMs } from "@aether/core/internal/cluster/agent-protocol/times";
@@ -57,6 +57,7 @@ destroy() {
  * One pass over the covers. It sets `alive` if anything of them runs, and `ending` if that is being ended.
  * A run is ended if a lease has run out since it began, or there is none now. The pass that marks it as ended puts it into `next`, and the
  * following pass asks it to stop. It is killed after its grace; `patient` says that some run still has grace left.
+ * A run that is `over` is left alone for as long as the lease allows, because its engine has yet to tell the exit code.
  * Whatever touches the data disk runs in the background. Reading an environment can block too, so the search for marked processes waits for
  * the last kill.
  */
@@ -64,12 +65,14 @@ const passFunction = `
 pass() {
   alive= ending= patient= marks= asking=$next next=
   for cover in *.cover; do
-    id=\${cover%.cover} pid=
+    id=\${cover%.cover} pid= over=false
     [ -s "$cover" ] && command . "./$cover" && [ -n "$pid" ] || continue
     if [ "$since" -gt "$lapsed" ] && [ "$until" -gt "$lapsed" ]; then runs && alive=1; continue; fi
     [ -z "$mark" ] || marks="$marks -e AETHER_MARK=$mark"
     runs || continue
     alive=1 ending=1
+    clock
+    [ "$now" -lt $((lapsed + ${killAfterMs})) ] && eval "$over" && continue
     if [ ! -e "$id.ended" ] && true >"$id.ended"; then
       next="$next $id "
       aside 'true >"$folder/stopping"'

@@ -18,8 +18,11 @@ import type { Story } from "./testing/in-guest/stories.ts";
 
 const engines = ["podman", "docker"] as const;
 
-/** `lease` is a program of its own. A story that names an engine runs only in that one's guest. */
-const stories: Record<Story | "lease", readonly [title: string, only?: (typeof engines)[number]]> = {
+/** The deadman's stories are a program of their own. */
+const ofDeadman = { lease: "container", jobBeforeLease: "ended" };
+
+/** A story that names an engine runs only in that one's guest. */
+const stories: Record<Story | keyof typeof ofDeadman, readonly [title: string, only?: (typeof engines)[number]]> = {
   processLimits: ["a process is throttled, and killed as out of memory", "podman"],
   probe: ["the probe names what podman lacks, and passes once a container has run", "podman"],
   dockerProbe: ["the probe names a daemon that does not answer, and a VLAN is refused", "docker"],
@@ -46,6 +49,7 @@ const stories: Record<Story | "lease", readonly [title: string, only?: (typeof e
   zfs: ["ZFS datasets are limited, grow and come back", "podman"],
   // These leave their containers behind.
   declaredVolumes: ["an image's VOLUME that nothing keeps is refused, and a volume belongs to the image's user"],
+  jobBeforeLease: ["a job that ends before its lease keeps its exit code, although its engine ends after it"],
   lease: ["a singleton is asked to stop and killed when its lease ends, without the agent, and with a daemon that hangs"],
 };
 
@@ -98,7 +102,8 @@ describe.skipIf(guestObstacle() !== null || !hasRegistry()).each(engines)(
     });
 
     for (const [story, [title]] of Object.entries(stories).filter(([, [, only = engine]]) => only === engine)) {
-      const program = story === "lease" ? "deadman-stories.mjs container off" : `stories.mjs ${story}`;
+      const own = ofDeadman[story as keyof typeof ofDeadman] as string | undefined;
+      const program = own === undefined ? `stories.mjs ${story}` : `deadman-stories.mjs ${own} off`;
       it.skipIf(process.env["AETHER_TESTS"] === "short" && !short[engine].includes(story))(title, () =>
         guest!.run(`modprobe softdog; AETHER_CONTAINER_ENGINE=${engine} node ${program}`),
       );

@@ -14,6 +14,8 @@ export interface Engine {
   observe(task: Task, seen: Observation): Promise<Observation>;
   /** The container's first process, while the launcher runs the task. */
   pidOf(task: Task): number | null;
+  /** Whether the container of the launcher's present run has begun and ended. */
+  hasEnded(task: Task): boolean;
   /** Its writable layer, and the anonymous volumes of its image. */
   foldersOf(task: Task): Promise<readonly string[]>;
   /** The file of the node that is its /etc/hosts. */

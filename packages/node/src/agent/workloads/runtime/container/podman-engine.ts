@@ -9,6 +9,7 @@ import { textIn } from "../../../monitoring/telemetry/reading.ts";
 import { confine, lackOfUnified, removeCgroup, type Limits } from "../cgroups.ts";
 import { lastLogLines, type Launcher } from "../launcher.ts";
 import { macAddress } from "../mac-address.ts";
+import { isAlive, processOf } from "../processes.ts";
 import type { Inputs, Observation, Task } from "../runtime.ts";
 import { logName } from "../shim.ts";
 import { failureMessage, runTool, tolerate, toolEnvironment } from "../tool.ts";
@@ -73,6 +74,11 @@ export class PodmanEngine implements Engine {
   }
 
   pidOf = (task: Place): number | null => Number(textIn(pidFile(task))) || null;
+
+  hasEnded(task: Task): boolean {
+    const pid = this.pidOf(task);
+    return pid !== null && !isAlive(processOf(pid));
+  }
 
   async foldersOf(task: Task): Promise<readonly string[]> {
     const format = '{{index .GraphDriver.Data "UpperDir"}}{{range .Mounts}}{{if eq .Type "volume"}}\t{{.Source}}{{end}}{{end}}';

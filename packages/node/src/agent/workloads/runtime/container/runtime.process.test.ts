@@ -3,23 +3,17 @@ import { expect, it, onTestFinished, vi } from "vitest";
 import { textIn } from "../../../monitoring/telemetry/reading.ts";
 import { Launcher } from "../launcher.ts";
 import type { Task } from "../runtime.ts";
-import { dataDirOf, disposeTask, noInputs, taskOf } from "../testing/task.ts";
-import { Images } from "./images.ts";
+import { dataDirOf, disposeTask, taskOf } from "../testing/task.ts";
 import { pidFile } from "./podman.ts";
 import { ContainerRuntime } from "./runtime.ts";
 
-/** `engine` gets the pid file as $0. With `isStarting` the runtime's own start never ends. */
-async function observeUnder(engine: string, type: Task["type"], isStarting = false) {
+/** `engine` gets the pid file as $0. The runtime has not started it, as after a restart of the agent. */
+async function observeUnder(engine: string, type: Task["type"]) {
   vi.stubEnv("AETHER_CONTAINER_ENGINE", "podman");
   const task = taskOf({ kind: "container" }, { type });
   onTestFinished(() => disposeTask(task).finally(() => vi.unstubAllEnvs()));
   const launcher = new Launcher(dataDirOf(task));
   const runtime = new ContainerRuntime(dataDirOf(task), launcher);
-  if (isStarting) {
-    const stalled = vi.spyOn(Images.prototype, "idForStart").mockReturnValue(Promise.withResolvers<string>().promise);
-    void runtime.start(task, noInputs);
-    await expect.poll(() => stalled).toHaveBeenCalled();
-  }
   launcher.runFolder(task);
   const command = ["/bin/sh", "-c", engine, pidFile(task)];
   await launcher.start(task, { command, environment: { PATH: "/usr/bin:/bin" }, cwd: task.folder, limits: null });
@@ -34,7 +28,7 @@ it("a job whose engine still cleans up has ended, with the engine's exit code", 
 });
 
 it("does not wait for a job that runs, for one that starts, nor for a service's engine", async () => {
-  expect(await observeUnder('echo 0 >"$0"; sleep 3', "job", true)).toMatchObject({ state: "running" });
+  expect(await observeUnder('echo 0 >"$0"; sleep 3', "job")).toMatchObject({ state: "running" });
   expect(await observeUnder('sleep 50 & echo $! >"$0"; wait', "job")).toMatchObject({ state: "running" });
   expect(await observeUnder(cleansUpFor(50), "service")).toMatchObject({ state: "running" });
 });

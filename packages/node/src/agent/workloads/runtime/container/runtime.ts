@@ -9,7 +9,7 @@ import { writeInPlace } from "../../../delivery/dns/mounted-file.ts";
 import { execute } from "../execution.ts";
 import { isInitShell } from "../init.ts";
 import type { Launcher } from "../launcher.ts";
-import { isAlive, processOf, sendSignal } from "../processes.ts";
+import { sendSignal } from "../processes.ts";
 import type { ExecRequest, Execution, Inputs, Observation, ReadLogin, Runtime, Task } from "../runtime.ts";
 import { failureMessage, toolEnvironment } from "../tool.ts";
 import { prepareAssets } from "./assets.ts";
@@ -31,8 +31,6 @@ export class ContainerRuntime implements Runtime {
   readonly #engines: Readonly<Record<"podman" | "docker", { readonly engine: Engine; readonly images: Images }>>;
   /** The cached results of `foldersOf`, by task. Each start makes a new container, so a result holds only for the pid of its first process. */
   readonly #folders = new Map<string, { readonly pid: number | null; readonly folders: readonly string[] }>();
-  /** The tasks whose engine has no container yet. */
-  readonly #starting = new Set<string>();
 
   constructor(dataDir: string, launcher: Launcher, readLogin?: ReadLogin) {
     [this.#dataDir, this.#launcher] = [dataDir, launcher];
@@ -87,21 +85,17 @@ export class ContainerRuntime implements Runtime {
       if (!(await this.#images.forgetIfGone(task).catch(() => false))) throw failure;
       await run();
     };
-    this.#starting.add(task.id);
-    await run()
-      .catch(runAgain)
-      .finally(() => this.#starting.delete(task.id));
+    await run().catch(runAgain);
   }
 
   /**
    * A job's container that has ended has no exit code until its engine has cleaned up. If it counted as running until then, a timeout or a
-   * lost lease would take its result. So this waits while the engine runs without a container, but not during a start, which a fence must
-   * be able to end at once.
+   * lost lease would take its result. So this waits for the engine.
    */
   async observe(task: Task): Promise<Observation> {
     const giveUpAt = performance.now() + cleanupMsMax;
-    const isEmpty = (): boolean => this.#launcher.runs(task) && !isAlive(processOf(this.#engine.pidOf(task) ?? 0));
-    while (task.type === "job" && !this.#starting.has(task.id) && isEmpty() && performance.now() < giveUpAt) await sleep(50);
+    const cleansUp = (): boolean => this.#launcher.runs(task) && this.#engine.hasEnded(task);
+    while (task.type === "job" && cleansUp() && performance.now() < giveUpAt) await sleep(50);
     return this.#observe(task);
   }
 

@@ -47,6 +47,10 @@ export async function removeSlice(dataDir: string, task: Task): Promise<void> {
 export const findFirstProcess = (cgroup: string): number | null =>
   pidsIn(cgroup).find((pid) => /^NSpid:\t\d+\t1$/m.test(textIn(`/proc/${pid}/status`))) ?? null;
 
+/** The cgroup is new for each start, so CPU time in it is the container's. */
+export const hasEmptied = (cgroup: string): boolean =>
+  /^usage_usec [1-9]/.test(textIn(join(cgroup, "cpu.stat"))) && pidsIn(cgroup).length === 0;
+
 /** Docker has no option for this. Without it the kernel would kill one process, and leave the rest of the container running. */
 export function endWholeAtOom(cgroup: string): void {
   const own = namesIn(cgroup, /^(?:docker-)?[0-9a-f]{64}/).map((name) => join(cgroup, name));

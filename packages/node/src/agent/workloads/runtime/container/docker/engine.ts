@@ -18,7 +18,7 @@ import { expectIpv4 } from "../networks.ts";
 import { containerName } from "../podman.ts";
 import { docker, dockerCommand, ifStatus, inspect } from "./api.ts";
 import { attachCommand } from "./attach.ts";
-import { endWholeAtOom, findFirstProcess, makeCgroup, removeSlice } from "./cgroup.ts";
+import { endWholeAtOom, findFirstProcess, hasEmptied, makeCgroup, removeSlice } from "./cgroup.ts";
 import { buildConfig, listPlainVariables } from "./config.ts";
 import { dockerImages, readImageConfig, type ImageConfig } from "./images.ts";
 import { readSubnets } from "./networks.ts";
@@ -90,6 +90,8 @@ export class DockerEngine implements Engine {
   }
 
   pidOf = (task: Task): number | null => (this.#cgroupOf(task) === "" ? null : findFirstProcess(this.#cgroupOf(task)));
+
+  hasEnded = (task: Task): boolean => this.#cgroupOf(task) !== "" && hasEmptied(this.#cgroupOf(task));
 
   /** With containerd's store Docker does not name the layer, but the kernel does. */
   async foldersOf(task: Task): Promise<readonly string[]> {
