@@ -116,9 +116,9 @@ describe("when the lease ends", () => {
     await expect.poll(report).toMatchObject({ phase: "failed", exit: { code: 0 }, message: "the node's lease has run out" });
   });
 
-  describe("a container's job, with a script in podman's place", () => {
-    /** `engine` gets the pid file as $0, and ends when the file `go` is there. Resolves after the deadman's first pass. */
-    async function loseLeaseUnder(engine: string, lapsedAt = clock.now() + longMs) {
+  describe("a container's job, with a script in its engine's place", () => {
+    /** `engine` gets podman's pid file as $0. If it writes cpu.stat, its folder is Docker's cgroup. It ends after the deadman's first pass. */
+    async function loseLeaseUnder(engine: string, agoMs = -longMs) {
       const task = taskOf({ kind: "container", stop: { signal: "SIGTERM", graceMs: 0 } }, { type: "job" });
       makeRunFolder(task);
       const script = `${engine}; echo; until [ -e go ]; do sleep 0.05; done`;
@@ -126,28 +126,38 @@ describe("when the lease ends", () => {
       const [leader, exited] = [processOf(child.pid ?? 0), once(child, "exit")];
       onTestFinished(() => disposeTask(task).finally(() => signalGroup(leader, "SIGKILL")));
       await once(child.stdout, "data");
-      const cover = renderCoverScript(task, { cgroups: [], mark: "" });
+      const isDocker = existsSync(join(dataDir, "cpu.stat"));
+      const cover = renderCoverScript(task, {
+        mark: "",
+        cgroups: [],
+        ...(isDocker && { cgroups: [dataDir], daemonCgroup: dataDir }),
+      });
       // The second cover has no process. It comes later in each pass, and tells that it was read.
       deadman.write("job.cover", `${cover} since=1 start=${leader?.start} pid=${leader?.pid}\n`);
       deadman.write("last.cover", `true >${quoted(join(dataDir, "passed"))}\n`);
-      deadman.write("lease", `1 ${lapsedAt}\n`);
+      deadman.write("lease", `1 ${clock.now() - agoMs}\n`);
       void deadman.ensure(null);
       await until(() => existsSync(join(dataDir, "passed")));
       writeFileSync(join(dataDir, "go"), "");
       return { exit: await exited, isMarked: existsSync(join(deadman.path, "job.ended")) };
     }
     const hasEnded = 'true & wait; echo $! >"$0"';
+    const hasUsed = (micros: number): string => `true >cgroup.procs; echo usage_usec ${micros} >cpu.stat`;
 
-    it("keeps its result if only the engine is left", async () => {
-      expect(await loseLeaseUnder(hasEnded)).toEqual({ exit: [0, null], isMarked: false });
+    it.each([
+      ["podman", hasEnded],
+      ["Docker", hasUsed(5)],
+    ])("keeps its result if only %s is left", async (_, engine) => {
+      expect(await loseLeaseUnder(engine)).toEqual({ exit: [0, null], isMarked: false });
     });
 
     it.each([
       ["runs", 'sleep 600 & echo $! >"$0"', undefined],
-      ["has not begun", "true", undefined],
-      ["has an engine that outlasts the time for stopping", hasEnded, 1],
-    ])("is cut off if it %s", async (_, engine, lapsedAt) => {
-      expect(await loseLeaseUnder(engine, lapsedAt)).toEqual({ exit: [null, "SIGKILL"], isMarked: true });
+      ["has not begun under podman", "true", undefined],
+      ["has not begun under Docker", hasUsed(0), undefined],
+      ["has an engine that outlasts the time for stopping", hasEnded, killAfterMs],
+    ])("is cut off if it %s", async (_, engine, agoMs) => {
+      expect(await loseLeaseUnder(engine, agoMs)).toEqual({ exit: [null, "SIGKILL"], isMarked: true });
     });
   });
 
