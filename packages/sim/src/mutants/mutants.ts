@@ -27,8 +27,8 @@ import { runProgram } from "../program.ts";
 
 const usage = `usage: npm run mutants -- [--only NAME,NAME] [--seeds N] [--profiles NAME,NAME] [--short] [--cores N] [--record] [--page] [--list]
   --only NAMES      only these mutants
-  --seeds N         the seeds 1 to N are simulated on each (default 2000), up to the first that notices; one that has noticed
-                    in the recorded run is tried first
+  --seeds N         the seeds 1 to N are simulated on each (default 2000, and 100 for an excused mutant), up to the first
+                    that notices; one that has noticed in the recorded run is tried first
   --profiles NAMES  of these seeds only those whose runs dwell on such things (elections, slowDisks, overwrites, ...)
   --short           mutants of a profile are tried in the short form of --everything instead; not with --record
   --cores N         mutants at a time (default: all cores)
@@ -43,6 +43,8 @@ interface Options {
   readonly mutants: readonly Mutant[];
   readonly all: readonly Mutant[];
   readonly seeds: readonly number[];
+  /** For a mutant that no run is expected to catch: each of its seeds is run, and 2,000 would take an hour. */
+  readonly seedsIfExcused: readonly number[];
   readonly cores: number;
   readonly record: boolean;
   readonly page: boolean;
@@ -79,13 +81,14 @@ function parse(): Options {
   const profiles = (values.profiles ?? values.moods)?.split(","); // The flag was called --moods up to 0.2.0.
   const seeds = upTo(last).filter((seed) => profiles === undefined || profiles.includes(drawPlan({ seed }).profile));
   if (seeds.length === 0) throw new Error(`no run up to seed ${last} dwells on ${profiles?.join(",")}`);
-  return { all, mutants, seeds, cores, record: values.record, page: values.page, list: values.list };
+  const seedsIfExcused = values.seeds === undefined ? seeds.slice(0, 100) : seeds;
+  return { all, mutants, seeds, seedsIfExcused, cores, record: values.record, page: values.page, list: values.list };
 }
 
 const print = (line: string): boolean => process.stdout.write(`${line}\n`);
 
 /** Tries the mutants, `cores` at a time, each worker in a copy of its own. */
-async function tryAll({ mutants, all, seeds, cores, record }: Options): Promise<Result[]> {
+async function tryAll({ mutants, all, seeds, seedsIfExcused, cores, record }: Options): Promise<Result[]> {
   const build = buildOfSources();
   const caughtBy = new Map(readRecord().map(({ name, seed }) => [name, seed]));
   const waiting = [...mutants];
@@ -95,7 +98,8 @@ async function tryAll({ mutants, all, seeds, cores, record }: Options): Promise<
   const work = async (copy: Copy): Promise<void> => {
     for (let mutant = waiting.shift(); mutant !== undefined; mutant = waiting.shift()) {
       const began = performance.now();
-      const trial = await tryOne(copy, mutant, knownFirst(seeds, caughtBy.get(mutant.name) ?? null), passesUnchanged);
+      const own = mutant.notCaughtBecause === null ? seeds : seedsIfExcused;
+      const trial = await tryOne(copy, mutant, knownFirst(own, caughtBy.get(mutant.name) ?? null), passesUnchanged);
       const result = buildResult(mutant, trial, build, (performance.now() - began) / 1000);
       results.push(result);
       print(`${String(results.length).padStart(3)}/${mutants.length}  ${formatResult(result)}`);
