@@ -95,7 +95,9 @@ describe("events of a member that keeps little", patient, () => {
     follower.process.kill("SIGCONT");
     const { code, stdout, stderr } = await follower.ended;
     expect([code, hasNoGap(indexesOf(stdout))]).toEqual([exit.notFound, true]);
-    expect(stderr).toContain(`entry ${(indexesOf(stdout).at(-1) ?? 0) + 1} is no longer held`);
+    // The follower may have been stopped before it was sent anything.
+    const first = Number(/following from index (\d+)/.exec(stderr)?.[1]);
+    expect(stderr).toContain(`entry ${first + indexesOf(stdout).length} is no longer held`);
     expect(stderr).toMatch(/hint: go on after the gap: aether events --from-index \d+ --follow\n/);
   });
 
