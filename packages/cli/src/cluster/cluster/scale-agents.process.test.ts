@@ -1,8 +1,10 @@
 /** The agents of a local cluster through its whole life. The tests build on each other. */
 import { cpSync, readFileSync, rmSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
+import { setTimeout as sleep } from "node:timers/promises";
 import { afterAll, describe, expect, it } from "vitest";
 import { awaitEnd, isAlive, signalProcess, type ProcessId } from "@aether/cloud/internal/local/process-table";
+import { askAgent } from "@aether/node/internal/agent/control";
 import { makeKey } from "@aether/node/internal/agent/link/keys";
 import { joinTestAgent } from "@aether/node/internal/testing/test-agent";
 import type { NodesAnswer } from "../../base/context/api.ts";
@@ -54,6 +56,21 @@ describe("the agents of a local cluster", { timeout: 200_000 }, () => {
     expect(running()).toEqual([]);
     rmSync(join(operator.clusterFolder, "agents/n2"), { recursive: true });
     expect(await aether("cluster start")).toContain("started agents: a1, a2, n1, n2");
+  });
+
+  it("are connected when cluster start ends, also one whose death the cluster has not noticed", async () => {
+    const processOfA1 = () => records().find(({ name }) => name === "a1")?.process as ProcessId;
+    const killed = processOfA1();
+    signalProcess(killed, "SIGKILL");
+    await awaitEnd(killed, 5_000);
+    const { ended } = operator.begin(["cluster", "start"]);
+    await expect.poll(() => processOfA1()?.pid ?? killed.pid, { timeout: 60_000, interval: 10 }).not.toBe(killed.pid);
+    process.kill(processOfA1().pid, "SIGSTOP"); // A slow start.
+    await Promise.race([ended, sleep(4_000)]);
+    process.kill(processOfA1().pid, "SIGCONT");
+    expect((await ended).stdout).toContain("started agents: a1");
+    const status = await askAgent(join(operator.clusterFolder, "agents/a1/data"), { t: "status" });
+    expect(status?.member).toEqual(expect.any(String));
   });
 
   it("are drained before they go, a killed one too", async () => {

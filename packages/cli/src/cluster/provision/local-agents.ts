@@ -9,6 +9,7 @@ import { RevokeAgent, ShutDownAgent } from "@aether/core/internal/cluster/agent/
 import { isMemberName } from "@aether/core/internal/cluster/agent/state";
 import type { StoredConfiguration } from "@aether/core/internal/config/changes";
 import { memberRolesIn } from "@aether/core/internal/config/member-roles";
+import { askAgent } from "@aether/node/internal/agent/control";
 import { endWorkIn } from "@aether/node/internal/cluster/configuration/agent-folder";
 import { connectContext } from "../../base/context/connection.ts";
 import type { Context } from "../../base/context/contexts.ts";
@@ -135,13 +136,20 @@ export class LocalAgents implements AgentProvisioner {
     const hint =
       "agents dial each member's port plus 1000, which must be free; their logs are in the cluster's folder, under agents/";
     return untilNone(this.#work, "the agents are in contact", hint, async () => {
-      const absent = await absentAgents(this.#work, names);
-      await failIfEnded(this.#agentProcesses, this.#cluster, new Set(absent)).catch((error: unknown) => {
+      const absent = new Set([...(await absentAgents(this.#work, names)), ...(await this.#unconnected(names))]);
+      await failIfEnded(this.#agentProcesses, this.#cluster, absent).catch((error: unknown) => {
         if (!(error instanceof Failure)) throw error;
         throw new Failure(error.code, `agent ${error.message}`, `${error.hint}; to give up its key: aether node revoke NODE`);
       });
-      return absent.map((name) => `agent ${name}`);
+      return [...absent].map((name) => `agent ${name}`);
     });
+  }
+
+  /** For some seconds after an agent's death its row still says "reachable", so the new process is asked itself. */
+  async #unconnected(names: readonly string[]): Promise<readonly string[]> {
+    const started = (await this.#list()).filter(({ name, state }) => names.includes(name) && state !== "stopped");
+    const answers = await Promise.all(started.map(({ facts }) => askAgent(String(facts["dataDir"]), { t: "status" })));
+    return started.filter((_, at) => (answers[at]?.member ?? null) === null).map(({ name }) => name);
   }
 
   async #revoke(name: string): Promise<void> {
