@@ -202,6 +202,7 @@ export class Aetherd {
     const clocks = statuses.flatMap(({ member, clockAheadMs }) =>
       clockAheadMs === undefined ? [] : [[member, clockAheadMs] as const],
     );
-    this.clock.judge(self, store.membership.voters, new Map(clocks));
+    const compared = statuses.find((status) => status.compared !== undefined)?.compared;
+    this.clock.judge(self, store.membership.voters, new Map(clocks), compared);
   }
 }

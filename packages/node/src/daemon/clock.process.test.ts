@@ -1,7 +1,9 @@
 /** Members whose clocks are wrong, or were: what the log's times are then, and what is told of them. */
+import { renameSync, writeFileSync } from "node:fs";
+import { setTimeout as sleep } from "node:timers/promises";
 import { afterAll, describe, expect, it } from "vitest";
 import { leaderOf } from "../testing/cluster-facts.ts";
-import { eventually, makeClusterHarness, type ClusterHarness } from "../testing/cluster-harness.ts";
+import { eventually, makeClusterHarness, type ClusterHarness, type TestNode } from "../testing/cluster-harness.ts";
 import { canShift, fakeTime } from "../testing/fake-time.ts";
 
 const hour = 3_600_000;
@@ -11,6 +13,12 @@ interface Member {
   readonly role: string;
   readonly logAheadMs: number;
   readonly clockOffMs: number | null;
+}
+
+const clockFile = (node: TestNode): string => `${node.configFile}.clock`;
+function setClock(node: TestNode, offset: string): void {
+  writeFileSync(`${clockFile(node)}.next`, `${offset}\n`);
+  renameSync(`${clockFile(node)}.next`, clockFile(node));
 }
 
 describe.runIf(canShift)("a clock that is an hour ahead", () => {
@@ -50,6 +58,32 @@ describe.runIf(canShift)("a clock that is an hour ahead", () => {
     h.start(leader);
     await operator.any("POST", `/v1/nodes/${third.name}/undrain`);
     await eventually("it follows", 30_000, async () => (await member()).role === "follower" || undefined);
+  });
+
+  it("does not date them when it is set while the leader waits for a silent member's answer", async () => {
+    const h = await begin(3);
+    const operator = await h.client("operator");
+    for (const node of h.nodes) {
+      await h.kill(node, "SIGTERM");
+      setClock(node, "+0s");
+      h.start(node, { ...fakeTime, FAKETIME_TIMESTAMP_FILE: clockFile(node), FAKETIME_NO_CACHE: "1" });
+    }
+    const leader = await leaderOf(h, operator, 30_000);
+    const write = (): Promise<true> =>
+      eventually("it is written", 20_000, async () => {
+        const { status } = await operator.ask("PUT", leader.address, "/v1/settings/now", { value: Date.now() });
+        return status === 200 || undefined;
+      });
+    await write();
+    // The leader waits for it during nine tenths of each round. Setting the clock twice hardly misses that.
+    h.nodes.find((node) => node !== leader)?.process?.kill("SIGSTOP");
+    for (const offset of ["+0s", "+3600s", "+0s", "+3600s"]) {
+      setClock(leader, offset);
+      await sleep(1_700);
+      await write();
+    }
+    const { at } = (await operator.ask("GET", leader.address, "/v1/settings/now")).body as { readonly at: number };
+    expect(Math.abs(at - Date.now())).toBeLessThan(60_000);
   });
 
   it("leaves a stretch in the log of one member in which no time says what had been written", async () => {

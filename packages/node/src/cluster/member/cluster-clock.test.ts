@@ -44,6 +44,15 @@ describe("the time that a leader gives to entries", () => {
     expect(clock.now()).toBe(1_000_400 + hour);
   });
 
+  it.each([0, hour])("does not jump with a clock that is set while the others are asked, who are %i ms ahead", (ahead) => {
+    const { time, clock } = arrange();
+    const compared = { wall: time.real, steady: time.real };
+    time.real += 400;
+    time.off = hour;
+    clock.judge(1, [1, 2, 3], new Map([2, 3].map((id) => [id, ahead])), compared);
+    expect(clock.now()).toBe(1_000_400 + ahead);
+  });
+
   it("stays what it was when no majority agrees or is heard", () => {
     const { time, clock, judge } = arrange();
     judge({ 2: 0, 3: 0 });

@@ -14,17 +14,24 @@ export interface ClockPorts {
   readonly steady: () => number;
 }
 
+/** What both showed at one moment. */
+export type ClockReading = { readonly [Clock in keyof ClockPorts]: number };
+
+const ownClocks: ClockPorts = { wall: () => Date.now(), steady: () => performance.now() };
+
+export const readClocks = (ports = ownClocks): ClockReading => ({ wall: ports.wall(), steady: ports.steady() });
+
 export class ClusterClock {
   readonly #ports: ClockPorts;
   /** What has to be added to this computer's clock. */
   #correction = 0;
-  #lastEvaluated: { readonly wall: number; readonly steady: number };
+  #lastEvaluated: ClockReading;
   #offMs: number | null = null;
   #accurateMembers: ReadonlySet<NodeId> = new Set();
 
-  constructor(ports: ClockPorts = { wall: Date.now, steady: () => performance.now() }) {
+  constructor(ports = ownClocks) {
     this.#ports = ports;
-    this.#lastEvaluated = { wall: ports.wall(), steady: ports.steady() };
+    this.#lastEvaluated = readClocks(ports);
   }
 
   /** Unix milliseconds. A clock that was set since the last {@link judge} is not followed before the others have been heard. */
@@ -47,8 +54,10 @@ export class ClusterClock {
   /**
    * `offsets`: how far each member's clock is ahead of this one, for those that were heard. Without a majority that agrees nobody can say which
    * clock is right, and what was held right before goes on.
+   *
+   * `compared`: this computer's clocks as the others were compared with them. Its clock may have been set since, and the offsets say nothing of that.
    */
-  judge(self: NodeId, voters: readonly NodeId[], offsets: ReadonlyMap<NodeId, number>): void {
+  judge(self: NodeId, voters: readonly NodeId[], offsets: ReadonlyMap<NodeId, number>, compared = readClocks(this.#ports)): void {
     const known = voters.flatMap((voter) => {
       const offset = voter === self ? 0 : offsets.get(voter);
       return offset === undefined ? [] : [{ voter, offset }];
@@ -61,6 +70,6 @@ export class ClusterClock {
     this.#offMs = isConclusive ? (Math.abs(median) > clockToleranceMs ? -median : 0) : null;
     if (!isConclusive) return;
     this.#correction = Math.abs(median) > clockToleranceMs ? median : 0;
-    this.#lastEvaluated = { wall: this.#ports.wall(), steady: this.#ports.steady() };
+    this.#lastEvaluated = compared;
   }
 }

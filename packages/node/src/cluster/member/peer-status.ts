@@ -5,6 +5,7 @@
 import * as Schema from "effect/Schema";
 import { apiPaths } from "@aether/core/internal/api/client-paths";
 import { ReleaseId } from "@aether/core/internal/cluster/upgrade/release";
+import { readClocks, type ClockReading } from "./cluster-clock.ts";
 import { WatermarkRecord } from "./watermarks.ts";
 import type { PeerHttp } from "./peer-http.ts";
 
@@ -64,6 +65,8 @@ export type PeerStatus = typeof PeerStatus.Type;
 export interface HeardStatus extends PeerStatus {
   /** How far its clock is ahead of ours, to half the time that the question took. */
   readonly clockAheadMs?: number;
+  /** Ours as it was compared with it: one reading for all who were asked together. */
+  readonly compared?: ClockReading;
 }
 
 /** Throws on anything that is no peer status. */
@@ -81,15 +84,16 @@ export async function gatherStatuses(
   addresses: readonly string[],
   timeoutMs: number,
 ): Promise<readonly HeardStatus[]> {
+  // Our clock is read once, because it may be set while we wait.
+  const compared = readClocks();
   const ask = async (address: string): Promise<readonly HeardStatus[]> => {
-    const asked = Date.now();
     const reply = await http.ask("GET", address, path, timeoutMs);
-    const halfway = (asked + Date.now()) / 2;
+    const halfway = compared.wall + (readClocks().steady - compared.steady) / 2;
     if (!reply.ok || reply.status !== 200) return [];
     try {
       const peer = decodePeerStatus(reply.body);
       if (peer.clusterId !== clusterId) return [];
-      return [peer.clock === undefined ? peer : { ...peer, clockAheadMs: peer.clock - halfway }];
+      return [peer.clock === undefined ? peer : { ...peer, clockAheadMs: peer.clock - halfway, compared }];
     } catch {
       return [];
     }
