@@ -2,7 +2,7 @@
 import { renameSync, writeFileSync } from "node:fs";
 import { setTimeout as sleep } from "node:timers/promises";
 import { afterAll, describe, expect, it } from "vitest";
-import { leaderOf } from "../testing/cluster-facts.ts";
+import { leaderOf, sameDigests } from "../testing/cluster-facts.ts";
 import { eventually, makeClusterHarness, type ClusterHarness, type TestNode } from "../testing/cluster-harness.ts";
 import { canShift, fakeTime } from "../testing/fake-time.ts";
 
@@ -68,21 +68,21 @@ describe.runIf(canShift)("a clock that is an hour ahead", () => {
       setClock(node, "+0s");
       h.start(node, { ...fakeTime, FAKETIME_TIMESTAMP_FILE: clockFile(node), FAKETIME_NO_CACHE: "1" });
     }
+    await sameDigests(operator, h.nodes, 60_000);
     const leader = await leaderOf(h, operator, 30_000);
-    const write = (): Promise<true> =>
-      eventually("it is written", 20_000, async () => {
-        const { status } = await operator.ask("PUT", leader.address, "/v1/settings/now", { value: Date.now() });
-        return status === 200 || undefined;
+    const ask = (method: string, value?: object): Promise<unknown> =>
+      eventually("it is answered", 20_000, async () => {
+        const { status, body } = await operator.ask(method, leader.address, "/v1/settings/now", value);
+        return status === 200 ? body : undefined;
       });
-    await write();
     // The leader waits for it during nine tenths of each round. Setting the clock twice hardly misses that.
     h.nodes.find((node) => node !== leader)?.process?.kill("SIGSTOP");
     for (const offset of ["+0s", "+3600s", "+0s", "+3600s"]) {
       setClock(leader, offset);
       await sleep(1_700);
-      await write();
+      await ask("PUT", { value: Date.now() });
     }
-    const { at } = (await operator.ask("GET", leader.address, "/v1/settings/now")).body as { readonly at: number };
+    const { at } = (await ask("GET")) as { readonly at: number };
     expect(Math.abs(at - Date.now())).toBeLessThan(60_000);
   });
 

@@ -47,7 +47,7 @@ describe.runIf(canShift)("a cluster as the years pass", { timeout: 180_000 }, ()
   const liveToDay = async (day: number): Promise<void> => {
     goToDay(day);
     const dated = async (): Promise<number> => {
-      await admin.run("settings", "set", "tick", String(Date.now()));
+      await admin.succeed("settings", "set", "tick", String(Date.now()));
       return Math.round(((await admin.json<{ at: number }>("settings", "get", "tick")).at - Date.now()) / dayMs);
     };
     await expect.poll(dated, patiently).toBe(day);

@@ -5,7 +5,7 @@
 import * as Schema from "effect/Schema";
 import { apiPaths } from "@aether/core/internal/api/client-paths";
 import { ReleaseId } from "@aether/core/internal/cluster/upgrade/release";
-import { readClocks, type ClockReading } from "./cluster-clock.ts";
+import { clockToleranceMs, readClocks, type ClockReading } from "./cluster-clock.ts";
 import { WatermarkRecord } from "./watermarks.ts";
 import type { PeerHttp } from "./peer-http.ts";
 
@@ -88,12 +88,14 @@ export async function gatherStatuses(
   const compared = readClocks();
   const ask = async (address: string): Promise<readonly HeardStatus[]> => {
     const reply = await http.ask("GET", address, path, timeoutMs);
-    const halfway = compared.wall + (readClocks().steady - compared.steady) / 2;
+    const halfMs = (readClocks().steady - compared.steady) / 2;
     if (!reply.ok || reply.status !== 200) return [];
     try {
       const peer = decodePeerStatus(reply.body);
       if (peer.clusterId !== clusterId) return [];
-      return [peer.clock === undefined ? peer : { ...peer, clockAheadMs: peer.clock - halfway, compared }];
+      // If this process stood still, all answers are off by up to `halfMs` alike, and would pass for a majority.
+      if (peer.clock === undefined || halfMs > clockToleranceMs) return [peer];
+      return [{ ...peer, clockAheadMs: peer.clock - (compared.wall + halfMs), compared }];
     } catch {
       return [];
     }
