@@ -41,9 +41,12 @@ describe.skipIf(!canRunGuests || !hasKubernetes || !hasContainerd)("a kubelet in
     vi.waitFor(async () => expect(await get(path)).toMatchObject(wanted), patience);
   const where = { volumeId, nodeId: "worker.0", volumeCapability: mounted() };
   const showLogs = (): void =>
-    onTestFailed(
-      async () => void process.stderr.write(await cluster.inGuest("worker", "tail -n 40 /var/log/kubelet /var/log/pods/*/*/*")),
-    );
+    onTestFailed(async () => {
+      // Only the events say why the kubelet has ended a container.
+      const { items } = await get<{ items: { count?: number; message: string }[] }>("/api/v1/namespaces/default/events");
+      for (const { count = 1, message } of items) process.stderr.write(`${count} × ${message}\n`);
+      process.stderr.write(await cluster.inGuest("worker", "tail -n 40 /var/log/kubelet /var/log/pods/*/*/*"));
+    });
 
   const awaitAttachment = (isLeaving: boolean) =>
     vi.waitFor(async () => {

@@ -14,6 +14,12 @@ echo '{"cniVersion": "0.3.1", "name": "lo", "type": "loopback"}' >/etc/cni/net.d
 ip address add 10.96.0.1/32 dev lo
 socat TCP-LISTEN:443,bind=10.96.0.1,fork "TCP:10.0.2.2:$API_PORT" &
 
+# Under emulation the kubelet and containerd are never idle. In the root cgroup each of their threads would outweigh all pods together.
+echo +cpu >/sys/fs/cgroup/cgroup.subtree_control
+mkdir /sys/fs/cgroup/system
+echo 15 >/sys/fs/cgroup/system/cpu.weight
+echo $$ >/sys/fs/cgroup/system/cgroup.procs
+
 cat >/etc/containerd/config.toml <<END
 version = 2
 [timeouts]
