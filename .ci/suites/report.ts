@@ -36,7 +36,7 @@ export function formatSummary(mode: string, runs: readonly SuiteRun[], results: 
   const sections: readonly (readonly [string, readonly string[]])[] = [
     [
       "Other suites, not run. `npm run test:all -- SUITE` runs one",
-      mode === "quick" ? notDue.map(({ name, about }) => `${name.padEnd(14)}${about}`) : [],
+      mode === "quick" ? notDue.map(({ name, about }) => `${name.padEnd(19)}${about}`) : [],
     ],
     [
       "Not run, because their subjects have not changed since they passed",
