@@ -9,6 +9,7 @@ import { actorRefusal } from "../../cluster/cluster/access.ts";
 import { featureLevelOf } from "../../cluster/cluster/state.ts";
 import type { DeployPlan } from "../../delivery/application/shapes.ts";
 import { services } from "../../delivery/application/state.ts";
+import { findStakes, touchedBy } from "../../delivery/stakes/find.ts";
 import { canonicalJson, isSameJson } from "../../kernel/canonical-json.ts";
 import { reject, type DecideContext, type Rejection } from "../../kernel/command.ts";
 import { entryBytesMax, type DomainEvent } from "../../kernel/event.ts";
@@ -18,12 +19,14 @@ import { bytesText } from "../../kernel/text/bytes-text.ts";
 import type { World } from "../../kernel/world.ts";
 import { readFleetSpec } from "../../metal/fleet-file/kinds.ts";
 import { listWarning } from "../../metal/fleet-file/plan.ts";
+import { hasStakes } from "../../storage/stakes/shapes.ts";
 import { ArtifactTagged } from "../../workloads/artifact/events.ts";
 import { shortDigest } from "../../workloads/artifact/names.ts";
 import { SecretSet } from "../../workloads/secret/events.ts";
 import { jsonBytes } from "../../workloads/spec/rules.ts";
 import { inTenant } from "../../workloads/spec/secrets.ts";
 import { workloads } from "../../workloads/workload/state.ts";
+import { applicationKind, undeclaredServices } from "../object/application.ts";
 import type { ObjectKind } from "../object/kind.ts";
 import { fleetKindOf, fromFleetSpec, inPlanOrder, kindNamed, objectKinds, readVisible } from "../object/kinds.ts";
 import { idOf, objectText, parseId, type DeclaredObject, type Named } from "../object/object.ts";
@@ -86,6 +89,8 @@ export function planObjects(registry: Registry, world: World, request: PlanReque
   // The revision of fleet files alone is that of `ApplyFleet`, so either command takes what the other has shown.
   const isFleetAlone = fleet !== undefined && owner === undefined && request.objects.every(isOfFleet);
   const reviewed = [fleet?.revision, changes, warnings, owner, request.onDrift];
+  const undeclared = request.prune === true ? [] : findUndeclared(world, request.objects, unlisted);
+  const stakes = findStakes({ before: world, after: attempt.draft, touched: touchedBy(registry, events), undeclared });
   const plan = {
     revision: isFleetAlone ? fleet.revision : hash("sha256", canonicalJson(reviewed)).slice(0, 16),
     changes,
@@ -94,6 +99,7 @@ export function planObjects(registry: Registry, world: World, request: PlanReque
     ...(fleet?.rollouts && { rollouts: fleet.rollouts }),
     notes,
     unlisted: unlisted.length,
+    ...(hasStakes(stakes) && { stakes }),
   };
   return { plan, events, after: attempt.draft };
 }
@@ -157,6 +163,17 @@ function findUnlisted(
   const ofFleet = () => (tenantOf(actor) === undefined && objects.every(isOfFleet) ? fromFleetSpec(readFleetSpec(world)) : []);
   const all: readonly Named[] = owner === undefined ? ofFleet() : owned;
   return all.filter((object) => !listed.has(idOf(object))).toSorted(inPlanOrder);
+}
+
+/** The workloads and services that these files no longer declare, and that run on without `prune`. */
+function findUndeclared(world: World, objects: readonly DeclaredObject[], unlisted: readonly Named[]): readonly string[] {
+  const isApplication = ({ kind }: Named): boolean => kind === applicationKind.kind;
+  const blueprints = objects.filter((object) => isApplication(object) && object.spec !== undefined);
+  return [
+    ...blueprints.flatMap(({ name, spec }) => undeclaredServices(world, name, spec)),
+    ...unlisted.filter(isApplication).flatMap(({ name }) => undeclaredServices(world, name)),
+    ...unlisted.filter(({ kind }) => kind === workloads.name).map(({ name }) => name),
+  ];
 }
 
 /** False if the object is gone, or is now another tenant's of the same name. Then only the row of its ownership is removed. */

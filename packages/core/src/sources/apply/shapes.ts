@@ -2,6 +2,7 @@
 import * as Schema from "effect/Schema";
 import { reasons, type Reason } from "../../kernel/command.ts";
 import { Count, named } from "../../kernel/route-shapes.ts";
+import { StakesShape } from "../../storage/stakes/schema.ts";
 import { idOf } from "../object/object.ts";
 import type { ApplyRequest } from "./commands.ts";
 
@@ -48,6 +49,8 @@ export const Plan = Schema.Struct({
   notes: Texts,
   /** How many objects `prune` would remove. */
   unlisted: Count,
+  /** Left out when nothing is at stake, and by members before 0.7.0. */
+  stakes: Schema.optionalKey(StakesShape),
 });
 export type Plan = typeof Plan.Type;
 

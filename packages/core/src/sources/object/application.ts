@@ -84,11 +84,14 @@ function readJobs(world: World, application: Service["row"]): readonly DeclaredJ
     });
 }
 
-/** Those that `spec` does not have. It is not parsed yet; if it is wrong, its own command is refused first. */
-function removeServices(world: World, application: string, spec?: unknown): readonly Command[] {
+const removeServices = (world: World, application: string, spec?: unknown): readonly Command[] =>
+  undeclaredServices(world, application, spec).map((id) => RemoveService.of(id, {}));
+
+/** The services that `spec` does not have. It is not parsed yet; if it is wrong, its own command is refused first. */
+export function undeclaredServices(world: World, application: string, spec?: unknown): readonly string[] {
   const listed = isRecord(spec) && Array.isArray(spec["services"]) ? (spec["services"] as readonly unknown[]) : [];
   const isListed = (id: string): boolean => listed.some((each) => isRecord(each) && each["name"] === id);
-  return liveServices(world, application).flatMap(({ id }) => (isListed(id) ? [] : RemoveService.of(id, {})));
+  return liveServices(world, application).flatMap(({ id }) => (isListed(id) ? [] : id));
 }
 
 /** A deployment takes its routes only when it shifts traffic. Until then, two applications of one plan could both be promised the same. */

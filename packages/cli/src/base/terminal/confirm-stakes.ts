@@ -1,0 +1,46 @@
+/** Shows what a change puts at stake, and gets a person's consent to it (docs/guides/storage/data-protection.md). */
+import { consentTo, type Consent } from "@aether/core/internal/storage/stakes/commands";
+import { hasStakes, unconfirmedVolumes, type Stakes } from "@aether/core/internal/storage/stakes/shapes";
+import { adviseOn, formatConfirmFlag, formatStakes } from "@aether/core/internal/storage/stakes/text";
+import type { Invocation } from "./command.ts";
+import { exit, Failure } from "./failure.ts";
+import type { Shell } from "./shell.ts";
+
+/** The values of `--confirm-volume`. The command must declare that flag. */
+export const confirmedVolumes = (call: Pick<Invocation, "texts">): readonly string[] =>
+  call.texts("confirm-volume").flatMap((value) => value.split(","));
+
+/** For a plan or a dry run. Empty when nothing is at stake. */
+export const stakesText = (stakes: Stakes | undefined): string =>
+  stakes === undefined || !hasStakes(stakes)
+    ? ""
+    : ["At stake:", ...formatStakes(stakes).map((line) => `  ${line}`), ""].join("\n");
+
+/**
+ * Prints the stakes on stderr, and returns the fields that carry the consent in the request. For each volume that needs consent and is not
+ * in `confirmed` it asks on the terminal, and fails without one. `--yes` has no say here, because it names no volume.
+ */
+export async function confirmStakes(shell: Shell, stakes: Stakes | undefined, confirmed: readonly string[]): Promise<Consent> {
+  if (stakes !== undefined && hasStakes(stakes)) shell.err(stakesText(stakes));
+  return askForConsent(shell, stakes, confirmed);
+}
+
+/** The same for a command that has shown the stakes as a part of its plan. */
+export async function askForConsent(shell: Shell, stakes: Stakes | undefined, confirmed: readonly string[]): Promise<Consent> {
+  if (stakes === undefined) return {};
+  const missing = unconfirmedVolumes(stakes, confirmed);
+  const consent = consentTo(unconfirmedVolumes(stakes).map(({ volume }) => volume));
+  const [first] = missing;
+  if (first === undefined) return consent;
+
+  const subject = missing.length === 1 ? `volume ${first.volume}` : `${missing.length} volumes`;
+  const advice = adviseOn(missing);
+  if (!shell.inIsTerminal) {
+    const hint = [`if that is what you want, add ${formatConfirmFlag(missing)}`, ...advice].join("; ");
+    throw new Failure(exit.rejected, `this needs your consent for ${subject}, and there is no terminal to ask on`, hint);
+  }
+  const word = missing.length === 1 ? first.volume : subject;
+  const typed = await shell.ask(`This needs your consent for ${subject}.\nType ${word} to go on: `);
+  if (typed.trim() !== word) throw new Failure(exit.rejected, "not confirmed: nothing was changed", advice.join("; "));
+  return consent;
+}

@@ -1,0 +1,195 @@
+/**
+ * What a change puts at stake (docs/internals/storage/data-at-stake.md). Every way into the cluster asks here.
+ *
+ * It compares the world before and after the change, so it needs no list of commands. Its cost is that of the things which the change
+ * touches. It is in `delivery` because a service's volumes are those of its release, before any workload has that spec.
+ */
+import { featureLevelOf } from "../../cluster/cluster/state.ts";
+import { DraftWorld } from "../../kernel/draft-world.ts";
+import type { DomainEvent, EventContext } from "../../kernel/event.ts";
+import type { Registry } from "../../kernel/registry.ts";
+import type { Table, World } from "../../kernel/world.ts";
+import { noStakes, volumeEffects, type ServingAtStake, type Stakes, type VolumeAtStake } from "../../storage/stakes/shapes.ts";
+import { describeVolume, ownerOfVolume } from "../../storage/stakes/volume.ts";
+import { volumes, writerOf, type Volume } from "../../storage/volume/state.ts";
+import { isReader, isStandalone, volumeIdOf } from "../../workloads/spec/storage.ts";
+import { workloads } from "../../workloads/workload/state.ts";
+import { services } from "../application/state.ts";
+import { deployments } from "../deployment/state.ts";
+import { serviceOf } from "../release/release.ts";
+import { routings } from "../routing/state.ts";
+import { adoptsByName, claimOf, namedVolumes, namesVolume, usesVolume, type Claim } from "./claims.ts";
+
+export interface Change {
+  readonly before: World;
+  readonly after: World;
+  /** Every thing whose row may differ between the two. */
+  readonly touched: Iterable<{ readonly noun: string; readonly id: string }>;
+  /** Workloads and services that the files of this change no longer declare, and that run on all the same. */
+  readonly undeclared?: readonly string[];
+}
+
+/** The names that a change touches, with what they claim on each side of it. */
+interface Comparison {
+  readonly before: World;
+  readonly after: World;
+  readonly claims: readonly { readonly old: Claim | undefined; readonly next: Claim | undefined }[];
+}
+
+/** A change of other tables puts nothing at stake. */
+const tables = [workloads, services, deployments, volumes, routings] as readonly Table<never>[] as readonly Table[];
+const tableNames = new Set(tables.map(({ name }) => name));
+
+/** New volumes are listed for so many instances of a workload. The others start empty in the same way. */
+const emptyInstancesListed = 20;
+/** From this level on, the cluster records the application whose removed service has left a volume. */
+const ownersRecordedFromLevel = 7;
+
+export function findStakes({ before, after, touched, undeclared = [] }: Change): Stakes {
+  const names = new Set<string>();
+  const volumeIds = new Set<string>();
+  for (const { noun, id } of touched) {
+    if (noun === volumes.name) volumeIds.add(id);
+    else if (tableNames.has(noun)) names.add(noun === deployments.name ? serviceOf(id) : id);
+  }
+  for (const name of names) for (const { id } of before.by(volumes, "workload", name)) volumeIds.add(id);
+  const claims = [...names].toSorted().map((name) => ({ old: claimOf(before, name), next: claimOf(after, name) }));
+  const comparison = { before, after, claims };
+
+  const unused = findUnused(comparison);
+  const abandoned = undeclared.flatMap((name) => before.by(volumes, "workload", name)).filter(hasData);
+  const found = [
+    ...findDeleted(comparison, volumeIds),
+    ...unused,
+    ...findHandedOver(comparison),
+    ...findEmpty(comparison, unused, abandoned),
+  ];
+  // A volume is listed once, with the gravest of its effects, which is the first.
+  const once = [...Map.groupBy(found, ({ volume }) => volume).values()].flatMap((same) => same.slice(0, 1));
+  return { volumes: once.toSorted(byEffectAndId), serving: claims.flatMap(({ old, next }) => findServing(old, next)) };
+}
+
+/** The stakes of writing these events. */
+export function findStakesOfEvents(
+  registry: Registry,
+  world: World,
+  events: readonly DomainEvent[],
+  context: Omit<EventContext, "index">,
+  undeclared: readonly string[] = [],
+): Stakes {
+  const relevant = events.filter(({ type }) => tableNames.has(registry.nounOf(type)?.name ?? ""));
+  if (relevant.length === 0) return noStakes;
+  const after = new DraftWorld(world, registry, context, tables);
+  after.apply(relevant);
+  return findStakes({ before: world, after, touched: touchedBy(registry, relevant), undeclared });
+}
+
+export const touchedBy = (registry: Registry, events: readonly DomainEvent[]): Change["touched"] =>
+  events.map(({ type, id }) => ({ noun: registry.nounOf(type)?.name ?? "", id }));
+
+const hasData = ({ row }: Volume): boolean => row.used && row.wanted === "kept";
+
+/** A purge deletes the workload's volumes some entries later. It counts when it is ordered, since that is when a person is asked. */
+function isDoomed(world: World, id: string): boolean {
+  const volume = world.get(volumes, id);
+  if (volume === undefined || volume.row.wanted === "deleted") return true;
+  return !isStandalone(id) && world.get(workloads, writerOf(volume))?.row.wanted === "purged";
+}
+
+function findDeleted({ before, after }: Comparison, ids: ReadonlySet<string>): readonly VolumeAtStake[] {
+  return [...ids].flatMap((id) => {
+    const volume = before.get(volumes, id);
+    return volume === undefined || isDoomed(before, id) || !isDoomed(after, id) ? [] : describeVolume(before, volume, "deleted");
+  });
+}
+
+function findUnused({ before, after, claims }: Comparison): readonly VolumeAtStake[] {
+  const stillUsed = new Set(
+    claims.flatMap(({ next }) => (next ? namedVolumes(before, next).filter(({ id }) => usesVolume(next, id)) : [])).map(idOf),
+  );
+  const isUsedByWriter = (volume: Volume): boolean => {
+    const writer = claimOf(after, writerOf(volume));
+    return writer !== undefined && usesVolume(writer, volume.id);
+  };
+  return claims.flatMap(({ old, next }) => {
+    if (old === undefined) return [];
+    const used = namedVolumes(before, old).filter((volume) => hasData(volume) && usesVolume(old, volume.id));
+    const left = used.filter((volume) => !stillUsed.has(volume.id) && !isUsedByWriter(volume));
+    // A lower number of instances says what it does, and a higher one brings the data back. So scaling needs no consent.
+    const isScaledAway = (id: string): boolean => next !== undefined && namesVolume(next, id);
+    return left.map((volume) => ({ ...describeVolume(before, volume, "unused"), needsConsent: !isScaledAway(volume.id) }));
+  });
+}
+
+/** It counts from when a spec names the volume, also for an instance that only scaling would add: nobody is asked then. */
+function findHandedOver({ before, claims }: Comparison): readonly VolumeAtStake[] {
+  return claims.flatMap(({ old, next }) => {
+    if (next === undefined) return [];
+    const isNew = ({ id }: Volume): boolean => old?.owner !== next.owner || !namesVolume(old, id);
+    return namedVolumes(before, next).flatMap((volume) => {
+      const owner = ownerOfVolume(before, volume);
+      if (!hasData(volume) || !isNew(volume) || owner === next.owner) return [];
+      if (owner === null && isStandalone(volume.id)) return [];
+      // Without records of owners, every application that is removed and deployed again would look like a stranger.
+      const mayBeItsOwn = owner === null && featureLevelOf(before) < ownersRecordedFromLevel;
+      const needsConsent = !adoptsByName(next, volume.id) && !mayBeItsOwn;
+      return { ...describeVolume(before, volume, "handed-over"), needsConsent, newOwner: next.owner };
+    });
+  });
+}
+
+/**
+ * A new volume needs consent in one case: the files no longer declare a service that has a volume of the same name, and runs on. That is
+ * how a renamed service looks. If the old volume is left unused, the consent to that covers the new one.
+ */
+function findEmpty(
+  { before, claims }: Comparison,
+  unused: readonly VolumeAtStake[],
+  abandoned: readonly Volume[],
+): readonly VolumeAtStake[] {
+  const unusedIds = unused.filter(({ needsConsent }) => needsConsent).map(({ volume }) => volume);
+  const unusedByInstance = new Map(unusedIds.map((id) => [instancePart(id), id]));
+  const unusedByName = new Map(unusedIds.map((id) => [namePart(id), id]));
+  const abandonedByName = new Map(abandoned.map(({ id }) => [namePart(id), id]));
+  return claims.flatMap(({ old, next }) => {
+    if (next === undefined) return [];
+    const fresh = plannedVolumes(next, old).filter(({ id }) => before.get(volumes, id)?.row.wanted !== "kept");
+    return fresh.map(({ id, sizeBytes }): VolumeAtStake => {
+      const renamed = abandonedByName.get(namePart(id));
+      const insteadOf = renamed ?? unusedByInstance.get(instancePart(id)) ?? unusedByName.get(namePart(id));
+      const blank = { node: null, usedBytes: null, lastBackupAt: null };
+      const stake = { volume: id, effect: "empty", needsConsent: renamed !== undefined, sizeBytes, owner: next.owner } as const;
+      return { ...stake, ...blank, ...(insteadOf !== undefined && { insteadOf }) };
+    });
+  });
+}
+
+/** Of "db.0.data": "db.0" and "0.data". */
+const instancePart = (id: string): string => id.slice(0, id.lastIndexOf("."));
+const namePart = (id: string): string => id.slice(id.indexOf(".") + 1);
+
+/** The volumes that `next` asks for and `old` did not. A daemon's have `*` for the node. */
+function plannedVolumes(next: Claim, old: Claim | undefined): readonly { readonly id: string; readonly sizeBytes: number }[] {
+  const own = next.spec.template.volumes.filter((entry) => !isReader(entry) && entry.volume === undefined);
+  return own.flatMap((entry) => {
+    const isKnown = old !== undefined && namesVolume(old, volumeIdOf(next.name, "0", entry));
+    const first = isKnown ? old.instances : 0;
+    const count = Math.min(next.instances - first, emptyInstancesListed);
+    const numbered = Array.from({ length: count }, (_, offset) => String(first + offset));
+    const everyNode = isKnown ? [] : ["*"];
+    const slots = next.spec.type === "daemon" ? everyNode : numbered;
+    return slots.map((slot) => ({ id: volumeIdOf(next.name, slot, entry), sizeBytes: entry.sizeBytes }));
+  });
+}
+
+function findServing(old: Claim | undefined, next: Claim | undefined): readonly ServingAtStake[] {
+  if (old?.isServing !== true) return [];
+  if (next === undefined) return [{ name: old.name, stops: true, routes: old.routes }];
+  const lost = old.routes.filter((route) => !next.routes.includes(route));
+  return lost.length === 0 ? [] : [{ name: old.name, stops: false, routes: lost }];
+}
+
+const idOf = ({ id }: Volume): string => id;
+
+const byEffectAndId = (a: VolumeAtStake, b: VolumeAtStake): number =>
+  volumeEffects.indexOf(a.effect) - volumeEffects.indexOf(b.effect) || (a.volume < b.volume ? -1 : 1);

@@ -1,0 +1,51 @@
+/** What a change puts at stake, as plans and the API give it. This file loads no schema, so the dashboard can import it. */
+
+/**
+ * `deleted`: its data is destroyed. `unused`: it keeps its data, but nothing mounts it any more. `empty`: it does not exist yet, and an
+ * instance will start on it without data. `handed-over`: another application or workload gets its data.
+ */
+export const volumeEffects = ["deleted", "unused", "handed-over", "empty"] as const;
+export type VolumeEffect = (typeof volumeEffects)[number];
+
+export interface VolumeAtStake {
+  readonly volume: string;
+  readonly effect: VolumeEffect;
+  /** The change is refused unless its consent names this volume. */
+  readonly needsConsent: boolean;
+  /** Null for a volume that has no node yet. */
+  readonly node: string | null;
+  readonly sizeBytes: number;
+  /** Null where it is not known. */
+  readonly usedBytes: number | null;
+  readonly lastBackupAt: number | null;
+  /** "application shop" or "workload db". Null: it has none, or the cluster has no record of it. */
+  readonly owner: string | null;
+  /** Of `handed-over`. */
+  readonly newOwner?: string;
+  /** Of `empty`: a volume with data that the same files no longer declare, as after a rename. */
+  readonly insteadOf?: string;
+  /** Of a disk that is given up: the other nodes that have a copy. An asynchronous copy lacks the newest writes. */
+  readonly copiesOn?: readonly string[];
+}
+
+/** A service or workload that stops, or one that goes on and loses `routes`. */
+export interface ServingAtStake {
+  readonly name: string;
+  readonly stops: boolean;
+  readonly routes: readonly string[];
+}
+
+export interface Stakes {
+  readonly volumes: readonly VolumeAtStake[];
+  readonly serving: readonly ServingAtStake[];
+}
+
+export const noStakes: Stakes = { volumes: [], serving: [] };
+
+export const hasStakes = ({ volumes, serving }: Stakes): boolean => volumes.length + serving.length > 0;
+
+/** The volumes that need consent and are not among `confirmed`. */
+export const unconfirmedVolumes = ({ volumes }: Stakes, confirmed: readonly string[] = []): readonly VolumeAtStake[] => {
+  const named = new Set(confirmed);
+  return volumes.filter(({ volume, needsConsent }) => needsConsent && !named.has(volume));
+};

@@ -1,0 +1,74 @@
+/** The one text of what is at stake, for plans, refusals, gates and dialogs. */
+import { reject, type Rejection } from "../../kernel/command.ts";
+import { bytesText } from "../../kernel/text/bytes-text.ts";
+import { dayText } from "../../kernel/text/day-text.ts";
+import { unconfirmedVolumes, type ServingAtStake, type Stakes, type VolumeAtStake } from "./shapes.ts";
+
+/** A refusal lists so many volumes, and counts the rest. */
+const refusalLinesMax = 10;
+
+/** One line for each volume, then one for each thing that stops serving. The same stakes always give the same lines. */
+export const formatStakes = ({ volumes, serving }: Stakes): readonly string[] => [
+  ...volumes.map(formatVolumeAtStake),
+  ...serving.map(formatServingAtStake),
+];
+
+export function formatVolumeAtStake(stake: VolumeAtStake): string {
+  const { volume, owner, insteadOf } = stake;
+  switch (stake.effect) {
+    case "deleted":
+      return `volume ${volume} is deleted (${formatData(stake)})`;
+    case "unused":
+      return `volume ${volume} is left unused, with its data (${formatData(stake)})`;
+    case "handed-over":
+      return `volume ${volume} goes with its data from ${owner ?? "a removed application"} to ${stake.newOwner} (${formatData(stake)})`;
+    default:
+      return `volume ${volume} starts empty${insteadOf === undefined ? "" : `; the data is in ${insteadOf}`}`;
+  }
+}
+
+function formatData({ sizeBytes, usedBytes, node, copiesOn = [], lastBackupAt }: VolumeAtStake): string {
+  const size = usedBytes === null ? bytesText(sizeBytes) : `${bytesText(usedBytes)} of ${bytesText(sizeBytes)}`;
+  const place = node === null ? size : `${size} on ${node}`;
+  const copies = copiesOn.length === 0 ? [] : [`a copy on ${copiesOn.join(" and ")}`];
+  const backup = lastBackupAt === null ? "no backup" : `last backup ${formatMinute(lastBackupAt)}`;
+  return [place, ...copies, backup].join(", ");
+}
+
+function formatMinute(at: number): string {
+  const minutes = Math.floor(at / 60_000) % (24 * 60);
+  const clock = [Math.floor(minutes / 60), minutes % 60].map((part) => String(part).padStart(2, "0")).join(":");
+  return `${dayText(at)} ${clock} UTC`;
+}
+
+export function formatServingAtStake({ name, stops, routes }: ServingAtStake): string {
+  if (!stops) return `${name} no longer serves ${routes.join(", ")}`;
+  return routes.length === 0 ? `${name} stops serving` : `${name} stops serving ${routes.join(", ")}`;
+}
+
+/** The ways to keep or get rid of the data without this change's effect. Each is a next step for a hint. */
+export function adviseOn(volumes: readonly VolumeAtStake[]): readonly string[] {
+  const handedOver = volumes.find(({ effect }) => effect === "handed-over");
+  if (handedOver !== undefined) return [`to start empty, delete the data first: aether volume remove ${handedOver.volume}`];
+  const kept = volumes.find(({ effect }) => effect === "unused")?.volume ?? volumes.find((each) => each.insteadOf)?.insteadOf;
+  const [from, , name] = kept?.split(".") ?? [];
+  return name === undefined ? [] : [`to go on using the data, give the volume name = "${name}" and from = "${from}"`];
+}
+
+/** "--confirm-volume a,b". */
+export const formatConfirmFlag = (volumes: readonly VolumeAtStake[]): string =>
+  `--confirm-volume ${volumes.map(({ volume }) => volume).join(",")}`;
+
+/** Null if `confirmed` names every volume that needs consent. */
+export function consentRefusal(stakes: Stakes, confirmed: readonly string[] = []): Rejection | null {
+  const missing = unconfirmedVolumes(stakes, confirmed);
+  if (missing.length === 0) return null;
+  const listed = missing.slice(0, refusalLinesMax);
+  const rest = missing.length > listed.length ? [`and ${missing.length - listed.length} more`] : [];
+  const consent = `if that is what you want, add ${formatConfirmFlag(listed)} (in the API: confirmVolumes)`;
+  return reject(
+    "conflict",
+    `data is at stake: ${[...listed.map(formatVolumeAtStake), ...rest].join("; ")}`,
+    [consent, ...adviseOn(missing)].join("; "),
+  );
+}

@@ -1,0 +1,57 @@
+/** What the list of stakes says about a volume that exists, and what is at stake on one node's disk. */
+import { services } from "../../delivery/application/state.ts";
+import type { World } from "../../kernel/world.ts";
+import { userOfVolume } from "../../workloads/scheduler/volume-failover.ts";
+import { isShared } from "../../workloads/spec/storage.ts";
+import { workloads } from "../../workloads/workload/state.ts";
+import { catalogOf } from "../backup/state.ts";
+import { isCurrent, peersOf } from "../drbd/state.ts";
+import { unbound, volumes, writerOf, type Volume } from "../volume/state.ts";
+import type { Stakes, VolumeAtStake, VolumeEffect } from "./shapes.ts";
+
+export const applicationOwner = (name: string): string => `application ${name}`;
+export const workloadOwner = (name: string): string => `workload ${name}`;
+
+/** Whose data it is. Null for a standalone volume without a user, and where its application has gone without a record. */
+export function ownerOfVolume(world: World, volume: Volume): string | null {
+  const writer = writerOf(volume);
+  if (writer === "") return null;
+  const spec = world.get(workloads, writer)?.row.spec;
+  if (spec?.application !== undefined) return applicationOwner(spec.application);
+  if (spec?.service === undefined) return workloadOwner(writer);
+  const application = world.get(services, spec.service)?.row.application;
+  return application === undefined ? null : applicationOwner(application);
+}
+
+/** A volume that no instance has run with holds no data, and so needs no consent. */
+export function describeVolume(world: World, volume: Volume, effect: VolumeEffect): VolumeAtStake {
+  const { id, row } = volume;
+  return {
+    volume: id,
+    effect,
+    needsConsent: row.used,
+    node: row.node === unbound ? null : row.node,
+    sizeBytes: row.sizeBytes,
+    usedBytes: null,
+    lastBackupAt: catalogOf(world, id).backups.at(-1)?.at ?? null,
+    owner: ownerOfVolume(world, volume),
+  };
+}
+
+/**
+ * What is lost if this node's disk is given up: the volumes whose primary it is. Shared volumes are elsewhere, and so is the primary of a
+ * replica. Only a current synchronous copy makes consent needless, since an asynchronous one lacks the newest writes.
+ */
+export function findStakesOfDisk(world: World, node: string): Stakes {
+  const held = world.by(volumes, "kept", node).filter(({ row }) => !isShared(row.driver));
+  const atStake = held.map((volume): VolumeAtStake => {
+    const { replica } = volume.row;
+    const current = peersOf(volume.row).filter((copy) => isCurrent(world, copy));
+    const copiesOn = replica?.copy ? [replica.node] : current.map((copy) => copy.node);
+    const stake = describeVolume(world, volume, "deleted");
+    return { ...stake, needsConsent: stake.needsConsent && current.length === 0, ...(copiesOn.length > 0 && { copiesOn }) };
+  });
+  const users = atStake.flatMap(({ volume, needsConsent }) => (needsConsent ? (userOfVolume(world, volume) ?? []) : []));
+  const names = [...new Set(users.map(({ row }) => row.workload))];
+  return { volumes: atStake, serving: names.map((name) => ({ name, stops: true, routes: [] })) };
+}
