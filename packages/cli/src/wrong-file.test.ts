@@ -89,7 +89,7 @@ describe("files of all kinds, without a cluster", () => {
 
   it("are pruned only for an owner, and never by an empty file", async () => {
     await expect(aether(`apply ${web} --prune`)).rejects.toThrow("only what an owner has");
-    await expect(aether(`apply ${written("empty.toml", "")} --prune --owner ci`)).rejects.toThrow("the files are empty");
+    await expect(aether(`apply ${written("empty.json", "{}")} --prune --owner ci`)).rejects.toThrow("the files are empty");
   });
 });
 

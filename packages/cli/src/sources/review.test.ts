@@ -1,40 +1,28 @@
-import { mkdtempSync, rmSync, writeFileSync } from "node:fs";
-import { tmpdir } from "node:os";
-import { join } from "node:path";
+import { exportFleet } from "@aether/core/internal/metal/fleet-file/write";
 import { ApplyBench, workloadText } from "@aether/core/internal/sources/testing/apply-bench";
-import { afterAll, describe, expect, it } from "vitest";
+import { describe, expect, it } from "vitest";
 import { exit } from "../base/terminal/failure.ts";
-import { parseCommandLine } from "../base/terminal/parse.ts";
-import { processShell } from "../base/terminal/shell.ts";
-import { commands, groups } from "../commands.ts";
 import { secretsOf, withReviewHint } from "./review.ts";
-
-const top = mkdtempSync(join(tmpdir(), "aether-review-"));
-const terminal = processShell(true);
-afterAll(() => rmSync(top, { recursive: true }));
-
-/** On a folder with these files, and without a cluster. Resolves with what it prints. */
-async function aether(line: string, files: Readonly<Record<string, string>>): Promise<string> {
-  const folder = mkdtempSync(join(top, "live-"));
-  for (const [name, text] of Object.entries(files)) writeFileSync(join(folder, name), text);
-  const parsed = parseCommandLine(
-    line.split(" ").map((word) => word.replace("DIR", folder)),
-    commands,
-    groups,
-  );
-  if (parsed.kind !== "run") throw new Error(`${line} asks for help`);
-  let printed = "";
-  const print = (text: string): void => void (printed += text);
-  await (
-    await parsed.call.command.load()
-  ).run(parsed.call, { ...terminal, home: join(top, "home"), env: { HOME: top }, out: print, err: print });
-  return printed.replaceAll(folder, "DIR");
-}
+import { aetherInFolder as aether } from "./testing/in-folder.ts";
 
 const value = "ENC[AES256_GCM,data:AA==,iv:AA==,tag:AA==,type:str]";
 const sops = (lines = "", recipients = "age"): string =>
   `db:\n  password: ${value}\n${lines}sops:\n  ${recipients}:\n    - enc: x\n  mac: ${value}\n  unencrypted_suffix: _unencrypted\n`;
 const web = { "web.toml": workloadText() };
+
+describe("a file that declares nothing", () => {
+  const empty = ["", "\uFEFF", " \r\n\t\n", "# generated\n# command = []\n", Buffer.from("\uFEFF\r\n", "utf16le")];
+
+  it.each(["validate", "diff", "apply"])("is refused by aether %s", async (verb) => {
+    for (const text of empty)
+      await expect(aether(`${verb} DIR`, { ...web, "db.toml": text })).rejects.toThrow("db.toml:1:1: this file declares nothing");
+  });
+
+  it("on purpose has an empty table, as the export of a cluster without machines does", async () => {
+    const files = { ...web, "fleet.toml": exportFleet({}, "toml"), "more.json": exportFleet({}, "json") };
+    expect(await aether("validate DIR", files)).toBe("no faults in 3 files: 1 object\n");
+  });
+});
 
 describe("a SOPS file", () => {
   it.each(["validate DIR", "diff DIR", "validate DIR/db.sops.yaml"])("that is not encrypted is a fault of `%s`", async (line) => {

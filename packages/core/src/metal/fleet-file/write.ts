@@ -14,7 +14,10 @@ export function exportFleet(fleet: FleetSpec, format: ExportFormat): string {
   const objects = (kind: Kind) =>
     Object.fromEntries(specsIn(fleet, kind).map(([name, spec]) => [name, writeTable(kinds[kind].value, spec, false)]));
   const tree = Object.fromEntries(filled.map((kind) => [fileKeyOf(kind), objects(kind)]));
-  return `${format === "toml" ? stringify(tree).trimEnd() : format === "json" ? JSON.stringify(tree, null, 2) : nix(tree, "")}\n`;
+  if (format === "json") return `${JSON.stringify(tree, null, 2)}\n`;
+  if (format === "nix") return `${nix(tree, "")}\n`;
+  // An empty file could not be applied again.
+  return filled.length === 0 ? "[classes]\n" : `${stringify(tree).trimEnd()}\n`;
 }
 
 /** The object as dotted keys, each with its value in TOML. */

@@ -65,7 +65,7 @@ export function readFiles(documents: readonly TextDocument[], options: ReadOptio
   return {
     objects,
     clusters: byKind["cluster file"] ?? [],
-    faults: [...parts.flatMap((part) => part.faults), ...repeatedObjects(objects)],
+    faults: [...documents.flatMap(refuseEmpty), ...parts.flatMap((part) => part.faults), ...repeatedObjects(objects)],
     warnings: parts.flatMap((part) => part.warnings),
   };
 }
@@ -75,6 +75,16 @@ export function kindOf({ file, text, tree }: TextDocument): FileKind {
   if ("cluster" in tree) return "cluster file";
   if (/^\s*\{/.test(text) || /\.json$/i.test(file)) return "fleet file";
   return kindsOfTree(tree).find((kind) => kind !== "cluster file") ?? ("name" in tree ? "workload file" : "fleet file");
+}
+
+/**
+ * A generator that fails leaves an empty file, and pruning would then remove what the file had. JSON is exempt, because somebody has
+ * written its `{}`.
+ */
+function refuseEmpty({ file, text, tree }: TextDocument): readonly PlacedFault[] {
+  if (Object.keys(tree).length > 0 || /^\s*\{/.test(text)) return [];
+  const hint = "check what has written it, or delete it; a file that is meant to have no objects needs the line [classes]";
+  return [{ file, line: 1, column: 1, message: "this file declares nothing", hint }];
 }
 
 type Part = Omit<ReadFiles, "clusters">;

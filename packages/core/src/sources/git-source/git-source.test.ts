@@ -64,7 +64,7 @@ describe("a commit", () => {
 
   it("changes nothing if it is empty, or before its artifacts are stored", () => {
     const bench = following();
-    expect(bench.commit("empty", { "all.toml": "" })).toBe("the files declare nothing");
+    expect(bench.commit("empty", { "all.toml": "[classes]" })).toBe("the files declare nothing");
     const digest = `sha256:${"9".repeat(64)}`;
     const command = commitCommand(bench.world, "new", files(3, `artifact = "${digest}"`), { uploads: [digest] });
     expect(bench.try(...command)).toEqual({ events: [], answer: { needsUploads: true } });
