@@ -1,6 +1,7 @@
 /** What `aether validate` and `aether diff` add to `aether apply`: they also check files that a git source will read. */
 import { readdir } from "node:fs/promises";
 import { basename, join } from "node:path";
+import { decodeText } from "@aether/core/internal/kernel/text/decode-text";
 import type { PlanFault } from "@aether/core/internal/sources/apply/shapes";
 import { findSecretFault, isSopsFile } from "@aether/node/internal/sources/git/commit-rules";
 import type { Invocation } from "../base/terminal/command.ts";
@@ -33,7 +34,7 @@ export async function readForReview(call: Invocation, shell: Shell, owner?: stri
   const files = await readAllFiles(call, shell, others, isGitOwner(owner));
   const fileOf = new Map<string, string>();
   for (const file of sopsFiles) {
-    const text = await readTextFile(file, { what: "the SOPS file", bytesMax: 2 * 2 ** 20 });
+    const text = await readTextFile(file, { what: "the SOPS file", bytesMax: 2 * 2 ** 20, decode: decodeText });
     const listed = import("@aether/node/internal/sources/git/sops").then(({ listSops }) => listSops(text));
     const { names, skipped } = await inFile(file, listed.catch(throwAsFailure));
     for (const name of names) {

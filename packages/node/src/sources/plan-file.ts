@@ -3,7 +3,6 @@ import { isSameJson } from "@aether/core/internal/kernel/canonical-json";
 import type { Rejection } from "@aether/core/internal/kernel/command";
 import type { Identity } from "@aether/core/internal/kernel/event";
 import { tenantOf } from "@aether/core/internal/kernel/tenancy";
-import { decodeText, plainLines } from "@aether/core/internal/kernel/text/decode-text";
 import type { World } from "@aether/core/internal/kernel/world";
 import type { PlacedFault } from "@aether/core/internal/metal/fleet-file/read";
 import type { Change } from "@aether/core/internal/sources/apply/shapes";
@@ -14,6 +13,7 @@ import { findSourceOf } from "@aether/core/internal/sources/git-source/state";
 import { idOf, type DeclaredObject } from "@aether/core/internal/sources/object/object";
 import { findOwnership } from "@aether/core/internal/sources/ownership/decide";
 import { findArtifacts } from "@aether/core/internal/workloads/artifact/find";
+import { decodeIncluded } from "@aether/core/internal/workloads/file/included-text";
 import type { ParsedWorkload, Source } from "@aether/core/internal/workloads/file/parse";
 import type { FileEnvironment } from "@aether/core/internal/workloads/file/reader";
 import { toSpec, type Pinned } from "@aether/core/internal/workloads/file/to-spec";
@@ -156,10 +156,9 @@ class TextReader {
         if (type !== "file") return { cause: type === "folder" ? "it is a folder" : "there is no such file" };
         if (content == null) return { cause: "it is too large for a spec" };
         if (this.#expandedChars > expandedCharsMax || this.#values > valuesMax) return tooLarge;
-        const decoded = decodeText(Buffer.from(content, "base64"));
-        if ("fault" in decoded) return { cause: decoded.fault.message };
-        const fits = this.#mayExpand(decoded.text, 1) && this.#mayRead(countIncludedValues(decoded.text));
-        return fits ? plainLines(decoded.text) : tooLarge;
+        const text = decodeIncluded(Buffer.from(content, "base64"));
+        if (typeof text !== "string") return text;
+        return this.#mayExpand(text, 1) && this.#mayRead(countIncludedValues(text)) ? text : tooLarge;
       },
     };
   }

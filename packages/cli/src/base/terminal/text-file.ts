@@ -2,7 +2,8 @@
 import { createReadStream, readFileSync, statSync } from "node:fs";
 import { homedir } from "node:os";
 import { isAbsolute, join } from "node:path";
-import { decodeText, plainLines, type DecodedText } from "@aether/core/internal/kernel/text/decode-text";
+import { plainLines, type DecodedText } from "@aether/core/internal/kernel/text/decode-text";
+import { decodeClearText } from "@aether/core/internal/kernel/text/sops-text";
 import { errnoOf } from "@aether/cloud/internal/local/durable-file";
 import { exit, Failure, usage, type ExitCode } from "./failure.ts";
 import { faultText, machineFault } from "./machine-fault.ts";
@@ -15,7 +16,7 @@ export interface TextFile {
   /** The exit code of a failure; by default that of a wrong command line. */
   readonly code?: ExitCode;
   readonly bytesMax?: number;
-  /** `decodeToml` for TOML. */
+  /** `decodeToml` for TOML, `decodeText` for a SOPS file. */
   readonly decode?: (bytes: Uint8Array) => DecodedText;
 }
 
@@ -43,7 +44,7 @@ export const readLines = async (path: string, file: TextFile): Promise<string> =
 
 /** What was read from elsewhere, by the same rules. */
 export function decodeOrFail(bytes: Uint8Array, path: string, file: Pick<TextFile, "what" | "code" | "decode">): string {
-  const decoded = (file.decode ?? decodeText)(bytes);
+  const decoded = (file.decode ?? decodeClearText)(bytes);
   if ("text" in decoded) return decoded.text;
   const { line, column, message, remedy } = decoded.fault;
   throw fail(file, `cannot read ${file.what} ${displayName(path)}:${line}:${column}: ${message}`, remedy);

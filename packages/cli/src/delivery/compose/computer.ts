@@ -1,7 +1,7 @@
 import { readdirSync, readFileSync, statSync } from "node:fs";
 import { homedir } from "node:os";
 import { join } from "node:path";
-import { decodeText, plainLines } from "@aether/core/internal/kernel/text/decode-text";
+import { decodeIncluded } from "@aether/core/internal/workloads/file/included-text";
 import { faultText } from "../../base/terminal/machine-fault.ts";
 import type { Computer } from "./read/computer.ts";
 
@@ -33,8 +33,7 @@ export const thisComputer = (env: Computer["env"]): Computer => ({
     try {
       const found = statSync(path);
       if (!found.isFile() || found.size > textBytesMax) return { cause: "it is no file of at most 1 MiB" };
-      const decoded = decodeText(readFileSync(path));
-      return "text" in decoded ? plainLines(decoded.text) : { cause: decoded.fault.message };
+      return decodeIncluded(readFileSync(path));
     } catch (error) {
       return { cause: faultText(error) };
     }

@@ -3,7 +3,7 @@ import { existsSync, readFileSync, statSync } from "node:fs";
 import { basename, dirname, extname, resolve } from "node:path";
 import type { ConfigError } from "@aether/core/internal/config/cluster-file";
 import { decodeToml } from "@aether/core/internal/config/toml/text";
-import { decodeText, plainLines } from "@aether/core/internal/kernel/text/decode-text";
+import { decodeIncluded } from "@aether/core/internal/workloads/file/included-text";
 import { parseWorkloadFile, type ParsedWorkload } from "@aether/core/internal/workloads/file/parse";
 import type { FileEnvironment } from "@aether/core/internal/workloads/file/reader";
 import { isName, name as nameValue } from "@aether/core/internal/workloads/file/values";
@@ -74,8 +74,7 @@ function readText(path: string): ReturnType<FileEnvironment["readText"]> {
   if (!isFile(path)) return { cause: isFolder(path) ? "it is a folder" : "there is no such file" };
   try {
     if (statSync(path).size > specBytesMax) return { cause: "it is too large for a spec" };
-    const decoded = decodeText(readFileSync(path));
-    return "text" in decoded ? plainLines(decoded.text) : { cause: decoded.fault.message };
+    return decodeIncluded(readFileSync(path));
   } catch (error) {
     return { cause: faultText(error) };
   }

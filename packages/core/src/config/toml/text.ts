@@ -4,6 +4,7 @@
  */
 import { parse, TomlError } from "smol-toml";
 import { decodeText, plainLines, type DecodedText } from "../../kernel/text/decode-text.ts";
+import { isSopsCiphertext, sopsFault } from "../../kernel/text/sops-text.ts";
 import type { Position } from "./positions.ts";
 
 /** `text` is what was parsed: the places in it are those in the file. */
@@ -15,8 +16,9 @@ export type TomlParsed =
 const pieces = /(?<!\\)"""(?:\\[^]|[^\\])*?"""|'''[^]*?'''|(?<!\\)"(?:\\.|[^"\\\n])*"|'[^'\n]*'|#[^\n]*|[^]/g;
 const otherSpaces = /[\u00A0\u1680\u2000-\u200B\u202F\u205F\u2060\u3000\uFEFF]/;
 
-/** Like `decodeText`, but also accepts a legacy code page if only comments have non-ASCII letters, since those cannot change the meaning. */
+/** Like `decodeClearText`, but also accepts a legacy code page if only comments have non-ASCII letters, since those cannot change the meaning. */
 export function decodeToml(bytes: Uint8Array): DecodedText {
+  if (isSopsCiphertext(bytes)) return { fault: sopsFault };
   const decoded = decodeText(bytes);
   if ("text" in decoded || bytes.includes(0)) return decoded;
   const text = new TextDecoder("windows-1252").decode(bytes);

@@ -6,7 +6,9 @@ import type { ReferenceSources } from "../../config/references.ts";
 import { isTable, type Table } from "../../config/toml/file.ts";
 import { exampleHint, TableReader } from "../../config/toml/reader.ts";
 import { unquoted } from "../../kernel/text/parse-amount.ts";
+import { isSopsValue, sopsValueHint } from "../../kernel/text/sops-text.ts";
 import { EnvFiles } from "./env-file.ts";
+import type { IncludedText } from "./included-text.ts";
 import { interpolate } from "./interpolate.ts";
 import { headerOf, sections, topKeys, type Decoded, type Key, type Keys, type Section, type WorkloadFile } from "./schema.ts";
 import { moveUp } from "./slipped-keys.ts";
@@ -19,8 +21,7 @@ export interface FileEnvironment {
   readonly unsetHint?: string;
   readonly isFile: (path: string) => boolean;
   readonly isFolder?: (path: string) => boolean;
-  /** The text, or why it cannot be read. */
-  readonly readText: (path: string) => string | { readonly cause: string };
+  readonly readText: (path: string) => IncludedText;
 }
 
 const rootKeys = { ...topKeys, ...sections };
@@ -152,6 +153,7 @@ export class WorkloadReader extends TableReader<Key | Section> {
     if (key.refers) for (const inner of candidates) this.candidates.push({ path, inner });
     for (const { message, expected, isUnset } of faults)
       this.fault(path, message, (isUnset && this.#computer.unsetHint) ?? `expected: ${expected}`);
+    if (isSopsValue(text)) this.fault(path, `${path.at(-1)} is encrypted with SOPS`, sopsValueHint);
     return text;
   }
 
@@ -183,6 +185,7 @@ export class WorkloadReader extends TableReader<Key | Section> {
   #readText(source: string, path: Path): string | undefined {
     const text = this.#computer.readText(source);
     if (typeof text === "string") return text;
-    return this.fault(path, `cannot read ${source}: ${text.cause}`, "name a small text file, relative to the workload file");
+    const hint = text.hint ?? "name a small text file, relative to the workload file";
+    return this.fault(path, `cannot read ${source}: ${text.cause}`, hint);
   }
 }

@@ -2,10 +2,10 @@
 import { posix } from "node:path";
 import { decodeToml } from "@aether/core/internal/config/toml/text";
 import { matchesList } from "@aether/core/internal/identity/signature/trust";
-import { decodeText, plainLines } from "@aether/core/internal/kernel/text/decode-text";
 import { parseDocument, type PlacedFault } from "@aether/core/internal/metal/fleet-file/read";
 import { kindOf, readFiles, type FileObject, type ReadFiles, type TextDocument } from "@aether/core/internal/sources/file/read";
 import type { SourceSpec } from "@aether/core/internal/sources/git-source/spec";
+import { decodeIncluded } from "@aether/core/internal/workloads/file/included-text";
 import type { FileEnvironment } from "@aether/core/internal/workloads/file/reader";
 import { specBytesMax } from "@aether/core/internal/workloads/spec/spec";
 import { InputFault } from "../../base/process/input-fault.ts";
@@ -65,8 +65,7 @@ export class FileReader {
       for (const entry of missing) {
         if ((this.#includedBytes += entry.bytes) > includedBytesMax)
           throw new InputFault(`the included files take more than ${includedBytesMax / 2 ** 20} MiB`, "make them artifacts");
-        const decoded = decodeText(await this.#tree.read(entry));
-        this.#included.set(entry.path, "text" in decoded ? plainLines(decoded.text) : { cause: decoded.fault.message });
+        this.#included.set(entry.path, decodeIncluded(await this.#tree.read(entry)));
       }
     }
   }
@@ -142,7 +141,7 @@ export class FileReader {
 
 export function readDocument(file: string, bytes: Uint8Array): TextDocument | PlacedFault {
   const decoded = decodeToml(bytes);
-  if ("fault" in decoded) return { file, line: 1, column: 1, message: decoded.fault.message, hint: "save it as UTF-8" };
+  if ("fault" in decoded) return { file, line: 1, column: 1, message: decoded.fault.message, hint: decoded.fault.remedy };
   const document = parseDocument(file, decoded.text);
   return "message" in document ? document : { ...document, text: decoded.text };
 }

@@ -1,5 +1,6 @@
 /** All that `ApplyGitCommit` needs of a commit: its objects with their pins, and its secrets, sealed. */
 import { decodeText } from "@aether/core/internal/kernel/text/decode-text";
+import { isSopsCiphertext } from "@aether/core/internal/kernel/text/sops-text";
 import type { PlacedFault } from "@aether/core/internal/metal/fleet-file/read";
 import { placeAt, type FileObject } from "@aether/core/internal/sources/file/read";
 import type { Faults } from "@aether/core/internal/sources/git-source/events";
@@ -75,6 +76,7 @@ async function readSecrets(tree: CommitTree, files: readonly TreeEntry[], { ageK
         const path = inTenant(name, tenant);
         const fits = value.length > 0 && value.length <= secretBytesMax;
         const fault = findSecretFault(path, secrets) ?? (fits ? undefined : "is empty, or larger than 64 KiB");
+        if (isSopsCiphertext(value)) throw new InputFault(`the secret ${name} is encrypted twice`, "sops edit FILE shows it");
         if (fault !== undefined) throw new InputFault(`the secret ${name} ${fault}`, "see docs/guides/sources/git.md");
         secrets.set(path, await ports.seal(path, value));
       }

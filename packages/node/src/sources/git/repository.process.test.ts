@@ -258,6 +258,12 @@ describe("a commit", { timeout: 120_000 }, () => {
       ],
       ['[build]\ncontext = "."', "runs no [build]"],
       ["", "no command says what in it to run", () => writeFileSync(join(upstream.folder, "live/a.toml"), 'artifact = "."')],
+      [
+        'env_file = "app.sops.env"',
+        "app.sops.env: this file is encrypted with SOPS",
+        () => writeFileSync(join(upstream.folder, "live/app.sops.env"), "A=ENC[AES256_GCM,data:AA==]\nsops_mac=\n"),
+      ],
+      ["", "live/db.toml:1:1: this file declares nothing", () => writeFileSync(join(upstream.folder, "live/db.toml"), "")],
       ['artifact = "nothing"', 'there is no artifact "nothing"'],
       ["", "the source has no key for SOPS files", () => writeFileSync(join(upstream.folder, "live/a.sops.yaml"), "a: b")],
     ];

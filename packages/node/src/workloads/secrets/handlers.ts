@@ -5,6 +5,7 @@ import type { Identity } from "@aether/core/internal/kernel/event";
 import { noStore } from "@aether/core/internal/workloads/secret-store/decide";
 import { secretStoreRoutes } from "@aether/core/internal/workloads/secret-store/routes";
 import { secretStores } from "@aether/core/internal/workloads/secret-store/state";
+import { ciphertextRefusal } from "@aether/core/internal/workloads/secret/ciphertext";
 import { SetSecret } from "@aether/core/internal/workloads/secret/commands";
 import { noSecret } from "@aether/core/internal/workloads/secret/decide";
 import { secretBytesMax } from "@aether/core/internal/workloads/secret/names";
@@ -43,7 +44,7 @@ export const secretHandlers: readonly Handler<Deps>[] = [
     if (value.length === 0) return reject("invalid", "the value is empty", "to remove a secret: aether secret remove NAME");
     if (value.length > secretBytesMax)
       return reject("too_large", "a secret has at most 64 KiB", "split it, or keep only its key here");
-    const keys = await loadKeys(d);
+    const keys = ciphertextRefusal(value) ?? (await loadKeys(d));
     if ("rejected" in keys) return keys;
     const path = pathFor(request.caller, request.params.name);
     return submitCommand(d, request, SetSecret.unparsed(path, { sealed: seal(keys[0], path, value) }));

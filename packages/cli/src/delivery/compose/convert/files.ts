@@ -1,6 +1,7 @@
 /** Secrets, configs, and the bound files and folders that are uploaded. Viewers can read artifacts, so credentials stay out of them. */
 import { hash } from "node:crypto";
 import { basename, join, relative, sep } from "node:path";
+import { sopsFault } from "@aether/core/internal/kernel/text/sops-text";
 import { child, entriesOf, isTrue, itemsOf, scalarText, textAt, type Node } from "../read/tree.ts";
 import { secretName, withSecrets, type Conversion, type Table, type Take, type WantedSecret } from "./conversion.ts";
 import { hideInConfig } from "./passwords.ts";
@@ -26,6 +27,13 @@ function showSecret(
 const modeOf = (node: Node | undefined): string | undefined =>
   typeof node?.value === "number" ? node.value.toString(8).padStart(3, "0") : scalarText(node)?.replace(/^0o/, "");
 
+const decryptOrBind = "name a decrypted copy; or, if the program decrypts the file itself, bind it below volumes";
+
+function isEncrypted({ computer }: Conversion, file: string): boolean {
+  const text = computer.readText(file);
+  return typeof text !== "string" && text.cause === sopsFault.message;
+}
+
 export function convertGrants(c: Conversion, take: Take, shown: Shown, application: string): void {
   for (const list of ["secrets", "configs"] as const)
     for (const entry of itemsOf(take(list))) {
@@ -42,6 +50,8 @@ export function convertGrants(c: Conversion, take: Take, shown: Shown, applicati
       );
       if (file !== undefined && c.computer.inspect(file)?.isFolder !== false)
         c.note("refused", declared.place, `there is no file ${c.pathOf(file)}`, "make it, or correct the path");
+      else if (file !== undefined && isEncrypted(c, file))
+        c.note("refused", declared.place, `${c.pathOf(file)} is encrypted with SOPS`, decryptOrBind);
       else if (list === "secrets") {
         const own = isTrue(source("external")) ? (realName ?? name) : secretName(application, name);
         showSecret(c, shown, { name: own, file, variable }, path, mode ?? "444", entry);
@@ -82,7 +92,11 @@ function readKey({ computer }: Conversion, file: string): string | undefined {
 export function showFile(c: Conversion, shown: Shown, { file, path, mode, application }: OwnFile, origin: Node): undefined {
   const [found, key] = [c.computer.inspect(file), readKey(c, file)];
   if (found?.isEmpty === true) return void shown.files.push({ path, content: "", mode });
-  if (key === undefined && !isPersonal(c, file) && ![file, path].some((each) => envName.test(basename(each)))) {
+  const isPrivate = key !== undefined || isPersonal(c, file) || [file, path].some((each) => envName.test(basename(each)));
+  const isCiphertext = isEncrypted(c, file);
+  if (isCiphertext)
+    c.note("changed", origin.place, `${c.pathOf(file)} is encrypted with SOPS, and stays so`, "the program must decrypt it");
+  if (isCiphertext || !isPrivate) {
     shown.assets.push({ source: c.pathOf(file), path, mode: mode ?? (found?.isExecutable === true ? "755" : undefined) });
     return noteUpload(c, file, path, origin);
   }

@@ -1,3 +1,5 @@
+import type { IncludedText } from "@aether/core/internal/workloads/file/included-text";
+
 /** What the import needs of the computer that has the Compose file. All paths are absolute. */
 export interface Computer {
   readonly env: Readonly<Record<string, string | undefined>>;
@@ -5,8 +7,7 @@ export interface Computer {
   inspect(path: string): Found | undefined;
   /** The files below a folder, without those of dependencies and of git. */
   listFiles(folder: string): readonly string[];
-  /** With LF line ends; or why it cannot be read. */
-  readText(path: string): string | { readonly cause: string };
+  readText(path: string): IncludedText;
 }
 
 export interface Found {

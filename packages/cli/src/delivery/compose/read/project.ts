@@ -208,7 +208,8 @@ class Reader {
   #readText(file: string, namedAt: Place | undefined): string {
     const text = this.#computer.readText(file);
     if (typeof text === "string") return text;
-    throw new ComposeFault(namedAt ?? wholeOf(file), `cannot read ${file}: ${text.cause}`, "name a text file in UTF-8 or UTF-16");
+    const hint = text.hint ?? "name a text file in UTF-8 or UTF-16";
+    throw new ComposeFault(namedAt ?? wholeOf(file), `cannot read ${file}: ${text.cause}`, hint);
   }
 
   #originAt(folder: string): Origin {
