@@ -211,6 +211,40 @@ describe.skipIf(labObstacle() !== null)("the launcher on a Debian host", { timeo
     await expect.poll(() => on("cat /run/band; radio")).toBe("78\n2");
   });
 
+  it("rolls back to the host's own files and units, and ssh stays open", async () => {
+    const facts = "stat -c '%a %U' /etc/hosts; cat /etc/hosts; systemctl is-enabled ssh; systemctl is-active ssh";
+    const before = await on(facts);
+    const own = files("band=78\n");
+    const { files: paths, units } = own.settings as { files: object[]; units: object[] };
+    await offer({
+      kind: "files",
+      settings: { files: [...paths, { path: "/etc/hosts", mode: 0o664 }], units: [...units, "ssh.service"] },
+      files: { ...own.files, "etc/hosts": "127.0.0.1 localhost h\n192.0.2.77 core\n" },
+    });
+    expect((await launch("upgrade /root/gnb.role")).outcome).toBe("changed");
+    expect(await on("getent hosts core")).toContain("192.0.2.77");
+    expect((await launch("rollback")).outcome).toBe("changed");
+    expect(await on(facts)).toBe(before);
+    expect(await login("admin", "echo in")).toBe("in");
+  });
+
+  it("refuses a service that crashes after some seconds, and reports one that begins to as drift", async () => {
+    const path = "/etc/systemd/system/radio.service";
+    const own = files("band=78\n");
+    const crashing = unit.replace("exec sleep 9999'", "sleep 3; exit 1'\nRestart=always");
+    await offer({ ...own, files: { ...own.files, [path.slice(1)]: crashing } });
+    expect((await launch("upgrade /root/gnb.role")).error?.message).toContain("radio.service did not stay up");
+    expect((await launch("check")).outcome).toBe("unchanged");
+
+    const dropIn = `${path}.d/crash.conf`;
+    await on(`printf '[Service]\\nExecStart=\\nExecStart=/bin/sleep 3\\nRestart=always\\n' >${dropIn}
+      systemctl daemon-reload; systemctl restart radio`);
+    await expect
+      .poll(async () => textsOf(await launch("check")))
+      .toEqual(["radio.service keeps crashing and restarting: restart it"]);
+    await on(`rm ${dropIn}; systemctl daemon-reload; systemctl restart radio`);
+  });
+
   it("lets apt remove a package only for its successor", async () => {
     const old = { name: "old-clock", version: "1", fields: ["Provides: clock"] };
     writeFileSync(join(lab.folder, "old.deb"), makeRepository([old])["old-clock.deb"] ?? "");

@@ -1,15 +1,16 @@
 import { planAether } from "./components/aether.ts";
 import { planDepot } from "./components/depot.ts";
 import { planDebs } from "./components/debs.ts";
-import { planFiles } from "./components/files.ts";
+import { filesClaims, planFiles } from "./components/files.ts";
 import { planOsTuning } from "./components/os-tuning.ts";
 import { planServiceAccount } from "./components/service-account.ts";
 import { planSsh } from "./components/ssh.ts";
 import { planSudoers } from "./components/sudoers.ts";
-import { planUdev } from "./components/udev.ts";
+import { planUdev, udevClaims } from "./components/udev.ts";
 import type { Planners } from "./launcher/converge.ts";
-import { planWheelhouse } from "./components/wheelhouse.ts";
-import { planDocker } from "./components/docker.ts";
+import type { ClaimsByKind } from "./launcher/originals.ts";
+import { planWheelhouse, wheelhouseClaims } from "./components/wheelhouse.ts";
+import { dockerClaims, planDocker } from "./components/docker.ts";
 import { planHelm } from "./components/helm.ts";
 import { planRke2 } from "./components/rke2.ts";
 import { planImages } from "./components/images.ts";
@@ -34,4 +35,12 @@ export const planners: Planners = {
   images: planImages,
   charts: planCharts,
   aether_ops: planAetherOps,
+};
+
+/** The kinds that write where the host may have a file of its own. The others write only below names that are the launcher's or RKE2's. */
+export const claims: ClaimsByKind = {
+  udev: udevClaims,
+  files: filesClaims,
+  wheelhouse: wheelhouseClaims,
+  docker: dockerClaims,
 };

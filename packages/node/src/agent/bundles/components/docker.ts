@@ -1,23 +1,29 @@
 /** The component `docker`: the daemon's configuration, its unit, and who may use it. */
 import { dockerSettings } from "@aether/core/internal/bundles/components/docker";
+import type { Component } from "@aether/core/internal/bundles/format/role-index";
 import { readGroups } from "../launcher/accounts.ts";
 import type { LauncherHost, Planner, Step } from "../launcher/component.ts";
 import { runChecked } from "../launcher/host.ts";
-import { planFile, planRemoval, readSettings } from "../launcher/steps.ts";
+import { planOriginalFiles, type Claims } from "../launcher/originals.ts";
+import { planFile, readSettings } from "../launcher/steps.ts";
 import { planUnit } from "./units.ts";
 
 const daemonFile = "/etc/docker/daemon.json";
 
+/** A role that configures nothing leaves the operator's own file alone. */
+export function dockerClaims(component: Component): Claims {
+  const { daemon } = readSettings(dockerSettings, component);
+  return { paths: Object.keys(daemon).length > 0 ? [daemonFile] : [], units: [] };
+}
+
 export const planDocker: Planner = async (component, host, previous) => {
   const { daemon, users } = readSettings(dockerSettings, component);
-  const before = previous === undefined ? { daemon: {}, users: [] } : readSettings(dockerSettings, previous);
-  // A role that configures nothing leaves the operator's own file alone.
+  const before = previous === undefined ? { users: [] } : readSettings(dockerSettings, previous);
+  const claimedBefore = previous === undefined ? [] : dockerClaims(previous).paths;
   const configure =
     Object.keys(daemon).length > 0
       ? await planFile(host, daemonFile, `${JSON.stringify(daemon, null, 2)}\n`)
-      : Object.keys(before.daemon).length > 0
-        ? await planRemoval(host, daemonFile)
-        : [];
+      : [...(await planOriginalFiles(host, claimedBefore)).values()];
   const start = await planUnit(host, "docker.service", configure.length > 0);
   const members = (await readGroups(host.root)).find(({ name }) => name === "docker")?.members ?? [];
   return [

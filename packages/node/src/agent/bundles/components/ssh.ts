@@ -7,10 +7,11 @@ import { sshSettings, type SshSettings } from "@aether/core/internal/bundles/com
 import type { HostChange, LauncherHost, Planner, Step } from "../launcher/component.ts";
 import { LauncherFault } from "../launcher/events.ts";
 import { runChecked } from "../launcher/host.ts";
+import { observeUnit } from "../launcher/observe-unit.ts";
 import { inNameOrder, planEach, planText, readSettings, withHeader } from "../launcher/steps.ts";
 import { refuseLockout, withTrialFile } from "./lockout.ts";
 import { anyUser, askSshd, valuesOf, type ComingFiles } from "./sshd.ts";
-import { hasSystemd, observeUnit } from "./units.ts";
+import { hasSystemd } from "./units.ts";
 
 const configurationPath = "/etc/ssh/sshd_config.d/00-aether-bundle.conf";
 

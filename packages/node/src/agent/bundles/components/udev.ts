@@ -1,16 +1,23 @@
 /** The component `udev`: rules, applied also to the devices that are there already. */
 import { join } from "node:path";
 import { udevSettings } from "@aether/core/internal/bundles/components/udev";
+import type { Component } from "@aether/core/internal/bundles/format/role-index";
 import type { LauncherHost, Planner, Step, Words } from "../launcher/component.ts";
 import { LauncherFault } from "../launcher/events.ts";
 import { lastLines, runChecked } from "../launcher/host.ts";
-import { planEach, planFile, planRemoval, readSettings } from "../launcher/steps.ts";
+import { planOriginalFiles, type Claims } from "../launcher/originals.ts";
+import { planEach, planFile, readSettings } from "../launcher/steps.ts";
 import { hasSystemd } from "./units.ts";
 
 const pathOf = (name: string): string => `/etc/udev/rules.d/${name}`;
 
 const reload: Words = ["udevadm", "control", "--reload"];
 const trigger: Words = ["udevadm", "trigger", "--action=change"];
+
+export function udevClaims(component: Component): Claims {
+  const { rules } = readSettings(udevSettings, component);
+  return { paths: Object.keys(rules).map(pathOf), units: [] };
+}
 
 export const planUdev: Planner = async (component, host, previous) => {
   const { rules } = readSettings(udevSettings, component);
@@ -19,7 +26,7 @@ export const planUdev: Planner = async (component, host, previous) => {
   );
   const writes = [
     ...(await planEach(Object.entries(rules), ([name, text]) => planFile(host, pathOf(name), text))),
-    ...(await planEach(dropped, (name) => planRemoval(host, pathOf(name)))),
+    ...(await planOriginalFiles(host, dropped.map(pathOf))).values(),
   ];
   if (writes.length === 0) return [];
   const apply: Step["apply"] = async (change) => {

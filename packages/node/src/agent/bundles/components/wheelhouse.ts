@@ -1,13 +1,20 @@
 /** The component `wheelhouse`: wheels that pip can install without an index. */
 import { join } from "node:path";
 import { wheelhouseFolder, wheelhouseSettings } from "@aether/core/internal/bundles/components/wheelhouse";
+import type { Component } from "@aether/core/internal/bundles/format/role-index";
 import type { Planner, Step } from "../launcher/component.ts";
 import { LauncherFault } from "../launcher/events.ts";
 import { lastLines } from "../launcher/host.ts";
-import { planFile, planRemoval, readSettings } from "../launcher/steps.ts";
+import { planOriginalFiles, type Claims } from "../launcher/originals.ts";
+import { planFile, readSettings } from "../launcher/steps.ts";
 import { filesBelow, planFolder } from "./folder.ts";
 
 const pipFile = "/etc/pip.conf";
+
+export function wheelhouseClaims(component: Component): Claims {
+  const { configurePip } = readSettings(wheelhouseSettings, component);
+  return { paths: configurePip ? [pipFile] : [], units: [] };
+}
 
 export const planWheelhouse: Planner = async (component, host, previous) => {
   const { requirements, configurePip } = readSettings(wheelhouseSettings, component);
@@ -28,6 +35,6 @@ export const planWheelhouse: Planner = async (component, host, previous) => {
   return [
     ...(await planFolder(host, wheelhouseFolder, filesBelow(component.files, ""))).map(withProof),
     ...(configurePip ? await planFile(host, pipFile, `[global]\nno-index = true\nfind-links = ${wheelhouseFolder}\n`) : []),
-    ...(wasConfigured && !configurePip ? await planRemoval(host, pipFile) : []),
+    ...(wasConfigured && !configurePip ? (await planOriginalFiles(host, [pipFile])).values() : []),
   ];
 };

@@ -1,6 +1,6 @@
 /**
- * What the launcher asks of each kind of component (docs/internals/bundles/launcher.md). A component reads the host and no record of
- * earlier runs, so one function serves the plan, the check for drift, the resumption after a power cut and the verification:
+ * What the launcher asks of each kind of component (docs/internals/bundles/launcher.md). A component reads the host, and of earlier runs
+ * only what the host had before them, so one function serves the plan, the check for drift, the resumption after a power cut and the verification:
  * a component is installed when `plan` returns no step.
  */
 import type { BundleFile, Component, RoleIndex } from "@aether/core/internal/bundles/format/role-index";
@@ -42,11 +42,19 @@ export interface HostChange {
   /** Replaces a file durably, and makes its folders. The journal keeps what was there. */
   write(path: string, content: Uint8Array | string | BundleFile, options?: WriteOptions): Promise<void>;
   remove(path: string): Promise<void>;
+  /** Puts back what the host had before a bundle named the path. */
+  restore(path: string, original: OriginalFile): Promise<void>;
   /** Notes a command for the way back, before the act that it undoes. It runs after the component's files are restored. */
   undo(words: Words): Promise<void>;
   /** Tells the operator what takes long. */
   note(text: string): void;
 }
+
+/** A file or link of the host's own. `copy` is the name of its content in the launcher's folder of originals. */
+export type OriginalFile = { readonly mode: number; readonly uid: number; readonly gid: number } & (
+  | { readonly copy: string; readonly digest: string }
+  | { readonly linkTo: string }
+);
 
 export type Words = readonly [program: string, ...args: string[]];
 

@@ -12,6 +12,7 @@ import type { HostChange, LauncherHost, Planner, Step } from "./component.ts";
 import { LauncherFault, type LauncherEvent, type PlannedStep } from "./events.ts";
 import { hideSecrets } from "./inputs.ts";
 import type { Journal } from "./journal.ts";
+import { claimsBeyond, keepOriginalFiles, keepOriginalUnits, listClaims, originalPath, type ClaimsByKind } from "./originals.ts";
 import { listMissingFolders, removeFile, replaceFile } from "./replace-file.ts";
 import type { Store } from "./store.ts";
 
@@ -21,6 +22,7 @@ export interface Work {
   readonly host: LauncherHost;
   readonly store: Store;
   readonly planners: Planners;
+  readonly claims: ClaimsByKind;
   /** The installed bundle. */
   readonly previous: RoleIndex | undefined;
   readonly emit: (event: LauncherEvent) => void;
@@ -41,8 +43,20 @@ export async function planAll(work: Work): Promise<readonly PlannedStep[]> {
 
 export async function applyAll(work: Work, journal: Journal): Promise<void> {
   const components = listComponents(work);
+  const { host, claims, previous } = work;
+  const claimedBefore = listClaims(previous, claims);
+  // A resumed run has kept the originals before its first step, and would now take its own changes for the host's.
+  if (journal.steps.length === 0)
+    await keepOriginalUnits(host, claimsBeyond(listClaims(host.index, claims), claimedBefore).units);
   let lastChanged = 0;
-  for (const [at, component] of components.entries()) if (await converge(work, journal, component)) lastChanged = at;
+  for (const [at, component] of components.entries()) {
+    const claimed = claims[component.kind]?.(component);
+    const hasBegun = journal.steps.some(({ kind }) => kind === component.kind);
+    // Files are kept only now: what a package of this run has brought is the host's own file, since packages stay.
+    if (claimed !== undefined && !hasBegun)
+      await asComponent(component.kind, () => keepOriginalFiles(host.root, claimsBeyond(claimed, claimedBefore).paths));
+    if (await converge(work, journal, component)) lastChanged = at;
+  }
   // A component may have broken an earlier one.
   for (const component of components.slice(0, lastChanged)) {
     const [step] = await plan(work, component);
@@ -128,6 +142,12 @@ function hostChange({ host: { root }, store, emit }: Work, journal: Journal, kin
       if ((await listMissingFolders(root, path)).length > 0) return;
       await journal.save(kind, path);
       await removeFile(join(root, path));
+    },
+    async restore(path, original) {
+      const content = "copy" in original ? { copyOf: originalPath(root, original.copy) } : original;
+      for (const folder of await listMissingFolders(root, path)) await journal.makeFolder(kind, folder);
+      await journal.save(kind, path);
+      await replaceFile(join(root, path), content, original.mode, original);
     },
     undo: (words) => journal.record({ type: "undo", kind, words }),
     note: (text) => emit({ type: "note", text: `${kind}: ${text}` }),

@@ -15,8 +15,10 @@ import type { BundleName, LauncherEvent, LauncherResult, PlannedStep, Verb } fro
 import { fileInspector, programRunner } from "./host.ts";
 import { hideSecrets, plainInputs, type Inputs } from "./inputs.ts";
 import { Journal } from "./journal.ts";
+import { claimsBeyond, listClaims, pruneOriginals, readOriginals, type ClaimsByKind } from "./originals.ts";
 import { runPreflight } from "./preflight.ts";
 import { addToHistory, lockState, readInstalled, statePath, writeInstalled, type Installed, type KeptBundle } from "./state.ts";
+import { listSome } from "./steps.ts";
 import { listContents, Store } from "./store.ts";
 
 export interface LauncherOptions {
@@ -43,6 +45,7 @@ export interface LauncherOptions {
 /** What a run depends on besides the host's files. */
 export interface LaunchEnvironment {
   readonly planners: Planners;
+  readonly claims: ClaimsByKind;
   readonly now: () => number;
   /** In place of the host's programs. */
   readonly run?: LauncherHost["run"];
@@ -146,7 +149,7 @@ export class Launch {
       this.#signal,
       this.#options,
     ];
-    const { planners, now, run = programRunner(root, signal) } = this.#environment;
+    const { planners, claims, now, run = programRunner(root, signal) } = this.#environment;
     if (root === "/" && process.getuid?.() !== 0)
       throw new LauncherFault("preflight", "the launcher needs root", "run it with sudo");
     const installed = await readInstalled(root);
@@ -167,7 +170,19 @@ export class Launch {
     await runPreflight({ root, run, index, launcherVersion, neededBytes, now: now() });
     const host = { root, index, inputs, signal, run, inspect: fileInspector(root), read: (file: BundleFile) => store.read(file) };
     const bundle = { id, index, inputs: plainInputs(inputs) };
-    return { verb, bundle, installed, unfinished, missing, host, store, planners, previous: installed?.index, emit: this.#emit };
+    return {
+      verb,
+      bundle,
+      installed,
+      unfinished,
+      missing,
+      host,
+      store,
+      planners,
+      claims,
+      previous: installed?.index,
+      emit: this.#emit,
+    };
   }
 
   #announce({ verb, bundle, unfinished, previous }: Run): void {
@@ -202,9 +217,19 @@ export class Launch {
   }
 
   async #plan(run: Run): Promise<readonly PlannedStep[]> {
+    await this.#noteUnknownOriginals(run);
     const steps = await planAll(run);
     this.#emit({ type: "planned", steps });
     return steps;
+  }
+
+  async #noteUnknownOriginals({ bundle, previous, claims }: Run): Promise<void> {
+    const dropped = claimsBeyond(listClaims(previous, claims), listClaims(bundle.index, claims));
+    const { files } = await readOriginals(this.#root);
+    const unknown = dropped.paths.filter((path) => files[path] === undefined);
+    if (unknown.length === 0) return;
+    const cause = "a launcher before 0.7.0 wrote them, and kept no copy of what the host had";
+    this.#note(`these files are no longer in the bundle, and stay, because ${cause}: ${listSome(unknown, 20)}`);
   }
 
   /** After a rollback there is no previous bundle, so that a second one cannot return to the bad one. */
@@ -217,6 +242,7 @@ export class Launch {
   async #tidy(journal: Journal, store: Store): Promise<void> {
     await journal.discard();
     const installed = await readInstalled(this.#root);
+    await pruneOriginals(this.#root, listClaims(installed?.index, this.#environment.claims));
     await store.prune([installed, installed?.previous].flatMap((kept) => kept?.index ?? []));
   }
 

@@ -21,7 +21,7 @@ export function addSystemd(host: FakeHost, start: (unit: string) => boolean = ()
       stdout: `ActiveState=${state}\nUnitFileState=${fileState}\nMainPID=7\n`,
     };
   };
-  return { running, starts };
+  return { enabled, running, starts };
 }
 
 /** Those that the tests use, from https://docs.rke2.io/reference/linux_agent_config and /reference/server_config. */

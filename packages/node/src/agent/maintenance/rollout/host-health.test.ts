@@ -5,6 +5,7 @@ import type { AddressInfo } from "node:net";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { expect, it, onTestFinished } from "vitest";
+import { monotonicNowMs } from "../../../host/unit-restarts.ts";
 import { findHostFaults, readLogs, tryProbe, type Run } from "./host-health.ts";
 
 const { signal } = new AbortController();
@@ -29,6 +30,29 @@ it("counts failed units and a start that has not ended, and not the units of log
   expect(await findHostFaults(rootWithSystemd(), systemd("degraded"))).toEqual(units);
   expect(await findHostFaults(rootWithSystemd(), systemd("starting"))).toEqual([...units, "systemd is starting"]);
   expect(await findHostFaults("/nowhere", systemd("starting"))).toEqual([]);
+});
+
+it("counts a service that systemd keeps restarting, and waits for one that has only just started", async () => {
+  const service = (name: string, restart: string, restarts: number, uptimeMs: number, subState = "running") =>
+    `Id=${name}.service\nRestart=${restart}\nNRestarts=${restarts}\nSubState=${subState}\n` +
+    `ActiveEnterTimestampMonotonic=${(monotonicNowMs() - uptimeMs) * 1_000}\n`;
+  const services = [
+    service("looping", "always", 5, 2_000),
+    service("between-crashes", "on-failure", 2, 90_000, "auto-restart"),
+    service("new", "always", 0, 1_000),
+    service("recovered", "always", 23, 60_000),
+    service("stopped", "always", 3, 1_000, "dead"),
+    service("never-restarted", "no", 0, 1_000),
+    service("serial-getty@ttyS0", "always", 9, 1_000),
+    service("aether-agent", "always", 2, 1_000),
+  ];
+  const answers: Record<string, string> = { "is-system-running": "running", show: services.join("\n") };
+  const systemd = answering((line) => answers[line.split(" ")[1]!] ?? "");
+  expect(await findHostFaults(rootWithSystemd(), systemd)).toEqual([
+    "the unit looping.service keeps crashing and restarting",
+    "the unit between-crashes.service keeps crashing and restarting",
+    "the unit new.service has only just started",
+  ]);
 });
 
 it("reads the logs of the trial's boot", async () => {

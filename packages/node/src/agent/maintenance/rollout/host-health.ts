@@ -9,6 +9,7 @@ import { parseAddress } from "@aether/core/internal/kernel/address";
 import type { Evidence } from "@aether/core/internal/maintenance/operation/agent-order";
 import type { Probe } from "@aether/core/internal/maintenance/rollout/protocol";
 import { runToEnd, type Ended } from "../../../host/run-to-end.ts";
+import { monotonicNowMs, readUnitProperty, restartProperties, stabilityOf } from "../../../host/unit-restarts.ts";
 import { commandEnvironment } from "./detached.ts";
 
 export type Run = (program: string, words: readonly string[], signal?: AbortSignal) => Promise<Ended>;
@@ -32,6 +33,9 @@ const runTool: Run = (program, words, signal) =>
 /** Units that come and go with a login, a connection or a container's health check. */
 const passing = /^(?:session-|run-|sshd?@\d|[\da-f]{64}[.-])|\.scope$/;
 
+/** These restart by design: a getty after each login, and Aether's own daemons for an upgrade. The gate has other checks for those. */
+const restartsByDesign = /getty|^aetherd?(?:-agent)?\.service$/;
+
 /** As sd_booted(3) tells. */
 const hasSystemd = (root: string): boolean => existsSync(join(root, "run/systemd/system"));
 
@@ -43,7 +47,24 @@ export async function findHostFaults(root: string, run = runTool): Promise<reado
   if (error !== null) throw new Error(`systemctl cannot list the failed units: ${stderr.trim() || error.message}`);
   const units = (stdout.match(/^\S+/gm) ?? []).filter((unit) => !passing.test(unit));
   const unready = state === "running" || state === "degraded" ? [] : [`systemd is ${state}`];
-  return [...units.map((unit) => `the unit ${unit} has failed`), ...unready];
+  return [...units.map((unit) => `the unit ${unit} has failed`), ...(await findUnstableServices(run)), ...unready];
+}
+
+/** A service that systemd restarts never counts as failed. The gate waits until it has stayed up for a while. */
+async function findUnstableServices(run: Run): Promise<readonly string[]> {
+  const { error, stdout, stderr } = await run("systemctl", ["show", `--property=Id,${restartProperties}`, "*.service"]);
+  if (error !== null) throw new Error(`systemctl cannot show the services: ${stderr.trim() || error.message}`);
+  const nowMs = monotonicNowMs();
+  const faults: string[] = [];
+  // An empty line separates the units.
+  for (const shown of stdout.split("\n\n")) {
+    const unit = readUnitProperty(shown, "Id");
+    if (passing.test(unit) || restartsByDesign.test(unit)) continue;
+    const stability = stabilityOf(shown, nowMs);
+    if (stability === "crash-loop") faults.push(`the unit ${unit} keeps crashing and restarting`);
+    if (stability === "just-started") faults.push(`the unit ${unit} has only just started`);
+  }
+  return faults;
 }
 
 export async function readLogs(root: string, boot: string, since?: number, run = runTool): Promise<readonly Evidence[]> {

@@ -21,7 +21,7 @@ export interface RolloutPorts extends Pick<AgentPorts, "boot" | "clock" | "log">
   readonly sessionFault: () => string | null;
   /** Ends the session at once, and opens another. */
   readonly redial: () => void;
-  /** One line for each unit that has failed, and one while the system is starting. */
+  /** One line for each unit that has failed or has not stayed up, and one while the system is starting. */
   readonly hostFaults: () => Promise<readonly string[]>;
   /** One try. Rejects with the reason. */
   readonly probe: (probe: Probe, signal: AbortSignal) => Promise<void>;
