@@ -1,4 +1,4 @@
-/** An agent under a real systemd: from the previous release over ssh, then by order, then through a rollout of packages. */
+/** An agent under a real systemd: from release 0.5.0 over ssh, then by order, then through a rollout of packages. */
 import { hash } from "node:crypto";
 import { readFileSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
@@ -11,7 +11,7 @@ import { exit } from "../../base/terminal/failure.ts";
 import { expectExit } from "../../testing/expect-exit.ts";
 import { operatorIn } from "../../testing/hosts-operator.ts";
 import type { Operator } from "../../testing/operator.ts";
-import { previousFixture as previous } from "../../testing/release-fixtures.ts";
+import { fifthFixture as previous } from "../../testing/release-fixtures.ts";
 import { installRelease, makeFirstBundle, makeTestBundle } from "../../testing/releases.ts";
 import { version } from "../../version.ts";
 import { preamble, stageScript, trialScript } from "./old-agent-scripts.ts";

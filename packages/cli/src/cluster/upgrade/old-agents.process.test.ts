@@ -1,4 +1,4 @@
-/** An agent of the previous release, on a machine at a vendor's fake. `ssh` is a script that runs the command on that machine's disk. */
+/** An agent of release 0.5.0, on a machine at a vendor's fake. `ssh` is a script that runs the command on that machine's disk. */
 import { existsSync, mkdtempSync, readdirSync, rmSync, writeFileSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
@@ -9,7 +9,7 @@ import { builtCommand } from "../../testing/built-command.ts";
 import { CloudStage } from "../../testing/cloud-stage.ts";
 import { hetzner } from "../../testing/cloud-vendors.ts";
 import { expectExit } from "../../testing/expect-exit.ts";
-import { previousFixture as previous } from "../../testing/release-fixtures.ts";
+import { fifthFixture as previous } from "../../testing/release-fixtures.ts";
 import { installRelease, makeFirstBundle, makeTestBundle } from "../../testing/releases.ts";
 
 it(

@@ -1,4 +1,4 @@
-/** A lab machine with the installer and the system of the previous release. */
+/** A lab machine with the installer and the system of release 0.5.0. */
 import assert from "node:assert/strict";
 import { spawnSync } from "node:child_process";
 import { mkdtempSync, readFileSync } from "node:fs";
@@ -10,14 +10,14 @@ import { toolEnvironment } from "@aether/node/internal/agent/workloads/runtime/t
 import { waitFor } from "../../../base/terminal/wait.ts";
 import type { Tutorial } from "../../../metal/lab/testing/tutorial.ts";
 import { builtCommand } from "../../../testing/built-command.ts";
-import { previousFixture } from "../../../testing/release-fixtures.ts";
+import { fifthFixture } from "../../../testing/release-fixtures.ts";
 import { installRelease } from "../../../testing/releases.ts";
 
 /** Behind the first MiB and an ESP of 256 MiB. */
 const rootPartition = (page: Tutorial): string => `${page.disk("box1", "ssd")}?offset=${257 * 2 ** 20}`;
 
 export async function installByPreviousRelease(page: Tutorial): Promise<void> {
-  const { command } = installRelease(previousFixture, join(page.shell.folder, "previous"));
+  const { command } = installRelease(fifthFixture, join(page.shell.folder, "previous"));
   // A lab that sees one core gives its machine one. With two emulated ones on a busy computer, a kernel has spun for ever early in its boot.
   const core = /^Cpus_allowed_list:\s*(\d+)/m.exec(readFileSync("/proc/self/status", "utf8"))?.[1] ?? "0";
   await page.run(`taskset -c ${core} ${quoted(process.execPath)} ${quoted(command)} lab up`);
