@@ -50,6 +50,23 @@ export const suites: readonly Suite[] = [
     ],
   },
   {
+    name: "rented-servers",
+    about: "a Compose project on hosts with ufw, podman and Docker: no lost write, and no private port open to a stranger",
+    image: "rented",
+    short: 0.7,
+    process: ["packages/cli/src/journey/rented-servers.process.test.ts"],
+    covers: [
+      "packages/core/src",
+      "packages/node/src",
+      "packages/cloud/src/hosts",
+      "packages/cloud/src/testing/hosts",
+      "packages/cli/src/cluster",
+      "packages/cli/src/delivery/compose",
+      "packages/cli/src/journey/testing/rented",
+      "fixtures/applications/notes",
+    ],
+  },
+  {
     name: "upgrade",
     about: "a cluster of the previous release is upgraded, and the data of all releases is read",
     process: ["packages/cli/src/cluster/upgrade/previous-release.process.test.ts", "packages/cli/src/testing/released"],

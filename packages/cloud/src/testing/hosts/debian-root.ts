@@ -10,15 +10,17 @@ export const sudoPassword = "it's $ecret";
 
 export const labCache = join(import.meta.dirname, "../../../../../node_modules/.cache/aether-lab");
 
+const basePackages = ["systemd-sysv", "openssh-server", "sudo", "libstdc++6", "apt"];
+
 // Units that set up a kernel or hardware are taken out: in the lab both are this computer's.
-const recipe = `set -eu
+const recipe = (packages: readonly string[]): string => `set -eu
 root=$1
 [ ! -d "$root" ] || exit 0
 rm -rf --one-file-system "$root.new"
 sources=/etc/apt/sources.list.d/$(. /etc/os-release; echo "$ID").sources
 [ -f "$sources" ] || sources=/etc/apt/sources.list
 unshare --mount mmdebstrap --quiet --mode=root --variant=essential --format=directory --dpkgopt=force-unsafe-io \\
-  --include=systemd-sysv,openssh-server,sudo,libstdc++6,apt "$(. /etc/os-release; echo "$VERSION_CODENAME")" "$root.new" "$sources"
+  --include=${packages.join(",")} "$(. /etc/os-release; echo "$VERSION_CODENAME")" "$root.new" "$sources"
 cd "$root.new"
 find etc/systemd/system lib/systemd/system/ -path '*.wants/*' ! -name ssh.service ! -name systemd-journald.s* -delete
 rm -rf etc/ssh/ssh_host_* usr/share/doc usr/share/man usr/share/locale lib/systemd/system-generators
@@ -34,10 +36,11 @@ echo 'echo a start file that talks' >home/admin/.bashrc
 mv "$root.new" "$root"
 `;
 
-/** Its path. The first call takes about a minute; others wait for it. */
-export async function debianRoot(): Promise<string> {
+/** Its path. The first call for a list of packages takes a minute or two; others wait for it. */
+export async function debianRoot(morePackages: readonly string[] = []): Promise<string> {
   mkdirSync(labCache, { recursive: true, mode: 0o700 });
-  const root = join(labCache, createHash("sha256").update(recipe).digest("hex").slice(0, 12));
-  await promisify(execFile)("flock", [labCache, "sh", "-c", recipe, "sh", root, sudoPassword]);
+  const script = recipe([...basePackages, ...morePackages]);
+  const root = join(labCache, createHash("sha256").update(script).digest("hex").slice(0, 12));
+  await promisify(execFile)("flock", [labCache, "sh", "-c", script, "sh", root, sudoPassword]);
   return root;
 }

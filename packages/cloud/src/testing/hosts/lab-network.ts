@@ -1,6 +1,7 @@
 /** The lab's network as shell scripts: one switch, the operator's computer and the machines on it, and no route out. */
 import { join } from "node:path";
 import { quoted } from "@aether/core/internal/kernel/text/shell-quote";
+import type { ContainerEngine } from "./container-hosts.ts";
 
 export interface LabMachine {
   /** NAME.lab resolves to it everywhere in the lab. */
@@ -10,6 +11,8 @@ export interface LabMachine {
    * 17400 to 22 and 7400 of the machine, which is 10.9.0.(10+N).
    */
   readonly network?: "ipv6" | "nat";
+  /** With this the machine can run containers, without limits of CPU and memory, and has ufw, nft and rsync. */
+  readonly engine?: ContainerEngine;
 }
 
 const lastOf = (at: number): number => 11 + at;
@@ -17,8 +20,8 @@ const lastOf = (at: number): number => 11 + at;
 export const addressOf = ({ network }: LabMachine, at: number): string =>
   (network === "ipv6" ? "2001:db8::" : "192.0.2.") + lastOf(at);
 
-/** `delayMs`: one way, between any two. */
-export function networkScript(machines: readonly LabMachine[], delayMs: number): string {
+/** Defines `space NAME`, which makes a namespace, and `plug NAME LAST [ipv6]`, which connects it to the switch. */
+function cableFunctions(delayMs: number): string {
   const slow = `python3 ${quoted(join(import.meta.dirname, "slow-cable.py"))} near port$2 ${delayMs / 2} >/dev/null 2>&1`;
   return `space() { ip netns add $1; ip -n $1 link set lo up; }
 plug() {
@@ -29,7 +32,15 @@ plug() {
   ip -n $1 link set near name eth0 txqueuelen 10000 up
   ip -n $1 addr add 2001:db8::$2/64 dev eth0 nodad
   [ "\${3:-}" = ipv6 ] || ip -n $1 addr add 192.0.2.$2/24 dev eth0
+}`;
 }
+
+/** A namespace on the switch that is no machine, with the addresses 192.0.2.LAST and 2001:db8::LAST. */
+export const outsiderScript = (name: string, last: number): string => `${cableFunctions(0)}\nspace ${name}; plug ${name} ${last}`;
+
+/** `delayMs`: one way, between any two. */
+export function networkScript(machines: readonly LabMachine[], delayMs: number): string {
+  return `${cableFunctions(delayMs)}
 space switch
 ip -n switch link add bridge0 up type bridge mcast_snooping 0
 ip link set lo up

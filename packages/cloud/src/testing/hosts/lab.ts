@@ -9,8 +9,9 @@ import { basename, join } from "node:path";
 import { promisify } from "node:util";
 import { quoted } from "@aether/core/internal/kernel/text/shell-quote";
 import { lastWords, startProgram, type Program } from "../../hosts/program.ts";
+import { containerRoot, engineScript } from "./container-hosts.ts";
 import { debianRoot } from "./debian-root.ts";
-import { addressOf, networkScript, type LabMachine } from "./lab-network.ts";
+import { addressOf, networkScript, outsiderScript, type LabMachine } from "./lab-network.ts";
 
 const path = `${process.env["PATH"] ?? "/usr/bin:/bin"}:/usr/sbin:/sbin`;
 const tell = (script: string): string => spawnSync("sh", ["-c", script], { env: { PATH: path }, encoding: "utf8" }).stdout.trim();
@@ -37,18 +38,20 @@ export class HostsLab {
   /** For PATH. Has `ssh`, with the lab's configuration, and `machine NAME on|soft|off|status|run COMMAND`. */
   readonly bin: string;
   readonly #keeper: Program;
+  readonly #pid: string;
   readonly #enter: readonly string[];
 
   private constructor(folder: string, held: Program, pid: string) {
     this.folder = folder;
     this.bin = join(folder, "bin");
     this.#keeper = held;
+    this.#pid = pid;
     this.#enter = ["--target", pid, "--net"];
   }
 
   /** Resolves when every machine takes logins of root, admin, careful and guest, with a known host key. `delayMs`: one way. */
   static async open(machines: readonly LabMachine[], delayMs = 0): Promise<HostsLab> {
-    const root = await debianRoot();
+    const root = await (machines.some(({ engine }) => engine !== undefined) ? containerRoot() : debianRoot());
     const folder = mkdtempSync(join(tmpdir(), "aether-lab-"));
     symlinkSync(root, join(folder, "debian"));
     const group = join(tell(`echo ${ownCgroup}`), basename(folder));
@@ -90,6 +93,15 @@ export class HostsLab {
   /** Runs a script as root at a machine's console, and resolves with its output. */
   on(name: string, script: string): Promise<string> {
     return this.sh(`sh machine.sh ${name} run ${quoted(script)}`);
+  }
+
+  /**
+   * Connects a computer that belongs to no cluster, such as a visitor's, as 192.0.2.LAST and 2001:db8::LAST. Resolves with the path
+   * of its namespace, for `nsenter --net=PATH`.
+   */
+  async connectOutsider(name: string, last: number): Promise<string> {
+    await this.sh(outsiderScript(name, last));
+    return `/proc/${this.#pid}/root/run/netns/${name}`;
   }
 
   async powerOn(name: string): Promise<void> {
@@ -137,11 +149,12 @@ ${networkScript(machines, delayMs)}`);
 }
 
 function diskScript(machine: LabMachine, at: number): string {
-  const { name, network } = machine;
+  const { name, network, engine } = machine;
   const etc = `machines/${name}/disk/etc`;
   const known = [`${name}.lab`, name, addressOf(machine, at), addressOf({ name, network: "ipv6" }, at)];
   return `mkdir -p ${etc}/ssh machines/${name}/work machines/${name}/root
 cp hosts ${etc}/; cp key.pub ${etc}/ssh/authorized_keys; echo ${name} >${etc}/hostname
 ssh-keygen -q -t ed25519 -N '' -f ${etc}/ssh/ssh_host_ed25519_key
-echo "${known.map((one) => (network === "nat" ? `[${one}]:2222` : one)).join(",")} $(cat ${etc}/ssh/ssh_host_ed25519_key.pub)" >>known_hosts`;
+echo "${known.map((one) => (network === "nat" ? `[${one}]:2222` : one)).join(",")} $(cat ${etc}/ssh/ssh_host_ed25519_key.pub)" >>known_hosts
+${engine === undefined ? "" : engineScript(`machines/${name}`, engine)}`;
 }

@@ -38,9 +38,19 @@ case $2 in
     mount --bind "$group/boot" sys/fs/cgroup
     mount -t tmpfs -o mode=755 tmpfs dev
     for device in null zero full random urandom tty; do touch dev/$device; mount --bind /dev/$device dev/$device; done
+    withheld=-sys_time,-sys_module,-sys_rawio,-sys_boot,-syslog,-audit_control,-audit_read
+    if [ -d "$machine/engine" ]; then
+      # The engines and ufw set the values below /proc/sys/net, which belong to the machine's own network namespace.
+      mount --bind proc/sys/net proc/sys/net
+      mount -o remount,bind,rw proc/sys/net
+      # An overlay cannot have its layers on another overlay.
+      for store in containers docker; do mkdir -p var/lib/$store; mount --bind "$machine/engine/$store" var/lib/$store; done
+    else
+      # Docker gives these two to every container.
+      withheld=$withheld,-mknod,-audit_write
+    fi
     pivot_root . mnt
     umount -l /mnt
-    exec setpriv --bounding-set -sys_time,-sys_module,-sys_rawio,-sys_boot,-mknod,-syslog,-audit_control,-audit_read,-audit_write \
-      env -i container=lab /lib/systemd/systemd
+    exec setpriv --bounding-set $withheld env -i container=lab /lib/systemd/systemd
     ;;
 esac

@@ -1,0 +1,122 @@
+/** Rented servers in the hosts lab, and their operator: public addresses, ufw with default deny, and a container engine on each. */
+import { execFile, spawnSync } from "node:child_process";
+import { cpSync, existsSync, readFileSync, rmSync, writeFileSync } from "node:fs";
+import { join } from "node:path";
+import { setTimeout as sleep } from "node:timers/promises";
+import { promisify } from "node:util";
+import { expect } from "vitest";
+import type { ContainerEngine } from "@aether/cloud/internal/testing/hosts/container-hosts";
+import { HostsLab, labObstacle } from "@aether/cloud/internal/testing/hosts/lab";
+import { operatorIn } from "../../../testing/hosts-operator.ts";
+import type { Operator } from "../../../testing/operator.ts";
+
+export interface Server {
+  readonly name: string;
+  readonly engine: ContainerEngine;
+  readonly address: string;
+  readonly ipv6Address: string;
+}
+
+const engines = { alpha: "podman", beta: "docker", gamma: "podman", delta: "podman" } as const;
+
+/** The first three get the nodes n1 to n3. The last one is spare. */
+export const servers: readonly Server[] = Object.entries(engines).map(([name, engine], at) => ({
+  name,
+  engine,
+  address: `192.0.2.${11 + at}`,
+  ipv6Address: `2001:db8::${11 + at}`,
+}));
+
+/** The port that the project's service `web` publishes. */
+export const publishedPort = 8000;
+
+export const keptSecondsMax = 1_800;
+
+const projectFixture = join(import.meta.dirname, "../../../../../../fixtures/applications/notes");
+
+/** Why the test cannot run on this computer, or null. */
+export function rentedObstacle(): string | null {
+  const missing = ["nmap", "curl", "redis-server", "busybox"].find((name) => spawnSync("which", [name]).status !== 0);
+  if (missing !== undefined) return `it needs ${missing}`;
+  return existsSync("/usr/lib/postgresql") ? labObstacle() : "it needs postgresql";
+}
+
+/** What the manual says to open, and the port that the project publishes. */
+const firewallScript = [
+  "ufw default deny incoming",
+  `ufw allow 22,80,443,7400,${publishedPort}/tcp`,
+  ...servers.map(({ address }) => `ufw allow proto tcp from ${address} to any port 8400,20000:31999`),
+  "ufw --force enable",
+].join(" && ");
+
+export class RentedServers {
+  readonly lab: HostsLab;
+  readonly operator: Operator;
+
+  private constructor(lab: HostsLab) {
+    this.lab = lab;
+    this.operator = operatorIn(lab, "rented", 3, []);
+    // The cluster file is to be the one that `aether cluster init` writes.
+    rmSync(this.operator.file);
+  }
+
+  /** Resolves when the servers take logins behind their firewalls, and the project's image is built. */
+  static async rent(): Promise<RentedServers> {
+    const rented = new RentedServers(await HostsLab.open(servers));
+    try {
+      await Promise.all([rented.#buildProject(), rented.onEach(firewallScript)]);
+      return rented;
+    } catch (error) {
+      await rented.close();
+      throw error;
+    }
+  }
+
+  /** In a copy of the project's folder, which steps may edit. */
+  get composeFile(): string {
+    return join(this.operator.folder, "notes", "compose.yaml");
+  }
+
+  /** Resolves with all that it has printed. */
+  async aether(line: string, code = 0): Promise<string> {
+    const { stdout, stderr, ...ended } = await this.operator.run(...line.split(" "));
+    expect(ended.code, `aether ${line}\n${stdout}${stderr}`).toBe(code);
+    return stdout + stderr;
+  }
+
+  /** Runs a script as root on every server. */
+  onEach(script: string): Promise<readonly string[]> {
+    return Promise.all(servers.map(({ name }) => this.lab.on(name, script)));
+  }
+
+  /** What helps to understand a failed step. */
+  async describe(): Promise<string> {
+    const commands = ["health", "workload list", "volume list", "workload show db", "workload show cache", "workload show web"];
+    const answers = await Promise.all(commands.map((line) => this.operator.run(...line.split(" "))));
+    const journals = await this.onEach("hostname; journalctl --no-pager --lines 15 --unit aetherd-agent --unit docker");
+    return [readFileSync(this.operator.file, "utf8"), ...answers.map(({ stdout, stderr }) => stdout + stderr), ...journals].join(
+      "\n",
+    );
+  }
+
+  /** Leaves the lab to a person, until they remove a file or half an hour has passed. */
+  async keepForInspection(): Promise<void> {
+    const { lab, operator } = this;
+    const marker = join(lab.folder, "kept");
+    writeFileSync(marker, "");
+    lab.wrap("aether", [process.execPath, operator.command]);
+    process.stderr.write(`the lab is kept until: rm ${marker}\nexport PATH="${lab.bin}:$PATH" AETHER_HOME=${operator.home}\n`);
+    for (let seconds = 0; seconds < keptSecondsMax && existsSync(marker); seconds++) await sleep(1_000);
+  }
+
+  async close(): Promise<void> {
+    await this.lab.close();
+    await this.operator.dispose();
+  }
+
+  async #buildProject(): Promise<void> {
+    const folder = join(this.operator.folder, "notes");
+    cpSync(projectFixture, folder, { recursive: true });
+    await promisify(execFile)("sh", [join(folder, "image.sh")]);
+  }
+}

@@ -1,0 +1,83 @@
+/** A visitor of the project `notes`, on a computer outside the cluster: writes a note through one entrance, and reads it back through the next. */
+import { execFile } from "node:child_process";
+import { setTimeout as sleep } from "node:timers/promises";
+import { promisify } from "node:util";
+import type { HostsLab } from "@aether/cloud/internal/testing/hosts/lab";
+
+const pauseMs = 300;
+const lifeMs = 1_800_000;
+
+export class NotesVisitor {
+  /** The addresses that the site's name resolves to. */
+  entrances: readonly string[] = [];
+  /** The notes that the site has answered with 200. */
+  readonly acknowledged: number[] = [];
+  /** Why a visit has failed. */
+  readonly failures: string[] = [];
+  /** The visits that have written a note and read it back. */
+  visits = 0;
+  readonly #network: string;
+  #loop: Promise<void> = Promise.resolve();
+  #endsAt = 0;
+
+  private constructor(network: string) {
+    this.#network = network;
+  }
+
+  static async arrive(lab: HostsLab): Promise<NotesVisitor> {
+    return new NotesVisitor(await lab.connectOutsider("visitor", 100));
+  }
+
+  begin(entrances: readonly string[]): void {
+    this.entrances = entrances;
+    this.#endsAt = performance.now() + lifeMs;
+    this.#loop = this.#visitUntilTheEnd();
+  }
+
+  async leave(): Promise<void> {
+    this.#endsAt = 0;
+    await this.#loop;
+  }
+
+  /** `place`: an address, with a port unless that is 80. */
+  async readNotes(place: string): Promise<readonly number[]> {
+    const lines = (await this.#ask(place, "")).split("\n");
+    return lines.filter((line) => line !== "").map(Number);
+  }
+
+  /** Acknowledged notes that the site does not show. */
+  async missing(): Promise<readonly number[]> {
+    const acknowledged = [...this.acknowledged];
+    const shown = new Set(await this.readNotes(this.#entrance(0)));
+    return acknowledged.filter((note) => !shown.has(note));
+  }
+
+  async #visitUntilTheEnd(): Promise<void> {
+    for (let note = 1; performance.now() < this.#endsAt; note++) {
+      await this.#visit(note).catch((error: Error) => this.failures.push(`${new Date().toISOString()} ${error.message}`));
+      await sleep(pauseMs);
+    }
+  }
+
+  async #visit(note: number): Promise<void> {
+    await this.#ask(this.#entrance(note), `?${note}`);
+    this.acknowledged.push(note);
+    const shown = await this.readNotes(this.#entrance(note + 1));
+    if (!shown.includes(note)) throw new Error(`the note ${note} was acknowledged, and is not shown`);
+    this.visits++;
+  }
+
+  #entrance(turn: number): string {
+    return this.entrances[turn % this.entrances.length] ?? "";
+  }
+
+  async #ask(place: string, query: string): Promise<string> {
+    const url = `http://${place}/cgi-bin/notes${query}`;
+    const options = ["--silent", "--show-error", "--fail-with-body", "--max-time", "10", "--noproxy", "*"];
+    const words = [`--net=${this.#network}`, "curl", ...options, "--header", "Host: notes.example.com", url];
+    const { stdout } = await promisify(execFile)("nsenter", words).catch((error: { stdout: string; stderr: string }) => {
+      throw new Error(`${url}: ${error.stderr.trim()} ${error.stdout.trim()}`);
+    });
+    return stdout;
+  }
+}

@@ -1,0 +1,35 @@
+/** Machines of the lab that are set up like rented servers: with a container engine, and with ufw, which starts switched off. */
+import { debianRoot } from "./debian-root.ts";
+
+export type ContainerEngine = "podman" | "docker";
+
+const packages = [
+  ["ufw", "nftables", "iproute2", "procps", "rsync"],
+  ["podman", "crun", "netavark", "aardvark-dns"],
+  ["docker.io", "runc"],
+].flat();
+
+/** One root has both engines. {@link engineScript} hides one of them from each machine. */
+export const containerRoot = (): Promise<string> => debianRoot(packages);
+
+const hiddenPrograms: Readonly<Record<ContainerEngine, readonly string[]>> = {
+  podman: ["docker"],
+  docker: ["podman"],
+};
+
+const startedUnits: Readonly<Record<ContainerEngine, readonly string[]>> = {
+  podman: ["ufw.service"],
+  docker: ["ufw.service", "docker.service"],
+};
+
+/** Prepares the disk of a machine that has not booted yet. `folder` is the machine's. */
+export function engineScript(folder: string, engine: ContainerEngine): string {
+  const wants = `${folder}/disk/etc/systemd/system/multi-user.target.wants`;
+  return [
+    `mkdir -p ${wants} ${folder}/disk/usr/bin ${folder}/disk/etc/docker ${folder}/disk/etc/containers`,
+    `mkdir -p ${folder}/engine/containers ${folder}/engine/docker`,
+    // To overlayfs, the device 0:0 says that a file of the lower layer is deleted.
+    ...hiddenPrograms[engine].map((program) => `mknod ${folder}/disk/usr/bin/${program} c 0 0`),
+    ...startedUnits[engine].map((unit) => `ln -s /lib/systemd/system/${unit} ${wants}/`),
+  ].join("\n");
+}
