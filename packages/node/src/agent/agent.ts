@@ -10,14 +10,17 @@ import {
   type MemberFrame,
 } from "@aether/core/internal/cluster/agent-protocol/frames";
 import type { Report } from "@aether/core/internal/cluster/agent/events";
+import { diskFull } from "@aether/core/internal/cluster/agent/full-disk";
 import { errorText } from "@aether/core/internal/kernel/text/error-text";
 import { bidTopic } from "@aether/core/internal/workloads/bid/protocol";
 import { compareEpochs, type Epoch } from "@aether/core/internal/kernel/view";
 import { needsLease } from "@aether/core/internal/workloads/spec/lease";
 import { agentsInView } from "@aether/core/internal/cluster/agent/view-key";
 import { entrancesInView } from "@aether/core/internal/delivery/ingress/view-key";
+import { isOutOfRoom } from "./disk-reserve.ts";
 import { addedAddresses } from "./link/join-settings.ts";
 import type { AgentIdentity, AgentPorts, Contact, Ending, Orders, View } from "./ports.ts";
+import { isSameForLease } from "./link/lease-view.ts";
 import { Receipts } from "./link/receipts.ts";
 import { Uplink } from "./link/uplink.ts";
 import { changedThings, dialAddresses, emptyView, nextView, deriveOrders, ownView } from "./link/view.ts";
@@ -52,6 +55,9 @@ export class Agent {
   /** Since when it has been trying to store the same update. */
   #savingSince: number | null = null;
   #saveFault = "";
+  /** When an attempt to store last failed for lack of room. */
+  #lackedRoomAt = -Infinity;
+  #hasReportedFullDisk = false;
   /** The epoch (generation and log index) of this session's first view. A new session brings a new object, which `#answer` compares. */
   #sessionEpoch: Epoch = emptyView.epoch;
   /** When it last claimed the name, or was confirmed to hold it. */
@@ -182,6 +188,7 @@ export class Agent {
       ...(this.#featureLevel >= 6 && poolFaults.length > 0 && { poolFaults }),
     };
     const frame = this.#receipts.next(view.epoch, { ...ofView, [agentsInView.key(identity.name)]: own });
+    this.#hasReportedFullDisk = own.warnings?.some(({ name }) => name === diskFull) === true;
     if (frame !== null) this.#uplink.send(frame);
   }
 
@@ -308,7 +315,7 @@ export class Agent {
     if (this.#savingSince === null) void this.#save();
   }
 
-  /** Saves `#told`, then acts on it. While the disk refuses writes, the orders stay as they are, and the lease runs out. */
+  /** Saves `#told`, then acts on it. While the disk refuses writes, the orders stay as they are. */
   async #save(): Promise<void> {
     this.#savingSince = this.#p.clock.now();
     while (this.#stored !== this.#told && !this.#stopped) {
@@ -319,6 +326,7 @@ export class Agent {
       } catch (error) {
         if (errorText(error) !== this.#saveFault) this.#p.log.warn("not-saved", { why: errorText(error) });
         this.#saveFault = errorText(error);
+        if (isOutOfRoom(error)) this.#goOnWithoutRoom(next);
         this.report();
         await new Promise<void>((resume) => this.#p.clock.after(saveAgainMs, resume));
         continue;
@@ -332,7 +340,18 @@ export class Agent {
     this.#savingSince = null;
   }
 
+  /** A full disk must not end the singletons. The new lease counts without its view, if the stored view says the same about them. */
+  #goOnWithoutRoom({ identity, view, leaseUntil }: Knowledge): void {
+    this.#lackedRoomAt = this.#p.clock.now();
+    if (this.#stopped || identity.ended !== undefined || leaseUntil === this.#stored.leaseUntil) return;
+    if (!isSameForLease(this.#stored.view, view)) return;
+    this.#stored = { ...this.#stored, leaseUntil };
+    this.#act();
+  }
+
+  /** With a fault the node counts as silent, and may be fenced. A disk that answers, and is known to be full, is no reason for that. */
   #storageFault(): string | undefined {
+    if (this.#hasReportedFullDisk && this.#p.clock.now() - this.#lackedRoomAt <= stuckMs) return undefined;
     const isStuck = this.#savingSince !== null && this.#p.clock.now() - this.#savingSince > stuckMs;
     return isStuck ? `it cannot store its view: ${this.#saveFault.slice(0, 200) || "the disk does not answer"}` : undefined;
   }

@@ -5,6 +5,7 @@ import { join, resolve } from "node:path";
 import { ifMissing } from "@aether/cloud/internal/local/durable-file";
 import { parseJson } from "@aether/core/internal/kernel/json";
 import { shellWord } from "@aether/core/internal/kernel/text/shell-quote";
+import { DiskReserve } from "./disk-reserve.ts";
 import { AgentFault, type AgentDisk } from "./host.ts";
 import { makeKey } from "./link/keys.ts";
 import type { AgentIdentity, View } from "./ports.ts";
@@ -26,16 +27,18 @@ const files = { identity: "agent.json", key: "agent.key", view: "view.json" };
 
 export class AgentFolder {
   readonly path: string;
+  readonly reserve: DiskReserve;
   readonly #disk: AgentDisk;
 
   constructor(path: string, disk: AgentDisk) {
     this.path = resolve(path);
+    this.reserve = new DiskReserve(join(this.path, "reserve"));
     this.#disk = disk;
   }
 
   /** Makes the folder if it is missing, and holds its lock during `work`. */
   async locked<T>(work: () => Promise<T>): Promise<T> {
-    const lock = await this.#disk.takeLock(join(this.path, lockName));
+    const lock = await this.reserve.withRoom(() => this.#disk.takeLock(join(this.path, lockName)));
     if ("pid" in lock)
       throw new AgentFault(
         "in-use",
@@ -79,6 +82,7 @@ export class AgentFolder {
 
   /** Deletes what belongs to the cluster. The identity is deleted last, so that a new identity never meets the old key or view. */
   async clear(): Promise<void> {
+    await this.reserve.remove();
     const ofCluster = [files.view, endpointsFile, addressesFile, certificatesFile, machineFile, selectionFile];
     for (const file of [...ofCluster, files.key, files.identity]) await rm(join(this.path, file), { force: true });
   }
@@ -94,10 +98,9 @@ export class AgentFolder {
 
   /** Writes `content` durably as JSON, with a format number and a checksum. `file` is relative to the folder. */
   save(file: string, content: unknown, version = format): Promise<void> {
-    return this.#disk.writeDurably(
-      join(this.path, file),
-      `${JSON.stringify({ format: version, sha256: checksum(content), content })}\n`,
-    );
+    const path = join(this.path, file);
+    const text = `${JSON.stringify({ format: version, sha256: checksum(content), content })}\n`;
+    return this.reserve.save(path, text, () => this.#disk.writeDurably(path, text));
   }
 
   /** Reads what `save` wrote. Null if the file is missing. Throws if it is damaged, or of a newer format. */

@@ -8,6 +8,7 @@ import { bootClock } from "./boot-clock.ts";
 import { serveControl, type AgentStatus, type ControlRequest } from "./control.ts";
 import { dialStream, makeDial } from "./link/dial.ts";
 import { endStandIn } from "./delivery/dns/stand-in.ts";
+import { DiskWatch } from "./disk-watch.ts";
 import type { AgentFolder } from "./folder.ts";
 import { machineIdentity } from "../host/hardware/inspect.ts";
 import { AgentFault, type AgentHost } from "./host.ts";
@@ -63,7 +64,7 @@ export class AgentProcess {
       try {
         const identity = (await this.#folder.readIdentity()) ?? (await this.#join(settings()));
         if ("reason" in identity) return this.#stopping.signal.aborted ? "stopped" : identity;
-        const outcome = identity.ended ?? (await (identity.observeOnly ? this.#observe(identity) : this.#serve(identity)));
+        const outcome = identity.ended ?? (await (identity.observeOnly ? this.#observe(identity) : this.#serveAndWatchDisk(identity)));
         if (outcome !== "stopped" && !identity.observeOnly) await endWork(this.#folder, "remove");
         return outcome;
       } finally {
@@ -96,6 +97,17 @@ export class AgentProcess {
     });
     if (!("reason" in result)) log.info("joined", { node: result.name, cluster: result.clusterId });
     return result;
+  }
+
+  async #serveAndWatchDisk(identity: AgentIdentity): Promise<Outcome> {
+    const served = new AbortController();
+    const watching = new DiskWatch(this.#folder, this.#host.log).run(served.signal);
+    try {
+      return await this.#serve(identity);
+    } finally {
+      served.abort();
+      await watching;
+    }
   }
 
   async #serve(identity: AgentIdentity): Promise<Outcome> {

@@ -3,12 +3,14 @@
  * alerts.
  */
 import type { AgentWarning } from "@aether/core/internal/cluster/agent/events";
+import { diskFull } from "@aether/core/internal/cluster/agent/full-disk";
 import type { AgentClock, AgentPorts } from "./ports.ts";
 
 type Log = AgentPorts["log"];
 
 /** By the log's event. Without `endedBy` and `lastsMs` it holds until the agent is restarted. */
 const reported: ReadonlyMap<string, { readonly endedBy?: string; readonly lastsMs?: number }> = new Map([
+  [diskFull, { endedBy: "disk-has-room" }],
   ["not-saved", { endedBy: "saved-again" }],
   ["task-stuck", { endedBy: "task-unstuck" }],
   ["deadman-stuck", { endedBy: "deadman-unstuck" }],

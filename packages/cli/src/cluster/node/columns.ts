@@ -34,5 +34,6 @@ export function contactText({ member, contact, left, agent }: NodeAnswer): strin
 }
 
 function reasonText({ reason, agent }: NodeAnswer): string {
+  if (agent?.diskFull !== undefined) return printable(reason === "" ? "disk full" : `disk full; ${reason}`);
   return reason === "" && (agent?.refused.length ?? 0) > 0 ? "needs a newer agent" : printable(reason);
 }

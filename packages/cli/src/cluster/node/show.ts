@@ -116,6 +116,7 @@ function agentFacts(agent: NonNullable<NodeAnswer["agent"]>, duty: NodeAnswer["d
     pool: agent.pool,
     labels: labelsText(agent.labels),
     limits: limitsText(agent.limits),
+    disk: agent.diskFull === undefined ? "" : `full, so the node gets no new work: ${agent.diskFull}`,
     running: String(agent.running ?? ""),
     strays: agent.strays.join(", "),
     refused: agent.refused.length === 0 ? "" : `${agent.refused.join(", ")}: upgrade the agent`,

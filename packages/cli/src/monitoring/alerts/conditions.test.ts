@@ -111,6 +111,7 @@ const stories: readonly (readonly [
   well: DomainEvent | readonly DomainEvent[],
 ])[] = [
   ["node-cloned:a1 critical", "aether node revoke a1", [warned("name-shared")], warned()],
+  ["node-disk-full:a1 critical", "aether volume list", [warned("disk-full")], warned()],
   ["agent-warning:a1 warning", "aether node logs a1", [warned("task-stuck")], warned()],
   ["storage-pool-low:a1 critical", "aether node show a1", [poolFault(true)], warned()],
   [

@@ -1,6 +1,6 @@
 /** The noun `agent`; ids are the names of nodes. */
 import { defineNoun } from "../../kernel/noun.ts";
-import { agentWarning, nodeCloned, nodeLost } from "./conditions.ts";
+import { agentWarning, nodeCloned, nodeDiskFull, nodeLost } from "./conditions.ts";
 import { snapshotOverflowed, storagePoolLow } from "./pool-faults.ts";
 import { agentController } from "./controller.ts";
 import { agentRules } from "./decide.ts";
@@ -20,5 +20,5 @@ export const agent = defineNoun({
   routes: [agentNodeRoutes, agentRoutes],
   view: agentView,
   backup: agentBackup,
-  conditions: [nodeLost, nodeCloned, agentWarning, storagePoolLow, snapshotOverflowed],
+  conditions: [nodeLost, nodeCloned, nodeDiskFull, agentWarning, storagePoolLow, snapshotOverflowed],
 });

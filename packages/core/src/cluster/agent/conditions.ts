@@ -1,6 +1,7 @@
 /** The alert conditions of agents. */
 import type { Condition } from "../../kernel/condition.ts";
 import { members } from "../member/state.ts";
+import { diskFull, whyDiskIsFull } from "./full-disk.ts";
 import { agentLifecycle, type AgentRow } from "./state.ts";
 import { isNameShared, nameShared } from "./view.ts";
 
@@ -39,13 +40,29 @@ export const nodeCloned: Condition<AgentRow> = {
   },
 };
 
+export const nodeDiskFull: Condition<AgentRow> = {
+  name: "node-disk-full",
+  about: "the disk of an agent's data folder is full",
+  severity: "critical",
+  forMs: 0,
+  check(row, name) {
+    const why = whyDiskIsFull(row);
+    if (agentLifecycle(row) !== "active" || why === undefined) return null;
+    return {
+      summary: `the disk of node ${name} is full, so it gets no new work: ${why}`,
+      next: { when: "to see what its volumes hold; then delete files or remove a volume", command: "aether volume list" },
+      needsPerson: true,
+    };
+  },
+};
+
 export const agentWarning: Condition<AgentRow> = {
   name: "agent-warning",
   about: "an agent has a lasting fault of its disk, its deadman, a task or its names",
   severity: "warning",
   forMs: 300_000,
   check(row, name) {
-    const warnings = row.report?.state.warnings?.filter((each) => each.name !== nameShared) ?? [];
+    const warnings = row.report?.state.warnings?.filter((each) => each.name !== nameShared && each.name !== diskFull) ?? [];
     if (agentLifecycle(row) !== "active" || warnings[0] === undefined) return null;
     return {
       summary: `the agent of ${name} reports ${warnings.map((each) => each.name).join(", ")}: ${warnings[0].why}`,

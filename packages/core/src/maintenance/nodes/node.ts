@@ -1,6 +1,7 @@
 /** A node as the API shows it: the member and the agent of one name. */
 import * as Schema from "effect/Schema";
 import { Profile } from "../../kernel/labels.ts";
+import { whyDiskIsFull } from "../../cluster/agent/full-disk.ts";
 import { agents, reportedIn, agentLifecycle, type AgentRow } from "../../cluster/agent/state.ts";
 import { Count, named } from "../../kernel/route-shapes.ts";
 import type { World } from "../../kernel/world.ts";
@@ -24,6 +25,8 @@ const AgentAnswer = named(
     deadline: Schema.optionalKey(Count),
     /** What its drain waits for besides its instances. Lists leave it out. */
     drainWaits: Schema.optionalKey(Schema.String),
+    /** Present while the disk of its data folder is full: what it lacks. It gets no new work then. */
+    diskFull: Schema.optionalKey(Schema.String),
     revoked: Schema.Boolean,
     /** The cluster's provider has made its host. */
     managed: Schema.Boolean,
@@ -118,6 +121,7 @@ function showAgent({
 }: AgentRow): typeof AgentAnswer.Type {
   const { version = null, level = null, running = null, strays = [], refused = [], release } = report?.state ?? {};
   const reported = { version, level, generation: reportedIn({ report }) || null, running, strays, refused };
+  const diskFull = whyDiskIsFull({ report });
   return {
     address,
     duty,
@@ -132,6 +136,7 @@ function showAgent({
     ...reported,
     ...(observeOnly && { observeOnly }),
     ...(release && { release }),
+    ...(diskFull !== undefined && { diskFull }),
     ...(deadline !== undefined && { deadline }),
   };
 }

@@ -55,6 +55,7 @@ const predicates: Readonly<Record<string, readonly [string, string?]>> = {
   duty: ["is not on duty", "are not on duty"],
   trial: ["is trying a new system", "are trying a new system"],
   role: ["has yet to install its role", "have yet to install their roles"],
+  "disk-full": ["has a full disk", "have full disks"],
   address: ["has the IP address of an earlier node", "have the IP addresses of earlier nodes"],
   contact: ["cannot be reached"],
   "cpu-unknown": unreadable,

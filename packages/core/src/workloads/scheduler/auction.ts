@@ -267,8 +267,9 @@ export class WorkloadAuction {
   }
 }
 
-/** A node that installs its role or tries a new system takes only the instances that can run nowhere else. */
-function barOfChangingHost({ name, lacksRole, isOnTrial }: Bidder): Reason | null {
+/** A node that installs its role, has a full disk or tries a new system takes only the instances that can run nowhere else. */
+function barOfChangingHost({ name, lacksRole, hasFullDisk, isOnTrial }: Bidder): Reason | null {
   if (lacksRole === true) return { reason: "role", detail: `see: aether bundle status ${name}` };
+  if (hasFullDisk === true) return { reason: "disk-full", detail: name };
   return isOnTrial === true ? { reason: "trial" } : null;
 }

@@ -1,5 +1,6 @@
 /** What the rows say of a node: whether it may take a workload, and what has become of its placements. */
 import { lacksRole } from "../../bundles/node-role/state.ts";
+import { whyDiskIsFull } from "../../cluster/agent/full-disk.ts";
 import { agents, isGone, agentLifecycle, type AgentRow } from "../../cluster/agent/state.ts";
 import { nodeClasses } from "../../metal/objects/state.ts";
 import { isFencedOff, isProven } from "../../fencing/fence/state.ts";
@@ -20,6 +21,8 @@ export interface Candidate extends Pick<AgentRow, "profile" | "incarnation"> {
   readonly isOnTrial?: boolean;
   /** It has yet to install its role. It keeps its instances and volumes, and gets no others. */
   readonly lacksRole?: boolean;
+  /** Its disk is full. It keeps its instances and volumes, and gets no others. */
+  readonly hasFullDisk?: boolean;
 }
 
 /** Undefined unless the node is an agent of this cluster now, and does more than observe. */
@@ -40,6 +43,7 @@ export function findCandidate(world: World, name: string): Candidate | undefined
     isIdle,
     ...((isOnTrial(world, name) || isVacating(world, name)) && { isOnTrial: true }),
     ...(lacksRole(world, name) && { lacksRole: true }),
+    ...(whyDiskIsFull(row) !== undefined && { hasFullDisk: true }),
   };
 }
 
@@ -59,7 +63,13 @@ export const ineligibility = (node: Candidate, wanted: Constraints): string | nu
 
 /** The same for an instance or a volume that is not on the node yet. */
 export const ineligibilityForNew = (node: Candidate, wanted: Constraints | undefined): string | null =>
-  (wanted ? ineligibility(node, wanted) : node.unavailable) ?? (node.lacksRole === true ? "role" : null);
+  (wanted ? ineligibility(node, wanted) : node.unavailable) ?? whyNoNewWork(node);
+
+/** Why a node that is on duty keeps what it has and gets nothing more, or null. */
+export function whyNoNewWork({ lacksRole: isWithoutRole, hasFullDisk }: Candidate): "role" | "disk-full" | null {
+  if (isWithoutRole === true) return "role";
+  return hasFullDisk === true ? "disk-full" : null;
+}
 
 /** `lost`: nothing is heard of the placement, and it may still run. `gone`: an operator has given up its host, which holds no lease. */
 export function placementPresence(world: World, { node, incarnation }: PlacementRow): "present" | "lost" | "gone" {

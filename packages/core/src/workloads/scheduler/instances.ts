@@ -5,7 +5,7 @@ import { isActive, isServing, placements, type Placement } from "../placement/st
 import { runsOnce } from "../spec/lease.ts";
 import type { WorkloadSpec } from "../spec/spec.ts";
 import type { WorkloadRow } from "../workload/state.ts";
-import { findCandidate, mismatch, placementPresence } from "./eligibility.ts";
+import { findCandidate, mismatch, placementPresence, whyNoNewWork } from "./eligibility.ts";
 
 export type Workload = Stored<WorkloadRow>;
 
@@ -71,7 +71,7 @@ function daemonSlots(
   return world.by(agents, "standing", "active").flatMap(({ id }) => {
     const node = findCandidate(world, id);
     if (node === undefined || mismatch(node, constraints) !== null) return [];
-    if (node.unavailable === null) return node.lacksRole === true && !bySlot.has(id) ? [] : id;
+    if (node.unavailable === null) return whyNoNewWork(node) !== null && !bySlot.has(id) ? [] : id;
     if (node.unavailable === "contact") return bySlot.has(id) ? id : [];
     return bySlot.get(id)?.some(({ row }) => isActive(row)) === true && !hasOnlyDaemons(world, id) ? id : [];
   });

@@ -7,7 +7,7 @@ import type { World } from "@aether/core/internal/kernel/world";
 import { proposeMoves } from "@aether/core/internal/workloads/rebalance/plan";
 import type { Move, RebalancePlan } from "@aether/core/internal/workloads/rebalance/routes";
 import { shortlist, type Answers } from "@aether/core/internal/workloads/rebalance/shortlist";
-import { findCandidate } from "@aether/core/internal/workloads/scheduler/eligibility";
+import { findCandidate, whyNoNewWork } from "@aether/core/internal/workloads/scheduler/eligibility";
 import type { Question, Reply } from "../../cluster/agent-sessions/questions.ts";
 
 export interface RebalanceOptions {
@@ -31,7 +31,7 @@ export async function planRebalance(
     const node = findCandidate(world, id);
     return node?.unavailable === null &&
       node.isOnTrial !== true &&
-      node.lacksRole !== true &&
+      whyNoNewWork(node) === null &&
       node.pool === (pool ?? node.pool) &&
       staleRouterTo(world, id) === undefined
       ? id

@@ -47,7 +47,7 @@ export class TaskStore {
   }
 
   async save(record: TaskRecord): Promise<void> {
-    await mkdir(join(this.path, record.id), { recursive: true, mode: 0o700 });
+    await this.#folder.reserve.withRoom(() => mkdir(join(this.path, record.id), { recursive: true, mode: 0o700 }));
     // The task's folder may be new.
     const synced = syncFolder(this.path);
     await Promise.all([this.#folder.save(join("tasks", record.id, recordName), record), synced]);
