@@ -64,7 +64,8 @@ export class AgentProcess {
       try {
         const identity = (await this.#folder.readIdentity()) ?? (await this.#join(settings()));
         if ("reason" in identity) return this.#stopping.signal.aborted ? "stopped" : identity;
-        const outcome = identity.ended ?? (await (identity.observeOnly ? this.#observe(identity) : this.#serveAndWatchDisk(identity)));
+        const outcome =
+          identity.ended ?? (await (identity.observeOnly ? this.#observe(identity) : this.#serveAndWatchDisk(identity)));
         if (outcome !== "stopped" && !identity.observeOnly) await endWork(this.#folder, "remove");
         return outcome;
       } finally {

@@ -69,7 +69,7 @@ export function estimateFit(world: World, demands: readonly Demand[], answers: R
   const waiting: Fit["waiting"][number][] = [];
   let [instances, effort] = [0, 0];
   for (const demand of demands.toSorted((a, b) => b.spec.priority - a.spec.priority)) {
-    effort += nodes.length * (demand.spec.type === "daemon" ? 2 : 1 + demand.spec.replicas);
+    effort += Math.max(1, nodes.length) * (demand.spec.type === "daemon" ? 2 : 1 + demand.spec.replicas);
     if (effort > effortMax) return { instances, complete: false, waiting };
     const trial = new Trial(world, ledger, bidders, demand, nodes);
     const failures = trial.slots.flatMap((slot) => trial.place(slot) ?? []);
@@ -142,6 +142,7 @@ class Trial {
     const open = own === undefined ? needs : needs.filter((need) => !isHeld(need.replace(/^port:/, "")));
     const bidder: Bidder | Reason = this.#bidders.admit(node, spec.constraints, open);
     if ("reason" in bidder) return bidder;
+    if (bidder.hasFullDisk === true && own === undefined) return { reason: "disk-full", detail: node };
     if (spec.spread?.strict === true && this.#spread.countAt(bidder) > 0) return { reason: "spread" };
     const taken = this.#ports.find(
       (port) => !isHeld(port) && (this.#ledger.isPortTaken(node, port) || this.#ledger.isEntrancePort(node, port)),

@@ -13,7 +13,7 @@ import { sees } from "../../kernel/tenancy.ts";
 import { isNewer } from "../../kernel/view.ts";
 import type { World } from "../../kernel/world.ts";
 import { findCandidate, ineligibility, mismatch } from "../../workloads/scheduler/eligibility.ts";
-import { listInstances, type Workload } from "../../workloads/scheduler/instances.ts";
+import { listInstances, unlistedInstances, type Workload } from "../../workloads/scheduler/instances.ts";
 import { sumAccount } from "../../workloads/scheduler/ledger.ts";
 import { quotaExcess } from "../../workloads/scheduler/tenant-quota.ts";
 import { isResponding, workloadOfVolume } from "../../workloads/scheduler/volume-failover.ts";
@@ -160,7 +160,8 @@ export function taskRefusal(world: World, workload: Workload | undefined, id: st
     return usesRepository(task)
       ? reject("conflict", `${id} has no workload, and so no repository`, "attach it to a machine whose file has [backup]")
       : dataRefusal(world, id, task);
-  const isDeclared = listInstances(world, workload).some(
+  const instances = listInstances(world, workload);
+  const isDeclared = [...instances, ...unlistedInstances(workload.row.spec, instances)].some(
     ({ slot, inSpec }) => inSpec && `${workload.id}.${slot}` === parentOf(id),
   );
   if (row === undefined && (needsData(task) || !isDeclared || declarationOf(world, id) === undefined)) return noVolume(id);

@@ -3,10 +3,13 @@ import { DecideAuctions, type Lot, type Outcome, type Selection } from "../aucti
 import { AuctionClosed } from "../auction/events.ts";
 import { hasNewReason, isUnheard, Tallies } from "../auction/reasons.ts";
 import { auctions, knownReasons } from "../auction/state.ts";
+import type { World } from "../../kernel/world.ts";
 import { attachedDisks } from "../placement/disks.ts";
 import { workloads } from "../workload/state.ts";
 import { WorkloadAuction } from "./auction.ts";
 import { Batch } from "./batch.ts";
+import { unlistedInstances, type Instance, type Workload } from "./instances.ts";
+import { findPendingInstance, type PendingInstance } from "./pending-instance.ts";
 import { planWorkload } from "./plan.ts";
 import { claimedIds } from "./volume-claims.ts";
 
@@ -38,7 +41,8 @@ function decideLot(batch: Batch, lot: Lot, selection: Selection, now: number): "
   const [tallies, counted, hopeless] = [new Tallies(), new Set<string | undefined>(), new Set<string>()];
   const firstAuction = batch.n;
   let asked = 0;
-  for (const pending of vacancies) {
+  const listed = new Set(vacancies);
+  for (const pending of withUnlisted(batch.world, workload, instances, vacancies, now)) {
     if (batch.isFull && batch.n > firstAuction) return "cut";
     if (batch.isFull && counted.size > 0) break;
     // A vacancy with the same requirements as one that has failed would fail too, so it is not auctioned.
@@ -50,6 +54,7 @@ function decideLot(batch: Batch, lot: Lot, selection: Selection, now: number): "
       ...pending.needs,
       hasDisks && pending.slot,
     ].join();
+    if (hopeless.has(likeness) && !listed.has(pending)) break;
     const failure = hopeless.has(likeness) ? null : auction.place(pending);
     if (failure === null) continue;
     const preemption = auction.preempt(pending, failure, !lot.patient || !failure.others.some(isUnheard));
@@ -65,4 +70,22 @@ function decideLot(batch: Batch, lot: Lot, selection: Selection, now: number): "
   if (counted.size === 0 && before !== undefined) batch.add(AuctionClosed.of(workload.id, {}));
   if (counted.size > 0 && hasNewReason(before && knownReasons(before), reasons)) auction.recordFailure(asked, reasons);
   return "decided";
+}
+
+/** The plan's vacancies, then the blank instances that it leaves out. These must have their turn before a less important workload has. */
+function* withUnlisted(
+  world: World,
+  workload: Workload,
+  instances: readonly Instance[],
+  vacancies: readonly PendingInstance[],
+  now: number,
+): Generator<PendingInstance> {
+  yield* vacancies;
+  // Without a vacancy that has never had a placement, the workload is stopped or its blank instances have an obstacle.
+  if (vacancies.every(({ serial }) => serial > 1)) return;
+  for (const instance of unlistedInstances(workload.row.spec, instances)) {
+    const found = findPendingInstance(world, workload, instance, now);
+    if (found === null || !("slot" in found)) return;
+    yield found;
+  }
 }

@@ -1,8 +1,10 @@
 /** A workload's placements, grouped by instance. */
 import { agents } from "../../cluster/agent/state.ts";
 import type { Stored, World } from "../../kernel/world.ts";
+import { volumes } from "../../storage/volume/state.ts";
 import { isActive, isServing, placements, type Placement } from "../placement/state.ts";
 import { runsOnce } from "../spec/lease.ts";
+import { slotOf } from "../spec/storage.ts";
 import type { WorkloadSpec } from "../spec/spec.ts";
 import type { WorkloadRow } from "../workload/state.ts";
 import { findCandidate, mismatch, placementPresence, whyNoNewWork } from "./eligibility.ts";
@@ -21,19 +23,39 @@ export interface Instance {
   readonly finished: Placement | undefined;
 }
 
-/** Those of the spec in order, then those that only have placements. */
+/**
+ * A blank instance has no placement and no volume, so all blank instances of a workload are alike. Only so many are listed, and they stand
+ * for the rest. A workload thereby costs as much as it has rows, however many replicas it wants.
+ */
+const blankListedMax = 16;
+
+/** Those of the spec in order, then those that only have placements. Most blank instances are left out: see {@link countUnlisted}. */
 export function listInstances(world: World, { id, row }: Workload): readonly Instance[] {
   const bySlot = Map.groupBy(world.by(placements, "workload", id), (placement) => placement.row.slot);
   const slots = new Set(
-    row.spec.type === "daemon"
-      ? daemonSlots(world, row.spec, bySlot)
-      : Array.from({ length: row.spec.replicas }, (_, n) => String(n)),
+    row.spec.type === "daemon" ? daemonSlots(world, row.spec, bySlot) : replicaSlots(world, id, row.spec, bySlot),
   );
   return [...new Set([...slots, ...bySlot.keys()])].map((slot) => {
     const all = bySlot.get(slot)?.toSorted((a, b) => b.row.serial - a.row.serial) ?? [];
     const finished = all[0] !== undefined && (hasFinished(all[0], row.run) || isCutShort(all[0], row)) ? all[0] : undefined;
     return { slot, inSpec: slots.has(slot), placements: all, active: all.filter((each) => isActive(each.row)), finished };
   });
+}
+
+/** How many instances the spec asks for, including those that `instances` leave out. */
+export const countDeclared = ({ type, replicas }: WorkloadSpec, instances: readonly Instance[]): number =>
+  type === "daemon" ? instances.filter(({ inSpec }) => inSpec).length : replicas;
+
+/** How many blank instances `listInstances` has left out. */
+export const countUnlisted = (spec: WorkloadSpec, instances: readonly Instance[]): number =>
+  countDeclared(spec, instances) - instances.filter(({ inSpec }) => inSpec).length;
+
+/** The blank instances that `listInstances` has left out, in order. */
+export function* unlistedInstances(spec: WorkloadSpec, instances: readonly Instance[]): Generator<Instance> {
+  if (countUnlisted(spec, instances) === 0) return;
+  const listed = new Set(instances.map(({ slot }) => slot));
+  for (let n = 0; n < spec.replicas; n++)
+    if (!listed.has(String(n))) yield { slot: String(n), inSpec: true, placements: [], active: [], finished: undefined };
 }
 
 export const isReady = (world: World, { row }: Placement): boolean =>
@@ -61,6 +83,25 @@ const isCutShort = ({ row: { ended, stop, retired, run, report } }: Placement, {
   stop === null &&
   !retired &&
   run === current;
+
+/** The slots that have placements or volumes, and the first blank ones. */
+function replicaSlots(
+  world: World,
+  workload: string,
+  { replicas, template }: WorkloadSpec,
+  bySlot: ReadonlyMap<string, readonly Placement[]>,
+): readonly string[] {
+  if (replicas <= blankListedMax) return Array.from({ length: replicas }, (_, n) => String(n));
+  const owners = new Set([workload, ...template.volumes.flatMap(({ from }) => from ?? [])]);
+  const ownSlots = [...owners].flatMap((owner) => world.by(volumes, "name", owner).map(({ id }) => slotOf(id)));
+  const attachedSlots = world
+    .by(volumes, "user", workload)
+    .flatMap(({ row }) => row.attachedTo?.slice(workload.length + 1) ?? []);
+  const slots = new Set([...bySlot.keys(), ...ownSlots, ...attachedSlots].map(Number).filter((n) => n < replicas));
+  const listedCount = Math.min(replicas, slots.size + blankListedMax);
+  for (let n = 0; slots.size < listedCount; n++) slots.add(n);
+  return [...slots].toSorted((a, b) => a - b).map(String);
+}
 
 /** A node that cannot take work keeps the daemon that it has: while it is silent, and while it drains until only daemons are left. */
 function daemonSlots(

@@ -12,7 +12,7 @@ import { volumes } from "../../storage/volume/state.ts";
 import { overdueSince, templateAt, wantsInstances, workloads } from "../workload/state.ts";
 import { isRemoved } from "../workload/transitions.ts";
 import { placementPresence } from "./eligibility.ts";
-import { isReady, type Workload } from "./instances.ts";
+import { countDeclared, countUnlisted, isReady, type Workload } from "./instances.ts";
 import { isCurrent, peersOf } from "../../storage/drbd/state.ts";
 import { hasScratchRoot, holdsUpDrain, migrationOf, whyImmovable } from "./migratable.ts";
 import { findApplication } from "./owned.ts";
@@ -97,7 +97,7 @@ export function summariseWorkload(
     node: first?.row.node ?? null,
     address: first === undefined ? null : showInstance(world, first).address,
     ready: plan.instances.filter(({ active }) => active.some((each) => isReady(world, each))).length,
-    desired: wantsInstances(workload.row) ? plan.instances.filter(({ inSpec }) => inSpec).length : 0,
+    desired: wantsInstances(workload.row) ? countDeclared(spec, plan.instances) : 0,
     revision,
     run,
     outcome,
@@ -243,8 +243,11 @@ function explainWait(
   if (reasons.length === 0) return null;
   const until = Math.min(...obstacles.map((each) => each.until ?? Infinity));
   const unblocked = until < Infinity ? `in ${Math.ceil((until - now) / 1_000)} s` : "as soon as that changes";
+  // The instances that the plan leaves out wait unless those that stand for them are about to be auctioned.
+  const isAuctionDue = vacancies.length > 0 && failedAuction === undefined;
+  const unlisted = isAuctionDue || !wantsInstances(row) ? 0 : countUnlisted(row.spec, instances);
   return {
-    instances: obstacles.length + (failedAuction === undefined ? 0 : vacancies.length),
+    instances: obstacles.length + (failedAuction === undefined ? 0 : vacancies.length) + unlisted,
     reasons,
     auction: failedAuction?.auction ?? null,
     retry: failedAuction === undefined ? unblocked : `at once when capacity changes, and every ${retryMs / 1_000} s`,

@@ -38,6 +38,7 @@ import { actorRefusal } from "../../cluster/cluster/access.ts";
 import { listInstances, type Workload } from "../scheduler/instances.ts";
 import { claimRefusal, ownerRefusal } from "../scheduler/owned.ts";
 import { planWorkload } from "../scheduler/plan.ts";
+import { replicasRefusal } from "../scheduler/tenant-quota.ts";
 import { visibleWorkload, noWorkload } from "../scheduler/tenant-visibility.ts";
 import { readerRefusal, volumesRefusal } from "../scheduler/volume-claims.ts";
 import { nicRefusal } from "../network/decide.ts";
@@ -136,6 +137,7 @@ function tenantRefusal(world: World, actor: Identity, id: string, spec: Workload
     return reject("too_large", `a tenant has at most ${tenantWorkloadsMax} workloads`, "purge some first");
   return (
     specRefusal(world, actor, spec) ??
+    replicasRefusal(world, tenant, id, spec, row?.spec.replicas ?? 0) ??
     (row === undefined && world.get(services, id) === undefined ? usedNameRefusal(world, actor, id) : null) ??
     specGrantRefusal(world, actor, id, spec)
   );

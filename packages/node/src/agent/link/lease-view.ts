@@ -14,5 +14,7 @@ export function isSameForLease(older: View, newer: View): boolean {
     if (!isSingleton) harmless.add(placementsInView.key(id));
   }
   for (const [id, { wanted }] of volumesInView.entries(newer)) if (wanted === "deleted") harmless.add(volumesInView.key(id));
-  return Object.entries(older.things).every(([thing, state]) => harmless.has(thing) || isDeepStrictEqual(state, newer.things[thing]));
+  return Object.entries(older.things).every(
+    ([thing, state]) => harmless.has(thing) || isDeepStrictEqual(state, newer.things[thing]),
+  );
 }
