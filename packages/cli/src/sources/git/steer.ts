@@ -1,4 +1,5 @@
 /** `aether git sync|approve|suspend|resume|patch`. */
+import { hasVolumeReason } from "@aether/core/internal/sources/git-source/volume-reasons";
 import { clientOf, once } from "../../base/context/api.ts";
 import type { Run } from "../../base/terminal/command.ts";
 import { confirm } from "../../base/terminal/confirm.ts";
@@ -19,7 +20,15 @@ export const approve: Run = (call, shell) =>
     const digest = call.text("digest");
     if (digest === undefined) {
       shell.err(`${waitingLines(waiting).map(printable).join("\n")}\n`);
-      await confirm(shell, "this commit will be applied", call.switched("yes"));
+      // The flag --yes names no volume, and a newer commit may wait than the one that its author has seen.
+      const isDataAtStake = hasVolumeReason(waiting.reasons);
+      if (isDataAtStake && !shell.inIsTerminal)
+        throw new Failure(
+          exit.rejected,
+          "this commit puts data at stake, and there is no terminal to confirm it on",
+          `if that is what you want: aether git approve ${name} --digest ${waiting.digest}`,
+        );
+      await confirm(shell, "this commit will be applied", call.switched("yes") && !isDataAtStake);
     }
     await clientOf(api).git.approve(name, once({ body: { digest: digest ?? waiting.digest } }));
     return followSource(api, name, `approved commit ${shortId(waiting.commit)}`, call, shell);

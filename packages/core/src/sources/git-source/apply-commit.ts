@@ -2,10 +2,9 @@
  * `ApplyGitCommit`: a commit's secrets, its objects and the event that says so are one entry, or none is written. So whichever leader
  * reads a commit, and however often, it is applied once.
  */
-import { hash } from "node:crypto";
 import { deploymentId, serviceOf } from "../../delivery/release/release.ts";
 import { services } from "../../delivery/application/state.ts";
-import { canonicalJson, isSameJson } from "../../kernel/canonical-json.ts";
+import { isSameJson } from "../../kernel/canonical-json.ts";
 import { reject, type CommandType, type DecideContext, type Decision, type Rejection } from "../../kernel/command.ts";
 import { DraftWorld } from "../../kernel/draft-world.ts";
 import { entryBytesMax, type DomainEvent } from "../../kernel/event.ts";
@@ -26,8 +25,9 @@ import { idOf, type DeclaredObject } from "../object/object.ts";
 import { OwnerRemoved, OwnerSet } from "../ownership/events.ts";
 import { ownerships } from "../ownership/state.ts";
 import { ApplyGitCommit } from "./commands.ts";
-import { faultsMax, GitCommitApplied, GitCommitGated, lineCharsMax, listedMax, watchedMax, type Summary } from "./events.ts";
-import { findGateReasons } from "./gate.ts";
+import { GitCommitApplied, GitCommitGated, listedMax, watchedMax, type Summary } from "./events.ts";
+import { findGate, noteStakes } from "./gate.ts";
+import { cutLines } from "./lines.ts";
 import { driftOf, findHeld, isFollowing, needsReapply } from "./progress.ts";
 import { actorOf, gitSources, noSource, type GitSource } from "./state.ts";
 
@@ -38,9 +38,6 @@ export interface CommitAnswer {
   readonly faults?: readonly Pick<PlanFault, "object" | "path" | "message" | "hint">[];
   readonly needsUploads?: true;
 }
-
-export const cutLine = (text: string): string => text.slice(0, lineCharsMax).toWellFormed();
-export const cutLines = (texts: readonly string[]): readonly string[] => texts.slice(0, faultsMax).map(cutLine);
 
 /** The source, if what was read of its repository still holds for it. */
 export function findUnchanged(
@@ -148,7 +145,8 @@ function concludeCommit(
   planned: Planned,
   held: ReadonlyMap<string, string>,
 ): Decision {
-  const [{ id, commit, pins }, { changes, unlisted, notes, revision }] = [command, planned.plan];
+  const { id, commit, pins } = command;
+  const { changes, unlisted, notes, stakes } = planned.plan;
   const plan: Summary = {
     count: changes.length,
     // Removals come first, so that whoever approves sees them.
@@ -161,10 +159,10 @@ function concludeCommit(
       ...notes,
       ...command.notes,
       ...planned.plan.warnings.filter((text) => text.startsWith("this removes from")),
+      ...noteStakes(stakes),
     ]),
   };
-  const reasons = cutLines(findGateReasons(world, source, command, planned));
-  const digest = hash("sha256", canonicalJson([commit.id, revision, reasons])).slice(0, 16);
+  const { reasons, digest } = findGate(world, source, command, planned);
   const gate = source.row.blocked?.gate;
   if (reasons.length > 0 && gate?.digest !== digest)
     return { events: [GitCommitGated.of(id, { commit, pins, plan, reasons, digest })] };

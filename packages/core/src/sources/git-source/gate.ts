@@ -1,15 +1,47 @@
 /** Why a commit's plan waits for a person. */
+import { hash } from "node:crypto";
 import { ServiceRemovalOrdered } from "../../delivery/application/events.ts";
+import { entrances } from "../../delivery/ingress/state.ts";
+import { canonicalJson } from "../../kernel/canonical-json.ts";
 import type { World } from "../../kernel/world.ts";
+import { noStakes, unconfirmedVolumes, type Stakes } from "../../storage/stakes/shapes.ts";
+import { formatServingAtStake, formatStakes } from "../../storage/stakes/text.ts";
 import type { Planned } from "../apply/plan.ts";
 import { ownerships } from "../ownership/state.ts";
 import type { ApplyGitCommit } from "./commands.ts";
+import { faultsMax } from "./events.ts";
+import { cutLines } from "./lines.ts";
 import { actorOf, type GitSource } from "./state.ts";
+import { formatVolumeReasons } from "./volume-reasons.ts";
+
+export interface Gate {
+  /** Empty: the commit may be applied. */
+  readonly reasons: readonly string[];
+  /** What an approval quotes. */
+  readonly digest: string;
+}
 
 const removalsMax = 5;
+/** Volumes get at least so many of the lines, however many other reasons there are. */
+const volumeLinesMin = 10;
 
-/** Empty: it may be applied. */
-export function findGateReasons(
+export function findGate(world: World, source: GitSource, command: typeof ApplyGitCommit.Type, planned: Planned): Gate {
+  const { stakes = noStakes, revision } = planned.plan;
+  const volumes = unconfirmedVolumes(stakes);
+  const stopped = stakes.serving.filter(({ stops }) => stops).map(formatServingAtStake);
+  const others = cutLines([...findGateReasons(world, source, command, planned), ...stopped]);
+  const reasons = cutLines([...formatVolumeReasons(volumes, Math.max(volumeLinesMin, faultsMax - others.length)), ...others]);
+  // A volume's usage changes with each write, so an approval that quoted it would never hold.
+  const quoted = formatStakes({ volumes: volumes.map((stake) => ({ ...stake, usedBytes: null })), serving: [] });
+  const digest = hash("sha256", canonicalJson([command.commit.id, revision, [...quoted, ...others]])).slice(0, 16);
+  return { reasons, digest };
+}
+
+/** What is at stake and waits for nobody, such as the empty volumes of new instances. */
+export const noteStakes = ({ volumes, serving }: Stakes = noStakes): readonly string[] =>
+  formatStakes({ volumes: volumes.filter(({ needsConsent }) => !needsConsent), serving: serving.filter(({ stops }) => !stops) });
+
+function findGateReasons(
   world: World,
   { id, row }: GitSource,
   { descends, base }: typeof ApplyGitCommit.Type,
@@ -28,6 +60,7 @@ export function findGateReasons(
       `it removes ${removals} ${removals === 1 ? "object" : "objects"}, and the limit is ${pruneMax ?? removalsMax}`,
     pruneMax === undefined && 2 * objects.length > owned && `it removes ${objects.length} of the source's ${owned} objects`,
     row.isRestored && removals > 0 && "it is the first to remove anything after a restore",
+    ...objects.filter(({ kind }) => kind === entrances.name).map(({ name }) => `it closes the entrance on ${name}`),
     // What `aether apply` would ask a person, such as a consent to wipe disks. Removals are counted above, and a commit may replace a release.
     ...[...plan.warnings, ...(plan.rollouts ?? [])].filter((warning) => !/^this (?:removes|rolls back)\b/.test(warning)),
   ];

@@ -10,6 +10,7 @@
 import { featureLevelOf } from "../../cluster/cluster/state.ts";
 import { reject, type Rejection } from "../../kernel/command.ts";
 import type { DomainEvent } from "../../kernel/event.ts";
+import { exactSizeText } from "../../kernel/text/parse-amount.ts";
 import type { World } from "../../kernel/world.ts";
 import { templateOf } from "../placement/decide.ts";
 import { whyNoDisks } from "../placement/disks.ts";
@@ -68,12 +69,14 @@ export function volumesRefusal(world: World, workload: string, spec: WorkloadSpe
 
 function changeRefusal(world: World, volume: Volume, entry: Entry): Rejection | null {
   const [{ id, row }, mismatch] = [volume, storageMismatch(volume, entry)];
-  const hint = "add a volume of another name, and copy the data";
   const place = entry.location === undefined ? "" : ` --location ${entry.location}`;
   const move = `first: aether volume migrate ${id} --driver ${entry.driver}${place}`;
   if (mismatch !== null) return reject("conflict", mismatch, isReader(entry) ? "name the same driver and location" : move);
   if (isReader(entry) || entry.sizeBytes === row.sizeBytes) return null;
-  if (entry.sizeBytes < row.sizeBytes) return reject("conflict", `volume ${id} exists, and cannot shrink`, hint);
+  if (entry.sizeBytes < row.sizeBytes) {
+    const keep = `keep size = "${exactSizeText(row.sizeBytes)}", and keep its name: a volume of another name starts empty`;
+    return reject("conflict", `volume ${id} exists, and cannot shrink`, keep);
+  }
   if (row.drbd !== undefined)
     return reject("conflict", `volume ${id} grows only while it has one copy`, `first: aether volume remove ${id} --copy NODE`);
   return featureLevelOf(world) < 4 ? tooOld("volumes that grow") : null;

@@ -31,16 +31,19 @@ export function commitCommand(world: World, subject: string, texts: Texts, more:
   return [ApplyGitCommit.of("fleet", { revision, base, commit, descends: true, ...read, ...more }), actor];
 }
 
+/** The last event's type, the first fault, the refusal's reason, or "nothing". */
+export function outcomeOf(done: Done | Rejection): string {
+  if ("rejected" in done) return done.reason;
+  return done.events.at(-1)?.type ?? (done.answer as CommitAnswer | undefined)?.faults?.[0]?.message ?? "nothing";
+}
+
 export class SourceBench extends ApplyBench {
   set(settings: Partial<SourceSpec> = {}, as?: Identity): Done | Rejection {
     return this.try(SetGitSource.of("fleet", { spec: { ...plainSpec, ...settings } }), as);
   }
 
-  /** The last event's type, the first fault, the refusal's reason, or "nothing". */
   commit(subject: string, texts: Texts, more: object = {}): string {
-    const done = this.try(...commitCommand(this.world, subject, texts, more));
-    if ("rejected" in done) return done.reason;
-    return done.events.at(-1)?.type ?? (done.answer as CommitAnswer | undefined)?.faults?.[0]?.message ?? "nothing";
+    return outcomeOf(this.try(...commitCommand(this.world, subject, texts, more)));
   }
 
   get shown(): GitSourceShown {

@@ -1,0 +1,96 @@
+/** A commit waits for a person if it puts data or a service at stake. */
+import { describe, expect, it } from "vitest";
+import { VolumeBackedUp } from "../../storage/backup/events.ts";
+import { workloads } from "../../workloads/workload/state.ts";
+import { blueprintText, workloadText } from "../testing/apply-bench.ts";
+import type { Texts } from "../testing/files.ts";
+import { serviceVolumeText, StakesBench, volumeText } from "../testing/stakes-bench.ts";
+import { ApproveGitCommit, SetGitSource } from "./commands.ts";
+import { showSource } from "./show.ts";
+import { commitCommand, outcomeOf, plainSpec, sourceIn } from "./testing/source-bench.ts";
+
+const idle = { "a.toml": workloadText(), "b.toml": workloadText() };
+const database = (volume = "data", more = ""): Texts => ({ "db.toml": workloadText(`${more}\n${volumeText(volume)}`) });
+const leftUnused = "volume db.0.data is left unused, with its data (1 GiB on a1, no backup)";
+
+/** A source whose first commit runs, and has written to its volumes. */
+function following(texts: Texts, prune = true) {
+  const bench = new StakesBench();
+  const send = (subject: string, next: Texts) => bench.try(...commitCommand(bench.world, subject, { ...idle, ...next }));
+  const commit = (subject: string, next: Texts): string => outcomeOf(send(subject, next));
+  const shown = () => showSource(bench.world, sourceIn(bench.world), bench.now);
+  const approve = () => bench.must(ApproveGitCommit.of("fleet", { digest: shown().waiting?.digest ?? "" }));
+  bench.must(SetGitSource.of("fleet", { spec: { ...plainSpec, prune } }));
+  expect(commit("first", texts)).toBe("GitCommitApplied");
+  bench.settle();
+  return { bench, send, commit, shown, approve };
+}
+
+describe("a commit that renames a volume", () => {
+  it("changes nothing until a person approves it, and names both volumes", () => {
+    const { bench, commit, shown, approve } = following(database());
+    const mounted = () => bench.world.get(workloads, "db")?.row.spec.template.volumes[0]?.name;
+    expect([commit("rename", database("pgdata")), commit("rename", database("pgdata"))]).toEqual(["GitCommitGated", "nothing"]);
+    expect([mounted(), shown().waiting?.reasons]).toEqual(["data", [leftUnused]]);
+    expect(shown().waiting?.plan.notes).toEqual(["volume db.0.pgdata starts empty; the data is in db.0.data"]);
+    approve();
+    expect([commit("rename", database("pgdata")), mounted()]).toEqual(["GitCommitApplied", "pgdata"]);
+  });
+
+  it("waits again if the list has changed since the approval", () => {
+    const { bench, commit, shown, approve } = following(database());
+    commit("rename", database("pgdata"));
+    approve();
+    const backup = { id: "b359aec7", at: Date.UTC(2026, 10, 21, 2, 30), bytes: 4_096, consistency: "hook" } as const;
+    bench.apply([VolumeBackedUp.of("db.0.data", { location: "/mnt/backups", backup })]);
+    expect(commit("rename", database("pgdata"))).toBe("GitCommitGated");
+    expect(shown().waiting).toMatchObject({ approvedBy: null, reasons: [expect.stringContaining("backup 2026-11-21 02:30")] });
+  });
+
+  it("names every volume, also where they are more than the lines of an event", () => {
+    const { commit, shown } = following(database("data", "replicas = 30"));
+    commit("rename", database("pgdata", "replicas = 30"));
+    expect(
+      new Set(
+        shown()
+          .waiting?.reasons.join(" ")
+          .match(/db\.\d+\.data/g),
+      ).size,
+    ).toBe(30);
+  });
+});
+
+describe("pruning waits", () => {
+  const port = '[[ports]]\nname = "http"';
+
+  it.each<[string, Texts, string]>([
+    ["a workload with data", database(), leftUnused],
+    ["a service with data", { "shop.toml": blueprintText("shop", serviceVolumeText(), "db") }, leftUnused],
+    ["a workload that serves", { "web.toml": workloadText(port) }, "web stops serving"],
+    ["an entrance", { "entrances.toml": "[entrances.a1]" }, "it closes the entrance on a1"],
+  ])("for %s", (_title, texts, reason) => {
+    const { commit, shown, approve } = following(texts);
+    expect([commit("prune", {}), shown().waiting?.reasons]).toEqual(["GitCommitGated", [reason]]);
+    approve();
+    expect(commit("prune", {})).toBe("GitCommitApplied");
+  });
+});
+
+it("a renamed workload waits also without pruning, since it would start empty", () => {
+  const { commit, shown } = following(database(), false);
+  expect(commit("rename", { "postgres.toml": workloadText(volumeText()) })).toBe("GitCommitGated");
+  expect(shown().reason).toBe("volume postgres.0.data starts empty; the data is in db.0.data");
+});
+
+it("more instances wait for nobody, and the commit says that they start empty", () => {
+  const { commit, shown } = following(database());
+  expect(commit("scale", database("data", "replicas = 2"))).toBe("GitCommitApplied");
+  expect(shown().applied?.plan.notes).toEqual(["volume db.1.data starts empty"]);
+});
+
+it("a commit that shrinks a volume is told to keep its size and its name", () => {
+  const { send } = following(database());
+  const smaller = { "db.toml": workloadText(volumeText().replace("1GiB", "512MiB")) };
+  const hint = 'keep size = "1GiB", and keep its name: a volume of another name starts empty';
+  expect(send("revert", smaller)).toMatchObject({ answer: { faults: [{ hint }] } });
+});
