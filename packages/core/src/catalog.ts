@@ -349,6 +349,8 @@ const entries = [
   ["HostCertificateFailed", { noun: "certificate", times: [] }],
   ["HostCertificateRenewalOrdered", { noun: "certificate", times: [] }],
   ["HostCertificateDropped", { noun: "certificate", times: [] }],
+  ["HostCertificateInspected", { noun: "certificate", times: [] }],
+  ["HostCertificateRetired", { noun: "certificate", times: [] }],
   ["ServiceDeclared", { noun: "app-service", times: [] }],
   ["ServiceScaled", { noun: "app-service", times: [] }],
   ["ServiceReleased", { noun: "app-service", times: [] }],

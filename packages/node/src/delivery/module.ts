@@ -3,6 +3,7 @@ import { AgentService } from "../cluster/agent-sessions/service.ts";
 import { defineModule } from "../cluster/module-contract.ts";
 import type { ClusterServices } from "../cluster/module.ts";
 import { certificateIssuer } from "./certificates/controller.ts";
+import { certificateInspector } from "./certificates/inspector.ts";
 import { deploymentHandlers } from "./deployments/handlers.ts";
 import { canaryAnalysisController } from "./deployments/canary-analysis-controller.ts";
 import { serviceController } from "./deployments/service-controller.ts";
@@ -31,6 +32,7 @@ export const deliveryModule = defineModule({
         endpointController({ askAgents, timers, log }),
         feedController({ gateway, timers, secrets }),
         certificateIssuer({ askAgents, keyring: secrets.keyring, authority: () => daemon.tls.authority() }),
+        certificateInspector({ readSecrets: (references) => secrets.forAgent(references) }),
         ...scaling.controllers,
       ],
       interrupt: () => scaling.stop(),

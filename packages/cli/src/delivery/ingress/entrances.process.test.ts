@@ -133,6 +133,14 @@ describe("all entrances show one certificate", () => {
       await aether(`secret set tls/own @${file}`);
       serial = await oneNewCertificate("own.test", ca.certificate, serial);
     }
+    await expect.poll(() => aether("tls list")).toMatch(/own\.test +secret +given +\d{4}-/);
+
+    const { certificate, key } = await ca.issueEdge(["another.test"], 9);
+    writeFileSync(file, `${certificate}\n${key}`);
+    await aether(`secret set tls/own @${file}`);
+    await expect.poll(() => aether("entrance list -o json")).toContain("so the earlier one is still served");
+    await expect.poll(() => aether("tls list -o json")).toContain("does not name own.test");
+    expect(await oneNewCertificate("own.test", ca.certificate)).toBe(serial);
   });
 
   it.skipIf(!hasPebble)("that an ACME server has issued, and renew it", async () => {
@@ -142,7 +150,11 @@ describe("all entrances show one certificate", () => {
     await aether(`tls acme ${directory} --agree-terms --email ops@example.com --ca ${caFile}`);
     const first = await oneNewCertificate("acme.test", root).catch(async () => expect.fail(await aether("tls list")));
     expect(await aether("tls renew acme.test")).toContain("lasts until");
-    await oneNewCertificate("acme.test", root, first);
+    const renewed = await oneNewCertificate("acme.test", root, first);
+    await secure("shop.test", "cluster");
+    await expect.poll(() => aether("tls list")).not.toContain("acme.test");
+    await secure("acme.test", "acme");
+    expect(await oneNewCertificate("acme.test", root)).toBe(renewed);
     expect(await aether("events")).not.toContain("PRIVATE KEY");
   });
 });

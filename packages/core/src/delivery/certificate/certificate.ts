@@ -8,7 +8,7 @@ import { certificateEnding } from "./conditions.ts";
 import { certificateController, certificateRules } from "./decide.ts";
 import { AcmeServer, AcmeServerSet, certificateEvents, CertificateWanted } from "./events.ts";
 import { tlsRoutes } from "./routes.ts";
-import { acmeServers, certificates, evolveCertificate } from "./state.ts";
+import { acmeServers, certificates, evolveCertificate, secretRevisionOf } from "./state.ts";
 import type { CertificateView } from "./view.ts";
 import { certificatesInView } from "./view-key.ts";
 
@@ -23,10 +23,10 @@ export const certificate = defineNoun({
     key: certificatesInView,
     to: { agentsIn: entrances.name },
     needs: () => CertificateWanted.level,
-    render: ({ source, secret, revision, orders, issued, challenge }): CertificateView => ({
-      secret: source === "secret" || issued !== null ? { path: secret, revision: revision + orders } : null,
-      challenge,
-    }),
+    render: (row): CertificateView => {
+      const hasSecret = row.retiredAt === undefined && (row.source === "secret" || row.issued !== null);
+      return { secret: hasSecret ? { path: row.secret, revision: secretRevisionOf(row) } : null, challenge: row.challenge };
+    },
   },
   conditions: [certificateEnding],
 });

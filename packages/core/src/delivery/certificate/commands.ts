@@ -3,7 +3,7 @@ import * as Schema from "effect/Schema";
 import { defineCommand } from "../../kernel/define.ts";
 import { Host } from "../routing/spec.ts";
 import { Sealed } from "../../workloads/secret/events.ts";
-import { AcmeServer, Challenge, failed, issued } from "./events.ts";
+import { AcmeServer, Challenge, failed, inspected, issued } from "./events.ts";
 
 const member = { roles: ["member"], id: Host } as const;
 
@@ -16,6 +16,11 @@ export const RecordCertificate = defineCommand({
   fields: { ...issued, source: Schema.Literals(["cluster", "acme"]), sealed: Sealed },
 });
 export const FailCertificate = defineCommand({ ...member, type: "FailHostCertificate", fields: failed });
+export const RecordInspection = defineCommand({
+  ...member,
+  type: "RecordHostCertificateInspection",
+  fields: { ...inspected, secret: Schema.String },
+});
 export const RenewCertificate = defineCommand({ type: "RenewHostCertificate", roles: ["operator"], id: Host, fields: {} });
 
 export const acmeId = "server";

@@ -1,15 +1,19 @@
 /** The alert condition for a host whose certificate is missing or about to expire. */
-import { post, type Condition } from "../../kernel/condition.ts";
-import { quoted } from "../../kernel/text/shell-quote.ts";
+import { post, type Condition, type Finding } from "../../kernel/condition.ts";
+import { quoted, shellWord } from "../../kernel/text/shell-quote.ts";
 import { dayText } from "../../kernel/text/day-text.ts";
-import type { CertificateRow } from "./state.ts";
+import { givenFault } from "./given-fault.ts";
+import { inspectionOf, pathOf, type CertificateRow } from "./state.ts";
 
 export const certificateEnding: Condition<CertificateRow> = {
   name: "certificate-ending",
-  about: "a host has no certificate, or one in the last quarter of its life",
+  about: "a host has no valid certificate, or one that ends soon",
   severity: "warning",
   forMs: 600_000,
-  check({ issued, failure }, host, _world, now) {
+  check(row, host, _world, now) {
+    if (row.retiredAt !== undefined) return null;
+    if (row.source === "secret") return checkGiven(row, host, now);
+    const { issued, failure } = row;
     // Renewal begins in the last third.
     const left = issued === null ? 0 : (issued.notAfter - now) / (issued.notAfter - issued.notBefore);
     if (issued === null ? failure === null : left > 1 / 4) return null;
@@ -24,3 +28,27 @@ export const certificateEnding: Condition<CertificateRow> = {
     };
   },
 };
+
+const dayMs = 86_400_000;
+/** People renew these by hand. One that lasts a year needs no warning three months ahead. */
+const warningMsMax = 30 * dayMs;
+const criticalMsMax = 7 * dayMs;
+
+function checkGiven(row: CertificateRow, host: string, now: number): Finding | "unknown" | null {
+  const inspection = inspectionOf(row);
+  if (inspection === null) return row.inspected === undefined ? null : "unknown";
+  const next = { when: "with a new certificate and its key", command: `aether secret set ${shellWord(pathOf(row.secret))} -` };
+  const fault = givenFault(inspection, host, now);
+  if (fault !== null) return { summary: `the certificate for ${host} ${fault}`, severity: "critical", next, needsPerson: true };
+  if (inspection.kind !== "read") return null;
+
+  const lifeMs = inspection.notAfter - inspection.notBefore;
+  const leftMs = inspection.notAfter - now;
+  if (leftMs > Math.min(lifeMs / 4, warningMsMax)) return null;
+  return {
+    summary: `the certificate of ${host} ends on ${dayText(inspection.notAfter)}`,
+    severity: leftMs < Math.min(lifeMs / 12, criticalMsMax) ? "critical" : "warning",
+    next,
+    needsPerson: true,
+  };
+}

@@ -14,18 +14,19 @@ import {
   PublishChallenge,
   RecordAcmeAccount,
   RecordCertificate,
+  RecordInspection,
   RenewCertificate,
   SyncCertificate,
 } from "./commands.ts";
 import * as events from "./events.ts";
-import { acmeAccountPath, certificates, pathOf } from "./state.ts";
+import { acmeAccountPath, certificates, inspectionOf, pathOf, secretRevisionOf, type CertificateRow } from "./state.ts";
 
 const noCertificate = (host: string) => reject("not_found", `no route of ${host} has TLS`, "see: aether ingress tls list");
 const ifWanted = (world: World, host: string, event: DomainEvent) =>
   world.get(certificates, host) === undefined ? noCertificate(host) : { events: [event] };
 
 export const certificateRules = [
-  SyncCertificate.decidedBy((world, { id }) => ({ events: syncEvents(world, id) })),
+  SyncCertificate.decidedBy((world, { id }, { at }) => ({ events: syncEvents(world, id, at) })),
   PublishChallenge.decidedBy((world, { id, challenge }) =>
     ifWanted(world, id, events.CertificateChallenged.of(id, { challenge })),
   ),
@@ -33,7 +34,16 @@ export const certificateRules = [
     const pause = retryAfterMs !== undefined && featureLevelOf(world) >= 6 ? { retryAfterMs } : {};
     return ifWanted(world, id, events.CertificateFailed.of(id, { issuer, message, ...pause }));
   }),
-  RenewCertificate.decidedBy((world, { id }) => ifWanted(world, id, events.CertificateRenewalOrdered.of(id, {}))),
+  RenewCertificate.decidedBy((world, { id }) => {
+    const isRetired = world.get(certificates, id)?.row.retiredAt !== undefined;
+    return isRetired ? noCertificate(id) : ifWanted(world, id, events.CertificateRenewalOrdered.of(id, {}));
+  }),
+  RecordInspection.decidedBy((world, { id, secret, revision, inspection }) => {
+    const row = world.get(certificates, id)?.row;
+    const isCurrent = row?.secret === secret && secretRevisionOf(row) === revision;
+    if (!isCurrent || inspectionOf(row) !== null) return { events: [] };
+    return { events: [events.CertificateInspected.of(id, { revision, inspection })] };
+  }),
   RecordCertificate.decidedBy((world, { id, source, sealed, issuer, notBefore, notAfter }) => {
     const row = world.get(certificates, id)?.row;
     if (row?.source !== source) return reject("stale", `${id} wants another certificate by now`);
@@ -64,20 +74,51 @@ function findWantedCertificate(world: World, host: string): events.Wanted | unde
   return undefined;
 }
 
-/** A key that the cluster has made goes with the last route that used it. */
-function syncEvents(world: World, host: string): readonly DomainEvent[] {
-  const [row, wanted] = [world.get(certificates, host)?.row, findWantedCertificate(world, host)];
-  const isUnused = row !== undefined && row.source !== "secret" && row.secret !== wanted?.secret;
-  const removal = isUnused && sealedAt(world, row.secret) !== undefined ? [SecretRemoved.of(row.secret, {})] : [];
-  if (wanted === undefined) return row === undefined ? [] : [...removal, events.CertificateDropped.of(host, {})];
-  const isSame = (Object.keys(wanted) as (keyof events.Wanted)[]).every((key) => row?.[key] === wanted[key]);
-  return isSame ? [] : [...removal, events.CertificateWanted.of(host, { wanted })];
+function syncEvents(world: World, host: string, now: number): readonly DomainEvent[] {
+  const row = world.get(certificates, host)?.row;
+  const wanted = findWantedCertificate(world, host);
+  if (row === undefined) return wanted === undefined ? [] : [events.CertificateWanted.of(host, { wanted })];
+
+  const dropping = [...keyRemoval(world, row), events.CertificateDropped.of(host, {})];
+  if (wanted === undefined) {
+    if (!isWorthKeeping(world, row, now)) return dropping;
+    return row.retiredAt === undefined ? [events.CertificateRetired.of(host, {})] : [];
+  }
+
+  const wanting = events.CertificateWanted.of(host, { wanted });
+  if (row.retiredAt !== undefined) {
+    const isReusable = row.tenant === wanted.tenant && row.source === wanted.source;
+    return isReusable ? [wanting] : [...dropping, wanting];
+  }
+  if (row.secret !== wanted.secret) return [...keyRemoval(world, row), wanting];
+  const isSame = (Object.keys(wanted) as (keyof events.Wanted)[]).every((key) => row[key] === wanted[key]);
+  return isSame ? [] : [wanting];
+}
+
+/** Only a key that the cluster has made: a user's secret stays the user's. */
+function keyRemoval(world: World, { source, secret }: CertificateRow): readonly DomainEvent[] {
+  return source !== "secret" && sealedAt(world, secret) !== undefined ? [SecretRemoved.of(secret, {})] : [];
+}
+
+/** Longer than any order takes. */
+const openOrderMs = 600_000;
+
+/**
+ * Whether a certificate outlives its last route. Let's Encrypt issues only five for one name in seven days
+ * (https://letsencrypt.org/docs/rate-limits/), so ordering one for each attempt at a first deployment would leave the site without HTTPS.
+ * The cluster's own authority has no limit. The periodic sweep finds the ones that have expired.
+ */
+function isWorthKeeping(world: World, row: CertificateRow, now: number): boolean {
+  if (row.source !== "acme" || featureLevelOf(world) < events.CertificateRetired.level) return false;
+  const isOrderOpen = row.challenge !== null && now < (row.retiredAt ?? now) + openOrderMs;
+  const isValid = row.issued !== null && now < row.issued.notAfter && sealedAt(world, row.secret) !== undefined;
+  return isOrderOpen || isValid;
 }
 
 export const certificateController: Controller = {
   name: "host-certificates",
   watches: [routings.name, secrets.name],
-  reconcile: (world, wakeup) => {
+  reconcile: (world, wakeup, now) => {
     const changed = wakeup.sweep ? [...world.all(routings)].map(({ id }) => id) : changedIds(wakeup, routings.name);
     const known = [
       ...(wakeup.sweep ? world.all(certificates) : changed.flatMap((id) => world.by(certificates, "routing", id))),
@@ -88,6 +129,8 @@ export const certificateController: Controller = {
       ...known.map(({ id }) => id),
       ...routes.flatMap(({ host, tls }) => (tls === undefined ? [] : [host])),
     ]);
-    return [...hosts].toSorted().flatMap((host) => (syncEvents(world, host).length === 0 ? [] : [SyncCertificate.of(host, {})]));
+    return [...hosts]
+      .toSorted()
+      .flatMap((host) => (syncEvents(world, host, now).length === 0 ? [] : [SyncCertificate.of(host, {})]));
   },
 };

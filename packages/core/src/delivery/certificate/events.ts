@@ -40,6 +40,19 @@ export const CertificateFailed = defineEvent({ ...first, type: "HostCertificateF
 export const CertificateRenewalOrdered = defineEvent({ ...first, type: "HostCertificateRenewalOrdered", fields: {} });
 export const CertificateDropped = defineEvent({ ...first, type: "HostCertificateDropped", fields: {} });
 
+/** What the leader has found in a certificate that a user supplies. */
+const Inspection = Schema.Union([
+  Schema.Struct({ kind: Schema.Literal("read"), notBefore: Timestamp, notAfter: Timestamp, coversHost: Schema.Boolean }),
+  Schema.Struct({ kind: Schema.Literal("unusable"), fault: text(200) }),
+]);
+export type Inspection = typeof Inspection.Type;
+/** `revision` is that of `secretRevisionOf` when the secret was read. */
+export const inspected = { revision: Index, inspection: Inspection };
+
+export const CertificateInspected = defineEvent({ type: "HostCertificateInspected", v: 1, level: 7, fields: inspected });
+/** Its last route is gone. It is kept for the next route of that host and tenant, and is neither served nor renewed. */
+export const CertificateRetired = defineEvent({ type: "HostCertificateRetired", v: 1, level: 7, fields: {} });
+
 export const certificateEvents = [
   CertificateWanted,
   CertificateChallenged,
@@ -47,6 +60,8 @@ export const certificateEvents = [
   CertificateFailed,
   CertificateRenewalOrdered,
   CertificateDropped,
+  CertificateInspected,
+  CertificateRetired,
 ];
 export type CertificateEvent = EventOf<(typeof certificateEvents)[number]>;
 

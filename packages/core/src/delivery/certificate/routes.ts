@@ -5,7 +5,8 @@ import { readers, route, routeGroup } from "../../kernel/route.ts";
 import { sees } from "../../kernel/tenancy.ts";
 import { acmeId, RenewCertificate, SetAcmeServer } from "./commands.ts";
 import { AcmeServer, Wanted } from "./events.ts";
-import { acmeServers, certificates } from "./state.ts";
+import { givenFault } from "./given-fault.ts";
+import { acmeServers, certificates, inspectionOf, isRouted, type CertificateRow } from "./state.ts";
 
 export const HostCertificate = named(
   "HostCertificate",
@@ -13,13 +14,29 @@ export const HostCertificate = named(
     host: Schema.String,
     source: Wanted.fields.source,
     secret: Schema.String,
-    /** `given`: a user has supplied it as a secret. Only the entrances read that, so nothing more is known of it here. */
+    /** `given`: a user has supplied it as a secret. `message` then says why visitors would refuse it, if they would. */
     state: Schema.Literals(["given", "pending", "issued", "renewing", "failed"]),
     notAfter: Schema.NullOr(Count),
     message: Schema.String,
   }),
 );
 export type HostCertificate = typeof HostCertificate.Type;
+
+function showCertificate(host: string, row: CertificateRow, now: number): HostCertificate {
+  const { source, secret, issued, failure } = row;
+  if (source !== "secret")
+    return { host, source, secret, state: stateOf(row), notAfter: issued?.notAfter ?? null, message: failure?.message ?? "" };
+  const inspection = inspectionOf(row);
+  const notAfter = inspection?.kind === "read" ? inspection.notAfter : null;
+  const fault = inspection === null ? null : givenFault(inspection, host, now);
+  return { host, source, secret, state: "given", notAfter, message: fault === null ? "" : `the certificate ${fault}` };
+}
+
+function stateOf({ issued, failure, isOrdered }: CertificateRow): HostCertificate["state"] {
+  if (failure !== null) return "failed";
+  if (issued === null) return "pending";
+  return isOrdered ? "renewing" : "issued";
+}
 
 export const tlsRoutes = routeGroup("tls", "The certificates that entrances show.", {
   list: route({
@@ -30,17 +47,14 @@ export const tlsRoutes = routeGroup("tls", "The certificates that entrances show
     summary: "The certificate of each host that is routed with TLS",
     query: consistency,
     success: Schema.Struct({ index: Count, acme: Schema.NullOr(Schema.String), certificates: Schema.Array(HostCertificate) }),
-    read: (world, { index, caller }) => ({
+    read: (world, { index, caller, now }) => ({
       index,
       acme: world.get(acmeServers, acmeId)?.row.directory ?? null,
       certificates: [...world.all(certificates)]
+        .filter(isRouted)
         .filter(({ row }) => sees(caller, row.tenant))
         .toSorted((a, b) => (a.id < b.id ? -1 : 1))
-        .map(({ id: host, row: { source, secret, issued, failure, isOrdered } }): HostCertificate => {
-          const progress = issued === null ? "pending" : isOrdered ? "renewing" : "issued";
-          const state = source === "secret" ? "given" : failure === null ? progress : "failed";
-          return { host, source, secret, state, notAfter: issued?.notAfter ?? null, message: failure?.message ?? "" };
-        }),
+        .map(({ id: host, row }) => showCertificate(host, row, now)),
     }),
   }),
   renew: route({

@@ -1,7 +1,7 @@
 /** The certificate of a host that is routed with TLS. Ids are hosts. */
 import { foreignEvent, type EventContext } from "../../kernel/event.ts";
 import type { Table } from "../../kernel/world.ts";
-import type { AcmeServer, CertificateEvent, Wanted } from "./events.ts";
+import type { AcmeServer, CertificateEvent, Inspection, Wanted } from "./events.ts";
 import type { CertificateView } from "./view.ts";
 
 export interface CertificateRow extends Wanted {
@@ -23,6 +23,10 @@ export interface CertificateRow extends Wanted {
   /** `orders` counts the renewals that were ordered by hand. `isOrdered`: the last of them is still to be done. */
   readonly orders: number;
   readonly isOrdered: boolean;
+  /** Of a certificate that a user supplies. Read it with `inspectionOf`. */
+  readonly inspected?: { readonly revision: number; readonly inspection: Inspection };
+  /** When its last route went. Absent while a route wants it. */
+  readonly retiredAt?: number;
 }
 
 export const certificates: Table<CertificateRow, "routing" | "secret"> = {
@@ -36,6 +40,15 @@ export const acmeAccountPath = "entrances/acme-account";
 /** The path in a secret reference, without its `@version` or `#field`. */
 export const pathOf = (reference: string): string => reference.replace(/[@#].*/s, "");
 
+export const isRouted = ({ row }: { readonly row: CertificateRow }): boolean => row.retiredAt === undefined;
+
+/** Changes whenever the secret is to be read again. The cluster does not see a change in an outside store, so a renewal by hand counts too. */
+export const secretRevisionOf = ({ revision, orders }: CertificateRow): number => revision + orders;
+
+/** Null until the leader has read the secret's present value. */
+export const inspectionOf = (row: CertificateRow): Inspection | null =>
+  row.inspected?.revision === secretRevisionOf(row) ? row.inspected.inspection : null;
+
 export function evolveCertificate(
   row: CertificateRow | undefined,
   event: CertificateEvent,
@@ -43,7 +56,9 @@ export function evolveCertificate(
 ): CertificateRow | undefined {
   if (event.type === "HostCertificateWanted") {
     const fresh = { issued: null, challenge: null, failure: null, orders: 0, isOrdered: false };
-    return { ...(row?.secret === event.wanted.secret ? row : fresh), ...event.wanted };
+    if (row?.secret !== event.wanted.secret) return { ...fresh, ...event.wanted };
+    const { retiredAt: _, ...kept } = row;
+    return { ...kept, ...event.wanted };
   }
   if (row === undefined) throw new Error(`${event.type} of ${event.id}, which does not exist`);
   switch (event.type) {
@@ -76,6 +91,10 @@ export function evolveCertificate(
     }
     case "HostCertificateRenewalOrdered":
       return { ...row, failure: null, orders: row.orders + 1, isOrdered: row.source !== "secret" };
+    case "HostCertificateInspected":
+      return { ...row, inspected: { revision: event.revision, inspection: event.inspection } };
+    case "HostCertificateRetired":
+      return { ...row, retiredAt: at };
     case "HostCertificateDropped":
       return undefined;
     default:

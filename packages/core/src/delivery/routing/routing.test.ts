@@ -208,7 +208,7 @@ describe("a host's certificate", () => {
       bench.try(command, leader);
   };
 
-  it("is renewed at half of a short life, later after failures, and its key goes with the route", () => {
+  it("is renewed at half of a short life, and later after failures", () => {
     routed("shop", null, { host: "shop.test", path: "/", tls: "acme" });
     sync("routing/shop");
     expect(renewalAt(rowOf(), "ca")).toBe(0);
@@ -220,9 +220,47 @@ describe("a host's certificate", () => {
     expect([renewalAt(rowOf(), "ca"), renewalAt(rowOf(), "another")]).toEqual([4_500, 0]);
     for (const _ of [1, 2]) bench.try({ type: "FailHostCertificate", id: "shop.test", issuer: "ca", message: "no" }, leader);
     expect(renewalAt(rowOf(), "ca") - (rowOf().failure?.at ?? 0)).toBe(120_000);
+  });
+
+  const issuedKey = () => sealedAt(bench.world, "entrances/issued/shop.test");
+  const validMs = 90 * 86_400_000;
+  function issueAndRemove(source: "acme" | "cluster"): void {
+    routed("shop", null, { host: "shop.test", path: "/", tls: source });
+    sync("routing/shop");
+    const dates = { notBefore: bench.now, notAfter: bench.now + validMs };
+    bench.try({ type: "RecordHostCertificate", id: "shop.test", source, issuer: "ca", ...dates, sealed }, leader);
     bench.try({ type: "RemoveRouting", id: "shop" });
     sync("routing/shop");
-    expect([rowOf(), sealedAt(bench.world, "entrances/issued/shop.test")]).toEqual([undefined, undefined]);
+  }
+
+  it("of an ACME server outlives its route, is served to nobody meanwhile, and is used again", () => {
+    issueAndRemove("acme");
+    expect(issuedKey()).toEqual(sealed);
+    expect(certificateGrant.pathsFor(bench.world, "e1")).toEqual([]);
+    routed("again", null, { host: "shop.test", path: "/", tls: "acme" });
+    sync("routing/again");
+    expect(renewalAt(rowOf(), "ca")).toBeGreaterThan(bench.now + validMs / 2);
+    expect(certificateGrant.pathsFor(bench.world, "e1")).toEqual(["entrances/issued/shop.test"]);
+  });
+
+  it("that was kept goes when it expires", () => {
+    issueAndRemove("acme");
+    bench.now += validMs;
+    for (const command of certificateController.reconcile(bench.world, { changed: new Set(), due: [], sweep: true }, bench.now))
+      bench.try(command, leader);
+    expect([rowOf(), issuedKey()]).toEqual([undefined, undefined]);
+  });
+
+  it("that was kept is not given to another tenant", () => {
+    issueAndRemove("acme");
+    routed("theirs", "red", { host: "shop.test", path: "/", tls: "acme" });
+    sync("routing/theirs");
+    expect([rowOf().issued, issuedKey()]).toEqual([null, undefined]);
+  });
+
+  it("of the cluster's own authority goes with its route", () => {
+    issueAndRemove("cluster");
+    expect([rowOf(), issuedKey()]).toEqual([undefined, undefined]);
   });
 
   it("of a tenant is a secret of that tenant, which only entrances get", () => {

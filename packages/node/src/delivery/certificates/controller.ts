@@ -83,7 +83,7 @@ class Issuer implements Reconciler {
     const issuers = { cluster: `cluster ${keyId}`, acme: world.get(acmeServers, acmeId)?.row.directory ?? "" };
     for (const { id: host, row } of world.all(certificates)) {
       const { source } = row;
-      if (source === "secret" || this.#running.has(host)) continue;
+      if (source === "secret" || row.retiredAt !== undefined || this.#running.has(host)) continue;
       const advice = this.#adviceFor(host, row);
       const renewAt = renewalAt(row, issuers[source], advice.renewAt);
       const askAt = row.issued?.issuer === issuers.acme ? advice.askAt : Infinity;

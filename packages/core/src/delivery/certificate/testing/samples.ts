@@ -11,5 +11,10 @@ export const samples = [
   events.CertificateFailed.of(host, { issuer, message: "no entrance serves" }),
   events.CertificateRenewalOrdered.of(host, {}),
   events.CertificateDropped.of(host, {}),
+  events.CertificateInspected.of(host, {
+    revision: 2,
+    inspection: { kind: "read", notBefore: 1_795_261_500_000, notAfter: 1_803_037_500_000, coversHost: true },
+  }),
+  events.CertificateRetired.of(host, {}),
   events.AcmeServerSet.of("server", { server: { directory: issuer, email: "ops@example.com", ca: null } }),
 ];

@@ -3,6 +3,7 @@ import { isDeepStrictEqual } from "node:util";
 import { certificatesInView } from "@aether/core/internal/delivery/certificate/view-key";
 import type { View } from "../../ports.ts";
 import { reasonOf } from "../../workloads/tasks/record.ts";
+import { normalPem, visitorsFault } from "./pem.ts";
 import type { EntrancePorts, ProxyTable } from "./ports.ts";
 import { readById } from "./things.ts";
 
@@ -20,6 +21,8 @@ interface CachedCertificate {
 type CachePorts = Pick<EntrancePorts, "clock" | "readSecret" | "certificateCopy"> & Partial<Pick<EntrancePorts, "log">>;
 
 const retryMs = 2_000;
+/** A certificate that was held back is tried again, since it may become valid, and the one in use may expire. */
+const heldBackRetryMs = 5_000;
 const fetchesMax = 4;
 
 export class CertificateCache {
@@ -60,7 +63,7 @@ export class CertificateCache {
       this.#byHost.set(host, cached);
       const version = `${secret.revision} ${secret.path}`;
       if (cached.version !== version && cached.nextAt <= this.#p.clock.now() && this.#fetches < fetchesMax)
-        void this.#fetch(cached, secret.path, version);
+        void this.#fetch(host, cached, secret.path, version);
     }
     // One write for all that are fetched in a row.
     if (this.#fetches === 0) this.#save();
@@ -99,15 +102,31 @@ export class CertificateCache {
       .catch((error: unknown) => this.#p.log?.warn("certificates-not-saved", { why: reasonOf(error) }));
   }
 
-  async #fetch(cached: CachedCertificate, path: string, version: string): Promise<void> {
+  async #fetch(host: string, cached: CachedCertificate, path: string, version: string): Promise<void> {
     cached.nextAt = Infinity;
     this.#fetches++;
     try {
-      Object.assign(cached, { pem: await this.#p.readSecret(path), version, path, fault: null, nextAt: 0 });
+      const pem = await this.#p.readSecret(path);
+      const fault = whyHeldBack(host, pem, cached.pem);
+      if (fault === null) Object.assign(cached, { pem, version, path, fault, nextAt: 0 });
+      else Object.assign(cached, { fault, nextAt: this.#p.clock.now() + heldBackRetryMs });
     } catch (error) {
       Object.assign(cached, { fault: reasonOf(error), nextAt: this.#p.clock.now() + retryMs });
     }
     this.#fetches--;
     this.#onFetched();
   }
+}
+
+/** A certificate that visitors accept is not replaced by one that they would refuse. Null: the new one is to be served. */
+function whyHeldBack(host: string, newText: string, oldText: string | null): string | null {
+  if (oldText === null) return null;
+  const newPem = normalPem(newText);
+  const oldPem = normalPem(oldText);
+  // The proxy reports a text that is no certificate.
+  if ("fault" in newPem || "fault" in oldPem) return null;
+  const now = Date.now();
+  const fault = visitorsFault(newPem.leaf, host, now);
+  if (fault === null || visitorsFault(oldPem.leaf, host, now) !== null) return null;
+  return `the new one ${fault}, so the earlier one is still served`;
 }

@@ -1,5 +1,6 @@
 /** Validates and normalises the PEM of a server certificate before a proxy gets it. */
 import { createPrivateKey, X509Certificate } from "node:crypto";
+import { isIP } from "node:net";
 
 export interface ServerCertificate {
   readonly leaf: X509Certificate;
@@ -30,4 +31,17 @@ export function normalPem(text: string): ServerCertificate | { readonly fault: s
   } catch {
     return { fault: "its PEM is damaged" };
   }
+}
+
+/** A wildcard route needs a wildcard certificate, so it is tried with a name that no certificate lists. */
+export function coversHost(leaf: X509Certificate, host: string): boolean {
+  if (isIP(host) !== 0) return leaf.checkIP(host) !== undefined;
+  return leaf.checkHost(host.replace("*", "any-name-of-the-route")) !== undefined;
+}
+
+/** Why visitors of `host` would refuse the certificate at this time, or null. */
+export function visitorsFault(leaf: X509Certificate, host: string, nowMs: number): string | null {
+  if (!coversHost(leaf, host)) return "does not name the host";
+  if (nowMs >= leaf.validToDate.getTime()) return "has expired";
+  return nowMs < leaf.validFromDate.getTime() ? "is not valid yet" : null;
 }

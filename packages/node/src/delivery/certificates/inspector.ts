@@ -1,0 +1,81 @@
+/**
+ * The leader reads each certificate that a user supplies, and records its dates and whether it names its host. Lists and alerts can so
+ * speak of it without its key.
+ */
+import { clusters, featureLevelOf } from "@aether/core/internal/cluster/cluster/state";
+import { parseSecretReference, type SecretReference } from "@aether/core/internal/config/references";
+import { RecordInspection } from "@aether/core/internal/delivery/certificate/commands";
+import { CertificateInspected, type Inspection } from "@aether/core/internal/delivery/certificate/events";
+import { certificates, inspectionOf, secretRevisionOf } from "@aether/core/internal/delivery/certificate/state";
+import type { Command } from "@aether/core/internal/kernel/command";
+import type { FetchedSecret } from "@aether/core/internal/workloads/secret/names";
+import { coversHost, normalPem } from "../../agent/delivery/ingress/pem.ts";
+import type { ControllerContext, NodeController, Reconciler } from "../../cluster/runner/controller.ts";
+
+export interface InspectorPorts {
+  readonly readSecrets: (references: readonly SecretReference[]) => Promise<readonly FetchedSecret[]>;
+}
+
+/** After a secret could not be read. Its store may be down, or only the entrances may have it, in their own folders. */
+const retryMs = 300_000;
+
+export const certificateInspector = (ports: InspectorPorts): NodeController => ({
+  name: "inspect-certificates",
+  watches: [certificates.name, clusters.name],
+  start: (context) => new Inspector(ports, context),
+});
+
+class Inspector implements Reconciler {
+  readonly #ports: InspectorPorts;
+  readonly #context: ControllerContext;
+  /** By host, secret and revision: when a secret that could not be read is tried again. */
+  #retryAt = new Map<string, number>();
+
+  constructor(ports: InspectorPorts, context: ControllerContext) {
+    this.#ports = ports;
+    this.#context = context;
+  }
+
+  async reconcile(_wakeup: unknown, now: number): Promise<readonly Command[]> {
+    const { world, wakeIn } = this.#context;
+    if (featureLevelOf(world) < CertificateInspected.level) return [];
+    const uninspected = [...world.all(certificates)].filter(({ row }) => row.source === "secret" && inspectionOf(row) === null);
+    const commands: Command[] = [];
+    const retryAt = new Map<string, number>();
+    for (const { id: host, row } of uninspected) {
+      const revision = secretRevisionOf(row);
+      const key = `${host} ${row.secret} ${revision}`;
+      const dueAt = this.#retryAt.get(key) ?? now;
+      const pem = dueAt <= now ? await this.#read(row.secret) : null;
+      if (pem !== null) {
+        commands.push(RecordInspection.of(host, { secret: row.secret, revision, inspection: inspect(pem, host) }));
+        continue;
+      }
+      const nextAt = dueAt <= now ? now + retryMs : dueAt;
+      retryAt.set(key, nextAt);
+      wakeIn(nextAt - now);
+    }
+    this.#retryAt = retryAt;
+    return commands;
+  }
+
+  /** Null if this member cannot read it. That raises no alert here: an entrance that cannot read it either says so itself. */
+  async #read(secret: string): Promise<string | null> {
+    const reference = parseSecretReference(secret);
+    if (reference === null) return null;
+    const [fetched] = await this.#ports.readSecrets([reference]);
+    return fetched !== undefined && "value" in fetched ? Buffer.from(fetched.value, "base64").toString() : null;
+  }
+}
+
+function inspect(text: string, host: string): Inspection {
+  const pem = normalPem(text);
+  if ("fault" in pem) return { kind: "unusable", fault: pem.fault };
+  return {
+    kind: "read",
+    // The log holds no time before 1970.
+    notBefore: Math.max(0, pem.leaf.validFromDate.getTime()),
+    notAfter: Math.max(0, pem.leaf.validToDate.getTime()),
+    coversHost: coversHost(pem.leaf, host),
+  };
+}
