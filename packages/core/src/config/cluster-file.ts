@@ -17,6 +17,7 @@ import type { MemberRoles } from "./member-roles.ts";
 import { toBackupSettings, timingOf } from "./member-settings.ts";
 import { keyLimits } from "./toml/positions.ts";
 import { timingFault, type RaftTiming } from "./raft-timing.ts";
+import type { NetworkSection } from "./network-settings.ts";
 import type { ReferenceSources } from "./references.ts";
 import { locateFaults, parseTomlFile, type ConfigError, type SyntaxHints, type Table } from "./toml/file.ts";
 
@@ -33,6 +34,8 @@ export interface ClusterConfiguration {
   readonly security: { readonly clusterSecret: Redacted.Redacted | null };
   /** Only the keys that the file has: see `withMemberRoles`. */
   readonly members?: Partial<MemberRoles>;
+  /** Only the keys that the file has: see `keepPrivatePorts`. */
+  readonly network?: NetworkSection;
   readonly local: { readonly basePort: number | null; readonly dataDir: string | null; readonly memberAgents?: true };
   readonly raft: RaftTiming;
   readonly history: { readonly keep: number };
@@ -125,6 +128,7 @@ function buildConfiguration(file: ClusterFile, references: Readonly<Record<strin
   return {
     cluster: file.cluster,
     ...(Object.keys(members).length > 0 && { members }),
+    ...(Object.keys(file.network).length > 0 && { network: file.network }),
     cloud: { provider: file.cloud.provider, region: file.cloud.region ?? null, instanceType: file.cloud.instance_type ?? null },
     security: { clusterSecret: secret === undefined ? null : Redacted.make(secret, { label: "cluster_secret" }) },
     machines: toCloudSettings(file),
@@ -154,7 +158,12 @@ type Plain = string | number | boolean | readonly string[];
  */
 export function redactConfiguration(c: ClusterConfiguration): Readonly<Record<string, Readonly<Record<string, Plain>>>> {
   const { enabled, intervalMs, debounceMs, path, remote, remoteUser, remoteCa, keep } = c.backup;
-  const resolvedSections: readonly string[] = ["backup", "hosts", ...(c.machines === null ? [] : ["cloud", ...cloudNames])];
+  const resolvedSections: readonly string[] = [
+    "backup",
+    "hosts",
+    "network",
+    ...(c.machines === null ? [] : ["cloud", ...cloudNames]),
+  ];
   const plain: Record<string, Readonly<Record<string, Plain | null>>> = {
     cluster: c.cluster,
     ...(c.machines === null ? { cloud: cloudSectionOutsideClouds(c) } : storedSections(c.machines)),
@@ -175,6 +184,7 @@ export function redactConfiguration(c: ClusterConfiguration): Readonly<Record<st
       keep,
     },
     ...(c.members && { members: c.members }),
+    ...(c.network && { network: { ...c.network } }),
   };
   const entries = Object.entries(plain).map(([section, keys]) => {
     const kept = Object.entries(keys).flatMap(([name, value]): [string, Plain][] => {

@@ -5,6 +5,7 @@
  */
 import * as Schema from "effect/Schema";
 import { clusterName } from "../kernel/grammar.ts";
+import { parseIp, parseSubnet } from "../kernel/ip.ts";
 import { parseDurationMs } from "../kernel/text/parse-duration.ts";
 import { backupDefaults, backupRanges, durationText, remoteGrammar, remoteUserGrammar } from "./backup-settings.ts";
 import { aws, azure, cloud, gcp, hetzner } from "./cloud-sections.ts";
@@ -68,6 +69,33 @@ const members = struct({
     memberRoleDefault,
     "Whether members that run workloads also take the traffic of services: on ports 80 and 443, or on this computer on the first free " +
       "ones from 8080 and 8443 on. Firewalls must let these in, and ports 20000 to 31999 between the nodes.",
+  ),
+});
+
+const allowedSourcesMax = 64;
+const areSources = (sources: readonly string[]): boolean =>
+  sources.length <= allowedSourcesMax && sources.every((source) => (parseIp(source) ?? parseSubnet(source)) !== null);
+
+const network = struct({
+  private_ports: key(
+    is.optional(is.truth),
+    "true",
+    "false in a new cluster; a running one keeps what it has",
+    "Whether the ports that nodes choose for workloads take connections only from the cluster's nodes, and from no other tenant. " +
+      "Agents need root and nftables for that, except on this computer.",
+  ),
+  allow_from: key(
+    is.optional(
+      is.checked(
+        "list of texts",
+        Schema.Array(Schema.String),
+        areSources,
+        `at most ${allowedSourcesMax} IP addresses or subnets`,
+      ),
+    ),
+    '["10.0.8.0/24"]',
+    "none",
+    "Who else reaches all private ports, such as a monitoring server, or the public address of a node behind NAT.",
   ),
 });
 
@@ -190,6 +218,7 @@ export const ClusterFile = Schema.Struct({
   cloud: section(cloud, "Where the cluster runs."),
   security: section(orDefault(security, {}), "The cluster's root of trust."),
   members: section(orDefault(members, {}), "What the members do besides holding the log."),
+  network: section(orDefault(network, {}), "Who reaches the ports of workloads."),
   local: section(orDefault(local, {}), "Read only when the provider is local."),
   hosts: section(
     orDefault(Schema.Array(hosts), []),
@@ -215,7 +244,22 @@ export interface SectionDoc {
 }
 
 /** The sections' own schemas, without the defaults and the list that `ClusterFile` wraps around them. */
-export const structs = { cluster, cloud, security, members, local, hosts, hetzner, aws, gcp, azure, raft, history, backup };
+export const structs = {
+  cluster,
+  cloud,
+  security,
+  members,
+  network,
+  local,
+  hosts,
+  hetzner,
+  aws,
+  gcp,
+  azure,
+  raft,
+  history,
+  backup,
+};
 
 /** The Schema's sections and keys in their order, read from its annotations. Throws on one that is not documented. */
 export const sections: ReadonlyMap<string, SectionDoc> = new Map(

@@ -75,6 +75,8 @@ export interface Noun<R = unknown> extends Table<R> {
   readonly expand?: (event: DomainEvent, world: World) => Iterable<DomainEvent>;
   /** What agents get of its things. */
   readonly view?: NounView<R>;
+  /** For a noun whose `view` goes to single agents: what all agents get of its things besides, in `broadcast` frames. */
+  readonly broadcast?: Pick<NounView<R>, "render">;
   /** The leader runs it. */
   readonly controller?: Controller;
   /** What can be wrong with its things; each is an alert rule. */

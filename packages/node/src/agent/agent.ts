@@ -170,6 +170,7 @@ export class Agent {
     const isPartial = !this.orders.settled && !this.#receipts.isComplete(view.epoch.generation, Object.keys(ofView));
     const warnings = [...(this.#isShared() ? [sharedWarning] : []), ...(this.#p.warnings?.() ?? [])];
     const host = this.#p.host?.();
+    const sources = this.#p.sources?.().filter((source) => source !== host) ?? [];
     const own: Report = {
       version: this.#p.version,
       level: this.#p.level,
@@ -183,6 +184,7 @@ export class Agent {
       ...(this.#featureLevel >= 6 && hasFacts !== undefined && { hasFacts }),
       ...(this.#featureLevel >= 6 && drbd !== undefined && { drbd }),
       ...(this.#featureLevel >= 6 && host !== undefined && { host }),
+      ...(this.#featureLevel >= 7 && sources.length > 0 && { sources }),
       ...(this.#featureLevel >= 6 && warnings.length > 0 && { warnings }),
       ...(this.#featureLevel >= 6 && promotions.length > 0 && { promotions }),
       ...(this.#featureLevel >= 6 && poolFaults.length > 0 && { poolFaults }),

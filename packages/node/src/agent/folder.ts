@@ -15,6 +15,7 @@ export const lockName = "agent.lock";
 export const addressesFile = "addresses.json";
 export const endpointsFile = "endpoints.json";
 export const heldPortsFile = "held-ports.json";
+export const nodeAddressesFile = "node-addresses.json";
 export const machineFile = "machine.json";
 export const certificatesFile = "certificates.json";
 
@@ -74,7 +75,7 @@ export class AgentFolder {
   async keyForJoin(): Promise<{ readonly key: string; readonly isNew: boolean }> {
     const stored = await this.#key();
     const key = stored ?? makeKey();
-    for (const file of [files.view, endpointsFile, addressesFile, certificatesFile, machineFile])
+    for (const file of [files.view, endpointsFile, addressesFile, nodeAddressesFile, certificatesFile, machineFile])
       await rm(join(this.path, file), { force: true });
     await this.#disk.writeDurably(join(this.path, files.key), key);
     return { key, isNew: stored === null };
@@ -83,7 +84,7 @@ export class AgentFolder {
   /** Deletes what belongs to the cluster. The identity is deleted last, so that a new identity never meets the old key or view. */
   async clear(): Promise<void> {
     await this.reserve.remove();
-    const ofCluster = [files.view, endpointsFile, addressesFile, certificatesFile, machineFile, selectionFile];
+    const ofCluster = [files.view, endpointsFile, addressesFile, nodeAddressesFile, certificatesFile, machineFile, selectionFile];
     for (const file of [...ofCluster, files.key, files.identity]) await rm(join(this.path, file), { force: true });
   }
 

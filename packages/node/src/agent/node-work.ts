@@ -10,23 +10,28 @@ import type { HostPort } from "@aether/core/internal/kernel/address";
 import type { CpuAnswer } from "@aether/core/internal/delivery/scaling/cpu-topic";
 import { needsReplicator, type CopyOrder, type VolumeOrder } from "@aether/core/internal/storage/volume/order";
 import { digestsFor } from "@aether/core/internal/workloads/spec/artifacts";
+import { privatePortsNeed } from "@aether/core/internal/workloads/spec/private-ports";
 import type { WebSocket } from "ws";
 import type { ArtifactCache } from "./workloads/artifacts/cache.ts";
 import { Meter } from "./workloads/bid/meter.ts";
 import { Needs, probeNeed } from "./workloads/bid/needs.ts";
 import { summariseHardwareHealth, reservedIn } from "./workloads/bid/offer.ts";
 import { Risks } from "./workloads/bid/risks.ts";
-import { LazyMigrations, type LazyPorts } from "./workloads/migration/lazy-migrations.ts";
+import type { LazyMigrations } from "./workloads/migration/lazy-migrations.ts";
+import { openMigrations } from "./workloads/migration/open-migrations.ts";
 import type { MigrationLink } from "./workloads/migration/ports.ts";
 import type { MigrationOrder } from "./workloads/streams/hop.ts";
 import { Deadman } from "./fencing/deadman/deadman.ts";
 import type { AgentFolder } from "./folder.ts";
+import type { Changes } from "./delivery/dns/directory.ts";
 import { NodeNames } from "./delivery/dns/node-names.ts";
 import type { AgentPorts, Orders, Work } from "./ports.ts";
+import { repeat } from "./repeat.ts";
 import type { Replicator } from "./storage/replication/replicator.ts";
 import { checkHealth, checkInstance } from "./workloads/resources/health-check.ts";
 import type { PortClaims } from "./workloads/resources/addresses.ts";
 import { DiskPressure } from "./workloads/resources/disk-pressure.ts";
+import { PrivatePorts } from "./workloads/private-ports/private-ports.ts";
 import { PortHolds } from "./workloads/resources/port-holds.ts";
 import { readRegistryLogin } from "./workloads/resources/registry-login.ts";
 import { Resources } from "./workloads/resources/resources.ts";
@@ -92,6 +97,7 @@ const pressureGraceMs = 5_000;
 
 export class NodeWork implements Work {
   readonly names: NodeNames;
+  readonly privatePorts: PrivatePorts;
   readonly pools: StoragePools;
   readonly runtimes: Runtimes;
   readonly #o: NodeWorkOptions;
@@ -126,6 +132,8 @@ export class NodeWork implements Work {
     for (const { id, ports } of work.#supervisor.tasks) for (const port of Object.values(ports)) await work.ports.claim(id, port);
     await work.ports.open();
     await work.names.open();
+    await work.privatePorts.open();
+    void work.#repeat(everyMs.use, 1, () => work.privatePorts.check());
     void work.#repeat(everyMs.use, 1, () => work.names.check());
     void work.#repeat(everyMs.use, 1, () => work.#bridged.check());
     const measure = (): Promise<void> => work.meter.measure(work.#supervisor.tasks, work.#view);
@@ -141,7 +149,9 @@ export class NodeWork implements Work {
   private constructor(o: NodeWorkOptions, store: TaskStore, runtimes: Runtimes, stored: StoredWork) {
     const readSecret = secretsIn(o.folder.path);
     [this.#o, this.#store, this.runtimes] = [o, store, runtimes];
-    this.#needs = new Needs(o.clock, (need) => probeNeed(need, runtimes, readSecret, this.#supervisor.tasks));
+    this.#needs = new Needs(o.clock, (need) =>
+      need === privatePortsNeed ? this.privatePorts.findLack() : probeNeed(need, runtimes, readSecret, this.#supervisor.tasks),
+    );
     this.#risks = new Risks({ ...o, labels: () => ownView(this.#view, o.node)?.labels ?? {}, things: () => this.#view.things });
     this.meter = new Meter(o.folder.path, runtimes.launcher);
     this.pools = new StoragePools({ ...o, driver: runtimes.driver, volumes: () => volumesOf(this.#view) });
@@ -157,11 +167,13 @@ export class NodeWork implements Work {
       allowsUnconfined: () => this.#risks.allowsUnconfined,
       setHosts: async (task) => (await (await runtimes.of(task)).setHosts?.(task)) ?? true,
     });
+    this.privatePorts = new PrivatePorts({ ...o, tasks: () => this.#supervisor.tasks, endpoints: this.names.directory.things });
     const secrets = new TaskSecrets(o);
     runtimes.readLogin = (path) => readRegistryLogin(o, path);
     this.#resources = new Resources({
       ...o,
       names: this.names,
+      privatePorts: this.privatePorts,
       store,
       runtimes,
       secrets,
@@ -240,6 +252,7 @@ export class NodeWork implements Work {
   obey(orders: Orders): void {
     this.#view = orders.view;
     this.names.obey(orders);
+    this.privatePorts.obey(orders.view);
     const leaseCounts = this.#deadman.renew(orders.leaseUntil, ownView(orders.view, this.#o.node)?.watchdog);
     const view = this.#migrations?.take(orders) ?? orders.view;
     this.#supervisor.obey({ ...orders, view, leaseUntil: leaseCounts ? orders.leaseUntil : 0 });
@@ -251,6 +264,11 @@ export class NodeWork implements Work {
     this.#bridged.sync();
     if (!orders.settled) return;
     this.#o.artifacts.keepOnly([...assignmentsOf(view), ...this.#supervisor.tasks].flatMap(digestsFor));
+  }
+
+  takeBroadcast(changes: Changes): void {
+    this.names.take(changes);
+    this.privatePorts.take(changes);
   }
 
   observe(): ReturnType<Work["observe"]> {
@@ -340,35 +358,21 @@ export class NodeWork implements Work {
       ),
       sleep(closeMs, undefined, { ref: false }),
     ]);
-    await Promise.all([this.#deadman.close(), this.names.close()]);
+    await Promise.all([this.#deadman.close(), this.names.close(), this.privatePorts.close()]);
     await this.ports.close();
   }
 
   #openMigrations(link: MigrationLink, { records }: StoredWork): LazyMigrations {
-    const load: LazyPorts["load"] = async (ports) => {
-      const { Migrations } = await import("./workloads/migration/migrations.ts");
-      const { QemuDriver } = await import("./workloads/migration/qemu-driver.ts");
-      const driver = new QemuDriver({
-        ...this.#o,
-        link,
-        dataDir: this.#o.folder.path,
-        runtimes: this.runtimes,
-        launcher: this.runtimes.launcher,
-        view: () => this.#view,
-        copied: async (id) => this.#replicator?.idle(id),
-      });
-      return new Migrations({ ...ports, driver });
+    const { runtimes } = this;
+    const ports = {
+      ...this.#o,
+      inherited: new Set(records.filter(isLaunched).map(({ id }) => id)),
+      tasks: () => this.#supervisor.tasks,
+      recordOf: (id: string) => this.#supervisor.recordOf(id),
     };
-    return new LazyMigrations(
-      {
-        ...this.#o,
-        load,
-        inherited: new Set(records.filter(isLaunched).map(({ id }) => id)),
-        tasks: () => this.#supervisor.tasks,
-        recordOf: (id) => this.#supervisor.recordOf(id),
-      },
-      (orders) => this.obey(orders),
-    );
+    const ofNode = { ...this.#o, link, dataDir: this.#o.folder.path, runtimes, launcher: runtimes.launcher };
+    const ofDriver = { ...ofNode, view: () => this.#view, copied: async (id: string) => this.#replicator?.idle(id) };
+    return openMigrations(ports, ofDriver, (orders) => this.obey(orders));
   }
 
   #replicate({ view, settled }: Orders): void {
@@ -387,13 +391,8 @@ export class NodeWork implements Work {
     this.#loading ??= load().catch((error: unknown) => this.#o.log.warn("volume-stuck", { why: reasonOf(error) }));
   }
 
-  async #repeat(pauseMs: number, rest: number, measure: () => Promise<void>): Promise<void> {
-    for (let tookMs = 0; ;) {
-      await sleep(Math.min(60 * pauseMs, Math.max(pauseMs, rest * tookMs)), undefined, { ref: false });
-      if (this.#isClosed) return;
-      const began = performance.now();
-      await measure().catch((error: unknown) => this.#o.log.warn("not-measured", { why: reasonOf(error) }));
-      tookMs = performance.now() - began;
-    }
+  #repeat(pauseMs: number, rest: number, measure: () => Promise<void>): Promise<void> {
+    const task = () => measure().catch((error: unknown) => this.#o.log.warn("not-measured", { why: reasonOf(error) }));
+    return repeat(pauseMs, rest, task, () => this.#isClosed);
   }
 }

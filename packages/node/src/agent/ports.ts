@@ -116,6 +116,8 @@ export interface AgentPorts {
   readonly onHorizon?: (horizon: Horizon | undefined) => void;
   /** The IP address at which its workloads answer, if other machines can reach it. */
   readonly host?: () => string | undefined;
+  /** The IP addresses from which it connects to other nodes. */
+  readonly sources?: () => readonly string[];
   /** The warnings that apply now. */
   readonly warnings?: () => readonly AgentWarning[];
   /** Without it the node runs nothing. */

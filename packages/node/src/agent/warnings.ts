@@ -17,6 +17,7 @@ const reported: ReadonlyMap<string, { readonly endedBy?: string; readonly lastsM
   ["secrets-missing", { endedBy: "secrets-not-missing" }],
   ["other-machine", {}],
   ["tenants-not-filtered", { endedBy: "tenants-filtered" }],
+  ["ports-not-private", { endedBy: "ports-private" }],
   ["volume-not-deleted", { lastsMs: 60_000 }],
   ["view-damaged", { lastsMs: 3_600_000 }],
   ["secret-hidden", { lastsMs: 3_600_000 }],

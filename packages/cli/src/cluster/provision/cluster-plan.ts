@@ -15,6 +15,7 @@ import {
 import type { CloudSettings } from "@aether/core/internal/config/cloud-settings";
 import type { HostsSettings } from "@aether/core/internal/config/hosts-settings";
 import { withMemberRoles } from "@aether/core/internal/config/member-roles";
+import { keepPrivatePorts } from "@aether/core/internal/config/network-settings";
 import { decodeToml } from "@aether/core/internal/config/toml/text";
 import type { ReferenceSources, SecretReference } from "@aether/core/internal/config/references";
 import type { KnownRemote } from "../../base/repository/place.ts";
@@ -51,10 +52,10 @@ export interface ClusterPlan {
 /** Whether its nodes are processes on this computer. */
 export const isLocalPlan = ({ cloud, hosts }: ClusterPlan): boolean => cloud === null && hosts === undefined;
 
-/** Fills in the keys of `[members]` that the file leaves out. `inForce` is the cluster's current configuration, undefined for a new cluster. */
+/** Fills in the keys of `[members]` and `[network]` that the file leaves out. `inForce` is the cluster's current configuration, undefined for a new cluster. */
 export const planFor = (plan: ClusterPlan, inForce: unknown): ClusterPlan => ({
   ...plan,
-  configuration: withMemberRoles(plan.configuration, inForce),
+  configuration: keepPrivatePorts(withMemberRoles(plan.configuration, inForce), inForce),
 });
 
 /** As {@link planFor}. A cluster is new until it has its identity. */

@@ -1,9 +1,11 @@
 /** What `aether deploy compose.yaml` does besides deploying a blueprint. */
+import { networkFeatureLevel } from "@aether/core/internal/config/network-settings";
 import type { Blueprint, Choices } from "@aether/core/internal/delivery/blueprint/parse";
 import type { ParsedWorkload } from "@aether/core/internal/workloads/file/parse";
 import { secretBytesMax } from "@aether/core/internal/workloads/secret/names";
 import { inTenant } from "@aether/core/internal/workloads/spec/secrets";
 import { clientOf, once, type Api } from "../../base/context/api.ts";
+import { readFeatureLevel } from "../../base/context/require-feature-level.ts";
 import type { Invocation } from "../../base/terminal/command.ts";
 import { printable } from "../../base/terminal/printable.ts";
 import type { Shell } from "../../base/terminal/shell.ts";
@@ -15,6 +17,8 @@ import { findingText, importProject, type Imported } from "./load.ts";
 export interface ComposeBlueprint extends Blueprint {
   /** Call it once the cluster has accepted the plan. */
   readonly storeSecrets: (api: Api) => Promise<void>;
+  /** The blueprint as this cluster can take it. */
+  readonly forCluster: (api: Api) => Promise<Blueprint>;
 }
 
 export function readComposeBlueprint(call: Invocation, shell: Shell, choices: Choices): ComposeBlueprint {
@@ -27,7 +31,30 @@ export function readComposeBlueprint(call: Invocation, shell: Shell, choices: Ch
   const told = notes.filter(({ kind }) => kind !== "local");
   const warnings = [...told.map((note) => `${findingText(note)}; ${note.remedy}`), ...blueprint.warnings];
   const [services, jobs] = [blueprint.services.map(located), (blueprint.jobs ?? []).map(located)];
-  return { ...blueprint, services, jobs, warnings, storeSecrets: (api) => storeSecrets(imported, api, shell) };
+  const complete = { ...blueprint, services, jobs, warnings };
+  let fitted: Promise<Blueprint> | undefined;
+  return {
+    ...complete,
+    storeSecrets: (api) => storeSecrets(imported, api, shell),
+    forCluster: (api) => (fitted ??= fitToCluster(complete, api, shell)),
+  };
+}
+
+/** A cluster below feature level 7 knows no private ports. It took Compose files before, so it goes on doing that, with a warning. */
+async function fitToCluster(blueprint: Blueprint, api: Api, shell: Shell): Promise<Blueprint> {
+  const ports = blueprint.services.flatMap(({ workload }) => workload.file.ports ?? []);
+  if (ports.every((port) => port.private === undefined) || (await readFeatureLevel(api)) >= networkFeatureLevel) return blueprint;
+  if (ports.some((port) => port.private === true))
+    shell.err(
+      `warning: this cluster is below feature level ${networkFeatureLevel}, so the ports that are not published stay OPEN at their nodes' ` +
+        "addresses, also behind ufw or firewalld; upgrade it, then deploy again: aether cluster upgrade --help\n",
+    );
+  return { ...blueprint, services: blueprint.services.map((each) => ({ ...each, workload: withoutPrivateKey(each.workload) })) };
+}
+
+function withoutPrivateKey(workload: ParsedWorkload): ParsedWorkload {
+  const ports = workload.file.ports?.map(({ private: _private, ...port }) => port);
+  return { ...workload, file: { ...workload.file, ...(ports && { ports }) } };
 }
 
 /** Only those that the cluster lacks: the file beside a Compose file often holds a developer's password, and the cluster the real one. */

@@ -184,13 +184,17 @@ describe("services", () => {
     expect(after["cache"]?.container).toEqual({ peerGroup: "shop", peerNames: ["memo"] });
   });
 
-  it("get port 80 from the entrances, and no fixed port in place of one on loopback", () => {
-    const { templates, blueprint } = importing(web('ports: ["127.0.0.1:9229:9229", "80:8000", "53:53/udp"]'));
+  it("get port 80 from the entrances, and keep private what Compose does not publish or binds to loopback", () => {
+    const { templates, blueprint } = importing(
+      web('ports: ["127.0.0.1:9229:9229", "80:8000", "53:53/udp", "3000"]\nexpose: [9000]'),
+    );
     expect(blueprint.services[0]?.content.routes).toMatchObject([{ host: "*", path: "/" }]);
     expect(templates["web"]?.ports).toEqual([
-      { name: "http-8000", protocol: "http", to: 8_000 },
-      { name: "tcp-9229", protocol: "tcp", to: 9_229 },
+      { name: "http-8000", protocol: "http", to: 8_000, private: true },
+      { name: "tcp-9229", protocol: "tcp", to: 9_229, private: true },
       { name: "udp-53", protocol: "udp", to: 53, host: 53 },
+      { name: "tcp-3000", protocol: "tcp", to: 3_000, private: false },
+      { name: "tcp-9000", protocol: "tcp", to: 9_000, private: true },
     ]);
   });
 

@@ -106,12 +106,14 @@ export async function readBlueprint(call: Invocation, shell: Shell): Promise<Blu
  * cluster only answers with its plan.
  */
 async function submit(
-  { name, tenant, stage, services: parsed, jobs: parsedJobs = [] }: Blueprint,
+  read: Blueprint | ComposeBlueprint,
   connection: Connection,
   call: Invocation,
   shell: Shell,
   dryRun: boolean,
 ): Promise<DeployPlan> {
+  const blueprint = "forCluster" in read ? await read.forCluster(connection.api) : read;
+  const { name, tenant, stage, services: parsed, jobs: parsedJobs = [] } = blueprint;
   const services = [];
   for (const { scaling, ...service } of parsed) {
     const policy =

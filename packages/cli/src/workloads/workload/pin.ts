@@ -3,6 +3,7 @@ import { basename } from "node:path";
 import type { ParsedWorkload, Source } from "@aether/core/internal/workloads/file/parse";
 import { inferKind, toSpec, type Pinned } from "@aether/core/internal/workloads/file/to-spec";
 import { level6Keys } from "@aether/core/internal/workloads/spec/level6";
+import { level7Keys } from "@aether/core/internal/workloads/spec/level7";
 import type { WorkloadSpec } from "@aether/core/internal/workloads/spec/spec";
 import { digestOfFile } from "@aether/node/internal/agent/workloads/artifacts/folder";
 import { resolveArtifact, uploadArtifact, withUploadFile } from "../artifact/artifacts.ts";
@@ -64,6 +65,7 @@ export async function pinnedSpec(
   const spec = limitsRollouts === true && (await readFeatureLevel(connection.api)) >= 6 ? { ...plain, limitsRollouts } : plain;
   if (sources.some(({ key, from }) => key === "artifact" && from !== "file")) expectCommand(spec.template, file.unpack);
   await remembered(level6Keys(spec), () => requireFeatureLevel(connection.api, 6, ...level6Keys(spec)));
+  await remembered(level7Keys(spec), () => requireFeatureLevel(connection.api, 7, ...level7Keys(spec)));
   return { ...(tenant !== undefined && { tenant }), ...spec };
 }
 

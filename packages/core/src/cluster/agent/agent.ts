@@ -9,7 +9,7 @@ import { joinRules } from "./join.ts";
 import { agentBackup } from "./restore.ts";
 import { agentNodeRoutes, agentRoutes } from "./routes.ts";
 import { agents, evolveAgent } from "./state.ts";
-import { agentView } from "./view.ts";
+import { agentView, renderNodeAddresses } from "./view.ts";
 
 export const agent = defineNoun({
   ...agents,
@@ -19,6 +19,7 @@ export const agent = defineNoun({
   controller: agentController,
   routes: [agentNodeRoutes, agentRoutes],
   view: agentView,
+  broadcast: { render: renderNodeAddresses },
   backup: agentBackup,
   conditions: [nodeLost, nodeCloned, nodeDiskFull, agentWarning, storagePoolLow, snapshotOverflowed],
 });

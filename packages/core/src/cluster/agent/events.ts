@@ -52,6 +52,8 @@ export const Report = Schema.Struct({
   watchdog: Schema.optionalKey(Schema.Struct({ timeoutMs: between(1_000, 600_000), virtual: Schema.Boolean })),
   /** From level 6 on: the IP address at which its workloads answer, unless that is loopback. */
   host: Schema.optionalKey(text(64)),
+  /** From level 7 on: the addresses besides `host` from which it connects to other nodes. */
+  sources: Schema.optionalKey(Schema.Array(IpAddress).check(Schema.isMaxLength(8))),
   /** From level 6 on: its build, and the kind of bundle that it needs. */
   release: Schema.optionalKey(Schema.Struct({ id: text(80), platform: text(64) })),
   /** From level 6 on. */

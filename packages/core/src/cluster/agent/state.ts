@@ -99,6 +99,10 @@ function routingKeys(row: AgentRow): readonly string[] {
   return row.report !== null && row.report.state.level < portHoldsFeatureLevel ? ["no-port-holds"] : [];
 }
 
+/** Feature level 7 brought private ports. A node that only observes, or that is drained, runs nothing that could have one. */
+const lacksPortFilter = (row: AgentRow): boolean =>
+  agentLifecycle(row) === "active" && !row.observeOnly && row.duty !== "decommissioned" && (row.report?.state.level ?? 7) < 7;
+
 export const agents: Table<
   AgentRow,
   "standing" | "contact" | "silent" | "generation" | "managed" | "bay" | "has" | "promoted" | "host" | "version"
@@ -125,6 +129,7 @@ export const agents: Table<
       // Feature level 6 brought the checks that a node makes by itself, such as those of signatures.
       ...(agentLifecycle(row) === "active" && (row.report?.state.level ?? 6) < 6 ? ["no-guards"] : []),
       ...(agentLifecycle(row) === "active" && row.report?.state.drbd !== undefined ? ["drbd"] : []),
+      ...(lacksPortFilter(row) ? ["no-port-filter"] : []),
       ...routingKeys(row),
     ],
   },

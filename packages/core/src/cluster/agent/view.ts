@@ -1,11 +1,12 @@
 /** What an agent is told of itself. */
+import { networkFeatureLevel } from "../../config/network-settings.ts";
 import type { Profile } from "../../kernel/labels.ts";
 import type { NounView } from "../../kernel/view.ts";
 import type { Duty } from "../member/transitions.ts";
 import { ReportAgent } from "./commands.ts";
 import type { Report } from "./events.ts";
-import type { AgentRow } from "./state.ts";
-import { agentsInView } from "./view-key.ts";
+import { agentLifecycle, type AgentRow } from "./state.ts";
+import { agentsInView, type NodeAddresses } from "./view-key.ts";
 
 export interface OwnView extends Profile {
   readonly duty: Duty;
@@ -41,3 +42,13 @@ export const agentView: NounView<AgentRow, OwnView> = {
   }),
   receipt: ReportAgent.type,
 };
+
+/**
+ * What all agents are told of a node, so that their private ports admit it. A lost node stays, because it may be cut off from the members
+ * alone. The address that it joined from is left out: that may be a NAT's or a proxy's, which strangers share.
+ */
+export function renderNodeAddresses(row: AgentRow, level: number): NodeAddresses | undefined {
+  const { host, sources } = row.report?.state ?? {};
+  if (level < networkFeatureLevel || host === undefined || agentLifecycle(row) !== "active" || row.observeOnly) return undefined;
+  return { host, ...(sources && { sources }) };
+}

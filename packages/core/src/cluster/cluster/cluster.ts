@@ -7,6 +7,7 @@ import { defineNoun } from "../../kernel/noun.ts";
 import { quorumMargin } from "../member/conditions.ts";
 import { clusterRules } from "./decide.ts";
 import { clusterEvents } from "./events.ts";
+import { portPolicyView } from "./port-policy.ts";
 import { clusterRowOf, observedOfCluster, restoreCluster } from "./restore.ts";
 import { clusterRoutes } from "./routes.ts";
 import { clusters, evolveCluster } from "./state.ts";
@@ -17,6 +18,7 @@ export const cluster = defineNoun({
   commands: clusterRules,
   evolve: evolveCluster,
   routes: [clusterRoutes],
+  view: portPolicyView,
   backup: {
     folder: "cluster",
     boundToCluster: true,

@@ -2,6 +2,7 @@
 import { compareConfigurations } from "../../config/changes.ts";
 import { parseCloudSettings } from "../../config/cloud-settings.ts";
 import { parseMemberSettings } from "../../config/member-settings.ts";
+import { keepPrivatePorts } from "../../config/network-settings.ts";
 import { cloudInstances } from "../cloud-instance/state.ts";
 import { mayLive } from "../cloud-instance/transitions.ts";
 import { reject, type Decision } from "../../kernel/command.ts";
@@ -9,9 +10,11 @@ import { isCloud } from "../../kernel/grammar.ts";
 import type { World } from "../../kernel/world.ts";
 import type { ConfigureCluster } from "./commands.ts";
 import { ClusterConfigured } from "./events.ts";
+import { networkRefusal } from "./port-policy.ts";
 import { clusters, type ClusterRow } from "./state.ts";
 
-export function decideConfigure(world: World, { id, configuration, replaces }: typeof ConfigureCluster.Type): Decision {
+export function decideConfigure(world: World, command: typeof ConfigureCluster.Type): Decision {
+  const { id, replaces } = command;
   const row = world.get(clusters, id)?.row;
   if (row === undefined)
     return reject("not_found", `there is no cluster ${id} here`, "aether cluster bootstrap FILE initialises it");
@@ -22,6 +25,7 @@ export function decideConfigure(world: World, { id, configuration, replaces }: t
     const message = `the configuration was changed at index ${configurationIndex}, after this change was decided on`;
     return reject("stale", message, "look at the difference again: aether cluster apply FILE");
   }
+  const configuration = keepPrivatePorts(command.configuration, row.configuration);
   const readable =
     parseMemberSettings(configuration) !== null && (!isCloud(row.provider) || parseCloudSettings(configuration) !== null);
   if (!readable)
@@ -37,7 +41,7 @@ export function decideConfigure(world: World, { id, configuration, replaces }: t
     const message = "a machine is being made, and would be looked for under another description";
     return reject("not_ready", message, "try again when aether cluster status shows that it runs");
   }
-  return { events: [ClusterConfigured.of(id, { configuration })] };
+  return networkRefusal(world, changes) ?? { events: [ClusterConfigured.of(id, { configuration })] };
 }
 
 /** What the row says of its configuration; name, provider and size are the row's own. */

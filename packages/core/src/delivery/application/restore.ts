@@ -11,6 +11,7 @@ import { runsTheSame, type ServiceRelease } from "../release/release.ts";
 import { stepsFault } from "../release/rollout.ts";
 import { level6RouteKeys } from "../routing/features.ts";
 import { level6Keys } from "../../workloads/spec/level6.ts";
+import { level7Keys } from "../../workloads/spec/level7.ts";
 import { specFaults } from "../../workloads/spec/rules.ts";
 import { Desired, ServiceRemovalOrdered, ServiceRestored } from "./events.ts";
 import { stableSizing } from "./resizing.ts";
@@ -51,6 +52,7 @@ export const serviceBackup: BackupCodec<ServiceRow> = {
   },
   level(wanted) {
     const { release } = wanted as Wanted;
+    if (release && level7Keys(release.spec).length > 0) return 7;
     return release && (level6RouteKeys(release).length > 0 || level6Keys(release.spec).length > 0) ? 6 : 0;
   },
   isChanging: (world, id) => underWay(world, id) !== undefined,

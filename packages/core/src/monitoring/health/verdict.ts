@@ -23,6 +23,7 @@ import {
   votersOf,
 } from "../../cluster/member/conditions.ts";
 import { joinedMembers, members } from "../../cluster/member/state.ts";
+import { openPortNotes } from "./open-ports.ts";
 import type { Reason, Verdict } from "./shapes.ts";
 import { counted, noQuorumReason, buildReason, withStatus } from "./wording.ts";
 
@@ -66,7 +67,7 @@ export function evaluateHealth(world: World, index: number, observation?: Member
     ...reasonsOfAlerts(audible),
   ];
   const alerts = countAlerts(firing);
-  const notes = [...signingNotes(world), ...oldAgentNotes(world)];
+  const notes = [...signingNotes(world), ...oldAgentNotes(world), ...openPortNotes(world)];
   const member = observation?.member ?? null;
   return withStatus({ index, cluster: name, member, leader, quorum, reasons, alerts, ...(notes.length > 0 && { notes }) });
 }

@@ -200,6 +200,12 @@ export const sections = {
         "as `to` or `host`; else 8000 for the first port, 8001 for the second",
         "The port at the service's [lasting address](../guides/delivery/names.md#lasting-addresses).",
       ),
+      private: key(
+        is.truth,
+        "true",
+        "false with `host`; else the cluster's `[network] private_ports`",
+        "Whether [only the cluster's nodes](../guides/workloads/private-ports.md) reach the port.",
+      ),
     },
   },
   files: {

@@ -75,10 +75,10 @@ function buildTemplate(file: WorkloadFile, pinned: Pinned, isJob: boolean): Temp
   const vm = kind === "vm" || machineKeyIn(file) !== undefined ? { vm: buildVm(file, pinned) } : {};
   const usual = defaults[kind];
   const jobRestart = restart.attempts === undefined ? "never" : "on-failure";
-  const ports = (file.ports ?? []).map(({ protocol = "http", name = protocol, host, to, service }) => ({
+  const ports = (file.ports ?? []).map(({ protocol = "http", name = protocol, host, to, service, private: isPrivate }) => ({
     name,
     protocol,
-    ...given({ host, to, service }),
+    ...given({ host, to, service, private: isPrivate }),
   }));
   return {
     kind,

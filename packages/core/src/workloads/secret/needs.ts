@@ -1,7 +1,9 @@
+import { arePortsPrivate } from "../../cluster/cluster/port-policy.ts";
 import type { World } from "../../kernel/world.ts";
 import { storeFor } from "../secret-store/state.ts";
 import { isolationNeeds } from "../placement/isolation.ts";
 import { requiredCapabilities } from "../spec/needs.ts";
+import { needsPortFilter, privatePortsNeed } from "../spec/private-ports.ts";
 import type { WorkloadSpec } from "../spec/spec.ts";
 import { fetchNeed, purposeOf } from "./names.ts";
 import { loginPathsOf } from "./registry-login.ts";
@@ -16,6 +18,7 @@ export function needsIn(world: World, { template, tenant }: WorkloadSpec, worklo
   const needs = [
     ...requiredCapabilities(template, tenant),
     ...isolationNeeds(world, workload),
+    ...(needsPortFilter(template, tenant ?? null, arePortsPrivate(world)) ? [privatePortsNeed] : []),
     // An older agent would pull without the login, and share the image with all tenants.
     ...(loginPathsOf(template.image, tenant).some((path) => sealedAt(world, path) !== undefined)
       ? ["level-6:a registry's login"]

@@ -23,6 +23,12 @@ export function* networkFaults({ type, replicas, service, template: { vm, ports,
     };
   for (const [at, { host, to }] of ports.entries()) {
     const path = ["template", "ports", at];
+    if (ports[at]?.private === true)
+      yield {
+        path: [...path, "private"],
+        message: "no node can keep a bridged machine's port private",
+        hint: "leave private out, and use a firewall in the guest",
+      };
     if (host !== undefined)
       yield { path: [...path, "host"], message: "a bridged machine uses no port of its node", hint: `write to = ${host}` };
     else if (to === undefined)

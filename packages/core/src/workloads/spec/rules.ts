@@ -165,6 +165,9 @@ function* portFaults({ kind, ports }: Template): Faults {
   for (const [at, { name, to }] of ports.entries()) {
     if (lasting[at] !== undefined && lasting.indexOf(lasting[at]) < at)
       yield fault(["ports", at, "service"], `two ports have service = ${ports[at]?.service}`, "give each its own number");
+    // Tenants are kept from other nodes' private ports by the range of the free ports, so a private port must lie in it.
+    if (ports[at]?.private === true && fixed[at] !== undefined)
+      yield fault(["ports", at, "host"], "a private port has no fixed number on its node", `write service = ${ports[at].host}`);
     if (ports.findIndex((port) => port.name === name) < at)
       yield fault(["ports", at, "name"], `two ports have the name ${name}`, "give each its own name");
     if (fixed[at] !== undefined && fixed.indexOf(fixed[at]) < at)

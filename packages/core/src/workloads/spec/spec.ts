@@ -65,6 +65,8 @@ const Port = Schema.Struct({
   to: optional(PortNumber),
   /** The port at the service's lasting address. Feature level 6. */
   service: optional(PortNumber),
+  /** Only the cluster's nodes reach it. Absent: as the cluster's `[network] private_ports` says, unless it has `host`. Feature level 7. */
+  private: optional(Schema.Boolean),
 });
 
 const Health = Schema.Struct({

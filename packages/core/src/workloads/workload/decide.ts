@@ -26,6 +26,7 @@ import { backupPolicyRefusal } from "../tenant/backup-policy.ts";
 import { volumes } from "../../storage/volume/state.ts";
 import { artifactsOf } from "../spec/artifacts.ts";
 import { level6Keys } from "../spec/level6.ts";
+import { level7Keys } from "../spec/level7.ts";
 import { hasNameSettings } from "../spec/needs.ts";
 import { specFaults } from "../spec/rules.ts";
 import type { WorkloadSpec } from "../spec/spec.ts";
@@ -189,6 +190,8 @@ function checkFeatureLevel(world: World, spec: WorkloadSpec): Rejection | null {
     reject("feature_level", `${needs}, and this cluster is below it`, "see: aether cluster upgrade --help");
   const keys = level < 6 ? level6Keys(spec) : [];
   if (keys.length > 0) return refuse(`${keys.join(" and ")} ${keys.length === 1 ? "needs" : "need"} feature level 6`);
+  const [newerKey] = level < 7 ? level7Keys(spec) : [];
+  if (newerKey !== undefined) return refuse(`${newerKey} needs feature level 7`);
   return level < 4 && hasNameSettings(spec.template) ? refuse("uses and dns need feature level 4") : null;
 }
 

@@ -35,7 +35,7 @@ export class Broadcast {
 
   constructor(world: World, nouns: readonly Noun[], timers: Pick<Clock, "now" | "after">) {
     this.#world = world;
-    this.#nouns = new Map(nouns.flatMap((noun) => (noun.view?.broadcast ? [[noun.name, noun]] : [])));
+    this.#nouns = new Map(nouns.flatMap((noun) => (noun.view?.broadcast || noun.broadcast ? [[noun.name, noun]] : [])));
     this.#timers = timers;
   }
 
@@ -127,7 +127,7 @@ export class Broadcast {
   #render(thing: string, level: number): string | undefined {
     const noun = this.#nounOf(thing);
     const row = noun && this.#world.get(noun, thing.slice(noun.name.length + 1))?.row;
-    const rendered = row === undefined ? undefined : noun?.view?.render(row, level, this.#world);
+    const rendered = row === undefined ? undefined : (noun?.broadcast ?? noun?.view)?.render(row, level, this.#world);
     return rendered === undefined ? undefined : `${JSON.stringify(thing)}:${JSON.stringify(rendered)}`;
   }
 }

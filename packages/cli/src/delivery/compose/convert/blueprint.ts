@@ -188,15 +188,15 @@ function fillDefaults(c: Conversion, tables: ReadonlyMap<string, Table>, jobs: r
   fill("cpu", assumedLimits.cpu, `${assumedLimits.cpu} cores are reserved, and are the limit`, "set cpus");
   fill("restart", { when: "on-failure" }, "restarted after a failure", "set restart", jobs);
   c.note("changed", place, "what a container writes outside its volumes is lost at each restart", "give all data a named volume");
-  const open = [...tables].filter(
-    ([, { ports = [] }]) => Array.isArray(ports) && ports.some((port: Table) => port["host"] === undefined),
+  const withPrivatePorts = [...tables].filter(
+    ([, { ports = [] }]) => Array.isArray(ports) && ports.some((port: Table) => port["private"] === true),
   );
-  if (open.length > 0)
+  if (withPrivatePorts.length > 0)
     c.note(
       "changed",
       place,
-      `${open.map(([name]) => name).join(", ")}: each port that is not published is open at a free port of the node`,
-      "let only the nodes reach each other's ports from 20000 to 31999",
+      `${withPrivatePorts.map(([name]) => name).join(", ")}: ports that are not published are open to the cluster's nodes and their workloads, and to nobody else`,
+      "traffic between nodes is not encrypted, so use a private network, or TLS",
     );
 }
 

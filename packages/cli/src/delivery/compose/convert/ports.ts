@@ -8,6 +8,8 @@ interface Port {
   readonly to: number;
   readonly protocol: string;
   readonly host?: number | undefined;
+  /** Compose opens it to everybody. */
+  readonly isPublished?: true;
 }
 
 /** The texts in which a service may name others: its variables, its command, and the single files that it is given. */
@@ -56,7 +58,7 @@ export function convertPorts(c: Conversion, take: Take, service: Node, mentioned
   const ports = itemsOf(take("ports")).map((entry) => readPublished(c, entry));
   const isNew = ({ to, protocol }: Port): boolean => !ports.some((port) => port.to === to && port.protocol === protocol);
   for (const port of textsOf(take("expose")).flatMap(parseExposed))
-    if (isNew(port)) ports.push(isOnHost ? { ...port, host: port.to } : port);
+    if (isNew(port)) ports.push(isOnHost ? { ...port, host: port.to, isPublished: true } : port);
   const named = mentioned.filter((to) => ports.every((port) => port.to !== to)).map((to) => ({ to, protocol: "tcp" }));
   for (const port of ports.length + named.length > 0 ? named : guessPorts(c, service)) {
     if (!isNew(port)) continue;
@@ -75,10 +77,16 @@ export function convertPorts(c: Conversion, take: Take, service: Node, mentioned
       name: `${protocol}-${port.to}${isRepeated ? `-${at}` : ""}`,
       protocol,
       to: port.to,
-      host: port === routed ? undefined : port.host,
+      ...(port === routed ? { private: true } : convertAccess(port)),
     };
   });
   return { ports: tables, routes: routed && [{ path: "/" }] };
+}
+
+/** A published port stays public, also in a cluster whose free ports are private. */
+function convertAccess({ host, isPublished }: Port): Table {
+  if (isPublished !== true) return { private: true };
+  return host === undefined ? { private: false } : { host };
 }
 
 function readPublished(c: Conversion, entry: Node): Port {
@@ -90,8 +98,8 @@ function readPublished(c: Conversion, entry: Node): Port {
   const port = { to: Number(to), protocol };
   if (!/^(?:|0\.0\.0\.0|::)$/.test(ip)) {
     changed(
-      `port ${to} is not kept to ${ip}: it gets a free port at its node's address`,
-      "keep strangers from the nodes' network",
+      `port ${to} is not at ${ip}:${published || "PORT"}: it gets a free port, which only the cluster's nodes reach`,
+      "see its address with: aether app show",
     );
     return port;
   }
@@ -104,7 +112,7 @@ function readPublished(c: Conversion, entry: Node): Port {
       "port 443 needs a node that is no entrance",
       "or let the entrances do TLS: x-aether: {routes: [{host: NAME, tls: acme}]}",
     );
-  return { ...port, host };
+  return { ...port, host, isPublished: true };
 }
 
 /** "80", "53/udp" or "9000-9009". What is none of them gives a port that the blueprint refuses. */

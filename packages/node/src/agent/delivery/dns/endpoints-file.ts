@@ -1,12 +1,17 @@
-/** Keeps a node's endpoints for a restart without a member. Nothing waits for the file, so it may lag. */
+/** Keeps what members have broadcast, such as the endpoints, for a restart without a member. Nothing waits for the file, so it may lag. */
 import { endpointsFile, type AgentFolder } from "../../folder.ts";
 import type { AgentClock, AgentPorts } from "../../ports.ts";
 import { reasonOf } from "../../workloads/tasks/record.ts";
-import type { Changes, Directory } from "./directory.ts";
+import type { Changes } from "./directory.ts";
 
 interface FilePorts extends Pick<AgentPorts, "log"> {
   readonly folder: Pick<AgentFolder, "read" | "save">;
   readonly clock: Pick<AgentClock, "after">;
+}
+
+interface Broadcasts {
+  readonly things: ReadonlyMap<string, unknown>;
+  take(changes: Changes): unknown;
 }
 
 /** About 10 KB a second at most, however large the cluster is. */
@@ -14,21 +19,23 @@ const pauseMs = { min: 1_000, perEndpoint: 15 };
 
 export class EndpointsFile {
   readonly #p: FilePorts;
-  readonly #directory: Directory;
+  readonly #directory: Broadcasts;
+  readonly #file: string;
   #saving: Promise<void> = Promise.resolve();
   #cancelPause: (() => void) | undefined;
   #isBehind = false;
   #hasFailed = false;
   #isClosed = false;
 
-  constructor(ports: FilePorts, directory: Directory) {
+  constructor(ports: FilePorts, directory: Broadcasts, file = endpointsFile) {
     this.#p = ports;
     this.#directory = directory;
+    this.#file = file;
   }
 
   /** A damaged file counts as none. */
   async load(): Promise<void> {
-    const things = await this.#p.folder.read<Changes["things"]>(endpointsFile).catch(() => null);
+    const things = await this.#p.folder.read<Changes["things"]>(this.#file).catch(() => null);
     if (things !== null) this.#directory.take({ whole: true, things, removed: [] });
   }
 
@@ -57,7 +64,7 @@ export class EndpointsFile {
   async #save(): Promise<void> {
     this.#isBehind = false;
     try {
-      await this.#p.folder.save(endpointsFile, Object.fromEntries(this.#directory.things));
+      await this.#p.folder.save(this.#file, Object.fromEntries(this.#directory.things));
       this.#hasFailed = false;
     } catch (error) {
       if (!this.#hasFailed) this.#p.log.warn("endpoints-not-saved", { why: reasonOf(error) });

@@ -5,6 +5,7 @@ import { clearAddresses } from "../../delivery/addresses/kernel.ts";
 import { DeadmanProcess } from "../../fencing/deadman/deadman-process.ts";
 import { ProxyFolder } from "../../delivery/ingress/proxy-folder.ts";
 import { certificatesFile, type AgentFolder } from "../../folder.ts";
+import { clearPrivatePorts } from "../private-ports/table.ts";
 import { endService } from "../runtime/cgroups.ts";
 import { Runtimes } from "../runtime/list.ts";
 import { removeTree } from "../runtime/remove-tree.ts";
@@ -35,6 +36,8 @@ export async function endWork(folder: AgentFolder, how: keyof typeof graceMsMax)
   await new DeadmanProcess(folder.path).dismiss();
   endService(folder.path);
   await Promise.all(ends);
+  // A container that could not be stopped must keep its filter, so this comes after the errors above.
+  await clearPrivatePorts(folder.path);
   const kept = [store.path, join(folder.path, "artifacts"), join(folder.path, certificatesFile)];
   if (how !== "halt") for (const path of kept.filter(existsSync)) await removeTree(path);
 }

@@ -5,6 +5,7 @@ import type { Assignment, Preload } from "@aether/core/internal/workloads/placem
 import type { Storage } from "@aether/core/internal/workloads/spec/storage";
 import { artifactsOf } from "@aether/core/internal/workloads/spec/artifacts";
 import type { NodeNames } from "../../delivery/dns/node-names.ts";
+import type { PrivatePorts } from "../private-ports/private-ports.ts";
 import { accountFor, opensFolder } from "../runtime/account.ts";
 import { runtimeNameOf, type Runtimes } from "../runtime/list.ts";
 import { fillText } from "../runtime/references.ts";
@@ -26,6 +27,7 @@ interface Sources extends VolumeSources {
   readonly runtimes: Runtimes;
   readonly secrets: TaskSecrets;
   readonly holds?: PortHolds;
+  readonly privatePorts?: Pick<PrivatePorts, "beforeStart" | "release">;
   readonly fetchArtifact: (digest: string, signal: AbortSignal) => Promise<string>;
   readonly address: () => Promise<string>;
   readonly lackOf: (need: string) => Promise<string | null>;
@@ -91,12 +93,14 @@ export class Resources {
   async renew(task: Task): Promise<Task> {
     const host = await this.#s.address().catch(() => task.host);
     await this.#s.evictSquatters?.(task.template);
-    return {
+    const renewed = {
       ...(await this.#s.names.attach(task)),
       host,
       ports: await this.ports.assign(task.id, task.template, task.ports, task),
       volumes: await attachVolumes(this.#s, task),
     };
+    await this.#s.privatePorts?.beforeStart(renewed);
+    return renewed;
   }
 
   async inputsOf(task: Task): Promise<Inputs> {
@@ -151,6 +155,7 @@ export class Resources {
     if (task !== undefined) await this.ports.hold(task, task.ports);
     this.ports.release(id);
     this.#s.names.release(id);
+    this.#s.privatePorts?.release(id);
     this.#environments.delete(id);
     this.#s.secrets.forget(id);
     await this.#s.runtimes.launcher.remove(this.#s.store.placeOf(id));

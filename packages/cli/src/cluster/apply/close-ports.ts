@@ -1,0 +1,44 @@
+/** `aether cluster close-ports`: sets `[network] private_ports` in a running cluster, without its file. */
+import { ConfigureCluster } from "@aether/core/internal/cluster/cluster/commands";
+import { networkFeatureLevel, networkSectionIn } from "@aether/core/internal/config/network-settings";
+import { clientOf, once, type Api } from "../../base/context/api.ts";
+import { connectContext, resolveContext } from "../../base/context/connection.ts";
+import { requireFeatureLevel } from "../../base/context/require-feature-level.ts";
+import type { Run } from "../../base/terminal/command.ts";
+import { confirm } from "../../base/terminal/confirm.ts";
+import { exit, Failure } from "../../base/terminal/failure.ts";
+import { printResult } from "../../base/terminal/result.ts";
+import type { Shell } from "../../base/terminal/shell.ts";
+
+const effect =
+  "only the cluster's nodes will reach the ports that nodes have chosen for workloads; routes and ports with `host` stay public";
+
+export const run: Run = async (call, shell) => {
+  const connection = await connectContext(await resolveContext(call, shell));
+  const result = await closePorts(connection.api, shell, call.switched("yes")).finally(() => connection.close());
+  const lines = [
+    `the automatically chosen ports of ${result.name} are private${result.changed ? " now" : " already"}`,
+    "a node that cannot close them raises an alert within a minute; see: aether health",
+    "for a cluster that you make from the same file, add to it: [network] private_ports = true",
+  ];
+  printResult(call, shell, result, lines.join("\n"));
+  return exit.done;
+};
+
+async function closePorts(api: Api, shell: Shell, isConfirmed: boolean) {
+  await requireFeatureLevel(api, networkFeatureLevel, "closing ports");
+  const { name, configuration, configurationIndex = 0 } = await clientOf(api).cluster.get();
+  const network = networkSectionIn(configuration);
+  if (network.private_ports === true) return { name, changed: false, index: configurationIndex };
+  if (!isConfirmed && !shell.inIsTerminal)
+    throw new Failure(
+      exit.rejected,
+      `${effect}, and there is no terminal to confirm it on`,
+      "add --yes if this is what you want",
+    );
+  await confirm(shell, effect, isConfirmed);
+  const closed = { ...(configuration as object), network: { ...network, private_ports: true } };
+  const body = ConfigureCluster.of(name, { configuration: closed, replaces: configurationIndex });
+  const { changed, index } = await clientOf(api).cluster.command(once({ body }));
+  return { name, changed, index };
+}

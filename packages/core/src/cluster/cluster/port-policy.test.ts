@@ -1,0 +1,82 @@
+/** `[network]` from the cluster file to the rules and to `aether health`. */
+import { expect, it } from "vitest";
+import { parseClusterFile, redactConfiguration } from "../../config/cluster-file.ts";
+import { clusterFileTemplate } from "../../config/template.ts";
+import { openPortNotes } from "../../monitoring/health/open-ports.ts";
+import { clusterId, firstMembers, memberOf, RulesBench } from "../../testing/rules-bench.ts";
+import { specOf } from "../../workloads/spec/testing/specs.ts";
+import { AgentJoined, AgentReported } from "../agent/events.ts";
+import { defaultProfile } from "../../kernel/labels.ts";
+import { FeatureLevelRaised } from "./events.ts";
+import { arePortsPrivate } from "./port-policy.ts";
+import { theCluster } from "./state.ts";
+
+const sources = { env: {}, readSecret: () => undefined };
+const oldFile = '[cluster]\nname = "home"\nsize = 1\n[cloud]\nprovider = "hosts"\n[[hosts]]\naddress = "192.0.2.11"\n';
+const closedFile = `${oldFile}[network]\nprivate_ports = true\n`;
+
+function stored(text: string): unknown {
+  const parsed = parseClusterFile(text, sources);
+  if ("errors" in parsed) throw new Error(JSON.stringify(parsed.errors));
+  return JSON.parse(JSON.stringify(redactConfiguration(parsed.ok)));
+}
+
+function clusterOf(text: string): RulesBench {
+  const bench = new RulesBench();
+  const first = { clusterId, size: 1, provider: "hosts", configuration: stored(text), members: firstMembers(1) };
+  bench.try({ type: "InitialiseCluster", id: "home", ...first });
+  bench.try({ type: "AdmitNode", id: "n1", member: 1 }, memberOf("n1"));
+  bench.try({ type: "MarkClusterReady", id: "home" });
+  bench.try({ type: "DeclareWorkload", id: "db", spec: specOf() });
+  return bench;
+}
+
+function applyFile(bench: RulesBench, text: string) {
+  const replaces = theCluster(bench.world)?.row.configurationIndex ?? 0;
+  return bench.try({ type: "ConfigureCluster", id: "home", configuration: stored(text), replaces });
+}
+
+function joinOldAgent(bench: RulesBench): void {
+  const stamp = { epoch: { generation: 1, index: 1 }, boot: "boot", sequence: 1 };
+  const state = { version: "0.6.0", level: 6, running: 0, strays: [], refused: [], obeys: null };
+  const joined = { key: "a".repeat(64), token: "0123456789ab", profile: defaultProfile, address: "192.0.2.12" };
+  bench.world.apply([AgentJoined.of("old", joined), AgentReported.of("old", { stamp, state })]);
+}
+
+it("a cluster from the file that init writes has private ports, and health has nothing to say", () => {
+  const bench = clusterOf(clusterFileTemplate({ provider: "hosts", name: "home", hosts: [{ address: "192.0.2.11" }] }));
+  expect([arePortsPrivate(bench.world), openPortNotes(bench.world)]).toEqual([true, []]);
+});
+
+it("health names the command that closes an older cluster's ports, until its operator has decided", () => {
+  const bench = clusterOf(oldFile);
+  expect(openPortNotes(bench.world)).toEqual([expect.stringMatching(/OPEN.*; close them: aether cluster close-ports$/)]);
+  applyFile(bench, `${oldFile}[network]\nprivate_ports = false\n`);
+  expect([arePortsPrivate(bench.world), openPortNotes(bench.world)]).toEqual([false, []]);
+});
+
+it("a file without the key does not open the ports again", () => {
+  const bench = clusterOf(closedFile);
+  expect(applyFile(bench, `${oldFile}[history]\nkeep = 500\n`)).not.toHaveProperty("reason");
+  expect(arePortsPrivate(bench.world)).toBe(true);
+});
+
+it("ports are not closed while a member or an agent is too old for that", () => {
+  const bench = clusterOf(oldFile);
+  joinOldAgent(bench);
+  expect(applyFile(bench, closedFile)).toMatchObject({ reason: "conflict", message: expect.stringContaining("old") });
+  bench.world.apply([FeatureLevelRaised.of("home", { from: 7, level: 6 })]);
+  expect(applyFile(bench, closedFile)).toMatchObject({ reason: "feature_level" });
+});
+
+it("health names an old agent that joins later", () => {
+  const bench = clusterOf(closedFile);
+  joinOldAgent(bench);
+  expect(openPortNotes(bench.world)).toEqual([expect.stringContaining("keep no port private: old;")]);
+});
+
+it("allow_from takes only addresses and subnets", () => {
+  const parse = (source: string) => parseClusterFile(`${closedFile}allow_from = ["${source}"]\n`, sources);
+  expect(["10.0.0.7", "2001:db8::/32"].map(parse)).toMatchObject([{ ok: {} }, { ok: {} }]);
+  expect(parse("monitoring.example")).toMatchObject({ errors: [{ key: "network.allow_from" }] });
+});

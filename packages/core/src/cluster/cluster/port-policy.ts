@@ -1,0 +1,43 @@
+/** What the cluster's `[network]` means for the scheduler and for agents (docs/internals/workloads/private-ports.md). */
+import type { Difference } from "../../config/changes.ts";
+import { networkFeatureLevel, networkSectionIn } from "../../config/network-settings.ts";
+import { reject, type Rejection } from "../../kernel/command.ts";
+import type { NounView } from "../../kernel/view.ts";
+import type { World } from "../../kernel/world.ts";
+import { agents } from "../agent/state.ts";
+import { featureLevelOf, theCluster, type ClusterRow } from "./state.ts";
+import { portPolicyInView, type PortPolicy } from "./view-key.ts";
+
+/** A bootstrap with the bundle of an older release stores the section too. It counts once that cluster's upgrade is finalized. */
+export function portPolicyOf({ featureLevel, configuration }: Pick<ClusterRow, "featureLevel" | "configuration">): PortPolicy {
+  const section = featureLevel < networkFeatureLevel ? {} : networkSectionIn(configuration);
+  return { privatePorts: section.private_ports === true, allowFrom: section.allow_from ?? [] };
+}
+
+export function arePortsPrivate(world: World): boolean {
+  const cluster = theCluster(world);
+  return cluster !== undefined && portPolicyOf(cluster.row).privatePorts;
+}
+
+/** Why the cluster cannot take these changes of `[network]`, or null. */
+export function networkRefusal(world: World, changes: readonly Difference[]): Rejection | null {
+  const own = changes.filter(({ key }) => key.startsWith("network."));
+  if (own.length === 0) return null;
+  if (featureLevelOf(world) < networkFeatureLevel)
+    return reject("feature_level", `[network] needs feature level ${networkFeatureLevel}`, "see: aether cluster upgrade --help");
+  // An older agent would leave its ports open, and would bid for hardly any workload from then on.
+  const [old] = world.by(agents, "has", "no-port-filter");
+  if (old === undefined || !own.some(({ key, wanted }) => key === "network.private_ports" && wanted === true)) return null;
+  const hint = `upgrade the agents first: aether cluster upgrade; or: aether node drain ${old.id}`;
+  return reject("conflict", `the agent of node ${old.id} is older than 0.7.0, and can keep no port private`, hint);
+}
+
+export const portPolicyView: NounView<ClusterRow, PortPolicy> = {
+  key: portPolicyInView,
+  to: "all",
+  render(row, level) {
+    const policy = portPolicyOf(row);
+    const asksForSomething = policy.privatePorts || policy.allowFrom.length > 0;
+    return level >= networkFeatureLevel && asksForSomething ? policy : undefined;
+  },
+};

@@ -1,0 +1,150 @@
+/** The real rules in a real kernel, as another node, a container and a stranger meet them. */
+import { once } from "node:events";
+import { mkdtempSync, rmSync } from "node:fs";
+import { tmpdir } from "node:os";
+import { join } from "node:path";
+import { setTimeout as sleep } from "node:timers/promises";
+import { afterAll, beforeAll, describe, expect, it } from "vitest";
+import { tenantIdOf } from "../runtime/confinement.ts";
+import { PortTable } from "./table.ts";
+import { Rig, taskAt } from "./testing/rig.ts";
+import { canMakeSite, engineRules, Site } from "./testing/site.ts";
+
+const overBoth = (...places: readonly string[]): readonly string[] => places.flatMap((place) => [`tcp:${place}`, `udp:${place}`]);
+
+const database = taskAt(25_432, { private: true, to: 5432 }, { kind: "container" });
+const cache = taskAt(26_379, { private: true });
+const published = taskAt(8080, { host: 8080, to: 5432 }, { kind: "container" });
+const publishedAnywhere = taskAt(27_000, { private: false });
+const unspecified = taskAt(28_000, {});
+const ofTenant = taskAt(26_000, { to: 5432 }, { kind: "container", tenant: "shop" });
+const tasks = [database, cache, published, publishedAnywhere, unspecified, ofTenant];
+
+const privateOverIpv4 = overBoth("192.0.2.2:25432", "192.0.2.2:26379");
+const privateTargets = [...privateOverIpv4, ...overBoth("2001:db8::2:26379")];
+const publicTargets = overBoth("192.0.2.2:8080", "192.0.2.2:27000", "2001:db8::2:27000");
+const unspecifiedTargets = overBoth("192.0.2.2:28000");
+const allTargets = [...privateTargets, ...publicTargets, ...unspecifiedTargets];
+const nodes = { "agent/a1": { host: "192.0.2.2" }, "agent/a2": { host: "192.0.2.3", sources: ["2001:db8::3"] } };
+
+describe.skipIf(!canMakeSite)("a node's private ports", { timeout: 90_000 }, () => {
+  const site = new Site();
+  const dataDir = mkdtempSync(join(tmpdir(), "aether-private-"));
+  const newTable = (): PortTable => new PortTable(dataDir, site.nft);
+  let rig = new Rig(dataDir, newTable());
+
+  beforeAll(async () => {
+    await site.open();
+    await Promise.all([
+      site.serve("node", [26_379, 27_000, 28_000]),
+      site.serve("container", [5432]),
+      site.serve("tenantContainer", [5432]),
+      site.serve("peer", [21_000, 22_000, 443]),
+    ]);
+    await site.run("stranger", "ip route add 10.89.0.0/16 via 192.0.2.2");
+  }, 90_000);
+
+  afterAll(async () => {
+    await rig.ports.close();
+    await newTable().remove();
+    site.close();
+    rmSync(dataDir, { recursive: true });
+  });
+
+  it("are closed to a stranger before their task starts, while published ports stay open", async () => {
+    const targets = [...allTargets, "tcp:10.89.0.2:5432"];
+    await expect.poll(() => site.reached("stranger", targets), { timeout: 30_000 }).toEqual(targets);
+    rig.obey();
+    rig.ports.take({ whole: true, things: nodes, removed: [] });
+    for (const task of tasks) await rig.ports.beforeStart(task);
+    expect(await site.reached("stranger", targets)).toEqual([...publicTargets, ...unspecifiedTargets]);
+  });
+
+  it("admit another node, the node itself and its containers, whose own connections go on", async () => {
+    const ofContainer = [...privateOverIpv4, ...overBoth("192.0.2.3:21000")];
+    const reached = [site.reached("peer", allTargets), site.reached("node", allTargets), site.reached("container", ofContainer)];
+    expect(await Promise.all(reached)).toEqual([allTargets, allTargets, ofContainer]);
+  });
+
+  it("do not take a neighbour with an address of the containers' subnet for a container", async () => {
+    const countDropped = async () => Number(/counter packets (\d+)/.exec(await site.nft("list ruleset inet"))?.[1]);
+    const before = await countDropped();
+    await site.run("stranger", "ip address add 10.89.0.77/32 dev eth0; ip route add 192.0.2.2 dev eth0 src 10.89.0.77");
+    // Without this the kernel would not answer the neighbour's ARP, where it filters by the reverse path itself.
+    await site.run("node", "for each in all eth0; do echo 0 >/proc/sys/net/ipv4/conf/$each/rp_filter; done");
+    await site.reached("stranger", ["udp:192.0.2.2:26379"]);
+    await site.run("stranger", "ip address del 10.89.0.77/32 dev eth0");
+    expect(await countDropped()).toBeGreaterThan(before);
+  });
+
+  it("follow a node that joins, and end its open connection when it leaves", async () => {
+    const things = { "agent/a3": { host: "192.0.2.9" }, "agent/a4": { host: "1.2.3.4 }; flush ruleset" } };
+    rig.ports.take({ whole: false, things, removed: [] });
+    await expect.poll(() => site.reached("stranger", privateOverIpv4), { timeout: 30_000 }).toEqual(privateOverIpv4);
+    const script =
+      'const socket = require("node:net").connect(25432, "192.0.2.2"); process.stdin.pipe(socket).pipe(process.stdout)';
+    const session = site.start("stranger", [process.execPath, "-e", script]);
+    session.stdin.write("first");
+    await once(session.stdout, "data");
+    rig.ports.take({ whole: false, things: {}, removed: ["agent/a3"] });
+    await rig.ports.check();
+    session.stdin.write("second");
+    expect(await Promise.race([once(session.stdout, "data"), sleep(1_000, "no answer")])).toBe("no answer");
+  });
+
+  it("include the automatically chosen ports when the cluster says so, and admit whom it names", async () => {
+    rig.obey({ privatePorts: true, allowFrom: ["2001:db8::8/126", "2001:db8::9", "198.51.100.7/24"] });
+    await rig.ports.check();
+    expect(await site.reached("stranger", allTargets)).toEqual([...overBoth("2001:db8::2:26379"), ...publicTargets]);
+  });
+
+  it("keep a tenant's containers and processes to the tenant's own ports, here and on other nodes", async () => {
+    const portsAt = (port: number) => ["tcp", "udp"].map((protocol) => ({ protocol, port }));
+    rig.endpoints.set("endpoint/own.0.0", { tenant: "shop", host: "192.0.2.3", ports: portsAt(21_000) });
+    rig.endpoints.set("endpoint/other.0.0", { tenant: "blog", host: "192.0.2.3", ports: portsAt(22_000) });
+    await rig.ports.check();
+    const allowed = overBoth("192.0.2.2:26000", "192.0.2.3:21000", "192.0.2.3:443", "192.0.2.2:8080", "192.0.2.2:27000");
+    const others = [...privateOverIpv4, ...overBoth("192.0.2.3:22000", "10.89.0.2:5432")];
+    const ofProcess = [...allowed, ...others, "tcp:127.0.0.1:26379", "tcp:2001:db8::3:22000"];
+    const reached = [
+      site.reached("tenantContainer", [...allowed, ...others]),
+      site.reached("node", ofProcess, tenantIdOf("shop")),
+      site.reached("node", ofProcess),
+    ];
+    expect(await Promise.all(reached)).toEqual([allowed, allowed, ofProcess]);
+  });
+
+  it("come back after a firewall has flushed all rules", async () => {
+    rig.obey({ privatePorts: true });
+    await rig.ports.check();
+    await site.nft(`flush ruleset\n${engineRules}`);
+    await rig.ports.check();
+    expect(await site.reached("stranger", allTargets)).toEqual(publicTargets);
+  });
+
+  it("stay closed while an agent starts, and admit the same nodes after a boot without members", async () => {
+    await rig.ports.close();
+    rig = new Rig(dataDir, newTable(), tasks);
+    await rig.ports.open();
+    await rig.ports.check();
+    expect(await site.reached("stranger", allTargets)).toEqual(publicTargets);
+    await site.nft(`flush ruleset\n${engineRules}`);
+    rig.obey({ privatePorts: true });
+    await rig.ports.beforeStart(database);
+    const reached = [site.reached("peer", allTargets), site.reached("stranger", allTargets)];
+    expect(await Promise.all(reached)).toEqual([allTargets, publicTargets]);
+    expect(rig.logged).toEqual([]);
+  });
+
+  it("leave no table when the last of them is gone", async () => {
+    await rig.ports.close();
+    rig = new Rig(dataDir, newTable(), [published]);
+    rig.obey({ privatePorts: true });
+    await rig.ports.check();
+    expect(await site.nft("list tables")).toBe("table ip engine");
+  });
+
+  it("are called from a node's second network under the address that it has there", async () => {
+    expect(await site.sourcesTowards(["192.0.2.3", "2001:db8::3", "203.0.113.1"])).toEqual(["192.0.2.2", "2001:db8::2"]);
+  });
+});

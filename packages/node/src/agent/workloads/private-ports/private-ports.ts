@@ -1,0 +1,237 @@
+/**
+ * Keeps this node's table of private ports equal to its tasks, the cluster's nodes and the cluster's `[network]`. A task whose ports cannot
+ * be kept private does not start. See docs/internals/workloads/private-ports.md.
+ */
+import { isDeepStrictEqual } from "node:util";
+import { portPolicyInView, type PortPolicy } from "@aether/core/internal/cluster/cluster/view-key";
+import type { EndpointRow } from "@aether/core/internal/delivery/discovery/endpoint";
+import { endpointsInView } from "@aether/core/internal/delivery/discovery/view-key";
+import { errorText } from "@aether/core/internal/kernel/text/error-text";
+import {
+  isKeptToItsTenant,
+  needsPortFilter,
+  privatePortsOf,
+  publicPortsLabel,
+} from "@aether/core/internal/workloads/spec/private-ports";
+import type { Template } from "@aether/core/internal/workloads/spec/spec";
+import type { Changes } from "../../delivery/dns/directory.ts";
+import { EndpointsFile } from "../../delivery/dns/endpoints-file.ts";
+import { nodeAddressesFile, type AgentFolder } from "../../folder.ts";
+import { ownView } from "../../link/view.ts";
+import type { AgentPorts, View } from "../../ports.ts";
+import { tenantIdOf } from "../runtime/confinement.ts";
+import { readContainerSubnets } from "../runtime/container/engine-choice.ts";
+import type { Task } from "../runtime/runtime.ts";
+import { isLoopback, KnownNodes } from "./node-addresses.ts";
+import type { Port, PortFilter, TenantAccess } from "./rules.ts";
+import { PortTable } from "./table.ts";
+
+export interface PrivatePortsOptions extends Pick<AgentPorts, "clock" | "log"> {
+  readonly node: string;
+  readonly folder: Pick<AgentFolder, "path" | "read" | "save">;
+  /** The IP address at which workloads answer. */
+  readonly address: () => Promise<string>;
+  readonly tasks: () => readonly Task[];
+  /** The things that members have broadcast, by "endpoint/ID". */
+  readonly endpoints: ReadonlyMap<string, unknown>;
+  /** `sources` has changed. */
+  readonly onChange: () => void;
+}
+
+interface Settings extends PortPolicy {
+  /** An operator has accepted that ports stay open if this node cannot filter. */
+  readonly allowsPublicPorts: boolean;
+}
+
+/** With the remedy, a reason must fit the 200 characters of a bid's lack. */
+const reasonCharsMax = 70;
+/** Routes change rarely, so they are read again only at every sixth check. */
+const checksPerRouteReading = 6;
+
+export class PrivatePorts {
+  /** The addresses from which this node connects to other nodes. */
+  sources: readonly string[] = [];
+  readonly #options: PrivatePortsOptions;
+  readonly #table: PortTable;
+  readonly #readSubnets: typeof readContainerSubnets;
+  readonly #nodes = new KnownNodes();
+  readonly #nodesFile: EndpointsFile;
+  /** Each task as of its latest start. Its record gets the ports of that start only after the rules have them. */
+  readonly #started = new Map<string, Task>();
+  readonly #subnetsByTenant = new Map<string | null, readonly string[]>();
+  /** Undefined until the agent has a view. Until then the table of an earlier agent stays as it is. */
+  #settings: Settings | undefined;
+  #lastUpdate: Promise<string | null> = Promise.resolve(null);
+  #isUpdateQueued = false;
+  #reportedFault: string | null = null;
+  #checksUntilRouteReading = 0;
+  #isClosed = false;
+
+  constructor(options: PrivatePortsOptions, table = new PortTable(options.folder.path), readSubnets = readContainerSubnets) {
+    this.#options = options;
+    this.#table = table;
+    this.#readSubnets = readSubnets;
+    this.#nodesFile = new EndpointsFile(options, this.#nodes, nodeAddressesFile);
+  }
+
+  /** Loads the nodes that an earlier agent knew, so that they are admitted while no member answers. */
+  async open(): Promise<void> {
+    await this.#nodesFile.load();
+    this.sources = await this.#nodes.findSources(this.#options.node);
+  }
+
+  async close(): Promise<void> {
+    this.#isClosed = true;
+    await Promise.all([this.#lastUpdate, this.#nodesFile.close()]);
+  }
+
+  obey(view: View): void {
+    const own = ownView(view, this.#options.node);
+    if (own === undefined) return;
+    const policy = portPolicyInView.entries(view)[0]?.[1] ?? { privatePorts: false, allowFrom: [] };
+    const settings = { ...policy, allowsPublicPorts: own.labels[publicPortsLabel] === "yes" };
+    if (isDeepStrictEqual(settings, this.#settings)) return;
+    this.#settings = settings;
+    void this.#update();
+  }
+
+  /** Call it after the endpoints have taken the same broadcast. */
+  take(changes: Changes): void {
+    const haveNodesChanged = this.#nodes.take(changes);
+    if (haveNodesChanged) {
+      this.#nodesFile.changed();
+      this.#checksUntilRouteReading = 0;
+    }
+    if (haveNodesChanged || this.#listTenants(this.#listTasks()).length > 0) void this.#update();
+  }
+
+  /** Why the node must not bid for a workload that needs the filter, or null. */
+  async findLack(): Promise<string | null> {
+    if (isLoopback(await this.#options.address())) return null;
+    return this.#refusalFor(await this.#table.findLack());
+  }
+
+  /** Resolves when the rules hold for the task's ports. Rejects if the task needs them, and they cannot be had. */
+  async beforeStart(task: Task): Promise<void> {
+    if (isLoopback(task.host)) return;
+    this.#started.set(task.id, task);
+    // Somebody may have pruned the engine's network, and the new one may have another subnet.
+    if (task.template.kind === "container") this.#subnetsByTenant.delete(task.tenant);
+    await this.#table.verify();
+    const refusal = this.#refusalFor(await this.#update());
+    if (refusal !== null && this.#needsFilter(task)) throw new Error(refusal);
+  }
+
+  /** The next check takes the task's ports out of the rules. */
+  release(id: string): void {
+    this.#started.delete(id);
+  }
+
+  /** Call it every few seconds: it restores what a firewall has flushed, and repeats what has failed. */
+  async check(): Promise<void> {
+    await this.#table.verify();
+    await this.#update();
+    if (this.#checksUntilRouteReading-- > 0) return;
+    this.#checksUntilRouteReading = checksPerRouteReading;
+    const sources = await this.#nodes.findSources(this.#options.node);
+    if (isDeepStrictEqual(sources, this.sources)) return;
+    this.sources = sources;
+    this.#options.onChange();
+  }
+
+  /** Updates run one at a time, and all callers that wait share the next one. Resolves with why it failed, or null. */
+  #update(): Promise<string | null> {
+    if (this.#isUpdateQueued) return this.#lastUpdate;
+    this.#isUpdateQueued = true;
+    this.#lastUpdate = this.#lastUpdate.then(async () => {
+      this.#isUpdateQueued = false;
+      const why = await this.#writeTable().catch(async (error: unknown) => (await this.#table.findLack()) ?? errorText(error));
+      this.#report(this.#refusalFor(why));
+      return why;
+    });
+    return this.#lastUpdate;
+  }
+
+  async #writeTable(): Promise<string | null> {
+    if (this.#isClosed || this.#settings === undefined) return "the agent is starting or stopping";
+    const tasks = this.#listTasks();
+    if (!tasks.some((task) => this.#needsFilter(task))) {
+      await this.#table.remove();
+      return null;
+    }
+    await this.#table.load(await this.#buildFilter(tasks, this.#settings));
+    return null;
+  }
+
+  async #buildFilter(tasks: readonly Task[], { privatePorts, allowFrom }: Settings): Promise<PortFilter> {
+    const containers = tasks.filter(({ template }) => template.kind === "container");
+    const subnets = new Map<string | null, readonly string[]>();
+    for (const tenant of new Set(containers.map((task) => task.tenant))) subnets.set(tenant, await this.#subnetsOf(tenant));
+    return {
+      ports: tasks.flatMap((task) => listPorts(task, privatePortsOf(task.template, privatePorts))),
+      nodes: this.#nodes.addresses,
+      allowFrom,
+      containerSubnets: [...subnets.values()].flat(),
+      tenants: this.#listTenants(tasks).map((tenant) => this.#buildAccess(tenant, tasks, subnets.get(tenant) ?? [])),
+    };
+  }
+
+  /** An engine that does not answer must not keep the ports of other workloads open. The next update asks it again. */
+  async #subnetsOf(tenant: string | null): Promise<readonly string[]> {
+    const subnets =
+      this.#subnetsByTenant.get(tenant) ?? (await this.#readSubnets(this.#options.folder.path, tenant).catch(() => undefined));
+    if (subnets !== undefined) this.#subnetsByTenant.set(tenant, subnets);
+    return subnets ?? [];
+  }
+
+  #buildAccess(tenant: string, tasks: readonly Task[], subnets: readonly string[]): TenantAccess {
+    const endpoints = [...this.#options.endpoints].flatMap(([thing, row]) =>
+      endpointsInView.owns(thing) ? [row as EndpointRow] : [],
+    );
+    return {
+      gid: tenantIdOf(tenant),
+      subnets,
+      localPorts: tasks.filter((task) => task.tenant === tenant).flatMap((task) => listPorts(task, task.template.ports)),
+      endpoints: endpoints
+        .filter((endpoint) => endpoint.tenant === tenant)
+        .flatMap(({ host, ports }) => ports.map(({ protocol, port }) => ({ host, protocol: transportOf(protocol), port }))),
+    };
+  }
+
+  /** No other machine reaches a task on loopback. So a local cluster needs neither root nor a table. */
+  #listTasks(): readonly Task[] {
+    return [...this.#options.tasks(), ...this.#started.values()].filter((task) => !isLoopback(task.host));
+  }
+
+  #listTenants(tasks: readonly Task[]): readonly string[] {
+    const isDefault = this.#settings?.privatePorts === true;
+    const kept = tasks.filter(({ template, tenant }) => isKeptToItsTenant(template, tenant, isDefault));
+    return [...new Set(kept.flatMap(({ tenant }) => tenant ?? []))].toSorted();
+  }
+
+  #needsFilter({ template, tenant }: Task): boolean {
+    return needsPortFilter(template, tenant, this.#settings?.privatePorts === true);
+  }
+
+  #refusalFor(why: string | null): string | null {
+    if (why === null || this.#settings?.allowsPublicPorts === true) return null;
+    const remedy = `fix that, or accept open ports: aether node label ${this.#options.node} ${publicPortsLabel}=yes`;
+    return `it cannot keep ports private: ${why.slice(0, reasonCharsMax)}; ${remedy}`;
+  }
+
+  #report(fault: string | null): void {
+    if (fault === this.#reportedFault || this.#isClosed || this.#settings === undefined) return;
+    this.#reportedFault = fault;
+    if (fault === null) this.#options.log.info("ports-private", {});
+    else this.#options.log.warn("ports-not-private", { why: fault });
+  }
+}
+
+const transportOf = (protocol: string): Port["protocol"] => (protocol === "udp" ? "udp" : "tcp");
+
+/** The numbers that these ports of the task have on the node. */
+const listPorts = (task: Task, ports: Template["ports"]): readonly Port[] =>
+  ports.flatMap(({ name, protocol }) => {
+    const port = task.ports[name];
+    return port === undefined ? [] : [{ protocol: transportOf(protocol), port }];
+  });
