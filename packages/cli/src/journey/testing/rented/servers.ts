@@ -41,13 +41,13 @@ export function rentedObstacle(): string | null {
   return existsSync("/usr/lib/postgresql") ? labObstacle() : "it needs postgresql";
 }
 
-/** What the manual says to open, and the port that the project publishes. */
-const firewallScript = [
-  "ufw default deny incoming",
-  `ufw allow 22,80,443,7400,${publishedPort}/tcp`,
-  ...servers.map(({ address }) => `ufw allow proto tcp from ${address} to any port 8400,20000:31999`),
-  "ufw --force enable",
-].join(" && ");
+/** The manual's own rules for ufw, with these servers' addresses. */
+function readFirewallScript(): string {
+  const guide = readFileSync(join(import.meta.dirname, "../../../../../../docs/guides/cluster/own-machines.md"), "utf8");
+  const [, rules] = /^```sh\nnodes=.*\n([^`]*)```$/m.exec(guide) ?? [];
+  if (rules === undefined) throw new Error("docs/guides/cluster/own-machines.md has no rules for ufw");
+  return `set -e\nnodes="${servers.map(({ address }) => address).join(" ")}"\n${rules}`;
+}
 
 export class RentedServers {
   readonly lab: HostsLab;
@@ -64,7 +64,7 @@ export class RentedServers {
   static async rent(): Promise<RentedServers> {
     const rented = new RentedServers(await HostsLab.open(servers));
     try {
-      await Promise.all([rented.#buildProject(), rented.onEach(firewallScript)]);
+      await Promise.all([rented.#buildProject(), rented.onEach(readFirewallScript())]);
       return rented;
     } catch (error) {
       await rented.close();
