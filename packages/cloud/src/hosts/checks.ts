@@ -19,6 +19,7 @@ export const hostCheckNames: readonly string[] = [
   "distribution",
   "architecture",
   "systemd",
+  "nftables",
   "memory",
   "disk",
   "sync time",

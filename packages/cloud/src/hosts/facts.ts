@@ -12,6 +12,8 @@ export interface HostFacts {
   readonly libc: string;
   /** Programs and libraries that are needed and not there. */
   readonly missing: string;
+  /** Whether it has nft, with which an agent keeps ports private. */
+  readonly hasNftables: boolean;
   /** As `uname -m` says it. */
   readonly processor: string;
   /** The version of systemd; NaN when systemd does not run. */
@@ -44,6 +46,7 @@ echo "libc=$(getconf GNU_LIBC_VERSION)"
 for tool in bash flock find gzip sha256sum tar timeout useradd; do command -v $tool >/dev/null || missing="$missing $tool"; done
 ldconfig -p | grep -qF libstdc++.so.6 || missing="$missing libstdc++"
 echo "missing=$missing"
+command -v nft >/dev/null && echo nftables=yes
 echo "processor=$(uname -m)"
 [ -d /run/systemd/system ] && echo "systemd=$(systemctl --version | sed -n '1s/^systemd //p')"
 echo "memory=$(sed -n 's/^MemTotal: *//p' /proc/meminfo)"
@@ -70,6 +73,7 @@ export async function gatherFacts(logins: Logins, host: Host): Promise<HostFacts
     system: text("system"),
     libc: text("libc"),
     missing: text("missing"),
+    hasNftables: text("nftables") === "yes",
     processor: text("processor"),
     systemd: number("systemd"),
     memoryKib: number("memory"),

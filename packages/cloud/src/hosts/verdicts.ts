@@ -17,7 +17,9 @@ export interface Expected {
 }
 
 export const checkHostFacts = (facts: HostFacts, expected: Expected): readonly PreflightCheck[] =>
-  [distribution, architecture, systemd, memory, disk, syncTime, clock, leftovers].map((evaluate) => evaluate(facts, expected));
+  [distribution, architecture, systemd, nftables, memory, disk, syncTime, clock, leftovers].map((evaluate) =>
+    evaluate(facts, expected),
+  );
 
 const mib = 1024;
 const gib = 1024 * mib;
@@ -47,6 +49,13 @@ function architecture({ processor, hasBundle }: HostFacts, { arch }: Expected): 
 function systemd({ systemd: version }: HostFacts): PreflightCheck {
   const found = Number.isNaN(version) ? "does not run" : `version ${version}`;
   return version >= 240 ? passed("systemd", found) : refused("systemd", found, "the machine must boot with systemd 240 or later");
+}
+
+/** Only a warning: a machine without it can still be a member, and run what has no private port. */
+function nftables({ hasNftables }: HostFacts): PreflightCheck {
+  if (hasNftables) return passed("nftables", "installed");
+  const hint = "run there: sudo apt-get install nftables (or dnf install nftables)";
+  return warned("nftables", "not installed, so this machine will run no workload that has a private port", hint);
 }
 
 /** The limits are below the sizes that the hint names, because the kernel reserves part of a machine's nominal memory. */

@@ -13,6 +13,8 @@ export const networkFeatureLevel = 7;
 
 export const networkSectionIn = (configuration: unknown): NetworkSection => (configuration as Stored)?.network ?? {};
 
+export const hasPrivatePorts = (configuration: unknown): boolean => networkSectionIn(configuration).private_ports === true;
+
 /**
  * A file that leaves `private_ports` out keeps what the cluster has. Otherwise an old file, or the command of an older release, would open
  * the ports again without anybody having asked for that.

@@ -2,6 +2,7 @@
 import { dialFromHere } from "@aether/cloud/internal/hosts/port-checks";
 import { buildMachineSpec, zonesOf } from "@aether/cloud/internal/contract/machine";
 import { memberRolesIn, memberRolesFeatureLevel } from "@aether/core/internal/config/member-roles";
+import { networkFeatureLevel, networkSectionIn } from "@aether/core/internal/config/network-settings";
 import type { EntranceShown } from "@aether/core/internal/delivery/ingress/routes";
 import { addressText, parseAddress } from "@aether/core/internal/kernel/address";
 import { clientOf } from "../../base/context/api.ts";
@@ -38,6 +39,7 @@ export async function verifyMemberRoles(b: Bootstrap, { context, nodes }: Identi
     const hint = "an agent's log is on its machine: sudo journalctl -u aetherd-agent; then run this again";
     await untilNone(w, "the members' agents are on duty", hint, () => absentAgents(w, names));
     warnOfIdentity(b);
+    if (!isLocalPlan(b.plan)) warnOfNetwork(b, featureLevel);
     if (!entrances) return { runsWorkloads: true };
     if (isLocalPlan(b.plan)) await openLocalEntrances(w, names);
     const started = await awaitEntrances(w, names);
@@ -46,6 +48,14 @@ export async function verifyMemberRoles(b: Bootstrap, { context, nodes }: Identi
   } finally {
     connection.close();
   }
+}
+
+function warnOfNetwork({ plan, steps }: Bootstrap, featureLevel: number): void {
+  steps.warn("traffic between workloads on different nodes is not encrypted; where others share that network, use a private one");
+  const { private_ports: isPrivate } = networkSectionIn(plan.configuration);
+  if (isPrivate === undefined) steps.warn("workloads' ports are open to strangers; close them: aether cluster close-ports");
+  if (isPrivate === true && featureLevel < networkFeatureLevel)
+    steps.warn("workloads' ports are open to strangers: for private ports, bundle_url or the image must be of 0.7.0 or later");
 }
 
 function warnOfIdentity({ plan: { cloud }, steps }: Bootstrap): void {

@@ -26,7 +26,9 @@ export const systemNeeds = (): Needs => ({
 });
 
 const packages =
-  "systemd-sysv systemd-timesyncd udev dbus kmod iproute2 e2fsprogs dosfstools openssh-server sudo libstdc++6".split(" ");
+  "systemd-sysv systemd-timesyncd udev dbus kmod iproute2 nftables e2fsprogs dosfstools openssh-server sudo libstdc++6".split(
+    " ",
+  );
 
 /** Removes what belongs to one machine or to the computer that builds, and the documentation. Licences stay. */
 const cleanUp = `cd "$1" &&

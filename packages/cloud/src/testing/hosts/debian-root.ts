@@ -37,7 +37,7 @@ mv "$root.new" "$root"
 `;
 
 /** Its path. The first call for a list of packages takes a minute or two; others wait for it. */
-export async function debianRoot(morePackages: readonly string[] = []): Promise<string> {
+export async function debianRoot(morePackages: readonly string[] = ["nftables"]): Promise<string> {
   mkdirSync(labCache, { recursive: true, mode: 0o700 });
   const script = recipe([...basePackages, ...morePackages]);
   const root = join(labCache, createHash("sha256").update(script).digest("hex").slice(0, 12));

@@ -37,7 +37,7 @@ export function decideConfigure(world: World, command: typeof ConfigureCluster.T
     typeof change === "object" && key !== secretKey ? [`${key}: ${change.never}`] : [],
   );
   if (fixed.length > 0) return reject("conflict", `this cannot change: ${fixed.join("; ")}`, "another cluster can have it");
-  if (changes.some(({ key, change }) => change === "machines" || key === "members.agents") && isMaking(world)) {
+  if (changes.some(({ key, change }) => change === "machines" || keysInUserData.has(key)) && isMaking(world)) {
     const message = "a machine is being made, and would be looked for under another description";
     return reject("not_ready", message, "try again when aether cluster status shows that it runs");
   }
@@ -54,6 +54,9 @@ type ConfiguredRow = Readonly<Record<"name" | "provider", string>> & Pick<Cluste
 
 /** The log holds only a reference to the cluster secret, so this rule cannot tell whether a new reference names the same secret. */
 const secretKey = "security.cluster_secret";
+
+/** They take effect at once, and also change what a new machine is given. */
+const keysInUserData = new Set(["members.agents", "network.private_ports"]);
 
 /** The vendor was asked for a machine, or is about to be, and has not named one yet. */
 function isMaking(world: World): boolean {

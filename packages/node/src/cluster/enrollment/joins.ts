@@ -15,7 +15,7 @@ import { certificateFingerprint, type JoinFile, type JoinFileVersion } from "./j
 import type { JoinBundle, SecretFiles } from "./join-bundle.ts";
 import { parseBundleUrl } from "./start-script.ts";
 import { deriveAgentSecret, deriveJoinToken } from "./join-token.ts";
-import { agentCloudConfig, userDataFor, userDataOf } from "./user-data.ts";
+import { agentCloudConfig, userDataFor, userDataOf, withNftables } from "./user-data.ts";
 
 type Encoded = typeof NodeFile.Encoded;
 
@@ -33,6 +33,8 @@ export interface JoinsGiven {
   readonly files: Omit<SecretFiles, "clusterSecret">;
   /** Whether the machines of members get an agent too. */
   readonly memberAgents?: boolean;
+  /** The cluster has `[network] private_ports`, so machines with an agent need nftables. */
+  readonly privatePorts?: boolean;
 }
 
 /** Where and how large. */
@@ -101,11 +103,12 @@ export async function makeJoins(g: JoinsGiven): Promise<Joins> {
       const named = { key: { cluster: g.cluster.name, node, attempt }, name: node, address: `*:${g.settings.nodePort}` };
       const machine = g.machineOf?.({ zone, size });
       if (agent === undefined) {
-        const userData = userDataFor(joinFileOf({ node, attempt }), bundle, joinVersion, g.memberAgents);
+        const userData = userDataFor(joinFileOf({ node, attempt }), bundle, joinVersion, g.memberAgents, g.privatePorts);
         return { ...named, ...(machine && { machine }), labels: nodeLabels(g.cluster, node), userData };
       }
       const token = redact(agentToken({ node, attempt }).text);
-      const userData = userDataOf(agentCloudConfig({ name: node, join: agent.join, token }, bundle));
+      const config = agentCloudConfig({ name: node, join: agent.join, token }, bundle);
+      const userData = userDataOf(withNftables(config, g.privatePorts === true));
       return { ...named, ...(machine && { machine: agentMachine(machine) }), labels: agentLabels(g.cluster, node), userData };
     },
     identityOf: ({ node, member, advertise, seeds }) => ({

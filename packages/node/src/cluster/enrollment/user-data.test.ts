@@ -179,6 +179,19 @@ describe("the start script", () => {
   };
   const installed = (): string => readFileSync(join(root, "opt/aether/bin/node"), "utf8");
 
+  it("is followed by a command that installs nftables, for an agent with private ports whose image lacks it", () => {
+    const [, ...words] = readUserData(userDataFor(joinFile, bundle, 2, true, true)).runcmd.at(-1) ?? [];
+    const bin = toolbox([]);
+    writeFileSync(join(bin, "apt-get"), '#!/bin/sh\necho "$*"\n', { mode: 0o755 });
+    // The command must find only this test's programs, and not those in this computer's sbin folders.
+    const confined = words.map((word) => word.replace(":/usr/sbin:/sbin", ""));
+    const install = (): string => execFileSync("/bin/sh", confined, { env: { PATH: bin }, encoding: "utf8" });
+    expect(install()).toMatch(/update\n.* install .*nftables\n$/);
+    writeFileSync(join(bin, "nft"), "", { mode: 0o755 });
+    expect(install()).toBe("");
+    expect(reveal(userDataFor(joinFile, bundle, 2, true))).not.toContain("nftables");
+  });
+
   it("fetches again after a refusal and after another file than was promised, and unpacks what has the digest", async () => {
     const { bytes, sha256 } = tarball("one");
     answers = [null, Buffer.from("<html>welcome to the hotel"), bytes.subarray(0, 100), bytes];

@@ -20,8 +20,28 @@ export const userDataFor = (
   bundle: Bundle | null,
   version: JoinFileVersion = 1,
   hasAgent = false,
-): Redacted =>
-  userDataOf(withMemberAgent(version === 1 ? cloudConfigFor(joinFile, bundle, 1) : anyReleaseConfig(joinFile, bundle), hasAgent));
+  hasPrivatePorts = false,
+): Redacted => {
+  const ofMember = version === 1 ? cloudConfigFor(joinFile, bundle, 1) : anyReleaseConfig(joinFile, bundle);
+  return userDataOf(withNftables(withMemberAgent(ofMember, hasAgent), hasAgent && hasPrivatePorts));
+};
+
+/** AETHER_ROOT marks a test's machine, which is a folder on somebody's computer. The first boot's own run of apt may hold the lock. */
+const installNftables = `PATH=$PATH:/usr/sbin:/sbin
+if [ -n "\${AETHER_ROOT:-}" ] || command -v nft >/dev/null; then exit 0; fi
+if command -v apt-get >/dev/null; then
+  apt-get -q update
+  DEBIAN_FRONTEND=noninteractive apt-get -qy -o DPkg::Lock::Timeout=600 install --no-install-recommends nftables
+else
+  dnf -qy install nftables
+fi`;
+
+/**
+ * For a machine whose agent must keep ports private. The command comes last, so a slow package mirror does not hold back the join. Without
+ * `isNeeded` the text stays that of earlier releases.
+ */
+export const withNftables = (config: CloudConfig, isNeeded: boolean): CloudConfig =>
+  isNeeded ? { ...config, runcmd: [...config.runcmd, ["sh", "-c", installNftables]] } : config;
 
 /** For a member that runs workloads. Without an agent the text stays that of earlier releases. */
 export function withMemberAgent(config: CloudConfig, hasAgent: boolean): CloudConfig {
