@@ -203,6 +203,6 @@ export class Aetherd {
       clockAheadMs === undefined ? [] : [[member, clockAheadMs] as const],
     );
     const compared = statuses.find((status) => status.compared !== undefined)?.compared;
-    this.clock.judge(self, store.membership.voters, new Map(clocks), compared);
+    this.clock.judge(self, store.membership.voters, new Map(clocks), compared, store.moment().at);
   }
 }

@@ -75,7 +75,8 @@ async function askOthers(
   const addresses = d.book.others(store.world, [...named, ...d.book.seedAddresses]);
   const statuses = await gatherStatuses(d.http, d.configuration.cluster.id, addresses, rejoinAskMs);
   d.heard(store, member, statuses);
-  return statuses;
+  // An answer that came too late to compare the clocks does not count: this member could be elected, and date entries by a wrong clock.
+  return statuses.filter(({ clock, clockAheadMs }) => clock === undefined || clockAheadMs !== undefined);
 }
 
 function makeTransport(d: Aetherd, store: EventStore, snapshots: SnapshotStore, member: number): PeerTransport {

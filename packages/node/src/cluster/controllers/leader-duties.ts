@@ -48,6 +48,8 @@ export interface LeaderDutiesOptions {
 
 /** How long a leader's clock is off before it hands over, and between two tries. */
 const wrongClockMs = 5_000;
+/** A clock that is off by more than this is no error of measurement, so its member hands over without that wait. */
+const farOffMs = 60_000;
 const transferMs = 5_000;
 /** Between two samples of what changes without an entry: Raft's progress and peer status. */
 const sampleMs = 200;
@@ -165,8 +167,14 @@ function clockController(o: LeaderDutiesOptions): NodeController {
           context.wake();
           await recordTimesAhead(o, context);
           const off = o.clock.offMs ?? 0;
-          wrongSince = off === 0 || theCluster(context.world) === undefined ? null : (wrongSince ?? o.now());
-          if (wrongSince === null || o.now() - wrongSince < wrongClockMs || !context.isActive()) return [];
+          if (off === 0 || theCluster(context.world) === undefined) {
+            wrongSince = null;
+            return [];
+          }
+          const isUrgent = wrongSince === null && Math.abs(off) > farOffMs;
+          wrongSince ??= o.now();
+          const isDue = isUrgent || o.now() - wrongSince >= wrongClockMs;
+          if (!isDue || !context.isActive()) return [];
           wrongSince = o.now();
           await transferToAccurateClock(o, off);
           return [];

@@ -2,13 +2,14 @@ import { describe, expect, it } from "vitest";
 import { ClusterClock } from "./cluster-clock.ts";
 
 const hour = 3_600_000;
+const year = 365 * 24 * hour;
 
 /** A clock of member 1, and what the others' clocks show beside it. */
-function arrange(voters: readonly number[] = [1, 2, 3]) {
-  const time = { real: 1_000_000, off: 0 };
+function arrange(voters: readonly number[] = [1, 2, 3], offAtStart = 0) {
+  const time = { real: 1_000_000, off: offAtStart, log: 990_000 };
   const clock = new ClusterClock({ wall: () => time.real + time.off, steady: () => time.real });
   const judge = (others: Readonly<Record<number, number>>): void =>
-    clock.judge(1, voters, new Map(Object.entries(others).map(([id, off]) => [Number(id), off - time.off])));
+    clock.judge(1, voters, new Map(Object.entries(others).map(([id, off]) => [Number(id), off - time.off])), undefined, time.log);
   return { time, clock, judge };
 }
 
@@ -58,8 +59,10 @@ describe("the time that a leader gives to entries", () => {
     judge({ 2: 0, 3: 0 });
     time.off = hour;
     judge({ 2: 0 });
-    expect([clock.now(), clock.offMs]).toEqual([1_000_000, null]);
+    expect([clock.now(), clock.offMs, [...clock.sound]]).toEqual([1_000_000, hour, [2]]);
     judge({ 2: 0, 3: -hour });
+    expect([clock.now(), clock.offMs]).toEqual([1_000_000, hour]);
+    judge({});
     expect([clock.now(), clock.offMs]).toEqual([1_000_000, null]);
   });
 
@@ -68,5 +71,57 @@ describe("the time that a leader gives to entries", () => {
     time.off = hour;
     judge({});
     expect([clock.now(), clock.offMs]).toEqual([1_000_000 + hour, 0]);
+  });
+});
+
+describe("a member that starts while no majority of the clocks agrees", () => {
+  it.each([year, -year])("follows its only peer when its own clock is %i ms from that and from the log", (off) => {
+    const { clock, judge } = arrange([1, 2, 3], off);
+    judge({ 2: 0 });
+    expect([clock.now(), clock.offMs, [...clock.sound]]).toEqual([1_000_000, off, [2]]);
+  });
+
+  it.each([year, -year])("keeps its own clock when its only peer's is %i ms off", (off) => {
+    const { clock, judge } = arrange();
+    judge({ 2: off });
+    expect([clock.now(), clock.offMs]).toEqual([1_000_000, null]);
+  });
+
+  it("does not follow a clock that is a year ahead because its own is a little behind the log", () => {
+    const { time, clock, judge } = arrange();
+    time.log = time.real + hour;
+    judge({ 2: year });
+    expect(clock.now()).toBe(1_000_000);
+  });
+
+  it("takes the time of two that agree after a year without power", () => {
+    const { time, clock, judge } = arrange();
+    time.log = time.real - year;
+    judge({ 2: 0 });
+    expect([clock.now(), clock.offMs]).toEqual([1_000_000, 0]);
+  });
+
+  it("chooses again until it has heard a quorum, and then keeps that time while the right member is silent", () => {
+    const { clock, judge } = arrange([1, 2, 3, 4, 5], year);
+    judge({ 2: year });
+    judge({ 2: year, 3: 0 });
+    expect(clock.now()).toBe(1_000_000);
+    judge({ 2: year });
+    expect(clock.now()).toBe(1_000_000);
+  });
+
+  it("does not go by itself because its rows name no voters yet", () => {
+    const { clock, judge } = arrange([], year);
+    judge({ 2: 0 });
+    expect(clock.now()).toBe(1_000_000);
+  });
+
+  it("follows its own clock again once that is set", () => {
+    const { time, clock, judge } = arrange([1, 2, 3], year);
+    judge({ 2: 0 });
+    time.off = 0;
+    expect(clock.now()).toBe(1_000_000);
+    judge({ 2: 0 });
+    expect([clock.now(), clock.offMs]).toEqual([1_000_000, 0]);
   });
 });

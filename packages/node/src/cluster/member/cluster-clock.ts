@@ -26,6 +26,8 @@ export class ClusterClock {
   /** What has to be added to this computer's clock. */
   #correction = 0;
   #lastEvaluated: ClockReading;
+  /** Whether the time that it follows was chosen among the clocks of a quorum. */
+  #isSettled = false;
   #offMs: number | null = null;
   #accurateMembers: ReadonlySet<NodeId> = new Set();
 
@@ -35,41 +37,77 @@ export class ClusterClock {
   }
 
   /** Unix milliseconds. A clock that was set since the last {@link judge} is not followed before the others have been heard. */
-  readonly now = (): number => {
-    const wall = this.#ports.wall();
-    const expected = this.#lastEvaluated.wall + (this.#ports.steady() - this.#lastEvaluated.steady);
-    return Math.round((Math.abs(wall - expected) > clockToleranceMs ? expected : wall) + this.#correction);
-  };
+  readonly now = (): number => this.#timeAt(readClocks(this.#ports));
 
-  /** How far this computer's clock is ahead of the median of the voters' clocks, within the tolerance 0; null when no majority agrees. */
+  /**
+   * How far this computer's clock is ahead of the cluster's time, within the tolerance 0. It is null when no majority agrees, unless this
+   * member follows another clock than its own.
+   */
   get offMs(): number | null {
     return this.#offMs;
   }
 
-  /** Voters whose clocks agree with the median. */
+  /** Voters whose clocks agree with the cluster's time. */
   get sound(): ReadonlySet<NodeId> {
     return this.#accurateMembers;
   }
 
   /**
-   * `offsets`: how far each member's clock is ahead of this one, for those that were heard. Without a majority that agrees nobody can say which
-   * clock is right, and what was held right before goes on.
+   * Takes in one round of comparisons. The first rule that applies decides:
+   * 1. A majority of the voters agrees: their median counts. A member that does not vote yet follows the voters that it hears.
+   * 2. This member has settled on a time before: that time goes on, because nobody can say which clock is right.
+   * 3. It has just started: the clock that is nearest to the log's time counts. A time that is too early only makes due times wait, while
+   *    one that is too late deletes what was to be kept, and stays in the log.
    *
+   * `offsets`: how far each member's clock is ahead of this one, for those that were heard.
    * `compared`: this computer's clocks as the others were compared with them. Its clock may have been set since, and the offsets say nothing of that.
+   * `logAt`: the time of the newest entry that this member has applied.
    */
-  judge(self: NodeId, voters: readonly NodeId[], offsets: ReadonlyMap<NodeId, number>, compared = readClocks(this.#ports)): void {
+  judge(
+    self: NodeId,
+    voters: readonly NodeId[],
+    offsets: ReadonlyMap<NodeId, number>,
+    compared = readClocks(this.#ports),
+    logAt = 0,
+  ): void {
     const known = voters.flatMap((voter) => {
       const offset = voter === self ? 0 : offsets.get(voter);
       return offset === undefined ? [] : [{ voter, offset }];
     });
+    const agreeingWith = (time: number): readonly NodeId[] =>
+      known.filter(({ offset }) => Math.abs(offset - time) <= clockToleranceMs).map(({ voter }) => voter);
     const median = known.map(({ offset }) => offset).toSorted((a, b) => a - b)[Math.floor((known.length - 1) / 2)] ?? 0;
-    const agreeing = known.filter(({ offset }) => Math.abs(offset - median) <= clockToleranceMs);
-    // A member that does not vote yet goes by itself.
-    const isConclusive = voters.length === 0 || !voters.includes(self) || agreeing.length > voters.length / 2;
-    this.#accurateMembers = new Set(isConclusive ? agreeing.map(({ voter }) => voter) : []);
-    this.#offMs = isConclusive ? (Math.abs(median) > clockToleranceMs ? -median : 0) : null;
-    if (!isConclusive) return;
-    this.#correction = Math.abs(median) > clockToleranceMs ? median : 0;
+    const hasMajority = agreeingWith(median).length > voters.length / 2;
+    const followsVoters = !voters.includes(self) && (known.length > 0 || offsets.size === 0);
+    if (hasMajority || followsVoters) {
+      this.#follow(median, compared);
+      this.#isSettled = hasMajority;
+      this.#accurateMembers = new Set(agreeingWith(median));
+      this.#offMs = this.#correction === 0 ? 0 : -this.#correction;
+      return;
+    }
+    if (!this.#isSettled && offsets.size > 0) {
+      this.#follow(nearestTo(logAt - compared.wall, [0, ...offsets.values()]), compared);
+      // Fewer members than a quorum may all be wrong alike, so the choice is made again when more are heard.
+      this.#isSettled = known.length > voters.length / 2;
+    }
+    const followedOffset = this.#timeAt(compared) - compared.wall;
+    const isOff = offsets.size > 0 && Math.abs(followedOffset) > clockToleranceMs;
+    this.#accurateMembers = new Set(isOff ? agreeingWith(followedOffset) : []);
+    this.#offMs = isOff ? -followedOffset : null;
+  }
+
+  #follow(offset: number, compared: ClockReading): void {
+    this.#correction = Math.abs(offset) > clockToleranceMs ? offset : 0;
     this.#lastEvaluated = compared;
   }
+
+  #timeAt({ wall, steady }: ClockReading): number {
+    const expected = this.#lastEvaluated.wall + (steady - this.#lastEvaluated.steady);
+    const wasSet = Math.abs(wall - expected) > clockToleranceMs;
+    return Math.round((wasSet ? expected : wall) + this.#correction);
+  }
 }
+
+const nearestTo = (target: number, values: readonly number[]): number =>
+  values.reduce((nearest, value) => (Math.abs(value - target) < Math.abs(nearest - target) ? value : nearest));
