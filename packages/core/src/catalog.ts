@@ -15,6 +15,7 @@ const entries = [
   ["FeatureLevelRaised", { noun: "cluster", times: [] }],
   ["ClusterConfigured", { noun: "cluster", times: [] }],
   ["LogTimeAhead", { noun: "cluster", times: [] }],
+  ["LogTimeRewound", { noun: "cluster", times: ["from", "to"] }],
   ["NodeExpected", { noun: "node", times: [] }],
   ["NodeJoined", { noun: "node", times: [] }],
   ["NodeMemberReplaced", { noun: "node", times: [] }],

@@ -12,6 +12,7 @@ export const clientRoutes = {
     get: "GET /v1/cluster",
     level: "GET /v1/feature-level",
     scale: "POST /v1/cluster/scale",
+    repairTime: "POST /v1/cluster/repair-time",
     bootstrap: "POST /v1/bootstrap",
     command: "POST /v1/commands",
   },

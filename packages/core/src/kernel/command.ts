@@ -62,6 +62,8 @@ export class InvalidCommand extends Error {
 export interface DecideContext {
   readonly actor: Identity;
   readonly at: number;
+  /** The leader's clock, which is behind `at` while the log's time stands still. Default: `at`. */
+  readonly clock?: number;
   /** 32 hex digits drawn for this command; the only source of new ids. */
   readonly bits: string;
 }

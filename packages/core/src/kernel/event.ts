@@ -57,7 +57,7 @@ export interface RecordedRequest extends RequestId {
 
 /**
  * The payload of one log entry (msgpackr, at most {@link entryBytesMax}).
- * `at` is the leader's clock in Unix milliseconds, never lower than in the entry before.
+ * `at` is the leader's clock in Unix milliseconds, never lower than in the entry before, except in a rewind (time-rewind.ts).
  * `cause` is the command's type, or what else made it so.
  */
 export interface EntryPayload {

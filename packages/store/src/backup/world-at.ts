@@ -4,7 +4,8 @@
  */
 import { manifestPath, type Manifest } from "@aether/core/internal/cluster/backup-format/manifest";
 import { BackupFault } from "@aether/core/internal/cluster/backup-format/thing-files";
-import { theCluster } from "@aether/core/internal/cluster/cluster/state";
+import { theCluster, type TimesAhead } from "@aether/core/internal/cluster/cluster/state";
+import { searchTimeOf } from "@aether/core/internal/cluster/cluster/search-time";
 import type { Registry } from "@aether/core/internal/kernel/registry";
 import type { World } from "@aether/core/internal/kernel/world";
 import { errorText } from "@aether/core/internal/kernel/text/error-text";
@@ -90,11 +91,15 @@ export async function worldAt(parts: WorldAtParts, index: number): Promise<World
 }
 
 /**
- * Index of the last event at or before a time (Unix milliseconds); null when that is before all that the log still holds. The times of
- * events never go back. An entry of consensus changes nothing that could be restored. It shows the time of the entry before it, and so may
+ * Index of the last event at or before a time (Unix milliseconds); null when that is before all that the log still holds. `stretches`
+ * are the cluster's `timesAhead`. An entry of consensus changes nothing that could be restored. It shows the time of the entry before it, and so may
  * be the result; where that time is not known it shows 0, and is skipped.
  */
-export async function indexAt(store: Pick<EventStore, "applied" | "stats" | "entries">, time: number): Promise<number | null> {
+export async function indexAt(
+  store: Pick<EventStore, "applied" | "stats" | "entries">,
+  time: number,
+  stretches: readonly TimesAhead[] = [],
+): Promise<number | null> {
   let low = store.stats().first;
   let high = store.applied;
   let found: number | null = null;
@@ -103,7 +108,7 @@ export async function indexAt(store: Pick<EventStore, "applied" | "stats" | "ent
     const timed = await timedFrom(store, middle, high);
     if (timed === null) high = middle - 1;
     else if ("first" in timed) low = Math.max(timed.first, middle + 1);
-    else if (timed.at <= time) {
+    else if (searchTimeOf(timed, stretches) <= time) {
       found = timed.index;
       low = timed.index + 1;
     } else high = middle - 1;
@@ -197,7 +202,7 @@ async function replay(parts: WorldAtParts, world: ScratchWorld, from: number, to
     for (const entry of page.entries) {
       const events = entry.events.map((event) => registry.upcast(event));
       world.apply(events, { index: entry.index, at: entry.at, actor: entry.actor });
-      last = Math.max(last, entry.at);
+      if (entry.kind === "events") last = entry.at;
       if (steps.due) await steps.rest();
     }
     ({ next } = page);

@@ -6,6 +6,7 @@ import { createHash } from "node:crypto";
 import type { DomainEvent, EventContext } from "@aether/core/internal/kernel/event";
 import type { Noun } from "@aether/core/internal/kernel/noun";
 import type { Registry } from "@aether/core/internal/kernel/registry";
+import { isRewind, rewoundRows } from "@aether/core/internal/kernel/time-rewind";
 import { invariant } from "@aether/raft/internal/errors";
 import { Kind } from "@aether/raft/internal/types";
 import type { Entry, EntryId, Membership } from "@aether/raft/internal/types";
@@ -77,7 +78,7 @@ export class AppliedState {
     if (kind !== Kind.normal) return null;
     const read = readEntry(data, this.registry);
     const { at, actor, events, request } = read;
-    invariant(at >= this.at, "the time of entries does not go back");
+    invariant(at >= this.at || events.some(isRewind), "the time of entries does not go back");
     this.at = at;
     const context = { index, at, actor };
     let checkpoint = false;
@@ -89,6 +90,7 @@ export class AppliedState {
       changed.add(thing);
       checkpoint ||= this.isCheckpoint(event);
       if (noun.expand !== undefined) expanded = this.expand(noun.expand(event, this.rows), context, changed, expanded);
+      if (isRewind(event)) this.rewind(event, changed);
     }
     if (request !== null) this.sessions.remember(request, index);
     if (checkpoint) this.checkpoints = [...this.checkpoints, this.digest()].slice(-checkpointsMax);
@@ -112,6 +114,12 @@ export class AppliedState {
       expanded.add(thing);
     }
     return expanded;
+  }
+
+  /** The things' histories do not name this entry, because it is no event of theirs. */
+  private rewind(event: DomainEvent, changed: Set<string>): void {
+    for (const { noun, stored } of rewoundRows(event, this.rows, this.registry.nouns))
+      changed.add(this.rows.replace(noun, stored));
   }
 
   /** The same on every member at the same index, however it came there. Costs one hash per row changed since the last call. */

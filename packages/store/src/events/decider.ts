@@ -12,12 +12,14 @@ import { nameAtLevel, type DomainEvent, type EntryPayload, type RecordedRequest 
 import type { Noun } from "@aether/core/internal/kernel/noun";
 import { asWritten, namesOf, type Registry } from "@aether/core/internal/kernel/registry";
 import { tenantOf } from "@aether/core/internal/kernel/tenancy";
+import { isRewind } from "@aether/core/internal/kernel/time-rewind";
 import { byName, type World } from "@aether/core/internal/kernel/world";
 import { invariant } from "@aether/raft/internal/errors";
-import type { Index, Refusal, Role, Term } from "@aether/raft/internal/types";
+import type { Index, Role, Term } from "@aether/raft/internal/types";
 import type { Answer, ConsensusPort, EventStoreOptions, Submission } from "../types.ts";
 import type { AppliedState } from "./applied-state.ts";
 import { nounOf } from "./applied-state.ts";
+import { toRejection } from "./consensus-refusal.ts";
 import { EntryTooLarge, encodeEntry } from "./entry-codec.ts";
 import { fingerprintCommand } from "./fingerprint.ts";
 import { InFlight } from "./in-flight.ts";
@@ -210,8 +212,9 @@ export class Decider {
       this.observe(this.refused(stale), done);
       return;
     }
-    const at = Math.max(this.parts.options.now(), this.at, this.parts.state().at);
-    const decision = type.decide(this.overlay, command, { actor, at, bits: this.parts.options.drawBits() });
+    const clock = this.parts.options.now();
+    const at = Math.max(clock, this.at, this.parts.state().at);
+    const decision = type.decide(this.overlay, command, { actor, at, clock, bits: this.parts.options.drawBits() });
     if (isRejection(decision)) {
       if (decision.gate !== undefined) this.parts.options.onDenied?.(s, decision);
       this.observe(this.refused(decision), done);
@@ -230,7 +233,8 @@ export class Decider {
       return;
     }
     const cause = type.formerly === undefined ? type.type : nameAtLevel(type, this.level());
-    this.propose(s, noun, { at, cause, fingerprint, events, answer: decision.answer }, done);
+    const entryAt = events.find(isRewind)?.to ?? at;
+    this.propose(s, noun, { at: entryAt, cause, fingerprint, events, answer: decision.answer }, done);
   }
 
   private propose(
@@ -280,8 +284,9 @@ export class Decider {
     this.flight.add(pending);
   }
 
-  /** Whether the event expands to further events, as that of a restore does. */
+  /** Whether the event changes other rows than its own, as those of a restore and of a rewind do. */
   private expandsToOthers(event: DomainEvent): boolean {
+    if (isRewind(event)) return true;
     const { expand } = nounOf(this.parts.registry, event);
     if (expand === undefined) return false;
     const [first] = expand(event, this.overlay);
@@ -375,24 +380,6 @@ const replay = (r: Remembered): Answer => ({
   replayed: true,
   ...(r.answer === undefined ? {} : { answer: r.answer }),
 });
-
-function toRejection(why: Refusal): Rejection {
-  switch (why) {
-    case "uncommittedQuota":
-      return reject("overloaded", "too much is waiting to be committed", "slow down and try again");
-    case "tooLarge":
-      return reject("too_large", "the entry is larger than consensus takes", "make it smaller or split it");
-    case "stalled":
-      return reject("overloaded", "the leader's disk is stalled", "try again; leadership moves if it lasts");
-    case "noLeader":
-    case "notLeader":
-    case "transferring":
-    case "configPending":
-    case "readQuota":
-    case "invalid":
-      return reject("no_leader", `consensus refused the entry: ${why}`, "ask again, or ask the leader");
-  }
-}
 
 const firstFeatureLevel = 1;
 

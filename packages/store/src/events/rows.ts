@@ -93,14 +93,24 @@ export class Rows extends IndexedWorld {
     let row = table.find(event.id);
     if (row < 0) row = table.add(event.id);
     const before = table.stored(row, event.id);
-    const after = nextStored(noun, before, event, context);
+    return this.change(table, row, event.id, before, nextStored(noun, before, event, context));
+  }
+
+  /** Puts another record in the place of one that exists, and returns the thing as "noun/id". */
+  replace(noun: string, after: Stored): string {
+    const table = this.table(noun);
+    const row = table.find(after.id);
+    return this.change(table, row, after.id, table.stored(row, after.id), after);
+  }
+
+  private change(table: RowTable, row: number, id: string, before: Stored | undefined, after: Stored | undefined): string {
     table.change(row, after);
-    if (table.indexed) this.indexes.change(noun.name, event.id, before, after);
-    this.listed.get(table)?.changed(event.id, before, after);
+    if (table.indexed) this.indexes.change(table.noun, id, before, after);
+    this.listed.get(table)?.changed(id, before, after);
     if (!table.has(row, Flag.dirty)) table.dirty.push(row);
     if (!table.has(row, Flag.stale)) table.stale.push(row);
     table.set(row, Flag.dirty | Flag.stale);
-    return `${noun.name}/${event.id}`;
+    return `${table.noun}/${id}`;
   }
 
   /** Puts a row as it was on disk. `summed` false leaves it to be counted into the sums at the next {@link settle}. */

@@ -129,6 +129,23 @@ export const clusterCommands: readonly CommandSpec[] = [
     load: () => import("./drill-quorum.ts"),
   },
   {
+    path: ["cluster", "repair-time"],
+    summary: "Set the log's time back after a clock ran ahead",
+    about:
+      "While the log is dated in the future, schedules, volume backups, releases and\n" +
+      "restarts for secrets wait. This sets the log and all due times back to the\n" +
+      "cluster's clock. Correct the members' clocks first: it is refused unless this\n" +
+      "computer's clock agrees with theirs within five minutes.",
+    examples: [
+      { line: "aether cluster repair-time", about: "asks, then sets the time back" },
+      { line: "aether cluster repair-time --yes -o json", about: "`from` and `to` are the log's time before and after" },
+    ],
+    args: [],
+    flags: [{ name: "yes", short: "y", kind: "switch", about: "do not ask" }],
+    outputs: tableAndJson,
+    load: () => import("./repair-time.ts"),
+  },
+  {
     path: ["cluster", "scale"],
     summary: "Grow or shrink the cluster, one safe step at a time",
     about:

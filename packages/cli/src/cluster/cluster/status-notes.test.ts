@@ -34,6 +34,7 @@ describe("beside the table of the status", () => {
     const text = renderNotes({ leader: "n1", members: [], clocks }, plain);
     expect(text).toContain("LOG TIME IS 58m 00s AHEAD");
     expect(text).toContain("--at-index");
+    expect(text).toContain("aether cluster repair-time");
     expect(text).toContain("THE CLOCK OF n2 IS 1m 30s behind the others'");
   });
 });

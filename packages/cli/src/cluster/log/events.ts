@@ -1,3 +1,4 @@
+import type { TimesAhead } from "@aether/core/internal/cluster/cluster/state";
 import { clientOf, type Api, type EntryAnswer } from "../../base/context/api.ts";
 import { connect } from "../../base/context/connection.ts";
 import type { Invocation, Run } from "../../base/terminal/command.ts";
@@ -83,10 +84,20 @@ async function findStartIndex(api: Api, held: Span, { from, sinceMs, last, thing
   let start = from ?? null;
   const rest = (): Span => ({ from: Math.max(held.from, start ?? 0), to: held.to });
   if (sinceMs !== undefined) {
-    const index = await startOfTime(api, rest(), sinceMs);
+    const index = await startOfTime(api, rest(), sinceMs, await readTimesAhead(api));
     if (index > held.from) start = index;
   }
   return last === undefined ? start : ((await startOfLast(api, rest(), last, thing)) ?? start);
+}
+
+/** None for a tenant's people, who may not read the cluster's row, and before there is one. */
+async function readTimesAhead(api: Api): Promise<readonly TimesAhead[]> {
+  try {
+    return (await clientOf(api).cluster.get({ query: { consistency: "stale" } })).timesAhead ?? [];
+  } catch (error) {
+    if (error instanceof Failure && (error.reason === "forbidden" || error.reason === "not_found")) return [];
+    throw error;
+  }
 }
 
 function parseQuery(call: Invocation): Query {

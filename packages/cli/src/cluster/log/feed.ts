@@ -1,4 +1,6 @@
 /** Client of GET /v1/events: finds the range that the log holds and the index to start at, and reads or follows entries from there. */
+import type { TimesAhead } from "@aether/core/internal/cluster/cluster/state";
+import { searchTimeOf } from "@aether/core/internal/cluster/cluster/search-time";
 import type { IncomingHttpHeaders } from "node:http";
 import { apiPaths } from "@aether/core/internal/api/client-paths";
 import type { Api, EntryAnswer } from "../../base/context/api.ts";
@@ -44,13 +46,13 @@ export async function heldSpan(api: Api): Promise<Span> {
   return { from: entry?.index ?? newest + 1, to: newest };
 }
 
-/** The first index at or after a time, by bisection: the times of entries never go back. */
-export async function startOfTime(api: Api, span: Span, timeMs: number): Promise<number> {
+/** The first index at or after a time, by bisection. `stretches` are the cluster's `timesAhead`. */
+export async function startOfTime(api: Api, span: Span, timeMs: number, stretches: readonly TimesAhead[] = []): Promise<number> {
   let [low, high] = [span.from, span.to + 1];
   while (low < high) {
     const middle = Math.floor((low + high) / 2);
     const { entry } = await fetchEntry(api, middle);
-    if (entry !== undefined && entry.at < timeMs) low = middle + 1;
+    if (entry !== undefined && searchTimeOf(entry, stretches) < timeMs) low = middle + 1;
     else high = middle;
   }
   return low;

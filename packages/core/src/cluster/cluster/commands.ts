@@ -1,7 +1,18 @@
 /** What can be asked of the cluster. */
 import * as Schema from "effect/Schema";
 import { defineCommand } from "../../kernel/define.ts";
-import { Address, ClusterId, ClusterName, Index, Json, MemberId, NodeName, ProviderName, Size } from "../../kernel/fields.ts";
+import {
+  Address,
+  ClusterId,
+  ClusterName,
+  Index,
+  Json,
+  MemberId,
+  NodeName,
+  ProviderName,
+  Size,
+  Timestamp,
+} from "../../kernel/fields.ts";
 import { sizeMax } from "../../kernel/grammar.ts";
 import { checkpoint, leader, refusal } from "./events.ts";
 
@@ -48,3 +59,5 @@ export const RaiseFeatureLevel = defineCommand({ ...member, type: "RaiseFeatureL
 export const RecordLeader = defineCommand({ ...member, type: "RecordLeader", fields: leader });
 /** Issued by a leader whose clock is behind the log. Once for each time at which the log stands still. */
 export const RecordLogTimeAhead = defineCommand({ ...member, type: "RecordLogTimeAhead", fields: { clock: Index } });
+/** `clock`: the caller's. Answer `{from, to}`. A log that is not ahead stays as it is. Refused: `conflict` when the cluster's clock differs. */
+export const RepairLogTime = defineCommand({ ...operator, type: "RepairLogTime", fields: { clock: Timestamp } });

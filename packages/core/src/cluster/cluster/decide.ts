@@ -16,6 +16,7 @@ import { decideConfigure } from "./configure.ts";
 import * as events from "./events.ts";
 import { featureLevel } from "./feature-level.ts";
 import { clusters, theCluster, type ClusterRow } from "./state.ts";
+import { decideRepairTime } from "./repair-time.ts";
 import { decideTimesAhead } from "./times-ahead.ts";
 
 /** The most rows of members, those that have left included. */
@@ -193,4 +194,5 @@ export const clusterRules = [
   commands.RaiseFeatureLevel.decidedBy(decideRaise),
   commands.RecordLeader.decidedBy(decideLeader),
   commands.RecordLogTimeAhead.decidedBy(decideTimesAhead),
+  commands.RepairLogTime.decidedBy(decideRepairTime),
 ];

@@ -1,6 +1,20 @@
 /** What happens to the cluster as a whole. */
+import * as Schema from "effect/Schema";
 import { defineEvent, type EventOf } from "../../kernel/define.ts";
-import { ClusterId, hex, Index, Json, MemberId, NodeName, ProviderName, Size, text } from "../../kernel/fields.ts";
+import {
+  ClusterId,
+  hex,
+  Index,
+  Json,
+  listOf,
+  MemberId,
+  NodeName,
+  ProviderName,
+  Size,
+  text,
+  Timestamp,
+} from "../../kernel/fields.ts";
+import { rewindEventType } from "../../kernel/time-rewind.ts";
 
 /** The cluster exists. `nextMember` is the first number that no first voter has. */
 export const ClusterInitialised = defineEvent({
@@ -77,10 +91,24 @@ export const FeatureLevelRaised = defineEvent({
 export const ClusterConfigured = defineEvent({ type: "ClusterConfigured", v: 1, level: 2, fields: { configuration: Json } });
 
 /**
- * A leader's clock ran ahead and was put right: the times of entries, which never go back, stand still until the clock has caught up with them.
+ * A leader's clock ran ahead and was put right: the times of entries stand still until the clock has caught up with them.
  * `clock`: what it shows now, Unix milliseconds; the entry itself carries the time at which they stand still.
  */
 export const LogTimeAhead = defineEvent({ type: "LogTimeAhead", v: 1, level: 2, fields: { clock: Index } });
+
+const TimeTreatment = Schema.Union([
+  Schema.Struct({ as: Schema.Literals(["shifted", "shifted-if-open", "cleared", "kept"]) }),
+  Schema.Struct({ as: Schema.Literal("capped"), afterMs: Index }),
+]);
+const TimeRule = Schema.Struct({ noun: Schema.NullOr(text(64)), field: text(64), treatment: TimeTreatment });
+
+/** An operator has set the log's time back. Its entry is dated `to`, and it changes the times in all rows: see kernel/time-rewind.ts. */
+export const LogTimeRewound = defineEvent({
+  type: rewindEventType,
+  v: 1,
+  level: 7,
+  fields: { from: Timestamp, to: Timestamp, rules: listOf(TimeRule, 1_024), opaque: listOf(text(64), 256) },
+});
 
 export const clusterEvents = [
   ClusterInitialised,
@@ -95,5 +123,6 @@ export const clusterEvents = [
   FeatureLevelRaised,
   ClusterConfigured,
   LogTimeAhead,
+  LogTimeRewound,
 ];
 export type ClusterEvent = EventOf<(typeof clusterEvents)[number]>;

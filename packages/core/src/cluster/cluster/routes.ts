@@ -1,10 +1,10 @@
 /** The routes of the cluster as a whole. */
 import * as Schema from "effect/Schema";
 import { reject } from "../../kernel/command.ts";
-import { Address, ClusterId, ClusterName, MemberId, NodeName, Size } from "../../kernel/fields.ts";
+import { Address, ClusterId, ClusterName, MemberId, NodeName, Size, Timestamp } from "../../kernel/fields.ts";
 import { consistency, Count, named, Written, writtenWith } from "../../kernel/route-shapes.ts";
 import { readers, route, routeGroup } from "../../kernel/route.ts";
-import { ScaleCluster } from "./commands.ts";
+import { RepairLogTime, ScaleCluster } from "./commands.ts";
 import { numberFault } from "../setting/number-fault.ts";
 import { theCluster, featureLevelOf } from "./state.ts";
 
@@ -18,6 +18,7 @@ const CheckpointRow = Schema.Struct({
   index: Count,
 });
 const RecoveryRow = Schema.Struct({ clusterId: Schema.String, node: Schema.String, upTo: Count, chain: Schema.String });
+const Rewound = Schema.Struct({ index: Count, at: Count });
 
 export const ClusterAnswer = named(
   "Cluster",
@@ -40,7 +41,7 @@ export const ClusterAnswer = named(
     /** The clusters that it was before a quorum was lost for good, oldest first; not there when it was never recovered. */
     recoveries: Schema.optional(Schema.Array(RecoveryRow)),
     /** When the times of entries were ahead of the clock, oldest first; not there when they never were. */
-    timesAhead: Schema.optional(Schema.Array(Schema.Struct({ clock: Count, log: Count }))),
+    timesAhead: Schema.optional(Schema.Array(Schema.Struct({ clock: Count, log: Count, rewound: Schema.optional(Rewound) }))),
     /** Raft member numbers. `outgoing` holds the former voters while a change of membership is under way. */
     membership: Schema.Struct({ voters: Members, outgoing: Members, learners: Members }),
     index: Count,
@@ -97,6 +98,17 @@ export const clusterRoutes = routeGroup("cluster", "The cluster as a whole.", {
       warnings: Schema.Array(Schema.String),
     }),
     command: (_world, { clusterName, payload }) => ScaleCluster.unparsed(clusterName, payload),
+  }),
+  repairTime: route({
+    method: "POST",
+    path: "/v1/cluster/repair-time",
+    roles: ["operator"],
+    summary: "Set the log's time back to the cluster's clock",
+    description:
+      "`clock` is the caller's, in Unix milliseconds. `conflict` if the cluster's clock is more than five minutes from it.",
+    payload: named("RepairTimeRequest", Schema.Struct({ clock: Timestamp })),
+    success: writtenWith({ from: Count, to: Count }),
+    command: (_world, { clusterName, payload }) => RepairLogTime.unparsed(clusterName, payload),
   }),
   bootstrap: route({
     method: "POST",

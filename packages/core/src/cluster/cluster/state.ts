@@ -2,7 +2,7 @@
 import { foreignEvent, type EventContext } from "../../kernel/event.ts";
 import type { Provider } from "../../kernel/grammar.ts";
 import type { Stored, Table, World } from "../../kernel/world.ts";
-import type { ClusterEvent, ClusterInitialised, ClusterRecovered } from "./events.ts";
+import type { ClusterEvent, ClusterInitialised, ClusterRecovered, LogTimeRewound } from "./events.ts";
 
 export interface Refusal {
   /** What was refused and why, e.g. "connect: no certificate". */
@@ -78,6 +78,8 @@ export const clusters: Table<ClusterRow> = { name: "cluster" };
 export interface TimesAhead {
   readonly clock: number;
   readonly log: number;
+  /** The entry that ended the stretch early by setting the log's time back, and that entry's time. */
+  readonly rewound?: { readonly index: number; readonly at: number } | undefined;
 }
 
 /** How many `timesAhead` the row keeps. Older ones stay in the history. */
@@ -134,6 +136,8 @@ export function evolveCluster(row: ClusterRow | undefined, event: ClusterEvent, 
       const one = { clock: event.clock, log: context.at };
       return { ...row, timesAhead: [...(row.timesAhead ?? []), one].slice(-aheadMax) };
     }
+    case "LogTimeRewound":
+      return { ...row, timesAhead: withRewind(row.timesAhead ?? [], event, context.index) };
     case "FeatureLevelRaised":
       return {
         ...row,
@@ -145,6 +149,13 @@ export function evolveCluster(row: ClusterRow | undefined, event: ClusterEvent, 
     default:
       throw foreignEvent("cluster", event);
   }
+}
+
+/** Ends every stretch that is still open. The newest one may not have been recorded yet. */
+function withRewind(stretches: readonly TimesAhead[], { from, to }: typeof LogTimeRewound.Type, index: number): TimesAhead[] {
+  const isOpen = ({ log, rewound }: TimesAhead): boolean => rewound === undefined && log > to;
+  const all = stretches.some(isOpen) ? stretches : [...stretches, { clock: to, log: from }];
+  return all.map((stretch) => (isOpen(stretch) ? { ...stretch, rewound: { index, at: to } } : stretch)).slice(-aheadMax);
 }
 
 const initialised = (event: typeof ClusterInitialised.Type): ClusterRow => ({
@@ -175,3 +186,5 @@ function recovered(row: ClusterRow, event: typeof ClusterRecovered.Type): Cluste
 }
 
 export const featureLevelOf = (world: World): number => theCluster(world)?.row.featureLevel ?? 1;
+
+export const timesAheadOf = (world: World): readonly TimesAhead[] => theCluster(world)?.row.timesAhead ?? [];

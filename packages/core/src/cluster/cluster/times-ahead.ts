@@ -1,6 +1,6 @@
 /**
- * Times in the log never go back. When a leader's clock ran ahead and was put right, they stand still until the clock has caught up, and in that
- * stretch no time says which entries had been written by then.
+ * When a leader's clock ran ahead and was put right, the times in the log stand still until the clock has caught up or an operator sets them
+ * back (repair-time.ts). In that stretch no time says which entries had been written by then.
  */
 import { reject, type DecideContext, type Decision } from "../../kernel/command.ts";
 import type { World } from "../../kernel/world.ts";

@@ -15,6 +15,13 @@ export function renewalAt(row: CertificateRow, issuer: string, advisedAt = Infin
   return Math.max(due, failure?.issuer === issuer ? failure.at + retryMs(row, failure) : 0);
 }
 
+/**
+ * Whether a member issued the certificate while its clock was ahead, so that visitors refuse it as not yet valid. The dates of an ACME server
+ * are right, and if they lie ahead, the cluster's clock is behind.
+ */
+export const isPostdated = ({ source, issued }: CertificateRow, now: number): boolean =>
+  source === "cluster" && issued !== null && issued.notBefore > now;
+
 /** Let's Encrypt allows five failed validations of a host in an hour, and pauses a host that goes on failing more than once a day. */
 function retryMs(
   { source, issued }: CertificateRow,

@@ -35,7 +35,7 @@ export interface WorkloadRow {
   readonly released?: Omit<typeof WorkloadReleased.Type, "type" | "v" | "id">;
 }
 
-const removedKeptMs = 7 * 86_400_000;
+export const removedKeptMs = 7 * 86_400_000;
 
 export const workloads: Table<
   WorkloadRow,

@@ -1,4 +1,5 @@
 /** Plans of restores and restores, as the API offers them: from a commit, or from any position that the log can still give. */
+import { timesAheadOf } from "@aether/core/internal/cluster/cluster/state";
 import { restoreDeployments } from "@aether/core/internal/delivery/application/restore";
 import type * as shapes from "@aether/core/internal/cluster/backup-job/shapes";
 import { thingsLimitDefault } from "@aether/core/internal/cluster/backup-job/shapes";
@@ -134,7 +135,7 @@ async function find(d: BackupDeps, reader: BackupReader, asked: Asking): Promise
   if (atTime === undefined) return ofCommit(d, reader, commit ?? "HEAD");
   const stretch = await stretchAt(d.store, atTime, d.clock());
   if (stretch !== null) return rejectAmbiguousTime(atTime, stretch);
-  const index = await indexAt(d.store, atTime);
+  const index = await indexAt(d.store, atTime, timesAheadOf(d.store.world));
   if (index !== null) return atPosition(d, reader, index);
   const message = `the log does not reach back to ${new Date(atTime).toISOString()}`;
   return reject("compacted", message, "aether backup list shows the commits of earlier times");

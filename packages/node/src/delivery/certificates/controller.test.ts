@@ -55,4 +55,6 @@ it("the cluster renews a certificate in the last third of its life, and at once 
   expect(await revisionAt(Date.now())).toBe(3);
   const leaf = new X509Certificate(unseal(key(), path, sealedAt(bench.world, path) ?? expect.unreachable()) ?? "");
   expect(leaf.verify(new X509Certificate((await deriveCa(secret, "test")).certificate).publicKey)).toBe(true);
+  // For this leader the certificate is dated a day ahead, as one is that a wrong clock has issued.
+  expect([await revisionAt(Date.now()), await revisionAt(Date.now() - dayMs)]).toEqual([3, 4]);
 });

@@ -17,7 +17,7 @@ import {
   certificates,
   type CertificateRow,
 } from "@aether/core/internal/delivery/certificate/state";
-import { renewalAt } from "@aether/core/internal/delivery/certificate/renewal";
+import { isPostdated, renewalAt } from "@aether/core/internal/delivery/certificate/renewal";
 import { challengeTopic } from "@aether/core/internal/delivery/certificate/view";
 import { shownEntrances } from "@aether/core/internal/delivery/ingress/routes";
 import type { Command } from "@aether/core/internal/kernel/command";
@@ -85,7 +85,7 @@ class Issuer implements Reconciler {
       const { source } = row;
       if (source === "secret" || row.retiredAt !== undefined || this.#running.has(host)) continue;
       const advice = this.#adviceFor(host, row);
-      const renewAt = renewalAt(row, issuers[source], advice.renewAt);
+      const renewAt = renewalAt(row, issuers[source], isPostdated(row, now) ? 0 : advice.renewAt);
       const askAt = row.issued?.issuer === issuers.acme ? advice.askAt : Infinity;
       const waitMs = Math.min(renewAt, askAt) - now;
       if (waitMs > 0) wakeIn(Math.min(waitMs, pollMs));

@@ -9,6 +9,7 @@ import { reject, type Rejection } from "@aether/core/internal/kernel/command";
 import type { DomainEvent, EventContext } from "@aether/core/internal/kernel/event";
 import { MemoryWorld } from "@aether/core/internal/kernel/memory-world";
 import type { Registry } from "@aether/core/internal/kernel/registry";
+import { rewoundRows } from "@aether/core/internal/kernel/time-rewind";
 import { byName, type World } from "@aether/core/internal/kernel/world";
 import type { Moment, Moments } from "@aether/core/internal/monitoring/overview/shapes";
 import { nounOf } from "@aether/store/internal/events/applied-state";
@@ -173,7 +174,7 @@ export class Past {
       if ("compacted" in read || read.entries.length === 0) return beyondHorizon(await this.#oldest());
       for (const entry of read.entries) {
         await readTurns.run(applyEvents(world, registry, entry.events, { index: entry.index, at: entry.at, actor: entry.actor }));
-        at = Math.max(at, entry.at);
+        if (entry.kind === "events") at = entry.at;
       }
       next = read.next;
     }
@@ -272,6 +273,10 @@ function* applyEvents(world: MemoryWorld, registry: Registry, events: readonly D
     yield;
     for (const implied of nounOf(registry, event).expand?.(event, world) ?? []) {
       evolve(registry.upcast(implied));
+      yield;
+    }
+    for (const { noun, stored } of rewoundRows(event, world, registry.nouns)) {
+      world.put(noun, stored);
       yield;
     }
   }

@@ -1,4 +1,6 @@
-/** Converts between times and indexes of the log. The time of entries never goes back, so bisection finds one. */
+/** Converts between times and indexes of the log. */
+import { timesAheadOf } from "@aether/core/internal/cluster/cluster/state";
+import { searchTimeOf } from "@aether/core/internal/cluster/cluster/search-time";
 import type { EventStore } from "@aether/store/internal/types";
 
 type Entries = Pick<EventStore, "entries">;
@@ -10,11 +12,18 @@ export async function readEntryTime(store: Entries, index: number): Promise<numb
 }
 
 /** The first index from `low` to `high` whose entry is later than `time`; `high` + 1 when none is. */
-export async function firstAfter(store: Entries, time: number, low: number, high: number): Promise<number> {
+export async function firstAfter(
+  store: Entries & Partial<Pick<EventStore, "world">>,
+  time: number,
+  low: number,
+  high: number,
+): Promise<number> {
+  const stretches = store.world === undefined ? [] : timesAheadOf(store.world);
   let [from, to] = [Math.max(1, low), high + 1];
   while (from < to) {
     const middle = Math.floor((from + to) / 2);
-    if (((await readEntryTime(store, middle)) ?? -1) > time) to = middle;
+    const at = (await readEntryTime(store, middle)) ?? -1;
+    if (searchTimeOf({ index: middle, at }, stretches) > time) to = middle;
     else from = middle + 1;
   }
   return from;

@@ -37,4 +37,13 @@ export const samples = [
     chain: "9f86d081884c7d65".repeat(4),
   }),
   events.LogTimeAhead.of("prod", { clock: 1_795_257_900_000 }),
+  events.LogTimeRewound.of("prod", {
+    from: 1_826_793_900_000,
+    to: 1_795_257_900_000,
+    rules: [
+      { noun: null, field: "since", treatment: { as: "shifted" } },
+      { noun: "workload", field: "purgeAt", treatment: { as: "capped", afterMs: 604_800_000 } },
+    ],
+    opaque: ["setting"],
+  }),
 ];
