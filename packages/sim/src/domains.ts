@@ -1,4 +1,4 @@
-/** The simulated domains that need agents: workloads, fences, deployments and so on. The plan says which of them a run has. */
+/** The simulated domains: wrong clocks, workloads, fences, deployments and so on. The plan says which of them a run has. */
 import { Agents } from "./profiles/cluster/agents/agents.ts";
 import { Alerts } from "./profiles/monitoring/alerts.ts";
 import type { Cluster } from "./cluster/cluster.ts";
@@ -9,6 +9,7 @@ import { Rollouts } from "./profiles/maintenance/rollouts.ts";
 import { Machines } from "./profiles/metal/machines.ts";
 import { Migrations } from "./profiles/migration/migrations.ts";
 import { Outages } from "./profiles/outages/outages.ts";
+import { WrongClocks } from "./profiles/cluster/clocks/wrong-clocks.ts";
 import { Workloads } from "./profiles/workloads/workloads.ts";
 import { Replication } from "./profiles/replication/replication.ts";
 
@@ -29,14 +30,29 @@ export function makeDomains(cluster: Cluster) {
   const workOf = (replication ?? flips ?? migrations ?? rollouts ?? outages ?? deployments ?? workloads)?.workOf;
   const agents = plan.agents && plan.profile !== "machines" ? new Agents(cluster, plan.agents, workOf) : undefined;
   const machines = plan.agents && plan.machines && new Machines(cluster, plan.agents, plan.machines, agents?.hubs);
-  return { agents, workloads, fences, deployments, alerts, machines, outages, rollouts, migrations, flips, replication };
+  const clocks = plan.clocks && new WrongClocks(cluster, plan.clocks);
+  return { clocks, agents, workloads, fences, deployments, alerts, machines, outages, rollouts, migrations, flips, replication };
 }
 
 /** After the faults. `settle` lets time pass until the list is empty. */
 export async function concludeDomains(
-  { agents, workloads, fences, deployments, alerts, machines, outages, rollouts, migrations, flips, replication }: Domains,
+  {
+    clocks,
+    agents,
+    workloads,
+    fences,
+    deployments,
+    alerts,
+    machines,
+    outages,
+    rollouts,
+    migrations,
+    flips,
+    replication,
+  }: Domains,
   settle: (rule: string, wrong: () => readonly string[]) => Promise<void>,
 ): Promise<void> {
+  await clocks?.conclude(settle);
   await fences?.conclude(settle);
   await rollouts?.conclude(settle);
   await flips?.conclude(settle);

@@ -10,7 +10,7 @@ import type { EventStore } from "@aether/store/internal/types";
 import type { SnapshotStore } from "@aether/raft/internal/types";
 import { PeerObserver } from "../monitoring/alerts/peer-observer.ts";
 import { startMember, type RunningMember } from "../cluster/member/member.ts";
-import { gatherStatuses, type PeerStatus } from "../cluster/member/peer-status.ts";
+import { gatherStatuses, isTimely, type PeerStatus } from "../cluster/member/peer-status.ts";
 import { awaitRejoinCheck } from "../cluster/member/rejoin-check.ts";
 import { clusterRow, classifyPeer } from "../cluster/member/rows.ts";
 import { unappliedObstacle } from "../cluster/member/unapplied.ts";
@@ -75,8 +75,7 @@ async function askOthers(
   const addresses = d.book.others(store.world, [...named, ...d.book.seedAddresses]);
   const statuses = await gatherStatuses(d.http, d.configuration.cluster.id, addresses, rejoinAskMs);
   d.heard(store, member, statuses);
-  // An answer that came too late to compare the clocks does not count: this member could be elected, and date entries by a wrong clock.
-  return statuses.filter(({ clock, clockAheadMs }) => clock === undefined || clockAheadMs !== undefined);
+  return statuses.filter(isTimely);
 }
 
 function makeTransport(d: Aetherd, store: EventStore, snapshots: SnapshotStore, member: number): PeerTransport {

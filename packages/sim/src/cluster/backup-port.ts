@@ -50,7 +50,7 @@ export function backupPort(parts: StartParts, { store, gateway }: Running, log: 
       ),
     onRecorded: () => undefined,
     stopTidying: () => Promise.resolve(),
-    wallClock: () => clock.wall(),
+    wallClock: parts.clusterClock.now,
     pause: (ms) => new Promise((resume) => clock.after(ms, resume)),
   });
   const push = async (): Promise<Pushed> => {

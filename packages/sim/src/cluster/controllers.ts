@@ -45,7 +45,7 @@ export function startControllers(parts: StartParts, running: Running): void {
     heard: () => node.heard,
     own: () => ({ uptimeMs: node.uptimeMs }),
     settledMs: cluster.plan.upgrade?.settledMs ?? Infinity,
-    clock: { now: () => clock.wall(), offMs: null, sound: new Set() },
+    clock: parts.clusterClock,
   };
   if ("makeLeaderDuties" in node.build) return pollDuties(parts, node.build as PollingBuild, options);
   const liveness = new Liveness({ store, gateway: running.gateway, timers: clock });

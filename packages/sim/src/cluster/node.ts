@@ -17,6 +17,7 @@ import { Process } from "../world/world.ts";
 import type { ServedBackups } from "./backup-port.ts";
 import type { Cluster } from "./cluster.ts";
 import { clusterId } from "../world/names.ts";
+import { makeMemberClock, type MemberClock } from "./member-clock.ts";
 import { startOn } from "./start.ts";
 
 /**
@@ -68,6 +69,8 @@ export class SimNode {
   refused: { readonly identity: string; readonly ledger: RefusalLedger } | null = null;
   /** The highest index and term that each member is known to have had on its disk. The rejoin check compares with them. */
   watermarks: Watermarks | null = null;
+  /** That of its newest process. */
+  memberClock: MemberClock | null = null;
   /** What the others said in the newest round of its process. */
   heard: readonly PeerStatus[] = [];
   /** The peers that it was given when its disk was formatted. */
@@ -150,8 +153,10 @@ export class SimNode {
     this.#device = device;
     const open = (): void => {
       const clock = makeProcessClock(world, process, this.#clock);
-      startOn({ cluster: this.#cluster, node: this, process, device, clock }).catch((error: unknown) =>
-        this.#cluster.ended(this, process, error as Error),
+      const memberClock = makeMemberClock(this.#cluster.plan, clock);
+      this.memberClock = memberClock;
+      startOn({ cluster: this.#cluster, node: this, process, device, clock, clusterClock: memberClock.cluster }).catch(
+        (error: unknown) => this.#cluster.ended(this, process, error as Error),
       );
     };
     world.after(0, process, "start", open);

@@ -3,7 +3,7 @@
  * disk (the rejoin check), and running members poll each other in regular rounds.
  */
 import type { AddressBook } from "@aether/node/internal/cluster/member/address-book";
-import type { PeerStatus } from "@aether/node/internal/cluster/member/peer-status";
+import { isTimely, type HeardStatus, type PeerStatus } from "@aether/node/internal/cluster/member/peer-status";
 import type { Watermarks } from "@aether/node/internal/cluster/member/watermarks";
 import { Violation } from "../checks/violation.ts";
 import type { Process } from "../world/world.ts";
@@ -22,15 +22,19 @@ export async function gather(
   from: SimNode,
   process: Process | null,
   addresses: readonly string[],
-): Promise<readonly PeerStatus[]> {
+): Promise<readonly HeardStatus[]> {
   const asked = addresses.flatMap((address) => cluster.nodes.filter(({ name }) => name === nameAt(address)));
   const replies = await Promise.all(asked.map((target) => ask(cluster, from, process, target)));
-  return replies.filter((reply) => reply !== null);
+  const statuses = replies.filter((reply) => reply !== null);
+  if (process !== null && process === from.process && from.opened !== null)
+    from.memberClock?.heard(from.opened.store, from.opened.member, statuses);
+  return statuses.filter(isTimely);
 }
 
-function ask(cluster: Cluster, from: SimNode, process: Process | null, target: SimNode): Promise<PeerStatus | null> {
+function ask(cluster: Cluster, from: SimNode, process: Process | null, target: SimNode): Promise<HeardStatus | null> {
   const { world, network } = cluster;
   const chance = cluster.stream("notes");
+  const compare = from.memberClock?.compare() ?? ((peer: PeerStatus) => peer);
   return new Promise((resolve) => {
     world.after(askMs, process, "no peer status", () => resolve(null));
     network.pass(from.name, target.name, chance, () => {
@@ -40,7 +44,7 @@ function ask(cluster: Cluster, from: SimNode, process: Process | null, target: S
         const text = encodePeerStatus(target);
         if (text === null) return;
         network.pass(target.name, from.name, chance, () => {
-          const heard = (): void => resolve(from.build.decodePeerStatus(JSON.parse(text)));
+          const heard = (): void => resolve(compare(from.build.decodePeerStatus(JSON.parse(text))));
           if (process === null) heard();
           else world.within(process, "peer status", heard);
         });
@@ -50,14 +54,14 @@ function ask(cluster: Cluster, from: SimNode, process: Process | null, target: S
 }
 
 /** The node's peer status as JSON; null until its process has opened its watermarks. */
-function encodePeerStatus({ name, opened, running, watermarks, build, uptimeMs }: SimNode): string | null {
+function encodePeerStatus({ name, opened, running, watermarks, build, uptimeMs, memberClock }: SimNode): string | null {
   if (watermarks === null) return null;
   const status = running?.driver.status() ?? null;
   const store = opened?.store ?? null;
   const [term, last] = [status?.hard.term ?? opened?.term ?? 0, status?.last.index ?? opened?.last.index ?? 0];
   const known = build.watermarksNow(watermarks, status);
   const self = { clusterId, node: name, build: build.name, ...(build.featureLevel > 1 ? { uptimeMs } : {}) };
-  const fields = { ...self, member: opened?.member ?? 0, term, last, leader: null, floors: known };
+  const fields = { ...self, ...memberClock?.status(), member: opened?.member ?? 0, term, last, leader: null, floors: known };
   return JSON.stringify(build.composeStatus({ ...fields, store }));
 }
 

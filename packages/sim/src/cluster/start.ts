@@ -13,6 +13,7 @@ import type { Cluster } from "./cluster.ts";
 import { startControllers } from "./controllers.ts";
 import { startRounds, checkRejoin } from "./peer-status.ts";
 import { clusterId } from "../world/names.ts";
+import type { MemberClock } from "./member-clock.ts";
 import type { SimNode } from "./node.ts";
 import { observedLog, observedPorts, observedStore, openWholeSnapshots } from "./observed.ts";
 
@@ -22,6 +23,7 @@ export interface StartParts {
   readonly process: Process;
   readonly device: Device;
   readonly clock: ReturnType<typeof makeProcessClock>;
+  readonly clusterClock: MemberClock["cluster"];
 }
 
 const limits = { maxMsgBytes: 4096, maxRoundBytes: 16 * 1024, maxInflightMsgs: 16, maxApplyBytes: 16 * 1024 };
@@ -113,7 +115,7 @@ function bootOf(verdict: OpenVerdict): FirstBoot {
 
 /** As startMember does: rows that reach beyond the log, or not far enough back, are refused. */
 async function openStore(
-  { cluster, node, device, clock }: StartParts,
+  { cluster, node, device, clock, clusterClock }: StartParts,
   storage: LogStorage,
   snapshots: SnapshotStore,
   { snap, last }: FirstBoot,
@@ -124,7 +126,7 @@ async function openStore(
     setAside: () => Promise.resolve(node.disk.state.setAside()),
   };
   const onRecovered = (why: string): void => cluster.stateRebuilt(node, why);
-  const options = { ...storeOptions(cluster, node, clock), onFatal, onRecovered };
+  const options = { ...storeOptions(cluster, node, clock), now: clusterClock.now, onFatal, onRecovered };
   const rules = node.build === presentBuild ? cluster.rules : node.build.registry;
   try {
     const store = await node.build.openEventStoreOn(folders, options, rules, storage.view, snapshots, snap);
@@ -137,7 +139,7 @@ async function openStore(
   }
 }
 
-function storeOptions(cluster: Cluster, node: SimNode, clock: StartParts["clock"]): Omit<EventStoreOptions, "onFatal"> {
+function storeOptions(cluster: Cluster, node: SimNode, clock: StartParts["clock"]): Omit<EventStoreOptions, "now" | "onFatal"> {
   const { plan } = cluster;
   const chance = cluster.stream(`bits/${node.name}`);
   const word = (): string =>
@@ -147,7 +149,6 @@ function storeOptions(cluster: Cluster, node: SimNode, clock: StartParts["clock"
       .padStart(8, "0");
   return {
     dir: `sim/${node.name}`,
-    now: () => clock.wall(),
     drawBits: () => word() + word() + word() + word(),
     flushMs: plan.flushMs,
     flushRows: 50,

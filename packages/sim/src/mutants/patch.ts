@@ -25,6 +25,7 @@ export interface Mutant {
     | "migrations"
     | "replication"
     | "flips"
+    | "clocks"
     | "outages"
     | "short";
   /** Path from the repository's root. */
@@ -47,7 +48,7 @@ export function parseMutant(name: string, text: string): Mutant {
     const [, key = "", value = ""] = /^([a-z-]+): (.+)$/.exec(line) ?? [];
     if (
       !["name", "breaks", "not-caught-because"].includes(key) &&
-      !/^(versions: mixed|profile: (agents|workloads|fences|deployments|alerts|machines|rollouts|migrations|replication|flips|outages))$/.test(
+      !/^(versions: mixed|profile: (agents|workloads|fences|deployments|alerts|machines|rollouts|migrations|replication|flips|clocks|outages))$/.test(
         line,
       )
     )

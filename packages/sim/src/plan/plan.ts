@@ -4,6 +4,7 @@ import type { NetworkFaults } from "../net/network.ts";
 import { besideAgents, drawAgents, hasAgents, type AgentsPlan } from "./agents.ts";
 import { withFlips, type FlipsPlan } from "./bond-flip.ts";
 import { faultKinds, type FaultKind } from "./fault-kinds.ts";
+import { notWithClocks, withClocks, type ClocksPlan } from "./clocks.ts";
 import { inChanges } from "./changes.ts";
 import { withRollouts, type RolloutsPlan } from "./maintenance.ts";
 import { withMigrations, type MigrationsPlan } from "./migration.ts";
@@ -43,10 +44,10 @@ type AgentProfile =
   | "flips"
   | "outages"
   | "everything";
-export type WorkloadProfile = (typeof profiles)[number] | "pairs" | "changes" | AgentProfile | "none";
+export type WorkloadProfile = (typeof profiles)[number] | "pairs" | "changes" | "clocks" | AgentProfile | "none";
 
 /** No seed draws these profiles by itself. `short` is a form of `everything`, with a small fleet and a minute of faults. */
-type Asked = Partial<Record<Exclude<AgentProfile, "agents" | "workloads"> | "short", boolean>>;
+type Asked = Partial<Record<Exclude<AgentProfile, "agents" | "workloads"> | "short" | "clocks", boolean>>;
 
 export interface RunOptions extends Readonly<Asked> {
   readonly seed: number;
@@ -142,6 +143,7 @@ export interface Plan extends ServicesPlan {
   readonly migrations?: MigrationsPlan;
   readonly replication?: ReplicationPlan;
   readonly flips?: FlipsPlan;
+  readonly clocks?: ClocksPlan;
   readonly short?: boolean;
   /** Empty appends are held for the time that members use, not for the simulator's longer one. */
   readonly holdsAsShipped?: boolean;
@@ -166,6 +168,10 @@ export function drawPlan(options: RunOptions): Plan {
   if (options.plan !== undefined) return pinned(options.plan, options.forMs);
   if (options.mixed === true) return withUpgrade(drawPlan({ ...options, mixed: false, agents: false }), options.forMs);
   const [{ seed }, off] = [options, leaveOut(options.without ?? [])];
+  if (options.clocks === true) {
+    const without = [...notWithClocks, ...(options.without ?? [])];
+    return withClocks(drawPlan({ seed, without, agents: false }), options.forMs, off);
+  }
   const outages = () => withOutages(withWorkloads({ ...options, outages: false, everything: false }, off), options, off);
   if (options.everything === true && options.short === true) return shortened(withEverything(outages(), off));
   if (options.everything === true) return withEverything(outages(), off);

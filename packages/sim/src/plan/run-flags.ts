@@ -10,6 +10,7 @@ const profiles = [
   "migrations",
   "replication",
   "flips",
+  "clocks",
   "outages",
   "everything",
 ] as const;

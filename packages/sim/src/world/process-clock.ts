@@ -11,6 +11,9 @@ export interface ClockFaults {
 /** Wall time at the beginning of every run: any day will do. */
 const epochMs = Date.UTC(2026, 0, 1);
 
+/** What a wall clock shows that is right. */
+export const trueTime = (world: World): number => Math.floor(epochMs + world.now);
+
 /** The clock that driver, log and event store of one process wait by. Its timers die with the process. */
 export function makeProcessClock(world: World, process: Process, faults: ClockFaults): Clock & { wall(): number } {
   const now = (): number => world.now * faults.rate;

@@ -39,7 +39,7 @@ describe.runIf(canShift)("a cluster whose clocks run ahead", { timeout: 240_000 
 
   async function daysAheadOfWrite(): Promise<number> {
     await admin.succeed("setting", "set", "tick", String(Date.now()));
-    const { at } = await admin.json<{ at: number }>("setting", "get", "tick");
+    const { at } = await admin.json<{ at: number }>("setting", "show", "tick");
     return Math.abs(Math.round((at - Date.now()) / dayMs));
   }
 
@@ -118,7 +118,7 @@ describe.runIf(canShift)("a cluster whose clocks run ahead", { timeout: 240_000 
     await expect.poll(async () => (await status()).quorum, patiently).toMatchObject({ holds: true, answering: 3 });
     expect((await status()).clocks).toBeUndefined();
     expect(await printed("health")).not.toContain("repair-time");
-    await admin.succeed("audit", "verify");
+    await admin.succeed("cluster", "audit", "verify");
     await admin.succeed("backup", "create");
     await admin.succeed("backup", "verify");
     await admin.succeed("backup", "restore", "--at", repairedBy, "--dry-run");

@@ -5,7 +5,8 @@
 import * as Schema from "effect/Schema";
 import { apiPaths } from "@aether/core/internal/api/client-paths";
 import { ReleaseId } from "@aether/core/internal/cluster/upgrade/release";
-import { clockToleranceMs, readClocks, type ClockReading } from "./cluster-clock.ts";
+import type { EventStore } from "@aether/store/internal/types";
+import { clockToleranceMs, readClocks, type ClockReading, type ClusterClock } from "./cluster-clock.ts";
 import { WatermarkRecord } from "./watermarks.ts";
 import type { PeerHttp } from "./peer-http.ts";
 
@@ -88,17 +89,42 @@ export async function gatherStatuses(
   const compared = readClocks();
   const ask = async (address: string): Promise<readonly HeardStatus[]> => {
     const reply = await http.ask("GET", address, path, timeoutMs);
-    const halfMs = (readClocks().steady - compared.steady) / 2;
+    const answeredAt = readClocks().steady;
     if (!reply.ok || reply.status !== 200) return [];
     try {
       const peer = decodePeerStatus(reply.body);
-      if (peer.clusterId !== clusterId) return [];
-      // If this process stood still, all answers are off by up to `halfMs` alike, and would pass for a majority.
-      if (peer.clock === undefined || halfMs > clockToleranceMs) return [peer];
-      return [{ ...peer, clockAheadMs: peer.clock - (compared.wall + halfMs), compared }];
+      return peer.clusterId === clusterId ? [withClockCompared(peer, compared, answeredAt)] : [];
     } catch {
       return [];
     }
   };
   return (await Promise.all(addresses.map(ask))).flat();
+}
+
+/** `compared`: our clocks when we asked. `answeredAt`: our steady clock when the answer came. */
+export function withClockCompared(peer: PeerStatus, compared: ClockReading, answeredAt: number): HeardStatus {
+  const halfMs = (answeredAt - compared.steady) / 2;
+  // If this process stood still, all answers are off by up to `halfMs` alike, and would pass for a majority.
+  if (peer.clock === undefined || halfMs > clockToleranceMs) return peer;
+  return { ...peer, clockAheadMs: peer.clock - (compared.wall + halfMs), compared };
+}
+
+/**
+ * Whether the answer counts for the rejoin check. One that came too late to compare the clocks does not: this member could be elected, and
+ * date entries by a wrong clock.
+ */
+export const isTimely = ({ clock, clockAheadMs }: HeardStatus): boolean => clock === undefined || clockAheadMs !== undefined;
+
+/** Gives the cluster clock one round of answers. */
+export function judgeClocks(
+  clock: ClusterClock,
+  store: Pick<EventStore, "membership" | "moment">,
+  self: number,
+  statuses: readonly HeardStatus[],
+): void {
+  const offsets = statuses.flatMap(({ member, clockAheadMs }) =>
+    clockAheadMs === undefined ? [] : [[member, clockAheadMs] as const],
+  );
+  const compared = statuses.find((status) => status.compared !== undefined)?.compared;
+  clock.judge(self, store.membership.voters, new Map(offsets), compared, store.moment().at);
 }
