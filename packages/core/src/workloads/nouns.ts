@@ -11,6 +11,7 @@ import { secretVersion } from "./secret-version/secret-version.ts";
 import { workloadGrant } from "./secret/grants.ts";
 import { imageRoutes } from "./secret/image-routes.ts";
 import { memberSecretUsers } from "./secret/member-users.ts";
+import { successor } from "./successor/successor.ts";
 import { tenant } from "./tenant/tenant.ts";
 import { workload } from "./workload/workload.ts";
 import { addressHold, nic, vmNetwork } from "./network/nouns.ts";
@@ -30,6 +31,7 @@ export const workloadsDomain: Domain = {
     vmNetwork,
     nic,
     addressHold,
+    successor,
   ],
   routes: [rebalanceRoutes, imageRoutes],
   secretGrants: [workloadGrant, memberSecretUsers],

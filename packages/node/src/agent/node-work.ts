@@ -9,7 +9,6 @@ import { buildBidAnswer } from "@aether/core/internal/workloads/bid/score";
 import type { HostPort } from "@aether/core/internal/kernel/address";
 import type { CpuAnswer } from "@aether/core/internal/delivery/scaling/cpu-topic";
 import { needsReplicator, type CopyOrder, type VolumeOrder } from "@aether/core/internal/storage/volume/order";
-import { digestsFor } from "@aether/core/internal/workloads/spec/artifacts";
 import { privatePortsNeed } from "@aether/core/internal/workloads/spec/private-ports";
 import type { WebSocket } from "ws";
 import type { ArtifactCache } from "./workloads/artifacts/cache.ts";
@@ -55,7 +54,7 @@ import { LazyMoves } from "./storage/migration/lazy-moves.ts";
 import type { StoredWork, WorkPorts } from "./workloads/tasks/ports.ts";
 import { isLaunched, reasonOf } from "./workloads/tasks/record.ts";
 import { Supervisor } from "./workloads/tasks/supervisor.ts";
-import { assignmentsOf, volumeIdsOf, volumesOf } from "./workloads/tasks/view.ts";
+import { keptArtifactsOf, keptImagesOf, volumeIdsOf, volumesOf } from "./workloads/tasks/view.ts";
 import { BridgedMachines } from "./workloads/runtime/vm/bridge/machines.ts";
 
 export interface NodeWorkOptions extends Pick<AgentPorts, "boot" | "clock" | "log"> {
@@ -170,6 +169,7 @@ export class NodeWork implements Work {
     this.privatePorts = new PrivatePorts({ ...o, tasks: () => this.#supervisor.tasks, endpoints: this.names.directory.things });
     const secrets = new TaskSecrets(o);
     runtimes.readLogin = (path) => readRegistryLogin(o, path);
+    runtimes.keptImages = () => keptImagesOf(this.#view);
     this.#resources = new Resources({
       ...o,
       names: this.names,
@@ -263,7 +263,7 @@ export class NodeWork implements Work {
     this.#moves.obey(orders);
     this.#bridged.sync();
     if (!orders.settled) return;
-    this.#o.artifacts.keepOnly([...assignmentsOf(view), ...this.#supervisor.tasks].flatMap(digestsFor));
+    this.#o.artifacts.keepOnly(keptArtifactsOf(view, this.#supervisor.tasks));
   }
 
   takeBroadcast(changes: Changes): void {

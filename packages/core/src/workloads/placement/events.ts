@@ -130,6 +130,14 @@ export const PlacementDiskReleased = defineEvent({ ...sixth, type: "PlacementDis
 /** Its machine goes on with the disk's copy on this storage. */
 export const PlacementVolumeRebound = defineEvent({ ...sixth, type: "PlacementVolumeRebound", fields: Rebound.fields });
 
+/** Its template is that of the workload's newest revision again, so it counts as that revision and run, without a restart. */
+export const PlacementCarriedOver = defineEvent({
+  type: "PlacementCarriedOver",
+  v: 1,
+  level: 7,
+  fields: { revision: Index, run: Index },
+});
+
 export const placementEvents = [
   PlacementMade,
   PlacementReported,
@@ -148,5 +156,6 @@ export const placementEvents = [
   PlacementDiskOrdered,
   PlacementDiskReleased,
   PlacementVolumeRebound,
+  PlacementCarriedOver,
 ];
 export type PlacementEvent = EventOf<(typeof placementEvents)[number]>;

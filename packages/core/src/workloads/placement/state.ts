@@ -19,6 +19,8 @@ export interface PlacementRow extends Made {
   readonly stop: StopReason | null;
   readonly secretsChanged?: NonNullable<Assignment["secretsChanged"]>;
   readonly preload?: Preload;
+  /** Of one that was carried over: the number by which its node knows the present run. A new number would restart it. */
+  readonly runOnNode?: number;
   /** A move was requested, so its instance is to be auctioned among the other nodes. */
   readonly moving: boolean;
   /** It has finished, and its instance is to run again. */
@@ -146,14 +148,19 @@ export function evolvePlacement(
   if (row === undefined) throw new Error(`${event.type} of placement ${event.id}, which does not exist`);
   switch (event.type) {
     case "PlacementReported": {
-      const { stamp, state } = event;
+      const { stamp } = event;
+      const state = event.state.run === row.runOnNode ? { ...event.state, run: row.run } : event.state;
       const since = row.report?.state.phase === state.phase ? row.since : at;
       return { ...row, report: { stamp, state }, ended: isFinal(state.phase) ? state.phase : null, since };
     }
     case "PlacementStopOrdered":
       return { ...row, stop: event.reason };
-    case "PlacementRestartOrdered":
-      return { ...row, run: event.run };
+    case "PlacementRestartOrdered": {
+      const { runOnNode: _runOnNode, ...rest } = row;
+      return { ...rest, run: event.run };
+    }
+    case "PlacementCarriedOver":
+      return carriedOver(row, event.revision, event.run);
     case "PlacementSecretsChanged":
       return { ...row, secretsChanged: { at: event.at, signal: event.signal } };
     case "PlacementAddressFound": {
@@ -195,6 +202,11 @@ export function evolvePlacement(
     default:
       throw foreignEvent("placement", event);
   }
+}
+
+function carriedOver(row: PlacementRow, revision: number, run: number): PlacementRow {
+  const report = row.report?.state.run === row.run ? { ...row.report, state: { ...row.report.state, run } } : row.report;
+  return { ...row, revision, run, runOnNode: row.runOnNode ?? row.run, report };
 }
 
 const disksWithout = ({ disks = [] }: PlacementRow, id: string) => disks.filter(({ volume }) => volume !== id);

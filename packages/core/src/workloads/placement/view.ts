@@ -21,7 +21,7 @@ export const placementView: NounView<PlacementRow, PlacementView> = {
 
 /** Undefined when it has ended. */
 export function renderAssignment(world: World, row: PlacementRow): Assignment | undefined {
-  const { workload, slot, run, reservation, generation = 1, dueAt = null, tenant = null, vlan = null } = row;
+  const { workload, slot, reservation, generation = 1, dueAt = null, tenant = null, vlan = null } = row;
   const { kept = [], leaving = [] } = Object.groupBy(row.disks ?? [], ({ unplug }) =>
     unplug === undefined ? "kept" : "leaving",
   );
@@ -37,7 +37,7 @@ export function renderAssignment(world: World, row: PlacementRow): Assignment | 
     type: row.workloadType,
     generation,
     index: row.placed.index,
-    run,
+    run: row.runOnNode ?? row.run,
     ...(row.secretsChanged && { secretsChanged: row.secretsChanged }),
     ...(row.preload && { preload: row.preload }),
     dueAt,

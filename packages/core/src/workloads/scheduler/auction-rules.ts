@@ -50,12 +50,14 @@ function decideLot(batch: Batch, lot: Lot, selection: Selection, now: number): "
     const likeness = [
       pending.node,
       pending.replaces?.row.node,
+      pending.seeks === "successor" && pending.replaces?.row.revision,
+      pending.held?.row.node,
       ...pending.avoid,
       ...pending.needs,
       hasDisks && pending.slot,
     ].join();
     if (hopeless.has(likeness) && !listed.has(pending)) break;
-    const failure = hopeless.has(likeness) ? null : auction.place(pending);
+    const failure = hopeless.has(likeness) ? null : auction.place(pending, lot.patient);
     if (failure === null) continue;
     const preemption = auction.preempt(pending, failure, !lot.patient || !failure.others.some(isUnheard));
     if (preemption === null) hopeless.add(likeness);

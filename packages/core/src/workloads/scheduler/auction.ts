@@ -6,7 +6,7 @@
 import type { Selection } from "../auction/commands.ts";
 import { AuctionFailed, AuctionWon, type Bid, type Tally } from "../auction/events.ts";
 import { bidOrder, keepBest } from "../auction/rank.ts";
-import { Tallies, type Reason } from "../auction/reasons.ts";
+import { isUnheard, Tallies, type Reason } from "../auction/reasons.ts";
 import { bidVersion, noReservation, plus, type Reservation, type Room } from "../bid/protocol.ts";
 import { computeScore } from "../bid/score.ts";
 import { theCluster } from "../../cluster/cluster/state.ts";
@@ -25,18 +25,23 @@ import { portKey } from "../spec/needs.ts";
 import type { WorkloadSpec } from "../spec/spec.ts";
 import type { Batch } from "./batch.ts";
 import { buildBid, type Bidder, type Field } from "./bidders.ts";
-import { placementPresence } from "./eligibility.ts";
+import { findCandidate, ineligibility, placementPresence } from "./eligibility.ts";
 import { isExclusive, type Instance, type Workload } from "./instances.ts";
-import { charged, reservationIn } from "./ledger.ts";
+import { charged, excessOver, reservationIn } from "./ledger.ts";
 import { quotaExcess } from "./tenant-quota.ts";
 import { cheapestEviction } from "./preemption.ts";
 import { Spread } from "./spread.ts";
-import type { PendingInstance } from "./pending-instance.ts";
+import { canLoadInputs, findSuccessor, listInputs } from "./succession.ts";
+import { SuccessorChosen, SuccessorReleased } from "../successor/events.ts";
+import { successorId, successors } from "../successor/state.ts";
+import { ownRoomOf, type PendingInstance } from "./pending-instance.ts";
 import { claimedIds, claimEvents, reboundOf, volumeDemand, withoutFormerDrivers, type Claimant } from "./volume-claims.ts";
 import type { NicOffer } from "../network/allocate.ts";
 
 /** Why an auction has failed. Its `bidders` are those that lacked only room. */
 export type Failure = Field;
+
+type Contender = Pick<PendingInstance, "node" | "avoid" | "seeks" | "replaces" | "held">;
 
 /** The most instances that one preemption stops. Further ones follow when these have stopped. */
 const victimsMax = 100;
@@ -65,7 +70,7 @@ export class WorkloadAuction {
     this.#spread = new Spread(
       batch.world,
       spec.spread?.by,
-      instances.flatMap(({ active }) => active[0] ?? []),
+      instances.flatMap((instance) => findSuccessor(batch.world, workload, instance) ?? instance.active[0] ?? []),
     );
     this.#selection = selection;
     this.#whenCutOff = cutOffChooser(batch.world, workload);
@@ -75,27 +80,31 @@ export class WorkloadAuction {
     this.#field = batch.sharedField(selection, likeness, () => this.#fieldOf(selection, this.#needs));
   }
 
-  /** Null when it is placed. */
-  place(pending: PendingInstance): Failure | null {
-    const [demand, charge] = [this.#demandOf(pending, "node"), this.#demandOf(pending, "tenant")];
-    const excess = this.#quotaExcess(pending, charge);
+  /** Null when it is placed, or has a successor. With `isPatient` it waits for the bid of the node that it prefers. */
+  place(pending: PendingInstance, isPatient = false): Failure | null {
+    const demand = this.#demandOf(pending, "node");
+    const charge = this.#demandOf(pending, "tenant");
+    const excess = this.#withOwnRoomFree(pending, () => this.#quotaExcess(pending, charge));
     if (excess !== null) return { asked: 0, bidders: [], others: [{ ...excess, nodes: 0 }] };
     const wanted = this.#spec.template.vm?.network;
     const nic = wanted && this.#batch.nics.offer(`${this.#workload.id}.${pending.slot}`, this.#spec.tenant ?? null, wanted);
     if (nic !== undefined && "reason" in nic) return { asked: 0, bidders: [], others: [{ ...nic, nodes: 0 }] };
-    const { node, needs, replaces } = pending;
-    const selection = node === undefined ? this.#selection : { nodes: [node], others: [] };
-    const field = node === undefined && needs.length === 0 ? this.#field : this.#fieldOf(selection, this.#needsOf(pending));
-    // The placement that is replaced must not count against its own node. It is counted again if nobody wins.
-    this.#spread.add(replaces?.row.node, -1);
-    const { bids, short, others } = this.#score(field, pending, demand);
+    // The instance must not count against the node where it is. It is counted again if nobody wins.
+    const countedAt = (pending.held ?? pending.replaces)?.row.node;
+    this.#spread.add(countedAt, -1);
+    const { field, bids, short, others } = this.#withOwnRoomFree(pending, () => this.#collectBids(pending, demand, isPatient));
     const winner = field.bidders.find(({ name }) => name === bids[0]?.[0]);
-    this.#spread.add(winner?.name ?? replaces?.row.node);
+    this.#spread.add(winner?.name ?? countedAt);
     if (winner === undefined) return { asked: field.asked, bidders: short, others };
+    if (pending.seeks === "successor" && pending.replaces !== undefined) {
+      this.#chooseSuccessor(pending.replaces, winner);
+      return null;
+    }
     const placement = placementId(this.#workload.id, pending.slot, this.#batch.bits);
     const record = this.#record(field.asked, others);
     this.#batch.add(AuctionWon.of(this.#workload.id, { ...record, placement, bids }));
     this.#award(placement, record.n, pending, winner, nic);
+    this.#chargeOwnRoom(pending, -1);
     this.#reserve(winner.name, demand, charge);
     return null;
   }
@@ -104,7 +113,11 @@ export class WorkloadAuction {
   rankTargets(source: Placement, needs: readonly string[], room: Room) {
     const field = this.#fieldOf(this.#selection, needs);
     this.#spread.add(source.row.node, -1);
-    const { bids, others } = this.#score(field, { node: undefined, avoid: [] }, plus(source.row.reservation, room));
+    const { bids, others } = this.#score(
+      field,
+      { node: undefined, avoid: [], seeks: "placement", replaces: undefined },
+      plus(source.row.reservation, room),
+    );
     return { ...this.#record(field.asked, others), bids };
   }
 
@@ -114,12 +127,8 @@ export class WorkloadAuction {
     const { world, stopped } = this.#batch;
     const reservation = this.#demandOf(pending, "node");
     for (const { account } of bidders) this.#batch.effort += account.instances;
-    const eviction = cheapestEviction(world, bidders, {
-      reservation,
-      priority: this.#spec.priority,
-      rules: this.#rules,
-      stopped,
-    });
+    const claim = { reservation, priority: this.#spec.priority, rules: this.#rules, stopped };
+    const eviction = this.#withOwnRoomFree(pending, () => cheapestEviction(world, bidders, claim));
     if (eviction === undefined || (!mayEvict && eviction.victims.length > 0)) return null;
     for (const victim of eviction.victims.slice(0, victimsMax))
       this.#batch.stop(victim, { reason: "preempted", by: this.#workload.id });
@@ -130,6 +139,64 @@ export class WorkloadAuction {
 
   recordFailure(asked: number, others: readonly Tally[]): void {
     this.#batch.add(AuctionFailed.of(this.#workload.id, this.#record(asked, others)));
+  }
+
+  /** The node where the instance has room already wins if it bids, since it has the instance's files. Otherwise all nodes compete. */
+  #collectBids(pending: PendingInstance, demand: Reservation, isPatient: boolean) {
+    const bidsOf = (field: Field) => ({ field, ...this.#score(field, pending, demand) });
+    const fieldOfOne = (node: string): Field => this.#fieldOf({ nodes: [node], others: [] }, this.#needsOf(pending));
+    if (pending.node !== undefined) return bidsOf(fieldOfOne(pending.node));
+    const preferred = this.#preferredNode(pending);
+    if (preferred !== undefined) {
+      const own = bidsOf(fieldOfOne(preferred));
+      if (own.bids.length > 0 || (isPatient && own.others.some(isUnheard))) return own;
+    }
+    return bidsOf(pending.needs.length === 0 ? this.#field : this.#fieldOf(this.#selection, this.#needsOf(pending)));
+  }
+
+  /** An update leaves an instance where it is, unless that node must be left, or the instance has siblings that it should spread from. */
+  #preferredNode(pending: PendingInstance): string | undefined {
+    const own = ownRoomOf(pending);
+    const node = own && findCandidate(this.#batch.world, own.node);
+    if (node === undefined || ineligibility(node, this.#spec.constraints) !== null) return undefined;
+    return pending.seeks === "successor" && this.#spread.countAt(node) > 0 ? undefined : node.name;
+  }
+
+  #withOwnRoomFree<T>(pending: PendingInstance, use: () => T): T {
+    this.#chargeOwnRoom(pending, -1);
+    const result = use();
+    this.#chargeOwnRoom(pending, 1);
+    return result;
+  }
+
+  #chargeOwnRoom(pending: PendingInstance, times: 1 | -1): void {
+    const own = ownRoomOf(pending);
+    if (own === undefined) return;
+    this.#batch.ledger.charge("node", own.node, own.reservation, times);
+    if (own.tenant !== undefined) this.#batch.ledger.charge("tenant", own.tenant, own.reservation, times);
+  }
+
+  #chooseSuccessor(replaces: Placement, { name: node, incarnation }: Bidder): void {
+    const { world, ledger } = this.#batch;
+    const { tenant } = this.#spec;
+    const inputs = canLoadInputs(world, node) ? listInputs(this.#spec) : undefined;
+    this.#batch.add(
+      SuccessorChosen.of(successorId(this.#workload.id, replaces.row.slot), {
+        replaces: replaces.id,
+        node,
+        incarnation,
+        revision: this.#workload.row.revision,
+        reservation: this.#reservation,
+        ...(this.#ports.length > 0 && { ports: this.#ports }),
+        ...(tenant !== undefined && { tenant }),
+        ...(inputs && { inputs }),
+      }),
+    );
+    const excess = excessOver(replaces.row.reservation, this.#reservation);
+    if (node === replaces.row.node) ledger.grow("node", node, excess);
+    else ledger.charge("node", node, this.#reservation);
+    if (tenant !== undefined) ledger.grow("tenant", tenant, excess);
+    for (const port of this.#ports) ledger.takePort(node, port);
   }
 
   #fieldOf({ nodes, others }: Selection, needs: readonly string[]): Field {
@@ -145,7 +212,7 @@ export class WorkloadAuction {
     return { asked: nodes.length, bidders, others: tallies.list() };
   }
 
-  #score({ bidders, others }: Field, pending: Pick<PendingInstance, "node" | "avoid">, demand: Reservation) {
+  #score({ bidders, others }: Field, pending: Contender, demand: Reservation) {
     const [bids, short, tallies] = [new Array<Bid>(), new Array<Bidder>(), new Tallies(others)];
     let valid = 0;
     for (const bidder of bidders) {
@@ -166,11 +233,13 @@ export class WorkloadAuction {
     return { bids, short, others: tallies.list() };
   }
 
-  #barOf(node: string, siblings: number, { avoid }: Pick<PendingInstance, "avoid">): Reason | null {
-    if (avoid.includes(node)) return { reason: "avoided" };
+  #barOf(node: string, siblings: number, pending: Contender): Reason | null {
+    if (pending.avoid.includes(node)) return { reason: "avoided" };
     if (siblings > 0 && this.#spec.spread?.strict === true) return { reason: "spread" };
+    const own = ownRoomOf(pending);
     for (const port of this.#ports) {
-      if (this.#batch.ledger.isPortTaken(node, port)) return { reason: "port", detail: `another instance has ${port}` };
+      const isOwn = own?.node === node && own.ports?.includes(port) === true;
+      if (!isOwn && this.#batch.ledger.isPortTaken(node, port)) return { reason: "port", detail: `another instance has ${port}` };
       if (this.#batch.ledger.isEntrancePort(node, port)) return { reason: "port", detail: `the entrance has ${port}` };
     }
     return null;
@@ -226,6 +295,8 @@ export class WorkloadAuction {
     const disks = attachedDisks(this.#batch.world, `${this.#workload.id}.${pending.slot}`);
     const rebound = reboundOf(this.#batch.world, this.#claimantOf(pending));
     if (lost !== undefined) this.#batch.stop(lost, { reason: "replaced" });
+    const successor = successorId(this.#workload.id, pending.slot);
+    if (this.#batch.world.get(successors, successor) !== undefined) this.#batch.add(SuccessorReleased.of(successor, {}));
     const claimant = this.#claimantOf(pending);
     for (const event of claimEvents(this.#batch.world, claimant, node)) this.#batch.add(event);
     for (const volume of claimedIds(claimant)) this.#batch.claimed.add(volume);

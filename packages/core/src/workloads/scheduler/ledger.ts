@@ -5,7 +5,8 @@ import { entrances } from "../../delivery/ingress/state.ts";
 import type { World } from "../../kernel/world.ts";
 import { artifacts } from "../artifact/state.ts";
 import { migrations } from "../migration/state.ts";
-import { placements } from "../placement/state.ts";
+import { isActive, placements } from "../placement/state.ts";
+import { successors, type SuccessorRow } from "../successor/state.ts";
 import { volumes } from "../../storage/volume/state.ts";
 import { jsonBytes } from "../spec/rules.ts";
 import type { Template } from "../spec/spec.ts";
@@ -31,15 +32,33 @@ export function reservationIn(world: World, template: Template): Reservation {
   return { ...own, diskBytes: assets.reduce((sum, bytes) => sum + bytes, own.diskBytes) };
 }
 
-/** A machine or volume that migrates holds room on both nodes. Its tenant pays once. */
+/** A machine or volume that migrates holds room on both nodes. Its tenant pays once. Successors hold room too. */
 export function sumAccount(world: World, index: "node" | "tenant", key: string): Account {
   const placed = plus(plus(noReservation, world.sumBy(placements, index, key)), fromSums(world.sumBy(volumes, index, key)));
   const moving = index === "node" ? [world.sumBy(migrations, index, key), world.sumBy(volumeMigrations, index, key)] : [];
-  return {
+  const account = {
     reserved: moving.reduce<Reservation>((sum, more) => plus(sum, fromSums(more)), placed),
     instances: world.countBy(placements, index, key),
   };
+  return world.by(successors, index, key).reduce((sum, { row }) => withSuccessor(world, sum, index, row), account);
 }
+
+/** While the placement that it replaces is still in the account, a successor adds only what it needs beyond that. */
+function withSuccessor(world: World, account: Account, index: "node" | "tenant", successor: SuccessorRow): Account {
+  const replaced = world.get(placements, successor.replaces)?.row;
+  if (replaced === undefined) return charged(account, successor.reservation);
+  const isInAccount = index === "tenant" ? isActive(replaced) : replaced.ended === null && replaced.node === successor.node;
+  if (!isInAccount) return charged(account, successor.reservation);
+  return { ...account, reserved: plus(account.reserved, excessOver(replaced.reservation, successor.reservation)) };
+}
+
+export const excessOver = (held: Reservation, asked: Reservation): Reservation => ({
+  cpuMillis: Math.max(0, asked.cpuMillis - held.cpuMillis),
+  memoryBytes: Math.max(0, asked.memoryBytes - held.memoryBytes),
+  diskBytes: Math.max(0, asked.diskBytes - held.diskBytes),
+  balloonBytes: Math.max(0, asked.balloonBytes - held.balloonBytes),
+  units: Math.max(0, asked.units - held.units),
+});
 
 /** The sum of these accounts, for readers. */
 export function sumUsage(world: World, index: "node" | "tenant", keys: readonly string[]): Usage {
@@ -74,9 +93,17 @@ export class Ledger {
     Object.assign(account, charged(account, reservation, times));
   }
 
+  /** Reserves more for an instance that the account has already. */
+  grow(index: "node" | "tenant", key: string, excess: Reservation): void {
+    const account = this.account(index, key);
+    account.reserved = plus(account.reserved, excess);
+  }
+
   isPortTaken(node: string, port: string): boolean {
     const [world, key] = [this.#world, `${node}:${port}`];
-    return this.#ports.has(key) || world.countBy(placements, "port", key) + world.countBy(migrations, "port", key) > 0;
+    const holders =
+      world.countBy(placements, "port", key) + world.countBy(migrations, "port", key) + world.countBy(successors, "port", key);
+    return this.#ports.has(key) || holders > 0;
   }
 
   /** The proxy of an entrance would lose it to the instance at its next start. */

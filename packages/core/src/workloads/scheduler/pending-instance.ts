@@ -20,7 +20,8 @@ import { isResponding, replicaAdvice } from "./volume-failover.ts";
 import { choiceCommand, findRival, rivalText } from "./volume-rival.ts";
 import { claimObstacle } from "./volume-claims.ts";
 import { allCopyHolders } from "../../storage/migration/state.ts";
-import { copyOn } from "../../storage/drbd/state.ts";
+import { copyOn, isCurrent, peersOf } from "../../storage/drbd/state.ts";
+import type { Successor } from "../successor/state.ts";
 
 export interface PendingInstance {
   readonly slot: string;
@@ -34,7 +35,15 @@ export interface PendingInstance {
   readonly replaces: Placement | undefined;
   /** How many of its placements in a row were refused by their nodes. */
   readonly refusals: number;
+  /** `successor`: `replaces` runs on, and the auction only chooses the node that is to take over when it has stopped. */
+  readonly seeks: "placement" | "successor";
+  /** The node that holds room for it as its successor. */
+  readonly held?: Successor;
 }
+
+/** What the ledger has reserved for the instance itself. That room counts as free in its auction, and its node is asked first. */
+export const ownRoomOf = ({ seeks, replaces, held }: Pick<PendingInstance, "seeks" | "replaces" | "held">) =>
+  (seeks === "successor" ? replaces : held)?.row;
 
 /** `until`: when it ends by itself. */
 export type Obstacle = Reason & { readonly until?: number };
@@ -49,13 +58,14 @@ const straysMax = 100;
 /**
  * What the instance's auction needs, or what it waits for. Null: a node in contact is stopping its previous placement, and its receipt will
  * follow. An exclusive instance (a singleton, a daemon's, one that stays or has volumes) gets no placement while it has one that has not
- * ended.
+ * ended. `leaving` is the placement for which a successor is sought, and which `instance` shows as stopped.
  */
 export function findPendingInstance(
   world: World,
   { id, row: { spec: declared, run, revision } }: Workload,
   instance: Instance,
   now: number,
+  leaving?: Placement,
 ): PendingInstance | Obstacle | null {
   const { slot, placements, active } = instance;
   const name = `${id}.${slot}`;
@@ -85,7 +95,8 @@ export function findPendingInstance(
       until,
     };
 
-  const data = volumesOf(world, id, slot, spec.template.volumes);
+  const located = (volume: Volume): Volume => (leaving === undefined ? volume : afterHandover(world, volume, spec.constraints));
+  const data = volumesOf(world, id, slot, spec.template.volumes).map(located);
   const node =
     spec.type === "daemon"
       ? slot
@@ -96,8 +107,8 @@ export function findPendingInstance(
   for (const entry of spec.template.volumes) {
     const volume = world.get(volumes, volumeIdOf(id, slot, entry));
     const detail =
-      claimObstacle(world, { workload: id, slot, spec }, entry) ??
-      (volume === undefined ? null : volumeObstacle(world, volume, spec, node, now));
+      claimObstacle(world, { workload: id, slot, spec }, entry, leaving?.id) ??
+      (volume === undefined ? null : volumeObstacle(world, located(volume), spec, node, now));
     // A change of another workload's volume does not wake this one.
     const isForeign = entry.volume !== undefined || (entry.from ?? volume?.row.workload ?? id) !== id;
     if (detail !== null) return { reason: "volume", detail, ...(isForeign && { until: now + foreignVolumeRetryMs }) };
@@ -118,9 +129,21 @@ export function findPendingInstance(
     node,
     needs,
     avoid: node === undefined ? [...holders, ...placements.filter(isAvoided).map(({ row }) => row.node)] : [],
-    replaces: active[0],
+    replaces: leaving ?? active[0],
     refusals,
+    seeks: leaving === undefined ? "placement" : "successor",
   };
+}
+
+/** When its instance has stopped, a DRBD volume whose primary cannot run it is handed over to a current copy on a node that can. */
+function afterHandover(world: World, volume: Volume, constraints: Constraints): Volume {
+  const canRunOn = (name: string): boolean => {
+    const node = findCandidate(world, name);
+    return node !== undefined && ineligibility(node, constraints) === null;
+  };
+  if (canRunOn(volume.row.node)) return volume;
+  const copy = peersOf(volume.row).find((each) => isCurrent(world, each) && canRunOn(each.node));
+  return copy === undefined ? volume : { ...volume, row: { ...volume.row, node: copy.node } };
 }
 
 function explainUnreadyData(world: World, stem: string): string | null {

@@ -6,7 +6,13 @@ import type { DomainEvent } from "../../kernel/event.ts";
 import type { World } from "../../kernel/world.ts";
 import { isVacating } from "../../maintenance/rollout/state.ts";
 import { cutOffChooser, isChoiceOutdated } from "../placement/cut-off.ts";
-import { PlacementRestartOrdered, PlacementRetired, PlacementStopOrdered, type StopReason } from "../placement/events.ts";
+import {
+  PlacementCarriedOver,
+  PlacementRestartOrdered,
+  PlacementRetired,
+  PlacementStopOrdered,
+  type StopReason,
+} from "../placement/events.ts";
 import { isActive, isServing, placements, type Placement } from "../placement/state.ts";
 import { isInherited } from "../../cluster/cluster/state.ts";
 import { mustStopForRestore } from "../../storage/job/state.ts";
@@ -23,6 +29,9 @@ import { quotaExcess } from "./tenant-quota.ts";
 import { explainColdMove, planDeparture } from "./migratable.ts";
 import { findOwningService } from "./owned.ts";
 import { awaitPreload } from "./preload.ts";
+import { canLoadInputs, findSuccessor, isChangeTakenBack, needsSuccessor, reviewSuccession } from "./succession.ts";
+import { SuccessorReleased } from "../successor/events.ts";
+import { successors, type Successor } from "../successor/state.ts";
 import { findRival } from "./volume-rival.ts";
 import { advanceRun } from "./job-runs.ts";
 import { findPendingInstance, type Obstacle, type PendingInstance } from "./pending-instance.ts";
@@ -34,6 +43,7 @@ export interface Plan {
   readonly events: readonly DomainEvent[];
   /** Orders for instances that have traffic. Their service takes them out of its routing, and writes each when it is drained. */
   readonly afterDrain: readonly DomainEvent[];
+  /** The instances that need a node: for a placement now, or for a successor while they run on. */
   readonly vacancies: readonly PendingInstance[];
   /** Machines that must leave their nodes, and for which a live migration is to be asked for now. */
   readonly departures: readonly Placement[];
@@ -62,6 +72,8 @@ export function planWorkload(world: World, workload: Workload, now: number): Pla
   const planner = new Planner(world, workload, instances, now);
   for (const instance of instances) planner.steer(instance);
   const { events, vacancies, obstacles, takeDowns } = planner;
+  for (const { id } of world.by(successors, "workload", workload.id))
+    if (!planner.keptSuccessors.has(id)) events.push(SuccessorReleased.of(id, {}));
   const afterDrain = drainedFirst(world, workload, instances, takeDowns);
   events.push(...takeDowns.filter((order) => !afterDrain.includes(order)));
   const nics = planNics(world, workload, instances, now);
@@ -113,6 +125,8 @@ class Planner {
   readonly vacancies: PendingInstance[] = [];
   readonly departures: Placement[] = [];
   readonly obstacles: Obstacle[] = [];
+  /** The successors that instances wait for or will use. The plan releases all others. */
+  readonly keptSuccessors = new Set<string>();
   againAt: number | undefined;
   readonly #world: World;
   readonly #workload: Workload;
@@ -169,8 +183,11 @@ class Planner {
 
     const { spec, revision, run } = this.#workload.row;
     const isBehind = current.row.run !== run;
-    if (isBehind && (current.row.revision !== revision || this.#hasOutdatedChoice(current))) {
-      if (!this.#awaitsPreload(current) && this.#mayTakeDown(current)) this.#stop(current, "updated", this.takeDowns);
+    if (isChangeTakenBack(this.#world, this.#workload, current)) {
+      this.events.push(PlacementCarriedOver.of(current.id, { revision, run }));
+    } else if (isBehind && (current.row.revision !== revision || this.#hasOutdatedChoice(current))) {
+      if (this.#awaitsSuccessor(instance, current) || this.#awaitsPreload(current)) return;
+      if (this.#mayTakeDown(current)) this.#stop(current, "updated", this.takeDowns);
     } else if (isBehind && this.#startsSuccessorFirst(current)) {
       if (older.length === 0) this.#open(instance);
     } else if (isBehind) {
@@ -181,8 +198,49 @@ class Planner {
     }
   }
 
+  /** Whether the placement must run on, because no node is known to be ready for the instance. */
+  #awaitsSuccessor(instance: Instance, current: Placement): boolean {
+    if (!needsSuccessor(this.#world, this.#workload, current)) return false;
+    // A move is under way. Its old placement serves on if this one is not ready, and is about to stop if it is.
+    if (instance.active.length > 1) return isReady(this.#world, current);
+    this.#keepSuccessor(instance);
+    const succession = reviewSuccession(this.#world, this.#workload, instance, current, this.#now);
+    switch (succession.is) {
+      case "ready":
+        return false;
+      case "under-way":
+        return true;
+      case "blocked":
+        if (this.#leavesWithoutSuccessor(current)) return false;
+        this.obstacles.push(succession.obstacle);
+        return true;
+      case "unchosen": {
+        this.vacancies.push(succession.pending);
+        const hasFoundNoNode = this.#world.get(auctions, this.#workload.id) !== undefined;
+        return !(hasFoundNoNode && this.#leavesWithoutSuccessor(current));
+      }
+      case "faulty":
+        this.obstacles.push(succession.obstacle);
+        if (succession.pending !== undefined) this.vacancies.push(succession.pending);
+        return true;
+    }
+  }
+
+  /** A drain must be able to empty a node, so it stops an instance that can run nowhere else, such as one whose volume is there. */
+  #leavesWithoutSuccessor(current: Placement): boolean {
+    const isNodeLeaving = this.#isDraining(current) || findCandidate(this.#world, current.row.node) === undefined;
+    return isNodeLeaving && !mayOverlap(this.#world, current);
+  }
+
+  #keepSuccessor(instance: Instance): Successor | undefined {
+    const successor = findSuccessor(this.#world, this.#workload, instance);
+    if (successor !== undefined) this.keptSuccessors.add(successor.id);
+    return successor;
+  }
+
   /** One that must leave its node needs nothing there, and its load must not hold up a drain. */
   #awaitsPreload(current: Placement): boolean {
+    if (needsSuccessor(this.#world, this.#workload, current) && canLoadInputs(this.#world, current.row.node)) return false;
     const wait = this.#mustLeave(current) ? null : awaitPreload(this.#world, this.#workload, current);
     if (wait?.order !== undefined) this.events.push(wait.order);
     if (wait?.obstacle !== undefined) this.obstacles.push(wait.obstacle);
@@ -198,7 +256,11 @@ class Planner {
     else if (departure !== "cold") this.#planAgainAt(departure);
     else if (isAlone && mayOverlap(this.#world, current)) {
       if (this.#surge-- > 0) this.#open(instance);
-    } else if (this.#outstaysClients(current)) this.#planAgainAt(this.#now + clientsPollMs);
+    } else if (!this.#awaitsSuccessor(instance, current)) this.#stopForMove(current);
+  }
+
+  #stopForMove(current: Placement): void {
+    if (this.#outstaysClients(current)) this.#planAgainAt(this.#now + clientsPollMs);
     else if (this.#goesDownWithNode(current) || this.#mayTakeDown(current)) this.#stop(current, "moved", this.takeDowns);
   }
 
@@ -289,8 +351,9 @@ class Planner {
 
   #open(instance: Instance): void {
     const found = instance.finished === undefined ? findPendingInstance(this.#world, this.#workload, instance, this.#now) : null;
+    const held = instance.active.length === 0 && instance.finished === undefined ? this.#keepSuccessor(instance) : undefined;
     if (found === null) return;
-    if ("slot" in found) this.vacancies.push(found);
+    if ("slot" in found) this.vacancies.push({ ...found, ...(held && { held }) });
     else this.obstacles.push(found);
   }
 

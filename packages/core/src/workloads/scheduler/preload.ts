@@ -1,6 +1,6 @@
 /**
  * An instance that stays has only its node, often behind a poor link. So before an update stops it, the node loads the files of the new
- * revision, and a download that fails stops nothing.
+ * revision, and a download that fails stops nothing. This serves clusters and agents of level 6; from level 7 on succession.ts does it.
  */
 import { agents } from "../../cluster/agent/state.ts";
 import { featureLevelOf } from "../../cluster/cluster/state.ts";

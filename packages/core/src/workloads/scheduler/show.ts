@@ -19,6 +19,8 @@ import { findApplication } from "./owned.ts";
 import { planWorkload, type Plan } from "./plan.ts";
 import type { InstanceShown, Waiting, WorkloadShown, WorkloadSummary } from "./shapes.ts";
 import { secretPathsOf } from "../spec/secrets.ts";
+import { successorId, successors } from "../successor/state.ts";
+import { hasInputs } from "./succession.ts";
 import { showNic } from "../network/show.ts";
 
 /** A failed auction is repeated this often, because a node's load, programs and temperature change without any change of the rows. */
@@ -143,6 +145,12 @@ function preloadText({ preload, report, ended }: PlacementRow): string {
   return isLoaded ? "" : `it runs on while revision ${preload.revision} is loaded`;
 }
 
+function successorText(world: World, { id, row }: Placement): string {
+  const successor = world.get(successors, successorId(row.workload, row.slot))?.row;
+  if (successor?.replaces !== id || row.ended !== null || hasInputs(world, successor)) return "";
+  return `it runs on while ${successor.node} loads revision ${successor.revision}`;
+}
+
 export function showInstance(world: World, placement: Placement): InstanceShown {
   const { id, row } = placement;
   const { workload, node, revision, run, placed, since } = row;
@@ -164,7 +172,7 @@ export function showInstance(world: World, placement: Placement): InstanceShown 
     run,
     restarts,
     exit,
-    message: nodeText(world, row, state) ?? (stopText(row) || message || preloadText(row)),
+    message: nodeText(world, row, state) ?? (stopText(row) || message || preloadText(row) || successorText(world, placement)),
     unenforced,
     auction: auctionId(placed.index, row.n),
     placedAt: placed.at,
@@ -204,7 +212,11 @@ function listAddresses(world: World, { workload, revision, report, ended }: Plac
   return Object.fromEntries(entries);
 }
 
-function deriveWorkloadState(world: World, { row }: Workload, { instances, events, vacancies }: Plan): WorkloadSummary["state"] {
+function deriveWorkloadState(
+  world: World,
+  { id, row }: Workload,
+  { instances, events, vacancies }: Plan,
+): WorkloadSummary["state"] {
   if (row.wanted !== "running") {
     if (instances.some(({ placements }) => placements.some((each) => each.row.ended === null))) return "stopping";
     return row.wanted === "stopped" ? "stopped" : "removed";
@@ -220,7 +232,8 @@ function deriveWorkloadState(world: World, { row }: Workload, { instances, event
   if (states.length > 0 && states.every((state) => state === "succeeded" || state === "failed"))
     return states.includes("failed") ? "failed" : "succeeded";
   if (states.includes("degraded") || states.includes("failed")) return "degraded";
-  const isChanging = vacancies.length > 0 || events.some(({ type }) => type === "PlacementStopOrdered");
+  const hasSuccessors = world.countBy(successors, "workload", id) > 0;
+  const isChanging = vacancies.length > 0 || hasSuccessors || events.some(({ type }) => type === "PlacementStopOrdered");
   return states.includes("starting") || isChanging ? "starting" : "running";
 }
 

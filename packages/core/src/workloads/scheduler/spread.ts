@@ -1,6 +1,5 @@
 /** How many instances of a workload each node, rack or failure domain has. */
 import type { World } from "../../kernel/world.ts";
-import type { Placement } from "../placement/state.ts";
 import { findCandidate, type Candidate } from "./eligibility.ts";
 
 export class Spread {
@@ -9,7 +8,7 @@ export class Spread {
   readonly #counts = new Map<string, number>();
 
   /** Without `by` every count is 0. */
-  constructor(world: World, by: string | undefined, staying: readonly Placement[]) {
+  constructor(world: World, by: string | undefined, staying: readonly { readonly row: { readonly node: string } }[]) {
     this.#world = world;
     this.#by = by;
     for (const { row } of staying) this.add(row.node);

@@ -106,13 +106,13 @@ function storageMismatch({ id, row }: Volume, entry: Entry): string | null {
     : `${id} has ${row.location === undefined ? "no location" : `the location ${row.location}`}, which cannot change in the file`;
 }
 
-/** Why the instance cannot have this volume on any node now, or null. */
-export function claimObstacle(world: World, { workload, slot, spec }: Claimant, entry: Entry): string | null {
+/** Why the instance cannot have this volume on any node now, or null. `leaving` is a placement that will have stopped by then. */
+export function claimObstacle(world: World, { workload, slot, spec }: Claimant, entry: Entry, leaving?: string): string | null {
   const id = volumeIdOf(workload, slot, entry);
   const volume = world.get(volumes, id);
   if (volume !== undefined && volume.row.tenant !== (spec.tenant ?? null)) return `the id ${id} is taken`;
   if (volume?.row.wanted === "deleted") return `${id} is being deleted on ${volume.row.node}`;
-  const standalone = entry.volume === undefined ? null : standaloneObstacle(world, spec, entry, volume);
+  const standalone = entry.volume === undefined ? null : standaloneObstacle(world, spec, entry, volume, leaving);
   if (standalone !== null) return standalone;
   const move = openMoveOf(world, id);
   if (move !== undefined && (move.row.phase !== "copying" || move.row.mode !== "precopy" || isReader(entry)))
@@ -132,10 +132,17 @@ export function claimObstacle(world: World, { workload, slot, spec }: Claimant, 
   return user === undefined ? null : `${user.id} may still be writing to ${id}`;
 }
 
-function standaloneObstacle(world: World, spec: WorkloadSpec, entry: Entry, volume: Volume | undefined): string | null {
+function standaloneObstacle(
+  world: World,
+  spec: WorkloadSpec,
+  entry: Entry,
+  volume: Volume | undefined,
+  leaving?: string,
+): string | null {
   if (volume === undefined)
     return `there is no volume ${entry.volume}; to make it: aether volume create ${entry.volume} --size SIZE`;
-  const [{ id, row }, [holder]] = [volume, world.by(placements, "disk", volume.id)];
+  const { id, row } = volume;
+  const holder = world.by(placements, "disk", id).find((each) => each.id !== leaving);
   const way = `To take it away: aether volume detach ${id}`;
   if (row.attachedTo !== undefined && !isPlugged(entry)) return `${id} is attached to ${row.attachedTo}. ${way}`;
   if (holder !== undefined) return `${holder.id} may still be writing to ${id}`;

@@ -1,10 +1,12 @@
 /** Who uses a secret, and so which agents may have it. */
 import { agents } from "../../cluster/agent/state.ts";
+import { parseSecretReference } from "../../config/references.ts";
 import type { World } from "../../kernel/world.ts";
 import { incomingAt } from "../migration/state.ts";
 import { templateOf } from "../placement/decide.ts";
 import { placements } from "../placement/state.ts";
 import { secretPathsOf } from "../spec/secrets.ts";
+import { successors } from "../successor/state.ts";
 import { workloads } from "../workload/state.ts";
 import { isRemoved } from "../workload/transitions.ts";
 import { loginPathsOf } from "./registry-login.ts";
@@ -15,12 +17,18 @@ export const workloadGrant: SecretGrant = {
     const own = world
       .by(placements, "node", agent)
       .filter(({ row }) => row.incarnation === world.get(agents, agent)?.row.incarnation);
-    return [...own, ...incomingAt(world, agent)].flatMap(({ row }) => {
+    const ofPlacements = [...own, ...incomingAt(world, agent)].flatMap(({ row }) => {
       const template = row.stop === null ? templateOf(world, row) : undefined;
       if (template === undefined) return [];
       const logins = [template.image, row.preload?.image].flatMap((image) => loginPathsOf(image, row.tenant));
       return [...secretPathsOf(template, row.tenant), ...logins];
     });
+    const ofSuccessors = world.by(successors, "node", agent).flatMap(({ row }) => {
+      if (row.inputs === undefined || row.incarnation !== world.get(agents, agent)?.row.incarnation) return [];
+      const paths = row.inputs.secrets.flatMap((text) => parseSecretReference(text)?.path ?? []);
+      return [...paths, ...loginPathsOf(row.inputs.image, row.tenant)];
+    });
+    return [...ofPlacements, ...ofSuccessors];
   },
   usersOf: (world, path) =>
     world.by(workloads, "secret", path).flatMap(({ id, row }) => (isRemoved(row.wanted) ? [] : `workload ${id}`)),

@@ -14,6 +14,8 @@ import { nodeClasses } from "@aether/core/internal/metal/objects/state";
 import { pools } from "@aether/core/internal/workloads/pool/state";
 import { serviceOf } from "@aether/core/internal/delivery/release/release";
 import { routings } from "@aether/core/internal/delivery/routing/state";
+import { auctions } from "@aether/core/internal/workloads/auction/state";
+import { successors } from "@aether/core/internal/workloads/successor/state";
 import { workloads } from "@aether/core/internal/workloads/workload/state";
 import { serviceOfWorkload } from "@aether/core/internal/delivery/discovery/naming";
 import type { NodeController } from "../../cluster/runner/controller.ts";
@@ -26,6 +28,8 @@ export const serviceController: NodeController = {
     routings,
     workloads,
     placements,
+    successors,
+    auctions,
     agents,
     fences,
     entrances,
@@ -67,7 +71,9 @@ function concerned(world: World, wakeup: Wakeup): readonly string[] {
     nodes.some((node) => world.get(entrances, node) !== undefined);
   if (wakeup.sweep || isGeneral) return Array.from(world.all(services), ({ id }) => id);
   const placed = [...changed(placements), ...nodes.flatMap((node) => world.by(placements, "node", node).map(({ id }) => id))];
-  const owners = [...new Set([...changed(workloads), ...placed.map(workloadOf)])].flatMap((id) => {
+  // An instance leaves the routing only when its successor is ready, or its drain has found no node for one.
+  const succeeded = [...changed(successors).map(workloadOf), ...changed(auctions)];
+  const owners = [...new Set([...changed(workloads), ...placed.map(workloadOf), ...succeeded])].flatMap((id) => {
     const spec = world.get(workloads, id)?.row.spec;
     if (spec === undefined) return ownersOfPurged(world, id);
     const { service, application } = spec;

@@ -14,6 +14,7 @@ import { mayReadBundle } from "@aether/core/internal/maintenance/agent-upgrade/k
 import { incomingAt } from "@aether/core/internal/workloads/migration/state";
 import { placements } from "@aether/core/internal/workloads/placement/state";
 import { placementView } from "@aether/core/internal/workloads/placement/view";
+import { successors } from "@aether/core/internal/workloads/successor/state";
 import { digestsFor } from "@aether/core/internal/workloads/spec/artifacts";
 import { sendProblem } from "../../base/http/problem.ts";
 import { rowRefusal } from "../../cluster/agent-sessions/admission.ts";
@@ -95,4 +96,9 @@ const isPlacedOn = (world: World, agent: string, digest: string): boolean =>
   [...world.by(placements, "node", agent), ...incomingAt(world, agent)].some(({ row }) => {
     const shown = placementView.render(row, agentFeatureLevel, world);
     return shown?.wanted === "running" && digestsFor(shown).includes(digest);
-  });
+  }) || isLoadedAheadOn(world, agent, digest);
+
+const isLoadedAheadOn = (world: World, agent: string, digest: string): boolean =>
+  world
+    .by(successors, "node", agent)
+    .some(({ row }) => row.incarnation === world.get(agents, agent)?.row.incarnation && row.inputs?.artifacts.includes(digest));

@@ -18,7 +18,7 @@ import type { World } from "@aether/core/internal/kernel/world";
 import { poolRules } from "@aether/core/internal/workloads/pool/state";
 import type { Workload } from "@aether/core/internal/workloads/scheduler/instances";
 import { reservationIn } from "@aether/core/internal/workloads/scheduler/ledger";
-import type { PendingInstance } from "@aether/core/internal/workloads/scheduler/pending-instance";
+import { ownRoomOf, type PendingInstance } from "@aether/core/internal/workloads/scheduler/pending-instance";
 import { needsIn } from "@aether/core/internal/workloads/secret/needs";
 import type { Constraints } from "@aether/core/internal/workloads/spec/spec";
 import type { Question, Reply } from "../../cluster/agent-sessions/questions.ts";
@@ -110,11 +110,13 @@ export class BatchAnnouncement {
   }
 
   /**
-   * Adds the nodes of instances that can run on only one node, and returns the needs that apply to single instances. If these exceed the
+   * Adds the nodes of instances that can run on only one node or prefer one, and returns the needs that apply to single instances. If these exceed the
    * limit, each try takes the next part.
    */
   #addPinned(pending: readonly PendingInstance[], tries: number): readonly string[] {
-    const pinned = pending.flatMap(({ node, needs }) => (node === undefined && needs.length === 0 ? [] : { node, needs }));
+    const pinned = pending
+      .map((each) => ({ node: each.node ?? ownRoomOf(each)?.node, needs: each.needs }))
+      .filter(({ node, needs }) => node !== undefined || needs.length > 0);
     const size = pinned.some(({ needs }) => needs.length > 0) ? limits.needs : limits.nodes;
     const start = (tries % Math.max(1, Math.ceil(pinned.length / size))) * size;
     const taken = pinned.slice(start, start + size);

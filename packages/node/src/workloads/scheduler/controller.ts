@@ -27,6 +27,7 @@ import { planWorkload } from "@aether/core/internal/workloads/scheduler/plan";
 import { workloadOfVolume } from "@aether/core/internal/workloads/scheduler/volume-failover";
 import { secretStores } from "@aether/core/internal/workloads/secret-store/state";
 import { secrets } from "@aether/core/internal/workloads/secret/state";
+import { successors } from "@aether/core/internal/workloads/successor/state";
 import { tenants } from "@aether/core/internal/workloads/tenant/state";
 import { parentOf, volumeJobs } from "@aether/core/internal/storage/job/state";
 import { vmSnapshots } from "@aether/core/internal/storage/vm-snapshot/state";
@@ -64,6 +65,7 @@ export const workloadController = (ports: SchedulerPorts): NodeController => ({
   watches: [
     workloads,
     placements,
+    successors,
     volumes,
     volumeJobs,
     vmSnapshots,
@@ -140,7 +142,8 @@ class Scheduler implements Reconciler {
     this.#mark(placed.map(workloadOf));
     this.#mark([...stored, ...changed(volumeJobs).map(parentOf)].map((id) => workloadOfVolume(this.#world, id)));
     this.#mark(changed(volumeJobs).flatMap((id) => this.#world.get(volumeJobs, id)?.row.vm?.clone?.workload ?? []));
-    this.#mark(changed(vmSnapshots).map(workloadOf));
+    this.#mark([...changed(vmSnapshots), ...changed(successors)].map(workloadOf));
+    if (changed(successors).some((id) => this.#world.get(successors, id) === undefined)) this.#queue.capacityChanged();
     const freeing = placed.flatMap((id) => this.#world.get(placements, id)?.row ?? []).filter((row) => !isActive(row));
     for (const { node } of freeing) this.#candidates.prefer(node);
     const hasReleased = changed(migrations).some((id) => !isOpen(this.#world.get(migrations, id)?.row ?? { phase: "aborted" }));
@@ -176,8 +179,9 @@ class Scheduler implements Reconciler {
     this.#queue.capacityChanged();
   }
 
-  /** Marks the workloads that have a placement or a volume on the node. */
+  /** Marks the workloads that have a placement, a successor or a volume on the node. */
   #markOn(node: string): void {
+    this.#mark(this.#world.by(successors, "node", node).map(({ id }) => workloadOf(id)));
     this.#mark(this.#world.by(placements, "node", node).map(({ id }) => workloadOf(id)));
     this.#mark(this.#world.by(volumes, "node", node).map(({ id }) => workloadOfVolume(this.#world, id)));
   }

@@ -24,8 +24,11 @@ const periodOf = (now: number): number => Math.floor(now / retryMs);
 /** While some node has not been heard, the next try waits this long for each try so far, up to the maximum. */
 const [unheardMs, unheardMsMax] = [150, 500];
 
+const isSameRequest = (a: PendingInstance, b: PendingInstance | undefined): boolean =>
+  a.slot === b?.slot && a.serial === b.serial && a.seeks === b.seeks;
+
 const samePendingInstances = (a: readonly PendingInstance[], b: readonly PendingInstance[]): boolean =>
-  a.length === b.length && a.every(({ slot, serial }, at) => slot === b[at]?.slot && serial === b[at].serial);
+  a.length === b.length && a.every((pending, at) => isSameRequest(pending, b[at]));
 
 export class AuctionQueue {
   readonly #entries = new Map<string, Entry>();

@@ -6,9 +6,11 @@ import { placements } from "@aether/core/internal/workloads/placement/state";
 import type { WorkloadSpec } from "@aether/core/internal/workloads/spec/spec";
 import type { WorkloadEvent, WorkloadRunDue } from "@aether/core/internal/workloads/workload/events";
 import { workloads, type WorkloadRow } from "@aether/core/internal/workloads/workload/state";
+import { featureLevelOf } from "@aether/core/internal/cluster/cluster/state";
 import type { Scene } from "../cluster/agents/scene.ts";
 import { hold } from "../../checks/violation.ts";
 import {
+  allSuccessors,
   idsOf,
   isWithinQuota,
   mayOverlap,
@@ -98,7 +100,18 @@ export class LogRules {
     if ((reason === "updated" || reason === "moved") && spec.type === "service" && serves(rows, placement)) {
       const down = countOutages(rows, placement.workload, slotsOf(spec));
       hold(down <= spec.maxUnavailable, "updates and moves keep the budget", () => `with ${id}, ${down} are down`);
+      this.#madeBeforeBreak(placement, spec);
     }
+  }
+
+  /** A drain, a restore of a volume and a move that is under way may stop an instance without a successor. */
+  #madeBeforeBreak({ id, workload, slot, node }: Placed, { template }: WorkloadSpec): void {
+    const { rows } = this.#scene;
+    const isAlone = placed(rows, { workload, slot, ended: null }).length === 1;
+    if (featureLevelOf(rows) < 7 || !isAlone || !takesWork(rows, node) || template.volumes.length > 0) return;
+    const hasSuccessor = allSuccessors(rows).some(({ replaces }) => replaces === id);
+    hold(hasSuccessor, "an instance stops only when its successor has a node", () => id);
+    this.#scene.count("successors");
   }
 
   #runDue({ dueAt, next }: typeof WorkloadRunDue.Type): void {

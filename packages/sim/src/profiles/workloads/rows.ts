@@ -3,6 +3,7 @@ import { agents } from "@aether/core/internal/cluster/agent/state";
 import { fences } from "@aether/core/internal/fencing/fence/state";
 import type { World } from "@aether/core/internal/kernel/world";
 import { placements, type PlacementRow } from "@aether/core/internal/workloads/placement/state";
+import { successors, type SuccessorRow } from "@aether/core/internal/workloads/successor/state";
 import { tenants } from "@aether/core/internal/workloads/tenant/state";
 import { volumes } from "@aether/core/internal/storage/volume/state";
 import type { WorkloadSpec } from "@aether/core/internal/workloads/spec/spec";
@@ -58,6 +59,23 @@ export function countOutages(rows: World, workload: string, slots: readonly stri
     return node === undefined || rows.get(agents, node)?.row.duty === "on-duty" ? slot : `drain of ${node}`;
   };
   return new Set(slots.filter((slot) => downOf(rows, workload, [slot]) > 0).map(causeOf)).size;
+}
+
+/** The memory that a successor holds beyond that of the placement which it replaces, if `counted` has that placement. */
+export function heldMemoryOf({ replaces, reservation }: SuccessorRow, counted: readonly Placed[]): number {
+  return Math.max(0, reservation.memoryBytes - memoryOf(counted.filter(({ id }) => id === replaces)));
+}
+
+export const allSuccessors = (rows: World): readonly SuccessorRow[] => Array.from(rows.all(successors), ({ row }) => row);
+
+/** Whether the tenant has the quota for one more instance of the spec, beside what successors hold. `leaving` would stop first. */
+export function hasQuotaFor(rows: World, { tenant, template }: WorkloadSpec, leaving?: Placed): boolean {
+  if (tenant === undefined) return true;
+  const { memoryBytes = Infinity, instances = Infinity } = rows.get(tenants, tenant)?.row.quota ?? {};
+  const staying = placed(rows, { tenant, ...wanted }).filter(({ id }) => id !== leaving?.id);
+  const holds = allSuccessors(rows).filter((row) => row.tenant === tenant && row.replaces !== leaving?.id);
+  const heldMemory = holds.reduce((sum, row) => sum + heldMemoryOf(row, staying), 0);
+  return staying.length < instances && memoryOf(staying) + heldMemory + template.resources.memoryBytes <= memoryBytes;
 }
 
 /** Whether the tenant stays within its quota with `more` further instances of the spec. */

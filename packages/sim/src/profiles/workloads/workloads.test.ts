@@ -8,7 +8,7 @@ const ofWorkloads = [
   ["bids.lost", "bids.late", "reason.late", "reason.not-asked", "deadWinners", "leaders.killed", "leaders.frozen"],
   ["lastGigabytes", "ties", "reason.memory-quota", "reason.port", "idleWhileWaiting", "WorkloadRunDue", "VolumeDeleted"],
   ["stop.updated", "stop.moved", "stop.replaced", "stop.preempted", "overlaps", "PlacementRestartOrdered", "PlacementAbandoned"],
-  ["adoptions", "movedSingletons", "phase.refused", "phase.succeeded", "exit.1", "exit.137"],
+  ["successors", "adoptions", "movedSingletons", "phase.refused", "phase.succeeded", "exit.1", "exit.137"],
 ].flat();
 
 describe("runs with workloads", { timeout: 600_000 }, () => {

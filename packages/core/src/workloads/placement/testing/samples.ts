@@ -43,6 +43,7 @@ export const samples = [
     image: { reference: `registry.example/web@sha256:${"b".repeat(64)}` },
   }),
   events.PlacementMoveRequested.of(id, {}),
+  events.PlacementCarriedOver.of(id, { revision: 3, run: 3 }),
   events.PlacementRetired.of(id, {}),
   events.PlacementAbandoned.of(id, {}),
   events.PlacementFenced.of(id, {}),

@@ -4,6 +4,7 @@ import { join } from "node:path";
 import type { Assignment, Preload } from "@aether/core/internal/workloads/placement/assignment";
 import type { Storage } from "@aether/core/internal/workloads/spec/storage";
 import { artifactsOf } from "@aether/core/internal/workloads/spec/artifacts";
+import type { LoadOrder } from "@aether/core/internal/workloads/successor/view-key";
 import type { NodeNames } from "../../delivery/dns/node-names.ts";
 import type { PrivatePorts } from "../private-ports/private-ports.ts";
 import { accountFor, opensFolder } from "../runtime/account.ts";
@@ -13,6 +14,7 @@ import type { Inputs, Task } from "../runtime/runtime.ts";
 import type { SecretOutage } from "../tasks/ports.ts";
 import { PortClaims } from "./addresses.ts";
 import { ownVariables } from "./environment.ts";
+import { loadAhead, type LoadSources } from "./load-ahead.ts";
 import type { PortHolds } from "./port-holds.ts";
 import { rewriteFile } from "./rewrite-file.ts";
 import { fileWithSecrets, withSecrets, type SecretOf } from "./secrets.ts";
@@ -20,7 +22,7 @@ import type { TaskSecrets } from "./task-secrets.ts";
 import type { TaskStore } from "./task-store.ts";
 import { attachVolumes, deleteVolume, discardNewVolumes, type VolumeSources } from "../../storage/volumes/volumes.ts";
 
-interface Sources extends VolumeSources {
+interface Sources extends VolumeSources, Pick<LoadSources, "fetchSecrets"> {
   readonly node: string;
   readonly store: TaskStore;
   readonly names: Pick<NodeNames, "attach" | "awaitedBy" | "drain" | "release">;
@@ -75,12 +77,11 @@ export class Resources {
     const artifacts: Record<string, string> = {};
     for (const digest of digests) artifacts[digest] = await this.#s.fetchArtifact(digest, signal);
     if (image === undefined) return;
-    // The running revision may be of another kind.
-    const { vm: _vm, ...template } = task.template;
-    const next: Task = { ...task, artifacts, template: { ...template, kind: "container", image, stay: true } };
-    await (await this.#s.runtimes.of(next)).loadImage?.(next, signal);
+    const containers = await this.#s.runtimes.containers();
+    await containers.loadImage?.({ ...task, artifacts, template: { image, stay: true } }, signal);
   }
 
+  loadAhead = (id: string, order: LoadOrder, signal: AbortSignal): Promise<void> => loadAhead(this.#s, id, order, signal);
   awaitedService = (task: Task): string | undefined => this.#s.names.awaitedBy(task);
   claimVolumes = (task: Task): Promise<Task["volumes"]> => attachVolumes(this.#s, task);
   discardNewVolumes = (assignment: Assignment): Promise<void> => discardNewVolumes(this.#s, assignment);

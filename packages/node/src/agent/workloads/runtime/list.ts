@@ -3,9 +3,10 @@ import type { Storage } from "@aether/core/internal/workloads/spec/storage";
 import { loadDriver } from "../../storage/drivers/list.ts";
 import { Launcher } from "./launcher.ts";
 import { ProcessRuntime } from "./process.ts";
-import type { DiskDriver, ReadLogin, Runtime, Task } from "./runtime.ts";
+import type { DiskDriver, KeptImages, ReadLogin, Runtime, Task } from "./runtime.ts";
 
-type Makers<T> = Readonly<Record<string, (dataDir: string, launcher: Launcher, readLogin: ReadLogin) => T | Promise<T>>>;
+type Maker<T> = (dataDir: string, launcher: Launcher, readLogin: ReadLogin, keptImages: KeptImages) => T | Promise<T>;
+type Makers<T> = Readonly<Record<string, Maker<T>>>;
 
 const runtimes: Makers<Runtime> = {
   process: (_, launcher) => new ProcessRuntime(launcher),
@@ -30,6 +31,7 @@ export const runtimeNameOf = ({ template }: Pick<Task, "template">): string => t
 export class Runtimes {
   readonly launcher: Launcher;
   readLogin: ReadLogin = async () => null;
+  keptImages: KeptImages = () => [];
   /** Unlike the other drivers it has a state, so the agent's module `storage` makes it once. */
   drbd: () => Promise<DiskDriver> = () => Promise.reject(new Error("AETHER_DRBD names no address at which this node replicates"));
   readonly #dataDir: string;
@@ -41,6 +43,7 @@ export class Runtimes {
   }
 
   of = (task: Task): Promise<Runtime> => this.#get(runtimes, runtimeNameOf(task));
+  containers = (): Promise<Runtime> => this.#get(runtimes, "container");
   /** `storage` is a volume's order, or its entry in a template. */
   driver = (storage: Storage): Promise<DiskDriver> =>
     storage.driver === "drbd" ? this.drbd() : loadDriver(this.#dataDir, storage);
@@ -56,7 +59,12 @@ export class Runtimes {
     if (!this.#made.has(make))
       this.#made.set(
         make,
-        make(this.#dataDir, this.launcher, (path) => this.readLogin(path)),
+        make(
+          this.#dataDir,
+          this.launcher,
+          (path) => this.readLogin(path),
+          () => this.keptImages(),
+        ),
       );
     return (await this.#made.get(make)) as T;
   }

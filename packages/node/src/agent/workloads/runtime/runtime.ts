@@ -42,6 +42,11 @@ export interface Task extends NodeAssignment {
   readonly hosts?: Readonly<Record<string, string>>;
 }
 
+/** What it takes to load an image. An instance that the node is to run next has this before it has a task. */
+export interface ImageUser extends Pick<Task, "folder" | "tenant" | "artifacts"> {
+  readonly template: Pick<Task["template"], "image" | "stay">;
+}
+
 export interface ServiceAddress {
   readonly host: string;
   readonly ports: readonly { readonly name: string; readonly port: number }[];
@@ -87,6 +92,9 @@ export interface Inputs {
 /** Takes the path of a registry's secret. Null: there is none. It rejects when that is not known, or the value is no login. */
 export type ReadLogin = (path: string) => Promise<RegistryLogin | null>;
 
+/** The images that the cluster wants kept without a container: references, or digests of archives. */
+export type KeptImages = () => readonly string[];
+
 export type Observation =
   | { readonly state: "absent" }
   | { readonly state: "exited"; readonly exit: Exit }
@@ -104,7 +112,7 @@ export interface Runtime {
   /** Before the first start: loads images, clones disks. */
   prepare(task: Task, signal: AbortSignal): Promise<void>;
   /** The part of `prepare` that may run beside an earlier revision in the same folder. */
-  loadImage?(task: Task, signal: AbortSignal): Promise<void>;
+  loadImage?(user: ImageUser, signal: AbortSignal): Promise<void>;
   /** Also after an exit. What it starts outlives the agent. */
   start(task: Task, inputs: Inputs): Promise<void>;
   /** `absent`: it was never started. */

@@ -3,6 +3,7 @@ import type { Assignment, Preload } from "@aether/core/internal/workloads/placem
 import type { PlacementReport } from "@aether/core/internal/workloads/placement/report";
 import type { VolumeOrder } from "@aether/core/internal/storage/volume/order";
 import type { CheckKind } from "@aether/core/internal/workloads/spec/checks";
+import type { LoadOrder } from "@aether/core/internal/workloads/successor/view-key";
 import type { AgentPorts } from "../../ports.ts";
 import type { Inputs, Runtime, Task } from "../runtime/runtime.ts";
 
@@ -64,6 +65,8 @@ export interface WorkPorts extends Pick<AgentPorts, "boot" | "clock" | "log"> {
     acquire(id: string, assignment: Assignment, signal: AbortSignal): Promise<Task>;
     /** Loads the files of the task's next revision, and changes nothing of the task. */
     preload?(task: Task, order: Preload, signal: AbortSignal): Promise<void>;
+    /** Loads what an instance needs that this node is to run next. `id` is the instance's name. */
+    loadAhead?(id: string, order: LoadOrder, signal: AbortSignal): Promise<void>;
     /** A service that the task uses, while its start should wait for a healthy instance of that. */
     awaitedService?(task: Task): string | undefined;
     /** Resolves when other services have let go of the task, or `isOver`. */

@@ -1,5 +1,7 @@
 /** Makes the placements and volume orders of a view real, by the table in docs/internals/workloads/workloads.md. It does no I/O of its own. */
-import type { Assignment, PlacementView } from "@aether/core/internal/workloads/placement/assignment";
+import type { Assignment, PlacementView, Preload } from "@aether/core/internal/workloads/placement/assignment";
+import type { PlacementReport } from "@aether/core/internal/workloads/placement/report";
+import { successorsInView, type LoadOrder } from "@aether/core/internal/workloads/successor/view-key";
 import { isFinal } from "@aether/core/internal/workloads/placement/transitions";
 import type { VolumeOrder } from "@aether/core/internal/storage/volume/order";
 import { hasCheck } from "@aether/core/internal/workloads/spec/checks";
@@ -10,12 +12,12 @@ import { volumesInView } from "@aether/core/internal/storage/volume/view-key";
 import type { Orders, Work } from "../../ports.ts";
 import type { Task } from "../runtime/runtime.ts";
 import type { StoredWork, TaskRecord, WorkPorts } from "./ports.ts";
-import { Preloads } from "./preloads.ts";
+import { Loads } from "./loads.ts";
 import { isLaunched, newRecord, reasonOf } from "./record.ts";
 import { Slots } from "./slots.ts";
 import type { Supervision, Wanted } from "./supervision.ts";
 import { retryMs, TaskRunner } from "./task-runner.ts";
-import { placementsOf, volumeIdsOf, volumesOf } from "./view.ts";
+import { loadOrdersOf, placementsOf, preloadsOf, volumeIdsOf, volumesOf } from "./view.ts";
 
 export const preparationsMax = 4;
 const startsMax = 8;
@@ -26,7 +28,10 @@ const outlastsLease = (template: Assignment["template"]): boolean => template.si
 export class Supervisor implements Work {
   readonly #p: WorkPorts;
   readonly #runners = new Map<string, TaskRunner>();
-  readonly #preloads: Preloads;
+  /** By placement. Only a cluster of level 6 orders these. */
+  readonly #preloads: Loads<Preload>;
+  /** By instance. */
+  readonly #successorLoads: Loads<LoadOrder>;
   /** By volume: the index of the order that was carried out. */
   readonly #deletions = new Map<string, number | "under-way">();
   /** New tasks in their `quietStartMs`. */
@@ -58,7 +63,16 @@ export class Supervisor implements Work {
   /** It does nothing until the first orders. */
   constructor(ports: WorkPorts, { records, leaseUntil }: StoredWork) {
     this.#p = ports;
-    this.#preloads = new Preloads(ports, (id) => this.recordOf(id)?.task);
+    this.#preloads = new Loads(
+      ports,
+      (order) => order.revision,
+      (id, order, signal) => this.#preload(id, order, signal),
+    );
+    this.#successorLoads = new Loads(
+      ports,
+      (order) => order.index,
+      async (id, order, signal) => ports.resources.loadAhead?.(id, order, signal),
+    );
     this.#leaseUntil = leaseUntil;
     for (const record of records) this.#runners.set(record.id, new TaskRunner(ports, this.#supervision, record));
   }
@@ -97,7 +111,8 @@ export class Supervisor implements Work {
     this.#takeLease(orders.leaseUntil);
     this.#wakeAll();
     this.#deleteVolumes();
-    this.#preloads.obey(this.#placements);
+    this.#preloads.obey(preloadsOf(this.#placements));
+    this.#successorLoads.obey(loadOrdersOf(orders.view));
   }
 
   observe(): ReturnType<Work["observe"]> {
@@ -107,8 +122,10 @@ export class Supervisor implements Work {
       if (!isFinal(record.report.phase)) running.push(placementsInView.key(id));
       if (this.#quiet.has(id) && report?.phase === "starting" && report.message === "") continue;
       if (report !== null && (this.#placements.get(id)?.wanted ?? "ended") !== "ended")
-        states[placementsInView.key(id)] = this.#preloads.addTo(id, report);
+        states[placementsInView.key(id)] = this.#withPreload(id, report);
     }
+    for (const [id, { order, fault }] of this.#successorLoads.results)
+      states[successorsInView.key(id)] = { index: order.index, fault };
     for (const [id, { wanted, index }] of this.#volumes)
       if (wanted === "deleted" && this.#deletions.get(id) === index) states[volumesInView.key(id)] = { deleted: index };
     return { running, states };
@@ -123,8 +140,19 @@ export class Supervisor implements Work {
   async close(): Promise<void> {
     this.#isClosed = true;
     this.#preloads.obey(new Map());
+    this.#successorLoads.obey(new Map());
     this.#cancelLeaseTimer?.();
     await Promise.all([...this.#runners.values()].map((runner) => runner.close()));
+  }
+
+  async #preload(id: string, order: Preload, signal: AbortSignal): Promise<void> {
+    const task = this.recordOf(id)?.task;
+    if (task != null) await this.#p.resources.preload?.(task, order, signal);
+  }
+
+  #withPreload(id: string, report: PlacementReport): PlacementReport {
+    const result = this.#preloads.results.get(id);
+    return result === undefined ? report : { ...report, preloaded: { revision: result.order.revision, fault: result.fault } };
   }
 
   #keepQuiet(ids: readonly string[]): void {

@@ -1,9 +1,11 @@
 /** What a view says of work. */
-import type { Assignment, PlacementView } from "@aether/core/internal/workloads/placement/assignment";
+import type { Assignment, PlacementView, Preload } from "@aether/core/internal/workloads/placement/assignment";
 import type { VolumeOrder } from "@aether/core/internal/storage/volume/order";
+import { digestsFor } from "@aether/core/internal/workloads/spec/artifacts";
 import { isReader, volumeIdOf } from "@aether/core/internal/workloads/spec/storage";
 import { placementsInView } from "@aether/core/internal/workloads/placement/view-key";
 import { volumesInView } from "@aether/core/internal/storage/volume/view-key";
+import { successorsInView, type LoadOrder } from "@aether/core/internal/workloads/successor/view-key";
 import type { View } from "../../ports.ts";
 
 /** Ids become the names of folders, so only safe ones are accepted. */
@@ -14,8 +16,31 @@ export const placementsOf = (view: View): ReadonlyMap<string, PlacementView> =>
 export const volumesOf = (view: View): ReadonlyMap<string, VolumeOrder> =>
   new Map(volumesInView.entries(view).filter(([id]) => isId(id)));
 
+export const loadOrdersOf = (view: View): ReadonlyMap<string, LoadOrder> =>
+  new Map(successorsInView.entries(view).filter(([id]) => isId(id)));
+
+export function preloadsOf(placements: ReadonlyMap<string, PlacementView>): ReadonlyMap<string, Preload> {
+  const preloads = new Map<string, Preload>();
+  for (const [id, placement] of placements)
+    if (placement.wanted === "running" && placement.preload !== undefined) preloads.set(id, placement.preload);
+  return preloads;
+}
+
+/** The images that the node keeps although no container has them. */
+export const keptImagesOf = (view: View): readonly string[] =>
+  [...loadOrdersOf(view).values()].flatMap(({ image }) => {
+    if (image === undefined) return [];
+    return "digest" in image ? image.digest : image.reference;
+  });
+
 export const assignmentsOf = (view: View): readonly Assignment[] =>
   [...placementsOf(view).values()].filter((one) => one.wanted !== "ended");
+
+/** The digests of the artifacts that the view's placements and successors need, and the tasks that are still on the node. */
+export const keptArtifactsOf = (view: View, tasks: readonly Assignment[]): readonly string[] => [
+  ...[...assignmentsOf(view), ...tasks].flatMap(digestsFor),
+  ...[...loadOrdersOf(view).values()].flatMap(({ artifacts }) => artifacts),
+];
 
 /** The ids of the volumes that the assignment may write to. */
 export const volumeIdsOf = ({ workload, slot, template }: Assignment): readonly string[] =>

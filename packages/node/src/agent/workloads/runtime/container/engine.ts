@@ -36,7 +36,7 @@ export interface ImageStore {
   listIds(): Promise<string>;
   load(archive: string, taskFolder: string, signal: AbortSignal): Promise<string>;
   /** It must prove that the login may read the image, also if the store has it already. */
-  pull(reference: string, login: RegistryLogin | null, task: Task, signal: AbortSignal): Promise<string>;
+  pull(reference: string, login: RegistryLogin | null, place: Pick<Task, "folder">, signal: AbortSignal): Promise<string>;
   has(id: string): Promise<boolean>;
   /** The paths of its VOLUME instructions. */
   volumesOf(id: string): Promise<readonly string[]>;

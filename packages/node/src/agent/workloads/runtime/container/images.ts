@@ -9,7 +9,7 @@ import { basename, join } from "node:path";
 import { errorText } from "@aether/core/internal/kernel/text/error-text";
 import { loginPath, type RegistryLogin } from "@aether/core/internal/workloads/secret/registry-login";
 import { namesIn, textIn } from "../../../monitoring/telemetry/reading.ts";
-import type { ReadLogin, Task } from "../runtime.ts";
+import type { ImageUser, ReadLogin } from "../runtime.ts";
 import { failureMessage } from "../tool.ts";
 import type { ImageStore } from "./engine.ts";
 import { podmanImages } from "./podman-images.ts";
@@ -37,7 +37,7 @@ export class Images {
   }
 
   /** The id of the task's image. It is loaded if there is no record of it, once for all who ask meanwhile. */
-  async idOf(task: Task, signal = new AbortController().signal): Promise<string> {
+  async idOf(task: ImageUser, signal = new AbortController().signal): Promise<string> {
     const file = this.#fileOf(task);
     if (task.template.stay === true) await writeFile(join(task.folder, pinOf(file)), "");
     await this.touch(task);
@@ -50,29 +50,31 @@ export class Images {
   }
 
   /** For a task that is prepared, and so has proved its right to the image. An agent before 0.6.0 has recorded that without the tenant. */
-  async idForStart(task: Task): Promise<string> {
+  async idForStart(task: ImageUser): Promise<string> {
     const shared = recordIn(this.#fileOf(task)) === null ? recordIn(this.#fileOf(task, null)) : null;
     return shared?.id ?? this.idOf(task);
   }
 
-  async touch(task: Task): Promise<void> {
+  async touch(task: ImageUser): Promise<void> {
     await utimes(this.#fileOf(task), new Date(), new Date()).catch(() => undefined);
   }
 
   /** Drops the records of an image that somebody has removed from the store, and says whether it did. */
-  async forgetIfGone(task: Task): Promise<boolean> {
+  async forgetIfGone(task: ImageUser): Promise<boolean> {
     const known = recordIn(this.#fileOf(task)) ?? recordIn(this.#fileOf(task, null));
     if (known === null || (await this.#store.has(known.id))) return false;
     for (const { file } of this.#recordsOf(known.id)) await rm(file, { force: true });
     return true;
   }
 
-  async removeUnused(): Promise<void> {
+  /** `kept` are references or digests of images that count as used. */
+  async removeUnused(kept: readonly string[] = []): Promise<void> {
+    const keptDigests = new Set(kept.map(hexOf));
     for (const name of await readdir(this.#folder).catch(() => [])) {
       const file = join(this.#folder, name);
       // A pin counts as a use, so that an image which was loaded ahead outlasts the gap between two revisions.
-      if ((await readdir(this.#tasks).catch(() => [])).some((id) => existsSync(join(this.#tasks, id, pinOf(file)))))
-        await utimes(file, new Date(), new Date());
+      const isPinned = (await readdir(this.#tasks).catch(() => [])).some((id) => existsSync(join(this.#tasks, id, pinOf(file))));
+      if (isPinned || keptDigests.has(name.replace(/\..*/, ""))) await utimes(file, new Date(), new Date());
       if (Date.now() - (await stat(file)).mtimeMs < unusedMsMax) continue;
       const known = recordIn(file);
       const isLast = known !== null && this.#recordsOf(known.id).length === 1;
@@ -81,7 +83,7 @@ export class Images {
     }
   }
 
-  async #load(task: Task, signal: AbortSignal): Promise<string> {
+  async #load(task: ImageUser, signal: AbortSignal): Promise<string> {
     const before = await this.#store.listIds();
     const id = await this.#fetch(task, signal);
     const isOurs = !before.includes(id) || this.#recordsOf(id).some((other) => other.isOurs);
@@ -90,7 +92,7 @@ export class Images {
     return id;
   }
 
-  async #fetch(task: Task, signal: AbortSignal): Promise<string> {
+  async #fetch(task: ImageUser, signal: AbortSignal): Promise<string> {
     const { image } = task.template;
     const explain = (remedy: string) => (cause: unknown) => {
       signal.throwIfAborted();
@@ -118,12 +120,14 @@ export class Images {
     });
   }
 
-  #fileOf({ template: { image }, tenant: own }: Task, tenant = own): string {
+  #fileOf({ template: { image }, tenant: own }: ImageUser, tenant = own): string {
     const name = image === undefined ? "" : "digest" in image ? image.digest : image.reference;
-    const hex = /sha256:([0-9a-f]{64})$/.exec(name)?.[1] ?? "none";
+    const hex = hexOf(name);
     return join(this.#folder, tenant === null ? hex : `${hex}.${tenant}`);
   }
 }
+
+const hexOf = (name: string): string => /sha256:([0-9a-f]{64})$/.exec(name)?.[1] ?? "none";
 
 /** A pin is a file in the folder of a task with `stay`, which may be unable to load its image again. It keeps the image without a container. */
 const pinOf = (record: string): string => `pin-${basename(record)}`;

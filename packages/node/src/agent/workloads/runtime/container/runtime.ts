@@ -10,7 +10,7 @@ import { execute } from "../execution.ts";
 import { isInitShell } from "../init.ts";
 import type { Launcher } from "../launcher.ts";
 import { sendSignal } from "../processes.ts";
-import type { ExecRequest, Execution, Inputs, Observation, ReadLogin, Runtime, Task } from "../runtime.ts";
+import type { ExecRequest, Execution, ImageUser, Inputs, KeptImages, Observation, ReadLogin, Runtime, Task } from "../runtime.ts";
 import { failureMessage, toolEnvironment } from "../tool.ts";
 import { prepareAssets } from "./assets.ts";
 import { findUnkeptVolumes } from "./binds.ts";
@@ -32,7 +32,7 @@ export class ContainerRuntime implements Runtime {
   /** The cached results of `foldersOf`, by task. Each start makes a new container, so a result holds only for the pid of its first process. */
   readonly #folders = new Map<string, { readonly pid: number | null; readonly folders: readonly string[] }>();
 
-  constructor(dataDir: string, launcher: Launcher, readLogin?: ReadLogin) {
+  constructor(dataDir: string, launcher: Launcher, readLogin?: ReadLogin, keptImages?: KeptImages) {
     [this.#dataDir, this.#launcher] = [dataDir, launcher];
     const withImages = (engine: Engine) => ({ engine, images: new Images(dataDir, engine.images, readLogin) });
     this.#engines = {
@@ -41,7 +41,7 @@ export class ContainerRuntime implements Runtime {
     };
     // Also those that the other engine has from before a change.
     for (const { images } of Object.values(this.#engines))
-      setInterval(() => void failureMessage(images.removeUnused()), unusedMsMax / 4).unref();
+      setInterval(() => void failureMessage(images.removeUnused(keptImages?.())), unusedMsMax / 4).unref();
   }
 
   get #name(): "podman" | "docker" {
@@ -62,8 +62,8 @@ export class ContainerRuntime implements Runtime {
       : this.#engine.probe();
   }
 
-  async loadImage(task: Task, signal: AbortSignal): Promise<void> {
-    await this.#images.idOf(task, signal);
+  async loadImage(user: ImageUser, signal: AbortSignal): Promise<void> {
+    await this.#images.idOf(user, signal);
   }
 
   async prepare(task: Task, signal: AbortSignal): Promise<void> {

@@ -1,0 +1,43 @@
+/** The events of successors. Their thing is an instance, such as `db.0`. */
+import * as Schema from "effect/Schema";
+import { Stamp } from "../../cluster/agent/events.ts";
+import { defineEvent, type EventOf } from "../../kernel/define.ts";
+import { Index, NodeName, text } from "../../kernel/fields.ts";
+import { madeFields } from "../placement/events.ts";
+import { ContainerImage, Digest, Name } from "../spec/spec.ts";
+
+const first = { v: 1, level: 7 } as const;
+const optional = Schema.optionalKey;
+
+/** What a node must have before it can start an instance. `secrets` are references, such as `db@3#password`, and never values. */
+const Inputs = Schema.Struct({
+  artifacts: Schema.Array(Digest),
+  image: optional(ContainerImage),
+  secrets: Schema.Array(Schema.String),
+});
+
+/** Why the node cannot load the inputs, or null when it has them. */
+export const LoadFault = Schema.NullOr(text(500));
+
+/** The node can take the instance once the placement `replaces` has stopped, and holds the room. It replaces an earlier choice. */
+export const SuccessorChosen = defineEvent({
+  ...first,
+  type: "SuccessorChosen",
+  fields: {
+    replaces: text(128),
+    node: NodeName,
+    incarnation: Index,
+    revision: Index,
+    reservation: madeFields.reservation,
+    ports: madeFields.ports,
+    tenant: optional(Name),
+    /** Left out if there is nothing to load, or the node's agent is too old to load it. */
+    inputs: optional(Inputs),
+  },
+});
+export const SuccessorReported = defineEvent({ ...first, type: "SuccessorReported", fields: { stamp: Stamp, fault: LoadFault } });
+/** The instance has its next placement, or this choice no longer holds. */
+export const SuccessorReleased = defineEvent({ ...first, type: "SuccessorReleased", fields: {} });
+
+export const successorEvents = [SuccessorChosen, SuccessorReported, SuccessorReleased];
+export type SuccessorEvent = EventOf<(typeof successorEvents)[number]>;

@@ -1,0 +1,38 @@
+/** The noun `successor` (docs/internals/workloads/successors.md). The scheduler chooses and releases successors. */
+import { agents } from "../../cluster/agent/state.ts";
+import { nothing, reject } from "../../kernel/command.ts";
+import { defineNoun } from "../../kernel/noun.ts";
+import { isNewer, type NounView } from "../../kernel/view.ts";
+import { ReportSuccessor } from "./commands.ts";
+import { SuccessorChosen, successorEvents, SuccessorReported } from "./events.ts";
+import { evolveSuccessor, successors, type SuccessorRow } from "./state.ts";
+import { successorsInView, type LoadOrder } from "./view-key.ts";
+
+const report = ReportSuccessor.decidedBy((world, { id, stamp, state }, { actor }) => {
+  const row = world.get(successors, id)?.row;
+  // The order has been released or replaced while the receipt was under way.
+  if (row?.chosen.index !== state.index) return nothing;
+  if (row.node !== actor.name) return reject("forbidden", `agent ${actor.name} is not to load ${id}`);
+  if (!isNewer(stamp, row.report?.stamp)) return reject("stale", `successor ${id} has a newer receipt`);
+  if (row.report?.fault === state.fault) return nothing;
+  return { events: [SuccessorReported.of(id, { stamp, fault: state.fault })] };
+});
+
+const view: NounView<SuccessorRow, LoadOrder> = {
+  key: successorsInView,
+  to: { index: "node" },
+  render({ node, incarnation, inputs, chosen, tenant = null }, level, world) {
+    if (inputs === undefined || level < SuccessorChosen.level) return undefined;
+    if (world.get(agents, node)?.row.incarnation !== incarnation) return undefined;
+    return { ...inputs, index: chosen.index, tenant };
+  },
+  receipt: ReportSuccessor.type,
+};
+
+export const successor = defineNoun({
+  ...successors,
+  events: successorEvents,
+  commands: [report],
+  evolve: evolveSuccessor,
+  view,
+});

@@ -1,0 +1,15 @@
+import { viewKey } from "../../kernel/view-key.ts";
+import type { Template } from "../spec/spec.ts";
+
+/** What a node is to load for an instance that it will run next. Its receipt is `{index, fault}`. */
+export interface LoadOrder {
+  readonly index: number;
+  readonly tenant: string | null;
+  /** Digests. */
+  readonly artifacts: readonly string[];
+  readonly image?: NonNullable<Template["image"]>;
+  /** References, such as `db@3#password`. */
+  readonly secrets: readonly string[];
+}
+
+export const successorsInView = viewKey<LoadOrder>("successor");

@@ -1,0 +1,47 @@
+/** Loads what an instance needs to start, while the placement that it is to replace still runs here or on another node. */
+import { mkdir, rm } from "node:fs/promises";
+import { join } from "node:path";
+import { parseSecretReference } from "@aether/core/internal/config/references";
+import { referenceText } from "@aether/core/internal/workloads/spec/secrets";
+import type { LoadOrder } from "@aether/core/internal/workloads/successor/view-key";
+import { runPath } from "../runtime/launcher.ts";
+import type { Runtimes } from "../runtime/list.ts";
+import type { FetchSecrets } from "./fetch-secrets.ts";
+import { extractSecretText, hasSecretFile, secretsIn } from "./secrets.ts";
+
+export interface LoadSources {
+  readonly dataDir: string;
+  readonly runtimes: Pick<Runtimes, "containers">;
+  readonly fetchArtifact: (digest: string, signal: AbortSignal) => Promise<string>;
+  readonly fetchSecrets?: FetchSecrets;
+}
+
+/** Rejects with the first thing that the node cannot get. */
+export async function loadAhead(sources: LoadSources, id: string, order: LoadOrder, signal: AbortSignal): Promise<void> {
+  const artifacts: Record<string, string> = {};
+  for (const digest of order.artifacts) artifacts[digest] = await sources.fetchArtifact(digest, signal);
+  if (order.image !== undefined) {
+    const folder = join(sources.dataDir, "loads", `${id}.${order.index}`);
+    await mkdir(folder, { recursive: true, mode: 0o700 });
+    try {
+      const containers = await sources.runtimes.containers();
+      await containers.loadImage?.({ folder, tenant: order.tenant, artifacts, template: { image: order.image } }, signal);
+    } finally {
+      await rm(runPath({ folder }), { recursive: true, force: true });
+      await rm(folder, { recursive: true, force: true });
+    }
+  }
+  // Secrets come last, since a long download would leave the check outdated.
+  await checkSecrets(sources, order.secrets);
+}
+
+/** Reads each secret as a start would. It keeps no value: the start fetches the newest. */
+async function checkSecrets({ dataDir, fetchSecrets }: LoadSources, texts: readonly string[]): Promise<void> {
+  const references = texts.flatMap((text) => parseSecretReference(text) ?? []);
+  const isOwn = (reference: (typeof references)[number]): boolean =>
+    fetchSecrets === undefined || hasSecretFile(dataDir, reference);
+  for (const reference of references.filter(isOwn)) extractSecretText(reference, secretsIn(dataDir)(reference.path));
+  const wanted = references.filter((reference) => !isOwn(reference)).map(referenceText);
+  const answers = (await fetchSecrets?.(wanted)) ?? [];
+  for (const answer of answers) if ("fault" in answer) throw new Error(answer.fault);
+}

@@ -1,0 +1,62 @@
+/** Loads files ahead of an update or a move, and tries again until that works or is no longer wanted. */
+import { backoffMs } from "@aether/core/internal/kernel/backoff";
+import type { WorkPorts } from "./ports.ts";
+import { reasonOf } from "./record.ts";
+
+const retryMs = 5_000;
+const retryMsMax = 300_000;
+
+type Ports = Pick<WorkPorts, "clock" | "onChange">;
+type Load<Order> = (id: string, order: Order, signal: AbortSignal) => Promise<void>;
+
+interface Attempts<Order> {
+  readonly order: Order;
+  readonly abort: AbortController;
+  cancelRetry?: () => void;
+}
+
+/** Nothing of it is stored: the next agent loads again, and finds the files there. */
+export class Loads<Order> {
+  /** How the latest attempt has ended, for each order that is still wanted. */
+  readonly results = new Map<string, { readonly order: Order; readonly fault: string | null }>();
+  readonly #ports: Ports;
+  readonly #numberOf: (order: Order) => number;
+  readonly #load: Load<Order>;
+  readonly #attempts = new Map<string, Attempts<Order>>();
+
+  /** An order replaces one with the same id and another number. */
+  constructor(ports: Ports, numberOf: (order: Order) => number, load: Load<Order>) {
+    this.#ports = ports;
+    this.#numberOf = numberOf;
+    this.#load = load;
+  }
+
+  obey(orders: ReadonlyMap<string, Order>): void {
+    for (const [id, attempts] of this.#attempts) {
+      const order = orders.get(id);
+      if (order !== undefined && this.#numberOf(order) === this.#numberOf(attempts.order)) continue;
+      attempts.abort.abort();
+      attempts.cancelRetry?.();
+      this.#attempts.delete(id);
+      this.results.delete(id);
+    }
+    for (const [id, order] of orders) {
+      if (this.#attempts.has(id)) continue;
+      const attempts = { order, abort: new AbortController() };
+      this.#attempts.set(id, attempts);
+      void this.#attempt(id, attempts, 0);
+    }
+  }
+
+  async #attempt(id: string, attempts: Attempts<Order>, failures: number): Promise<void> {
+    const { order, abort } = attempts;
+    const fault = await this.#load(id, order, abort.signal).then(() => null, reasonOf);
+    if (abort.signal.aborted) return;
+    this.results.set(id, { order, fault });
+    if (fault !== null) {
+      const retry = (): void => void this.#attempt(id, attempts, failures + 1);
+      attempts.cancelRetry = this.#ports.clock.after(backoffMs(retryMs, failures, retryMsMax), retry);
+    }
+    this.#ports.onChange();
+  }
+}
