@@ -6,6 +6,7 @@ import type { Written } from "../base/context/api.ts";
 import { counted } from "../base/terminal/counted.ts";
 import { printable } from "../base/terminal/printable.ts";
 import type { Following } from "../delivery/deploy/follow.ts";
+import { waitText } from "../workloads/workload/fit-warnings.ts";
 import { warn } from "../workloads/workload/warnings.ts";
 import type { MadePlan } from "./plan.ts";
 
@@ -62,11 +63,7 @@ export function fitLines({ instances, complete, waiting }: Fit): readonly string
   const rest = complete ? [] : ["the others are too many to be tried"];
   if (waiting.length === 0)
     return [...(instances === 0 ? [] : [`there are nodes for ${counted(instances, "instance")}`]), ...rest];
-  const lines = waiting.map(
-    ({ name, instances: wanted, placed, reasons }) =>
-      `${name} would wait: ${placed} of ${counted(wanted, "instance")} would find a node; ${reasons.join("; ")}`,
-  );
-  return [...lines, ...rest];
+  return [...waiting.map(waitText), ...rest];
 }
 
 /** For -o json. `changes` have the form that they had for the fleet files of 0.5.0. */

@@ -19,11 +19,17 @@ export function describeWorkload(workload: WorkloadShown, isStopWanted: boolean,
     return working("Stopped", `it is stopped; set desiredState: Running, or: aether workload start ${name}`, more);
   const refused = waiting === null ? undefined : findRefused(workload);
   if (refused !== undefined) return working("StartRefused", `${refused.node} has refused it: ${refused.message}`, more);
-  if (waiting !== null) return working("Unschedulable", waiting.reasons.map(({ text }) => text).join("; "), more);
+  if (waiting !== null) return working("Unschedulable", waitingText(workload), more);
   if (state === "starting") return working("Starting", details, more);
   if (state === "stopping") return working("Stopping", stoppingText(workload), more);
   const isOnlyLost = instances.every((each) => each.ready || each.state === "unknown") && state === "degraded";
   return isOnlyLost ? unknown("NodeLost", details, more) : working("Degraded", `${details}; see: aether logs ${name}`, more);
+}
+
+function waitingText({ waiting, instances, revision }: WorkloadShown): string {
+  const reasons = waiting?.reasons.map(({ text }) => text) ?? [];
+  const isChangeWaiting = instances.some((each) => each.ready && each.revision !== revision);
+  return [...reasons, ...(isChangeWaiting ? ["the instances that wait run on unchanged"] : [])].join("; ");
 }
 
 /** An instance that waits because its node could not start it. The scheduler's reason is then only that it avoids that node. */

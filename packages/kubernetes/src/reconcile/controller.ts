@@ -96,7 +96,7 @@ export class Controller<T extends Reconciled> {
     const { reason, status } = readyOf(pass.object) ?? {};
     if (!(await pass.writeStatus(nextStatus(pass.object, found, this.#isPausable)))) return;
     if (found.state === "paused" || reason === found.reason) return;
-    const isSetback = found.again === "retry" || status === "True" || found.reason === "StartRefused";
+    const isSetback = found.again === "retry" || status === "True" || ["StartRefused", "Unschedulable"].includes(found.reason);
     const isWarning = found.state !== "ready" && (found.state !== "working" || isSetback);
     const isPlanned = ["Deleting", "Starting", "Stopping", "Stopped"].includes(found.reason);
     this.#context.recorder.record(pass.object, isWarning && !isPlanned ? "Warning" : "Normal", found.reason, found.message);

@@ -67,7 +67,8 @@ export async function giveUpIfUnrunnable(
   if (state !== "preparing" || call.command.path.length > 1 || waitsOnPurpose(call)) return;
   const shown = await orNull(readWorkload(api, workload));
   const reasons = shown?.waiting?.reasons ?? [];
-  if (shown === null || shown.instances.length > 0 || reasons.length === 0) return;
+  // A release in place shares its workload with the instances that it is to replace.
+  if (shown === null || shown.instances.some(({ revision }) => revision === shown.revision) || reasons.length === 0) return;
   const hints = await Promise.all(reasons.map(async ({ reason }) => remedies[reason] ?? (await oversized(api, reason, shown))));
   if (hints.includes(undefined)) return;
   await clientOf(api).deployments.rollback(id, once({ body: { reason: "no node can run it" } }));

@@ -15,7 +15,7 @@ import { exit, Failure } from "../../base/terminal/failure.ts";
 import { momentText } from "../../base/terminal/moment.ts";
 import { printable } from "../../base/terminal/printable.ts";
 import type { Shell } from "../../base/terminal/shell.ts";
-import type { Outcome } from "./outcome.ts";
+import { isCurrent, type Outcome } from "./outcome.ts";
 
 const logLines = 20;
 const logLineCharsMax = 1_000;
@@ -74,7 +74,8 @@ const remedies: Readonly<Record<string, string>> = {
   agents: "to see which are missing: aether agent abandon --dry-run",
 };
 
-async function waitingFailure({ api, context }: Connection, { name, waiting, desired }: WorkloadShown): Promise<Failure> {
+async function waitingFailure({ api, context }: Connection, workload: WorkloadShown): Promise<Failure> {
+  const { name, waiting, desired } = workload;
   if ((await ownTenant(context)) === undefined && (await orNull(readActiveAgents(api)))?.length === 0) {
     const hint = "it starts as soon as there is one: aether cluster scale --agents 1";
     return new Failure(exit.notReady, `${name} waits: workloads run on agents, and this cluster has none`, hint);
@@ -82,6 +83,12 @@ async function waitingFailure({ api, context }: Connection, { name, waiting, des
   if (waiting === null) return new Failure(exit.notReady, `${name} has no due time yet`, "see: aether cluster status");
   const head = `${name} waits for a node${desired > 1 ? ` for ${waiting.instances} of ${desired} instances` : ""}:`;
   const lines = [head, ...waiting.reasons.map((reason) => `  ${printable(reason.text)}`), `it is tried again ${waiting.retry}`];
+  const runningOn = workload.instances.filter((one) => one.ready && !isCurrent(one, workload)).length;
+  // When all instances are ready, what waits is a change of their constraints.
+  if (runningOn > 0 || (desired > 0 && workload.ready === desired)) {
+    const hint = "the change goes on as soon as it can; to take it back, run the earlier file again";
+    return new Failure(exit.notReady, [...lines, "the instances that wait run on unchanged"].join("\n"), hint);
+  }
   const remedy = waiting.reasons.map(({ reason }) => remedies[reason]).find((each) => each !== undefined);
   return new Failure(
     exit.notReady,

@@ -8,6 +8,7 @@ import { printResult } from "../../base/terminal/result.ts";
 import type { Shell } from "../../base/terminal/shell.ts";
 import { askWorkload } from "./change.ts";
 import { readWorkloadFile } from "./file.ts";
+import { listFitWarnings } from "./fit-warnings.ts";
 import { followStart } from "./follow.ts";
 import { checkLocalArtifact, pinnedSpec } from "./pin.ts";
 import { previewText, unpinned } from "./preview.ts";
@@ -49,6 +50,7 @@ async function dryRun(parsed: ParsedWorkload, call: Invocation, shell: Shell): P
   await withWorkloads(call, shell, async (connection) => {
     const spec = await pinnedSpec(parsed, connection, shell, false);
     const unknown = await warnOfUnknownNames(connection, shell, [{ name, spec }], spec.tenant);
+    const unfit = warn(shell, await listFitWarnings(connection.api, { kind: "workload", name, spec }, [spec]));
     const before = await readWorkload(connection.api, name).catch((error: unknown) => {
       if (error instanceof Failure && error.reason === "not_found" && !error.message.startsWith("there is nothing at "))
         return null;
@@ -58,6 +60,6 @@ async function dryRun(parsed: ParsedWorkload, call: Invocation, shell: Shell): P
     const update =
       changes.length === 0 ? `has this spec already, and is ${before?.state}` : `would be updated: ${changes.join(", ")}`;
     const words = `${previewText(spec)}\n${name} ${before === null ? "would be created" : update}`;
-    printResult(call, shell, { name, exists: before !== null, changes, spec, warnings: [...warnings, ...unknown] }, words);
+    printResult(call, shell, { name, exists: before !== null, changes, spec, warnings: [...warnings, ...unknown, ...unfit] }, words);
   });
 }

@@ -14,6 +14,7 @@ import { Bidders, type Bidder } from "../../workloads/scheduler/bidders.ts";
 import { findCandidate, ineligibility } from "../../workloads/scheduler/eligibility.ts";
 import { charged, reservationIn, Ledger } from "../../workloads/scheduler/ledger.ts";
 import { Spread } from "../../workloads/scheduler/spread.ts";
+import { needsSuccessor } from "../../workloads/scheduler/succession.ts";
 import { quotaExcess } from "../../workloads/scheduler/tenant-quota.ts";
 import { volumeDemand } from "../../workloads/scheduler/volume-claims.ts";
 import { needsIn } from "../../workloads/secret/needs.ts";
@@ -76,7 +77,7 @@ export function estimateFit(world: World, demands: readonly Demand[], answers: R
     instances += trial.slots.length;
     const reasons = failures[0]?.list().map(tallyText);
     if (reasons === undefined) continue;
-    const counts = { instances: trial.slots.length, placed: trial.slots.length - failures.length };
+    const counts = { instances: trial.slots.length, placed: trial.slots.length - failures.length, ...(trial.runningOn > 0 && { runningOn: trial.runningOn }) };
     waiting.push({ name: demand.name, ...counts, reasons: reasons.length === 0 ? ["nodes: none is on duty"] : reasons });
   }
   return { instances, complete: true, waiting };
@@ -85,6 +86,8 @@ export function estimateFit(world: World, demands: readonly Demand[], answers: R
 /** The instances of one workload. */
 class Trial {
   readonly slots: readonly string[];
+  /** The instances that have found no node, and keep their placements. */
+  runningOn = 0;
   readonly #world: World;
   readonly #ledger: Ledger;
   readonly #bidders: Bidders;
@@ -108,10 +111,21 @@ class Trial {
     this.#ports = template.ports.flatMap(({ host, protocol }) => (host === undefined ? [] : portKey(host, protocol)));
   }
 
-  /** Null when it finds a node. A running instance first gives up what it holds. */
+  /** Null when it finds a node. What a running instance holds counts as free, and it keeps that if it finds none. */
   place(slot: string): Tallies | null {
-    const [{ workload, spec }, own] = [this.#demand, this.#running.get(slot)?.row];
-    if (own !== undefined) this.#charge(own.node, own.reservation, -1);
+    const own = this.#running.get(slot);
+    if (own === undefined) return this.#findNode(slot, undefined);
+    this.#charge(own.row.node, own.row.reservation, -1);
+    const failure = this.#findNode(slot, own.row);
+    if (failure !== null && needsSuccessor(this.#world, this.#demand.spec, own)) {
+      this.#charge(own.row.node, own.row.reservation, 1);
+      this.runningOn += 1;
+    }
+    return failure;
+  }
+
+  #findNode(slot: string, own: Placement["row"] | undefined): Tallies | null {
+    const { workload, spec } = this.#demand;
     const base = reservationIn(this.#world, spec.template);
     const asked = plus(base, volumeDemand(this.#world, { workload, slot, spec }, "node"));
     const tallies = new Tallies();

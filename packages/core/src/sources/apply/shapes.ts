@@ -60,7 +60,8 @@ export const Fit = Schema.Struct({
   instances: Count,
   /** False: there were too many to look at all. */
   complete: Schema.Boolean,
-  waiting: Schema.Array(Schema.Struct({ name: Text, instances: Count, placed: Count, reasons: Texts })),
+  /** `runningOn`: how many of those that find no node run now, and would not be stopped for the change. */
+  waiting: Schema.Array(Schema.Struct({ name: Text, instances: Count, placed: Count, reasons: Texts, runningOn: Schema.optionalKey(Count) })),
 });
 export type Fit = typeof Fit.Type;
 

@@ -200,7 +200,7 @@ class Planner {
 
   /** Whether the placement must run on, because no node is known to be ready for the instance. */
   #awaitsSuccessor(instance: Instance, current: Placement): boolean {
-    if (!needsSuccessor(this.#world, this.#workload, current)) return false;
+    if (!needsSuccessor(this.#world, this.#workload.row.spec, current)) return false;
     // A move is under way. Its old placement serves on if this one is not ready, and is about to stop if it is.
     if (instance.active.length > 1) return isReady(this.#world, current);
     this.#keepSuccessor(instance);
@@ -240,7 +240,7 @@ class Planner {
 
   /** One that must leave its node needs nothing there, and its load must not hold up a drain. */
   #awaitsPreload(current: Placement): boolean {
-    if (needsSuccessor(this.#world, this.#workload, current) && canLoadInputs(this.#world, current.row.node)) return false;
+    if (needsSuccessor(this.#world, this.#workload.row.spec, current) && canLoadInputs(this.#world, current.row.node)) return false;
     const wait = this.#mustLeave(current) ? null : awaitPreload(this.#world, this.#workload, current);
     if (wait?.order !== undefined) this.events.push(wait.order);
     if (wait?.obstacle !== undefined) this.obstacles.push(wait.obstacle);

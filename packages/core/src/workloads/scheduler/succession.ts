@@ -33,7 +33,7 @@ export type Succession =
 const faultyNodeMs = 120_000;
 
 /** Whether the placement waits for a successor before it stops. One that has never started has nothing to lose, and nor has a job. */
-export function needsSuccessor(world: World, { row: { spec } }: Workload, { row }: Placement): boolean {
+export function needsSuccessor(world: World, spec: WorkloadSpec, { row }: Placement): boolean {
   const hasStarted = row.report !== null && row.report.state.phase !== "starting";
   return hasStarted && spec.type !== "job" && featureLevelOf(world) >= SuccessorChosen.level;
 }

@@ -1,0 +1,22 @@
+/** Warns in a dry run of instances that would find no node. */
+import type { Fit } from "@aether/core/internal/sources/apply/shapes";
+import type { DeclaredObject } from "@aether/core/internal/sources/object/object";
+import { artifactsOf } from "@aether/core/internal/workloads/spec/artifacts";
+import type { WorkloadSpec } from "@aether/core/internal/workloads/spec/spec";
+import { clientOf, type Api } from "../../base/context/api.ts";
+import { orNull } from "../../base/placement/read.ts";
+import { counted } from "../../base/terminal/counted.ts";
+
+/** `specs` are those in the object, whose artifacts a dry run has not uploaded. A cluster that cannot tell gives no warning. */
+export async function listFitWarnings(api: Api, object: DeclaredObject, specs: readonly WorkloadSpec[]): Promise<readonly string[]> {
+  const uploads = [...new Set(specs.flatMap(({ template }) => artifactsOf(template).map(({ digest }) => digest)))];
+  const plan = await orNull(clientOf(api).plans.make({ body: { objects: [object], uploads } }));
+  // Nothing is known of a node that has not answered, and a cluster without nodes has its own message.
+  const isCertain = ({ reasons }: Fit["waiting"][number]): boolean => reasons.every((reason) => !/^(?:late|nodes):/.test(reason));
+  return plan?.fit.waiting.filter(isCertain).map(waitText) ?? [];
+}
+
+export function waitText({ name, instances, placed, reasons, runningOn = 0 }: Fit["waiting"][number]): string {
+  const wait = `${name} would wait: ${placed} of ${counted(instances, "instance")} would find a node; ${reasons.join("; ")}`;
+  return runningOn === 0 ? wait : `${wait}; ${counted(runningOn, "instance")} would run on unchanged`;
+}
