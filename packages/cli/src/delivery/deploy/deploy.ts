@@ -21,6 +21,7 @@ import type { Shell } from "../../base/terminal/shell.ts";
 import { suggest } from "../../base/terminal/suggest.ts";
 import { readTextFile } from "../../base/terminal/text-file.ts";
 import { beside, faultsFailure, fileEnvironment, withAbsolutePaths } from "../../workloads/workload/file.ts";
+import { listFitWarnings } from "../../workloads/workload/fit-warnings.ts";
 import { checkLocalArtifact, pinnedSpec } from "../../workloads/workload/pin.ts";
 import { warn, warnOfUnknownNames } from "../../workloads/workload/warnings.ts";
 import { blueprintDefault, strategies } from "./commands.ts";
@@ -136,5 +137,9 @@ async function submit(
     force: call.switched("force"),
     dryRun,
   };
-  return (await clientOf(connection.api).applications.deploy(name, once({ body }))).answer;
+  const plan = (await clientOf(connection.api).applications.deploy(name, once({ body }))).answer;
+  if (!call.switched("dry-run")) return plan;
+  const application = { kind: "application", name, spec: { tenant, stage, services, ...(jobs.length > 0 && { jobs }) } };
+  const specs = [...services.map(({ content }) => content.spec), ...jobs.map(({ spec }) => spec)];
+  return { ...plan, warnings: [...plan.warnings, ...(await listFitWarnings(connection.api, application, specs))] };
 }

@@ -8,7 +8,11 @@ import { orNull } from "../../base/placement/read.ts";
 import { counted } from "../../base/terminal/counted.ts";
 
 /** `specs` are those in the object, whose artifacts a dry run has not uploaded. A cluster that cannot tell gives no warning. */
-export async function listFitWarnings(api: Api, object: DeclaredObject, specs: readonly WorkloadSpec[]): Promise<readonly string[]> {
+export async function listFitWarnings(
+  api: Api,
+  object: DeclaredObject,
+  specs: readonly WorkloadSpec[],
+): Promise<readonly string[]> {
   const uploads = [...new Set(specs.flatMap(({ template }) => artifactsOf(template).map(({ digest }) => digest)))];
   const plan = await orNull(clientOf(api).plans.make({ body: { objects: [object], uploads } }));
   // Nothing is known of a node that has not answered, and a cluster without nodes has its own message.

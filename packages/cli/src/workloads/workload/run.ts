@@ -60,6 +60,11 @@ async function dryRun(parsed: ParsedWorkload, call: Invocation, shell: Shell): P
     const update =
       changes.length === 0 ? `has this spec already, and is ${before?.state}` : `would be updated: ${changes.join(", ")}`;
     const words = `${previewText(spec)}\n${name} ${before === null ? "would be created" : update}`;
-    printResult(call, shell, { name, exists: before !== null, changes, spec, warnings: [...warnings, ...unknown, ...unfit] }, words);
+    printResult(
+      call,
+      shell,
+      { name, exists: before !== null, changes, spec, warnings: [...warnings, ...unknown, ...unfit] },
+      words,
+    );
   });
 }

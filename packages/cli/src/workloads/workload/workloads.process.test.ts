@@ -121,13 +121,17 @@ describe("workloads", { timeout: 180_000 }, () => {
   it("run on while a change cannot start, and taking it back restarts nothing", async () => {
     const text = 'command = "exec sleep 600"\ncpu = 0.01\nsingleton = true\n';
     await run("keeper", text);
-    const [{ placement = "" } = {}] = (await show("keeper")).instances;
+    const placement = (await show("keeper")).instances[0]?.placement;
     const huge = write("keeper.toml", `${text}memory = "900GiB"`);
-    expect((await aether(`run ${huge} --dry-run`)).stderr).toMatch(/keeper would wait: .*memory.*1 instance would run on unchanged/);
+    expect((await aether(`run ${huge} --dry-run`)).stderr).toMatch(
+      /keeper would wait: .*memory.*1 instance would run on unchanged/,
+    );
     expect((await aether(`run ${huge}`, 5)).stderr).toMatch(/memory: .* short by[^]*run on unchanged/);
     await aether(`secret set keeper-key @${write("keeper-key", "hush")}`);
     const withSecret = (field: string): string => `${text}environment.KEY = "\${secrets:keeper-key${field}}"`;
-    expect((await run("keeper", withSecret("#missing"), 5)).stderr).toMatch(/keeper\.0 runs on, because n\d cannot load revision 3/);
+    expect((await run("keeper", withSecret("#missing"), 5)).stderr).toMatch(
+      /keeper\.0 runs on, because n\d cannot load revision 3/,
+    );
     await run("keeper", text);
     expect(await show("keeper")).toMatchObject({ revision: 4, instances: [{ placement, ready: true, restarts: 0 }] });
     await run("keeper", withSecret(""));

@@ -4,6 +4,8 @@ import type { World } from "../../kernel/world.ts";
 import { isActive, isUnready, type Placement } from "../../workloads/placement/state.ts";
 import { isReady } from "../../workloads/scheduler/instances.ts";
 import { summariseWorkload } from "../../workloads/scheduler/show.ts";
+import { hasInputs } from "../../workloads/scheduler/succession.ts";
+import { successors } from "../../workloads/successor/state.ts";
 import { workloads } from "../../workloads/workload/state.ts";
 import type { Side } from "./sides.ts";
 
@@ -73,12 +75,17 @@ export function preparationDeadline(world: World, side: Side, row: DeploymentRow
       at: Math.max(row.since, each.row.placed.at) + startMs,
       reason: () => `${nameOf(each)} was not healthy within ${startMs / 1_000} s: ${statusText(each)}`,
     }));
+  // An instance that is replaced in place gets no placement while its node cannot load the release.
+  const unloaded = world.by(successors, "workload", side.workload).flatMap(({ id, row: { node, report } }) => {
+    if (report === null || report.fault === null) return [];
+    return { at: row.since + startMs, reason: () => `${node} could not load ${id}: ${report.fault}` };
+  });
   // The last instance to become ready must first run for `healthyMs`, so this deadline always lies beyond that.
   const stalled = {
     at: Math.max(row.since, ...side.ready.map(({ at }) => at)) + Math.max(deadlineMs, row.rollout.healthyMs + 1),
     reason: () => `no progress for ${deadlineMs / 1_000} s: ${preparationText(world, side, now)}`,
   };
-  return late.reduce((first, each) => (each.at < first.at ? each : first), stalled);
+  return [...late, ...unloaded].reduce((first, each) => (each.at < first.at ? each : first), stalled);
 }
 
 /** When all of the side's instances will have run for long enough. Infinity while one is missing. */
@@ -102,7 +109,9 @@ export function findBlocker(world: World, { workload, placements }: Side, now: n
     (each) => isActive(each.row) && !isReady(world, each) && (each.row.report?.state.message ?? "") !== "",
   );
   if (waiting !== undefined) return `it waits for a node: ${waiting}`;
-  return unhealthy && `${nameOf(unhealthy)}: ${statusText(unhealthy)}`;
+  if (unhealthy !== undefined) return `${nameOf(unhealthy)}: ${statusText(unhealthy)}`;
+  const loading = world.by(successors, "workload", workload).find(({ row }) => !hasInputs(world, row));
+  return loading && `${loading.id} runs on while ${loading.row.node} loads the release`;
 }
 
 const nameOf = ({ row }: Placement): string => `${row.workload}.${row.slot}`;

@@ -77,7 +77,11 @@ export function estimateFit(world: World, demands: readonly Demand[], answers: R
     instances += trial.slots.length;
     const reasons = failures[0]?.list().map(tallyText);
     if (reasons === undefined) continue;
-    const counts = { instances: trial.slots.length, placed: trial.slots.length - failures.length, ...(trial.runningOn > 0 && { runningOn: trial.runningOn }) };
+    const counts = {
+      instances: trial.slots.length,
+      placed: trial.slots.length - failures.length,
+      ...(trial.runningOn > 0 && { runningOn: trial.runningOn }),
+    };
     waiting.push({ name: demand.name, ...counts, reasons: reasons.length === 0 ? ["nodes: none is on duty"] : reasons });
   }
   return { instances, complete: true, waiting };

@@ -61,7 +61,9 @@ export const Fit = Schema.Struct({
   /** False: there were too many to look at all. */
   complete: Schema.Boolean,
   /** `runningOn`: how many of those that find no node run now, and would not be stopped for the change. */
-  waiting: Schema.Array(Schema.Struct({ name: Text, instances: Count, placed: Count, reasons: Texts, runningOn: Schema.optionalKey(Count) })),
+  waiting: Schema.Array(
+    Schema.Struct({ name: Text, instances: Count, placed: Count, reasons: Texts, runningOn: Schema.optionalKey(Count) }),
+  ),
 });
 export type Fit = typeof Fit.Type;
 

@@ -240,7 +240,8 @@ class Planner {
 
   /** One that must leave its node needs nothing there, and its load must not hold up a drain. */
   #awaitsPreload(current: Placement): boolean {
-    if (needsSuccessor(this.#world, this.#workload.row.spec, current) && canLoadInputs(this.#world, current.row.node)) return false;
+    if (needsSuccessor(this.#world, this.#workload.row.spec, current) && canLoadInputs(this.#world, current.row.node))
+      return false;
     const wait = this.#mustLeave(current) ? null : awaitPreload(this.#world, this.#workload, current);
     if (wait?.order !== undefined) this.events.push(wait.order);
     if (wait?.obstacle !== undefined) this.obstacles.push(wait.obstacle);

@@ -1,4 +1,6 @@
 /** What takes an instance down outside of a shift of traffic. */
+import { agents } from "@aether/core/internal/cluster/agent/state";
+import { successors } from "@aether/core/internal/workloads/successor/state";
 import { describe, expect, it } from "vitest";
 import { placements } from "@aether/core/internal/workloads/placement/state";
 import { specOf } from "@aether/core/internal/workloads/spec/testing/specs";
@@ -42,6 +44,35 @@ describe("an instance is drained first, one at a time", () => {
     site.busy.clear();
     await site.pass(30_000);
     expect([down.length, site.split(), site.deployment("web.2").state]).toEqual([4, "web 100% ×4", "completed"]);
+  });
+});
+
+describe("a release in place that cannot start", () => {
+  const inPlace = 'in_place = true\ndeployment.strategy = "immediate"';
+
+  async function expectRollback(site: Site, blueprint: string, reason: RegExp, meanwhile = (): void => undefined): Promise<void> {
+    const before = listed(site);
+    await site.deploy(blueprint);
+    meanwhile();
+    expect([site.deployment("web.2").state, listed(site)]).toEqual(["preparing", before]);
+    await site.pass(700_000);
+    expect(site.deployment("web.2")).toMatchObject({ state: "rolled-back", reason: expect.stringMatching(reason) });
+    expect([listed(site), site.events("PlacementStopOrdered")]).toEqual([before, []]);
+  }
+
+  it("for lack of room is rolled back, and no instance has stopped", async () => {
+    const site = await servingSite(serviceText(1, inPlace));
+    await expectRollback(site, serviceText(2, `${inPlace}\nmemory = "900GiB"`), /waits for a node: memory/);
+  });
+
+  it("for lack of a secret too", async () => {
+    const site = await servingSite(serviceText(1, inPlace));
+    for (const { id } of site.world.all(agents)) site.reportAgent(id, { level: 7 });
+    const blueprint = serviceText(2, `${inPlace}\ndeployment.healthy_within = "1m"\nfiles = [{ path = "key", content = "\${secrets:key}" }]`);
+    await expectRollback(site, blueprint, /could not load web\.\d: Vault is sealed/, () => {
+      for (const { id, row } of site.world.all(successors))
+        site.receipt(row.node, "ReportSuccessor", id, { index: row.chosen.index, fault: "Vault is sealed" });
+    });
   });
 });
 

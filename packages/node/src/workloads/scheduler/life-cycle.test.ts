@@ -88,11 +88,11 @@ describe("changes keep the budget", () => {
     expect([low(), m.won.length, rowOf("web").earlier]).toEqual([3, 10, []]);
   });
 
-  it("so a revision that does not start takes one instance, while the others keep their template", async () => {
+  it("and a revision that no node can start takes no instance", async () => {
     await m.run("web", { replicas: 3 });
     m.box("a1").lacks = { "program:typo": "not installed" };
-    expect(await m.run("web", { replicas: 3 }, { command: ["typo"] })).toMatchObject({ ready: 2, state: "waiting" });
-    expect(views()).toMatchObject([{ wanted: "ended" }, { template: specOf().template }, { template: specOf().template }]);
+    expect(await m.run("web", { replicas: 3 }, { command: ["typo"] })).toMatchObject({ ready: 3, state: "waiting" });
+    expect(views()).toMatchObject([0, 1, 2].map(() => ({ template: specOf().template })));
     m.declare("web", { replicas: 3 });
     await m.pass(5_000);
     expect(m.show("web")).toMatchObject({ ready: 3, state: "running" });

@@ -21,10 +21,10 @@ async function site(template: Parameters<typeof specOf>[1] = stay): Promise<Mark
   return m;
 }
 
-it("an update moves other instances, but not one that gets stay with it", async () => {
+it("an update that outgrows the node moves other instances, but not one that gets stay with it", async () => {
   const [plain, staying] = [await site(memory(6)), await site(memory(6))];
-  expect((await plain.run("till", {}, memory(5))).node).toBe("a1");
-  expect(await staying.run("till", {}, stay)).toMatchObject({ node: "a2", state: "running", revision: 2 });
+  expect((await plain.run("till", {}, memory(20))).node).toBe("a1");
+  expect(await staying.run("till", {}, { ...stay, ...memory(20) })).toMatchObject({ node: "a2", state: "waiting", ready: 1 });
 });
 
 it("it starts on its node again after a stop, and after many refusals", async () => {

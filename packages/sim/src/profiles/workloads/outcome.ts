@@ -10,7 +10,20 @@ import type { WorkloadSpec } from "@aether/core/internal/workloads/spec/spec";
 import { workloads, type WorkloadRow } from "@aether/core/internal/workloads/workload/state";
 import { isInstalled } from "../../world/names.ts";
 import type { Machine } from "./machine.ts";
-import { allSuccessors, downOf, hasQuotaFor, heldMemoryOf, idsOf, mayOverlap, memoryOf, placed, serves, slotsOf, takesWork, type Placed } from "./rows.ts";
+import {
+  allSuccessors,
+  downOf,
+  hasQuotaFor,
+  heldMemoryOf,
+  idsOf,
+  mayOverlap,
+  memoryOf,
+  placed,
+  serves,
+  slotsOf,
+  takesWork,
+  type Placed,
+} from "./rows.ts";
 import { hasProgram, roomOf, tenant } from "./specs.ts";
 
 /** Whether a job has finished its run, or is scheduled and has not come due yet. */
