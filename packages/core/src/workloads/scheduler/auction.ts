@@ -218,7 +218,9 @@ export class WorkloadAuction {
     for (const bidder of bidders) {
       const { name, offer, account, profile } = bidder;
       const siblings = this.#spread.countAt(bidder);
-      const bar = (pending.node === undefined ? barOfChangingHost(bidder) : null) ?? this.#barOf(name, siblings, pending);
+      // An instance that has stopped on the word of its successor's node may have no other.
+      const isBound = pending.node !== undefined || pending.held?.row.node === name;
+      const bar = (isBound ? null : barOfChangingHost(bidder)) ?? this.#barOf(name, siblings, pending);
       const score = bar ?? computeScore(demand, { offer, reserved: account.reserved, limits: profile.limits }, this.#rules);
       if (typeof score === "number") {
         keepBest(bids, buildBid(bidder, score, siblings), this.#order);

@@ -68,7 +68,10 @@ describe("a release in place that cannot start", () => {
   it("for lack of a secret too", async () => {
     const site = await servingSite(serviceText(1, inPlace));
     for (const { id } of site.world.all(agents)) site.reportAgent(id, { level: 7 });
-    const blueprint = serviceText(2, `${inPlace}\ndeployment.healthy_within = "1m"\nfiles = [{ path = "key", content = "\${secrets:key}" }]`);
+    const blueprint = serviceText(
+      2,
+      `${inPlace}\ndeployment.healthy_within = "1m"\nfiles = [{ path = "key", content = "\${secrets:key}" }]`,
+    );
     await expectRollback(site, blueprint, /could not load web\.\d: Vault is sealed/, () => {
       for (const { id, row } of site.world.all(successors))
         site.receipt(row.node, "ReportSuccessor", id, { index: row.chosen.index, fault: "Vault is sealed" });
