@@ -4,6 +4,7 @@ import { EnvFiles } from "@aether/core/internal/workloads/file/env-file";
 import type { Computer } from "./computer.ts";
 import { absolutePath, longService, longSource, type Origin } from "./long-form.ts";
 import { merge } from "./merge.ts";
+import { refuseTooManyChosen, refuseTooManyWritten } from "./service-count.ts";
 import {
   child,
   ComposeFault,
@@ -72,6 +73,7 @@ export function readProject({ files, envFiles, profiles }: Request, computer: Co
     const isChosen = own.length === 0 || chosen.includes("*") || own.some((profile) => chosen.includes(profile));
     return isChosen ? [[key, reader.withVariables(service, variables)]] : [];
   });
+  refuseTooManyChosen((child(root, "services") ?? root).place, services.length);
   const { uses, warnings } = reader;
   return { name, folder, root, services: new Map(services), variables, uses, envFiles: reader.envFiles, warnings };
 }
@@ -137,7 +139,9 @@ class Reader {
   parse(file: string, namedAt: Place | undefined, expand: (text: string, place: Place) => string): Node {
     if (--this.#room < 0)
       throw new ComposeFault(namedAt ?? wholeOf(file), "include or extends leads in a circle, or to too many files", "end it");
-    return parseTree(this.#readText(file, namedAt), file, expand);
+    const text = this.#readText(file, namedAt);
+    refuseTooManyWritten(text, file);
+    return parseTree(text, file, expand);
   }
 
   expand(text: string, place: Place, variables: Computer["env"]): string {
