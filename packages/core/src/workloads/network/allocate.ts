@@ -1,7 +1,4 @@
 /** Gives an instance its MAC and IP address in the entry that first places it (docs/internals/workloads/vm-networks.md). */
-import { settleMs } from "../../cluster/agent-protocol/times.ts";
-import { firstLost } from "../../cluster/agent/port-reuse-horizon.ts";
-import { agents } from "../../cluster/agent/state.ts";
 import type { DomainEvent } from "../../kernel/event.ts";
 import { ipText } from "../../kernel/ip.ts";
 import type { World } from "../../kernel/world.ts";
@@ -9,6 +6,7 @@ import type { Reason } from "../auction/reasons.ts";
 import type { WantedNic } from "../spec/spec.ts";
 import { explainReserved, isHeldByOther, isInRange, numberOf } from "./addresses.ts";
 import { AddressHeld, AddressHoldEnded, NicAllocated, type VmNetwork } from "./events.ts";
+import { explainHeld } from "./holds.ts";
 import type { Nic } from "./nic.ts";
 import { addressHolds, nics, vmNetworks } from "./state.ts";
 
@@ -59,32 +57,13 @@ export class NicAllocator {
     return events;
   }
 
-  /**
-   * It completes "ADDRESS is …". A node that is cut off sends traffic to the addresses that it knew last, so another tenant gets a freed
-   * address only when all nodes have heard of that.
-   */
-  #explainUnavailable(tenant: string | null, network: VmNetwork, address: string): string | undefined {
-    const [reserved, hold] = [explainReserved(this.#world, network, address), this.#world.get(addressHolds, address)?.row];
-    if (reserved !== undefined || hold === undefined || hold.tenant === tenant) return reserved;
-    if (this.#now < hold.at + settleMs) return "held back for 5 minutes after another tenant had it";
-    const heldWhile = (silence: string): string =>
-      `held back while ${silence}, which may still send another tenant's traffic there`;
-    const lost = firstLost(this.#world);
-    if (lost !== undefined) return heldWhile(`${lost.node} is lost`);
-    // Elections in a row can keep a silent node from being lost, or even suspected, for any time.
-    const suspected = this.#world.by(agents, "silent", "suspected").map(({ id }) => id);
-    if (suspected.length > 0) return heldWhile(`${suspected.toSorted()[0]} is suspected`);
-    return this.#isUnsure
-      ? "held back until one leader has heard all nodes for 5 minutes, since another tenant had it"
-      : undefined;
-  }
-
   #isTaken(instance: string, held: string): boolean {
     return this.#taken.has(held) || isHeldByOther(this.#world, instance, held);
   }
 
   #findObstacle(instance: string, tenant: string | null, network: VmNetwork, address: string): Reason | undefined {
-    const reserved = this.#explainUnavailable(tenant, network, address);
+    const reserved =
+      explainReserved(this.#world, network, address) ?? explainHeld(this.#world, address, tenant, this.#now, this.#isUnsure);
     if (reserved !== undefined) return obstacle(`${address} is ${reserved}`);
     return this.#isTaken(instance, address) ? obstacle(`another instance has ${address}`) : undefined;
   }

@@ -4,13 +4,14 @@ import { isSameJson } from "../../kernel/canonical-json.ts";
 import type { DomainEvent } from "../../kernel/event.ts";
 import type { Stored, World } from "../../kernel/world.ts";
 import { PlacementAddressFound } from "../placement/events.ts";
-import type { Placement, PlacementRow } from "../placement/state.ts";
+import { placements, type Placement, type PlacementRow } from "../placement/state.ts";
 import type { WorkloadRow } from "../workload/state.ts";
 import { explainReserved, isHeldByOther, isInRange } from "./addresses.ts";
 import { AddressHeld, NicReleased } from "./events.ts";
-import { nics, vmNetworks } from "./state.ts";
+import { explainHeld, lastHoldOf } from "./holds.ts";
+import { addressHolds, nics, vmNetworks } from "./state.ts";
 
-/** Nothing wakes a workload when an instance of another lets go of an address. */
+/** Nothing wakes a workload when an instance of another lets go of an address, or when a hold ends. */
 const contestedPollMs = 5_000;
 
 interface NicPlan {
@@ -20,37 +21,65 @@ interface NicPlan {
 
 export function planNics(
   world: World,
-  { id, row }: Stored<WorkloadRow>,
+  workload: Stored<WorkloadRow>,
   instances: readonly { readonly placements: readonly Placement[] }[],
   now: number,
 ): NicPlan {
-  const live = instances.flatMap(({ placements }) =>
-    placements.filter((each) => each.row.nic !== undefined && each.row.ended === null),
-  );
+  const bridged = instances.flatMap((instance) => instance.placements.filter(({ row }) => row.nic !== undefined));
+  const live = bridged.filter(({ row }) => row.ended === null);
+  const ended = bridged.filter(({ row }) => row.ended !== null);
+  const claims = planClaims(world, workload.id, live, now);
+  const events = [...planHolds(world, ended), ...claims.events, ...planReleases(world, workload, live)];
+  return { ...claims, events };
+}
+
+/** Accepts or withdraws the addresses that the nodes have found. */
+function planClaims(world: World, workload: string, live: readonly Placement[], now: number): NicPlan {
   const events: DomainEvent[] = [];
   const accepted = new Set<string>();
   let isContested = false;
-  for (const { id: placement, row: each } of live) {
-    if (each.nic === undefined || each.report === null) continue;
-    const { found: claim } = each.report.state;
-    const isRefused = claim !== undefined && (accepted.has(claim.address) || explainRefusedClaim(world, each) !== undefined);
-    isContested ||= isRefused && isHeldByOther(world, `${id}.${each.slot}`, claim.address);
-    const found = isRefused ? undefined : claim;
-    if (found !== undefined) accepted.add(found.address);
-    if (!isSameJson(found ?? null, each.nic.found ?? null))
-      events.push(PlacementAddressFound.of(placement, { found: found ?? null }));
-  }
-  const running = new Set(live.map((each) => each.row.slot));
-  for (const {
-    id: instance,
-    row: { address },
-  } of world.by(nics, "workload", id)) {
-    const slot = instance.slice(id.length + 1);
-    if (running.has(slot) || keepsNic(world, row, slot)) continue;
-    if (address !== undefined) events.push(AddressHeld.of(address, { tenant: row.spec.tenant ?? null }));
-    events.push(NicReleased.of(instance, {}));
+  for (const { id, row } of live) {
+    if (row.nic === undefined || row.report === null) continue;
+    const earlier = row.nic.found;
+    const tenant = row.tenant ?? null;
+    let found = row.report.state.found;
+    if (found !== undefined) {
+      // An address that counts already is not taken away because some node has fallen silent since.
+      const isHeld = found.address !== earlier?.address && explainHeld(world, found.address, tenant, now, false) !== undefined;
+      const isRefused = isHeld || accepted.has(found.address) || explainRefusedClaim(world, row) !== undefined;
+      if (isHeld || (isRefused && isHeldByOther(world, `${workload}.${row.slot}`, found.address))) isContested = true;
+      if (isRefused) found = undefined;
+      else accepted.add(found.address);
+    }
+    if (isSameJson(found ?? null, earlier ?? null)) continue;
+    if (earlier !== undefined && earlier.address !== found?.address) events.push(AddressHeld.of(earlier.address, { tenant }));
+    events.push(PlacementAddressFound.of(id, { found: found ?? null }));
   }
   return { events, ...(isContested && { againAt: now + contestedPollMs }) };
+}
+
+/** An ended placement is forgotten in time, so the hold of its found address gets a row of its own. */
+function planHolds(world: World, ended: readonly Placement[]): readonly DomainEvent[] {
+  return ended.flatMap(({ row }) => {
+    const address = row.nic?.found?.address;
+    if (address === undefined || world.countBy(placements, "nic", address) > 0) return [];
+    const isLastOwner = lastHoldOf(world, address)?.at === row.since;
+    const isWritten = (world.get(addressHolds, address)?.row.at ?? -1) >= row.since;
+    return isLastOwner && !isWritten ? [AddressHeld.of(address, { tenant: row.tenant ?? null })] : [];
+  });
+}
+
+/** Frees what the cluster gave to instances that no longer exist. */
+function planReleases(world: World, { id, row }: Stored<WorkloadRow>, live: readonly Placement[]): readonly DomainEvent[] {
+  const events: DomainEvent[] = [];
+  const running = new Set(live.map((placement) => placement.row.slot));
+  for (const { id: instance, row: nic } of world.by(nics, "workload", id)) {
+    const slot = instance.slice(id.length + 1);
+    if (running.has(slot) || keepsNic(world, row, slot)) continue;
+    if (nic.address !== undefined) events.push(AddressHeld.of(nic.address, { tenant: row.spec.tenant ?? null }));
+    events.push(NicReleased.of(instance, {}));
+  }
+  return events;
 }
 
 /** A stopped or removed workload keeps its addresses, as it keeps its volumes. */

@@ -2,6 +2,7 @@
 import * as Schema from "effect/Schema";
 import type { World } from "../../kernel/world.ts";
 import type { PlacementRow } from "../placement/state.ts";
+import { lastHoldOf } from "./holds.ts";
 import { explainRefusedClaim } from "./plan.ts";
 
 const Text = Schema.String;
@@ -20,7 +21,8 @@ export type NicShown = typeof NicShown.Type;
 export function showNic(world: World, row: PlacementRow): { readonly nic?: NicShown } {
   if (row.nic === undefined || row.ended !== null) return {};
   const { network, mac, address, found } = row.nic;
-  const [claim, why] = [row.report?.state.found, explainRefusedClaim(world, row)];
+  const claim = row.report?.state.found;
+  const why = explainRefusedClaim(world, row) ?? explainWait(world, row);
   return {
     nic: {
       network,
@@ -30,4 +32,12 @@ export function showNic(world: World, row: PlacementRow): { readonly nic?: NicSh
       ...(claim !== undefined && why !== undefined && { refused: { address: claim.address, why } }),
     },
   };
+}
+
+function explainWait(world: World, { nic, report, tenant }: PlacementRow): string | undefined {
+  const claim = report?.state.found;
+  if (claim === undefined || claim.address === nic?.found?.address) return undefined;
+  const hold = lastHoldOf(world, claim.address);
+  if (hold === undefined || hold.tenant === (tenant ?? null)) return undefined;
+  return "another tenant had that address: it is held back for 5 minutes, and while a node is silent";
 }

@@ -64,6 +64,7 @@ type PlacementIndex =
   | "exclusive"
   | "port"
   | "nic"
+  | "lastAddress"
   | "disk"
   | "network"
   | "preempted"
@@ -85,6 +86,7 @@ export const placements: Table<PlacementRow, PlacementIndex> = {
     exclusive: (row) => (row.ended === null && row.exclusive === true && row.workloadType !== "daemon" ? [row.node] : []),
     port: ({ ended, node, ports = [] }) => (ended === null ? ports.map((port) => `${node}:${port}`) : []),
     nic: ({ ended, nic }) => (ended === null && nic ? [nic.mac, nic.address ?? nic.found?.address ?? []].flat() : []),
+    lastAddress: ({ ended, nic }) => (ended !== null && nic?.found !== undefined ? [nic.found.address] : []),
     disk: (row) => (row.ended === null ? openDisksOf(row) : []),
     network: ({ ended, nic }) => (ended === null && nic ? [nic.network] : []),
     tenant: (row) => (row.tenant !== undefined && isActive(row) ? [row.tenant] : []),

@@ -142,7 +142,23 @@ describe("an address that a node has found", () => {
     expect(nicsOf("first")).toMatchObject([{ address: lease.address, source: "dhcp" }]);
     expect(nicsOf("second")).toMatchObject([{ address: null, refused: { why: "another instance has that address" } }]);
     await find("a");
+    await m.pass(305_000);
     expect([addressesOf("first"), addressesOf("second")]).toEqual([[null], [lease.address]]);
+  });
+
+  it.each([
+    ["has another lease", () => find("a")],
+    ["is purged", () => m.order("RemoveWorkload", "ours", { purge: true })],
+  ])("that another tenant's machine had counts only 5 minutes after that machine %s", async (_, giveUp) => {
+    await run("ours", { address: "dhcp" }, on("a"));
+    await find("a", lease);
+    await run("theirs", { address: "dhcp" }, { ...on("b"), tenant: "shop" });
+    await giveUp();
+    await find("b", lease);
+    await m.pass(270_000);
+    expect(nicsOf("theirs")).toMatchObject([{ address: null, refused: { why: expect.stringContaining("held back") as string } }]);
+    await m.pass(40_000);
+    expect(addressesOf("theirs")).toEqual([lease.address]);
   });
 
   it.each([
