@@ -4,13 +4,11 @@ import { placements } from "../../workloads/placement/state.ts";
 import { whole } from "../release/rollout.ts";
 import { usesHttp2 } from "../routing/features.ts";
 import { servingInstances } from "../routing/instances.ts";
+import { sideHeader } from "../routing/plan.ts";
 import { defaultDrain, routeText, type Route, type Routing, type Rule } from "../routing/spec.ts";
 import { workloads } from "../../workloads/workload/state.ts";
 import { newestReady, type Side, type Sides } from "./sides.ts";
 import type { Service } from "./state.ts";
-
-/** With the value `stable` or `candidate` it chooses a request's side. */
-export const sideHeader = "x-aether-side";
 
 /** `leaving`: placements that are to be drained although they are ready. */
 export function planRouting(

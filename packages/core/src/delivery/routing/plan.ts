@@ -7,6 +7,8 @@ export const sidesMax = 8;
 export const drainingMax = 2_000;
 export const anyHost = "*";
 export const visitorCookie = "aether_id";
+/** With the value `stable` or `candidate` it chooses a request's side. */
+export const sideHeader = "x-aether-side";
 export const defaultDrain: Routing["drain"] = { requestsMs: 30_000, connectionsMs: 300_000 };
 
 export const isHttp = (route: Route): route is HttpRoute => "host" in route;
