@@ -216,6 +216,7 @@ const entries = [
   ["VolumeRebound", { noun: "volume", times: [] }],
   ["VolumeOriginSet", { noun: "volume", times: [] }],
   ["VolumeGrowOrdered", { noun: "volume", times: [] }],
+  ["VolumeKeptFor", { noun: "volume", times: [] }],
   ["DrbdConfigured", { noun: "volume", times: [] }],
   ["DrbdCopyAdded", { noun: "volume", times: [] }],
   ["DrbdCopyMarked", { noun: "volume", times: [] }],

@@ -26,6 +26,7 @@ import { operationNouns } from "./maintenance/operation/nouns.ts";
 import type { Catalog } from "./maintenance/operation/operation.ts";
 import { rebootAdapter } from "./maintenance/reboot/adapter.ts";
 import { alertRuleNoun } from "./monitoring/alert-rule/alert-rule.ts";
+import { withDataGuard } from "./sources/data-guard/guard.ts";
 import { secretNoun } from "./workloads/secret/secret.ts";
 
 export const domains: readonly DomainWithKinds[] = [
@@ -57,7 +58,7 @@ const listed = sortNouns([
   ...operationNouns(operationCatalog),
 ]).map(withSiteGates);
 
-/** For plans of objects, which see to owners themselves: its commands have every other guard. */
+/** For plans of objects, which see to owners themselves, and pass the guard of data as a whole: its commands have every other guard. */
 export const objectRegistry: Registry = makeRegistry(
   [...listed, alertRuleNoun(listed)].map(withObserverGuard).map(withAdminGuard),
 );
@@ -67,7 +68,8 @@ const nouns = [
   ownershipNoun(objectRegistry),
 ];
 
-export const registry: Registry = makeRegistry([
-  ...nouns,
-  ...restorationNouns(nouns.filter((noun) => noun.backup !== undefined)).map(withAdminGuard),
-]);
+export const registry: Registry = makeRegistry(
+  [...nouns, ...restorationNouns(nouns.filter((noun) => noun.backup !== undefined)).map(withAdminGuard)].map((noun) =>
+    withDataGuard(objectRegistry, noun),
+  ),
+);

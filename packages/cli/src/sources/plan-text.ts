@@ -2,7 +2,10 @@
 import type { Change, Fit } from "@aether/core/internal/sources/apply/shapes";
 import { changedKeys, type ChangedKey } from "@aether/core/internal/sources/file/write";
 import { objectText } from "@aether/core/internal/sources/object/object";
+import { noStakes, unconfirmedVolumes } from "@aether/core/internal/storage/stakes/shapes";
+import { formatConfirmFlag } from "@aether/core/internal/storage/stakes/text";
 import type { Written } from "../base/context/api.ts";
+import { stakesText } from "../base/terminal/confirm-stakes.ts";
 import { counted } from "../base/terminal/counted.ts";
 import { printable } from "../base/terminal/printable.ts";
 import type { Following } from "../delivery/deploy/follow.ts";
@@ -17,6 +20,9 @@ const detailedAdditionsMax = 50;
 export function showPlan({ plan, request }: MadePlan, warnings: readonly string[], { call, shell }: Following): void {
   const lines = call.output === "json" ? [] : [...planLines(plan.changes, request.owner), ...fitLines(plan.fit)];
   shell.out(lines.map((line) => `${printable(line)}\n`).join(""));
+  // With -o json the standard output has the result alone. Whoever is asked must still see what they agree to.
+  if (call.output !== "json") shell.out(stakesText(plan.stakes));
+  else if (unconfirmedVolumes(plan.stakes ?? noStakes).length > 0) shell.err(stakesText(plan.stakes));
   for (const note of plan.notes) shell.err(`note: ${printable(note)}\n`);
   warn(shell, warnings);
 }
@@ -67,15 +73,21 @@ export function fitLines({ instances, complete, waiting }: Fit): readonly string
 }
 
 /** For -o json. `changes` have the form that they had for the fleet files of 0.5.0. */
-export function planResult({ plan: { revision, changes, notes, unlisted, fit } }: MadePlan, warnings: readonly string[]): object {
+export function planResult(
+  { plan: { revision, changes, notes, unlisted, fit, stakes } }: MadePlan,
+  warnings: readonly string[],
+): object {
   const shown = changes.map((change) => {
     const { kind: noun, name, action, deployments } = change;
     return { noun, name, action, keys: changedKeys(change), deployments };
   });
-  return { revision, changes: shown, warnings, notes, unlisted, fit };
+  return { revision, changes: shown, warnings, notes, unlisted, fit, ...(stakes && { stakes }) };
 }
 
-export function summarisePlan({ request, plan: { changes, revision, unlisted } }: MadePlan, written: Written | null): string {
+export function summarisePlan(
+  { request, plan: { changes, revision, unlisted, stakes } }: MadePlan,
+  written: Written | null,
+): string {
   const kept =
     request.prune === true || unlisted === 0
       ? ""
@@ -83,5 +95,7 @@ export function summarisePlan({ request, plan: { changes, revision, unlisted } }
   if (changes.length === 0) return `no changes in ${counted(request.objects.length, "object")}${kept}`;
   const count = counted(changes.length, "change");
   if (written !== null) return `applied ${count} of revision ${revision} in entry ${written.index}${kept}`;
-  return `${count}, none applied; to apply exactly these, give aether apply the same files and flags, and --revision ${revision}${kept}`;
+  const asked = unconfirmedVolumes(stakes ?? noStakes);
+  const consent = asked.length === 0 ? "" : ` ${formatConfirmFlag(asked)}`;
+  return `${count}, none applied; to apply exactly these, give aether apply the same files and flags, and --revision ${revision}${consent}${kept}`;
 }

@@ -9,11 +9,13 @@ import { fleetKindOf } from "@aether/core/internal/sources/object/kinds";
 import { idOf, type DeclaredObject } from "@aether/core/internal/sources/object/object";
 import { artifactsIn } from "@aether/core/internal/sources/object/routes";
 import { OnDrift, OwnerName } from "@aether/core/internal/sources/ownership/events";
+import type { Consent } from "@aether/core/internal/storage/stakes/commands";
 import type { WorkloadSpec } from "@aether/core/internal/workloads/spec/spec";
 import { clientOf, once, type Written } from "../base/context/api.ts";
 import type { Connection } from "../base/context/connection.ts";
 import { readFeatureLevel } from "../base/context/require-feature-level.ts";
 import { withFeature } from "../base/context/with-feature.ts";
+import { sendWithConsent } from "../base/placement/stakes.ts";
 import type { Invocation } from "../base/terminal/command.ts";
 import { exit, Failure, usage } from "../base/terminal/failure.ts";
 import type { Shell } from "../base/terminal/shell.ts";
@@ -131,9 +133,14 @@ async function warnOfChanges(
     await warnOfUnknownNames(connection, shell, all, tenant, secrets);
 }
 
-export function commitPlan({ request, plan }: MadePlan, rollOut: boolean, { api }: Connection): Promise<Written> {
+export function commitPlan(
+  { request, plan }: MadePlan,
+  rollOut: boolean,
+  { api }: Connection,
+  consent: Consent = {},
+): Promise<Written> {
   const body = { ...withChangedSpecs(request, plan.changes), revision: plan.revision, rollOut };
-  return clientOf(api).plans.apply(once({ body, timeoutMs }));
+  return sendWithConsent(consent, (fields) => clientOf(api).plans.apply(once({ body: { ...body, ...fields }, timeoutMs })));
 }
 
 /** As `aether run` and `aether deploy` do. It throws at the first that fails; the others go on without it. */

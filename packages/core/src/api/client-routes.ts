@@ -500,6 +500,10 @@ export const clientRoutes = {
     plan: "POST /v1/files/plan",
     schema: "GET /v1/file-schemas/{kind}",
   },
+  stakes: {
+    preview: "POST /v1/stakes",
+    node: "GET /v1/stakes/nodes/{name}",
+  },
   siteStatus: {
     get: "GET /v1/site-status",
   },
@@ -616,6 +620,7 @@ export interface DeclaredGroups {
   objects: typeof import("../sources/object/routes.ts").objectRoutes;
   plans: typeof import("../sources/apply/routes.ts").applyRoutes;
   files: typeof import("../sources/file/routes.ts").fileRoutes;
+  stakes: typeof import("../sources/data-guard/routes.ts").stakesRoutes;
   siteStatus: typeof import("../sites/status/routes.ts").siteStatusRoutes;
   bondFlips: typeof import("../sites/bond-flip/routes.ts").bondFlipRoutes;
   replicationUpgrades: typeof import("../sites/replication-upgrade/routes.ts").replicationUpgradeRoutes;

@@ -4,6 +4,7 @@ import { defineNoun, type BackupCodec, type Noun } from "../kernel/noun.ts";
 import type { Registry } from "../kernel/registry.ts";
 import { applyRule } from "./apply/decide.ts";
 import { applyRoutes } from "./apply/routes.ts";
+import { stakesRoutes } from "./data-guard/routes.ts";
 import { fileRoutes } from "./file/routes.ts";
 import { gitSource } from "./git-source/git-source.ts";
 import { objectRoutes } from "./object/routes.ts";
@@ -13,7 +14,7 @@ import { ownerRoutes } from "./ownership/routes.ts";
 import { evolveOwnership, ownerships, type OwnershipRow } from "./ownership/state.ts";
 
 /** The noun of owners is made in registry.ts, because an apply needs the commands of all other domains. */
-export const sourcesDomain: Domain = { nouns: [gitSource], routes: [objectRoutes, applyRoutes, fileRoutes] };
+export const sourcesDomain: Domain = { nouns: [gitSource], routes: [objectRoutes, applyRoutes, fileRoutes, stakesRoutes] };
 
 const backup: BackupCodec<OwnershipRow> = {
   folder: "owners",

@@ -78,7 +78,15 @@ export async function planFile(d: FilePlanParts, request: FileRequest, caller: I
     faults,
     // A refused plan may name another tenant, whose secrets are not the caller's to know of.
     notes: [...notes, ...plan.notes, ...(faults.length > 0 ? [] : noteMissingSecrets(world, specs, caller))],
-    plan: { objects, revision: plan.revision, changes, warnings, fit: plan.fit, sources: [...new Set(sources)] },
+    plan: {
+      objects,
+      revision: plan.revision,
+      changes,
+      warnings,
+      fit: plan.fit,
+      sources: [...new Set(sources)],
+      ...(plan.stakes && { stakes: plan.stakes }),
+    },
   };
 }
 

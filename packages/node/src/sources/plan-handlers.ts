@@ -1,11 +1,13 @@
 /** Plans objects on this member's world, and asks the nodes whether the new instances would find room. */
-import type { Rejection } from "@aether/core/internal/kernel/command";
+import type { DecideContext, Rejection } from "@aether/core/internal/kernel/command";
 import type { Identity } from "@aether/core/internal/kernel/event";
 import { objectRegistry } from "@aether/core/internal/registry";
 import { estimateFit, listBidders, listDemands } from "@aether/core/internal/sources/apply/fit";
 import { planObjects, type PlanRequest } from "@aether/core/internal/sources/apply/plan";
 import { applyRoutes } from "@aether/core/internal/sources/apply/routes";
 import type { PlanAnswer } from "@aether/core/internal/sources/apply/shapes";
+import { previewStakes } from "@aether/core/internal/sources/data-guard/preview";
+import { stakesRoutes } from "@aether/core/internal/sources/data-guard/routes";
 import { bidTopic, bidVersion, noReservation, type Announcement } from "@aether/core/internal/workloads/bid/protocol";
 import { readPoint } from "../cluster/gateway/operations.ts";
 import type { AgentParts } from "../cluster/server/agent-handlers.ts";
@@ -21,16 +23,25 @@ export const planHandlers: readonly Handler<PlanParts>[] = [
     const at = await readPoint(d, "linearizable");
     return typeof at === "number" ? makePlan(d, payload, caller) : at;
   }),
+  handle(stakesRoutes.routes.preview, async (d, { payload, caller }) => {
+    const at = await readPoint(d, "linearizable");
+    return typeof at === "number" ? previewStakes(objectRegistry, d.store.world, payload, asOperator(d, caller)) : at;
+  }),
 ];
+
+/** So the job that checks a pull request needs no credential that can change anything. Viewers read every object anyway. */
+const asOperator = (d: PlanParts, caller: Identity): DecideContext => ({
+  actor: { ...caller, role: "operator" },
+  at: d.clock(),
+  bits: "0".repeat(32),
+});
 
 export async function makePlan(
   d: PlanParts,
   payload: PlanRequest & { readonly fit?: boolean },
   caller: Identity,
 ): Promise<PlanAnswer | Rejection> {
-  // So the job that checks a pull request needs no credential that can change anything. Viewers read every object anyway.
-  const actor = { ...caller, role: "operator" } as const;
-  const planned = planObjects(objectRegistry, d.store.world, payload, { actor, at: d.clock(), bits: "0".repeat(32) });
+  const planned = planObjects(objectRegistry, d.store.world, payload, asOperator(d, caller));
   if ("rejected" in planned) return planned;
   const { plan, after } = planned;
   if (payload.fit === false) return { ...plan, fit: { instances: 0, complete: false, waiting: [] } };

@@ -1,9 +1,10 @@
 /** Shows what a change puts at stake, and gets a person's consent to it (docs/guides/storage/data-protection.md). */
 import { consentTo, type Consent } from "@aether/core/internal/storage/stakes/commands";
-import { hasStakes, unconfirmedVolumes, type Stakes } from "@aether/core/internal/storage/stakes/shapes";
+import { hasStakes, unconfirmedVolumes, type Stakes, type VolumeAtStake } from "@aether/core/internal/storage/stakes/shapes";
 import { adviseOn, formatConfirmFlag, formatStakes } from "@aether/core/internal/storage/stakes/text";
 import type { Invocation } from "./command.ts";
 import { exit, Failure } from "./failure.ts";
+import { printable } from "./printable.ts";
 import type { Shell } from "./shell.ts";
 
 /** The values of `--confirm-volume`. The command must declare that flag. */
@@ -14,14 +15,17 @@ export const confirmedVolumes = (call: Pick<Invocation, "texts">): readonly stri
 export const stakesText = (stakes: Stakes | undefined): string =>
   stakes === undefined || !hasStakes(stakes)
     ? ""
-    : ["At stake:", ...formatStakes(stakes).map((line) => `  ${line}`), ""].join("\n");
+    : ["At stake:", ...formatStakes(stakes).map((line) => `  ${printable(line)}`), ""].join("\n");
 
 /**
  * Prints the stakes on stderr, and returns the fields that carry the consent in the request. For each volume that needs consent and is not
  * in `confirmed` it asks on the terminal, and fails without one. `--yes` has no say here, because it names no volume.
  */
 export async function confirmStakes(shell: Shell, stakes: Stakes | undefined, confirmed: readonly string[]): Promise<Consent> {
-  if (stakes !== undefined && hasStakes(stakes)) shell.err(stakesText(stakes));
+  // That a workload's first volume starts empty is worth a line in a plan, and not at every first run.
+  const isFirstVolume = ({ effect, insteadOf }: VolumeAtStake): boolean => effect === "empty" && insteadOf === undefined;
+  const notable = stakes && { ...stakes, volumes: stakes.volumes.filter((stake) => !isFirstVolume(stake)) };
+  if (notable !== undefined && hasStakes(notable)) shell.err(stakesText(notable));
   return askForConsent(shell, stakes, confirmed);
 }
 

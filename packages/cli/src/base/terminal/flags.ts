@@ -15,11 +15,7 @@ export const duration = (name: string, about: string): Flag => ({ name, kind: "d
 export const timeout = (about: string): Flag => duration("timeout", about);
 export const detach: Flag = { name: "detach", kind: "switch", about: "return as soon as it is decided; do not follow it" };
 export const yes: Flag = { name: "yes", kind: "switch", about: "do not ask" };
-export const confirmVolume: Flag = texts(
-  "confirm-volume",
-  "ID",
-  "agree to what the plan says about this volume; --yes does not. Separate several with commas",
-);
+export const confirmVolume: Flag = texts("confirm-volume", "ID", "agree to what happens to this volume's data");
 export const reason: Flag = { name: "reason", kind: "text", placeholder: "TEXT", about: "why, for the record" };
 export const from: Flag = {
   name: "from-index",

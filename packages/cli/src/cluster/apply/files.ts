@@ -2,6 +2,7 @@
 import type { Document } from "@aether/core/internal/metal/fleet-file/read";
 import type { Connection } from "../../base/context/connection.ts";
 import type { Invocation, Run } from "../../base/terminal/command.ts";
+import { askForConsent, confirmedVolumes } from "../../base/terminal/confirm-stakes.ts";
 import { confirm } from "../../base/terminal/confirm.ts";
 import { counted } from "../../base/terminal/counted.ts";
 import { exit, Failure, usage } from "../../base/terminal/failure.ts";
@@ -46,12 +47,13 @@ async function applyAll(files: Files, clusterFile: Document | undefined, connect
       "nothing was changed; review the plan again",
       "stale",
     );
+  const consent = dryRun ? {} : await askForConsent(shell, plan.stakes, confirmedVolumes(call));
   if (!dryRun && warnings.length > 0)
     await confirm(shell, `this plan has ${counted(warnings.length, "warning")}`, call.switched("yes") || reviewed !== undefined);
   const isCommitted = !dryRun && plan.changes.length > 0;
   if (isCommitted) await made.upload();
   const cluster = await applyClusterFileBeside(clusterFile, connection, call, shell);
-  const written = isCommitted ? await commitPlan(made, rollOut, connection) : null;
+  const written = isCommitted ? await commitPlan(made, rollOut, connection, consent) : null;
   if (written !== null && plan.rollouts !== undefined && !rollOut)
     shell.err(
       "note: without --yes or a terminal, host deployments are only stored; to roll one out: aether rollout start NAME\n",

@@ -1,5 +1,6 @@
 /** What a restore would change, or what differs between two commits, for people. */
 import type { NounName } from "@aether/core/internal/catalog";
+import { formatVolumeAtStake } from "@aether/core/internal/storage/stakes/text";
 import { shortDigest } from "@aether/core/internal/workloads/artifact/names";
 import type { RestorePlan } from "../../base/context/api.ts";
 import { counted } from "../../base/terminal/counted.ts";
@@ -22,7 +23,7 @@ export interface ShownThing {
 /** The part of a plan that is shown. `things` may hold only the first of them. */
 export interface ShownPlan extends Pick<
   RestorePlan,
-  "goesOn" | "disrupted" | "deployments" | "missingVolumes" | "missingArtifacts"
+  "goesOn" | "disrupted" | "deployments" | "missingVolumes" | "missingArtifacts" | "stakes"
 > {
   readonly created: number;
   readonly changed: number;
@@ -70,6 +71,7 @@ function formatWarnings(plan: ShownPlan, paint: Paint): readonly string[] {
       ...(returnsTo === null ? [] : [`service ${service} returns to ${printable(returnsTo)} by a deployment`]),
     ]),
     disrupted.map(({ name, effect }) => `workload ${name} ${effects[effect]}`),
+    (plan.stakes?.volumes ?? []).map(formatVolumeAtStake),
     missingVolumes.map((id) => `volume ${id}: a backup holds no data, and its instance waits without it`),
     missingArtifacts.map(({ digest, file }) => `artifact ${shortDigest(digest)} (${printable(file)}) is on no member`),
   ];

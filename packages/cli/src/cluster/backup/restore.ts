@@ -1,7 +1,9 @@
 import { randomUUID } from "node:crypto";
 import type { LooseEnd } from "@aether/core/internal/maintenance/restore/ongoing-work";
+import type { Consent } from "@aether/core/internal/storage/stakes/commands";
 import { clientOf, type RestorePlan, type RestoreAnswer } from "../../base/context/api.ts";
 import { connect, type Connection } from "../../base/context/connection.ts";
+import { sendWithConsent } from "../../base/placement/stakes.ts";
 import { confirm } from "../../base/terminal/confirm.ts";
 import { counted } from "../../base/terminal/counted.ts";
 import type { Invocation, Run } from "../../base/terminal/command.ts";
@@ -13,6 +15,7 @@ import { shortCommit } from "../../base/repository/commit-text.ts";
 import { momentText } from "../../base/terminal/moment.ts";
 import { askForUnreadable } from "../../workloads/secret/unreadable.ts";
 import { listLooseEnds, renderLooseEnds } from "../../base/repository/not-restored.ts";
+import { askForConsent, confirmedVolumes } from "../../base/terminal/confirm-stakes.ts";
 import { isEmpty, renderPlan } from "./plan-text.ts";
 import { parseSource, thingsMax, thingsShown, type Source } from "./source.ts";
 import { watchRestore } from "./watch-restore.ts";
@@ -60,9 +63,10 @@ async function restore(call: Invocation, shell: Shell, connection: Connection, a
     // With -o json stdout has one line, what came of it; the plan is for the person who is asked.
     if (json) shell.err(shown);
     else shell.out(shown);
+    const consent = await askForConsent(shell, plan.stakes, confirmedVolumes(call));
     await confirm(shell, `this changes ${counted(countChanges(plan), "thing")}`, call.switched("yes"));
     try {
-      const done = await apply(call, shell, connection, source, plan);
+      const done = await apply(call, shell, connection, source, plan, consent);
       const notBack = listLooseEnds({ ...plan, kept: done.kept });
       shell.out(
         json ? `${JSON.stringify({ ...done, ...(notBack.length > 0 && { notBack }) })}\n` : doneText(done, notBack, call),
@@ -86,14 +90,22 @@ function fetchPlan(call: Invocation, connection: Connection, source: Source): Pr
 }
 
 /** The plan's digest goes along, so that only what a person has approved is done. With --yes nobody has read it. */
-async function apply(call: Invocation, shell: Shell, connection: Connection, source: Source, plan: RestorePlan) {
+async function apply(
+  call: Invocation,
+  shell: Shell,
+  connection: Connection,
+  source: Source,
+  plan: RestorePlan,
+  consent: Consent,
+) {
   const progress = follow(shell);
   const watching = await watchRestore(connection.context, plan.index, (text) => progress.say(text));
   try {
     const body = { ...source, only: call.texts("only"), ...(!call.switched("yes") && { plan: plan.digest }) };
     const timeoutMs = call.duration("timeout") ?? waitMs;
-    const idempotencyKey = randomUUID();
-    return await clientOf(connection.api).backups.restore({ body, idempotencyKey, timeoutMs });
+    return await sendWithConsent(consent, (fields) =>
+      clientOf(connection.api).backups.restore({ body: { ...body, ...fields }, idempotencyKey: randomUUID(), timeoutMs }),
+    );
   } finally {
     watching.stop();
     progress.end();

@@ -1,6 +1,6 @@
 /** `aether init`, `aether deploy` and `aether app …`, as data. */
 import type { CommandSpec, Flag } from "../../base/terminal/command.ts";
-import { allOutputs, detach, reason, tableAndJson, timeout, yes } from "../../base/terminal/flags.ts";
+import { allOutputs, confirmVolume, detach, reason, tableAndJson, timeout, yes } from "../../base/terminal/flags.ts";
 import { composeFlags } from "../compose/commands.ts";
 
 export const blueprintDefault = "blueprint.toml";
@@ -74,6 +74,7 @@ export const deployCommands: readonly CommandSpec[] = [
       { name: "replace", kind: "switch", about: "first roll back what is under way" },
       { name: "force", kind: "switch", about: "also release services that have not changed" },
       { name: "dry-run", kind: "switch", about: "upload and change nothing" },
+      confirmVolume,
       wait,
       ...following,
     ],
@@ -131,7 +132,11 @@ export const deployCommands: readonly CommandSpec[] = [
       { line: "aether app rollback web --to 7", about: "a release from aether app history" },
     ],
     args: [{ ...target, about: "an application or a service" }],
-    flags: [{ name: "to", kind: "integer", placeholder: "RELEASE", about: "the number of a completed release" }, ...following],
+    flags: [
+      { name: "to", kind: "integer", placeholder: "RELEASE", about: "the number of a completed release" },
+      confirmVolume,
+      ...following,
+    ],
     outputs: tableAndJson,
     load: () => import("./rollback.ts"),
   },

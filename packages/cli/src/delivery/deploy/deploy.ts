@@ -1,3 +1,4 @@
+import { DeployApplication } from "@aether/core/internal/delivery/application/commands";
 import type { DeployPlan } from "@aether/core/internal/delivery/application/shapes";
 import { declaredJob } from "@aether/core/internal/delivery/blueprint/job";
 import { parseBlueprint, type Blueprint } from "@aether/core/internal/delivery/blueprint/parse";
@@ -5,14 +6,19 @@ import { declaredService } from "@aether/core/internal/delivery/blueprint/servic
 import { decodeToml } from "@aether/core/internal/config/toml/text";
 import { isName, name as nameValue } from "@aether/core/internal/workloads/file/values";
 import { level6RouteKeys } from "@aether/core/internal/delivery/routing/features";
+import { artifactsIn } from "@aether/core/internal/sources/object/routes";
+import type { Consent } from "@aether/core/internal/storage/stakes/commands";
+import { hasStakes } from "@aether/core/internal/storage/stakes/shapes";
 import { clientOf, once } from "../../base/context/api.ts";
 import type { Connection } from "../../base/context/connection.ts";
 import { readContexts } from "../../base/context/contexts.ts";
 import { requireFeatureLevel } from "../../base/context/require-feature-level.ts";
+import { readStakes, sendWithConsent } from "../../base/placement/stakes.ts";
 import { composeFlags } from "../compose/commands.ts";
 import type { ComposeBlueprint } from "../compose/deploy.ts";
 import { pinnedPolicy } from "../scaling/pin-model.ts";
 import type { Invocation, Run } from "../../base/terminal/command.ts";
+import { confirmedVolumes, confirmStakes, stakesText } from "../../base/terminal/confirm-stakes.ts";
 import { exit, usage } from "../../base/terminal/failure.ts";
 import { isYaml, refuseOtherKind } from "../../base/terminal/file-kind.ts";
 import { currentSpelling } from "../../base/terminal/old-spellings.ts";
@@ -46,7 +52,11 @@ export const run: Run = async (call, shell) => {
   }
   return withApplications(call, shell, async (connection) => {
     // What would be refused is refused before anything is uploaded.
-    const planned = await submit(blueprint, connection, call, shell, true);
+    const request = await buildRequest(blueprint, connection, call, shell, true);
+    const planned = await submit(connection, name, request);
+    const uploads = artifactsIn({ kind: "application", name, spec: request }).map(({ digest }) => digest);
+    const stakes = await readStakes(connection.api, DeployApplication.unparsed(name, { ...request, dryRun: false }), uploads);
+    const consent = isDry ? {} : await confirmStakes(shell, stakes, confirmedVolumes(call));
     const preview = buildPreview(blueprint, planned);
     const requireAgents = () => checkAgents({ connection, call, shell }, planned);
     // A Compose project's secrets are stored after the last refusal, and before missing secrets are warned of.
@@ -54,17 +64,20 @@ export const run: Run = async (call, shell) => {
     if (storesSecrets) await requireAgents().then(() => blueprint.storeSecrets(connection.api));
     const warningsOfNames = await warnOfUnknownNames(connection, shell, preview, blueprint.tenant);
     if (!storesSecrets) await requireAgents();
-    const plan = isDry ? planned : await submit(blueprint, connection, call, shell, false);
+    const plan = isDry
+      ? await withFitWarnings(connection, name, request, planned)
+      : await submit(connection, name, await buildRequest(blueprint, connection, call, shell, false), consent);
     const result = {
       application: name,
       ...plan,
+      ...(hasStakes(stakes) && { stakes }),
       warnings: [...warningsOfFile, ...warningsOfNames, ...warn(shell, plan.warnings)],
     };
     for (const service of plan.missing)
       shell.err(`note: ${service} is not in the blueprint, and runs on; to stop it: aether app remove ${service}\n`);
     const ids = plan.services.flatMap(({ deployment }) => deployment ?? []);
     if (isDry || ids.length === 0) {
-      const words = (isDry ? blueprintText(preview) : "") + planLines(plan, isDry).join("\n");
+      const words = (isDry ? blueprintText(preview) + stakesText(stakes) : "") + planLines(plan, isDry).join("\n");
       printResult(call, shell, isDry ? { ...result, preview } : { ...result, deployments: [] }, words);
       return exit.done;
     }
@@ -103,18 +116,18 @@ export async function readBlueprint(call: Invocation, shell: Shell): Promise<Blu
 }
 
 /**
- * Pins what the blueprint names (artifacts, images, scaling models) to digests, and sends it. With `dryRun` nothing is uploaded, and the
- * cluster only answers with its plan.
+ * Pins what the blueprint names (artifacts, images, scaling models) to digests. With `dryRun` nothing is uploaded, and the cluster only
+ * answers with its plan.
  */
-async function submit(
+async function buildRequest(
   read: Blueprint | ComposeBlueprint,
   connection: Connection,
   call: Invocation,
   shell: Shell,
   dryRun: boolean,
-): Promise<DeployPlan> {
+) {
   const blueprint = "forCluster" in read ? await read.forCluster(connection.api) : read;
-  const { name, tenant, stage, services: parsed, jobs: parsedJobs = [] } = blueprint;
+  const { tenant, stage, services: parsed, jobs: parsedJobs = [] } = blueprint;
   const services = [];
   for (const { scaling, ...service } of parsed) {
     const policy =
@@ -128,18 +141,27 @@ async function submit(
   for (const job of parsedJobs) jobs.push(declaredJob(job, await pinnedSpec(job.workload, connection, shell, !dryRun)));
   const routeKeys = level6RouteKeys({ routes: services.flatMap(({ content }) => content.routes) });
   await requireFeatureLevel(connection.api, 6, ...routeKeys, ...(jobs.length > 0 ? ["[[jobs]]"] : []));
-  const body = {
-    tenant,
-    stage,
+  return {
+    ...(tenant !== undefined && { tenant }),
+    ...(stage !== undefined && { stage }),
     services,
     ...(jobs.length > 0 && { jobs }),
     replace: call.switched("replace"),
     force: call.switched("force"),
     dryRun,
   };
-  const plan = (await clientOf(connection.api).applications.deploy(name, once({ body }))).answer;
-  if (!call.switched("dry-run")) return plan;
-  const application = { kind: "application", name, spec: { tenant, stage, services, ...(jobs.length > 0 && { jobs }) } };
-  const specs = [...services.map(({ content }) => content.spec), ...jobs.map(({ spec }) => spec)];
-  return { ...plan, warnings: [...plan.warnings, ...(await listFitWarnings(connection.api, application, specs))] };
+}
+
+type DeployRequest = Awaited<ReturnType<typeof buildRequest>>;
+
+async function submit({ api }: Connection, name: string, request: DeployRequest, consent: Consent = {}): Promise<DeployPlan> {
+  const send = (fields: Consent) => clientOf(api).applications.deploy(name, once({ body: { ...request, ...fields } }));
+  return (await sendWithConsent(consent, send)).answer;
+}
+
+async function withFitWarnings({ api }: Connection, name: string, request: DeployRequest, plan: DeployPlan): Promise<DeployPlan> {
+  const { replace: _replace, force: _force, dryRun: _dryRun, ...spec } = request;
+  const specs = [...spec.services.map(({ content }) => content.spec), ...(spec.jobs ?? []).map((job) => job.spec)];
+  const unfit = await listFitWarnings(api, { kind: "application", name, spec }, specs);
+  return { ...plan, warnings: [...plan.warnings, ...unfit] };
 }

@@ -1,10 +1,13 @@
 import { clientOf, once } from "../../base/context/api.ts";
+import { readAllStakes } from "../../base/placement/stakes.ts";
 import type { Run } from "../../base/terminal/command.ts";
+import { stakesText } from "../../base/terminal/confirm-stakes.ts";
 import { confirmByName } from "../../base/terminal/confirm.ts";
 import { exit } from "../../base/terminal/failure.ts";
 import { printResult } from "../../base/terminal/result.ts";
 import { followUntil } from "./follow.ts";
 import { readServices, serviceOf, servicesNamed, withApplications } from "./targets.ts";
+import { RemoveService } from "@aether/core/internal/delivery/application/commands";
 
 const patienceMs = 600_000;
 
@@ -18,6 +21,10 @@ export const run: Run = (call, shell) =>
     const services = named.map((each) => each.name);
     const isWhole = all.every((each) => each.application !== named[0]?.application || named.includes(each));
     const jobs = (isWhole ? named[0]?.jobs : undefined)?.map((job) => job.name) ?? [];
+    const removals = services.map((service) => RemoveService.unparsed(service, {}));
+    // The question below says what stops serving.
+    const { volumes } = await readAllStakes(api, removals);
+    shell.err(stakesText({ volumes, serving: [] }));
     await confirmByName(
       shell,
       `this stops ${[...services, ...jobs].join(", ")} and removes the routes`,

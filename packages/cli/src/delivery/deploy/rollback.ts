@@ -1,7 +1,11 @@
 import type { ServiceShown } from "@aether/core/internal/delivery/application/shapes";
 import { isFinal } from "@aether/core/internal/delivery/deployment/transitions";
+import { RevertService } from "@aether/core/internal/delivery/application/commands";
+import { RollBackDeployment } from "@aether/core/internal/delivery/deployment/commands";
 import { clientOf, once } from "../../base/context/api.ts";
+import { readAllStakes, sendWithConsent } from "../../base/placement/stakes.ts";
 import type { Run } from "../../base/terminal/command.ts";
+import { confirmedVolumes, confirmStakes } from "../../base/terminal/confirm-stakes.ts";
 import { exit, Failure, usage } from "../../base/terminal/failure.ts";
 import { followToConclusion } from "./follow.ts";
 import { ofOneApplication, readServices, servicesNamed, withApplications } from "./targets.ts";
@@ -15,7 +19,10 @@ export const run: Run = (call, shell) =>
       deployment === null || isFinal(deployment.state) || deployment.state === "draining" ? [] : [deployment],
     );
     if (open.length > 0 && to === undefined) {
-      for (const { id } of ofOneApplication(open, call)) await clientOf(api).deployments.rollback(id, once({ body: {} }));
+      const cancelled = ofOneApplication(open, call);
+      const rollbacks = cancelled.map(({ id }) => RollBackDeployment.unparsed(id, {}));
+      await confirmStakes(shell, await readAllStakes(api, rollbacks), []);
+      for (const { id } of cancelled) await clientOf(api).deployments.rollback(id, once({ body: {} }));
       return followToConclusion(
         following,
         open.map(({ id }) => id),
@@ -26,9 +33,15 @@ export const run: Run = (call, shell) =>
     if (services.length === 0) throw new Failure(exit.notFound, "there is no application", "see: aether deploy --help");
     if (to !== undefined && services.length > 1)
       throw usage("--to is a release of one service", `name one of ${services.map(({ name }) => name).join(", ")}`);
+    const reverted = to === undefined ? releasedLast(services) : services;
+    const release = to === undefined ? {} : { to };
+    const reverts = reverted.map(({ name }) => RevertService.unparsed(name, release));
+    const consent = await confirmStakes(shell, await readAllStakes(api, reverts), confirmedVolumes(call));
     const ids = [];
-    for (const { name } of to === undefined ? releasedLast(services) : services) {
-      const { answer } = await clientOf(api).applications.revert(name, once({ body: { to } }));
+    for (const { name } of reverted) {
+      const { answer } = await sendWithConsent(consent, (fields) =>
+        clientOf(api).applications.revert(name, once({ body: { ...release, ...fields } })),
+      );
       ids.push(answer.deployment);
     }
     return followToConclusion(following, ids, "end");

@@ -1,8 +1,11 @@
 import type { ServiceShown } from "@aether/core/internal/delivery/application/shapes";
 import { totalMax } from "@aether/core/internal/delivery/release/release";
+import { ScaleService } from "@aether/core/internal/delivery/application/commands";
 import { clientOf, once, type Api } from "../../base/context/api.ts";
 import { orNull, readWorkload } from "../../base/placement/read.ts";
+import { readStakes } from "../../base/placement/stakes.ts";
 import type { Run } from "../../base/terminal/command.ts";
+import { confirmStakes } from "../../base/terminal/confirm-stakes.ts";
 import { counted } from "../../base/terminal/counted.ts";
 import { exit, usage } from "../../base/terminal/failure.ts";
 import { printable } from "../../base/terminal/printable.ts";
@@ -19,10 +22,9 @@ export const run: Run = (call, shell) =>
     const [{ api }, total = 0] = [connection, call.integer("instances")];
     if (total > totalMax) throw usage(`a service has at most ${totalMax} instances`, "give each instance more cpu and memory");
     const name = await serviceMeant(api, call.arg("service"));
-    await clientOf(api).applications.scale(
-      name,
-      once({ body: { total, floor: total, cause: call.text("reason") ?? "set by hand" } }),
-    );
+    const body = { total, floor: total, cause: call.text("reason") ?? "set by hand" };
+    await confirmStakes(shell, await readStakes(api, ScaleService.unparsed(name, body)), []);
+    await clientOf(api).applications.scale(name, once({ body }));
     const what = `${name} has ${counted(total, "instance")}`;
     const service = call.switched("detach")
       ? await readService(api, name)

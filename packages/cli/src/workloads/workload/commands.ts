@@ -1,6 +1,6 @@
 /** `aether run`, `aether workload …` and `aether workload auction …`, as data. */
 import type { CommandSpec } from "../../base/terminal/command.ts";
-import { allOutputs, detach, tableAndJson, timeout } from "../../base/terminal/flags.ts";
+import { allOutputs, confirmVolume, detach, tableAndJson, timeout } from "../../base/terminal/flags.ts";
 import { stale } from "../../base/terminal/stale.ts";
 
 const workload = { name: "workload", about: "its name", completion: "workload" } as const;
@@ -36,6 +36,7 @@ export const workloadCommands: readonly CommandSpec[] = [
     flags: [
       { name: "name", kind: "text", placeholder: "NAME", about: "instead of the name in the file" },
       { name: "dry-run", kind: "switch", about: "upload and change nothing" },
+      confirmVolume,
       ...following,
     ],
     outputs: tableAndJson,

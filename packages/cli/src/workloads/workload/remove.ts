@@ -1,6 +1,8 @@
 import { clientOf, type Api } from "../../base/context/api.ts";
 import { readWorkload } from "../../base/placement/read.ts";
+import { readStakes } from "../../base/placement/stakes.ts";
 import type { Invocation, Run } from "../../base/terminal/command.ts";
+import { stakesText } from "../../base/terminal/confirm-stakes.ts";
 import { confirmByName } from "../../base/terminal/confirm.ts";
 import { counted } from "../../base/terminal/counted.ts";
 import { exit } from "../../base/terminal/failure.ts";
@@ -9,6 +11,7 @@ import type { Shell } from "../../base/terminal/shell.ts";
 import { askWorkload } from "./change.ts";
 import { followStop } from "./follow.ts";
 import { withWorkloads } from "./with-workloads.ts";
+import { RemoveWorkload } from "@aether/core/internal/workloads/workload/commands";
 
 /** `aether workload remove NAME…`. With `-o json`, one line for each. */
 export const run: Run = async (call, shell) => {
@@ -24,7 +27,12 @@ async function remove(api: Api, name: string, call: Invocation, shell: Shell): P
   const held = (await readWorkload(api, name)).volumes;
   const volumes = call.switched("volumes") && held.length > 0;
   const count = counted(held.length, "volume");
-  if (volumes) await confirmByName(shell, `this deletes the data in ${count} of ${name} for good`, name, call.switched("yes"));
+  if (volumes) {
+    // Without --purge the volumes are deleted one by one, which is the same for their data.
+    const stakes = await readStakes(api, RemoveWorkload.unparsed(name, { purge: true, volumes }));
+    shell.err(stakesText(stakes));
+    await confirmByName(shell, `this deletes the data in ${count} of ${name} for good`, name, call.switched("yes"));
+  }
   const { index } = await askWorkload(api, name, "remove", { purge, volumes });
   if (volumes && !purge) {
     await followStop({ api, name, call, shell });

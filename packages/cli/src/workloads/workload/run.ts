@@ -1,8 +1,13 @@
 import type { ParsedWorkload } from "@aether/core/internal/workloads/file/parse";
+import { DeclareWorkload } from "@aether/core/internal/workloads/workload/commands";
+import { hasStakes } from "@aether/core/internal/storage/stakes/shapes";
+import { artifactsOf } from "@aether/core/internal/workloads/spec/artifacts";
 import { clientOf, once } from "../../base/context/api.ts";
 import { readContexts } from "../../base/context/contexts.ts";
 import { readWorkload } from "../../base/placement/read.ts";
+import { readStakes, sendWithConsent } from "../../base/placement/stakes.ts";
 import type { Invocation, Run } from "../../base/terminal/command.ts";
+import { confirmedVolumes, confirmStakes, stakesText } from "../../base/terminal/confirm-stakes.ts";
 import { exit, Failure } from "../../base/terminal/failure.ts";
 import { printResult } from "../../base/terminal/result.ts";
 import type { Shell } from "../../base/terminal/shell.ts";
@@ -29,7 +34,11 @@ const declare = (parsed: ParsedWorkload, call: Invocation, shell: Shell): Promis
     const [{ api }, { name }] = [connection, parsed];
     const spec = await pinnedSpec(parsed, connection, shell, true);
     await warnOfUnknownNames(connection, shell, [{ name, spec }], spec.tenant);
-    let written = await clientOf(api).workloads.declare(name, once({ body: { spec } }));
+    const stakes = await readStakes(api, DeclareWorkload.unparsed(name, { spec }));
+    const consent = await confirmStakes(shell, stakes, confirmedVolumes(call));
+    let written = await sendWithConsent(consent, (fields) =>
+      clientOf(api).workloads.declare(name, once({ body: { spec, ...fields } })),
+    );
     if (!written.changed && spec.schedule === undefined) {
       const { state } = await readWorkload(api, name);
       if (state === "succeeded" || state === "failed" || state === "degraded") written = await askWorkload(api, name, "start");
@@ -59,12 +68,10 @@ async function dryRun(parsed: ParsedWorkload, call: Invocation, shell: Shell): P
     const changes = before === null ? [] : changedFields(before.spec, spec);
     const update =
       changes.length === 0 ? `has this spec already, and is ${before?.state}` : `would be updated: ${changes.join(", ")}`;
-    const words = `${previewText(spec)}\n${name} ${before === null ? "would be created" : update}`;
-    printResult(
-      call,
-      shell,
-      { name, exists: before !== null, changes, spec, warnings: [...warnings, ...unknown, ...unfit] },
-      words,
-    );
+    const uploads = artifactsOf(spec.template).map(({ digest }) => digest);
+    const stakes = await readStakes(connection.api, DeclareWorkload.unparsed(name, { spec }), uploads);
+    const words = `${previewText(spec)}\n${stakesText(stakes)}${name} ${before === null ? "would be created" : update}`;
+    const result = { name, exists: before !== null, changes, spec, warnings: [...warnings, ...unknown, ...unfit] };
+    printResult(call, shell, { ...result, ...(hasStakes(stakes) && { stakes }) }, words);
   });
 }

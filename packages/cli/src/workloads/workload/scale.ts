@@ -1,7 +1,10 @@
 import { replicasMax } from "@aether/core/internal/workloads/spec/spec";
+import { DeclareWorkload } from "@aether/core/internal/workloads/workload/commands";
 import { clientOf, once } from "../../base/context/api.ts";
 import { readWorkload } from "../../base/placement/read.ts";
+import { readStakes } from "../../base/placement/stakes.ts";
 import type { Run } from "../../base/terminal/command.ts";
+import { confirmStakes } from "../../base/terminal/confirm-stakes.ts";
 import { exit, Failure, usage } from "../../base/terminal/failure.ts";
 import { followStart } from "./follow.ts";
 import { withWorkloads } from "./with-workloads.ts";
@@ -18,6 +21,7 @@ export const run: Run = (call, shell) =>
     if (["stopping", "stopped", "removed"].includes(state))
       throw new Failure(exit.rejected, `${name} is ${state}`, `see: aether workload show ${name}`);
     const body = { spec: { ...spec, replicas } };
+    await confirmStakes(shell, await readStakes(api, DeclareWorkload.unparsed(name, body)), []);
     await followStart(
       connection,
       name,

@@ -3,6 +3,7 @@ import * as Schema from "effect/Schema";
 import { drill } from "./events.ts";
 import { between, Index, text } from "../../kernel/fields.ts";
 import { Count, named } from "../../kernel/route-shapes.ts";
+import { consentFields, StakesShape } from "../../storage/stakes/commands.ts";
 
 const Text = Schema.String;
 /** The index and the time of the log entry that recorded something. */
@@ -175,6 +176,8 @@ const impact = {
   goesOn: Schema.optionalKey(Schema.Array(Schema.Struct({ what: Text, command: Text }))),
   /** Their records would come back, without their data. */
   missingVolumes: Schema.optionalKey(Schema.Array(Text)),
+  /** The restore is refused unless its `confirmVolumes` has those with `needsConsent`. */
+  stakes: Schema.optionalKey(StakesShape),
   /** No member that answers has their bytes. */
   missingArtifacts: Schema.optionalKey(Schema.Array(Schema.Struct({ digest: Text, file: Text }))),
 };
@@ -253,6 +256,9 @@ export const PlanRequest = named(
     limit: Schema.optionalKey(between(1, thingsLimitMax)),
   }),
 );
-export const RestoreRequest = named("RestoreRequest", Schema.Struct({ ...source, plan: Schema.optionalKey(digest) }));
+export const RestoreRequest = named(
+  "RestoreRequest",
+  Schema.Struct({ ...source, plan: Schema.optionalKey(digest), ...consentFields }),
+);
 export const PushRequest = named("PushRequest", Schema.Struct({ force: Schema.optionalKey(Schema.Boolean) }));
 export const DrillRequest = named("DrillRequest", Schema.Struct(drill));

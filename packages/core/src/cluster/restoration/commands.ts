@@ -1,6 +1,7 @@
 /** What can be asked of restorations. */
 import * as Schema from "effect/Schema";
 import { defineCommand } from "../../kernel/define.ts";
+import { consentFields } from "../../storage/stakes/commands.ts";
 import { restorePartsMax, whole } from "./events.ts";
 import { desiredThingsFault, type DesiredThing } from "./desired-thing.ts";
 
@@ -33,7 +34,7 @@ export const BeginRestore = defineCommand({ ...restoration, type: "BeginRestore"
 export const DropRestore = defineCommand({ ...restoration, type: "DropRestore", fields: {} });
 
 /** Refused: `stale` (a thing has changed since the plan was made), `conflict` (parts are missing, dropped), or as a noun's rules say. */
-export const ApplyRestore = defineCommand({ ...restoration, type: "ApplyRestore", fields: { overrides } });
+export const ApplyRestore = defineCommand({ ...restoration, type: "ApplyRestore", fields: { overrides, ...consentFields } });
 
 /** Refused: `stale`, `conflict` (a desired state that its noun cannot restore; dropped), `not_found`, `too_large`. */
 export const StageRestorePart = defineCommand({

@@ -3,6 +3,7 @@ import * as Schema from "effect/Schema";
 import { servicesMax } from "../deployment/events.ts";
 import { defineCommand } from "../../kernel/define.ts";
 import { listOf, text } from "../../kernel/fields.ts";
+import { consentFields } from "../../storage/stakes/commands.ts";
 import { DeclaredJob, jobsMax } from "../release/job.ts";
 import { DeclaredService, ReleaseNumber, ServiceName, Total } from "../release/release.ts";
 import { Name } from "../../workloads/spec/spec.ts";
@@ -22,10 +23,11 @@ export const deployFields = {
   force: optional(Schema.Boolean),
   /** Answers with the plan, and changes nothing. */
   dryRun: optional(Schema.Boolean),
+  ...consentFields,
 };
 /** `total`: the number of instances. `floor`: the least that scaling may go down to; if it is left out, the present floor holds. */
 export const scaleFields = { total: Total, floor: optional(Total), cause: text(300) };
-export const revertFields = { to: optional(ReleaseNumber) };
+export const revertFields = { to: optional(ReleaseNumber), ...consentFields };
 
 /** The id is the application's name. Answer: `DeployPlan`. */
 export const DeployApplication = defineCommand({ ...operator, type: "DeployApplication", id: Name, fields: deployFields });

@@ -7,6 +7,7 @@ import { isSettled } from "../../cluster/generation/state.ts";
 import { isSameJson } from "../../kernel/canonical-json.ts";
 import type { DomainEvent } from "../../kernel/event.ts";
 import type { World } from "../../kernel/world.ts";
+import { recordOwner } from "../../storage/stakes/volume.ts";
 import { placements } from "../../workloads/placement/state.ts";
 import { deploymentId, workloadName, type Content, type ServiceRelease } from "../release/release.ts";
 import { fastRollout } from "../release/rollout.ts";
@@ -105,7 +106,7 @@ function betweenDeployments(world: World, service: Service, now: number, isDue: 
   }
   if (row.removing)
     return hasOnly(world, id, []) && world.get(routings, id) === undefined
-      ? [...forgottenAtRemoval(world, id), ServiceRemoved.of(id, {})]
+      ? [...forgottenAtRemoval(world, id), ...recordOwner(world, id, row.application), ServiceRemoved.of(id, {})]
       : [];
   if (row.restored === null) return forgottenSurplus(world, service);
   // The restore has only ended a deployment.

@@ -60,7 +60,7 @@ describe("a workload's file", () => {
     const bench = withFiles({ "db.toml": workloadText(`replicas = 2\n${volumeText()}`) });
     const scaled = (replicas: number) =>
       bench.stakes({ "db.toml": workloadText(`replicas = ${replicas}\n${volumeText()}`) }, owned);
-    expect(scaled(3)).toEqual({ lines: ["volume db.2.data starts empty"], asks: [] });
+    expect(scaled(3)).toEqual({ lines: ["volume db.2.data starts empty; the data is in db.0.data"], asks: [] });
     expect(scaled(1)).toEqual({ lines: [unused.replace("db.0", "db.1")], asks: [] });
   });
 

@@ -11,6 +11,7 @@ import type { Registry } from "../../kernel/registry.ts";
 import type { Table, World } from "../../kernel/world.ts";
 import { noStakes, volumeEffects, type ServingAtStake, type Stakes, type VolumeAtStake } from "../../storage/stakes/shapes.ts";
 import { describeVolume, ownerOfVolume } from "../../storage/stakes/volume.ts";
+import { VolumeKeptFor } from "../../storage/volume/events.ts";
 import { volumes, writerOf, type Volume } from "../../storage/volume/state.ts";
 import { isReader, isStandalone, volumeIdOf } from "../../workloads/spec/storage.ts";
 import { workloads } from "../../workloads/workload/state.ts";
@@ -42,8 +43,6 @@ const tableNames = new Set(tables.map(({ name }) => name));
 
 /** New volumes are listed for so many instances of a workload. The others start empty in the same way. */
 const emptyInstancesListed = 20;
-/** From this level on, the cluster records the application whose removed service has left a volume. */
-const ownersRecordedFromLevel = 7;
 
 export function findStakes({ before, after, touched, undeclared = [] }: Change): Stakes {
   const names = new Set<string>();
@@ -131,7 +130,7 @@ function findHandedOver({ before, claims }: Comparison): readonly VolumeAtStake[
       if (!hasData(volume) || !isNew(volume) || owner === next.owner) return [];
       if (owner === null && isStandalone(volume.id)) return [];
       // Without records of owners, every application that is removed and deployed again would look like a stranger.
-      const mayBeItsOwn = owner === null && featureLevelOf(before) < ownersRecordedFromLevel;
+      const mayBeItsOwn = owner === null && featureLevelOf(before) < VolumeKeptFor.level;
       const needsConsent = !adoptsByName(next, volume.id) && !mayBeItsOwn;
       return { ...describeVolume(before, volume, "handed-over"), needsConsent, newOwner: next.owner };
     });
@@ -143,7 +142,7 @@ function findHandedOver({ before, claims }: Comparison): readonly VolumeAtStake[
  * how a renamed service looks. If the old volume is left unused, the consent to that covers the new one.
  */
 function findEmpty(
-  { before, claims }: Comparison,
+  { after, claims }: Comparison,
   unused: readonly VolumeAtStake[],
   abandoned: readonly Volume[],
 ): readonly VolumeAtStake[] {
@@ -153,10 +152,12 @@ function findEmpty(
   const abandonedByName = new Map(abandoned.map(({ id }) => [namePart(id), id]));
   return claims.flatMap(({ old, next }) => {
     if (next === undefined) return [];
-    const fresh = plannedVolumes(next, old).filter(({ id }) => before.get(volumes, id)?.row.wanted !== "kept");
-    return fresh.map(({ id, sizeBytes }): VolumeAtStake => {
+    const fresh = plannedVolumes(next, old).filter(({ id }) => after.get(volumes, id)?.row.wanted !== "kept");
+    return fresh.map(({ id, firstId, sizeBytes }): VolumeAtStake => {
       const renamed = abandonedByName.get(namePart(id));
-      const insteadOf = renamed ?? unusedByInstance.get(instancePart(id)) ?? unusedByName.get(namePart(id));
+      const left = unusedByInstance.get(instancePart(id)) ?? unusedByName.get(namePart(id));
+      const ofFirstInstance = after.get(volumes, firstId)?.row.used === true ? firstId : undefined;
+      const insteadOf = renamed ?? left ?? ofFirstInstance;
       const blank = { node: null, usedBytes: null, lastBackupAt: null };
       const stake = { volume: id, effect: "empty", needsConsent: renamed !== undefined, sizeBytes, owner: next.owner } as const;
       return { ...stake, ...blank, ...(insteadOf !== undefined && { insteadOf }) };
@@ -168,17 +169,25 @@ function findEmpty(
 const instancePart = (id: string): string => id.slice(0, id.lastIndexOf("."));
 const namePart = (id: string): string => id.slice(id.indexOf(".") + 1);
 
+interface PlannedVolume {
+  readonly id: string;
+  /** The same volume of instance 0. */
+  readonly firstId: string;
+  readonly sizeBytes: number;
+}
+
 /** The volumes that `next` asks for and `old` did not. A daemon's have `*` for the node. */
-function plannedVolumes(next: Claim, old: Claim | undefined): readonly { readonly id: string; readonly sizeBytes: number }[] {
+function plannedVolumes(next: Claim, old: Claim | undefined): readonly PlannedVolume[] {
   const own = next.spec.template.volumes.filter((entry) => !isReader(entry) && entry.volume === undefined);
   return own.flatMap((entry) => {
-    const isKnown = old !== undefined && namesVolume(old, volumeIdOf(next.name, "0", entry));
+    const firstId = volumeIdOf(next.name, "0", entry);
+    const isKnown = old !== undefined && namesVolume(old, firstId);
     const first = isKnown ? old.instances : 0;
     const count = Math.min(next.instances - first, emptyInstancesListed);
     const numbered = Array.from({ length: count }, (_, offset) => String(first + offset));
     const everyNode = isKnown ? [] : ["*"];
     const slots = next.spec.type === "daemon" ? everyNode : numbered;
-    return slots.map((slot) => ({ id: volumeIdOf(next.name, slot, entry), sizeBytes: entry.sizeBytes }));
+    return slots.map((slot) => ({ id: volumeIdOf(next.name, slot, entry), firstId, sizeBytes: entry.sizeBytes }));
   });
 }
 

@@ -1,6 +1,7 @@
 import * as Schema from "effect/Schema";
 import { defineCommand } from "../../kernel/define.ts";
 import { hex, listOf } from "../../kernel/fields.ts";
+import { consentFields } from "../../storage/stakes/commands.ts";
 import { DeclaredObject } from "../object/object.ts";
 import { OnDrift, OwnerName } from "../ownership/events.ts";
 
@@ -29,6 +30,7 @@ export const applyFields = {
   ...ApplyRequest.fields,
   revision: Schema.Union([hex(16, 16), Schema.Literal("new")]),
   rollOut: optional(Schema.Boolean),
+  ...consentFields,
 };
 
 /** It concerns many things, so its id is a constant. Each object needs the right to its own command. */

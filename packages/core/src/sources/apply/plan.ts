@@ -12,7 +12,7 @@ import { services } from "../../delivery/application/state.ts";
 import { findStakes, touchedBy } from "../../delivery/stakes/find.ts";
 import { canonicalJson, isSameJson } from "../../kernel/canonical-json.ts";
 import { reject, type DecideContext, type Rejection } from "../../kernel/command.ts";
-import { entryBytesMax, type DomainEvent } from "../../kernel/event.ts";
+import { entryBytesMax, type DomainEvent, type Identity } from "../../kernel/event.ts";
 import type { Registry } from "../../kernel/registry.ts";
 import { qualified, sees, tenantOf } from "../../kernel/tenancy.ts";
 import { bytesText } from "../../kernel/text/bytes-text.ts";
@@ -89,7 +89,8 @@ export function planObjects(registry: Registry, world: World, request: PlanReque
   // The revision of fleet files alone is that of `ApplyFleet`, so either command takes what the other has shown.
   const isFleetAlone = fleet !== undefined && owner === undefined && request.objects.every(isOfFleet);
   const reviewed = [fleet?.revision, changes, warnings, owner, request.onDrift];
-  const undeclared = request.prune === true ? [] : findUndeclared(world, request.objects, unlisted);
+  // A refused plan may name another tenant's application, whose volumes are not the caller's to know of.
+  const undeclared = attempt.faults.length > 0 ? [] : listUndeclared(world, request, context.actor);
   const stakes = findStakes({ before: world, after: attempt.draft, touched: touchedBy(registry, events), undeclared });
   const plan = {
     revision: isFleetAlone ? fleet.revision : hash("sha256", canonicalJson(reviewed)).slice(0, 16),
@@ -127,7 +128,7 @@ function validateRequest(world: World, { objects, owner, prune, onDrift, takeOve
   return null;
 }
 
-const assumeUploaded = (digest: string, { actor, at }: DecideContext): DomainEvent =>
+export const assumeUploaded = (digest: string, { actor, at }: DecideContext): DomainEvent =>
   ArtifactTagged.of(digest, {
     name: qualified("upload", tenantOf(actor)),
     version: shortDigest(digest),
@@ -156,7 +157,7 @@ function findUnlisted(
   world: World,
   { objects }: ApplyRequest,
   owner: string | undefined,
-  { actor }: DecideContext,
+  { actor }: Pick<DecideContext, "actor">,
 ): readonly Named[] {
   const listed = new Set(objects.map(idOf));
   const owned = world.by(ownerships, "owner", owner ?? "").flatMap(({ id, row }) => (sees(actor, row.tenant) ? parseId(id) : []));
@@ -166,9 +167,12 @@ function findUnlisted(
 }
 
 /** The workloads and services that these files no longer declare, and that run on without `prune`. */
-function findUndeclared(world: World, objects: readonly DeclaredObject[], unlisted: readonly Named[]): readonly string[] {
+export function listUndeclared(world: World, request: ApplyRequest, actor: Identity): readonly string[] {
+  if (request.prune === true) return [];
+  const unlisted =
+    request.owner === undefined ? [] : findUnlisted(world, request, qualified(request.owner, tenantOf(actor)), { actor });
   const isApplication = ({ kind }: Named): boolean => kind === applicationKind.kind;
-  const blueprints = objects.filter((object) => isApplication(object) && object.spec !== undefined);
+  const blueprints = request.objects.filter((object) => isApplication(object) && object.spec !== undefined);
   return [
     ...blueprints.flatMap(({ name, spec }) => undeclaredServices(world, name, spec)),
     ...unlisted.filter(isApplication).flatMap(({ name }) => undeclaredServices(world, name)),

@@ -38,7 +38,8 @@ export const applyRoutes = routeGroup("plans", "Changing objects of all kinds at
     summary: "Apply these objects in one entry, if their plan still has this revision",
     description:
       "Leave out the `spec` of each object that the plan does not change. " +
-      "The revision `new` needs no plan: it holds if all changes add objects of unused names, without a warning.",
+      "The revision `new` needs no plan: it holds if all changes add objects of unused names, without a warning. " +
+      "`confirmVolumes` must have each volume of the plan's `stakes` with `needsConsent`.",
     payload: Schema.Struct(applyFields),
     success: Written,
     command: (_world, { payload }) => ApplyObjects.unparsed("objects", payload),

@@ -2,7 +2,7 @@
 import * as Schema from "effect/Schema";
 import { reasons, type Reason } from "../../kernel/command.ts";
 import { Count, named } from "../../kernel/route-shapes.ts";
-import { StakesShape } from "../../storage/stakes/schema.ts";
+import { StakesShape } from "../../storage/stakes/commands.ts";
 import { idOf } from "../object/object.ts";
 import type { ApplyRequest } from "./commands.ts";
 

@@ -3,6 +3,7 @@ import * as Schema from "effect/Schema";
 import { matching, text } from "../../kernel/fields.ts";
 import { consistency, Count, named } from "../../kernel/route-shapes.ts";
 import { readers, route, routeGroup } from "../../kernel/route.ts";
+import { StakesShape } from "../../storage/stakes/commands.ts";
 import { Digest, Name } from "../../workloads/spec/spec.ts";
 import { Fit } from "../apply/shapes.ts";
 import { DeclaredObject } from "../object/object.ts";
@@ -63,6 +64,8 @@ const FilePlan = named(
         /** What a person should agree to first. */
         warnings: List(Text),
         fit: Fit,
+        /** Left out when nothing is at stake. */
+        stakes: optional(StakesShape),
         /** The git sources that own some of the changed objects. */
         sources: List(Text),
       }),

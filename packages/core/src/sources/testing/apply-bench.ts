@@ -3,6 +3,7 @@ import type { Rejection } from "../../kernel/command.ts";
 import type { Identity } from "../../kernel/event.ts";
 import { OperationBench } from "../../maintenance/operation/testing/operation-bench.ts";
 import { objectRegistry } from "../../registry.ts";
+import type { Consent } from "../../storage/stakes/commands.ts";
 import { operator, type Done } from "../../testing/rules-bench.ts";
 import { ArtifactTagged } from "../../workloads/artifact/events.ts";
 import { ApplyObjects } from "../apply/commands.ts";
@@ -11,7 +12,7 @@ import { withChangedSpecs } from "../apply/shapes.ts";
 import { objectText } from "../object/object.ts";
 import { objectsIn, type Texts } from "./files.ts";
 
-export type Options = Partial<PlanRequest> & { readonly as?: Identity };
+export type Options = Partial<PlanRequest> & { readonly as?: Identity } & Consent;
 
 export const workloadText = (more = ""): string => `command = ["sleep", "600"]\n${more}\n`;
 export const blueprintText = (name: string, more = "", service = name): string =>

@@ -1,6 +1,11 @@
-/** The consent that a command carries when its change puts volumes at stake (docs/internals/storage/data-at-stake.md). */
+/**
+ * The consent that a command carries when its change puts volumes at stake, and the schema of the list that it answers
+ * (docs/internals/storage/data-at-stake.md). The commands and routes of every domain may import both.
+ */
 import * as Schema from "effect/Schema";
 import { listOf, text } from "../../kernel/fields.ts";
+import { Count, named } from "../../kernel/route-shapes.ts";
+import { volumeEffects, type Stakes } from "./shapes.ts";
 
 export const confirmedVolumesMax = 5_000;
 
@@ -15,3 +20,28 @@ export interface Consent {
 }
 
 export const consentTo = (volumes: readonly string[]): Consent => (volumes.length === 0 ? {} : { confirmVolumes: volumes });
+
+const Text = Schema.String;
+const Texts = Schema.Array(Text);
+
+const VolumeAtStake = Schema.Struct({
+  volume: Text,
+  effect: Schema.Literals(volumeEffects),
+  needsConsent: Schema.Boolean,
+  node: Schema.NullOr(Text),
+  sizeBytes: Count,
+  usedBytes: Schema.NullOr(Count),
+  lastBackupAt: Schema.NullOr(Count),
+  owner: Schema.NullOr(Text),
+  newOwner: Schema.optionalKey(Text),
+  insteadOf: Schema.optionalKey(Text),
+  copiesOn: Schema.optionalKey(Texts),
+});
+
+export const StakesShape = named(
+  "Stakes",
+  Schema.Struct({
+    volumes: Schema.Array(VolumeAtStake),
+    serving: Schema.Array(Schema.Struct({ name: Text, stops: Schema.Boolean, routes: Texts })),
+  }),
+) satisfies Schema.Schema<Stakes>;

@@ -22,7 +22,7 @@ export interface VolumeAtStake {
   readonly owner: string | null;
   /** Of `handed-over`. */
   readonly newOwner?: string;
-  /** Of `empty`: a volume with data that the same files no longer declare, as after a rename. */
+  /** Of `empty`: the volume that has the data. It is that of the name before a rename, or that of instance 0. */
   readonly insteadOf?: string;
   /** Of a disk that is given up: the other nodes that have a copy. An asynchronous copy lacks the newest writes. */
   readonly copiesOn?: readonly string[];

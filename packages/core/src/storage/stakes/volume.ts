@@ -1,11 +1,14 @@
 /** What the list of stakes says about a volume that exists, and what is at stake on one node's disk. */
+import { featureLevelOf } from "../../cluster/cluster/state.ts";
 import { services } from "../../delivery/application/state.ts";
+import type { DomainEvent } from "../../kernel/event.ts";
 import type { World } from "../../kernel/world.ts";
 import { userOfVolume } from "../../workloads/scheduler/volume-failover.ts";
 import { isShared } from "../../workloads/spec/storage.ts";
 import { workloads } from "../../workloads/workload/state.ts";
 import { catalogOf } from "../backup/state.ts";
 import { isCurrent, peersOf } from "../drbd/state.ts";
+import { VolumeKeptFor } from "../volume/events.ts";
 import { unbound, volumes, writerOf, type Volume } from "../volume/state.ts";
 import type { Stakes, VolumeAtStake, VolumeEffect } from "./shapes.ts";
 
@@ -14,6 +17,7 @@ export const workloadOwner = (name: string): string => `workload ${name}`;
 
 /** Whose data it is. Null for a standalone volume without a user, and where its application has gone without a record. */
 export function ownerOfVolume(world: World, volume: Volume): string | null {
+  if (volume.row.keptFor !== undefined) return applicationOwner(volume.row.keptFor);
   const writer = writerOf(volume);
   if (writer === "") return null;
   const spec = world.get(workloads, writer)?.row.spec;
@@ -21,6 +25,14 @@ export function ownerOfVolume(world: World, volume: Volume): string | null {
   if (spec?.service === undefined) return workloadOwner(writer);
   const application = world.get(services, spec.service)?.row.application;
   return application === undefined ? null : applicationOwner(application);
+}
+
+/** For the entry that removes a service, whose row is the last to say which application its volumes are of. */
+export function recordOwner(world: World, service: string, application: string): readonly DomainEvent[] {
+  if (featureLevelOf(world) < VolumeKeptFor.level) return [];
+  // A volume with a record is an earlier application's, which this service has never used.
+  const own = world.by(volumes, "workload", service).filter(({ row }) => row.keptFor === undefined);
+  return own.map(({ id }) => VolumeKeptFor.of(id, { application }));
 }
 
 /** A volume that no instance has run with holds no data, and so needs no consent. */

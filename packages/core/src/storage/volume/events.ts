@@ -125,6 +125,9 @@ export const VolumeRebound = defineEvent({ ...sixth, type: "VolumeRebound", fiel
 /** A migration of this shared volume is aborted. Its source may have closed the data, and may never be back to open it. */
 export const VolumeReopened = defineEvent({ ...sixth, type: "VolumeReopened", fields: { migration: text(64) } });
 
+/** The service that had it is removed, and only this application gets the data back unasked. Null: it has gone to another owner. */
+export const VolumeKeptFor = defineEvent({ v: 1, level: 7, type: "VolumeKeptFor", fields: { application: Schema.NullOr(Name) } });
+
 export const volumeEvents = [
   VolumeBound,
   VolumeUsed,
@@ -157,6 +160,7 @@ export const volumeEvents = [
   VolumeRebound,
   VolumeOriginSet,
   VolumeGrowOrdered,
+  VolumeKeptFor,
   ...drbdEvents,
 ];
 export type VolumeEvent = EventOf<(typeof volumeEvents)[number]>;

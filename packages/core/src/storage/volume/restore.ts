@@ -5,7 +5,16 @@ import { NodeName } from "../../kernel/fields.ts";
 import type { BackupCodec } from "../../kernel/noun.ts";
 import { Name, VolumeStorage } from "../../workloads/spec/spec.ts";
 import { Binding, InstanceName, Location, VolumeAdopted, VolumeAttachOrdered, VolumeBound } from "./events.ts";
-import { Origin, VolumeCreated, VolumeLocated, VolumeMoved, VolumeOriginSet, VolumeRebound, VolumeUsed } from "./events.ts";
+import {
+  Origin,
+  VolumeCreated,
+  VolumeKeptFor,
+  VolumeLocated,
+  VolumeMoved,
+  VolumeOriginSet,
+  VolumeRebound,
+  VolumeUsed,
+} from "./events.ts";
 import { unbound, unreplicated, type VolumeRow } from "./state.ts";
 import { isStandalone, storageOf, type Storage } from "../../workloads/spec/storage.ts";
 
@@ -19,6 +28,7 @@ const Desired = Schema.Struct({
   origin: Schema.optionalKey(Schema.Struct({ ...Origin.fields, blank: Schema.Boolean })),
   location: Schema.optionalKey(Location.fields.location),
   workload: Schema.optionalKey(Name),
+  keptFor: Schema.optionalKey(Name),
   formerly: Schema.optionalKey(Schema.Array(VolumeStorage)),
   used: Schema.Boolean,
 });
@@ -37,6 +47,7 @@ export const volumeBackup: BackupCodec<VolumeRow> = {
       tenant,
       used,
       ...(workload !== undefined && { workload }),
+      ...(row.keptFor !== undefined && { keptFor: row.keptFor }),
       ...standalone,
       ...(formerly && { formerly }),
       ...(origin && { origin }),
@@ -49,7 +60,8 @@ export const volumeBackup: BackupCodec<VolumeRow> = {
     ...(observed as Pick<VolumeRow, "wanted" | "index">),
   }),
   level: (wanted) => {
-    const { driver, requestedNode, formerly } = wanted as typeof Desired.Type;
+    const { driver, requestedNode, formerly, keptFor } = wanted as typeof Desired.Type;
+    if (keptFor !== undefined) return VolumeKeptFor.level;
     if (formerly !== undefined || driver === "drbd") return VolumeRebound.level;
     return (requestedNode !== undefined ? VolumeCreated : driver === "qcow2" ? VolumeLocated : VolumeBound).level;
   },
@@ -58,7 +70,7 @@ export const volumeBackup: BackupCodec<VolumeRow> = {
     return decoded(
       Desired,
       wanted,
-      ({ used, location, options, workload, requestedNode = null, attachedTo, node, formerly, origin, ...binding }) => [
+      ({ used, location, options, workload, requestedNode = null, attachedTo, node, formerly, origin, keptFor, ...binding }) => [
         isStandalone(id) || node === unbound
           ? VolumeCreated.of(id, { ...binding, requestedNode })
           : VolumeBound.of(id, { node, ...binding }),
@@ -67,6 +79,7 @@ export const volumeBackup: BackupCodec<VolumeRow> = {
         ...(isStandalone(id) && attachedTo !== undefined ? [VolumeAttachOrdered.of(id, { instance: attachedTo })] : []),
         ...(location === undefined ? [] : [VolumeLocated.of(id, { location, ...(options !== undefined && { options }) })]),
         ...(workload === undefined ? [] : [VolumeAdopted.of(id, { workload })]),
+        ...(keptFor === undefined ? [] : [VolumeKeptFor.of(id, { application: keptFor })]),
         // It goes through its former places, and back.
         ...(formerly === undefined ? [] : [...formerly, storageOf(wanted as Storage)]).map((storage) =>
           VolumeRebound.of(id, { storage }),

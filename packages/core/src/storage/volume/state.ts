@@ -25,6 +25,8 @@ import { evolveDrbd, peersOf, withOneCopy, withOnly, withoutSlot, type DrbdSet }
 export interface VolumeRow extends Binding, Pick<VolumeOrder, "wanted" | "index" | "location" | "options" | "reopened"> {
   /** The workload that writes to it. Default: the first part of the volume's id. */
   readonly workload?: string;
+  /** The application that had it when its service was removed. */
+  readonly keptFor?: string;
   /** These seven are of a standalone volume, whose `node` is `unbound` at first. `created` is a log index. */
   readonly created?: number;
   readonly requestedNode?: string | null;
@@ -199,6 +201,8 @@ export function evolveVolume(row: VolumeRow | undefined, event: VolumeEvent, con
       return { ...row, origin: { volume: event.volume, snapshot: event.snapshot, blank: event.blank } };
     case "VolumeAdopted":
       return { ...row, workload: event.workload };
+    case "VolumeKeptFor":
+      return withKeptFor(row, event.application);
     case "VolumeReadersChanged":
       return { ...row, readers: event.readers };
     case "VolumeAttachOrdered":
@@ -220,6 +224,9 @@ const withSizes = ({ growingTo: _growingTo, ...row }: VolumeRow, sizeBytes: numb
   sizeBytes,
   ...(growingTo > sizeBytes && { growingTo }),
 });
+
+const withKeptFor = ({ keptFor: _keptFor, ...row }: VolumeRow, application: string | null): VolumeRow =>
+  application === null ? row : { ...row, keptFor: application };
 
 const isDrbdEvent = (event: VolumeEvent): event is DrbdEvent => event.type.startsWith("Drbd");
 

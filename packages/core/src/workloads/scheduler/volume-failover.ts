@@ -10,7 +10,7 @@ import { templateOf } from "../placement/decide.ts";
 import { placements, workloadOf, type Placement } from "../placement/state.ts";
 import { spanText } from "../../kernel/text/span-text.ts";
 import { volumes, type Volume } from "../../storage/volume/state.ts";
-import { isStandalone, slotOf } from "../spec/storage.ts";
+import { isStandalone, slotOf, volumeIdOf } from "../spec/storage.ts";
 import { findCandidate } from "./eligibility.ts";
 import { choiceCommand, findRival, rivalText } from "./volume-rival.ts";
 import { isCurrent, isLastCurrent, peersOf } from "../../storage/drbd/state.ts";
@@ -25,9 +25,15 @@ export const placementsOf = (world: World, id: string): readonly Placement[] =>
 /** The placement that may be writing to it. */
 export function userOfVolume(world: World, id: string): Placement | undefined {
   const live = placementsOf(world, id).filter(({ row }) => row.ended === null);
-  if (!isStandalone(id)) return live[0];
+  if (!isStandalone(id)) return live.find((placement) => mayMount(world, placement, id));
   const namesIt = ({ row }: Placement): boolean => templateOf(world, row)?.volumes.some(({ volume }) => volume === id) === true;
   return world.by(placements, "disk", id)[0] ?? live.find(namesIt);
+}
+
+/** An instance whose spec has dropped or renamed the volume does not have it. One whose template is not known may. */
+function mayMount(world: World, { row }: Placement, id: string): boolean {
+  const entries = templateOf(world, row)?.volumes;
+  return entries === undefined || entries.some((entry) => volumeIdOf(row.workload, row.slot, entry) === id);
 }
 
 /** For how long, at most, the instance has written what the replica lacks. Null: the replica has no copy. */

@@ -1,14 +1,16 @@
 import * as Schema from "effect/Schema";
 import { defineCommand } from "../../kernel/define.ts";
+import { consentFields } from "../../storage/stakes/commands.ts";
 import { Name, WorkloadSpec } from "../spec/spec.ts";
 
 const operator = { roles: ["operator"], tenants: "own", id: Name } as const;
 
+export const declareFields = { spec: WorkloadSpec, ...consentFields };
 /** `purge`: for good. `volumes`: consent that a purge deletes them. */
 export const removeFields = { purge: Schema.optionalKey(Schema.Boolean), volumes: Schema.optionalKey(Schema.Boolean) };
 
 /** Creates or updates it, and starts it if it is stopped or removed. */
-export const DeclareWorkload = defineCommand({ ...operator, type: "DeclareWorkload", fields: { spec: WorkloadSpec } });
+export const DeclareWorkload = defineCommand({ ...operator, type: "DeclareWorkload", fields: declareFields });
 /** Also runs instances again that have finished. */
 export const StartWorkload = defineCommand({ ...operator, type: "StartWorkload", fields: {} });
 export const StopWorkload = defineCommand({ ...operator, type: "StopWorkload", fields: {} });

@@ -5,7 +5,7 @@ import { consistency, Count, listQuery, named, nextPage, TrueOrFalse, Written } 
 import { readers, route, routeGroup } from "../../kernel/route.ts";
 import { MovePlacement } from "../placement/commands.ts";
 import { placements } from "../placement/state.ts";
-import { Resources, WorkloadSpec } from "../spec/spec.ts";
+import { Resources } from "../spec/spec.ts";
 import * as commands from "./commands.ts";
 import { workloads } from "./state.ts";
 import { isRemoved } from "./transitions.ts";
@@ -100,7 +100,7 @@ export const workloadRoutes = routeGroup("workloads", "What runs on the nodes.",
     tenants: "own",
     summary: "Create or update a workload, and run it",
     params,
-    payload: Schema.Struct({ spec: WorkloadSpec }),
+    payload: Schema.Struct(commands.declareFields),
     command: (_world, request) => commands.DeclareWorkload.unparsed(request.params.name, request.payload),
   }),
   stop: verb("stop", "Stop its instances and free their reservations", commands.StopWorkload),

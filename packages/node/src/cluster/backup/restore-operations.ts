@@ -10,6 +10,9 @@ import { reject, type Rejection } from "@aether/core/internal/kernel/command";
 import { byName, type World } from "@aether/core/internal/kernel/world";
 import { findOngoingWork } from "@aether/core/internal/maintenance/restore/ongoing-work";
 import type { RestoreSource } from "@aether/core/internal/cluster/restoration/state";
+import { findStakesOfEvents } from "@aether/core/internal/delivery/stakes/find";
+import { consentTo, type Consent } from "@aether/core/internal/storage/stakes/commands";
+import { hasStakes, type Stakes } from "@aether/core/internal/storage/stakes/shapes";
 import { disruptedWorkloads, missingVolumes, neededArtifacts } from "@aether/core/internal/workloads/workload/restore-impact";
 import type { BackupReader } from "@aether/store/internal/backup/backup-reader";
 import { indexAt, worldAt } from "@aether/store/internal/backup/world-at";
@@ -60,13 +63,22 @@ async function estimateImpact(d: BackupDeps, { plan, artifacts }: Planned) {
   const volumes = missingVolumes(plan.things);
   const deployments = restoreDeployments(d.store.world, plan.things);
   const goesOn = findOngoingWork(d.store.world);
+  const stakes = findStakesOfPlan(d, plan);
   return {
+    ...(hasStakes(stakes) && { stakes }),
     ...(goesOn.length > 0 && { goesOn }),
     ...(deployments.length > 0 && { deployments }),
     ...(disrupted.length > 0 && { disrupted }),
     ...(volumes.length > 0 && { missingVolumes: volumes }),
     ...(missingArtifacts.length > 0 && { missingArtifacts }),
   };
+}
+
+/** A thing that has changed since it was planned is left out: its events may no longer fit its row. */
+function findStakesOfPlan({ registry, store: { world }, clock }: BackupDeps, { things }: RestorePlan): Stakes {
+  const current = things.filter(({ noun, id, index }) => (world.get(byName(noun), id)?.index ?? 0) === index);
+  const events = current.flatMap((thing) => thing.events);
+  return findStakesOfEvents(registry, world, events, { actor: { name: "", role: "operator" }, at: clock() });
 }
 
 /** The caller's rights count for every step: commands are submitted as the caller. Without `plan`, other writers do not stop it. */
@@ -98,15 +110,15 @@ async function restoreOnce(
     return done.ok ? { index: done.index, answer: done.answer } : done.rejection;
   };
   const overrides = asked.plan === undefined && (theCluster(d.store.world)?.row.featureLevel ?? 1) >= 6;
-  const done = await runnerOf(d, overrides).run(plan, source, submit);
+  const done = await runnerOf(d, overrides, consentTo(asked.confirmVolumes ?? [])).run(plan, source, submit);
   if ("rejected" in done) return done;
   const index = done.index ?? d.store.applied;
   const before = done.index === null ? index : index - 1;
   return { restore: done.restore, index, before, things: done.things, kept: plan.kept, source: shownSource(source) };
 }
 
-const runnerOf = ({ registry }: BackupDeps, overrides = false): RestoreRunner =>
-  new RestoreRunner({ registry, overrides, rest: () => readTurns.next(), due: () => readTurns.due });
+const runnerOf = ({ registry }: BackupDeps, overrides = false, consent: Consent = {}): RestoreRunner =>
+  new RestoreRunner({ registry, overrides, consent, rest: () => readTurns.next(), due: () => readTurns.due });
 
 /** `more`: a restore may follow this plan, so a state that was replayed from the log is cached for it. */
 async function computePlan(d: BackupDeps, asked: Asking, more: boolean): Promise<Planned | Rejection> {

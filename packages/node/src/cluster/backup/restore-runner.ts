@@ -16,6 +16,7 @@ import { partThingsMax, restorePartsMax, restoreThingsMax } from "@aether/core/i
 import { PlannedWorld } from "@aether/core/internal/cluster/restoration/planned-world";
 import { partId, restorations, type RestoreSource } from "@aether/core/internal/cluster/restoration/state";
 import type { DesiredThing } from "@aether/core/internal/cluster/restoration/desired-thing";
+import type { Consent } from "@aether/core/internal/storage/stakes/commands";
 
 export interface RestorePlan extends Plan {
   /** SHA-256, hex, over what it would do and what it leaves alone: two plans that show the same have the same. */
@@ -64,6 +65,8 @@ export interface RestoreRunnerOptions {
   readonly drawId?: () => string;
   /** Whether things that are written meanwhile are restored all the same. It needs feature level 6. */
   readonly overrides?: boolean;
+  /** To the volumes that the restore puts at stake. Default: to none. */
+  readonly consent?: Consent;
 }
 
 /** Leaves room for what the leader adds to the things, well below the size limit of an entry. */
@@ -94,8 +97,10 @@ export class RestoreRunner {
   readonly #drawId: () => string;
   readonly #partBytes: number;
   readonly #overrideFlag: { readonly overrides?: true };
+  readonly #consent: Consent;
 
-  constructor({ registry, rest, due, pause, drawId, partBytes = partBytesMax, overrides }: RestoreRunnerOptions) {
+  constructor({ registry, rest, due, pause, drawId, partBytes = partBytesMax, overrides, consent = {} }: RestoreRunnerOptions) {
+    this.#consent = consent;
     this.#overrideFlag = overrides === true ? { overrides } : {};
     this.#partBytes = Math.min(partBytes, partBytesMax);
     this.#registry = registry;
@@ -161,7 +166,7 @@ export class RestoreRunner {
       const told = openReasons.has(refused.reason) ? notApplied(restore, refused) : refused;
       return "rejected" in dropped && openReasons.has(dropped.reason) ? { ...told, hint: leftStaged(restore, told) } : told;
     }
-    const applied = await ask("apply", ApplyRestore.of(restore, this.#overrideFlag));
+    const applied = await ask("apply", ApplyRestore.of(restore, { ...this.#overrideFlag, ...this.#consent }));
     if (!("rejected" in applied)) return { restore, index: appliedIndex(applied), things };
     return this.#settle(restore, things, applied, ask);
   }

@@ -25,6 +25,7 @@ export const samples = [
   events.VolumeReplicaDropped.of(id, { unwanted: false }),
   events.VolumeRestored.of(id, { node: "a1" }),
   events.VolumeDeletionOrdered.of(id, {}),
+  events.VolumeKeptFor.of(id, { application: "shop" }),
   events.VolumeDeleted.of(id, {}),
   events.VolumeReleased.of(id, {}),
   events.VolumeMigrated.of(id, { node: "a2" }),

@@ -4,8 +4,11 @@
  */
 import { chosenBy, type Chosen } from "@aether/core/internal/cluster/backup-format/plan";
 import { parseThing } from "@aether/core/internal/cluster/backup-format/thing-files";
+import { ApplyRestore } from "@aether/core/internal/cluster/restoration/commands";
 import { reject, type Command, type Rejection } from "@aether/core/internal/kernel/command";
 import { registry } from "@aether/core/internal/registry";
+import { consentTo } from "@aether/core/internal/storage/stakes/commands";
+import { volumes } from "@aether/core/internal/storage/volume/state";
 import { RestoreRunner, type Restored, type Submitted } from "@aether/node/internal/cluster/backup/restore-runner";
 import type { Answer } from "@aether/store/internal/types";
 import { wantedFiles } from "../../../checks/restores.ts";
@@ -130,7 +133,10 @@ export class Restorer {
     history.restores.starts(id, { goal: files, chosen, from, changes, keeps: new Set(plan.kept.map(nameOf)) });
     const calledAt = world.now;
     const source = { commit: null, index, at: 0 };
-    const result = await this.#runner.run(plan, source, (command, request) => this.#submit(command, request));
+    // This operator agrees to whatever the restore means for the volumes that it knows of.
+    const consent = consentTo(Array.from(store.world.all(volumes), (volume) => volume.id).toSorted());
+    const agreed = (command: Command): Command => (command.type === ApplyRestore.type ? { ...command, ...consent } : command);
+    const result = await this.#runner.run(plan, source, (command, request) => this.#submit(agreed(command), request));
     this.#checkAnswer(id, calledAt, result);
   }
 

@@ -1,0 +1,36 @@
+/** Asks the cluster what a command would put at stake, and sends the command with the consent to that. */
+import type { Command } from "@aether/core/internal/kernel/command";
+import type { Consent } from "@aether/core/internal/storage/stakes/commands";
+import { noStakes, type Stakes } from "@aether/core/internal/storage/stakes/shapes";
+import { clientOf, type Api } from "../context/api.ts";
+import { Failure } from "../terminal/failure.ts";
+
+/**
+ * `uploads`: the digests that the command names, and that may not be uploaded yet. A refusal gives no stakes: either the member is of 0.6.0
+ * and lacks the route, or the command itself will be refused, with its own reason. The member checks the consent in any case.
+ */
+export async function readStakes(api: Api, command: Command, uploads: readonly string[] = []): Promise<Stakes> {
+  try {
+    return await clientOf(api).stakes.preview({ body: { command, uploads } });
+  } catch (error) {
+    if (error instanceof Failure && error.reason !== null) return noStakes;
+    throw error;
+  }
+}
+
+/** Those of several commands that are sent one after another. */
+export async function readAllStakes(api: Api, commands: readonly Command[]): Promise<Stakes> {
+  const all = await Promise.all(commands.map((command) => readStakes(api, command)));
+  return { volumes: all.flatMap(({ volumes }) => volumes), serving: all.flatMap(({ serving }) => serving) };
+}
+
+/** During an upgrade a member of 0.6.0 may lead. It refuses the field of the consent, and does without it. The person has been asked. */
+export async function sendWithConsent<A>(consent: Consent, send: (consent: Consent) => Promise<A>): Promise<A> {
+  try {
+    return await send(consent);
+  } catch (error) {
+    const isUnknownField = error instanceof Failure && error.message.includes('"confirmVolumes" is not known');
+    if (isUnknownField) return await send({});
+    throw error;
+  }
+}

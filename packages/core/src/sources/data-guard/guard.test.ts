@@ -1,0 +1,225 @@
+import { describe, expect, it } from "vitest";
+import { RestoreApplied } from "../../cluster/restoration/events.ts";
+import { ApplyRestore, BeginRestore, StageRestorePart } from "../../cluster/restoration/commands.ts";
+import { FeatureLevelRaised } from "../../cluster/cluster/events.ts";
+import { DeployApplication, RemoveService, RevertService, ScaleService } from "../../delivery/application/commands.ts";
+import type { DeclaredApplication } from "../../delivery/blueprint/write.ts";
+import { RollBackDeployment } from "../../delivery/deployment/commands.ts";
+import type { Command } from "../../kernel/command.ts";
+import { objectRegistry } from "../../registry.ts";
+import { formatStakes } from "../../storage/stakes/text.ts";
+import { DeleteVolume } from "../../storage/volume/commands.ts";
+import { VolumeDeleted } from "../../storage/volume/events.ts";
+import { volumeBackup } from "../../storage/volume/restore.ts";
+import { volumes, type VolumeRow } from "../../storage/volume/state.ts";
+import { memberOf, operator } from "../../testing/rules-bench.ts";
+import type { WorkloadSpec } from "../../workloads/spec/spec.ts";
+import { DeclareWorkload, ReconcileWorkload, RecoverWorkload, RemoveWorkload } from "../../workloads/workload/commands.ts";
+import { workloads } from "../../workloads/workload/state.ts";
+import { blueprintText, workloadText } from "../testing/apply-bench.ts";
+import { objectsIn } from "../testing/files.ts";
+import { serviceVolumeText, StakesBench, volumeText } from "../testing/stakes-bench.ts";
+import { previewStakes } from "./preview.ts";
+
+const confirmed = { confirmVolumes: ["db.0.data"] };
+const leftUnused = "data is at stake: volume db.0.data is left unused, with its data (1 GiB on a1, no backup)";
+
+class Bench extends StakesBench {
+  specOf = (text: string): unknown => objectsIn({ "db.toml": text }, this.world, operator)[0]?.spec;
+
+  declare = (volume: string): Command =>
+    DeclareWorkload.of("db", { spec: this.specOf(workloadText(volumeText(volume))) as WorkloadSpec });
+
+  deploy(application: string, volume = "data", service = "db"): Command {
+    const spec = this.specOf(blueprintText(application, volume && serviceVolumeText(volume), service));
+    return DeployApplication.unparsed(application, spec as DeclaredApplication);
+  }
+
+  /** "ok" once the command has taken effect, or the message of its refusal. */
+  ask(command: Command, consent: object = {}): string {
+    const decision = this.try({ ...command, ...consent });
+    if ("rejected" in decision) return decision.message;
+    this.settle();
+    return "ok";
+  }
+
+  preview(command: Command, actor = operator): readonly string[] | string {
+    const stakes = previewStakes(objectRegistry, this.world, { command }, { actor, at: this.now, bits: "0".repeat(32) });
+    return "rejected" in stakes ? stakes.reason : formatStakes(stakes);
+  }
+}
+
+function withWorkload(): Bench {
+  const bench = new Bench();
+  bench.ask(bench.declare("data"));
+  return bench;
+}
+
+function withApplication(level = 7): Bench {
+  const bench = new Bench(level);
+  bench.ask(bench.deploy("one"));
+  return bench;
+}
+
+describe("a renamed volume", () => {
+  it("is refused until the command names the volume that it leaves", () => {
+    const bench = withWorkload();
+    const refusal = bench.try(bench.declare("pgdata"));
+    expect(refusal).toMatchObject({ reason: "conflict", message: leftUnused });
+    expect("hint" in refusal && refusal.hint).toContain("--confirm-volume db.0.data");
+    expect(bench.ask(bench.declare("pgdata"), { confirmVolumes: ["db.0.pgdata"] })).toBe(leftUnused);
+    expect(bench.ask(bench.declare("pgdata"), confirmed)).toBe("ok");
+  });
+
+  it("is refused in a blueprint, and so is the rollback that would leave the new volume", () => {
+    const bench = withApplication();
+    expect(bench.ask(bench.deploy("one", "pgdata"))).toBe(leftUnused);
+    expect(bench.ask(bench.deploy("one", "pgdata"), confirmed)).toBe("ok");
+    expect(bench.ask(RevertService.of("db", {}))).toContain("volume db.0.pgdata is left unused");
+    expect(bench.ask(RevertService.of("db", { confirmVolumes: ["db.0.pgdata"] }))).toBe("ok");
+  });
+
+  it("is refused below level 7 too", () => {
+    const bench = withApplication(6);
+    expect(bench.ask(bench.deploy("one", "pgdata"))).toBe(leftUnused);
+  });
+
+  it("is refused in a restore of the cluster", () => {
+    const bench = withWorkload();
+    const wanted = { spec: bench.declare("pgdata")["spec"], state: "running" };
+    const { version = 0 } = bench.world.get(workloads, "db") ?? {};
+    bench.must(BeginRestore.of("r", { source: { commit: null, index: 1, at: 1 }, things: 1, parts: 1 }));
+    bench.must(StageRestorePart.of("r/1", { things: [{ noun: workloads.name, id: "db", version, wanted }] }));
+    expect(bench.ask(ApplyRestore.of("r", {}))).toBe(leftUnused);
+    expect(bench.must(ApplyRestore.of("r", confirmed)).events[0]?.type).toBe(RestoreApplied.type);
+  });
+});
+
+it("a renamed service is refused while the old one would run on with the data", () => {
+  const bench = withApplication();
+  expect(bench.ask(bench.deploy("one", "data", "pg"))).toContain("volume pg.0.data starts empty; the data is in db.0.data");
+  expect(bench.ask(bench.deploy("one", "data", "pg"), { confirmVolumes: ["pg.0.data"] })).toBe("ok");
+});
+
+describe("pruning", () => {
+  const web = { "web.toml": workloadText() };
+  const pruning = { owner: "team", prune: true };
+  const withBoth = (): Bench => {
+    const bench = new Bench();
+    bench.run({ ...web, "db.toml": workloadText(volumeText()) }, pruning);
+    return bench;
+  };
+
+  it("removes a workload with data only if its volume is named", () => {
+    const bench = withBoth();
+    expect(bench.tryFiles(web, pruning)).toMatchObject({ message: leftUnused });
+    bench.applyFiles(web, { ...pruning, ...confirmed });
+    expect(bench.world.get(workloads, "db")?.row.wanted).toBe("removed");
+  });
+
+  it("needs no names to remove all that an owner has, as the Kubernetes operator does", () => {
+    expect(withBoth().tryFiles({}, pruning)).not.toHaveProperty("rejected");
+  });
+});
+
+describe("the data of a removed application", () => {
+  function withRemoved(level = 7): Bench {
+    const bench = withApplication(level);
+    bench.ask(RemoveService.of("db", {}));
+    return bench;
+  }
+  const toTwo = "volume db.0.data goes with its data from application one to application two";
+
+  it("goes back to that application unasked", () => {
+    const bench = withRemoved();
+    expect(bench.preview(bench.deploy("one"))).toEqual([]);
+    expect(bench.ask(bench.deploy("one"))).toBe("ok");
+  });
+
+  it("goes to no other application or workload, and the refusal says how to adopt or delete it", () => {
+    const bench = withRemoved();
+    expect(bench.try(bench.deploy("two"))).toMatchObject({
+      message: expect.stringContaining(toTwo),
+      hint: expect.stringMatching(/--confirm-volume db.0.data.*aether volume remove db.0.data/),
+    });
+    expect(bench.ask(bench.declare("data"))).toContain("from application one to workload db");
+  });
+
+  it("is still guarded after another application has had the service's name without the volume", () => {
+    const bench = withRemoved();
+    expect(bench.ask(bench.deploy("two", "cache"))).toBe("ok");
+    expect(bench.ask(bench.deploy("two"), { confirmVolumes: ["db.0.cache"] })).toContain(toTwo);
+    bench.ask(RemoveService.of("db", {}));
+    expect(bench.ask(bench.deploy("one"))).toBe("ok");
+  });
+
+  it("belongs to the application that has adopted it", () => {
+    const bench = withRemoved();
+    expect(bench.ask(bench.deploy("two"), confirmed)).toBe("ok");
+    bench.ask(RemoveService.of("db", {}));
+    expect(bench.ask(bench.deploy("one"))).toContain("from application two to application one");
+  });
+
+  it("is out of the way once it is deleted", () => {
+    const bench = withRemoved();
+    bench.must(DeleteVolume.of("db.0.data", {}));
+    bench.apply([VolumeDeleted.of("db.0.data", {})]);
+    expect(bench.preview(bench.deploy("two"))).toEqual(["volume db.0.data starts empty"]);
+  });
+
+  it("keeps its owner in a backup of the cluster", () => {
+    const wanted = volumeBackup.wanted(withRemoved().world.get(volumes, "db.0.data")?.row as VolumeRow);
+    const restored = new Bench();
+    restored.apply(volumeBackup.restore("db.0.data", undefined, wanted) as never);
+    expect(restored.ask(restored.deploy("two"))).toContain(toTwo);
+  });
+
+  it("has no recorded owner below level 7: the plan says so, and after the upgrade it asks", () => {
+    const bench = withRemoved(6);
+    const line = "volume db.0.data goes with its data from a removed application to application one";
+    expect(bench.preview(bench.deploy("one"))).toEqual([expect.stringContaining(line)]);
+    expect(bench.ask(bench.deploy("one"))).toBe("ok");
+    bench.ask(RemoveService.of("db", {}));
+    bench.apply([FeatureLevelRaised.of("home", { from: 6, level: 7 })]);
+    expect(bench.ask(bench.deploy("one"))).toContain(line);
+  });
+});
+
+describe("a command whose own words name what happens", () => {
+  it("needs nothing more to remove, recover, purge or delete", () => {
+    const bench = withWorkload();
+    const commands = [
+      RemoveWorkload.of("db", {}),
+      RecoverWorkload.of("db", {}),
+      RemoveWorkload.of("db", { purge: true, volumes: true }),
+    ];
+    expect(commands.map((command) => bench.ask(command))).toEqual(["ok", "ok", "ok"]);
+    bench.must(ReconcileWorkload.of("db", {}), memberOf("n1"));
+    expect(bench.world.get(volumes, "db.0.data")?.row.wanted).toBe("deleted");
+  });
+
+  it("scales, and cancels a deployment", () => {
+    const bench = withApplication();
+    const scale = (total: number) => ScaleService.of("db", { total, floor: total, cause: "a test" });
+    expect(bench.preview(scale(2))).toEqual(["volume db.1.data starts empty; the data is in db.0.data"]);
+    expect([bench.ask(scale(2)), bench.ask(scale(1))]).toEqual(["ok", "ok"]);
+    bench.must({ ...bench.deploy("one", "pgdata"), ...confirmed });
+    expect(bench.ask(RollBackDeployment.of("db.2", {}))).toBe("ok");
+  });
+});
+
+it("a removed workload with data is not purged when its week is over", () => {
+  const bench = withWorkload();
+  bench.ask(RemoveWorkload.of("db", {}));
+  bench.now += 8 * 86_400_000;
+  bench.must(ReconcileWorkload.of("db", {}), memberOf("n1"));
+  expect(bench.world.get(workloads, "db")?.row).toMatchObject({ wanted: "removed", purgeAt: null });
+});
+
+it("a preview shows nothing of another tenant's volumes, and tries no other kind of command", () => {
+  const bench = withWorkload();
+  const purge = RemoveWorkload.of("db", { purge: true, volumes: true });
+  expect(bench.preview(purge)).toEqual(["volume db.0.data is deleted (1 GiB on a1, no backup)"]);
+  expect(bench.preview(purge, { name: "eve@other", role: "operator" })).toBe("not_found");
+  expect(bench.preview({ type: "SetSetting", id: "a", value: 1 })).toBe("invalid");
+});

@@ -1,0 +1,97 @@
+/**
+ * The one guard of data (docs/internals/storage/data-at-stake.md). It stands around every command of the registry, and looks at the events
+ * that the command's rule has decided. So no rule has to call it, and a new command cannot forget it.
+ *
+ * Invariant: no entry deletes, strands or hands over a volume with data unless a person's command has named that volume, in its own words
+ * or in `confirmVolumes`.
+ */
+import { RestoreApplied } from "../../cluster/restoration/events.ts";
+import { expandRestoration } from "../../cluster/restoration/expand.ts";
+import { findStakesOfEvents } from "../../delivery/stakes/find.ts";
+import { reject, type Command, type CommandType, type DecideContext, type Decision } from "../../kernel/command.ts";
+import type { DomainEvent } from "../../kernel/event.ts";
+import type { Noun } from "../../kernel/noun.ts";
+import type { Registry } from "../../kernel/registry.ts";
+import type { World } from "../../kernel/world.ts";
+import type { Consent } from "../../storage/stakes/commands.ts";
+import { unconfirmedVolumes, type Stakes } from "../../storage/stakes/shapes.ts";
+import { consentRefusal, formatVolumeAtStake } from "../../storage/stakes/text.ts";
+import { VolumeDeleted, VolumeDeletionOrdered, VolumeKeptFor, VolumeReleased } from "../../storage/volume/events.ts";
+import { volumes } from "../../storage/volume/state.ts";
+import { WorkloadPurgeOrdered } from "../../workloads/workload/events.ts";
+import { RecoverWorkload } from "../../workloads/workload/commands.ts";
+import { undeclaredBy, withOwnWords } from "./own-words.ts";
+
+/** The events that can end a volume. Controllers and agents write many entries, and theirs are compared only if they have one of these. */
+export const deletingEvents: ReadonlySet<string> = new Set(
+  [VolumeDeletionOrdered, VolumeDeleted, VolumeReleased, WorkloadPurgeOrdered].map(({ type }) => type),
+);
+
+/** `registry` has the nouns whose rows the stakes depend on. */
+export const withDataGuard = (registry: Registry, noun: Noun): Noun => ({
+  ...noun,
+  commands: noun.commands.map((type) => guarded(registry, type)),
+});
+
+/** For the test that no command of the registry lacks the guard. */
+export const isGuarded = (type: CommandType): boolean => "guardsData" in type;
+
+const guarded = (registry: Registry, type: CommandType): CommandType & { readonly guardsData: true } => ({
+  ...type,
+  guardsData: true,
+  decide: (world, command, context): Decision => {
+    const decision = type.decide(world, command, context);
+    if ("rejected" in decision || decision.events.length === 0 || world.count(volumes) === 0) return decision;
+    const events = withRestored(registry, world, decision.events);
+    if (context.actor.role !== "operator") return clusterRefusal(registry, world, command, events, context) ?? decision;
+    const stakes = findStakesOfCommand(registry, world, command, events, context);
+    const refusal = consentRefusal(stakes, (command as Consent).confirmVolumes);
+    return refusal ?? { ...decision, events: [...decision.events, ...endRecords(world, command, stakes)] };
+  },
+});
+
+export function findStakesOfCommand(
+  registry: Registry,
+  world: World,
+  command: Command,
+  events: readonly DomainEvent[],
+  context: DecideContext,
+): Stakes {
+  const undeclared = undeclaredBy(command, world, context.actor);
+  return withOwnWords(findStakesOfEvents(registry, world, events, context, undeclared), command, world);
+}
+
+/** A restore's one event stands for all that were staged for it. Those of nouns that `registry` lacks put nothing at stake. */
+function withRestored(registry: Registry, world: World, events: readonly DomainEvent[]): readonly DomainEvent[] {
+  const applied = events.find(({ type }) => type === RestoreApplied.type) as typeof RestoreApplied.Type | undefined;
+  if (applied === undefined) return events;
+  const staged = [...expandRestoration(applied, world)].filter(({ type }) => registry.event(type) !== undefined);
+  return staged.map((event) => registry.upcast(event));
+}
+
+/**
+ * Controllers and agents carry out what a person has ordered, so they may move a service to its new volumes. But they have no consent to
+ * give: a volume with data that nobody has ordered deleted stays.
+ */
+function clusterRefusal(
+  registry: Registry,
+  world: World,
+  { type }: Command,
+  events: readonly DomainEvent[],
+  context: DecideContext,
+): Decision | null {
+  if (!events.some((event) => deletingEvents.has(event.type))) return null;
+  const stakes = findStakesOfEvents(registry, world, events, context);
+  const lost = unconfirmedVolumes(stakes).find(({ effect }) => effect === "deleted");
+  if (lost === undefined) return null;
+  const hint = `only a person can order that: aether volume remove ${lost.volume}`;
+  return reject("conflict", `${type} is refused, because ${formatVolumeAtStake(lost)}`, hint);
+}
+
+/** A volume that has got its new owner is no longer kept for a removed application. A recovered release is that application's still. */
+function endRecords(world: World, command: Command, stakes: Stakes): readonly DomainEvent[] {
+  if (command.type === RecoverWorkload.type) return [];
+  const handedOver = stakes.volumes.filter(({ effect }) => effect === "handed-over");
+  const recorded = handedOver.filter(({ volume }) => world.get(volumes, volume)?.row.keptFor !== undefined);
+  return recorded.map(({ volume }) => VolumeKeptFor.of(volume, { application: null }));
+}

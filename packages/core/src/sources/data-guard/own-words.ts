@@ -1,0 +1,51 @@
+/**
+ * What a command's own words already agree to. All else that needs consent must be in its `confirmVolumes`, so a command that is not
+ * listed here, and has no such field, cannot put a volume at stake.
+ */
+import { DeployApplication, RemoveService } from "../../delivery/application/commands.ts";
+import { RollBackDeployment } from "../../delivery/deployment/commands.ts";
+import type { Command } from "../../kernel/command.ts";
+import type { Identity } from "../../kernel/event.ts";
+import type { World } from "../../kernel/world.ts";
+import type { Stakes, VolumeAtStake } from "../../storage/stakes/shapes.ts";
+import { RevertVm } from "../../storage/vm-snapshot/commands.ts";
+import { DeleteVolume } from "../../storage/volume/commands.ts";
+import { RecoverWorkload, RemoveWorkload } from "../../workloads/workload/commands.ts";
+import { ApplyObjects } from "../apply/commands.ts";
+import { listUndeclared } from "../apply/plan.ts";
+import { ApplyGitCommit } from "../git-source/commands.ts";
+import { gitSources } from "../git-source/state.ts";
+import { undeclaredServices } from "../object/application.ts";
+
+type Covers = (stake: VolumeAtStake, command: Command, world: World) => boolean;
+
+const keepsData: Covers = ({ effect }) => effect === "unused";
+
+export const ownWords: ReadonlyMap<string, Covers> = new Map<string, Covers>([
+  [DeleteVolume.type, ({ volume }, { id }) => volume === id],
+  [RemoveWorkload.type, ({ effect }, { volumes }) => effect === "unused" || volumes === true],
+  [RemoveService.type, keepsData],
+  // The workload that is named gets the data that it had.
+  [RecoverWorkload.type, ({ effect }) => effect === "handed-over"],
+  // These two go back to what ran before, which must not wait. The volumes that they leave came with what is taken back.
+  [RollBackDeployment.type, keepsData],
+  [RevertVm.type, keepsData],
+  // Pruning with no object at all says "remove all that this owner has". The Kubernetes operator deletes its workloads so.
+  [ApplyObjects.type, ({ effect }, command) => effect === "unused" && (command as typeof ApplyObjects.Type).objects.length === 0],
+  // The gate has listed the volumes, and the approval has quoted the gate's digest.
+  [ApplyGitCommit.type, (_stake, { id }, world) => typeof world.get(gitSources, id)?.row.blocked?.gate?.approvedBy === "string"],
+]);
+
+/** The stakes, in which what the command itself says needs no further consent. */
+export function withOwnWords(stakes: Stakes, command: Command, world: World): Stakes {
+  const covers = ownWords.get(command.type);
+  if (covers === undefined) return stakes;
+  const volumes = stakes.volumes.map((stake) => (covers(stake, command, world) ? { ...stake, needsConsent: false } : stake));
+  return { ...stakes, volumes };
+}
+
+/** The services and workloads that the command's files no longer declare. No event shows them, since they run on. */
+export function undeclaredBy(command: Command, world: World, actor: Identity): readonly string[] {
+  if (command.type === DeployApplication.type) return undeclaredServices(world, command.id, command);
+  return command.type === ApplyObjects.type ? listUndeclared(world, command as typeof ApplyObjects.Type, actor) : [];
+}
