@@ -2,8 +2,10 @@
 import type { WorkloadShown } from "@aether/core/internal/workloads/scheduler/shapes";
 import { ifFound, type Aether } from "../aether/client.ts";
 import { AetherError } from "../aether/connection.ts";
+import type { KubeObject } from "../kube/objects.ts";
 import type { Pass, Reconciled } from "../reconcile/controller.ts";
 import { topic } from "../reconcile/topics.ts";
+import { requireConsent } from "./consent.ts";
 import { labelKeys, type Marks } from "./marks.ts";
 import { removeUserData } from "./user-data.ts";
 
@@ -32,11 +34,15 @@ export function again<T extends Reconciled>({ pass, marks }: WorkloadWork<T>): u
 
 type Request = Omit<NonNullable<Parameters<Aether["plans"]["make"]>[0]>["body"], "fit">;
 
-/** Throws the plan's first fault. What it returns applies the plan, unless the workload or its owner has changed since. */
-export async function plan(aether: Aether, request: Request): Promise<() => Promise<unknown>> {
-  const { faults, revision } = await aether.plans.make({ body: { ...request, fit: false } });
+/**
+ * Throws the plan's first fault, and ends the pass if the plan puts a volume at stake that the object's annotation does not name. What it
+ * returns applies the plan, unless the workload or its owner has changed since. A deletion gives no `object`: it keeps the volumes.
+ */
+export async function plan(aether: Aether, request: Request, object?: KubeObject): Promise<() => Promise<unknown>> {
+  const { faults, revision, stakes } = await aether.plans.make({ body: { ...request, fit: false } });
   if (faults[0] !== undefined) throw new AetherError(faults[0].reason, faults[0].message, faults[0].hint);
-  return () => aether.plans.apply({ body: { ...request, revision } });
+  const consent = object === undefined ? {} : requireConsent(object, stakes);
+  return () => aether.plans.apply({ body: { ...request, revision, ...consent } });
 }
 
 /**

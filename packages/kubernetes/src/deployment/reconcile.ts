@@ -127,7 +127,7 @@ async function planSpec(
   const base64 =
     ref && parent?.isProvisioned !== true ? await readUserData(pass.context.kube, metadata.namespace, ref) : undefined;
   const isTaken = workload?.owner !== undefined && !marks.isOwner(workload.owner);
-  const commit = await plan(aether, { objects, owner: marks.owner, ...(isTaken && { takeOver: true }) });
+  const commit = await plan(aether, { objects, owner: marks.owner, ...(isTaken && { takeOver: true }) }, pass.object);
   return async () => {
     if (base64 !== undefined) await aether.secrets.set(marks.userData, { body: { base64 } });
     await commit();

@@ -147,7 +147,13 @@ describe.skipIf(!hasKubernetes || !has("qemu-system-x86_64"))("the operator", { 
     await stage.create(avds, "tight", { spec: { ...idleMachine, ...withRoot("1Mi"), deletionPolicy: "DeleteVolumes" } });
     await until("tight").toMatch(/^False StartRefused: n1 has refused it: .* does not fit the volume root: give it 2 MiB/);
     await expect.poll(() => eventsOf("tight"), patience).toMatch(/Warning +StartRefused/);
+    await stage.patch(avds, "tight", { spec: { volumes: [...withRoot("8Mi").volumes, ...withData.volumes] } });
+    await until("tight").toMatch(/^True Running/);
     await stage.patch(avds, "tight", { spec: withRoot("8Mi") });
+    await until("tight").toMatch(/^False DataAtStake: volume \S+\.0\.data is left unused.* annotate .* unchanged, and running$/);
+    await expect.poll(() => eventsOf("tight"), patience).toMatch(/Warning +DataAtStake/);
+    const consent = `aether.infra/confirm-volumes=${stage.workloadName("tight")}.0.data`;
+    await kube.kubectl(["-n", "shop", "annotate", "avd/tight", consent]);
     await until("tight").toMatch(/^True Running/);
     await stage.patch(avds, "tight", { spec: withRoot("4Mi") });
     await until("tight").toMatch(/^False Refused: .* cannot shrink; .* unchanged, and running$/);

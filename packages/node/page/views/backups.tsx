@@ -8,6 +8,7 @@ import { useRead } from "../data/use-read.ts";
 import type { View } from "../data/views.ts";
 import { Action } from "../parts/action.tsx";
 import { Callout, Card, Empty, Facts, Heading, Loaded, Status, Time } from "../parts/basics.tsx";
+import { consentToAll, StakesList } from "../parts/stakes.tsx";
 import { Table } from "../parts/table.tsx";
 import { aether } from "../text/command.ts";
 import type { Hit } from "../text/search.ts";
@@ -120,7 +121,7 @@ function Backup({ id }: { readonly id: string }) {
             label="Restore"
             command={aether`backup restore ${id}`}
             path={apiPaths.backups.restore}
-            body={() => ({ commit: id, plan: plan.digest })}
+            body={() => ({ commit: id, plan: plan.digest, ...consentToAll(plan.stakes) })}
             kind="danger"
             question={`Restore backup ${id.slice(0, 8)}?`}
             done="The restore has begun."
@@ -129,6 +130,7 @@ function Backup({ id }: { readonly id: string }) {
               It brings back {plan.created}, changes {plan.changed} and removes {counted(plan.removed, "thing")}.{" "}
               {cut(effects!.join("; "), 400)}
             </p>
+            <StakesList stakes={plan.stakes} />
           </Action>
         )}
       </Heading>

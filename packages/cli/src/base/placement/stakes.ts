@@ -1,7 +1,7 @@
 /** Asks the cluster what a command would put at stake, and sends the command with the consent to that. */
 import type { Command } from "@aether/core/internal/kernel/command";
 import type { Consent } from "@aether/core/internal/storage/stakes/commands";
-import { noStakes, type Stakes } from "@aether/core/internal/storage/stakes/shapes";
+import { joinStakes, noStakes, type Stakes } from "@aether/core/internal/storage/stakes/shapes";
 import { clientOf, type Api } from "../context/api.ts";
 import { Failure } from "../terminal/failure.ts";
 
@@ -18,10 +18,8 @@ export async function readStakes(api: Api, command: Command, uploads: readonly s
   }
 }
 
-/** Those of several commands that are sent one after another. */
 export async function readAllStakes(api: Api, commands: readonly Command[]): Promise<Stakes> {
-  const all = await Promise.all(commands.map((command) => readStakes(api, command)));
-  return { volumes: all.flatMap(({ volumes }) => volumes), serving: all.flatMap(({ serving }) => serving) };
+  return joinStakes(await Promise.all(commands.map((command) => readStakes(api, command))));
 }
 
 /** During an upgrade a member of 0.6.0 may lead. It refuses the field of the consent, and does without it. The person has been asked. */

@@ -213,7 +213,7 @@ describe.skipIf(chromiumPath === undefined)("access to the dashboard", { timeout
     const [all, ofViewer, ofBob] = await Promise.all(
       [admin, viewer, bob].map(async (token) => (await ask<SessionAnswer>(token, "GET /session")).routes),
     );
-    const isAction = (line: string): boolean => /^(?!GET|POST \/v1\/objects\/plan)|\/patch$/.test(line);
+    const isAction = (line: string): boolean => /^(?!GET|POST \/v1\/(objects\/plan|stakes))|\/patch$/.test(line);
     expect([all!.filter(isAction).length > 60, ofViewer!.filter(isAction)]).toEqual([true, []]);
     for (const [token, lines] of [
       [viewer, all!.filter(isAction)],

@@ -44,6 +44,12 @@ export const noStakes: Stakes = { volumes: [], serving: [] };
 
 export const hasStakes = ({ volumes, serving }: Stakes): boolean => volumes.length + serving.length > 0;
 
+/** Those of several commands that are sent one after another. */
+export const joinStakes = (all: readonly Stakes[]): Stakes => ({
+  volumes: all.flatMap(({ volumes }) => volumes),
+  serving: all.flatMap(({ serving }) => serving),
+});
+
 /** The volumes that need consent and are not among `confirmed`. */
 export const unconfirmedVolumes = ({ volumes }: Stakes, confirmed: readonly string[] = []): readonly VolumeAtStake[] => {
   const named = new Set(confirmed);

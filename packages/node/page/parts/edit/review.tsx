@@ -15,6 +15,7 @@ import { notifyOfFailure, problemOfWrite, SameCommand } from "../action.tsx";
 import { Callout, Failure, Loaded } from "../basics.tsx";
 import { CloseButton, Dialog, ProgressLine, type Progress } from "../form.tsx";
 import { Download, Patch } from "../patch.tsx";
+import { consentToAll, StakesList } from "../stakes.tsx";
 import { FaultList } from "./file-editor.tsx";
 
 type Plan = NonNullable<Planned["plan"]>;
@@ -57,8 +58,9 @@ export function Review({ draft, object, onClose, onApplied }: Props) {
   const isReady = plan !== null && plan.changes.length > 0 && faults.length === 0 && problem?.reason !== "stale";
   const barred = isReady ? plan.objects.find(({ kind }) => sendingKinds.some((each) => each === kind)) : undefined;
   const canApply = isReady && barred === undefined;
+  const { confirmVolumes } = consentToAll(plan?.stakes);
   // Without the values for `${env:NAME}`, which are often passwords. The command takes them from its shell, and names those that are missing.
-  const command = aether`apply ${fileNameOf(draft)} --stage ${draft.stage} --replace?${replace}`;
+  const command = aether`apply ${fileNameOf(draft)} --stage ${draft.stage} --replace?${replace} --confirm-volume ${confirmVolumes}`;
   const submit = (event: Event): void => {
     event.preventDefault();
     if (!canApply || progress !== undefined) return;
@@ -117,7 +119,7 @@ async function applyPlan({ plan, uploads }: Planned, replace: boolean, work: Wor
   work.report({ text: "Applying" });
   await request(apiPaths.plans.apply, {
     method: "PUT",
-    body: { objects: plan!.objects, revision: plan!.revision, replace },
+    body: { objects: plan!.objects, revision: plan!.revision, replace, ...consentToAll(plan!.stakes) },
   });
 }
 
@@ -144,6 +146,7 @@ function PlanDetails({
         <Change of={change} />
       ))}
       {changes.length > 50 && <p>And {counted(changes.length - 50, "more change")}.</p>}
+      {faults.length === 0 && <StakesList stakes={plan.stakes} />}
       {fit.waiting.map(({ name, placed, instances, reasons }) => (
         <Callout
           tone="warn"

@@ -14,6 +14,7 @@ import { Action } from "../action.tsx";
 import { Callout, type Children } from "../basics.tsx";
 import { Check, Field, Select, type Answers } from "../form.tsx";
 import { TypedName } from "../guards.tsx";
+import { requireConsent, StakesOf } from "../stakes.tsx";
 import { OwnerBadge, useOwner } from "./owner.tsx";
 
 /** Leads to a view that plans a file. */
@@ -55,6 +56,7 @@ export function WorkloadTools({ workload }: Slots["workload.tools"]) {
           done={`${name} is being removed.`}
         >
           <p>Its instances end. Its volumes stay, and it can be recovered for 7 days.</p>
+          <StakesOf commands={[{ type: "RemoveWorkload", id: name }]} />
         </Action>
       )}
     </>
@@ -62,10 +64,15 @@ export function WorkloadTools({ workload }: Slots["workload.tools"]) {
 }
 
 function ScaleWorkload({ workload: { name, spec: shownSpec } }: { readonly workload: WorkloadShown }) {
-  const run = async ({ count }: Answers): Promise<void> => {
+  const declaring = (spec: WorkloadShown["spec"], count: string | undefined) => [
+    { type: "DeclareWorkload", id: name, spec: { ...spec, replicas: Number(count ?? spec.replicas) } },
+  ];
+  const run = async (answers: Answers): Promise<void> => {
+    const { count } = answers;
     const now = await call<WorkloadShown>(apiPaths.workloads.get(name));
     // Declaring it would also start it.
     if (isStopped(now)) throw failure(`${name} is ${now.state}`, "start it first");
+    await requireConsent(declaring(now.spec, count), answers);
     const body = { spec: { ...now.spec, replicas: Number(count) } };
     await request(apiPaths.workloads.declare(name), {
       method: "PUT",
@@ -84,6 +91,7 @@ function ScaleWorkload({ workload: { name, spec: shownSpec } }: { readonly workl
       question={`Scale ${name}`}
       done={({ count }) => `${name} gets ${counted(Number(count), "instance")}.`}
     >
+{({ count }: Answers) => (<>
       <Field
         label="Instances"
         name="count"
@@ -94,6 +102,7 @@ function ScaleWorkload({ workload: { name, spec: shownSpec } }: { readonly workl
         required
         hint="Until its file is applied again. An instance that ends keeps only its volumes."
       />
+<StakesOf commands={declaring(shownSpec, count)} /></>)}
     </Action>
   );
 }
@@ -206,6 +215,7 @@ function Removal({ name, services, chosen }: RemovalProps) {
           options={[["", "The whole application"], ...offered.map((each) => [each, `Only ${each}`] as const)]}
         />
       )}
+      <StakesOf commands={(chosen ? [chosen] : offered).map((id) => ({ type: "RemoveService", id }))} />
       <TypedName name={chosen || name} />
     </>
   );
@@ -215,44 +225,72 @@ export function ServiceTools({ service: { name, total, previous, state: phase } 
   if (phase === "removing") return null;
   return (
     <>
-      <Action
-        id={`scale ${name}`}
-        label="Scale"
-        command={({ count, reason }) => aether`app scale ${name} --instances ${count} --reason ${reason}`}
-        path={apiPaths.applications.scale(name)}
-        body={({ count, reason }) => ({
-          total: Number(count),
-          floor: Number(count),
-          cause: reason || "set by hand",
-        })}
-        question={`Scale ${name}`}
-        done={({ count }) => `${name} gets ${counted(Number(count), "instance")}.`}
-      >
-        <Field
-          label="Instances"
-          name="count"
-          type="number"
-          min={0}
-          max={500}
-          value={total}
-          required
-          hint="Also the floor for scaling by itself. It holds until the blueprint's number changes."
-        />
-        <Field label="Reason, for the log" name="reason" />
-      </Action>
-      {previous !== null && phase !== "deploying" && (
-        <Action
-          label="Go back"
-          command={({ to }) => aether`app rollback ${name} --to ${to}`}
-          path={apiPaths.applications.revert(name)}
-          body={({ to }) => ({ to: Number(to) })}
-          question={`Return ${name} to an earlier release?`}
-          done={({ to }) => `${name} returns to release ${to}.`}
-        >
+      <ScaleService name={name} total={total} />
+      {previous !== null && phase !== "deploying" && <GoBack name={name} previous={previous} />}
+    </>
+  );
+}
+
+function ScaleService({ name, total }: { readonly name: string; readonly total: number }) {
+  const sizeOf = ({ count = String(total) }: Answers) => ({ total: Number(count), floor: Number(count), cause: "set by hand" });
+  const scaling = (answers: Answers) => [{ type: "ScaleService", id: name, ...sizeOf(answers) }];
+  const run = async (answers: Answers): Promise<void> => {
+    await requireConsent(scaling(answers), answers);
+    const body = { ...sizeOf(answers), ...(answers["reason"] && { cause: answers["reason"] }) };
+    await request(apiPaths.applications.scale(name), { method: "POST", body });
+  };
+  return (
+    <Action
+      id={`scale ${name}`}
+      label="Scale"
+      command={({ count, reason }) => aether`app scale ${name} --instances ${count} --reason ${reason}`}
+      path={apiPaths.applications.scale(name)}
+      run={run}
+      question={`Scale ${name}`}
+      done={({ count }) => `${name} gets ${counted(Number(count), "instance")}.`}
+    >
+      {(answers: Answers) => (
+        <>
+          <Field
+            label="Instances"
+            name="count"
+            type="number"
+            min={0}
+            max={500}
+            value={total}
+            required
+            hint="Also the floor for scaling by itself. It holds until the blueprint's number changes."
+          />
+          <Field label="Reason, for the log" name="reason" />
+          <StakesOf commands={scaling(answers)} />
+        </>
+      )}
+    </Action>
+  );
+}
+
+function GoBack({ name, previous }: { readonly name: string; readonly previous: number }) {
+  const reverting = ({ to }: Answers) => [{ type: "RevertService", id: name, to: Number(to ?? previous) }];
+  const run = async (answers: Answers): Promise<void> => {
+    const consent = await requireConsent(reverting(answers), answers);
+    await request(apiPaths.applications.revert(name), { method: "POST", body: { to: Number(answers["to"]), ...consent } });
+  };
+  return (
+    <Action
+      label="Go back"
+      command={({ to, agreed }) => aether`app rollback ${name} --to ${to} --confirm-volume ${agreed}`}
+      path={apiPaths.applications.revert(name)}
+      run={run}
+      question={`Return ${name} to an earlier release?`}
+      done={({ to }) => `${name} returns to release ${to}.`}
+    >
+      {(answers: Answers) => (
+        <>
           <p>It starts at full size, and gets all traffic at once.</p>
           <Field label="Release" name="to" type="number" min={1} value={previous} required />
-        </Action>
+          <StakesOf commands={reverting(answers)} />
+        </>
       )}
-    </>
+    </Action>
   );
 }

@@ -17,6 +17,7 @@ import { Action } from "../action.tsx";
 import { Loaded } from "../basics.tsx";
 import { Field, Select, type Answers } from "../form.tsx";
 import { TypedName } from "../guards.tsx";
+import { StakesOf } from "../stakes.tsx";
 
 export interface VolumeProps {
   /** Undefined for one that is gone, and has only backups. */
@@ -198,6 +199,7 @@ const Delete = ({ catalog: { volume: id, snapshots, backups } }: Pick<VolumeProp
       {snapshots.length > 0 && `It goes with its ${counted(snapshots.length, "snapshot")}. `}
       {backups.length === 0 ? "No backup of it is known." : "Its backups stay."}
     </p>
+    <StakesOf commands={[{ type: "DeleteVolume", id }]} />
     <TypedName name={id} />
   </Action>
 );

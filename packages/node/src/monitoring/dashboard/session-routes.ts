@@ -43,6 +43,7 @@ const buttons: Readonly<Record<string, readonly string[]>> = {
   power: ["set"],
   receivers: ["resume", "test"],
   secrets: ["set", "remove"],
+  stakes: ["preview"],
   tls: ["renew"],
   vmSnapshots: ["take", "remove", "revert", "clone"],
   volumeBackups: ["request", "cancel"],

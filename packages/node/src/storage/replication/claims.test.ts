@@ -47,6 +47,18 @@ it("a volume grows with its next placement, if its node has the room, and never 
   await expect(declare(2 * GiB)).rejects.toThrow("cannot shrink");
 });
 
+it("a volume that its workload no longer names is not in use, and is deleted while the workload runs", async () => {
+  const m = new Market("a1");
+  await m.run("db", {}, { volumes: [plain] });
+  m.must("DeclareWorkload", "db", { spec: specOf({}, { volumes: [{ ...plain, name: "pgdata" }] }), confirmVolumes: [id] });
+  // The instance of the former spec still runs.
+  expect(() => m.must("DeleteVolume", id)).toThrow("may be using");
+  await m.pass();
+  expect([m.where("db"), shown(m).inUse]).toEqual([["a1 running"], false]);
+  m.must("DeleteVolume", id);
+  expect(() => m.must("DeleteVolume", "db.0.pgdata")).toThrow("may be using");
+});
+
 it("a cluster below feature level 4 takes neither new settings nor growth", async () => {
   const m = new Market("a1");
   await m.run("db", {}, { volumes: [plain] });
