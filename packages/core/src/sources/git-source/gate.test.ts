@@ -85,7 +85,7 @@ it("a renamed workload waits also without pruning, since it would start empty", 
 it("more instances wait for nobody, and the commit says that they start empty", () => {
   const { commit, shown } = following(database());
   expect(commit("scale", database("data", "replicas = 2"))).toBe("GitCommitApplied");
-  expect(shown().applied?.plan.notes).toEqual(["volume db.1.data starts empty"]);
+  expect(shown().applied?.plan.notes).toEqual(["volume db.1.data starts empty; the data is in db.0.data"]);
 });
 
 it("a commit that shrinks a volume is told to keep its size and its name", () => {

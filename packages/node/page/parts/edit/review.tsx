@@ -58,9 +58,7 @@ export function Review({ draft, object, onClose, onApplied }: Props) {
   const isReady = plan !== null && plan.changes.length > 0 && faults.length === 0 && problem?.reason !== "stale";
   const barred = isReady ? plan.objects.find(({ kind }) => sendingKinds.some((each) => each === kind)) : undefined;
   const canApply = isReady && barred === undefined;
-  const { confirmVolumes } = consentToAll(plan?.stakes);
-  // Without the values for `${env:NAME}`, which are often passwords. The command takes them from its shell, and names those that are missing.
-  const command = aether`apply ${fileNameOf(draft)} --stage ${draft.stage} --replace?${replace} --confirm-volume ${confirmVolumes}`;
+  const command = formatCommand(draft, replace, plan);
   const submit = (event: Event): void => {
     event.preventDefault();
     if (!canApply || progress !== undefined) return;
@@ -110,6 +108,12 @@ export function Review({ draft, object, onClose, onApplied }: Props) {
       </form>
     </Dialog>
   );
+}
+
+/** Without the values for `${env:NAME}`, which are often passwords. The command takes them from its shell, and names those that are missing. */
+function formatCommand(draft: Draft, replace: boolean, plan: Plan | null): string {
+  const { confirmVolumes } = consentToAll(plan?.stakes);
+  return aether`apply ${fileNameOf(draft)} --stage ${draft.stage} --replace?${replace} --confirm-volume ${confirmVolumes}`;
 }
 
 async function applyPlan({ plan, uploads }: Planned, replace: boolean, work: Work): Promise<void> {

@@ -91,18 +91,21 @@ function ScaleWorkload({ workload: { name, spec: shownSpec } }: { readonly workl
       question={`Scale ${name}`}
       done={({ count }) => `${name} gets ${counted(Number(count), "instance")}.`}
     >
-{({ count }: Answers) => (<>
-      <Field
-        label="Instances"
-        name="count"
-        type="number"
-        min={0}
-        max={5_000}
-        value={shownSpec.replicas}
-        required
-        hint="Until its file is applied again. An instance that ends keeps only its volumes."
-      />
-<StakesOf commands={declaring(shownSpec, count)} /></>)}
+      {({ count }: Answers) => (
+        <>
+          <Field
+            label="Instances"
+            name="count"
+            type="number"
+            min={0}
+            max={5_000}
+            value={shownSpec.replicas}
+            required
+            hint="Until its file is applied again. An instance that ends keeps only its volumes."
+          />
+          <StakesOf commands={declaring(shownSpec, count)} />
+        </>
+      )}
     </Action>
   );
 }
