@@ -49,6 +49,10 @@ export async function followStart(
     // With --timeout, a workload that waits for a node is followed until that time is over.
     if (heldMs >= outcome.holdMs && !(isTimed && outcome.is === "waiting")) {
       if (outcome.is !== "ready" || (await isListening(workload))) return { ready: workload };
+      if (workload.isAddressPrivate === true) {
+        tell(`note: only the cluster's nodes reach ${workload.address}; for a public port, write private = false in [[ports]]`);
+        return { ready: workload };
+      }
       if (heldMs >= listenMs) {
         tell(`note: ${workload.address} does not answer from here; see: aether logs ${name}`);
         return { ready: workload };

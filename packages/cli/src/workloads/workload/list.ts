@@ -48,7 +48,7 @@ const columns = (list: List, paint: Paint): readonly Column<WorkloadSummary>[] =
   },
   { title: "READY", cell: readyText, right: true },
   { title: "NODE", cell: ({ node, desired }) => (node === null ? "-" : desired > 1 ? `${node}, …` : node), spare: 2 },
-  { title: "ADDRESS", cell: ({ address }) => address ?? "-" },
+  { title: "ADDRESS", cell: ({ address, isAddressPrivate }) => (isAddressPrivate ? `${address} (private)` : (address ?? "-")) },
   { title: "CHANGED", cell: ({ since }) => ageText(since), right: true, wide: true },
   { title: "TENANT", cell: ({ tenant }) => tenant ?? "-", wide: true },
   { title: "LABELS", cell: ({ labels }) => labelsText(labels), wide: true },

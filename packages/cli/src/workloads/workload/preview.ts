@@ -63,9 +63,10 @@ const shortened = (text: string): string =>
 
 function portLines({ type, template: { ports } }: WorkloadSpec): readonly string[] {
   const lasting = lastingPorts(ports);
-  const line = ({ name, protocol, host, to }: Template["ports"][number], at: number) => [
+  const line = ({ name, protocol, host, to, private: isPrivate }: Template["ports"][number], at: number) => [
     `${name}: ${protocol}`,
     `${host ?? "any port"} on the node`,
+    isPrivate === true ? "private" : [],
     to === undefined ? [] : `${to} inside`,
     type === "job" ? [] : `${lasting[at]} at the service's address`,
   ];

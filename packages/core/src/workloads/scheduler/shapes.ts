@@ -96,6 +96,8 @@ const summary = {
   /** The node and the address of the first ready instance, or else of the first one. */
   node: TextOrNull,
   address: TextOrNull,
+  /** Only the cluster's nodes reach `address`. Not set for an address on loopback. */
+  isAddressPrivate: Schema.optionalKey(Schema.Literal(true)),
   ready: Count,
   desired: Count,
   revision: Count,

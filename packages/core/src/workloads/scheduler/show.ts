@@ -1,14 +1,17 @@
 /** A workload's state for readers, derived from its row, its placements and their nodes. */
+import { arePortsPrivate } from "../../cluster/cluster/port-policy.ts";
 import { auctionId } from "../auction/events.ts";
 import { Tallies, tallyText } from "../auction/reasons.ts";
 import { auctions } from "../auction/state.ts";
 import { describeFence } from "../placement/fence-progress.ts";
+import { isLoopback } from "../../kernel/address.ts";
 import type { World } from "../../kernel/world.ts";
 import { cutOffChooser, isChoiceOutdated, stopsWhenCutOff } from "../placement/cut-off.ts";
 import type { StopReason } from "../placement/events.ts";
 import type { Placement, PlacementRow } from "../placement/state.ts";
 import { ownerships } from "../../sources/ownership/state.ts";
 import { volumes } from "../../storage/volume/state.ts";
+import { privatePortsOf } from "../spec/private-ports.ts";
 import { overdueSince, templateAt, wantsInstances, workloads } from "../workload/state.ts";
 import { isRemoved } from "../workload/transitions.ts";
 import { placementPresence } from "./eligibility.ts";
@@ -98,6 +101,7 @@ export function summariseWorkload(
     labels: spec.labels,
     node: first?.row.node ?? null,
     address: first === undefined ? null : showInstance(world, first).address,
+    ...(first !== undefined && isAddressPrivate(world, workload, first.row) && { isAddressPrivate: true }),
     ready: plan.instances.filter(({ active }) => active.some((each) => isReady(world, each))).length,
     desired: wantsInstances(workload.row) ? countDeclared(spec, plan.instances) : 0,
     revision,
@@ -198,6 +202,13 @@ function derivePhase(world: World, row: PlacementRow): InstanceShown["state"] {
   if (row.stop !== null) return "stopping";
   if (row.report === null) return "placed";
   return row.report.state.run === row.run ? row.report.state.phase : "starting";
+}
+
+function isAddressPrivate(world: World, workload: Workload, { revision, report }: PlacementRow): boolean {
+  const template = templateAt(workload.row, revision);
+  const host = report?.state.host ?? "";
+  if (template?.ports[0] === undefined || host === "" || isLoopback(host)) return false;
+  return privatePortsOf(template, arePortsPrivate(world)).includes(template.ports[0]);
 }
 
 function listAddresses(world: World, { workload, revision, report, ended }: PlacementRow): Readonly<Record<string, string>> {

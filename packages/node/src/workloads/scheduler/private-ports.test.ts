@@ -35,6 +35,13 @@ it("in a cluster with private ports, so do automatically chosen ports and all of
   expect([...market.where("fixed"), ...market.where("public")]).toEqual(["a running", "a running"]);
 });
 
+it("a workload says whether its address is private", async () => {
+  market.box("a").lacks = {};
+  await market.run("db", {}, { ports: [{ ...sql, private: true }] });
+  await market.run("plain", {}, { ports: [sql] });
+  expect([market.show("db").isAddressPrivate, market.show("plain").isAddressPrivate]).toEqual([true, undefined]);
+});
+
 it("a cluster below level 7 refuses the key, which its members would drop", () => {
   market.apply([FeatureLevelRaised.of("home", { from: 7, level: 6 })]);
   const spec = specOf({}, { ports: [{ ...sql, private: true }] });

@@ -99,7 +99,7 @@ function readPublished(c: Conversion, entry: Node): Port {
   if (!/^(?:|0\.0\.0\.0|::)$/.test(ip)) {
     changed(
       `port ${to} is not at ${ip}:${published || "PORT"}: it gets a free port, which only the cluster's nodes reach`,
-      "see its address with: aether app show",
+      "see its address with: aether workload list",
     );
     return port;
   }

@@ -2,6 +2,7 @@
 import { isIPv6 } from "node:net";
 import { isDeepStrictEqual } from "node:util";
 import { nodeAddressesInBroadcast, type NodeAddresses } from "@aether/core/internal/cluster/agent/view-key";
+import { isLoopback } from "@aether/core/internal/kernel/address";
 import type { Changes } from "../../delivery/dns/directory.ts";
 import { addressTowards } from "../resources/addresses.ts";
 
@@ -31,6 +32,10 @@ export class KnownNodes {
     return [...this.things.values()].flatMap(({ host, sources = [] }) => [host, ...sources]);
   }
 
+  has(name: string): boolean {
+    return this.things.has(nodeAddressesInBroadcast.key(name));
+  }
+
   /**
    * The addresses that this node's kernel chooses for connections to the other nodes. A node with a private and a public network calls a
    * node outside from its public address, which that node must admit too. One node of each /24 or /64 stands for its neighbours.
@@ -46,7 +51,5 @@ export class KnownNodes {
     return [...sources].toSorted().slice(0, sourcesMax);
   }
 }
-
-export const isLoopback = (address: string): boolean => address === "::1" || address.startsWith("127.");
 
 const networkOf = (host: string): string => (isIPv6(host) ? host.split(":", 4).join(":") : host.split(".", 3).join("."));

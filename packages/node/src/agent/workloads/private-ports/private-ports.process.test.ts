@@ -92,6 +92,12 @@ describe.skipIf(!canMakeSite)("a node's private ports", { timeout: 90_000 }, () 
     expect(await Promise.race([once(session.stdout, "data"), sleep(1_000, "no answer")])).toBe("no answer");
   });
 
+  it("admit a member that has no agent", async () => {
+    rig.obey({}, {}, { "node/n1": { address: "192.0.2.9:7400" }, "node/n2": { address: "beta.example:7400" } });
+    await rig.ports.check();
+    expect(await site.reached("stranger", privateOverIpv4)).toEqual(privateOverIpv4);
+  });
+
   it("include the automatically chosen ports when the cluster says so, and admit whom it names", async () => {
     rig.obey({ privatePorts: true, allowFrom: ["2001:db8::8/126", "2001:db8::9", "198.51.100.7/24"] });
     await rig.ports.check();

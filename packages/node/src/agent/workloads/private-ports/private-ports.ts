@@ -4,8 +4,10 @@
  */
 import { isDeepStrictEqual } from "node:util";
 import { portPolicyInView, type PortPolicy } from "@aether/core/internal/cluster/cluster/view-key";
+import { membersInView } from "@aether/core/internal/cluster/member/view-key";
 import type { EndpointRow } from "@aether/core/internal/delivery/discovery/endpoint";
 import { endpointsInView } from "@aether/core/internal/delivery/discovery/view-key";
+import { isLoopback, parseAddress } from "@aether/core/internal/kernel/address";
 import { errorText } from "@aether/core/internal/kernel/text/error-text";
 import {
   isKeptToItsTenant,
@@ -22,7 +24,7 @@ import type { AgentPorts, View } from "../../ports.ts";
 import { tenantIdOf } from "../runtime/confinement.ts";
 import { readContainerSubnets } from "../runtime/container/engine-choice.ts";
 import type { Task } from "../runtime/runtime.ts";
-import { isLoopback, KnownNodes } from "./node-addresses.ts";
+import { KnownNodes } from "./node-addresses.ts";
 import type { Port, PortFilter, TenantAccess } from "./rules.ts";
 import { PortTable } from "./table.ts";
 
@@ -41,6 +43,7 @@ export interface PrivatePortsOptions extends Pick<AgentPorts, "clock" | "log"> {
 interface Settings extends PortPolicy {
   /** An operator has accepted that ports stay open if this node cannot filter. */
   readonly allowsPublicPorts: boolean;
+  readonly members: readonly { readonly name: string; readonly host: string }[];
 }
 
 /** With the remedy, a reason must fit the 200 characters of a bid's lack. */
@@ -89,7 +92,8 @@ export class PrivatePorts {
     const own = ownView(view, this.#options.node);
     if (own === undefined) return;
     const policy = portPolicyInView.entries(view)[0]?.[1] ?? { privatePorts: false, allowFrom: [] };
-    const settings = { ...policy, allowsPublicPorts: own.labels[publicPortsLabel] === "yes" };
+    const members = membersInView.entries(view).map(([name, { address }]) => ({ name, host: parseAddress(address)?.host ?? "" }));
+    const settings = { ...policy, members, allowsPublicPorts: own.labels[publicPortsLabel] === "yes" };
     if (isDeepStrictEqual(settings, this.#settings)) return;
     this.#settings = settings;
     void this.#update();
@@ -163,13 +167,15 @@ export class PrivatePorts {
     return null;
   }
 
-  async #buildFilter(tasks: readonly Task[], { privatePorts, allowFrom }: Settings): Promise<PortFilter> {
+  async #buildFilter(tasks: readonly Task[], { privatePorts, allowFrom, members }: Settings): Promise<PortFilter> {
     const containers = tasks.filter(({ template }) => template.kind === "container");
     const subnets = new Map<string | null, readonly string[]>();
     for (const tenant of new Set(containers.map((task) => task.tenant))) subnets.set(tenant, await this.#subnetsOf(tenant));
+    // A member without an agent reports no address, but may call a workload, such as a Vault or a git server.
+    const ofMembers = members.filter(({ name }) => !this.#nodes.has(name)).map(({ host }) => host);
     return {
       ports: tasks.flatMap((task) => listPorts(task, privatePortsOf(task.template, privatePorts))),
-      nodes: this.#nodes.addresses,
+      nodes: [...this.#nodes.addresses, ...ofMembers],
       allowFrom,
       containerSubnets: [...subnets.values()].flat(),
       tenants: this.#listTenants(tasks).map((tenant) => this.#buildAccess(tenant, tasks, subnets.get(tenant) ?? [])),

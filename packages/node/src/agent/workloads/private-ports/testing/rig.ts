@@ -44,8 +44,8 @@ export class Rig {
     this.ports = new PrivatePorts(options, table, async (_, tenant) => [tenant === null ? "10.89.0.0/24" : "10.89.1.0/24"]);
   }
 
-  obey(policy: Partial<PortPolicy> = {}, labels: Readonly<Record<string, string>> = {}): void {
-    const things = { "agent/a1": { labels }, "cluster/test": { privatePorts: false, allowFrom: [], ...policy } };
+  obey(policy: Partial<PortPolicy> = {}, labels: Readonly<Record<string, string>> = {}, more: object = {}): void {
+    const things = { "agent/a1": { labels }, "cluster/test": { privatePorts: false, allowFrom: [], ...policy }, ...more };
     this.ports.obey({ epoch: { generation: 1, index: 1 }, things, refused: [] });
   }
 }

@@ -1,0 +1,29 @@
+import { expect, it } from "vitest";
+import type { Api } from "../../base/context/api.ts";
+import type { Invocation } from "../../base/terminal/command.ts";
+import type { Shell } from "../../base/terminal/shell.ts";
+import { readComposeBlueprint } from "./deploy.ts";
+import { projectWith } from "./testing/folder.ts";
+
+async function deployAt(featureLevel: number) {
+  const folder = projectWith({ "compose.yaml": "services:\n  db: { image: postgres }\n" });
+  const call = { args: { file: folder }, texts: () => [] } as unknown as Invocation;
+  const warnings: string[] = [];
+  const shell = { env: {}, err: (text: string) => warnings.push(text) } as unknown as Shell;
+  const api = { call: async () => ({ featureLevel }) } as unknown as Api;
+  const blueprint = readComposeBlueprint(call, shell, {});
+  // The command asks once for its dry run, and once for the deployment.
+  await blueprint.forCluster(api);
+  const { services } = await blueprint.forCluster(api);
+  return { ports: services[0]?.workload.file.ports, warnings };
+}
+
+it("a database that Compose does not publish is deployed with a private port", async () => {
+  expect(await deployAt(7)).toEqual({ ports: [{ name: "tcp-5432", protocol: "tcp", to: 5432, private: true }], warnings: [] });
+});
+
+it("a cluster of 0.6.0 takes the file as before, and the command says once that the port is open", async () => {
+  const { ports, warnings } = await deployAt(6);
+  expect(ports).toEqual([{ name: "tcp-5432", protocol: "tcp", to: 5432 }]);
+  expect(warnings).toEqual([expect.stringContaining("stay OPEN")]);
+});
