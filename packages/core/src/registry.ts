@@ -13,6 +13,7 @@ import { withSiteGates } from "./sites/profile/gates.ts";
 import { withObserverGuard } from "./sites/observer/guard.ts";
 import { ownershipNoun, sourcesDomain } from "./sources/nouns.ts";
 import { withCommitRule } from "./sources/git-source/git-source.ts";
+import { withSourcesSuspended } from "./sources/git-source/suspend-on-restore.ts";
 import { withOwnerGuard } from "./sources/ownership/guard.ts";
 import { storageDomain } from "./storage/nouns.ts";
 import { workloadsDomain } from "./workloads/nouns.ts";
@@ -68,8 +69,8 @@ const nouns = [
   ownershipNoun(objectRegistry),
 ];
 
-export const registry: Registry = makeRegistry(
-  [...nouns, ...restorationNouns(nouns.filter((noun) => noun.backup !== undefined)).map(withAdminGuard)].map((noun) =>
-    withDataGuard(objectRegistry, noun),
-  ),
-);
+const restoring = restorationNouns(nouns.filter((noun) => noun.backup !== undefined))
+  .map(withAdminGuard)
+  .map((noun) => withSourcesSuspended(objectRegistry, noun));
+
+export const registry: Registry = makeRegistry([...nouns, ...restoring].map((noun) => withDataGuard(objectRegistry, noun)));

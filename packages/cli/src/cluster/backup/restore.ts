@@ -13,6 +13,7 @@ import type { Shell } from "../../base/terminal/shell.ts";
 import { humanDuration } from "../../base/terminal/table.ts";
 import { shortCommit } from "../../base/repository/commit-text.ts";
 import { momentText } from "../../base/terminal/moment.ts";
+import { askForSuspendedSources } from "../../sources/git/after-restore.ts";
 import { askForUnreadable } from "../../workloads/secret/unreadable.ts";
 import { listLooseEnds, renderLooseEnds } from "../../base/repository/not-restored.ts";
 import { askForConsent, confirmedVolumes } from "../../base/terminal/confirm-stakes.ts";
@@ -72,6 +73,7 @@ async function restore(call: Invocation, shell: Shell, connection: Connection, a
         json ? `${JSON.stringify({ ...done, ...(notBack.length > 0 && { notBack }) })}\n` : doneText(done, notBack, call),
       );
       shell.err(await askForUnreadable(connection.api));
+      shell.err(await askForSuspendedSources(connection.api));
       return exit.done;
     } catch (error) {
       // "stale" says that the approved plan no longer fits the cluster. Only then is the person shown a new one.

@@ -157,6 +157,32 @@ describe.skipIf(!hasSops)("a git source", { timeout: 600_000 }, () => {
     }
   });
 
+  it("waits before it leaves a volume unused, and an approval must quote the list", async () => {
+    const database = (volume: string) =>
+      `command = ["sleep", "600"]\ncpu = 0.1\nmemory = "64MiB"\n[[volumes]]\nname = "${volume}"\npath = "data"\nsize = "8MiB"\n`;
+    const unused = /volume db\.0\.data is left unused, with its data \(.*8 MiB on n\d, no backup\)/;
+    push("A database", { "live/db.toml": database("data") });
+    await aether("git sync");
+    push("Rename its volume", { "live/db.toml": database("pgdata") });
+    expect(await aether("git sync", exit.rejected)).toMatch(unused);
+    expect(await aether(`diff ${upstream.folder}/live --owner git:fleet --prune`, exit.differs)).toMatch(unused);
+    push("Remove it", { "live/db.toml": null });
+    await aether("git sync", exit.rejected);
+    const refused = await aether("git approve --yes", exit.rejected);
+    expect(refused).toMatch(unused);
+    await aether(/git approve fleet --digest \w+/.exec(refused)?.[0] ?? "");
+  });
+
+  it("is suspended by a restore of one of its objects", async () => {
+    const { commit } = await operator.json<{ commit: string }>("backup", "trigger");
+    push("Priority", { "live/idle.toml": `${idle}priority = 9\n` });
+    await aether("git sync");
+    expect(await aether(`backup restore ${commit} --only workload/idle --yes`)).toContain("git source fleet is suspended");
+    expect(await aether("git sync", exit.rejected)).toMatch(/a restore has changed workload idle[^]*drift +workload\/idle, by /);
+    expect(await aether("git patch")).toContain("-priority = 9\n");
+    expect(await aether("git resume")).toMatch(/drift +none/);
+  });
+
   it("stops after a restore, asks before it prunes, and removes nothing when it goes", async () => {
     const { commit } = await operator.json<{ commit: string }>("backup", "trigger");
     push("Remove", { "live/idle.toml": null });

@@ -1,5 +1,6 @@
 /** Expands `RestoreApplied` into the events that were staged for it. */
 import type { DomainEvent } from "../../kernel/event.ts";
+import type { Registry } from "../../kernel/registry.ts";
 import type { World } from "../../kernel/world.ts";
 import { RestoreApplied, RestorePartDropped, type RestorationEvent } from "./events.ts";
 import { partId, restorationParts } from "./state.ts";
@@ -15,4 +16,12 @@ export function* expandRestoration(event: RestorationEvent, world: World): Gener
     yield* stored.row.events;
     yield RestorePartDropped.of(id, {});
   }
+}
+
+/** A restore's one event stands for all that were staged for it. Those of nouns that `registry` lacks are left out. */
+export function withRestored(registry: Registry, world: World, events: readonly DomainEvent[]): readonly DomainEvent[] {
+  const applied = events.find(({ type }) => type === RestoreApplied.type) as typeof RestoreApplied.Type | undefined;
+  if (applied === undefined) return events;
+  const staged = [...expandRestoration(applied, world)].filter(({ type }) => registry.event(type) !== undefined);
+  return staged.map((event) => registry.upcast(event));
 }

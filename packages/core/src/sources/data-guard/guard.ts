@@ -5,8 +5,7 @@
  * Invariant: no entry deletes, strands or hands over a volume with data unless a person's command has named that volume, in its own words
  * or in `confirmVolumes`.
  */
-import { RestoreApplied } from "../../cluster/restoration/events.ts";
-import { expandRestoration } from "../../cluster/restoration/expand.ts";
+import { withRestored } from "../../cluster/restoration/expand.ts";
 import { findStakesOfEvents } from "../../delivery/stakes/find.ts";
 import { reject, type Command, type CommandType, type DecideContext, type Decision } from "../../kernel/command.ts";
 import type { DomainEvent } from "../../kernel/event.ts";
@@ -59,14 +58,6 @@ export function findStakesOfCommand(
 ): Stakes {
   const undeclared = undeclaredBy(command, world, context.actor);
   return withOwnWords(findStakesOfEvents(registry, world, events, context, undeclared), command, world);
-}
-
-/** A restore's one event stands for all that were staged for it. Those of nouns that `registry` lacks put nothing at stake. */
-function withRestored(registry: Registry, world: World, events: readonly DomainEvent[]): readonly DomainEvent[] {
-  const applied = events.find(({ type }) => type === RestoreApplied.type) as typeof RestoreApplied.Type | undefined;
-  if (applied === undefined) return events;
-  const staged = [...expandRestoration(applied, world)].filter(({ type }) => registry.event(type) !== undefined);
-  return staged.map((event) => registry.upcast(event));
 }
 
 /**

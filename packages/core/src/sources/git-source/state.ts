@@ -93,6 +93,9 @@ export function findSourceOf(world: World, owner: string): GitSource | undefined
 export const noSource = (name: string): Rejection =>
   reject("not_found", `there is no git source ${name.slice(0, 64)}`, "see: aether git list");
 
+/** How the reason of a suspension begins that a restore has ordered. */
+export const restoreReasonStart = "a restore has changed";
+
 const statusesMax = 16;
 
 export const freshSource = {

@@ -56,7 +56,7 @@ function announcedObjects({ type, id, dryRun, keepDefinition }: Command, answer:
 }
 
 /** Those that have a row of `ownership`. */
-function changedObjects(registry: Registry, world: World, all: readonly DomainEvent[], context: DecideContext) {
+export function changedObjects(registry: Registry, world: World, all: readonly DomainEvent[], context: DecideContext) {
   const nounOf = ({ type }: DomainEvent): string => registry.nounOf(type)?.name ?? "";
   const events = all.filter((event) => tables.some(({ name }) => name === nounOf(event)));
   if (events.length === 0) return [];
