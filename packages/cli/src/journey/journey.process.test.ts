@@ -213,7 +213,7 @@ function commits(): void {
     await untilAll(({ version }) => version === "5");
     journey.editFile("api/schema.sql", /$/, "alter table nowhere add column x text;\n");
     const bad = repository.commit("A migration that fails");
-    expect(await journey.aether("git sync", 1)).toContain("until a new commit");
+    expect(await journey.aether("git sync", 1)).toContain("until its file changes");
     repository.git("revert", "--no-edit", bad, good);
     await journey.aether("git sync");
     await untilAll(({ version }) => version === "2");

@@ -108,7 +108,7 @@ function Details({ source }: { readonly source: Source }) {
       {fetchFault !== null && <Callout tone="warn" text={`It cannot be fetched: ${fetchFault.text}`} />}
       {statusFault !== null && <Callout tone="warn" text={`The forge gets no commit statuses: ${statusFault.text}`} />}
       {held.map(({ object, reason: why }) => (
-        <Callout tone="warn" text={[<ThingLink thing={object} />, ` stays rolled back until a new commit: ${why}`]} />
+        <Callout tone="warn" text={[<ThingLink thing={object} />, ` is held until its file changes: ${why}`]} />
       ))}
       <div class="card">
         <Facts

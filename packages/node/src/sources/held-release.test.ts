@@ -8,14 +8,15 @@ import { serviceText, Site } from "../delivery/deployments/testing/site.ts";
 
 const canary = 'deployment = { strategy = "canary", hold = "2s", steps = [{ percent = 25, observe = "10s" }] }';
 
-it("a release that was rolled back, by itself or by hand, is held until a new commit, while other drift is corrected", async () => {
+it("a release that was rolled back, by itself or by hand, is held until its file changes, while other drift is corrected", async () => {
   const site = new Site();
-  const commit = (subject: string, release: number, fault = "0"): void => {
+  const commit = (subject: string, release: number, fault = "0", isChanged = true): void => {
     const texts = {
       "shop.toml": `name = "shop"\n${serviceText(release, canary, fault)}`,
       "job.toml": workloadText('pool = "none"'),
     };
-    expect(site.refusal(...commitCommand(site.world, subject, texts))).toBe("accepted");
+    const sinceBase = [{ id: "application/shop", isChanged }];
+    expect(site.refusal(...commitCommand(site.world, subject, texts, { sinceBase }))).toBe("accepted");
   };
   const shown = () => showSource(site.world, sourceIn(site.world), site.clock.now());
   const correctOtherDrift = async (...again: Parameters<typeof commit>): Promise<void> => {
@@ -36,6 +37,13 @@ it("a release that was rolled back, by itself or by hand, is held until a new co
   expect(shown()).toMatchObject({ state: "failed", reason: expect.stringContaining("web.2 was rolled back: ") });
   await correctOtherDrift("faulty", 2, "1");
   expect([site.running(), shown().drifted]).toEqual([expect.stringMatching(/^web-r1 ×\d$/), 0]);
+
+  for (const subject of ["a readme", "another readme"]) {
+    commit(subject, 2, "1", false);
+    await site.pass(5_000);
+    expect(shown()).toMatchObject({ state: "failed", applied: { commit: { subject }, plan: { count: 0 } } });
+    expect(shown().held).toEqual([{ object: "application/shop", reason: expect.stringContaining("web.2 was rolled back") }]);
+  }
 
   commit("mended", 3);
   await site.pass(120_000);

@@ -88,6 +88,7 @@ function appliedBlocks({ applied, held }: GitSourceShown): readonly Block[] {
   if (applied === null) return [["applied", "no commit yet"]];
   const { commit, at, index, plan, health, reason } = applied;
   const kept = plan.unlisted === 0 ? [] : [`kept: ${counted(plan.unlisted, "object")} that no file has; --prune removes such`];
+  const retry = held.length === 0 ? [] : ["to try the same again, change a comment in that file"];
   return [
     [
       "applied",
@@ -97,7 +98,7 @@ function appliedBlocks({ applied, held }: GitSourceShown): readonly Block[] {
       ...kept,
     ],
     ["health", reason === "" || held.length > 0 ? health : `${health}: ${reason}`],
-    ["held", ...held.map(({ object, reason: why }) => `${object}, until a new commit: ${why}`)],
+    ["held", ...held.map(({ object, reason: why }) => `${object}, until its file changes: ${why}`), ...retry],
   ];
 }
 

@@ -1,11 +1,11 @@
 /** The owners within a plan: what its owner gains and gives up, and what it changes of other owners' objects. */
-import { reject } from "../../kernel/command.ts";
 import type { World } from "../../kernel/world.ts";
 import { listWarning } from "../../metal/fleet-file/plan.ts";
 import { kindNamed } from "../object/kinds.ts";
 import { idOf, objectText, type Named } from "../object/object.ts";
 import { findOwnership, decideDrift, tenantOfSpec } from "../ownership/decide.ts";
 import { DriftRecorded, OwnerRemoved, OwnerSet } from "../ownership/events.ts";
+import { ownedRefusal } from "../ownership/state.ts";
 import type { Attempt } from "./attempt.ts";
 import { ApplyObjects, type ApplyRequest } from "./commands.ts";
 
@@ -20,6 +20,15 @@ export function attemptDrift(attempt: Attempt, world: World): void {
     if (!("rejected" in drift) && drift[0]?.type === DriftRecorded.type)
       attempt.notes.push(`${objectText(change)} belongs to the owner ${owner}: this is recorded as drift`);
   }
+}
+
+/** A git source has no flag --take-over. */
+function howToTake(object: Named, from: string, to: string): string {
+  if (!to.startsWith("git:")) return "to take it, add --take-over";
+  const byHand = `aether fleet owner remove ${idOf(object)}`;
+  return from.startsWith("git:")
+    ? `that source hands it over once its files no longer have it; or: ${byHand}`
+    : `to take it: ${byHand}`;
 }
 
 /** `pruned`: what the owner had, and no longer lists. */
@@ -43,11 +52,7 @@ export function attemptOwning(
     const row = findOwnership(world, object, spec);
     if (row !== undefined && row.owner !== owner) {
       // Two owners would undo each other's changes for ever, so this is refused also where the first lets others change the object.
-      const refusal = reject(
-        "conflict",
-        `${objectText(object)} belongs to the owner ${row.owner}`,
-        "to take it, add --take-over",
-      );
+      const refusal = { ...ownedRefusal(idOf(object), row), hint: howToTake(object, row.owner, owner) };
       if (request.takeOver === true) taken.push(`${objectText(object)} from ${row.owner}`);
       else attempt.fault(object, refusal);
     }

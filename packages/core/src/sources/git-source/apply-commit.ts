@@ -5,37 +5,28 @@
 import { deploymentId, serviceOf } from "../../delivery/release/release.ts";
 import { services } from "../../delivery/application/state.ts";
 import { isSameJson } from "../../kernel/canonical-json.ts";
-import { reject, type CommandType, type DecideContext, type Decision, type Rejection } from "../../kernel/command.ts";
-import { DraftWorld } from "../../kernel/draft-world.ts";
+import { reject, type CommandType, type Decision, type Rejection } from "../../kernel/command.ts";
 import { entryBytesMax, type DomainEvent } from "../../kernel/event.ts";
 import type { Registry } from "../../kernel/registry.ts";
 import { sees } from "../../kernel/tenancy.ts";
-import type { Table, World } from "../../kernel/world.ts";
-import { SetSecret } from "../../workloads/secret/commands.ts";
+import type { World } from "../../kernel/world.ts";
 import { chooseReaction } from "../../workloads/secret/restart-on-change.ts";
-import { sealedAt } from "../../workloads/secret/state.ts";
 import { jsonBytes } from "../../workloads/spec/rules.ts";
 import { workloads } from "../../workloads/workload/state.ts";
-import { Attempt } from "../apply/attempt.ts";
-import { planObjects, type Planned } from "../apply/plan.ts";
-import type { PlanFault } from "../apply/shapes.ts";
 import { liveServices, wantedRelease } from "../object/application.ts";
-import { readVisible } from "../object/kinds.ts";
-import { idOf, type DeclaredObject } from "../object/object.ts";
-import { OwnerRemoved, OwnerSet } from "../ownership/events.ts";
-import { ownerships } from "../ownership/state.ts";
+import { idOf } from "../object/object.ts";
 import { ApplyGitCommit } from "./commands.ts";
 import { GitCommitApplied, GitCommitGated, listedMax, watchedMax, type Summary } from "./events.ts";
 import { findGate, noteStakes } from "./gate.ts";
 import { cutLines } from "./lines.ts";
-import { driftOf, findHeld, isFollowing, needsReapply } from "./progress.ts";
+import { planCommit, refusedFor, type PlannedCommit, type RefusedCommit } from "./plan-commit.ts";
+import { isFollowing, needsReapply } from "./progress.ts";
 import { actorOf, gitSources, noSource, type GitSource } from "./state.ts";
 
 type Apply = typeof ApplyGitCommit.Type;
 
 /** `faults`: the leader adds their files and lines, and refuses the commit. `needsUploads`: it uploads, and submits it again. */
-export interface CommitAnswer {
-  readonly faults?: readonly Pick<PlanFault, "object" | "path" | "message" | "hint">[];
+export interface CommitAnswer extends Partial<RefusedCommit> {
   readonly needsUploads?: true;
 }
 
@@ -62,9 +53,8 @@ export const applyCommitRule = (registry: Registry): CommandType =>
     if ("rejected" in source) return source;
     const isAgain = source.row.applied?.commit.id === command.commit.id;
     if (isAgain && !needsReapply(world, source)) return clearBlocked(source);
-    const held = isAgain ? findHeld(world, source) : new Map<string, string>();
-    const planned = planCommit(registry, world, source, command, context, held);
-    return "plan" in planned ? concludeCommit(world, source, command, planned, held) : { events: [], answer: planned };
+    const planned = planCommit(registry, world, source, command, context);
+    return "plan" in planned ? concludeCommit(world, source, command, planned) : { events: [], answer: planned };
   });
 
 /** The branch is back at the applied commit, so the one that was refused or waited no longer matters. */
@@ -75,76 +65,7 @@ function clearBlocked({ id, row: { applied, blocked } }: GitSource): Decision {
   return { events: [GitCommitApplied.of(id, { commit, pins, plan, deployments, workloads: watched })] };
 }
 
-const refusedFor = ({ message, hint }: Pick<Rejection, "message" | "hint">): CommitAnswer => ({
-  faults: [{ object: null, path: [], message, hint }],
-});
-
-/** The secrets are among the plan's events and changes. */
-function planCommit(
-  registry: Registry,
-  world: World,
-  source: GitSource,
-  { objects, secrets, uploads }: Apply,
-  context: DecideContext,
-  held: ReadonlyMap<string, string>,
-): Planned | CommitAnswer {
-  const { spec } = source.row;
-  if (objects.length + secrets.length === 0)
-    return refusedFor({ message: "the files declare nothing", hint: "check --path; to remove all, remove the source first" });
-  const attempt = new Attempt(registry, world, context);
-  for (const { path, sealed } of secrets) {
-    const decision = attempt.decide(SetSecret.unparsed(path, { sealed }));
-    if ("rejected" in decision) return refusedFor({ ...decision, message: `secret ${path}: ${decision.message}` });
-    if (decision.events.length === 0) continue;
-    attempt.draft.apply(decision.events);
-    attempt.events.push(...decision.events);
-    const action = sealedAt(world, path) === undefined ? "add" : "change";
-    attempt.changes.push({ kind: "secret", name: path, action, before: null, after: null });
-  }
-  // A held object is listed without its spec, and so stays as it is. After a first release that failed there is none to list.
-  const listed = objects.flatMap(({ kind, name, ...rest }): readonly DeclaredObject[] => {
-    if (!held.has(idOf({ kind, name }))) return [{ kind, name, ...rest }];
-    return readVisible(world, context.actor, { kind, name }) === undefined ? [] : [{ kind, name }];
-  });
-  const onDrift = spec.drift === "refuse" ? "refuse" : "record";
-  const request = {
-    objects: listed,
-    owner: `git:${source.id}`,
-    onDrift,
-    prune: spec.prune,
-    replace: true,
-    rollOut: true,
-    uploads,
-  } as const;
-  // The plan warns of a certificate whose secret is missing, so it must see the commit's.
-  const withSecrets = new DraftWorld(world, registry, context, [...registry.nouns, ownerships as Table]);
-  withSecrets.apply(attempt.events);
-  const planned = planObjects(registry, withSecrets, request, context);
-  if ("rejected" in planned) return refusedFor(planned);
-  const { plan } = planned;
-  if (plan.faults.length > 0) return { faults: plan.faults };
-  // A held object also keeps its owner, and the record of its drift.
-  const isKept = ({ type, id: object }: DomainEvent) =>
-    held.has(object) && (type === OwnerSet.type || type === OwnerRemoved.type);
-  // No file declares these, so nothing corrects them. If their drift stayed, the commit would be applied again for ever.
-  const declared = new Set(objects.map(idOf));
-  const released = (spec.drift === "correct" && !spec.prune ? driftOf(world, source) : [])
-    .filter((each) => !declared.has(each.id) && !held.has(each.id))
-    .map((each) => OwnerRemoved.of(each.id, {}));
-  return {
-    ...planned,
-    plan: { ...plan, changes: [...attempt.changes, ...plan.changes.filter((change) => !held.has(idOf(change)))] },
-    events: [...attempt.events, ...planned.events.filter((event) => !isKept(event)), ...released],
-  };
-}
-
-function concludeCommit(
-  world: World,
-  source: GitSource,
-  command: Apply,
-  planned: Planned,
-  held: ReadonlyMap<string, string>,
-): Decision {
+function concludeCommit(world: World, source: GitSource, command: Apply, planned: PlannedCommit): Decision {
   const { id, commit, pins } = command;
   const { changes, unlisted, notes, stakes } = planned.plan;
   const plan: Summary = {
@@ -167,7 +88,7 @@ function concludeCommit(
   if (reasons.length > 0 && gate?.digest !== digest)
     return { events: [GitCommitGated.of(id, { commit, pins, plan, reasons, digest })] };
   if (reasons.length > 0 && gate?.approvedBy === null) return { events: [] };
-  const applied = GitCommitApplied.of(id, { commit, pins, plan, ...listWatched(source, command, planned, held) });
+  const applied = GitCommitApplied.of(id, { commit, pins, plan, ...listWatched(source, command, planned) });
   const events: readonly DomainEvent[] = [...planned.events, applied];
   if (jsonBytes(events) > entryBytesMax - 4_096)
     return {
@@ -178,7 +99,7 @@ function concludeCommit(
 }
 
 /** What the commit's health depends on. Workloads that an earlier commit has left unhealthy still count. */
-function listWatched(source: GitSource, { objects }: Apply, { plan, after }: Planned, held: ReadonlyMap<string, string>) {
+function listWatched(source: GitSource, { objects }: Apply, { plan, after, held }: PlannedCommit) {
   const { applied } = source.row;
   const applications = objects.filter((object) => object.kind === "application" && !held.has(idOf(object)));
   const wanted = applications.flatMap(({ name }) =>

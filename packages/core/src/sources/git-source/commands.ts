@@ -1,10 +1,10 @@
 import * as Schema from "effect/Schema";
 import { defineCommand } from "../../kernel/define.ts";
-import { between, Index, listOf, matching } from "../../kernel/fields.ts";
+import { between, Index, listOf, matching, text } from "../../kernel/fields.ts";
 import { Sealed, SecretPath } from "../../workloads/secret/events.ts";
 import { Digest, Name } from "../../workloads/spec/spec.ts";
 import { objectsMax } from "../apply/commands.ts";
-import { DeclaredObject } from "../object/object.ts";
+import { DeclaredObject, ObjectId } from "../object/object.ts";
 import { Commit, CommitId, Fault, Faults, Lines, Pins, PlanDigest, StatusState } from "./events.ts";
 import { SourceSpec } from "./spec.ts";
 
@@ -14,6 +14,7 @@ const operator = { roles: ["operator"], id: Name } as const;
 const people = { ...operator, tenants: "own" } as const;
 const member = { roles: ["member"], id: Name } as const;
 
+export const sourcesMax = 64;
 export const commitSecretsMax = 500;
 
 export const SetGitSource = defineCommand({ ...operator, type: "SetGitSource", fields: { spec: SourceSpec } });
@@ -27,6 +28,17 @@ export const suspendFields = {
 export const SuspendGitSource = defineCommand({ ...people, type: "SuspendGitSource", fields: suspendFields });
 export const ResumeGitSource = defineCommand({ ...people, type: "ResumeGitSource", fields: {} });
 export const ApproveGitCommit = defineCommand({ ...people, type: "ApproveGitCommit", fields: { digest: PlanDigest } });
+
+const CommitSecret = Schema.Struct({ path: SecretPath, sealed: Sealed });
+export type CommitSecret = typeof CommitSecret.Type;
+
+/** Whether an object or a secret, as KIND/NAME, differs from what the commit `base` has. */
+const Comparison = Schema.Struct({ id: text(300), isChanged: Schema.Boolean });
+export type Comparison = typeof Comparison.Type;
+
+/** Another source of the same branch. `objects`: those that the commit has moved into its paths. */
+const Neighbour = Schema.Struct({ source: Name, objects: listOf(ObjectId, objectsMax), hasFaults: Schema.Boolean });
+export type Neighbour = typeof Neighbour.Type;
 
 /** `revision`: of the settings with which the commit was read. `base`: the commit that was applied then. */
 const read = { revision: Index, base: Schema.NullOr(CommitId), commit: Commit };
@@ -43,7 +55,9 @@ export const ApplyGitCommit = defineCommand({
     /** False: `base` is not in its history. */
     descends: Schema.Boolean,
     objects: listOf(DeclaredObject, objectsMax),
-    secrets: listOf(Schema.Struct({ path: SecretPath, sealed: Sealed }), commitSecretsMax),
+    secrets: listOf(CommitSecret, commitSecretsMax),
+    sinceBase: optional(listOf(Comparison, objectsMax + commitSecretsMax)),
+    neighbours: optional(listOf(Neighbour, sourcesMax)),
     pins: Pins,
     notes: Lines,
     uploads: listOf(Digest, objectsMax),

@@ -16,8 +16,6 @@ import { evaluateCommit, settingsFault, sponsorFault } from "./progress.ts";
 import { transportOf, type SourceSpec } from "./spec.ts";
 import { actorOf, gitSources, noSource, type GitSource } from "./state.ts";
 
-export const sourcesMax = 64;
-
 export function findSource(world: World, caller: Pick<Identity, "name">, name: string): GitSource | Rejection {
   const source = world.get(gitSources, name);
   return source !== undefined && sees(caller, source.row.spec.tenant) ? source : noSource(name);
@@ -80,8 +78,8 @@ function decideSet(world: World, id: string, spec: SourceSpec, context: DecideCo
     (row && movedTokenRefusal(row.spec, spec)) ??
     (fault === null ? null : reject("conflict", fault, "see: aether git add --help"));
   if (refusal !== null) return refusal;
-  if (row === undefined && world.count(gitSources) >= sourcesMax)
-    return reject("too_large", `a cluster has at most ${sourcesMax} git sources`, "one source can read several paths");
+  if (row === undefined && world.count(gitSources) >= commands.sourcesMax)
+    return reject("too_large", `a cluster has at most ${commands.sourcesMax} git sources`, "one source can read several paths");
   // Its objects would be left to an owner that no longer exists.
   if (row !== undefined && row.spec.tenant !== spec.tenant)
     return reject("conflict", `the tenant of git source ${id} cannot change`, "remove the source, which removes no object");

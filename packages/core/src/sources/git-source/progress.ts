@@ -51,8 +51,8 @@ function findRollback(world: World, id: string): Deployment | undefined {
 }
 
 /**
- * The objects that were rolled back since the commit was applied, each with why. Only a new commit changes them again, so that a source
- * and a rollback do not undo each other.
+ * The objects that were rolled back since a commit last changed them, each with why. Only a commit that changes them in git applies them
+ * again (overrides.ts), so that a source and a rollback do not undo each other.
  */
 export function findHeld(world: World, source: Pick<GitSource, "id" | "row">): ReadonlyMap<string, string> {
   const held = new Map<string, string>();

@@ -56,7 +56,7 @@ export const GitSourceShown = named(
         approvedBy: NullOr(Text),
       }),
     ),
-    /** Rolled back, and left so until a new commit. */
+    /** Rolled back, and left so until a commit changes its file. */
     held: Schema.Array(Struct({ object: Text, reason: Text })),
     /** How many objects another has changed. `drift` has the first 100. */
     drifted: Count,

@@ -59,8 +59,8 @@ export class Mirror {
   async fetch(head: Head, base: string | null): Promise<{ readonly commit: string; readonly descends: boolean }> {
     await this.#prepare(head.commit);
     let { commit } = head;
-    if (!(await this.#has(commit))) {
-      await this.#fetch(head.ref, (await this.#has("refs/head")) ? [] : ["--depth=1"]);
+    if (!(await this.has(commit))) {
+      await this.#fetch(head.ref, (await this.has("refs/head")) ? [] : ["--depth=1"]);
       commit = String(await runGit(["rev-parse", "--verify", "refs/head^{commit}"], this.call)).trim();
     }
     if (base === null) return { commit, descends: true };
@@ -74,9 +74,9 @@ export class Mirror {
   /** For a commit that was applied: it may lie anywhere in the branch's history. */
   async obtain(commit: string): Promise<void> {
     await this.#prepare(commit);
-    if (await this.#has(commit)) return;
+    if (await this.has(commit)) return;
     await this.fetch(await this.findHead(), commit);
-    if (!(await this.#has(commit))) throw new GitFault(`the branch no longer has the commit ${commit.slice(0, 12)}`);
+    if (!(await this.has(commit))) throw new GitFault(`the branch no longer has the commit ${commit.slice(0, 12)}`);
   }
 
   async drop(): Promise<void> {
@@ -137,10 +137,10 @@ export class Mirror {
     );
   }
 
-  #has = async (name: string): Promise<boolean> =>
+  has = async (name: string): Promise<boolean> =>
     (await runGit(["rev-parse", "-q", "--verify", `${name}^{commit}`], this.call, 1)) !== null;
 
   #descends = async (commit: string, base: string): Promise<boolean> =>
     commit === base ||
-    ((await this.#has(base)) && (await runGit(["merge-base", "--is-ancestor", base, commit], this.call, 1)) !== null);
+    ((await this.has(base)) && (await runGit(["merge-base", "--is-ancestor", base, commit], this.call, 1)) !== null);
 }

@@ -59,7 +59,12 @@ export async function readCommit(tree: CommitTree, spec: SourceSpec, pinner: Pin
   return { faults: [], objects, places, secrets, notes: [...notes, ...files.notes] };
 }
 
-async function readSecrets(tree: CommitTree, files: readonly TreeEntry[], { ageKey, tenant }: SourceSpec, ports: SecretPorts) {
+export async function readSecrets(
+  tree: CommitTree,
+  files: readonly TreeEntry[],
+  { ageKey, tenant }: SourceSpec,
+  ports: SecretPorts,
+) {
   const [secrets, notes] = [new Map<string, Sealed>(), [] as string[]];
   for (const entry of files) {
     try {

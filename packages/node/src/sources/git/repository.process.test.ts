@@ -12,13 +12,10 @@ import {
   writeFileSync,
 } from "node:fs";
 import { tmpdir } from "node:os";
-import { basename, join } from "node:path";
+import { join } from "node:path";
 import { errorText } from "@aether/core/internal/kernel/text/error-text";
-import type { SourceSpec } from "@aether/core/internal/sources/git-source/spec";
-import { plainSpec, SourceBench, sourceIn } from "@aether/core/internal/sources/git-source/testing/source-bench";
+import { plainSpec, sourceIn } from "@aether/core/internal/sources/git-source/testing/source-bench";
 import { workloadText } from "@aether/core/internal/sources/testing/apply-bench";
-import { memberOf } from "@aether/core/internal/testing/rules-bench";
-import { ArtifactTagged } from "@aether/core/internal/workloads/artifact/events";
 import { sealedAt } from "@aether/core/internal/workloads/secret/state";
 import { workloads } from "@aether/core/internal/workloads/workload/state";
 import { serveGit } from "@aether/store/internal/git/testing/git-server";
@@ -29,7 +26,7 @@ import { digestOfFile } from "../../agent/workloads/artifacts/folder.ts";
 import { packFolder } from "../../workloads/artifacts/pack-folder.ts";
 import { requireAllowed } from "../open-repository.ts";
 import { Mirror } from "./mirror.ts";
-import { Repository } from "./repository.ts";
+import { Leader } from "./testing/leader.ts";
 import { encryptWithSops, hasSops, Upstream } from "./testing/upstream.ts";
 
 const top = mkdtempSync(join(tmpdir(), "aether-git-"));
@@ -37,73 +34,6 @@ afterAll(() => rmSync(top, { recursive: true }));
 const { signal } = new AbortController();
 const reference = (name: string): string => `\${secrets:aether-git/${name}}`;
 const web = { "live/web.toml": workloadText() };
-
-class Leader extends SourceBench {
-  readonly folder = mkdtempSync(join(top, "case "));
-  readonly upstream: Upstream;
-  readonly secrets = new Map<string, string>();
-  readonly stored: string[] = [];
-  /** The digit of which every tag's digest is made. */
-  tag = "1";
-  repository = this.open();
-
-  constructor(settings: Partial<SourceSpec> = {}, ...flags: readonly string[]) {
-    super();
-    this.upstream = new Upstream(join(this.folder, "fleet"), ...flags);
-    this.configure(settings);
-  }
-
-  configure(settings: Partial<SourceSpec>): void {
-    expect(this.set({ url: this.upstream.url, paths: ["live"], ...settings })).not.toHaveProperty("rejected");
-  }
-
-  /** That of a new leader, which has no copy. */
-  open(): Repository {
-    rmSync(join(this.folder, "copy"), { recursive: true, force: true });
-    return new Repository(join(this.folder, "copy"), {
-      world: this.world,
-      clock: () => this.now,
-      submit: async (command, actor = memberOf("n1")) => {
-        const done = this.try(command, actor);
-        return "rejected" in done
-          ? { ok: false, rejection: done, leader: 1 }
-          : { ok: true, index: 1, version: 1, changed: true, replayed: false, answer: done.answer };
-      },
-      lookUp: async (text) => this.secrets.get(text) ?? Promise.reject(new Error(`there is no ${text}`)),
-      seal: async (_path, value) => ({ keyId: "0".repeat(16), data: Buffer.from(value).toString("hex").padEnd(40, "=") }),
-      resolveImage: async (name) => `${name.replace(/:\w+$/, "")}@sha256:${this.tag.repeat(64)}`,
-      storeArtifact: async (path, digest) => {
-        expect(await digestOfFile(path)).toBe(digest);
-        this.stored.push(basename(path));
-        this.apply([
-          ArtifactTagged.of(digest, {
-            name: "file",
-            version: digest.slice(7, 19),
-            file: basename(path),
-            temporary: true,
-            uploaded: 1,
-            by: "x",
-            bytes: 1,
-          }),
-        ]);
-      },
-    });
-  }
-
-  /** "applied SUBJECT", or the state with its reason. */
-  async sync(): Promise<string> {
-    await this.repository.sync(sourceIn(this.world), true, signal);
-    const { state, reason, applied } = this.shown;
-    return state === "progressing" ? `applied ${applied?.commit.subject}` : `${state}: ${reason}`;
-  }
-
-  push(...commit: Parameters<Upstream["commit"]>): Promise<string> {
-    this.upstream.commit(...commit);
-    return this.sync();
-  }
-
-  specOf = (name: string) => this.world.get(workloads, name)?.row.spec;
-}
 
 describe("fetching", { timeout: 120_000 }, () => {
   it("by HTTPS needs the authority and the token, takes only what is new, and shows neither", async () => {

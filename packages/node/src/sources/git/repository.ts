@@ -6,9 +6,17 @@ import { failpoints } from "@aether/core/internal/kernel/failpoint";
 import type { World } from "@aether/core/internal/kernel/world";
 import { placeAt } from "@aether/core/internal/sources/file/read";
 import type { CommitAnswer } from "@aether/core/internal/sources/git-source/apply-commit";
-import { ApplyGitCommit, RecordGitFetch, RefuseGitCommit } from "@aether/core/internal/sources/git-source/commands";
+import {
+  ApplyGitCommit,
+  RecordGitFetch,
+  RefuseGitCommit,
+  type Comparison,
+  type Neighbour,
+} from "@aether/core/internal/sources/git-source/commands";
 import { faultsMax, type Commit, type Faults, type Pin } from "@aether/core/internal/sources/git-source/events";
+import { listDropped, listNeighbours } from "@aether/core/internal/sources/git-source/handover";
 import { cutLine, cutLines } from "@aether/core/internal/sources/git-source/lines";
+import { listOverridden } from "@aether/core/internal/sources/git-source/overrides";
 import { needsReapply } from "@aether/core/internal/sources/git-source/progress";
 import type { DriftPatch } from "@aether/core/internal/sources/git-source/routes";
 import type { SourceSpec } from "@aether/core/internal/sources/git-source/spec";
@@ -21,10 +29,12 @@ import { FileReader } from "./commit-files.ts";
 import { parseCommit } from "./commit-header.ts";
 import { AgeKeyFault } from "./commit-rules.ts";
 import { CommitTree } from "./commit-tree.ts";
+import { compareWithBase, type ComparedCommits } from "./compare-base.ts";
 import { makeDriftPatch, proposePatch } from "./drift-patch.ts";
 import { Mirror } from "./mirror.ts";
 import { Pinner, withArtifactFile, type PinnerParts } from "./pins.ts";
 import { placedText, readCommit, type SecretPorts } from "./read-commit.ts";
+import { readNeighbours } from "./read-neighbours.ts";
 import { GitFault, runGit } from "./run-git.ts";
 
 export interface RepositoryPorts extends SecretPorts {
@@ -109,8 +119,7 @@ export class Repository {
       );
       // Nothing of an unsigned commit is parsed.
       tree = unsigned.length > 0 ? undefined : await CommitTree.open(id, call);
-      const faults =
-        tree === undefined ? unsigned : await this.#apply(source, tree, commit, descends, call.signal).catch(asFaults);
+      const faults = tree === undefined ? unsigned : await this.#apply(source, mirror, tree, commit, descends).catch(asFaults);
       if (faults.length === 0) return;
       const cut = faults
         .slice(0, faultsMax)
@@ -127,11 +136,13 @@ export class Repository {
   }
 
   /** Gives the faults for which the commit is to be refused. */
-  async #apply(source: GitSource, tree: CommitTree, commit: Commit, descends: boolean, signal: AbortSignal): Promise<Faults> {
+  async #apply(source: GitSource, mirror: Mirror, tree: CommitTree, commit: Commit, descends: boolean): Promise<Faults> {
+    const { signal } = mirror.call;
     const [{ id, row }, { world, submit, storeArtifact }] = [source, this.#p];
     const [actor, pinner] = [actorOf(id, row.spec), this.#makePinner(source, commit.id, tree, signal)];
     this.#resolved = { commit: commit.id, pins: pinner.pins };
-    const { faults, objects, places, secrets, notes } = await readCommit(tree, row.spec, pinner, this.#p);
+    const reading = await readCommit(tree, row.spec, pinner, this.#p);
+    const { faults, objects, places, secrets, notes } = reading;
     if (faults.length > 0) return faults;
     await failpoints.at?.("afterGitRead");
     const missing = [...pinner.files].filter(([digest]) => tagsFor(actor, world.get(artifacts, digest)?.row).length === 0);
@@ -142,6 +153,8 @@ export class Repository {
       descends,
       objects,
       secrets,
+      sinceBase: commit.id === row.base ? [] : await this.#compareWithBase(source, mirror, { tree, reading }),
+      neighbours: await this.#readNeighbours(source, tree, objects),
       pins: pinner.pins,
       notes: cutLines(notes),
     };
@@ -166,6 +179,26 @@ export class Repository {
       const object = places.get(fault.object ?? "");
       return object === undefined ? { message: fault.message, hint: fault.hint } : placedText(placeAt(object, fault));
     });
+  }
+
+  /** The applied commit is read only if something overrides it. */
+  async #compareWithBase(source: GitSource, mirror: Mirror, next: ComparedCommits["next"]): Promise<readonly Comparison[]> {
+    const { base, spec } = source.row;
+    const overridden = new Set(listOverridden(this.#p.world, source, next.reading.secrets));
+    // The fetch has brought the applied commit, unless the history was rewritten.
+    if (base === null || overridden.size === 0 || !(await mirror.has(base))) return [];
+    const tree = await CommitTree.open(base, mirror.call);
+    try {
+      const pinner = this.#makePinner(source, base, tree, mirror.call.signal);
+      return await compareWithBase(overridden, { spec, base: { tree, pinner }, next }, this.#p);
+    } finally {
+      tree.close();
+    }
+  }
+
+  async #readNeighbours(source: GitSource, tree: CommitTree, objects: readonly DeclaredObject[]): Promise<readonly Neighbour[]> {
+    const dropped = new Set(listDropped(this.#p.world, source, objects).map(({ id }) => id));
+    return dropped.size === 0 ? [] : readNeighbours(tree, listNeighbours(this.#p.world, source), dropped);
   }
 
   #makePinner({ id, row }: GitSource, commit: string, tree: CommitTree, signal: AbortSignal): Pinner {

@@ -1,0 +1,120 @@
+/** What a commit would change: the plan of `aether apply`, with the commit's secrets, and without what the source leaves alone. */
+import type { DecideContext, Rejection } from "../../kernel/command.ts";
+import { DraftWorld } from "../../kernel/draft-world.ts";
+import type { DomainEvent } from "../../kernel/event.ts";
+import type { Registry } from "../../kernel/registry.ts";
+import type { Table, World } from "../../kernel/world.ts";
+import { SetSecret } from "../../workloads/secret/commands.ts";
+import { sealedAt } from "../../workloads/secret/state.ts";
+import { Attempt } from "../apply/attempt.ts";
+import { planObjects, type Planned } from "../apply/plan.ts";
+import type { Change, PlanFault } from "../apply/shapes.ts";
+import { readVisible } from "../object/kinds.ts";
+import { idOf, objectText, parseId } from "../object/object.ts";
+import { OwnerRemoved, OwnerSet } from "../ownership/events.ts";
+import { ownerships } from "../ownership/state.ts";
+import type { ApplyGitCommit, CommitSecret } from "./commands.ts";
+import { findHandovers } from "./handover.ts";
+import { findOverrides } from "./overrides.ts";
+import { driftOf } from "./progress.ts";
+import type { GitSource } from "./state.ts";
+
+/** The secrets are among the plan's events and changes. */
+export interface PlannedCommit extends Planned {
+  /** The objects that stay held, by KIND/NAME. */
+  readonly held: ReadonlySet<string>;
+}
+
+export interface RefusedCommit {
+  readonly faults: readonly Pick<PlanFault, "object" | "path" | "message" | "hint">[];
+}
+
+export const refusedFor = ({ message, hint }: Pick<Rejection, "message" | "hint">): RefusedCommit => ({
+  faults: [{ object: null, path: [], message, hint }],
+});
+
+export function planCommit(
+  registry: Registry,
+  world: World,
+  source: GitSource,
+  command: typeof ApplyGitCommit.Type,
+  context: DecideContext,
+): PlannedCommit | RefusedCommit {
+  const { spec } = source.row;
+  if (command.objects.length + command.secrets.length === 0)
+    return refusedFor({ message: "the files declare nothing", hint: "check --path; to remove all, remove the source first" });
+  const overrides = findOverrides(world, source, command);
+  const handovers = findHandovers(world, source, command);
+  const secrets = attemptSecrets(new Attempt(registry, world, context), overrides.secrets);
+  if ("faults" in secrets) return secrets;
+
+  // An object that is listed without its spec is neither changed nor pruned. After a first release that failed there is none to list.
+  const untouched = new Set([...overrides.held, ...handovers.heirs.keys()]);
+  const withoutSpecs = [...untouched].map(parseId).filter((object) => readVisible(world, context.actor, object) !== undefined);
+  const request = {
+    objects: [...command.objects.filter((object) => !untouched.has(idOf(object))), ...withoutSpecs],
+    owner: `git:${source.id}`,
+    onDrift: spec.drift === "refuse" ? "refuse" : "record",
+    prune: spec.prune,
+    replace: true,
+    rollOut: true,
+    uploads: command.uploads,
+  } as const;
+  // The plan warns of a certificate whose secret is missing, so it must see the commit's.
+  const withSecrets = new DraftWorld(world, registry, context, [...registry.nouns, ownerships as Table]);
+  withSecrets.apply(secrets.events);
+  const planned = planObjects(registry, withSecrets, request, context);
+  if ("rejected" in planned) return refusedFor(planned);
+  const { plan } = planned;
+  if (plan.faults.length > 0) return { faults: plan.faults };
+
+  // A held object also keeps its owner, and the record of its drift.
+  const isOfUntouched = ({ type, id }: DomainEvent) =>
+    untouched.has(id) && (type === OwnerSet.type || type === OwnerRemoved.type);
+  const declared = new Set([...command.objects.map(idOf), ...untouched]);
+  const givenUp = [...handovers.heirs.keys(), ...listUncorrectable(world, source, declared)];
+  const moved = Array.from(handovers.heirs, ([id, heir]) => `${objectText(parseId(id))} has moved to git source ${heir}`);
+  return {
+    after: planned.after,
+    held: overrides.held,
+    plan: {
+      ...plan,
+      changes: [
+        ...secrets.changes,
+        ...plan.changes.filter((change) => !untouched.has(idOf(change))),
+        ...Array.from(handovers.heirs.keys(), disowning),
+      ],
+      warnings: [...overrides.warnings, ...handovers.warnings, ...plan.warnings],
+      notes: [...overrides.notes, ...moved, ...plan.notes],
+    },
+    events: [
+      ...secrets.events,
+      ...planned.events.filter((event) => !isOfUntouched(event)),
+      ...givenUp.map((id) => OwnerRemoved.of(id, {})),
+    ],
+  };
+}
+
+function attemptSecrets(attempt: Attempt, secrets: readonly CommitSecret[]): Pick<Attempt, "events" | "changes"> | RefusedCommit {
+  const events: DomainEvent[] = [];
+  const changes: Change[] = [];
+  for (const { path, sealed } of secrets) {
+    const decision = attempt.decide(SetSecret.unparsed(path, { sealed }));
+    if ("rejected" in decision) return refusedFor({ ...decision, message: `secret ${path}: ${decision.message}` });
+    if (decision.events.length === 0) continue;
+    const action = sealedAt(attempt.draft, path) === undefined ? "add" : "change";
+    changes.push({ kind: "secret", name: path, action, before: null, after: null });
+    attempt.draft.apply(decision.events);
+    events.push(...decision.events);
+  }
+  return { events, changes };
+}
+
+/** Drifted objects that no file declares, so nothing corrects them. If their drift stayed, the commit would be applied again for ever. */
+function listUncorrectable(world: World, source: GitSource, declared: ReadonlySet<string>): readonly string[] {
+  const { drift, prune } = source.row.spec;
+  if (drift !== "correct" || prune) return [];
+  return driftOf(world, source).flatMap(({ id }) => (declared.has(id) ? [] : id));
+}
+
+const disowning = (id: string): Change => ({ ...parseId(id), action: "disown", before: null, after: null });

@@ -1,0 +1,63 @@
+/** Compares parts of a commit with the applied one, for the rule in core/src/sources/git-source/overrides.ts. */
+import { isSameJson } from "@aether/core/internal/kernel/canonical-json";
+import type { FileObject } from "@aether/core/internal/sources/file/read";
+import type { Comparison } from "@aether/core/internal/sources/git-source/commands";
+import { secretId } from "@aether/core/internal/sources/git-source/overrides";
+import type { SourceSpec } from "@aether/core/internal/sources/git-source/spec";
+import { idOf } from "@aether/core/internal/sources/object/object";
+import { InputFault } from "../../base/process/input-fault.ts";
+import { FileReader } from "./commit-files.ts";
+import type { CommitTree } from "./commit-tree.ts";
+import type { Pinner } from "./pins.ts";
+import { readSecrets, type Reading, type SecretPorts } from "./read-commit.ts";
+
+export interface ComparedCommits {
+  readonly spec: SourceSpec;
+  /** `pinner` knows what its tags stood for when it was applied. */
+  readonly base: { readonly tree: CommitTree; readonly pinner: Pinner };
+  readonly next: { readonly tree: CommitTree; readonly reading: Reading };
+}
+
+/** Leaves out what the applied commit does not have, and what can no longer be read of it. */
+export async function compareWithBase(
+  ids: ReadonlySet<string>,
+  commits: ComparedCommits,
+  ports: SecretPorts,
+): Promise<readonly Comparison[]> {
+  const { spec, base, next } = commits;
+  const files = await unlessUnreadable(new FileReader(base.tree, spec).readAll());
+  if (files === undefined) return [];
+  const comparisons: Comparison[] = [];
+  for (const object of files.objects.filter((each) => ids.has(idOf(each)))) {
+    const isChanged = await unlessUnreadable(isObjectChanged(object, commits));
+    if (isChanged !== undefined) comparisons.push({ id: idOf(object), isChanged });
+  }
+  const compared = next.reading.secrets.filter(({ path }) => ids.has(secretId(path)));
+  const earlier =
+    compared.length === 0 ? undefined : await unlessUnreadable(readSecrets(base.tree, files.sopsFiles, spec, ports));
+  for (const { path, sealed } of compared) {
+    // Equal values are sealed to equal bytes, whereas SOPS gives another ciphertext each time.
+    const before = earlier?.secrets.find((secret) => secret.path === path);
+    if (before !== undefined) comparisons.push({ id: secretId(path), isChanged: !isSameJson(before.sealed, sealed) });
+  }
+  return comparisons;
+}
+
+/** Any edit of its file counts, so that a comment can ask for another try. So does a change of the code or the image that the file names. */
+async function isObjectChanged(before: FileObject, { base, next }: ComparedCommits): Promise<boolean> {
+  const after = next.reading.places.get(idOf(before));
+  if (after === undefined || contentIdOf(before, base.tree) !== contentIdOf(after, next.tree)) return true;
+  const pinned = next.reading.objects.find((object) => idOf(object) === idOf(before));
+  return !isSameJson(await base.pinner.pin(before), pinned);
+}
+
+function contentIdOf({ document }: FileObject, tree: CommitTree): string | undefined {
+  const entry = tree.find(`./${document.file}`);
+  return "id" in entry ? entry.id : undefined;
+}
+
+export const unlessUnreadable = <T>(reading: Promise<T>): Promise<T | undefined> =>
+  reading.catch((error: unknown) => {
+    if (error instanceof InputFault) return undefined;
+    throw error;
+  });
