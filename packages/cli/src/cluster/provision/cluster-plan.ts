@@ -52,7 +52,10 @@ export interface ClusterPlan {
 /** Whether its nodes are processes on this computer. */
 export const isLocalPlan = ({ cloud, hosts }: ClusterPlan): boolean => cloud === null && hosts === undefined;
 
-/** Fills in the keys of `[members]` and `[network]` that the file leaves out. `inForce` is the cluster's current configuration, undefined for a new cluster. */
+/**
+ * Fills in the keys of `[members]` and `[network]` that the file leaves out. `inForce` is the cluster's current configuration, undefined
+ * for a new cluster.
+ */
 export const planFor = (plan: ClusterPlan, inForce: unknown): ClusterPlan => ({
   ...plan,
   configuration: keepPrivatePorts(withMemberRoles(plan.configuration, inForce), inForce),

@@ -188,14 +188,14 @@ function fillDefaults(c: Conversion, tables: ReadonlyMap<string, Table>, jobs: r
   fill("cpu", assumedLimits.cpu, `${assumedLimits.cpu} cores are reserved, and are the limit`, "set cpus");
   fill("restart", { when: "on-failure" }, "restarted after a failure", "set restart", jobs);
   c.note("changed", place, "what a container writes outside its volumes is lost at each restart", "give all data a named volume");
-  const withPrivatePorts = [...tables].filter(
-    ([, { ports = [] }]) => Array.isArray(ports) && ports.some((port: Table) => port["private"] === true),
-  );
+  const withPrivatePorts = [...tables]
+    .filter(([, { ports = [] }]) => Array.isArray(ports) && ports.some((port: Table) => port["private"] === true))
+    .map(([name]) => name);
   if (withPrivatePorts.length > 0)
     c.note(
       "changed",
       place,
-      `${withPrivatePorts.map(([name]) => name).join(", ")}: ports that are not published are open to the cluster's nodes and their workloads, and to nobody else`,
+      `${withPrivatePorts.join(", ")}: ports that are not published are open only to the cluster's nodes and their workloads`,
       "traffic between nodes is not encrypted, so use a private network, or TLS",
     );
 }
