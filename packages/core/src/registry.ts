@@ -16,6 +16,7 @@ import { withCommitRule } from "./sources/git-source/git-source.ts";
 import { withSourcesSuspended } from "./sources/git-source/suspend-on-restore.ts";
 import { withOwnerGuard } from "./sources/ownership/guard.ts";
 import { storageDomain } from "./storage/nouns.ts";
+import { withPromotionGuard } from "./storage/volume/promotion-guard.ts";
 import { workloadsDomain } from "./workloads/nouns.ts";
 import { restorationNouns } from "./cluster/restoration/restoration.ts";
 import type { SecretGrant } from "./kernel/domain.ts";
@@ -54,7 +55,10 @@ export const operationCatalog: Catalog = {
 
 // These nouns are made here, because each needs something of all domains: grants, kinds, conditions, commands, backup codecs.
 const listed = sortNouns([
-  ...domains.flatMap((domain) => domain.nouns).map((noun) => withDrainsFollowed(operationCatalog.kinds, noun)),
+  ...domains
+    .flatMap((domain) => domain.nouns)
+    .map(withPromotionGuard)
+    .map((noun) => withDrainsFollowed(operationCatalog.kinds, noun)),
   secretNoun(secretGrants),
   ...operationNouns(operationCatalog),
 ]).map(withSiteGates);

@@ -1,13 +1,14 @@
 /** `aether agent abandon`: after a recovery, the cluster stops waiting for the agents that have not reported. */
 import { someOf } from "@aether/core/internal/monitoring/alert/names";
-import type { VolumeShown } from "@aether/core/internal/storage/volume/shapes";
-import { clientOf, once } from "../../base/context/api.ts";
+import { volumesInDoubt } from "@aether/core/internal/storage/volume/in-doubt";
+import { clientOf, once, type Api } from "../../base/context/api.ts";
 import { allItems } from "../../base/context/list-items.ts";
 import { volumesRoute } from "../../base/placement/volumes.ts";
 import type { Run } from "../../base/terminal/command.ts";
 import { confirmByName } from "../../base/terminal/confirm.ts";
+import { confirmedVolumes } from "../../base/terminal/confirm-stakes.ts";
 import { counted } from "../../base/terminal/counted.ts";
-import { exit } from "../../base/terminal/failure.ts";
+import { exit, Failure } from "../../base/terminal/failure.ts";
 import { printResult } from "../../base/terminal/result.ts";
 import { renderTable } from "../../base/terminal/table.ts";
 import { nodeColumns } from "../node/columns.ts";
@@ -15,20 +16,6 @@ import { readActiveAgents } from "../../base/nodes/roster.ts";
 import { withAgents } from "../../base/nodes/with-agents.ts";
 
 const shownMax = 50;
-
-/**
- * The volumes of which an unreported agent may have newer data, because its replica may have been promoted in entries that the recovery
- * lost. A cluster made from a backup does not know the replica's node, so there any such agent may.
- */
-export const volumesInDoubt = (
-  volumes: readonly Pick<VolumeShown, "id" | "node" | "replication">[],
-  unreported: readonly string[],
-): readonly string[] =>
-  volumes.flatMap(({ id, node, replication }) =>
-    replication !== null && !unreported.includes(node) && (replication.node === null || unreported.includes(replication.node))
-      ? id
-      : [],
-  );
 
 export const run: Run = (call, shell) =>
   withAgents(call, shell, async ({ api, context }) => {
@@ -49,11 +36,27 @@ export const run: Run = (call, shell) =>
     shell.err(listed(shownMax) + (nodes.length > shownMax ? `… and ${nodes.length - shownMax} more; --dry-run shows all\n` : ""));
     const doubt = volumes.length === 0 ? "" : `, and start ${counted(volumes.length, "volume")} from data that may be old`;
     const what = `the cluster will go on without knowing what runs on ${counted(nodes.length, "agent")}${doubt}`;
-    await confirmByName(shell, what, context.cluster.name, call.switched("yes"));
-    const { answer } = await clientOf(api).generation.settle(once());
+    const unconfirmed = volumes.filter((id) => !confirmedVolumes(call).includes(id));
+    if (unconfirmed.length > 0 && !shell.inIsTerminal)
+      throw new Failure(exit.rejected, what, `if that is what you want, add --yes --confirm-volume ${volumes.join(",")}`);
+    // `--yes` names no volume, so it does not agree to old data.
+    await confirmByName(shell, what, context.cluster.name, call.switched("yes") && unconfirmed.length === 0);
+    const answer = await settle(api, volumes);
     const words =
       `no longer waiting for ${counted(answer.abandoned, "agent")}; an agent that returns is still accepted\n` +
       "next: for each host that is gone for good, aether node revoke NODE";
     printResult(call, shell, { ...result, ...answer }, words);
     return exit.done;
   });
+
+/** A leader of 0.6.0 asks for no consent and refuses the field, so the consent is sent only when it is asked for. */
+async function settle(api: Api, confirmVolumes: readonly string[]): Promise<{ readonly abandoned: number }> {
+  try {
+    return (await clientOf(api).generation.settle(once())).answer;
+  } catch (error) {
+    if (!(error instanceof Failure) || error.reason !== "conflict" || confirmVolumes.length === 0) throw error;
+    const body = { type: "SettleGeneration", id: "current", confirmVolumes };
+    const { answer } = await clientOf(api).cluster.command(once({ body }));
+    return answer as { readonly abandoned: number };
+  }
+}

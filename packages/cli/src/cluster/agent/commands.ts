@@ -1,6 +1,6 @@
 /** The `aether agent …` that an operator runs against the cluster, as data. */
 import type { CommandSpec } from "../../base/terminal/command.ts";
-import { tableAndJson } from "../../base/terminal/flags.ts";
+import { confirmVolume, tableAndJson } from "../../base/terminal/flags.ts";
 
 export const agentCommands: readonly CommandSpec[] = [
   {
@@ -17,6 +17,7 @@ export const agentCommands: readonly CommandSpec[] = [
     flags: [
       { name: "dry-run", kind: "switch", about: "only list them" },
       { name: "yes", short: "y", kind: "switch", about: "do not ask" },
+      confirmVolume,
     ],
     outputs: tableAndJson,
     load: () => import("./abandon.ts"),

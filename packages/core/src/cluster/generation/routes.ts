@@ -30,7 +30,8 @@ export const generationRoutes = routeGroup("generation", "Agents after a recover
     path: "/v1/generation/settle",
     roles: ["operator"],
     summary: "Stop waiting for agents that have not reported",
-    description: "`answer` is `{abandoned}`, their number.",
+    description:
+      "`answer` is `{abandoned}`, their number. `conflict` if one may have newer data of a volume: then issue the command `SettleGeneration` with `confirmVolumes`.",
     success: writtenWith({ abandoned: Schema.Number }),
     command: () => SettleGeneration.unparsed(generationId, {}),
   }),

@@ -142,6 +142,27 @@ it("after a recovery from before a promotion, the promoted node has the volume",
   expect(m.where("db")).toEqual(["a2 running"]);
 });
 
+it("after a recovery nobody stops waiting for a replica's node without naming the volume, which it may have taken over", async () => {
+  const m = await running(replicated());
+  m.join("a3");
+  m.apply([GenerationBegun.of(generationId, { generation: 2, clusterId: currentGeneration(m.world)?.clusterId ?? "" })]);
+  const settle = (fields = {}) => m.try({ type: "SettleGeneration", id: generationId, ...fields });
+  const refused = { ok: false, rejection: { reason: "conflict", message: expect.stringContaining(id) as string } };
+  expect(settle()).toMatchObject(refused);
+  expect(settle({ confirmVolumes: ["other.0.data"] })).toMatchObject(refused);
+  expect(settle({ confirmVolumes: [id] })).toMatchObject({ ok: true, answer: { abandoned: 3 } });
+});
+
+it("after a recovery a node that holds no replica is abandoned without that", async () => {
+  const m = await running(replicated());
+  m.join("a3");
+  m.apply([GenerationBegun.of(generationId, { generation: 2, clusterId: currentGeneration(m.world)?.clusterId ?? "" })]);
+  const stamp = { epoch: { generation: 2, index: m.world.index }, boot: "boot", sequence: 1 };
+  const state = { version: "0.3.0", level: 3, running: 0, strays: [], refused: [], obeys: null };
+  m.must("ReportAgent", "a2", { stamp, state }, { name: "a2", role: "agent" });
+  expect(m.try({ type: "SettleGeneration", id: generationId })).toMatchObject({ ok: true, answer: { abandoned: 2 } });
+});
+
 /** The records are from before a3 joined and took the volume over. */
 async function recoveredWithRival(): Promise<Market> {
   const m = await running(replicated());
