@@ -185,6 +185,7 @@ export class Agent {
       ...(this.#featureLevel >= 6 && drbd !== undefined && { drbd }),
       ...(this.#featureLevel >= 6 && host !== undefined && { host }),
       ...(this.#featureLevel >= 7 && sources.length > 0 && { sources }),
+      ...(this.#featureLevel >= 7 && this.#p.systemUuid !== undefined && { systemUuid: this.#p.systemUuid }),
       ...(this.#featureLevel >= 6 && warnings.length > 0 && { warnings }),
       ...(this.#featureLevel >= 6 && promotions.length > 0 && { promotions }),
       ...(this.#featureLevel >= 6 && poolFaults.length > 0 && { poolFaults }),

@@ -118,6 +118,8 @@ export interface AgentPorts {
   readonly host?: () => string | undefined;
   /** The IP addresses from which it connects to other nodes. */
   readonly sources?: () => readonly string[];
+  /** The UUID in the host's firmware. */
+  readonly systemUuid?: string | undefined;
   /** The warnings that apply now. */
   readonly warnings?: () => readonly AgentWarning[];
   /** Without it the node runs nothing. */

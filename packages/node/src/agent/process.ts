@@ -21,6 +21,7 @@ import { checkMachine } from "./machine-check.ts";
 import { startModules } from "./modules.ts";
 import { engineTelemetry } from "./workloads/runtime/container/engine-choice.ts";
 import { NodeWork, type NodeWorkOptions } from "./node-work.ts";
+import { readSystemUuid } from "../host/hardware/system-uuid.ts";
 import { OwnHost } from "./own-host.ts";
 import type { AgentIdentity, AgentPorts, Ending, View, Work } from "./ports.ts";
 import { addressTowards } from "./workloads/resources/addresses.ts";
@@ -161,6 +162,7 @@ export class AgentProcess {
       sources: () => work.privatePorts.sources,
       onHorizon: (horizon) => work.ports.confirm(horizon),
       host: () => host.current,
+      systemUuid: readSystemUuid(),
       warnings: () => this.#warnings.list(),
       onEnd: ended.resolve,
     };

@@ -85,8 +85,19 @@ export const fenceCommands: readonly CommandSpec[] = [
     summary: "State that a node is off, so that its singletons move",
     about:
       "Make sure first: if the host still runs, a singleton may run twice. The command\nwaits until the node has been silent for 30 s.",
-    examples: [{ line: "aether fence confirm box7 --reason unplugged", about: "" }],
-    flags: [{ ...because, about: "how you know, for the record" }, timeout("how long to wait until the node is lost (2m)")],
+    examples: [
+      { line: "aether fence confirm box7 --reason unplugged", about: "" },
+      { line: "aether fence confirm shop-12 --wiped --reason scrapped", about: "also frees singletons with stay = true" },
+    ],
+    flags: [
+      { ...because, about: "how you know, for the record" },
+      {
+        name: "wiped",
+        kind: "switch",
+        about: "also state that its disk is wiped or destroyed, so that it starts nothing at a boot",
+      },
+      timeout("how long to wait until the node is lost (2m)"),
+    ],
     load: () => import("./confirm.ts"),
   },
   {

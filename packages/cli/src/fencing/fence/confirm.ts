@@ -15,7 +15,8 @@ import { some } from "./text.ts";
 export const run: Run = (call, shell) => withNode(call, shell, (api, node) => confirmOff(api, node, call, shell));
 
 export async function confirmOff(api: Api, node: string, call: Invocation, shell: Shell): Promise<void> {
-  const [body, withinMs] = [parseReason(call), call.duration("timeout") ?? 120_000];
+  const body = { ...parseReason(call), ...(call.switched("wiped") && { wiped: true }) };
+  const withinMs = call.duration("timeout") ?? 120_000;
   // A host that was just unplugged still counts as reachable, so wait until `silentBy` for it to fall silent. If it is still reachable then,
   // the confirmation is sent anyway, and the cluster refuses it.
   let silentBy = performance.now() + Math.min(withinMs, suspectedMs + beatMs);
@@ -41,8 +42,12 @@ export async function confirmOff(api: Api, node: string, call: Invocation, shell
     hint: "nothing was confirmed; run this again",
     say: (text: string) => progress.say(text),
   };
-  const { index, changed, instances, earlierBox } = await waitFor(waiting, () => probe().catch(waitOutOutage));
+  const { index, changed, instances: waited, earlierBox } = await waitFor(waiting, () => probe().catch(waitOutOutage));
   progress.end();
+  const { instances: left, next } = await readFence(api, node);
+  if (left.length > 0 && next !== null)
+    shell.err(`note: ${some(left)} cannot start elsewhere yet; ${next.when}: ${next.command}\n`);
+  const instances = waited.filter((instance) => !left.includes(instance));
   const freed = instances.length === 0 ? "" : `; this frees ${some(instances)}`;
   const words = changed
     ? `${earlierBox ? "the earlier host " : ""}${node} is confirmed off${freed}`

@@ -218,7 +218,11 @@ describe("a statement", () => {
     await site.turn("lost", "a1");
     expect(site.status).toBe("");
     await site.order("ShutDownAgent", "a1", { force: true, reason: "gone" });
-    expect(site.status).toMatch(/till\.0[^]*aether fence confirm a1/);
+    expect(site.status).toMatch(/till\.0[^]*aether fence confirm a1 --wiped/);
+    await confirmOff(site.api, "a1", call, site.shell);
+    expect(site.printed).toContain("till.0 cannot start elsewhere yet");
+    await confirmOff(site.api, "a1", typed("fence confirm a1 --wiped --reason scrapped"), site.shell);
+    expect([site.printed.includes("this frees till.0"), site.status]).toEqual([true, ""]);
   });
 
   it("is asked for when a new box has taken the name, whose levels are not the old ones", async () => {

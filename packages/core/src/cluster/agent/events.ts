@@ -54,6 +54,8 @@ export const Report = Schema.Struct({
   host: Schema.optionalKey(text(64)),
   /** From level 7 on: the addresses besides `host` from which it connects to other nodes. */
   sources: Schema.optionalKey(Schema.Array(IpAddress).check(Schema.isMaxLength(8))),
+  /** From level 7 on: the UUID in its firmware, if it can read one. Fence devices are checked against it. */
+  systemUuid: Schema.optionalKey(text(36)),
   /** From level 6 on: its build, and the kind of bundle that it needs. */
   release: Schema.optionalKey(Schema.Struct({ id: text(80), platform: text(64) })),
   /** From level 6 on. */

@@ -1,3 +1,4 @@
+import * as Schema from "effect/Schema";
 import { Because } from "../levels/events.ts";
 import { defineCommand } from "../../kernel/define.ts";
 import { Index, listOf, NodeName } from "../../kernel/fields.ts";
@@ -10,8 +11,12 @@ const inStep = { ...member, fields: { step: Index, evidence: Evidence } };
 export const reviewedMax = 500;
 
 export const RequestFence = defineCommand({ ...operator, type: "RequestFence" });
-/** The operator states that the node is off. */
-export const ConfirmFence = defineCommand({ ...operator, type: "ConfirmFence" });
+/** The operator states that the node is off. `wiped`: also that it can never start its work again, which frees singletons that stay. */
+export const ConfirmFence = defineCommand({
+  ...operator,
+  type: "ConfirmFence",
+  fields: { because: Because, wiped: Schema.optionalKey(Schema.Boolean) },
+});
 export const CancelFence = defineCommand({ ...operator, type: "CancelFence" });
 
 /** Requests the fence that precedes replacing a lost node's machine. An open fence stays as it is, unless only a lease has proven it. */
@@ -24,8 +29,12 @@ export const ReviewFences = defineCommand({ ...member, type: "ReviewFences", fie
 export const StartFenceLevel = defineCommand({ ...member, type: "StartFenceLevel", fields: {} });
 /** Answers `true` if the leader may now cut the power. */
 export const OrderFencePowerOff = defineCommand({ ...inStep, type: "OrderFencePowerOff" });
-/** Records that the fence device reads "off". Answers `true` if this reading completes the proof. */
-export const RecordFenceOff = defineCommand({ ...inStep, type: "RecordFenceOff" });
+/** Records that the fence device reads "off". Answers `true` if this reading completes the proof. `isUnverified`: it may be another host's. */
+export const RecordFenceOff = defineCommand({
+  ...inStep,
+  type: "RecordFenceOff",
+  fields: { ...inStep.fields, isUnverified: Schema.optionalKey(Schema.Boolean) },
+});
 export const RecordLeaseExpiry = defineCommand({
   ...member,
   type: "RecordLeaseExpiry",

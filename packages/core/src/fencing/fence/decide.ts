@@ -6,10 +6,11 @@ import { disruptionOf, takeBudget } from "../../cluster/disruption/state.ts";
 import { members } from "../../cluster/member/state.ts";
 import { noSuchNode } from "../levels/decide.ts";
 import { isNode, effectiveFenceLevels } from "../levels/state.ts";
-import { reject } from "../../kernel/command.ts";
+import { reject, type Decision } from "../../kernel/command.ts";
 import type { World } from "../../kernel/world.ts";
 import { PlacementAbandoned } from "../../workloads/placement/events.ts";
-import { placements } from "../../workloads/placement/state.ts";
+import { wipeStatement } from "../../workloads/placement/fence-progress.ts";
+import { placements, returnsAtBoot, type Placement } from "../../workloads/placement/state.ts";
 import { contactOf, incarnationOf } from "../../cluster/agent/contact.ts";
 import { CancelFence, ConfirmFence, RequestFence } from "./commands.ts";
 import { FenceCancelled, FenceProven, FenceRequested, type Cause } from "./events.ts";
@@ -30,17 +31,14 @@ export const fenceRules = [
     const hint = held.hold === "lock" ? `unlock it first: aether fence unlock ${id}` : "bring the other members back first";
     return reject("conflict", `node ${id} cannot be fenced: ${held.evidence}`, hint);
   }),
-  ConfirmFence.decidedBy((world, { id, because }, { at }) => {
+  ConfirmFence.decidedBy((world, { id, because, wiped = false }, { at }) => {
     const [state, contact, incarnation] = [stateOf(world, id), contactOf(world, id), incarnationOf(world, id)];
     const leaseRuns = reject("not_ready", `the lease of node ${id} may not have run out yet`, "try again in half a minute");
     const ofEarlierHosts = world.by(placements, "node", id).filter(({ row }) => row.incarnation !== incarnation);
     if (ofEarlierHosts.length > 0)
-      return (world.get(agents, id)?.row.handover ?? null) === null
-        ? { events: ofEarlierHosts.map((each) => PlacementAbandoned.of(each.id, { because })) }
-        : leaseRuns;
+      return (world.get(agents, id)?.row.handover ?? null) === null ? abandon(ofEarlierHosts, because, wiped) : leaseRuns;
     if (!isNode(world, id)) return noSuchNode(id);
-    if (state === "proven" && !outlastsProof(world, id))
-      return { events: givenUp(world, id).map((each) => PlacementAbandoned.of(each.id, { because })) };
+    if (state === "proven" && !outlastsProof(world, id)) return abandon(givenUp(world, id), because, wiped);
     if (contact === "reachable")
       return reject(
         "conflict",
@@ -49,7 +47,9 @@ export const fenceRules = [
       );
     if (contact !== "lost") return leaseRuns;
     const proven = FenceProven.of(id, { by: "operator", evidence: because });
-    return { events: state === "closed" ? [requested(world, id, "operator", because, at), proven] : [proven] };
+    const opened = state === "closed" ? [requested(world, id, "operator", because, at)] : [];
+    const freed = wiped ? givenUp(world, id).map((each) => PlacementAbandoned.of(each.id, { because })) : [];
+    return { events: [...opened, proven, ...freed] };
   }),
   CancelFence.decidedBy((world, { id, because }, { actor, at }) => {
     const state = stateOf(world, id);
@@ -69,13 +69,27 @@ export const fenceRules = [
   }),
 ];
 
+/** Ends these placements of one node, as far as the statement covers them. Refused if it covers none of them. */
+function abandon(waiting: readonly Placement[], because: string, wiped: boolean): Decision {
+  const freed = waiting.filter(({ row }) => wiped || !returnsAtBoot(row));
+  const [first] = waiting;
+  if (first === undefined || freed.length > 0) return { events: freed.map(({ id }) => PlacementAbandoned.of(id, { because })) };
+  const { node, workload, slot } = first.row;
+  const { when, command } = wipeStatement(node);
+  return reject(
+    "conflict",
+    `the host of ${node} starts ${workload}.${slot} whenever it boots, also without a link`,
+    `${when}: ${command}`,
+  );
+}
+
 /** Whether the fence is proven only by the lease, while the node may still run work that outlives a lease. */
 const outlastsProof = (world: World, node: string): boolean =>
   world.get(fences, node)?.row.proof?.by === "lease" &&
   featureLevelOf(world) >= 6 &&
   (runningOn(world, node).length > 0 || (world.get(agents, node)?.row.report?.state.strays.length ?? 0) > 0);
 
-/** The `stay` placements of a node that the cluster has given up. A proof by the lease does not end them. */
+/** The `stay` placements of a node that the cluster has given up. No proof ends the singletons among them. */
 function givenUp(world: World, node: string) {
   const agent = world.get(agents, node)?.row;
   return agent !== undefined && isGone(agent) ? world.by(placements, "node", node).filter(({ row }) => row.stay === true) : [];

@@ -64,7 +64,15 @@ export const fenceRoutes = routeGroup("fences", "Proofs that a node's work has e
     read: (world) => drillQuorum(world),
   }),
   request: withReason("", "Switch a node off and prove it", RequestFence),
-  confirm: withReason("/confirm", "State that a lost node is off", ConfirmFence),
+  confirm: route({
+    ...write,
+    path: "/v1/fences/{node}/confirm",
+    summary: "State that a lost node is off",
+    description:
+      "With `wiped` you also state that the host can never start its work again. That frees its singletons with `stay`.",
+    payload: Schema.Struct({ because: Because, wiped: Schema.optionalKey(Schema.Boolean) }),
+    command: (_world, request) => ConfirmFence.unparsed(request.params.node, request.payload),
+  }),
   cancel: withReason("/cancel", "Stop seeking a proof", CancelFence),
   lock: withReason("/lock", "Forbid the cluster to switch a node", LockFencing),
   unlock: route({

@@ -3,8 +3,8 @@ import { agents, isGone } from "../../cluster/agent/state.ts";
 import { declaredFenceLevels, fencings, effectiveFenceLevels } from "../levels/state.ts";
 import type { World } from "../../kernel/world.ts";
 import { isTiedByData } from "../../workloads/placement/decide.ts";
-import { endsByFence, placements, type PlacementRow } from "../../workloads/placement/state.ts";
-import { hasLeft, poolOfNode, describeFence, strandedProgress } from "../../workloads/placement/fence-progress.ts";
+import { endsByFence, returnsAtBoot, placements, type PlacementRow } from "../../workloads/placement/state.ts";
+import { hasLeft, poolOfNode, describeFence, strandedProgress, wipeProgress } from "../../workloads/placement/fence-progress.ts";
 import { contactOf, incarnationOf } from "../../cluster/agent/contact.ts";
 import { runningOn, nextStartTime } from "./review.ts";
 import type { FenceShown, FenceLevelsShown } from "./shapes.ts";
@@ -33,7 +33,8 @@ export function showFence(world: World, node: string): FenceShown {
     isOpen(world, node) && state !== "proven"
       ? [...new Set([...stranded, ...exclusiveOn(world, node).filter(endsByFence)])]
       : stranded;
-  const progress = stranded.length > 0 ? strandedProgress(node, hasEarlierHost) : describeFence(world, node);
+  const ofStranded = stranded.every(returnsAtBoot) ? wipeProgress(node) : strandedProgress(node, hasEarlierHost);
+  const progress = stranded.length > 0 ? ofStranded : describeFence(world, node);
   // Also once it is closed: the fence of a node that speaks closes right after its proof.
   const runsOn = proof?.by === "lease" ? runningOn(world, node).map(nameOf) : [];
   const nextTryAt = row === undefined || state === "acting" ? Infinity : nextStartTime(world, node, row);

@@ -54,10 +54,12 @@ export const stepRules = [
   ),
   // Answers true if this reading of "off" completes the proof.
   commands.RecordFenceOff.decidedBy(
-    inStep((world, { trying: { level, offAt } }, { id, evidence }, at) => {
+    inStep((world, { trying: { level, offAt } }, { id, evidence, isUnverified }, at) => {
       if (offAt === null) return { events: [events.FenceReadOff.of(id, { evidence })], answer: false };
       const isHeard = contactOf(world, id) === "reachable" || memberContactOf(world, id) === "reachable";
       if (at - offAt < readingsApartMs || isHeard) return { events: [], answer: false };
+      // If the device is another host's, the node still runs. Once it is lost its lease is over, and it has ended its singletons by itself.
+      if (isUnverified === true && contactOf(world, id) === "suspected") return { events: [], answer: false };
       return { events: [events.FenceProven.of(id, { by: level, evidence })], answer: true };
     }),
   ),

@@ -12,6 +12,7 @@ import { poolOf } from "../pool/state.ts";
 import type { Hold } from "../../fencing/fence/events.ts";
 import { fences, type FenceRow } from "../../fencing/fence/state.ts";
 import { contactOf, incarnationOf } from "../../cluster/agent/contact.ts";
+import { placements, returnsAtBoot } from "./state.ts";
 
 export const Progress = Schema.Struct({
   waitsFor: Schema.NullOr(
@@ -51,15 +52,26 @@ export const hasLeft = (world: World, node: string): boolean =>
 export const strandedProgress = (node: string, isEarlier: boolean): Progress =>
   byPerson("statement", `nothing proves ${isEarlier ? "an earlier host of this name" : "the host"} off`, statement(node));
 
+export const wipeStatement = (node: string) => ({
+  when: "once its disk is wiped or destroyed",
+  command: `aether fence confirm ${node} --wiped --reason TEXT`,
+});
+
+/** For a host of which only singletons wait that it would start at its next boot. */
+export const wipeProgress = (node: string): Progress =>
+  byPerson("statement", "the host starts its workloads that stay whenever it boots", wipeStatement(node));
+
 /** Why an instance of this host waits. */
 export function unprovenText(world: World, instance: string, node: string, incarnation = incarnationOf(world, node)): string {
   const row = world.get(fences, node)?.row;
   const fact = `${instance} may still run on ${node}`;
   // If the fence has a proof and the instance still waits, the proof is the end of the lease, which this instance does not need.
   const isCovered = row?.proof === null && row.state !== "closed" && row.incarnation === incarnation;
-  const { status, next } = isCovered
-    ? describeFence(world, node)
-    : strandedProgress(node, incarnation !== incarnationOf(world, node));
+  const isStaying = world
+    .by(placements, "exclusive", node)
+    .some((each) => `${each.row.workload}.${each.row.slot}` === instance && returnsAtBoot(each.row));
+  const uncovered = isStaying ? wipeProgress(node) : strandedProgress(node, incarnation !== incarnationOf(world, node));
+  const { status, next } = isCovered ? describeFence(world, node) : uncovered;
   return `${fact} (fence: ${status})${next === null ? "" : `; ${next.when}: ${next.command}`}`;
 }
 

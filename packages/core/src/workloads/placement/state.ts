@@ -41,6 +41,10 @@ export const isActive = ({ ended, stop }: PlacementRow): boolean => ended === nu
 export const endsByFence = ({ ended, workloadType, stay }: PlacementRow): boolean =>
   ended === null && workloadType !== "daemon" && stay !== true;
 
+/** A host starts such a singleton whenever it boots, also without a link. So a proof that the host is off does not free it. */
+export const returnsAtBoot = ({ singleton, stay, workloadType }: PlacementRow): boolean =>
+  singleton === true && stay === true && workloadType !== "daemon";
+
 /** Of a placement that has not ended. `pending`: its node has not reported yet. `unhealthy`: it runs, and fails its check. */
 export const liveStates = ["pending", ...livePhases, "unhealthy"] as const;
 

@@ -4,7 +4,7 @@ import { fences } from "../../fencing/fence/state.ts";
 import type { DomainEvent } from "../../kernel/event.ts";
 import type { World } from "../../kernel/world.ts";
 import { PlacementAbandoned, PlacementFenced, PlacementForgotten } from "../placement/events.ts";
-import { endsByFence, type Placement } from "../placement/state.ts";
+import { endsByFence, returnsAtBoot, type Placement } from "../placement/state.ts";
 import { VolumeDeletionOrdered, VolumeDisowned, VolumeReleased } from "../../storage/volume/events.ts";
 import { VmSnapshotForgotten } from "../../storage/vm-snapshot/events.ts";
 import { vmSnapshots } from "../../storage/vm-snapshot/state.ts";
@@ -64,6 +64,8 @@ function planPlacementEnd(world: World, { id, row }: Placement): DomainEvent | n
   }
   if (placementPresence(world, row) !== "gone") return null;
   const agent = world.get(agents, row.node)?.row;
-  const isOver = (agent?.incarnation === row.incarnation && agent.vacated) || isProvenOver;
+  // The provider deletes the machine of a node that has left, so that one never boots again.
+  const mayBoot = returnsAtBoot(row) && world.get(fences, row.node)?.row.proof?.by !== "provider";
+  const isOver = (agent?.incarnation === row.incarnation && agent.vacated) || (isProvenOver && !mayBoot);
   return isOver || row.singleton !== true || row.workloadType === "daemon" ? PlacementAbandoned.of(id, {}) : null;
 }

@@ -10,6 +10,10 @@ export interface PowerReading {
   readonly power: "on" | "off" | "changing" | "unknown";
   /** Who was asked and what it said, for people. */
   readonly evidence: string;
+  /** The UUID of the system that it switches, in lower case, if it names one. */
+  readonly systemUuid?: string;
+  /** Nothing shows that the device is this node's and not another host's. */
+  readonly isUnverified?: true;
 }
 
 /**

@@ -90,8 +90,8 @@ export class FenceLevelRun {
 
   /** Proves the power off: two readings of "off", `readingsApartMs` apart, after which the node is silent. */
   async #prove(power: FenceDevice, first: PowerReading): Promise<void> {
-    const record = ({ evidence }: PowerReading) =>
-      this.#submit(RecordFenceOff.of(this.#node, { step: this.#step.step, evidence }));
+    const record = ({ evidence, isUnverified }: PowerReading) =>
+      this.#submit(RecordFenceOff.of(this.#node, { step: this.#step.step, evidence, ...(isUnverified && { isUnverified }) }));
     await record(first);
     await failpoints.at?.("afterFenceReadOff");
     await this.#sleep(readingsApartMs);

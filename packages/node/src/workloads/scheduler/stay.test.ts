@@ -84,9 +84,21 @@ it.each([false, true])(
     expect(m.where("till")).toEqual(["a2 unknown"]);
     expect(m.why("till")?.[0]).toContain("aether node shutdown a2 --force");
     await m.order("ShutDownAgent", "a2", { force: true, reason: "closed" });
-    expect(m.where("till")).toEqual(["a1 running"]);
+    expect(m.where("till").includes("a1 running")).toBe(!singleton);
   },
 );
+
+it("a singleton starts elsewhere only when its host is wiped: one that is merely off would start it at its next boot", async () => {
+  const m = await site({ ...stay, singleton: true });
+  await m.contact("a2", "lost");
+  await m.order("ShutDownAgent", "a2", { force: true, reason: "closed" });
+  await m.order("ConfirmFence", "a2", { because: "unplugged" });
+  expect(m.where("till")).not.toContain("a1 running");
+  expect(m.why("till")?.[0]).toContain("aether fence confirm a2 --wiped");
+  expect(() => m.must("ConfirmFence", "a2", { because: "unplugged" })).toThrow("whenever it boots");
+  await m.order("ConfirmFence", "a2", { because: "scrapped", wiped: true });
+  expect(m.where("till")).toEqual(["a1 running"]);
+});
 
 it("the end of a lease does not prove that such a singleton has ended", async () => {
   const m = await site({ ...stay, singleton: true });
@@ -98,7 +110,7 @@ it("the end of a lease does not prove that such a singleton has ended", async ()
   ]);
   await m.order("ShutDownAgent", "a2", { force: true, reason: "closed" });
   expect(m.why("till")?.[0]).toContain("aether fence confirm a2");
-  await m.order("ConfirmFence", "a2", { because: "unplugged" });
+  await m.order("ConfirmFence", "a2", { because: "scrapped", wiped: true });
   expect(m.where("till")).toEqual(["a1 running"]);
 });
 

@@ -79,6 +79,15 @@ describe("a fence by Redfish fails", () => {
 });
 
 describe("discovery", () => {
+  it("reads the system's UUID, unless that is a placeholder", async () => {
+    const bmc = await serve();
+    const power = await open(bmc);
+    bmc.resource(systemPath)["UUID"] = "4C4C4544-0042-3510-8052-B4C04F385931";
+    expect((await power.read()).systemUuid).toBe("4c4c4544-0042-3510-8052-b4c04f385931");
+    bmc.resource(systemPath)["UUID"] = "00000000-0000-0000-0000-000000000000";
+    expect((await power.read()).systemUuid).toBeUndefined();
+  });
+
   it("reads nothing but Off as off", async () => {
     const bmc = await serve();
     const [power, readings] = [await open(bmc), new Array<string>()];

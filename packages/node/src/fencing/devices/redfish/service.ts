@@ -1,4 +1,5 @@
 /** What all Redfish services share (DMTF DSP0266): links, sessions, actions and power states. */
+import { realUuid } from "@aether/core/internal/metal/hardware/identity";
 import { at, listAt, textAt } from "../../bmc/json.ts";
 import { basicLogin, hasBusyStatus, isRefused, Refused, type Dialect, type Session } from "../../bmc/session.ts";
 import type { PowerReading } from "../fence-device.ts";
@@ -91,9 +92,12 @@ export class PoweredResource {
     const { resource } = await this.#readWithAction();
     const [state, serial] = [textAt(resource, "PowerState")?.trim(), textAt(resource, "SerialNumber")];
     const words = `${serial ? `(serial ${serial}) ` : ""}has ${state === undefined ? "no PowerState" : `PowerState ${state}`}`;
+    // The UUID of an outlet or another resource says nothing of the host.
+    const systemUuid = this.#control.action.startsWith("ComputerSystem.") ? realUuid(textAt(resource, "UUID") ?? "") : null;
     return {
       power: at(resource, "PowerStateInTransition") === true ? "changing" : (powerStates.get(state) ?? "unknown"),
       evidence: `${this.#name} ${this.session.quote(words)}`,
+      ...(systemUuid !== null && { systemUuid }),
     };
   }
 
