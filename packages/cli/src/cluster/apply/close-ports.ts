@@ -18,7 +18,7 @@ export const run: Run = async (call, shell) => {
   const result = await closePorts(connection.api, shell, call.switched("yes")).finally(() => connection.close());
   const lines = [
     `the automatically chosen ports of ${result.name} are private${result.changed ? " now" : " already"}`,
-    "a node that cannot close them raises an alert within a minute; see: aether health",
+    "a node that cannot close them raises an alert after five minutes; see: aether health",
     "for a cluster that you make from the same file, add to it: [network] private_ports = true",
   ];
   printResult(call, shell, result, lines.join("\n"));
