@@ -32,6 +32,10 @@ export function estimateLoss(volume: VolumeShown, catalog: CatalogShown | undefi
   return { tone: isFailing ? "warn" : "good", text: ms === 0 ? "nothing" : `${durationText(ms)} of writes`, why };
 }
 
+/** "39 MiB (195 %)". Undefined if the volume's node has not measured it. */
+export const usageText = ({ usedBytes, sizeBytes }: VolumeShown): string | undefined =>
+  usedBytes === undefined ? undefined : `${sizeText(usedBytes)} (${Math.floor((100 * usedBytes) / sizeBytes)} %)`;
+
 const prepositions = { reserved: "for", attaching: "to", attached: "to", detaching: "from" };
 
 export function volumeState({ deleting, inUse, replication, standalone }: VolumeShown): readonly [string, Tone] {

@@ -17,7 +17,7 @@ import { CouldLose, lossAgeMs } from "../parts/volumes/loss.tsx";
 import { MachineSnapshots } from "../parts/volumes/machine-snapshots.tsx";
 import { aether } from "../text/command.ts";
 import type { Hit } from "../text/search.ts";
-import { estimateLoss, volumeState } from "../text/volumes.ts";
+import { estimateLoss, usageText, volumeState } from "../text/volumes.ts";
 import { sentenceCase, sizeText } from "../text/words.ts";
 
 type List<T> = { readonly volumes: readonly T[] };
@@ -99,6 +99,7 @@ function VolumeTable({ volumes, catalogs }: List<VolumeShown> & { readonly catal
         State: ({ volume }) => <VolumeStatus of={volume} />,
         Node: ({ volume }) => volume?.node,
         Size: ({ volume }) => volume && <span class="status">{`${sizeText(volume.sizeBytes)}, ${volume.driver}`}</span>,
+        Used: ({ volume }) => volume && usageText(volume),
         Replica: ({ volume }) =>
           volume?.copies?.flatMap(({ node }) => (node === volume.node ? [] : node)).join(", ") ?? volume?.replication?.node,
         "Last backup": ({ catalog }) => catalog?.backups[0] && <Time at={catalog.backups.at(-1)!.at} />,
@@ -165,6 +166,7 @@ function Summary({ volume, catalog }: { readonly volume: VolumeShown; readonly c
             Workload: workload && <ThingLink thing={`workload/${workload}`} />,
             Node: node !== "" && <NodeLink name={node} />,
             Size: sizeText(sizeBytes) + (standalone?.growingTo ? `, growing to ${sizeText(standalone.growingTo)}` : ""),
+            Used: usageText(volume),
             Driver: driver,
             Location: location,
             Tenant: tenant,

@@ -163,6 +163,7 @@ export class Agent {
       hasFacts,
       promotions = [],
       poolFaults = [],
+      volumeUsage = [],
     } = this.#p.work?.observe() ?? {};
     if (running.length >= manyWorkloads) this.#pauseReports(running.length / 2);
     const isInView = (thing: string): boolean => Object.hasOwn(view.things, thing);
@@ -189,6 +190,7 @@ export class Agent {
       ...(this.#featureLevel >= 6 && warnings.length > 0 && { warnings }),
       ...(this.#featureLevel >= 6 && promotions.length > 0 && { promotions }),
       ...(this.#featureLevel >= 6 && poolFaults.length > 0 && { poolFaults }),
+      ...(this.#featureLevel >= 7 && volumeUsage.length > 0 && { volumeUsage }),
     };
     const frame = this.#receipts.next(view.epoch, { ...ofView, [agentsInView.key(identity.name)]: own });
     this.#hasReportedFullDisk = own.warnings?.some(({ name }) => name === diskFull) === true;

@@ -7,11 +7,13 @@ import type { Work } from "./ports.ts";
 import { workloadsModule } from "./workloads/module.ts";
 import { factsModule } from "./sites/facts/module.ts";
 import { storageModule } from "./storage/module.ts";
+import { volumeUsageModule } from "./storage/volumes/usage-module.ts";
 
 /** Each wraps the work of those before it. */
 const modules: readonly AgentModule[] = [
   workloadsModule,
   storageModule,
+  volumeUsageModule,
   deliveryModule,
   monitoringModule,
   maintenanceModule,

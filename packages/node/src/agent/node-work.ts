@@ -112,6 +112,7 @@ export class NodeWork implements Work {
   readonly #moves: LazyMoves;
   readonly #bridged: BridgedMachines;
   readonly #migrations: LazyMigrations | undefined;
+  readonly listTasks = (): Supervisor["tasks"] => this.#supervisor.tasks;
   readonly #sessions = new WritingSessions(() => this.#view);
   #view = emptyView;
   #volumes: ReadonlyMap<string, VolumeOrder> = new Map();

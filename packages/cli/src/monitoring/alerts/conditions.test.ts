@@ -101,6 +101,12 @@ const poolFault = (isLow: boolean, ...lostSnapshots: readonly string[]) => ({
   state: { ...warned().state, poolFaults: [{ key: "lvm", name: "the volume group data", isLow, lostSnapshots }] },
 });
 
+const holding = (share: number) => ({
+  ...warned(),
+  state: { ...warned().state, volumeUsage: [{ volume: "db.0.data", usedBytes: Math.ceil(share * 2 ** 30) }] },
+});
+const volumeOf = (driver: string) => [WorkloadDeclared.of("db", { spec: specOf({ replicas: 0 }) }), sample("VolumeBound", { driver })];
+
 const declared = sample("HostDeploymentDeclared");
 const revision = revisionOf(declared["spec"] as never);
 
@@ -236,6 +242,9 @@ const stories: readonly (readonly [
     [sample("NodeRoleAssigned"), sample("NodeRoleReported")],
     sample("NodeRoleReleased"),
   ],
+  ["volume-full:db.0.data warning", "aether volume show db.0.data", [...volumeOf("lvm"), holding(0.9)], holding(0.89)],
+  ["volume-full:db.0.data warning", "aether volume show db.0.data", [...volumeOf("folder"), holding(2)], holding(0.5)],
+  ["volume-full:db.0.data critical", "aether volume show db.0.data", [...volumeOf("zfs"), holding(0.99)], holding(0.5)],
   [
     "volume-waits:db.0.data critical",
     "aether volume promote db.0.data",

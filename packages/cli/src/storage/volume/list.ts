@@ -13,6 +13,7 @@ import { withWorkloads } from "../../workloads/workload/with-workloads.ts";
 import { stateText, volumesRoute } from "../../base/placement/volumes.ts";
 import { readCatalogs } from "./backup-api.ts";
 import { warningsOf } from "./backup-text.ts";
+import { usageText } from "./usage-text.ts";
 
 const columns: readonly Column<VolumeShown & { readonly backup: CatalogShown | null }>[] = [
   { title: "ID", cell: ({ id }) => id },
@@ -29,6 +30,7 @@ const columns: readonly Column<VolumeShown & { readonly backup: CatalogShown | n
         .join() ?? (replication === null ? "-" : (replication.node ?? "none")),
   },
   { title: "MAY LOSE", cell: mayLoseText },
+  { title: "USED", cell: (volume) => usageText(volume) ?? "-", right: true },
   { title: "LAST BACKUP", cell: ({ backup }) => backup?.backups.map(({ at }) => momentText(at)).at(-1) ?? "-", spare: 2 },
   { title: "SNAPSHOTS", cell: ({ backup }) => String(backup?.snapshots.length ?? 0), right: true, wide: true },
   { title: "TENANT", cell: ({ tenant }) => tenant ?? "-", wide: true },

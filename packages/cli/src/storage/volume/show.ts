@@ -10,6 +10,7 @@ import { withWorkloads } from "../../workloads/workload/with-workloads.ts";
 import { lossText, requireVolume, stateText } from "../../base/placement/volumes.ts";
 import { readCatalogs } from "./backup-api.ts";
 import { catalogFacts, warningsOf } from "./backup-text.ts";
+import { usageText } from "./usage-text.ts";
 
 /** `aether volume show ID`. */
 export const run: Run = (call, shell) =>
@@ -35,6 +36,7 @@ export const run: Run = (call, shell) =>
       writer: volume.workload ?? "",
       readers: volume.readers?.join(", ") ?? "",
       size: `${bytesText(sizeBytes)}${growingTo === undefined ? "" : `, growing to ${bytesText(growingTo)}`}`,
+      used: usageText(volume) ?? "",
       from:
         origin === undefined ? "" : `${origin.volume}@${origin.snapshot} (${[origin.state, origin.why ?? []].flat().join(": ")})`,
       tenant: tenant ?? "",

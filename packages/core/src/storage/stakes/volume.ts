@@ -10,6 +10,7 @@ import { catalogOf } from "../backup/state.ts";
 import { isCurrent, peersOf } from "../drbd/state.ts";
 import { VolumeKeptFor } from "../volume/events.ts";
 import { unbound, volumes, writerOf, type Volume } from "../volume/state.ts";
+import { usedBytesOf } from "../volume/usage.ts";
 import type { Stakes, VolumeAtStake, VolumeEffect } from "./shapes.ts";
 
 export const applicationOwner = (name: string): string => `application ${name}`;
@@ -44,7 +45,7 @@ export function describeVolume(world: World, volume: Volume, effect: VolumeEffec
     needsConsent: row.used,
     node: row.node === unbound ? null : row.node,
     sizeBytes: row.sizeBytes,
-    usedBytes: null,
+    usedBytes: usedBytesOf(world, volume),
     lastBackupAt: catalogOf(world, id).backups.at(-1)?.at ?? null,
     owner: ownerOfVolume(world, volume),
   };

@@ -57,6 +57,8 @@ export const VolumeShown = named(
     ...volumeFields,
     tenant: TextOrNull,
     inUse: Schema.Boolean,
+    /** What it holds, to about 5 %. Absent until its node has measured it, and for shared storage. */
+    usedBytes: Schema.optionalKey(Count),
     replication: Schema.NullOr(ReplicationShown),
     promoted: Schema.NullOr(Schema.Struct({ from: Text, at: Count, lossMs: Count })),
     leftovers: Schema.Array(Schema.Struct({ node: Text, folders: Schema.NullOr(Schema.Array(Text)) })),

@@ -12,6 +12,7 @@ import { activePlacementsOf } from "./attach.ts";
 import { showOrigin } from "./origin.ts";
 import type { AttachmentShown, VolumeShown } from "./shapes.ts";
 import { replicationOf } from "./replicas.ts";
+import { usedBytesOf } from "./usage.ts";
 import { keptUntil, spareRole, volumeMigrations } from "../migration/state.ts";
 import { copyOn } from "../drbd/state.ts";
 
@@ -19,6 +20,7 @@ export function showVolume(world: World, volume: Volume, now: number): VolumeSho
   const { id, row } = volume;
   const { node, driver, sizeBytes, tenant, wanted, replica, promoted, leftovers } = row;
   const rival = findRival(world, volume);
+  const usedBytes = usedBytesOf(world, volume);
   const declared = replicationOf(world, id);
   const replication = {
     everyMs: declared?.everyMs ?? null,
@@ -36,6 +38,7 @@ export function showVolume(world: World, volume: Volume, now: number): VolumeSho
     node,
     driver,
     sizeBytes,
+    ...(usedBytes !== null && { usedBytes }),
     tenant,
     deleting: wanted === "deleted",
     inUse: userOfVolume(world, id)?.row.node === node,

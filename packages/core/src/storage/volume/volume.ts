@@ -5,6 +5,7 @@ import { volumeBackup } from "./restore.ts";
 import { evolveVolume, volumes } from "./state.ts";
 import { volumeView } from "./view.ts";
 import { volumeWaits } from "./conditions.ts";
+import { volumeFull } from "./usage.ts";
 import { volumeRules } from "./decide.ts";
 import { attachmentRules } from "./attach.ts";
 import { createRule } from "./create.ts";
@@ -23,6 +24,6 @@ export const volume = defineNoun({
   routes: [volumeRoutes],
   view: volumeView,
   backup: volumeBackup,
-  conditions: [volumeWaits, volumeDegraded],
+  conditions: [volumeWaits, volumeFull, volumeDegraded],
   controller: drbdController,
 });

@@ -11,6 +11,7 @@ import { phases } from "@aether/core/internal/metal/machine/transitions";
 import { liveStates, placements } from "@aether/core/internal/workloads/placement/state";
 import { serviceOf } from "@aether/core/internal/delivery/release/release";
 import { whole } from "@aether/core/internal/delivery/release/rollout";
+import { listUsages } from "@aether/core/internal/storage/volume/usage";
 import { WorkloadType } from "@aether/core/internal/workloads/spec/spec";
 import { workloads } from "@aether/core/internal/workloads/workload/state";
 import { gauge, gaugeBy } from "./kinds.ts";
@@ -40,6 +41,7 @@ export function workMetrics(world: World): readonly Metric[] {
       help: "Share of the traffic that an open deployment's candidate gets.",
       samples: shares,
     },
+    ...volumeMetrics(world),
     gaugeBy("aether_machines", "Machines by phase.", "phase", phases, (phase) => world.countBy(machines, "phase", phase)),
     gaugeBy(
       "aether_alerts",
@@ -48,5 +50,27 @@ export function workMetrics(world: World): readonly Metric[] {
       severities,
       (severity) => firing.filter(({ row }) => row.severity === severity).length,
     ),
+  ];
+}
+
+function volumeMetrics(world: World): readonly Metric[] {
+  const usages = Array.from(listUsages(world), ({ volume: { id, row }, usedBytes }) => ({
+    labels: { volume: id, node: row.node },
+    usedBytes,
+    sizeBytes: row.sizeBytes,
+  }));
+  return [
+    {
+      name: "aether_volume_used_bytes",
+      type: "gauge",
+      help: "What a volume holds, as its node last reported.",
+      samples: usages.map(({ labels, usedBytes }) => ({ labels, value: usedBytes })),
+    },
+    {
+      name: "aether_volume_size_bytes",
+      type: "gauge",
+      help: "The size of a volume whose usage is known.",
+      samples: usages.map(({ labels, sizeBytes }) => ({ labels, value: sizeBytes })),
+    },
   ];
 }

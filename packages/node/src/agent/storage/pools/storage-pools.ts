@@ -76,6 +76,12 @@ export class StoragePools {
     return keys.length === 0 ? {} : { storagePools: Object.fromEntries(keys.map((key) => [key, this.#supplyOf(key)])) };
   }
 
+  /** What a ZFS volume, or a volume at a location, held when it was last measured. */
+  volumeBytes(id: string, order: VolumeOrder): number | undefined {
+    if (order.driver === "zfs") return this.#readings.get("zfs")?.pool?.usedBy.get(id);
+    return this.#folderBytes.get(foldersOf(id, order)[0] ?? "");
+  }
+
   get telemetry(): Pick<Telemetry, "storagePools"> {
     const pools = [...this.#keysInUse()].flatMap((key): readonly StoragePool[] => {
       const [{ name, capacity }, pool] = [this.#supplyOf(key), this.#readings.get(key)?.pool];

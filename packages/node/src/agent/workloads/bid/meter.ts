@@ -78,6 +78,11 @@ export class Meter {
     [this.#previous, this.#latest] = [this.#latest, now];
   }
 
+  /** The size of a volume in the data folder, as `measureFolders` last found it. */
+  volumeBytes(id: string): number | undefined {
+    return this.#folderBytes.get(volumeFolder(this.#dataDir, id));
+  }
+
   /** The CPU time so far of those tasks that run. */
   cpuOf(tasks: readonly Task[]): CpuAnswer {
     return {

@@ -1,0 +1,17 @@
+/** How full a volume is. The agent reports a change of this at once, and the members raise an alert by it. An agent loads this file. */
+
+/** Shares of a volume's size, in rising order. `exceeded` is possible only where the size is not enforced. */
+const thresholds = [
+  ["roomy", 0],
+  ["nearly-full", 0.9],
+  ["full", 0.98],
+  ["exceeded", 1.01],
+] as const;
+
+export type Fullness = (typeof thresholds)[number][0];
+
+export const fullnessOf = (usedBytes: number, sizeBytes: number): Fullness =>
+  thresholds.findLast(([, share]) => usedBytes >= share * sizeBytes)?.[0] ?? "roomy";
+
+/** The most volumes whose usage one node reports. */
+export const usagesMax = 200;

@@ -1,0 +1,51 @@
+/** What volumes hold, as their nodes have last reported it (docs/internals/storage/volumes.md#usage). */
+import { agents } from "../../cluster/agent/state.ts";
+import type { Condition } from "../../kernel/condition.ts";
+import { bytesText } from "../../kernel/text/bytes-text.ts";
+import type { World } from "../../kernel/world.ts";
+import { isShared } from "../../workloads/spec/storage.ts";
+import { workloads } from "../../workloads/workload/state.ts";
+import { fullnessOf } from "./fullness.ts";
+import { volumes, writerOf, type Volume, type VolumeRow } from "./state.ts";
+
+/** Null if its node has not measured it. A silent node's last figure stands. */
+export function usedBytesOf(world: World, { id, row }: Pick<Volume, "id" | "row">): number | null {
+  const usages = world.get(agents, row.node)?.row.report?.state.volumeUsage;
+  return usages?.find(({ volume }) => volume === id)?.usedBytes ?? null;
+}
+
+/** The volumes that have a figure. */
+export function* listUsages(world: World): Generator<{ readonly volume: Volume; readonly usedBytes: number }> {
+  for (const { id: node, row } of world.by(agents, "has", "volume-usage"))
+    for (const { volume: id, usedBytes } of row.report?.state.volumeUsage ?? []) {
+      const volume = world.get(volumes, id);
+      if (volume?.row.node === node) yield { volume, usedBytes };
+    }
+}
+
+export const volumeFull: Condition<VolumeRow> = {
+  name: "volume-full",
+  about: "a process's or container's volume holds 90 % of its size; critical at 98 % of a size that is enforced",
+  severity: "warning",
+  forMs: 30_000,
+  wokenBy: {
+    agent: (world, node) => world.by(volumes, "kept", node).map(({ id }) => id),
+    workload: (world, name) => world.by(volumes, "workload", name).map(({ id }) => id),
+  },
+  check(row, id, world) {
+    const writer = world.get(workloads, writerOf({ id, row }))?.row;
+    if (row.wanted !== "kept" || isShared(row.driver) || writer?.wanted !== "running") return null;
+    // A machine's disk keeps every block that its guest has ever written, so its usage does not tell whether the guest has room.
+    if (writer.spec.template.kind === "vm") return null;
+    const usedBytes = usedBytesOf(world, { id, row });
+    if (usedBytes === null) return "unknown";
+    const fullness = fullnessOf(usedBytes, row.sizeBytes);
+    if (fullness === "roomy") return null;
+    const size = bytesText(row.sizeBytes);
+    const next = { when: "to see what it holds; then raise its size or delete files", command: `aether volume show ${id}` };
+    if (fullness === "nearly-full") return { summary: `volume ${id} has nearly filled its ${size}`, next };
+    if (row.driver !== "folder") return { summary: `volume ${id} has filled its ${size}, so writes fail`, next, severity: "critical" };
+    const fact = fullness === "full" ? "has filled" : "holds more than";
+    return { summary: `volume ${id} ${fact} its ${size}, and may go on to fill the disk of ${row.node}`, next };
+  },
+};
