@@ -26,10 +26,15 @@ const share =
   ({ used, quota }: TenantShown) =>
     text(used[key]) + (quota[key] == null ? "" : ` of ${text(quota[key])}`);
 
+function artifactsText({ artifacts }: TenantShown): string {
+  if (artifacts === undefined) return "";
+  return sizeText(artifacts.usedBytes) + (artifacts.quotaBytes === null ? "" : ` of ${sizeText(artifacts.quotaBytes)}`);
+}
+
 const listed = (names: readonly string[] = []): string => cut(names.join(", "), 120) || "none";
 
 function Tenants() {
-  const read = useWorld<List>(apiPaths.tenants.list, ["tenant", "placement", "volume", "operator"]);
+  const read = useWorld<List>(apiPaths.tenants.list, ["tenant", "placement", "volume", "artifact", "operator"]);
   return (
     <>
       <Heading title="Tenants">
@@ -49,6 +54,7 @@ function Tenants() {
                 Cores: share("cpuMillis", (millis) => numberText(millis / 1_000)),
                 Memory: share("memoryBytes", sizeText),
                 Disk: share("diskBytes", sizeText),
+                Artifacts: artifactsText,
                 "May run": ({ policy }) => listed(policy.kinds),
                 Pools: ({ policy }) => listed(policy.pools),
                 "Host names": ({ policy }) => listed(policy.hosts),

@@ -1,10 +1,13 @@
 /** Opens the daemon's HTTPS server and joins it to the handlers. */
 import { routeGroups } from "@aether/core/internal/api/routes";
+import { defaultRequestsPerSecond } from "@aether/core/internal/workloads/tenant/quotas";
+import { tenants } from "@aether/core/internal/workloads/tenant/state";
 import { refusingThePast } from "../monitoring/history/handlers.ts";
 import { ownConnections } from "../cluster/server/connections.ts";
 import { provide } from "../cluster/server/handler.ts";
 import { openHttpsServer, type HttpsServer } from "../cluster/server/https-server.ts";
 import { openRouter } from "../cluster/server/router.ts";
+import { TenantRequests } from "../cluster/server/tenant-requests.ts";
 import type { Aetherd } from "./aetherd-process.ts";
 import { daemonHandlers } from "./handlers.ts";
 import { notRunning } from "./not-running.ts";
@@ -24,6 +27,7 @@ export async function serveRoutes(d: Aetherd): Promise<Pick<HttpsServer, "port" 
       const isServed = phase.p === "vouching" && phase.stale !== undefined && (call === undefined || isServedStale(call));
       return isServed ? phase.store.applied : notRunning(d);
     },
+    tenantRequests: new TenantRequests((tenant) => requestRateOf(d, tenant)),
     onError: ({ method, path }, error) => d.log.warn("request-failed", { route: `${method} ${path}`, why: String(error) }),
   });
   d.router = router;
@@ -58,3 +62,8 @@ export async function serveRoutes(d: Aetherd): Promise<Pick<HttpsServer, "port" 
 }
 
 const fullHint = "idle clients make room for new ones; if all are needed, raise the limit of open files (LimitNOFILE, ulimit -n)";
+
+function requestRateOf({ phase }: Aetherd, tenant: string): number {
+  const world = phase.p === "running" ? phase.services.member.store.world : undefined;
+  return world?.get(tenants, tenant)?.row.quota.requestsPerSecond ?? defaultRequestsPerSecond;
+}

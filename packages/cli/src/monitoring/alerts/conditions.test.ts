@@ -105,7 +105,10 @@ const holding = (share: number) => ({
   ...warned(),
   state: { ...warned().state, volumeUsage: [{ volume: "db.0.data", usedBytes: Math.ceil(share * 2 ** 30) }] },
 });
-const volumeOf = (driver: string) => [WorkloadDeclared.of("db", { spec: specOf({ replicas: 0 }) }), sample("VolumeBound", { driver })];
+const volumeOf = (driver: string) => [
+  WorkloadDeclared.of("db", { spec: specOf({ replicas: 0 }) }),
+  sample("VolumeBound", { driver }),
+];
 
 const declared = sample("HostDeploymentDeclared");
 const revision = revisionOf(declared["spec"] as never);

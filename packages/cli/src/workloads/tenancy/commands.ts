@@ -83,6 +83,8 @@ export const tenancyCommands: readonly CommandSpec[] = [
       text("memory", "SIZE", "quota of memory: 16GiB"),
       text("disk", "SIZE", "quota of disk space, with volumes: 500GB"),
       text("instances", "N", "quota of instances"),
+      text("artifacts", "SIZE", "quota of artifacts (as much as --disk)"),
+      text("requests", "N", "requests a second at each member (200)"),
       text("vlan", "N", "its VLAN, 1 to 4094"),
       text("kinds", "LIST", "what its people may run (container,vm)"),
       text("pools", "LIST", "where its people may run it (default)"),

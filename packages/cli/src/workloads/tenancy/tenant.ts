@@ -3,6 +3,8 @@ import type { TenantShown } from "@aether/core/internal/workloads/tenant/routes"
 import { Policy, portRangeText, Tenant } from "@aether/core/internal/workloads/tenant/events";
 import { grantKeys } from "@aether/core/internal/workloads/tenant/grants";
 import { defaultPolicy } from "@aether/core/internal/workloads/tenant/policy";
+import { hasMemberQuotas, memberQuotasFeatureLevel } from "@aether/core/internal/workloads/tenant/quotas";
+import { bytesText } from "@aether/core/internal/kernel/text/bytes-text";
 import { parseBytes, parseCpuMillis } from "@aether/core/internal/kernel/text/parse-amount";
 import { Name } from "@aether/core/internal/workloads/spec/spec";
 import { clientOf, type Api } from "../../base/context/api.ts";
@@ -37,6 +39,8 @@ const quotaFlags: FieldFlags<Tenant["quota"]> = {
   memoryBytes: ["memory", parseSize],
   diskBytes: ["disk", parseSize],
   instances: ["instances", orNone(parseNumber)],
+  artifactBytes: ["artifacts", parseSize],
+  requestsPerSecond: ["requests", orNone(parseNumber)],
 };
 const policyFlags: FieldFlags<Policy> = {
   kinds: ["kinds", parseSet],
@@ -64,6 +68,7 @@ export const set: Run = (call, shell) =>
     };
     const grants = grantKeys.filter((key) => body.policy?.[key] !== undefined);
     await requireFeatureLevel(api, 6, ...grants.map((key) => `--${key}`));
+    if (hasMemberQuotas(body)) await requireFeatureLevel(api, memberQuotasFeatureLevel, "--artifacts", "--requests");
     const { changed } = await clientOf(api).tenants.set(name, { ...conditional(call, before), body });
     const tenant = await readTenant(api, name);
     printResult(call, shell, { ...tenant, changed }, tenantText(tenant));
@@ -125,7 +130,13 @@ export const show: Run = (call, shell) =>
 const readTenant = (api: Api, name: string): Promise<TenantShown> => clientOf(api).tenants.get(name);
 const listText = (words: readonly string[]): string => words.join(", ") || "none";
 
-function tenantText({ name, version, used, quota, vlan, policy, workloads, people, ungranted = [] }: TenantShown): string {
+function artifactsText({ artifacts }: TenantShown): string {
+  if (artifacts === undefined) return "";
+  return `${bytesText(artifacts.usedBytes)}${artifacts.quotaBytes === null ? ", no quota" : ` of ${bytesText(artifacts.quotaBytes)}`}`;
+}
+
+function tenantText(tenant: TenantShown): string {
+  const { name, version, used, quota, requestsPerSecond, vlan, policy, workloads, people, ungranted = [] } = tenant;
   const uses = dimensions.map(
     ({ name: dimension, key, text }) =>
       [dimension, `${text(used[key])}${quota[key] === undefined ? ", no quota" : ` of ${text(quota[key])}`}`] as const,
@@ -133,6 +144,8 @@ function tenantText({ name, version, used, quota, vlan, policy, workloads, peopl
   return factLines({
     tenant: `${name} (version ${version})`,
     ...Object.fromEntries(uses),
+    artifacts: artifactsText(tenant),
+    requests: requestsPerSecond === undefined ? "" : `at most ${requestsPerSecond} a second at each member`,
     workloads: String(workloads),
     vlan: String(vlan ?? ""),
     people: people.join(", ") || `none; to add one: aether operator add NAME --tenant ${name}`,

@@ -71,7 +71,9 @@ export const Report = Schema.Struct({
     Schema.Array(Schema.Struct({ volume: text(128), generation: Index, index: Index })).check(Schema.isMaxLength(100)),
   ),
   /** From level 7 on: what its volumes hold. With more than 200, the fullest. */
-  volumeUsage: Schema.optionalKey(Schema.Array(Schema.Struct({ volume: text(128), usedBytes: Index })).check(Schema.isMaxLength(200))),
+  volumeUsage: Schema.optionalKey(
+    Schema.Array(Schema.Struct({ volume: text(128), usedBytes: Index })).check(Schema.isMaxLength(200)),
+  ),
 });
 export type Report = typeof Report.Type;
 

@@ -51,7 +51,7 @@ const portRange: Value<string> = {
 
 const tenants = defineTable({
   noun: "tenant",
-  doc: "[Tenants](../guides/workloads/pools-and-tenants.md), as by `aether tenant set`. A quota that is left out is no limit.",
+  doc: "[Tenants](../guides/workloads/pools-and-tenants.md), as by `aether tenant set`. A quota without a default is no limit when left out.",
   name: lowerName,
   max: 1_000,
   value: table({
@@ -59,6 +59,8 @@ const tenants = defineTable({
     memoryBytes: optional(size(0), '"32GiB"', "Its quota of memory."),
     diskBytes: optional(size(0), '"500GiB"', "Its quota of disk space."),
     instances: optional(whole(0, Number.MAX_SAFE_INTEGER), "50", "Its quota of instances."),
+    artifactBytes: optional(size(0), '"20GiB"', "Its quota of artifacts. Default: as much as its quota of disk space."),
+    requestsPerSecond: optional(whole(1, 1_000_000), "50", "The rate of its people's requests at each member. Default: 200."),
     vlan: optional(whole(1, 4_094), "120", "The VLAN of its machines."),
     kinds: defaulted(
       list(choice("process", "container", "vm"), 3),
@@ -88,8 +90,20 @@ const tenants = defineTable({
     devices: optional(texts(Policy.fields.devices.schema, "paths below /dev"), '["/dev/dri"]', "For their containers."),
     sysctls: optional(texts(Policy.fields.sysctls.schema, "names of sysctls"), '["net.core.somaxconn"]', "For their containers."),
   }),
-  toSpec: ({ cpu, memoryBytes, diskBytes, instances, vlan = null, maxPriority, ports, stay, ...lists }): Tenant => ({
-    quota: withoutUndefined({ cpuMillis: cpu, memoryBytes, diskBytes, instances }),
+  toSpec: ({
+    cpu,
+    memoryBytes,
+    diskBytes,
+    instances,
+    artifactBytes,
+    requestsPerSecond,
+    vlan = null,
+    maxPriority,
+    ports,
+    stay,
+    ...lists
+  }): Tenant => ({
+    quota: withoutUndefined({ cpuMillis: cpu, memoryBytes, diskBytes, instances, artifactBytes, requestsPerSecond }),
     vlan,
     policy: { ...lists, priorityMax: maxPriority, ...(ports && { ports: ports.map(parsePortRange) }), ...(stay && { stay }) },
   }),

@@ -44,7 +44,8 @@ export const volumeFull: Condition<VolumeRow> = {
     const size = bytesText(row.sizeBytes);
     const next = { when: "to see what it holds; then raise its size or delete files", command: `aether volume show ${id}` };
     if (fullness === "nearly-full") return { summary: `volume ${id} has nearly filled its ${size}`, next };
-    if (row.driver !== "folder") return { summary: `volume ${id} has filled its ${size}, so writes fail`, next, severity: "critical" };
+    if (row.driver !== "folder")
+      return { summary: `volume ${id} has filled its ${size}, so writes fail`, next, severity: "critical" };
     const fact = fullness === "full" ? "has filled" : "holds more than";
     return { summary: `volume ${id} ${fact} its ${size}, and may go on to fill the disk of ${row.node}`, next };
   },

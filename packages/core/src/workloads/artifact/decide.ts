@@ -4,6 +4,7 @@ import { pinnedBy } from "../../metal/objects/state.ts";
 import { reject, type Rejection } from "../../kernel/command.ts";
 import { tenantOf } from "../../kernel/tenancy.ts";
 import type { World } from "../../kernel/world.ts";
+import { artifactQuotaRefusal } from "./quota.ts";
 import { tenants } from "../tenant/state.ts";
 import { DeleteArtifact, ExpireArtifact, TagArtifact } from "./commands.ts";
 import { ArtifactTagged, ArtifactUntagged, type NewTag, type Tag } from "./events.ts";
@@ -19,7 +20,7 @@ export const heldMs = 60_000;
 export const artifactRules = [
   TagArtifact.decidedBy((world, { id, bytes, tag, by, heldAt }, { at }) => {
     if (at - heldAt > heldMs) return reject("deadline", "the upload was not recorded in time", "run this again");
-    const refusal = tagRefusal(world, id, tag);
+    const refusal = tagRefusal(world, id, tag, bytes);
     if (refusal !== null) return refusal;
     const hasLastingTag =
       world.get(artifacts, id)?.row.tags.some((old) => !old.temporary && tagText(old) === tagText(tag)) === true;
@@ -80,7 +81,7 @@ export const artifactRules = [
 ];
 
 /** Why these bytes cannot have this tag, or null. An upload asks before it sends them. */
-export function tagRefusal(world: World, digest: string, tag: NewTag): Rejection | null {
+export function tagRefusal(world: World, digest: string, tag: NewTag, bytes = 0): Rejection | null {
   const [owner] = world.by(artifacts, "tag", tagText(tag));
   if (owner?.id === digest) return null;
   if (owner !== undefined)
@@ -93,6 +94,8 @@ export function tagRefusal(world: World, digest: string, tag: NewTag): Rejection
   if (tenant !== undefined) {
     if (world.get(tenants, tenant) === undefined)
       return reject("not_found", `there is no tenant ${tenant}`, "see: aether tenant list");
+    const excess = artifactQuotaRefusal(world, tenant, { digest, bytes });
+    if (excess !== null) return excess;
     const tenantTags = world
       .by(artifacts, "tenant", tenant)
       .flatMap((each) => each.row.tags.filter((one) => tenantOf(one) === tenant));

@@ -40,7 +40,15 @@ export type Policy = typeof Policy.Type;
 
 export const Tenant = Schema.Struct({
   /** Over its volumes and the placements that are wanted running. A missing one is no limit. */
-  quota: Schema.Struct({ cpuMillis: limit, memoryBytes: limit, diskBytes: limit, instances: limit }),
+  quota: Schema.Struct({
+    cpuMillis: limit,
+    memoryBytes: limit,
+    diskBytes: limit,
+    instances: limit,
+    // Feature level 7: see quotas.ts, which also has their defaults.
+    artifactBytes: limit,
+    requestsPerSecond: Schema.optionalKey(between(1, 1_000_000)),
+  }),
   vlan: Schema.NullOr(between(1, 4_094)),
   /** Without one, `defaultPolicy` holds. */
   policy: Schema.optionalKey(Policy),

@@ -10,6 +10,8 @@ import { RemoveTenant, SetTenant } from "./commands.ts";
 import { Policy, Tenant } from "./events.ts";
 import { findUngrantedClaims } from "./grants.ts";
 import { defaultPolicy } from "./policy.ts";
+import { defaultRequestsPerSecond } from "./quotas.ts";
+import { artifactQuotaOf, sumArtifactBytes } from "../artifact/quota.ts";
 import { noTenant, tenants } from "./state.ts";
 import { workloads } from "../workload/state.ts";
 import { sumUsage } from "../scheduler/ledger.ts";
@@ -23,6 +25,9 @@ const TenantShown = named(
     ...Tenant.fields,
     policy: Policy,
     used: Usage,
+    /** What its artifacts hold, and the quotas that are in force, also by default. Absent before 0.7.0. */
+    artifacts: Schema.optionalKey(Schema.Struct({ usedBytes: Count, quotaBytes: Schema.NullOr(Count) })),
+    requestsPerSecond: Schema.optionalKey(Count),
     workloads: Count,
     people: Schema.Array(Schema.String),
     /** What it has although its policy does not grant it. Only for one tenant, not in lists. */
@@ -95,6 +100,8 @@ function showTenant(world: World, name: string): TenantShown | undefined {
     policy: defaultPolicy,
     ...stored.row,
     used: sumUsage(world, "tenant", [name]),
+    artifacts: { usedBytes: sumArtifactBytes(world, name), quotaBytes: artifactQuotaOf(stored.row) ?? null },
+    requestsPerSecond: stored.row.quota.requestsPerSecond ?? defaultRequestsPerSecond,
     workloads: world.countBy(workloads, "tenant", name),
     people: peopleOf(world, name),
   };

@@ -3,8 +3,14 @@ import { defineNoun } from "../../kernel/noun.ts";
 import { tenantRules } from "./decide.ts";
 import { Tenant, tenantEvents, TenantSet } from "./events.ts";
 import { grantsFeatureLevel, hasGrants } from "./grants.ts";
+import { hasMemberQuotas, memberQuotasFeatureLevel } from "./quotas.ts";
 import { evolveTenant, tenants } from "./state.ts";
 import { tenantRoutes } from "./routes.ts";
+
+function levelNeededBy(wanted: Tenant): number {
+  if (hasMemberQuotas(wanted)) return memberQuotasFeatureLevel;
+  return hasGrants(wanted) ? grantsFeatureLevel : 0;
+}
 
 export const tenant = defineNoun({
   ...tenants,
@@ -19,6 +25,6 @@ export const tenant = defineNoun({
       (id, row) => TenantSet.of(id, { tenant: row }),
       () => "a restore removes no tenants: their people and removed workloads stay",
     ),
-    level: (wanted) => (hasGrants(wanted as Tenant) ? grantsFeatureLevel : 0),
+    level: (wanted) => levelNeededBy(wanted as Tenant),
   },
 });

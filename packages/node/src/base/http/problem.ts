@@ -16,9 +16,10 @@ export function sendProblem(res: ServerResponse, r: Rejection, index?: number, h
 }
 
 /** The same on a socket that no HTTP response owns. */
-export function refuseUpgrade(socket: Duplex, r: Rejection): void {
+export function refuseUpgrade(socket: Duplex, r: Rejection, moreHeaders: Record<string, string> = {}): void {
   const body = JSON.stringify(problemOf(r));
   const { status } = reasons[r.reason];
   const headers = ["connection: close", `content-type: ${problemContentType}`, `content-length: ${Buffer.byteLength(body)}`];
+  for (const [name, value] of Object.entries(moreHeaders)) headers.push(`${name}: ${value}`);
   socket.end([`HTTP/1.1 ${status} ${STATUS_CODES[status]}`, ...headers, "", body].join("\r\n"));
 }

@@ -81,6 +81,21 @@ describe("the HTTP client", () => {
     expect(two.asked).toEqual([]);
   });
 
+  it("sends a write again after the time that Retry-After names, unless that is too long", async () => {
+    const waits = ["1", undefined, "3600"];
+    const member = await start((req, res, body) => {
+      const seconds = waits.shift();
+      if (seconds === undefined) return json(req, res, body);
+      res.writeHead(429, { "retry-after": seconds }).end('{"reason":"too_many"}');
+    });
+    const client = open([member.endpoint]);
+    const began = performance.now();
+    expect(await client.call("POST", "/a")).toMatchObject({ ok: true });
+    expect(performance.now() - began).toBeGreaterThan(900);
+    expect(await client.call("POST", "/b")).toMatchObject({ ok: false, rejection: { reason: "too_many" } });
+    expect(member.asked).toEqual(["POST /a", "POST /a", "POST /b"]);
+  });
+
   it("goes past a member that is restarting, and past no other refusal", async () => {
     const refusing = (reason: string, message: string) =>
       start((_req, res) => void res.writeHead(503).end(JSON.stringify({ reason, message })));

@@ -1,7 +1,7 @@
 /**
  * The HTTP API for programs: JSON over mutual TLS, with several members to ask. Failures are values. A request is repeated at another member
  * only where that cannot do a thing twice: when it was not sent, when a starting or ending member has declined it, when it is a read, or
- * when it carries an idempotency key.
+ * when it carries an idempotency key. A request that a member turns away with Retry-After is sent again after that time.
  *
  * It uses Node's own https, which a short-lived program has loaded in a tenth of the time that undici takes.
  */
@@ -13,6 +13,7 @@ import { parseJson } from "@aether/core/internal/kernel/json";
 import { streamBody, readText } from "./answer-body.ts";
 import { isEndpoint } from "./endpoint.ts";
 import { readFeed, type FeedSource, type LinesCall } from "./feed-reader.ts";
+import { repeatWhileThrottled, retryAfterMsOf } from "./retry-after.ts";
 import { ServerRefused, tlsAgent, type ClientTlsOptions } from "../../base/pki/tls.ts";
 
 export interface HttpClientOptions {
@@ -81,12 +82,12 @@ export function openHttpClient(o: HttpClientOptions): HttpClient {
   /** A feed may never give its connection back, so no call waits behind one. */
   const feedAgent = tlsAgent(o.tls, Infinity);
   let order = [...o.endpoints];
-  let closed = false;
+  const closing = new AbortController();
   /** Asks the members in turn. A member that declines is passed over for a long read, and for any call if it is starting or ending. */
-  const firstAnswer = async (through: Agent, method: string, path: string, call: HttpCall): Promise<Reached | Refused> => {
+  const askInTurn = async (through: Agent, method: string, path: string, call: HttpCall): Promise<Reached | Refused> => {
     const failures: string[] = [];
     let refused = false;
-    let declined: Refused | null = null;
+    let declined: Declined | null = null;
     const limits = { timeoutMs: call.timeoutMs ?? o.timeoutMs ?? answerMs(method), connectMs: o.connectMs ?? connectMsDefault };
     for (const endpoint of order) {
       const attempt = await ask(through, endpoint, method, path, { ...call, ...limits });
@@ -94,7 +95,7 @@ export function openHttpClient(o: HttpClientOptions): HttpClient {
         const reached = { message: attempt.message, endpoint };
         o.onHeaders?.(attempt.message.headers, endpoint);
         if (elsewhereStatuses.has(attempt.message.statusCode)) {
-          declined = await refusalOf(reached);
+          declined = { ...(await refusalOf(reached)), ...retryAfterMsOf(attempt.message) };
           if (through === feedAgent || isRestarting(declined.rejection)) continue;
           return declined;
         }
@@ -107,6 +108,7 @@ export function openHttpClient(o: HttpClientOptions): HttpClient {
     }
     return declined ?? unanswered(noMemberAnswers(failures, refused));
   };
+  const firstAnswer: typeof askInTurn = (...asked) => repeatWhileThrottled(() => askInTurn(...asked), closing.signal);
   const openBody = async (path: string, call: HttpCall = {}): Promise<Reached | Refused> => {
     const reached = await firstAnswer(feedAgent, "GET", path, call);
     return "ok" in reached || reached.message.statusCode === 200 ? reached : refusalOf(reached);
@@ -114,7 +116,7 @@ export function openHttpClient(o: HttpClientOptions): HttpClient {
   const feeds: FeedSource = {
     open: (path) => openBody(path).then((reached) => ("ok" in reached ? reached.rejection : reached)),
     avoid: (endpoint) => void (order = [...order.filter((other) => other !== endpoint), endpoint]),
-    isClosed: () => closed,
+    isClosed: () => closing.signal.aborted,
   };
   return {
     call: async (method, path, call = {}) => {
@@ -131,7 +133,7 @@ export function openHttpClient(o: HttpClientOptions): HttpClient {
     },
     lines: (call) => readFeed(feeds, call),
     close: () => {
-      closed = true;
+      closing.abort();
       agent.destroy();
       feedAgent.destroy();
     },
@@ -156,6 +158,7 @@ interface Limits {
   readonly connectMs: number;
 }
 type Refused = Extract<HttpAnswer, { ok: false }>;
+type Declined = Refused & { readonly retryAfterMs?: number };
 type Attempt =
   | { readonly a: "answer"; readonly message: IncomingMessage }
   /** `unsent`: no TLS connection came up. `refused`: one side rejected the other's certificate. `unknown`: sent, but not answered. */

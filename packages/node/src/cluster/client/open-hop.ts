@@ -3,11 +3,16 @@ import { WebSocket } from "ws";
 import { hopOptions, keepAlive } from "../../agent/workloads/streams/hop.ts";
 import { websocketTls, type ClientTlsOptions } from "../../base/pki/tls.ts";
 import { refusalOf } from "./http-client.ts";
+import { repeatWhileThrottled, retryAfterMsOf } from "./retry-after.ts";
 
 const handshakeTimeout = 8_000;
 
 /** Opens the websocket that carries one hop of a stream to a member. The caller sends the first message. */
 export function openHop(endpoint: string, path: string, tls: ClientTlsOptions): Promise<WebSocket | Rejection> {
+  return repeatWhileThrottled(() => dialHop(endpoint, path, tls));
+}
+
+function dialHop(endpoint: string, path: string, tls: ClientTlsOptions): Promise<WebSocket | Rejection> {
   const ws = new WebSocket(`wss://${endpoint}${path}`, { ...websocketTls(tls), ...hopOptions, handshakeTimeout });
   return new Promise((resolve) => {
     ws.once("open", () => resolve(keepAlive(ws)));
@@ -16,7 +21,7 @@ export function openHop(endpoint: string, path: string, tls: ClientTlsOptions): 
     );
     ws.once("unexpected-response", (_request, message) => {
       void refusalOf({ message, endpoint })
-        .then(({ rejection }) => resolve(rejection))
+        .then(({ rejection }) => resolve({ ...rejection, ...retryAfterMsOf(message) }))
         .finally(() => ws.terminate());
     });
   });

@@ -5,12 +5,15 @@ import { refuseUpgrade, sendProblem } from "../../base/http/problem.ts";
 import { openApiServer } from "./api-server.ts";
 import { handlerFaults, isRefusal, type Handler, type RawRequest, type SocketRequest } from "./handler.ts";
 import type { Call, HttpsServerOptions } from "./https-server.ts";
+import type { TenantRequests, Throttled } from "./tenant-requests.ts";
 
 export interface RouterParts {
   readonly groups: readonly RouteGroup[];
   readonly handlers: readonly Handler<void>[];
   /** The applied index, or why no member serves this call. */
   readonly applied: (call?: Call) => number | Rejection;
+  /** Without it no caller is limited. */
+  readonly tenantRequests?: TenantRequests;
   /** A raw handler has thrown. Its connection is closed. */
   readonly onError: (route: RoutePolicy, error: unknown) => void;
 }
@@ -20,7 +23,7 @@ export interface Router extends Pick<HttpsServerOptions, "onRequest" | "onUpgrad
 }
 
 /** Rejects unless each route has its handler. */
-export async function openRouter({ groups, handlers, applied, onError }: RouterParts): Promise<Router> {
+export async function openRouter({ groups, handlers, applied, tenantRequests, onError }: RouterParts): Promise<Router> {
   const faults = handlerFaults(groups, handlers);
   if (faults.length > 0) throw new Error(faults.join("; "));
   const byRoute = new Map<RoutePolicy, Handler<void>>(handlers.map((handler) => [handler.route, handler]));
@@ -44,6 +47,8 @@ export async function openRouter({ groups, handlers, applied, onError }: RouterP
   };
   return {
     onRequest: (req, res, call) => {
+      const throttled = tenantRequests?.admit(call, res);
+      if (throttled) return sendProblem(res, throttled.rejection, undefined, retryAfter(throttled));
       const at = applied(call);
       if (typeof at === "number") res.setHeader("aether-index", at);
       else if (call.route.always !== true) return sendProblem(res, at);
@@ -53,6 +58,8 @@ export async function openRouter({ groups, handlers, applied, onError }: RouterP
       sendProblem(res, reject("not_found", `${call.route.path} is a websocket`, "connect with a websocket client"));
     },
     onUpgrade: (req, socket, head, call) => {
+      const throttled = tenantRequests?.admit(call, socket);
+      if (throttled) return refuseUpgrade(socket, throttled.rejection, retryAfter(throttled));
       const at = applied(call);
       if (typeof at !== "number" && call.route.always !== true) return refuseUpgrade(socket, at);
       const handler = byRoute.get(call.route);
@@ -62,3 +69,5 @@ export async function openRouter({ groups, handlers, applied, onError }: RouterP
     close: () => api.close(),
   };
 }
+
+const retryAfter = ({ retryAfterSeconds }: Throttled) => ({ "retry-after": String(retryAfterSeconds) });

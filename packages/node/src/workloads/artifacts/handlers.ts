@@ -6,6 +6,7 @@ import { digestPattern, partBytes } from "@aether/core/internal/workloads/artifa
 import { artifactRoutes, partQuery } from "@aether/core/internal/workloads/artifact/routes";
 import { artifacts, tagsFor } from "@aether/core/internal/workloads/artifact/state";
 import { reject } from "@aether/core/internal/kernel/command";
+import { tenantOf } from "@aether/core/internal/kernel/tenancy";
 import { sendArtifact } from "./serve.ts";
 import type { ArtifactService } from "./service.ts";
 import { advanceUpload, appendPart } from "./upload.ts";
@@ -31,7 +32,7 @@ export const artifactHandlers: readonly Handler<ArtifactService>[] = [
   handle(routes.hold, (service, { params, payload, caller }) => service.hold(params.digest, payload.bytes, caller.name)),
 ];
 
-async function receivePart(service: ArtifactService, { call: { url }, req, res }: RawRequest): Promise<void> {
+async function receivePart(service: ArtifactService, { call: { url, caller }, req, res }: RawRequest): Promise<void> {
   const digest = digestIn(url);
   const query = Option.getOrNull(decodeQuery(Object.fromEntries(url.searchParams)));
   const length = Number(req.headers["content-length"] ?? Infinity);
@@ -42,6 +43,10 @@ async function receivePart(service: ArtifactService, { call: { url }, req, res }
   // `buffer` of node:stream/consumers would copy the bytes twice more, through a Blob.
   const pieces = (await req.toArray().catch(() => null)) as Buffer[] | null;
   if (pieces === null) return void res.destroy();
+  const tenant = tenantOf(caller);
+  const refusal =
+    tenant === undefined ? null : await service.tenantUploads.admit(service.parts.store.world, tenant, digest, query.bytes);
+  if (refusal !== null) return sendProblem(res, refusal);
   const answer = await appendPart(service, { ...query, digest }, Buffer.concat(pieces));
   if ("rejected" in answer) return sendProblem(res, answer);
   res.writeHead(200, { "content-type": "application/json" }).end(JSON.stringify(answer));

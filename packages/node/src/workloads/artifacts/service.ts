@@ -16,6 +16,7 @@ import { tlsAgent, type ClientTlsOptions } from "../../base/pki/tls.ts";
 import { makePeerHttp, type PeerHttp } from "../../cluster/member/peer-http.ts";
 import type { Log } from "../../base/process/log.ts";
 import { remoteSource } from "./remote.ts";
+import { TenantUploads } from "./tenant-uploads.ts";
 
 export interface ArtifactParts extends OperationDeps {
   readonly dataDir: string;
@@ -40,6 +41,7 @@ const connectionsMax = 32;
 export class ArtifactService {
   readonly parts: ArtifactParts;
   readonly folder: ArtifactFolder;
+  readonly tenantUploads: TenantUploads;
   readonly signal: AbortSignal;
   /** Wakes the controller that fetches artifacts, which sets it. */
   onDamaged = (): void => undefined;
@@ -59,6 +61,7 @@ export class ArtifactService {
   constructor(parts: ArtifactParts) {
     this.parts = parts;
     this.folder = new ArtifactFolder(parts.dataDir);
+    this.tenantUploads = new TenantUploads(this.folder);
     this.signal = this.#stopping.signal;
     setMaxListeners(0, this.signal);
     this.#http = makePeerHttp(parts.tls, undefined, { connectionsMax, replyBytesMax: 16 * 2 ** 20 });

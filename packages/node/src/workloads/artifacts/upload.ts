@@ -76,7 +76,7 @@ export async function appendPart(
   }
 }
 
-function uploadRefusal(world: World, digest: string, { tag }: UploadRequest): Rejection | null {
+function uploadRefusal(world: World, digest: string, { tag, bytes }: UploadRequest): Rejection | null {
   const { level } = ArtifactTagged;
   if ((theCluster(world)?.row.featureLevel ?? 0) < level)
     return reject(
@@ -84,7 +84,7 @@ function uploadRefusal(world: World, digest: string, { tag }: UploadRequest): Re
       `artifacts need feature level ${level}, and this cluster is below it`,
       "see: aether cluster upgrade --help",
     );
-  if (tag !== undefined) return tagRefusal(world, digest, tag);
+  if (tag !== undefined) return tagRefusal(world, digest, tag, bytes);
   return world.get(artifacts, digest) === undefined ? noArtifact(digest) : null;
 }
 
@@ -110,6 +110,7 @@ async function record(
     const command = TagArtifact.of(digest, { bytes, tag, heldAt, by: `${caller.role}:${caller.name}` });
     const written = await submitAsMember(service.parts, command);
     if ("rejected" in written) return written;
+    service.tenantUploads.finish(tenantOf(tag) ?? "", digest);
   }
   return { state: "stored", received: bytes, copies };
 }

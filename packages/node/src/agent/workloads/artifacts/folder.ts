@@ -91,6 +91,10 @@ export class ArtifactFolder {
     }
   }
 
+  discardPart(digest: string): Promise<void> {
+    return this.exclusive(digest, () => rm(this.#partOf(digest), { force: true }));
+  }
+
   /** Verifies the partial download and gives it its final name, or deletes it and rejects with {@link DigestMismatch}. */
   async seal(digest: string, signal: AbortSignal): Promise<void> {
     const part = this.#partOf(digest);
