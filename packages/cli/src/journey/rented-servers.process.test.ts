@@ -3,6 +3,7 @@
  * engine. A visitor writes and reads back all the time, and a stranger scans. The steps build on each other; see docs/internals/testing.md.
  */
 import { afterAll, beforeAll, describe, expect, it } from "vitest";
+import { exit } from "../base/terminal/failure.ts";
 import { keptSecondsMax, publishedPort, RentedServers, rentedObstacle, servers } from "./testing/rented/servers.ts";
 import { Stranger } from "./testing/rented/stranger.ts";
 import { NotesVisitor } from "./testing/rented/visitor.ts";
@@ -16,13 +17,27 @@ const sshPort = 22;
 const publicPorts = [sshPort, 80, 443, 7400];
 const agentPort = 8400;
 
+/** A second workload with a volume, which only n1 can run. */
+const diaryFile = `name = "diary"
+command = ["sh", "-c", "echo dear diary >data/entry; exec sleep infinity"]
+cpu = 0.1
+constraints = { nodes = ["n1"] }
+volumes = [{ name = "data", path = "data", size = "8MiB" }]
+`;
+
 let rented: RentedServers;
 let visitor: NotesVisitor;
 let stranger: Stranger;
 let hasFailed = false;
 
-const addressesOf = (...names: readonly string[]): readonly string[] =>
-  servers.filter(({ name }) => names.includes(name)).map(({ address }) => address);
+const addressOf = (server: string): string => servers.find(({ name }) => name === server)?.address ?? "";
+const addressesOf = (...names: readonly string[]): readonly string[] => names.map(addressOf);
+
+/** Waits for a visit through every entrance. */
+async function untilVisited(): Promise<void> {
+  const goal = visitor.visits + visitor.entrances.length;
+  await expect.poll(() => visitor.visits, patiently).toBeGreaterThanOrEqual(goal);
+}
 
 /** Waits until the visitor has been served through every entrance without a failure, and forgets the failures until then. */
 async function untilServed(): Promise<void> {
@@ -89,10 +104,68 @@ function firstDay(): void {
   );
 }
 
+function replacement(): void {
+  const replaceByDelta = `node replace n1 --host ${addressOf("delta")} --yes`;
+
+  step("the database's host is not replaced while no other node can take its volume", async () => {
+    const printed = await rented.aether(replaceByDelta, exit.rejected);
+    expect(printed).toContain("db.0.db-data cannot move");
+    expect(printed).toMatch(/volume db\.0\.db-data is deleted \(.*256 MiB on n1, no backup\)/);
+    await untilVisited();
+  });
+
+  step("the database's host is replaced, and no acknowledged write is lost", async () => {
+    await rented.aether("node label n2 database=yes");
+    const before = visitor.acknowledged.length;
+    expect(await rented.aether(replaceByDelta)).toContain("db.0.db-data has moved");
+    visitor.entrances = addressesOf("delta", "beta", "gamma");
+    await untilServed();
+    expect(visitor.acknowledged.length).toBeGreaterThan(before + visitor.entrances.length);
+    expect(await rented.lab.on("alpha", "find /var/lib -maxdepth 1 -name 'aether*'; podman ps --quiet")).toBe("");
+  });
+}
+
+function deadServer(): void {
+  const replaceByAlpha = `node replace n1 --host ${addressOf("alpha")} --yes`;
+  const clean = `cluster host clean ${addressOf("delta")}`;
+  const readDiary = (): Promise<string> => rented.lab.on("delta", "cat /var/lib/aetherd-agent/volumes/diary.0.data/entry");
+
+  step(
+    "a dead server is replaced only when its volume is given up by name",
+    async () => {
+      await rented.aether(`run ${rented.writeFile("diary.toml", diaryFile)}`);
+      await expect.poll(readDiary, patiently).toBe("dear diary\n");
+      visitor.entrances = addressesOf("beta", "gamma");
+      await untilVisited();
+      await rented.lab.powerOff("delta");
+      await expect.poll(() => rented.aether("node list"), patiently).toMatch(/n1 .*lost/);
+      expect(await rented.aether(replaceByAlpha, exit.rejected)).toMatch(/volume diary\.0\.data is deleted \(.*8 MiB on n1, no backup\)/);
+      expect(await rented.aether(`${replaceByAlpha} --confirm-volume diary.0.data`)).toContain("aether volume remove diary.0.data");
+      visitor.entrances = addressesOf("alpha", "beta", "gamma");
+      await untilServed();
+    },
+    "long",
+  );
+
+  step(
+    "when that server comes back, cleaning it erases the volume only by name",
+    async () => {
+      await rented.lab.powerOn("delta");
+      expect(await rented.aether(clean, exit.rejected)).toMatch(/volume diary\.0\.data is deleted \(\d+ KiB on 192\.0\.2\.14, no backup\)/);
+      expect(await readDiary()).toBe("dear diary\n");
+      await rented.aether(`${clean} --confirm-volume diary.0.data`);
+      await expect(readDiary()).rejects.toThrow("No such file");
+    },
+    "long",
+  );
+}
+
 function lastScan(): void {
   step("a stranger reaches only ssh, the entrances, the members and the published port", async () => {
+    const portsOf = (address: string): readonly number[] => (visitor.entrances.includes(address) ? publicPorts : [sshPort]);
     const ofWeb = [...publicPorts, publishedPort];
-    expect(await stranger.scan()).toEqual({ alpha: publicPorts, beta: ofWeb, gamma: ofWeb, delta: [sshPort] });
+    const expected = { alpha: portsOf(addressOf("alpha")), beta: ofWeb, gamma: ofWeb, delta: portsOf(addressOf("delta")) };
+    expect(await stranger.scan()).toEqual(expected);
   });
 }
 
@@ -112,5 +185,7 @@ describe.skipIf(obstacle !== null)(`on rented servers${obstacle === null ? "" : 
   );
 
   firstDay();
+  replacement();
+  deadServer();
   lastScan();
 });

@@ -30,6 +30,7 @@ import {
   stopWorkloads,
   unpackScript,
 } from "./scripts.ts";
+import { parseStoredVolumes, storedVolumesScript, type StoredVolume } from "./stored-volumes.ts";
 
 export interface HostsOptions {
   readonly settings: HostsSettings;
@@ -128,6 +129,12 @@ export class HostInstances {
 
   async uninstall(record: Installation): Promise<void> {
     await this.options.logins.run(this.hostNamed(record.host), `remove ${nodeOf(record)}`, removeScript(record.id));
+  }
+
+  /** The data of volumes that {@link uninstall} would erase. */
+  async storedVolumes(record: Installation): Promise<readonly StoredVolume[]> {
+    const op = `look at the volumes of ${nodeOf(record)}`;
+    return parseStoredVolumes(await this.options.logins.run(this.hostNamed(record.host), op, storedVolumesScript(record.id)));
   }
 
   async forget(id: string): Promise<void> {

@@ -8,7 +8,7 @@ export const uninstaller = "/etc/aether/uninstall.sh";
 const unitFile = "/etc/systemd/system/aetherd.service";
 /** The unit of the agent that runs beside a member, if that member also runs workloads. */
 const agentUnitFile = "/etc/systemd/system/aetherd-agent.service";
-const agentFolder = "/var/lib/aetherd-agent";
+export const agentFolder = "/var/lib/aetherd-agent";
 
 export const preamble = `set -eu
 umask 022
@@ -31,7 +31,7 @@ const lock = `exec 9</etc/systemd
 flock -w 100 9 || fail "another installation is at work on this machine"
 `;
 
-const isClaimedBy = (id: string): string => `grep -qsF ${quoted(`"id":${JSON.stringify(id)}`)} ${claimFile}`;
+export const isClaimedBy = (id: string): string => `grep -qsF ${quoted(`"id":${JSON.stringify(id)}`)} ${claimFile}`;
 
 /** Replaces a file atomically. Others cannot read it before it has its mode. */
 export const writeFile = (path: string, mode: string, text: string): string =>

@@ -19,6 +19,7 @@ import { openAuthority } from "../../base/pki/pki.ts";
 import { exit, Failure } from "../../base/terminal/failure.ts";
 import type { Shell } from "../../base/terminal/shell.ts";
 import { onHosts, openHosts } from "../../base/provider/hosts-access.ts";
+import { unconfirmedData } from "./confirm-erasure.ts";
 import { Installer, pasteHint } from "./installer.ts";
 import { saveEndpoints } from "./inventory-change.ts";
 import { chooseHosts, parseHostEntry, hostOfNode } from "./placement.ts";
@@ -198,17 +199,32 @@ export class HostsCluster {
     for (const record of await this.#recordsOf(node, which)) await this.instances.abandon(record);
   }
 
-  /** Removes the installations of a node from their hosts, or abandons them where that fails. */
-  async vacate(node: string, which: Selection): Promise<void> {
-    const { instances } = this;
+  /**
+   * Removes the installations of a node from their hosts, or abandons them where that fails. Every command that frees a host comes here, so
+   * this is where volumes are guarded: an installation stays if it has data of a volume that `givenUp` does not name.
+   */
+  async vacate(node: string, which: Selection, givenUp: readonly string[] = []): Promise<void> {
     for (const record of await this.#recordsOf(node, which)) {
       this.#report(`removing ${node} from ${record.host}`);
-      const removed = await instances.delete(record.id).catch(asAnswer);
-      if (!(removed instanceof CloudFailure)) continue;
-      await instances.abandon(record);
+      const outcome = await this.#removeUnlessItHasData(record, givenUp).catch(asAnswer);
+      if (outcome === null) continue;
+      await this.instances.abandon(record);
       const kept = isAgentInstallation(record) ? `the files of ${node}` : "its data and the cluster secret";
-      this.#warn(`${record.host} keeps ${kept} (${removed.message}); later: aether cluster host clean ${record.host}`);
+      const why = outcome instanceof CloudFailure ? outcome.message : outcome;
+      this.#warn(`${record.host} keeps ${kept} (${why}); later: aether cluster host clean ${record.host}`);
     }
+  }
+
+  /** Resolves with null when it is removed, and else with the reason. */
+  async #removeUnlessItHasData(record: Installation, givenUp: readonly string[]): Promise<string | null> {
+    const { instances } = this;
+    const volumes = unconfirmedData(await instances.storedVolumes(record), givenUp).map(({ volume }) => volume);
+    if (volumes.length === 0) {
+      await instances.delete(record.id);
+      return null;
+    }
+    await instances.service(record.id, "stop");
+    return `it has data of ${volumes.length === 1 ? "volume" : "the volumes"} ${volumes.join(", ")}`;
   }
 
   /** Uninstalls a node that has left the cluster, and drops it from the journal. */
@@ -218,8 +234,8 @@ export class HostsCluster {
   }
 
   /** As {@link release}, but a member's data stays on its host. */
-  async retire(node: string): Promise<void> {
-    await this.vacate(node, (record) => isInUse(record) && isAgentInstallation(record));
+  async retire(node: string, givenUp: readonly string[]): Promise<void> {
+    await this.vacate(node, (record) => isInUse(record) && isAgentInstallation(record), givenUp);
     await this.service(node, "stop");
     for (const record of await this.#recordsOf(node, isInUse)) {
       await this.instances.abandon(record);

@@ -1,22 +1,32 @@
-/** `aether node replace NODE`: the node keeps its name, and comes back as a new member on an empty disk. Interrupted, it resumes. */
+/**
+ * `aether node replace NODE`: the node keeps its name, and comes back as a new member on an empty disk. Its volumes move to other nodes
+ * first, or a person gives them up by name. Interrupted, it resumes.
+ */
 import { bookKeys } from "@aether/cloud/internal/contract/derivation";
 import type { Installation } from "@aether/cloud/internal/hosts/installations";
+import type { Host } from "@aether/core/internal/config/hosts-settings";
+import { unconfirmedVolumes, type Stakes } from "@aether/core/internal/storage/stakes/shapes";
 import type { JournalNode } from "../../base/home/journal.ts";
 import { withClusterLock } from "../../base/provider/local-cluster.ts";
 import { viewCluster, type ClusterView } from "../../base/members/members.ts";
-import type { NodeAnswer } from "../../base/context/api.ts";
+import { onHosts } from "../../base/provider/hosts-access.ts";
+import type { Api, NodeAnswer } from "../../base/context/api.ts";
 import { connect, connectContext, type Connection } from "../../base/context/connection.ts";
 import { takeBudgetToReplace, type GiveBack } from "../../base/members/disruption.ts";
 import { nodeNamed } from "../../base/members/node-name.ts";
 import { askDuty, followNode, readNode } from "../../base/members/row.ts";
 import type { Invocation, Run } from "../../base/terminal/command.ts";
 import { confirmByName } from "../../base/terminal/confirm.ts";
+import { confirmedVolumes, confirmStakes } from "../../base/terminal/confirm-stakes.ts";
 import { exit, Failure } from "../../base/terminal/failure.ts";
 import { follow, type Follow } from "../../base/terminal/progress.ts";
 import { printResult } from "../../base/terminal/result.ts";
 import type { Shell } from "../../base/terminal/shell.ts";
 import { waitFor } from "../../base/terminal/wait.ts";
+import { readDiskStakes, readLastBackups } from "../node/disk-stakes.ts";
+import { confirmErasure, unconfirmedData } from "./confirm-erasure.ts";
 import { HostsCluster } from "./hosts-cluster.ts";
+import { moveVolumes, planVolumeMoves } from "./move-volumes.ts";
 import { nodeOn } from "./placement.ts";
 import { requireQuorumWithout } from "./quorum-without.ts";
 
@@ -33,6 +43,8 @@ interface Replacing {
   readonly view: ClusterView;
   /** Reserves the cluster's disruption budget until the command ends, so that no other member is taken down meanwhile. */
   readonly takeBudget: (node: string) => Promise<void>;
+  /** The volumes that a person has agreed to lose. Each answer at a prompt adds to it. */
+  readonly givenUp: string[];
 }
 
 export const run: Run = async (call, shell) => {
@@ -48,7 +60,8 @@ export const run: Run = async (call, shell) => {
       let outcome: "done" | "failed" = "failed";
       const takeBudget = async (node: string) => void (giveBack = await takeBudgetToReplace(living.api, node, waitMs));
       try {
-        const replaced = await replace({ call, shell, progress, view, takeBudget, cluster: await open() }, living);
+        const givenUp = [...confirmedVolumes(call)];
+        const replaced = await replace({ call, shell, progress, view, takeBudget, givenUp, cluster: await open() }, living);
         outcome = "done";
         return replaced;
       } finally {
@@ -75,7 +88,7 @@ function viewWithLeader(connection: Connection, { home }: Shell): Promise<Cluste
 
 async function replace(r: Replacing, connection: Connection) {
   const { api } = connection;
-  const { call, cluster, progress } = r;
+  const { call, cluster, progress, givenUp } = r;
   const withinMs = call.duration("timeout") ?? waitMs;
   await cluster.refuseOutdated(api);
   const given = await nodeNamed(api, call.arg("node"));
@@ -95,30 +108,29 @@ async function replace(r: Replacing, connection: Connection) {
   if (row.duty === "draining" || row.duty === "decommissioned") await askDuty(api, name, "undrain", {});
   // Each installation of a node has its own attempt number. Earlier ones on this host are removed now, to make room. Those on other
   // hosts are only marked as abandoned; the last of them is removed below, once the new member is on duty.
-  await cluster.vacate(name, (record) => attemptOf(record) !== attempt && record.host === host.name);
+  await cluster.vacate(name, (record) => attemptOf(record) !== attempt && record.host === host.name, givenUp);
   await cluster.abandon(name, (record) => attemptOf(record) !== attempt);
   await cluster.bringUp(node, withinMs);
   const wait = { api, name, what: `${name} is on duty`, withinMs, say: (text: string) => progress.say(text) };
   const member = await followNode(wait, (now) =>
     now?.duty === "on-duty" && now.member !== replaces ? { ready: now.member } : { waiting: `${name} is joining` },
   );
-  await cluster.vacate(name, (record) => attemptOf(record) === attempt - 1);
+  await cluster.vacate(name, (record) => attemptOf(record) === attempt - 1, givenUp);
   // This records the new member number and drops `replaces`, which ends the replacement.
   await cluster.place(nodeOn(host, { name, member }, attempt), host);
+  await noteLostVolumes(r, api, name);
   return { name, host: host.name, address: node.address, member };
 }
 
 const attemptOf = ({ labels }: Installation): number => Number(labels[bookKeys.attempt]);
 
 /**
- * Chooses the host, asks the user, stops the old daemon, and writes the new attempt to the journal. Returns the node as the journal has it
+ * Chooses the host, asks the user, moves the volumes, stops the old daemon, and writes the new attempt to the journal. Returns the node as the journal has it
  * then. If an interrupted run has got that far, and `--host` names no other host, its choice stands.
  */
-async function placeReplacement(
-  { call, shell, cluster, progress, view, takeBudget }: Replacing,
-  connection: Connection,
-  row: NodeAnswer,
-): Promise<JournalNode> {
+async function placeReplacement(r: Replacing, connection: Connection, row: NodeAnswer): Promise<JournalNode> {
+  const { call, shell, cluster, progress, view, takeBudget } = r;
+  const { api } = connection;
   const { name } = row;
   const node = cluster.nodes.find((one) => one.name === name);
   if (node?.host === undefined || row.duty === "shutting-down")
@@ -135,7 +147,10 @@ async function placeReplacement(
   const requireOthersQuorum = (withinMs: number) => requireQuorumWithout(connection, shell.home, name, withinMs);
   // A resumed run skips this check once the log has replaced the old member.
   if (!isResumed || row.member === node.host.replaces) await requireOthersQuorum(catchUpMs);
-  if (isResumed) return node;
+  if (isResumed) {
+    await confirmReinstallation(r, api, old, node.host.attempt);
+    return node;
+  }
   const [host = old] = named.includes(old) ? named : await cluster.choose(1, named, name);
   if (host === old && old.login === null)
     throw new Failure(exit.rejected, `${old.name} has no login to remove ${name} by`, "name another host");
@@ -145,24 +160,62 @@ async function placeReplacement(
     call.texts("ignore-check"),
   );
   progress.end();
-  await confirmByName(
-    shell,
-    `this gives up the data of ${name} on ${old.name} and reinstalls ${name} on ${host.name}`,
-    name,
-    call.switched("yes"),
-  );
+  const { moves, stuck } = await planVolumeMoves(api, shell, row);
+  await confirmLoss(r, { volumes: stuck, serving: [] });
+  const question = `this gives up the data of ${name} on ${old.name} and reinstalls ${name} on ${host.name}`;
+  await confirmByName(shell, question, name, call.switched("yes"));
+  await moveVolumes(api, shell, name, moves);
+  await confirmRemainingVolumes(r, api, name);
+  if (host === old) await confirmReinstallation(r, api, old, node.host.attempt + 1);
   // Check again, since the prompt may have been open for long. A last check follows the stop: only then does it show whether the others
   // reach each other without this node.
   await requireOthersQuorum(catchUpMs);
   await takeBudget(name);
   await cluster.service(name, "stop");
-  await requireOthersQuorum(electionMs).catch(async (error: unknown) => {
+  try {
+    await requireOthersQuorum(electionMs);
+    // The node was on duty until now, and so may have got a new volume.
+    await confirmRemainingVolumes(r, api, name);
+  } catch (error) {
     await cluster.service(name, "start");
     throw error;
-  });
+  }
   const fresh = nodeOn(host, row, node.host.attempt + 1);
   // A node that never joined keeps its number.
   const placed = { ...fresh, host: { ...fresh.host, replaces: row.address === null ? 0 : row.member } };
   await cluster.place(placed, host);
   return placed;
+}
+
+async function confirmLoss({ shell, progress, givenUp }: Replacing, stakes: Stakes): Promise<void> {
+  progress.end();
+  const { confirmVolumes = [] } = await confirmStakes(shell, stakes, givenUp);
+  givenUp.push(...confirmVolumes);
+}
+
+/** Asks for the volumes that the node still has, unless all of them are given up already. */
+async function confirmRemainingVolumes(r: Replacing, api: Api, name: string): Promise<void> {
+  const stakes = await readDiskStakes(api, name);
+  if (unconfirmedVolumes(stakes, r.givenUp).length > 0) await confirmLoss(r, stakes);
+}
+
+/** A host that is to get the installation of this attempt must first be erased, also of data that the cluster does not know. */
+async function confirmReinstallation(r: Replacing, api: Api, host: Host, attempt: number): Promise<void> {
+  const { instances } = r.cluster;
+  const earlier = (await onHosts(() => instances.records())).find((one) => one.host === host.name && attemptOf(one) !== attempt);
+  if (earlier === undefined) return;
+  const stored = unconfirmedData(await onHosts(() => instances.storedVolumes(earlier)), r.givenUp);
+  if (stored.length === 0) return;
+  r.progress.end();
+  await confirmErasure(r.shell, { host: host.name, stored, lastBackups: await readLastBackups(api) }, r.givenUp);
+  r.givenUp.push(...stored.map(({ volume }) => volume));
+}
+
+/** Their instances wait: Aether never starts one on an empty volume by itself. */
+async function noteLostVolumes({ shell, progress }: Replacing, api: Api, name: string): Promise<void> {
+  progress.end();
+  for (const { volume, lastBackupAt } of unconfirmedVolumes(await readDiskStakes(api, name))) {
+    const restore = lastBackupAt === null ? "" : `to restore its backup: aether volume restore ${volume}; `;
+    shell.err(`note: ${name} no longer has the data of ${volume}; ${restore}to start empty: aether volume remove ${volume}\n`);
+  }
 }

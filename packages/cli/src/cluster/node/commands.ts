@@ -102,10 +102,10 @@ export const nodeCommands: readonly CommandSpec[] = [
     summary: "Refuse an agent's key from now on",
     about:
       "It cannot be undone: the host has to join again with a new token. A member of\nthe same name is not affected. " +
-      "A cloud machine that the leader made for the\nagent is deleted, with its disk.",
+      "A cloud machine that the leader made for the\nagent is deleted, with its disk; each of its volumes needs your consent.",
     examples: [{ line: "aether node revoke box1 --reason stolen", about: "" }],
     args: [nodeArgument],
-    flags: [reason, { name: "yes", short: "y", kind: "switch", about: "do not ask" }],
+    flags: [reason, { name: "yes", short: "y", kind: "switch", about: "do not ask" }, confirmVolume],
     outputs: tableAndJson,
     load: () => import("./revoke.ts"),
   },
@@ -145,7 +145,9 @@ export const nodeCommands: readonly CommandSpec[] = [
   {
     path: ["node", "shutdown"],
     summary: "Take a drained node out of the cluster and end its process",
-    about: "With --force its singletons still wait for a fence, or for `aether fence confirm`.",
+    about:
+      "With --force its singletons still wait for a fence, or for `aether fence confirm`.\n" +
+      "Each volume that only this node has needs your consent, also with --force.",
     examples: [
       { line: "aether node shutdown n2", about: "after aether node drain n2" },
       { line: "aether node shutdown n2 --force --reason 'host is lost'", about: "from any duty" },
@@ -157,6 +159,7 @@ export const nodeCommands: readonly CommandSpec[] = [
         kind: "switch",
         about: "also from joining, on-duty or draining, and if quorum is at risk; needs --reason",
       },
+      confirmVolume,
       deadline("drain it first, and stop whatever still runs after this time"),
       reason,
       detach,

@@ -6,18 +6,20 @@ import { membersBehind } from "../../base/members/lagging.ts";
 import { nodeNamed } from "../../base/members/node-name.ts";
 import type { Run } from "../../base/terminal/command.ts";
 import { confirmByName } from "../../base/terminal/confirm.ts";
+import { confirmedVolumes } from "../../base/terminal/confirm-stakes.ts";
 import { exit } from "../../base/terminal/failure.ts";
 import { printResult } from "../../base/terminal/result.ts";
 import type { Shell } from "../../base/terminal/shell.ts";
 import { volumesRoute } from "../../base/placement/volumes.ts";
 import { withAgents } from "../../base/nodes/with-agents.ts";
+import { confirmDiskLoss, consentToDiskLoss } from "./disk-stakes.ts";
 
 /** `aether node revoke NODE`: done when the entry is committed; says which members were not seen to apply it. */
 export const run: Run = (call, shell) =>
   withAgents(call, shell, async (connection) => {
     const name = await nodeNamed(connection.api, call.arg("node"));
-    await confirmRevocation(connection.api, shell, name, call.switched("yes"));
-    const options = once({ body: { reason: call.text("reason") } });
+    const givenUp = await confirmRevocation(connection.api, shell, name, call.switched("yes"), confirmedVolumes(call));
+    const options = once({ body: { reason: call.text("reason"), ...(await consentToDiskLoss(connection.api, givenUp)) } });
     const { index, changed } = await clientOf(connection.api).agents.revoke(name, options);
     const pending = await membersBehind(connection, shell.home, index);
     const what = changed ? `revoked the agent of ${name} at index ${index}` : `the agent of ${name} was revoked already`;
@@ -27,20 +29,26 @@ export const run: Run = (call, shell) =>
     return exit.done;
   });
 
-/** Without a terminal only the loss of a cloud machine or a volume needs --yes. */
-export async function confirmRevocation(api: Api, shell: Shell, name: string, yes: boolean): Promise<void> {
+/**
+ * Without a terminal only the loss of a cloud machine or a volume needs --yes. A cloud machine's disk is deleted, so each of its volumes
+ * needs consent too; any other host keeps its data. Resolves with the volumes that are given up.
+ */
+export async function confirmRevocation(api: Api, shell: Shell, name: string, yes: boolean, confirmed: readonly string[] = []): Promise<readonly string[]> {
   const { agent } = await clientOf(api).nodes.get(name);
-  if (agent == null || agent.revoked) return;
+  if (agent == null || agent.revoked) return [];
   const { items } = await allItems(api, volumesRoute, {});
   const held = items.filter(
     ({ node, replication, driver, deleting }) => [node, replication?.node].includes(name) && !isShared(driver) && !deleting,
   );
   const data = held[0] === undefined ? "" : `the data of ${held[0].id}${held.length > 1 ? ` and ${held.length - 1} more` : ""}`;
-  if (agent.managed && (await hasMachine(api, name)))
+  if (agent.managed && (await hasMachine(api, name))) {
     await confirmByName(shell, `revoking ${name} deletes its cloud machine and disk${data && `, with ${data}`}`, name, yes);
-  else if (data !== "") await confirmByName(shell, `revoking ${name} takes ${data} out of the cluster`, name, yes);
+    return data === "" ? [] : confirmDiskLoss(api, shell, name, confirmed);
+  }
+  if (data !== "") await confirmByName(shell, `revoking ${name} takes ${data} out of the cluster`, name, yes);
   else if (shell.inIsTerminal)
     await confirmByName(shell, `revoking ${name} cannot be undone: its host needs a new token`, name, yes);
+  return [];
 }
 
 async function hasMachine(api: Api, name: string): Promise<boolean> {

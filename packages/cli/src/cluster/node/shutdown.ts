@@ -12,11 +12,13 @@ import { saveContext } from "../../base/context/contexts.ts";
 import { readFence } from "../../fencing/fence/api.ts";
 import { some } from "../../fencing/fence/text.ts";
 import { Evacuation } from "../../base/placement/evacuation.ts";
+import { confirmDiskLoss, consentToDiskLoss } from "./disk-stakes.ts";
 import { drain } from "./drain.ts";
 import { orNull } from "../../base/placement/read.ts";
 import { clusterFolder, type ClusterFolder } from "../../base/home/home.ts";
 import type { Run } from "../../base/terminal/command.ts";
 import { confirm } from "../../base/terminal/confirm.ts";
+import { confirmedVolumes } from "../../base/terminal/confirm-stakes.ts";
 import { exit, Failure, usage } from "../../base/terminal/failure.ts";
 import { follow } from "../../base/terminal/progress.ts";
 import { printResult } from "../../base/terminal/result.ts";
@@ -50,7 +52,8 @@ export const run: Run = async (call, shell) => {
       patient: call.duration("timeout") === undefined,
     });
   }
-  await beginOrForce(connection.api, shell, name, { ...options, force: call.switched("force") });
+  const force = call.switched("force");
+  const givenUp = await beginOrForce(connection.api, shell, name, { ...options, force }, confirmedVolumes(call));
   if (call.switched("detach")) {
     connection.close();
     printResult(call, shell, { name, duty: "shutting-down", left: false }, `${name} is shutting down`);
@@ -60,9 +63,9 @@ export const run: Run = async (call, shell) => {
   // Such an agent (member id 0, not made by the provider) has nothing on this computer to clean up. Only its own word says that it has ended.
   const isJoinedByHand = node?.member === 0 && node.agent?.managed === false;
   const confirmed = isJoinedByHand ? await hasConfirmed(connection.api, node) : undefined;
-  if (call.switched("force")) await noteSingletons(connection.api, name, progress.tell);
+  if (force) await noteSingletons(connection.api, name, progress.tell);
   connection.close();
-  if (!isJoinedByHand) await cleanUpLocalNode(shell, connection.context.cluster.name, name, options.say);
+  if (!isJoinedByHand) await cleanUpLocalNode(shell, connection.context.cluster.name, name, givenUp, options.say);
   progress.end();
   const how = confirmed === false ? "without confirming it: its agent and its work may still run" : "and its process has ended";
   printResult(call, shell, { name, duty: "shutting-down", left: true, confirmed }, `${name} has left the cluster ${how}`);
@@ -105,11 +108,15 @@ export async function refuseLastCopies(api: Api, name: string): Promise<void> {
   throw new Failure(exit.rejected, `only ${name} holds ${what} ${first}`, hint);
 }
 
-/** Begins the shutdown. If it gets a refusal that --force overrides, a user at a terminal is asked whether to force it, and for a reason. */
-async function beginOrForce(api: Api, shell: Shell, name: string, options: ShutdownOptions): Promise<void> {
+/**
+ * Begins the shutdown. If it gets a refusal that --force overrides, a user at a terminal is asked whether to force it, and for a reason.
+ * Force names no volume, so each that the node has needs consent of its own. Resolves with those that are given up.
+ */
+async function beginOrForce(api: Api, shell: Shell, name: string, options: ShutdownOptions, confirmed: readonly string[]): Promise<readonly string[]> {
   if (!options.force) {
     try {
-      return void (await beginShutdown(api, name, options));
+      await beginShutdown(api, name, options);
+      return [];
     } catch (error) {
       const canForce = error instanceof Failure && forcible.some((reason) => reason === error.reason);
       if (!canForce || !shell.inIsTerminal) throw error;
@@ -117,9 +124,11 @@ async function beginOrForce(api: Api, shell: Shell, name: string, options: Shutd
       await confirm(shell, `Force it: ${name} leaves the cluster as it is, and what only it holds is lost`, false);
     }
   }
+  const givenUp = await confirmDiskLoss(api, shell, name, confirmed);
   const reason = options.reason === "" ? (await shell.ask("Why? It is written into the log: ")).trim() : options.reason;
   if (reason === "") throw usage("a forced shutdown needs a reason: nothing was changed", "give one, or --reason TEXT");
-  await beginShutdown(api, name, { ...options, force: true, reason });
+  await askDuty(api, name, "shutdown", { force: true, reason, ...(await consentToDiskLoss(api, givenUp)) });
+  return givenUp;
 }
 
 const forcible = ["illegal_transition", "quorum_at_risk"] as const;
@@ -160,7 +169,7 @@ async function hasConfirmed(api: Api, { name, index }: NodeAnswer): Promise<bool
 }
 
 /** Stops the node that has left and drops it from this computer's journal. Does nothing if the cluster is not managed from here. */
-async function cleanUpLocalNode(shell: Shell, cluster: string, name: string, report: (text: string) => void): Promise<void> {
+async function cleanUpLocalNode(shell: Shell, cluster: string, name: string, givenUp: readonly string[], report: (text: string) => void): Promise<void> {
   const { home } = shell;
   const journal = await readJournal(clusterFolder(home, cluster).journal);
   // In a cloud the leader removes the machine of a node that has left.
@@ -169,7 +178,7 @@ async function cleanUpLocalNode(shell: Shell, cluster: string, name: string, rep
   await withClusterLock(folder, `release ${name}`, async () => {
     if (journal.hosts === undefined) return void (await retireLocalNode(home, folder, journal, name, "stop", report));
     const { HostsCluster } = await import("../hosts/hosts-cluster.ts");
-    await (await HostsCluster.open(cluster, shell, report)).retire(name);
+    await (await HostsCluster.open(cluster, shell, report)).retire(name, givenUp);
   });
 }
 

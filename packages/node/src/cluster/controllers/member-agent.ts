@@ -20,6 +20,7 @@ import { entrances } from "@aether/core/internal/delivery/ingress/state";
 import { addressText, parseAddress } from "@aether/core/internal/kernel/address";
 import type { Command } from "@aether/core/internal/kernel/command";
 import type { World } from "@aether/core/internal/kernel/world";
+import { volumesOn } from "@aether/core/internal/cluster/member/removal-risks";
 import { joinedMembers, members } from "@aether/core/internal/cluster/member/state";
 import { makeToken } from "../../agent/link/keys.ts";
 import { addressTowards } from "../../agent/workloads/resources/addresses.ts";
@@ -64,7 +65,9 @@ export function memberAgentStep(world: World, node: string, file: MemberAgentFil
     if (agent.duty === "shutting-down") return null;
     if (file.entrance !== wanted.entrances && !agent.revoked) return wanted.entrances ? "open" : "close";
     // A revoked agent stays so: that was an operator's decision.
-    return wanted.agents ? null : "shut-down";
+    if (wanted.agents) return null;
+    // The command refuses that setting while a member has a volume. One that got there since, or by another way in, keeps its agent.
+    return volumesOn(world, node).length > 0 ? null : "shut-down";
   }
   if (!wanted.agents) return null;
   // The agent of the machine that this one replaces still holds the name. It is revoked only once it is lost.

@@ -84,6 +84,13 @@ export class RentedServers {
     return stdout + stderr;
   }
 
+  /** On the operator's computer. Returns its path. */
+  writeFile(name: string, text: string): string {
+    const path = join(this.operator.folder, name);
+    writeFileSync(path, text);
+    return path;
+  }
+
   /** Runs a script as root on every server. */
   onEach(script: string): Promise<readonly string[]> {
     return Promise.all(servers.map(({ name }) => this.lab.on(name, script)));

@@ -1,0 +1,54 @@
+/** What is lost with a node's disk, and a person's consent to that (docs/guides/storage/data-protection.md). */
+import { consentTo, type Consent } from "@aether/core/internal/storage/stakes/commands";
+import type { Stakes, VolumeAtStake } from "@aether/core/internal/storage/stakes/shapes";
+import { isShared } from "@aether/core/internal/workloads/spec/storage";
+import { clientOf, type Api } from "../../base/context/api.ts";
+import { allItems } from "../../base/context/list-items.ts";
+import { orNull } from "../../base/placement/read.ts";
+import { volumesRoute } from "../../base/placement/volumes.ts";
+import { confirmStakes } from "../../base/terminal/confirm-stakes.ts";
+import type { Shell } from "../../base/terminal/shell.ts";
+import { readCatalogs } from "../../storage/volume/backup-api.ts";
+
+/** A member of 0.6.0 lacks the route. Then the list of volumes tells. */
+export async function readDiskStakes(api: Api, node: string): Promise<Stakes> {
+  return (await orNull(clientOf(api).stakes.node(node))) ?? listVolumesAtStake(api, node);
+}
+
+/** Shows what the node's disk has, and asks for each volume that `confirmed` lacks. Resolves with the ids of all that are given up. */
+export async function confirmDiskLoss(api: Api, shell: Shell, node: string, confirmed: readonly string[]): Promise<readonly string[]> {
+  const { confirmVolumes = [] } = await confirmStakes(shell, await readDiskStakes(api, node), confirmed);
+  return confirmVolumes;
+}
+
+/** The fields for a command that gives up a disk. Below feature level 7 the leader may be of a release that refuses them, and none asks for them. */
+export async function consentToDiskLoss(api: Api, givenUp: readonly string[]): Promise<Consent> {
+  if (givenUp.length === 0) return {};
+  const { featureLevel } = await clientOf(api).cluster.get();
+  return featureLevel < 7 ? {} : consentTo(givenUp);
+}
+
+/** By the volume's id, for those that have a backup. */
+export async function readLastBackups(api: Api): Promise<ReadonlyMap<string, number>> {
+  const catalogs = [...(await readCatalogs(api, undefined)).values()];
+  return new Map(catalogs.flatMap(({ volume, backups }) => backups.slice(-1).map(({ at }) => [volume, at] as const)));
+}
+
+async function listVolumesAtStake(api: Api, node: string): Promise<Stakes> {
+  const { items = [] } = (await orNull(allItems(api, volumesRoute, {}))) ?? {};
+  const held = items.filter((volume) => volume.node === node && !isShared(volume.driver) && !volume.deleting);
+  const lastBackups = await readLastBackups(api);
+  const volumes = held.map(
+    ({ id, sizeBytes }): VolumeAtStake => ({
+      volume: id,
+      effect: "deleted",
+      needsConsent: true,
+      node,
+      sizeBytes,
+      usedBytes: null,
+      lastBackupAt: lastBackups.get(id) ?? null,
+      owner: null,
+    }),
+  );
+  return { volumes, serving: [] };
+}
