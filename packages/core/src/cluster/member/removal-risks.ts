@@ -25,7 +25,7 @@ export function volumeRefusal(node: string, [first, ...more]: readonly string[])
   return reject(
     "conflict",
     `only ${node} has the data of ${first}${more.length > 0 ? ` and ${more.length} more` : ""}`,
-    `copy what you need and delete the volumes, or give the data up: aether node shutdown ${node} --force --reason TEXT`,
+    `move the data first: aether volume migrate ${first}; or give it up: aether node shutdown ${node} --force --reason TEXT`,
   );
 }
 

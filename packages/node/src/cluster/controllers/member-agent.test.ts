@@ -1,4 +1,5 @@
 import { clusterId, firstMembers, memberOf, RulesBench } from "@aether/core/internal/testing/rules-bench";
+import { VolumeBound } from "@aether/core/internal/storage/volume/events";
 import { describe, expect, it } from "vitest";
 import type { MemberAgentFile } from "../configuration/member-agent-file.ts";
 import { memberAgentStep } from "./member-agent.ts";
@@ -73,5 +74,12 @@ describe("a member on a machine", () => {
     const { step, joined } = cluster({ agents: false, entrances: true });
     const file = joined("a");
     expect([{ ...file, entrance: true }, file].map(step)).toEqual(["close", "shut-down"]);
+  });
+
+  it("keeps its agent while that has a volume, whatever the file says", () => {
+    const { bench, step, joined } = cluster({ agents: false, entrances: false });
+    const file = joined("a");
+    bench.apply([VolumeBound.of("db.0.data", { node: "n1", driver: "folder", sizeBytes: 1, tenant: null })]);
+    expect(step(file)).toBeNull();
   });
 });
