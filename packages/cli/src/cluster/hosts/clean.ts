@@ -9,7 +9,7 @@ import { exit, Failure } from "../../base/terminal/failure.ts";
 import { printResult } from "../../base/terminal/result.ts";
 import { onHosts } from "../../base/provider/hosts-access.ts";
 import type { Shell } from "../../base/terminal/shell.ts";
-import { readLastBackups } from "../node/disk-stakes.ts";
+import { readLastBackups } from "../../storage/volume/disk-stakes.ts";
 import { confirmErasure } from "./confirm-erasure.ts";
 import { HostsCluster } from "./hosts-cluster.ts";
 

@@ -12,7 +12,7 @@ import { printable } from "../../base/terminal/printable.ts";
 import type { Shell } from "../../base/terminal/shell.ts";
 import { waitFor } from "../../base/terminal/wait.ts";
 import { watchProgress } from "../../workloads/migration/follow.ts";
-import { readDiskStakes } from "../node/disk-stakes.ts";
+import { readDiskStakes } from "../../storage/volume/disk-stakes.ts";
 
 export interface VolumeMoves {
   /** One for each instance, whose volumes go together. */

@@ -23,7 +23,7 @@ import { follow, type Follow } from "../../base/terminal/progress.ts";
 import { printResult } from "../../base/terminal/result.ts";
 import type { Shell } from "../../base/terminal/shell.ts";
 import { waitFor } from "../../base/terminal/wait.ts";
-import { readDiskStakes, readLastBackups } from "../node/disk-stakes.ts";
+import { readDiskStakes, readLastBackups } from "../../storage/volume/disk-stakes.ts";
 import { confirmErasure, unconfirmedData } from "./confirm-erasure.ts";
 import { HostsCluster } from "./hosts-cluster.ts";
 import { moveVolumes, planVolumeMoves } from "./move-volumes.ts";

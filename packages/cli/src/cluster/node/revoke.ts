@@ -12,7 +12,7 @@ import { printResult } from "../../base/terminal/result.ts";
 import type { Shell } from "../../base/terminal/shell.ts";
 import { volumesRoute } from "../../base/placement/volumes.ts";
 import { withAgents } from "../../base/nodes/with-agents.ts";
-import { confirmDiskLoss, consentToDiskLoss } from "./disk-stakes.ts";
+import { confirmDiskLoss, consentToDiskLoss } from "../../storage/volume/disk-stakes.ts";
 
 /** `aether node revoke NODE`: done when the entry is committed; says which members were not seen to apply it. */
 export const run: Run = (call, shell) =>

@@ -12,7 +12,7 @@ import { saveContext } from "../../base/context/contexts.ts";
 import { readFence } from "../../fencing/fence/api.ts";
 import { some } from "../../fencing/fence/text.ts";
 import { Evacuation } from "../../base/placement/evacuation.ts";
-import { confirmDiskLoss, consentToDiskLoss } from "./disk-stakes.ts";
+import { confirmDiskLoss, consentToDiskLoss } from "../../storage/volume/disk-stakes.ts";
 import { drain } from "./drain.ts";
 import { orNull } from "../../base/placement/read.ts";
 import { clusterFolder, type ClusterFolder } from "../../base/home/home.ts";

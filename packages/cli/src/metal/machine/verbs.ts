@@ -4,12 +4,14 @@ import { clientOf, once, type Api, type Written } from "../../base/context/api.t
 import { nodeNamed } from "../../base/members/node-name.ts";
 import type { Invocation, Run } from "../../base/terminal/command.ts";
 import { confirmByName } from "../../base/terminal/confirm.ts";
+import { confirmedVolumes } from "../../base/terminal/confirm-stakes.ts";
 import { counted } from "../../base/terminal/counted.ts";
 import { exit, Failure, usage } from "../../base/terminal/failure.ts";
 import { printable } from "../../base/terminal/printable.ts";
 import { printResult } from "../../base/terminal/result.ts";
 import type { Shell } from "../../base/terminal/shell.ts";
 import { waitFor } from "../../base/terminal/wait.ts";
+import { confirmDiskLoss } from "../../storage/volume/disk-stakes.ts";
 import { readMachine, withMachine, withMachines } from "./api.ts";
 import { followMachines, type Asked, type Goal } from "./follow.ts";
 import { statusText, titleOf, wipesText } from "./text.ts";
@@ -55,6 +57,12 @@ function parseForceFlags(call: Invocation) {
   return { force, reason };
 }
 
+/** Without --force the cluster waits until the machine's node has no volume. With it, each volume needs consent. */
+async function confirmVolumeLoss(api: Api, machine: MachineDetail, call: Invocation, shell: Shell): Promise<void> {
+  if (!call.switched("force") || !hasNode(machine) || machine.node === null) return;
+  await confirmDiskLoss(api, shell, machine.node, confirmedVolumes(call));
+}
+
 /** Shows the disks to be wiped, asks for consent, and returns their ids. The cluster refuses the request if it would wipe others by then. */
 async function consentedDisks(
   api: Api,
@@ -75,6 +83,7 @@ async function consentedDisks(
       "add --consent-wipe if this is what you want",
     );
   await confirmByName(shell, what, machine.node ?? machine.name, call.switched("consent-wipe"));
+  await confirmVolumeLoss(api, machine, call, shell);
   return wipes.map(({ id }) => id);
 }
 
@@ -120,6 +129,7 @@ export const retire: Run = (call, shell) =>
     if (keepDisks && call.switched("consent-wipe"))
       throw usage("give either --keep-disks or --consent-wipe", "see: aether machine retire --help");
     const wipes = !keepDisks && hasNode(machine);
+    if (keepDisks) await confirmVolumeLoss(api, machine, call, shell);
     const disks = wipes ? await consentedDisks(api, machine, { verb: "release" }, call, shell) : [];
     const asked = await requested(
       machine.name,

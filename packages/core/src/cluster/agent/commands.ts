@@ -2,6 +2,7 @@
 import * as Schema from "effect/Schema";
 import { Sha256 } from "../agent-token/events.ts";
 import { LabelKey, labelsMax, profileChange } from "../../kernel/labels.ts";
+import { consentFields } from "../../storage/stakes/commands.ts";
 import { defineCommand } from "../../kernel/define.ts";
 import { between, ClusterName, Index, NodeName, text } from "../../kernel/fields.ts";
 import { Reason, Report, Stamp } from "./events.ts";
@@ -59,9 +60,9 @@ export const UndrainAgent = defineCommand({ ...operator, type: "UndrainAgent", f
 export const ShutDownAgent = defineCommand({
   ...operator,
   type: "ShutDownAgent",
-  fields: { force: Schema.optional(Schema.Boolean), reason },
+  fields: { force: Schema.optional(Schema.Boolean), reason, ...consentFields },
 });
-export const RevokeAgent = defineCommand({ ...operator, type: "RevokeAgent", fields: { reason } });
+export const RevokeAgent = defineCommand({ ...operator, type: "RevokeAgent", fields: { reason, ...consentFields } });
 /** Its due time has come: an evacuation ends, a shutdown ends without its receipt, or the row of one that left is removed. */
 export const ExpireAgent = defineCommand({ ...member, type: "ExpireAgent", fields: {} });
 /** The leader has waited out the lease that was valid at the entry `since`. */

@@ -3,6 +3,7 @@ import * as Schema from "effect/Schema";
 import { between, Index, text } from "../../kernel/fields.ts";
 import { Count, named, wholeNumber, Written } from "../../kernel/route-shapes.ts";
 import { readers, route, routeGroup } from "../../kernel/route.ts";
+import { consentFields } from "../../storage/stakes/commands.ts";
 import { LabelAgent, labelFields, RevokeAgent } from "./commands.ts";
 import { Reason } from "./events.ts";
 import { samplesMax } from "./sample-limit.ts";
@@ -45,7 +46,7 @@ export const agentNodeRoutes = routeGroup("agents", "Nodes that have the role ag
     roles: ["operator"],
     summary: "Refuse an agent's key from now on",
     params,
-    payload: named("RevokeAgentRequest", Schema.Struct({ reason: Schema.optionalKey(Reason) })),
+    payload: named("RevokeAgentRequest", Schema.Struct({ reason: Schema.optionalKey(Reason), ...consentFields })),
     success: Written,
     command: (_world, { params: { name }, payload }) => RevokeAgent.unparsed(name, payload),
   }),

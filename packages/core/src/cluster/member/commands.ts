@@ -2,6 +2,7 @@
 import * as Schema from "effect/Schema";
 import { defineCommand } from "../../kernel/define.ts";
 import { Address, MemberId, NodeName, text } from "../../kernel/fields.ts";
+import { consentFields } from "../../storage/stakes/commands.ts";
 import { reasonCharsMax, verdictCharsMax } from "./events.ts";
 
 const operator = { roles: ["operator"], id: NodeName } as const;
@@ -30,7 +31,7 @@ export const UndrainNode = defineCommand({ ...operator, type: "UndrainNode", fie
 export const ShutDownNode = defineCommand({
   ...operator,
   type: "ShutDownNode",
-  fields: { force: Schema.optional(Schema.Boolean), reason },
+  fields: { force: Schema.optional(Schema.Boolean), reason, ...consentFields },
 });
 export const RecordNodeLeft = defineCommand({ ...member, type: "RecordNodeLeft", fields: { member: MemberId } });
 /** Refused: `illegal_transition` unless it has left. */

@@ -6,6 +6,7 @@ import { reject, type Rejection } from "../../kernel/command.ts";
 import { text } from "../../kernel/fields.ts";
 import { consistency, Count, listQuery, named, nextPage, paging, Written } from "../../kernel/route-shapes.ts";
 import { readers, route, routeGroup } from "../../kernel/route.ts";
+import { consentFields } from "../../storage/stakes/commands.ts";
 import { DrainNode, ShutDownNode, UndrainNode } from "../../cluster/member/commands.ts";
 import type { World } from "../../kernel/world.ts";
 import { whyDrainWaits } from "../../storage/drbd/drain.ts";
@@ -22,7 +23,7 @@ export const DrainRequest = named(
 );
 export const ShutdownRequest = named(
   "ShutdownRequest",
-  Schema.Struct({ force: Schema.optionalKey(Schema.Boolean), reason: Schema.optionalKey(text(512)) }),
+  Schema.Struct({ force: Schema.optionalKey(Schema.Boolean), reason: Schema.optionalKey(text(512)), ...consentFields }),
 );
 
 const params = { name: Schema.String };
@@ -97,7 +98,7 @@ export const rosterRoutes = routeGroup("nodes", "Members and agents, by name.", 
     path: "/v1/nodes/{name}/shutdown",
     roles: ["operator"],
     summary: "Let a drained node leave and end",
-    description: "`force`, with a reason, also without a drain.",
+    description: "`force`, with a reason, also without a drain. In a cloud `confirmVolumes` must then name each volume that is deleted with its machine.",
     params,
     payload: ShutdownRequest,
     success: Written,

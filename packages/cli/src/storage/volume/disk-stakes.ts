@@ -8,7 +8,7 @@ import { orNull } from "../../base/placement/read.ts";
 import { volumesRoute } from "../../base/placement/volumes.ts";
 import { confirmStakes } from "../../base/terminal/confirm-stakes.ts";
 import type { Shell } from "../../base/terminal/shell.ts";
-import { readCatalogs } from "../../storage/volume/backup-api.ts";
+import { readCatalogs } from "./backup-api.ts";
 
 /** A member of 0.6.0 lacks the route. Then the list of volumes tells. */
 export async function readDiskStakes(api: Api, node: string): Promise<Stakes> {
