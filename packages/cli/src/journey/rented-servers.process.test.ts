@@ -106,6 +106,7 @@ function firstDay(): void {
 
 function replacement(): void {
   const replaceByDelta = `node replace n1 --host ${addressOf("delta")} --yes`;
+  const forgottenVolume = "/var/lib/aetherd-agent/volumes/old.0.data";
 
   step("the database's host is not replaced while no other node can take its volume", async () => {
     const printed = await rented.aether(replaceByDelta, exit.rejected);
@@ -116,12 +117,25 @@ function replacement(): void {
 
   step("the database's host is replaced, and no acknowledged write is lost", async () => {
     await rented.aether("node label n2 database=yes");
+    await rented.lab.on("alpha", `mkdir ${forgottenVolume} && echo precious >${forgottenVolume}/rows`);
     const before = visitor.acknowledged.length;
-    expect(await rented.aether(replaceByDelta)).toContain("db.0.db-data has moved");
+    const printed = await rented.aether(replaceByDelta);
+    expect(printed).toContain("db.0.db-data has moved");
+    expect(printed).toContain("(it has data of volume old.0.data); later: aether cluster host clean");
     visitor.entrances = addressesOf("delta", "beta", "gamma");
     await untilServed();
     expect(visitor.acknowledged.length).toBeGreaterThan(before + visitor.entrances.length);
-    expect(await rented.lab.on("alpha", "find /var/lib -maxdepth 1 -name 'aether*'; podman ps --quiet")).toBe("");
+  });
+
+  step("its old host keeps data that the cluster has forgotten, until that is given up by name", async () => {
+    const clean = `cluster host clean ${addressOf("alpha")}`;
+    expect(await rented.aether(clean, exit.rejected)).toMatch(
+      /volume old\.0\.data is deleted \(\d+ KiB on 192\.0\.2\.11, no backup\)/,
+    );
+    expect(await rented.lab.on("alpha", `cat ${forgottenVolume}/rows`)).toBe("precious\n");
+    await rented.aether(`${clean} --confirm-volume old.0.data`);
+    const traces = "find /var/lib -maxdepth 1 -name 'aether*'; podman ps --quiet; nft list tables | grep private || true";
+    expect(await rented.lab.on("alpha", traces)).toBe("");
   });
 }
 
@@ -139,8 +153,12 @@ function deadServer(): void {
       await untilVisited();
       await rented.lab.powerOff("delta");
       await expect.poll(() => rented.aether("node list"), patiently).toMatch(/n1 .*lost/);
-      expect(await rented.aether(replaceByAlpha, exit.rejected)).toMatch(/volume diary\.0\.data is deleted \(.*8 MiB on n1, no backup\)/);
-      expect(await rented.aether(`${replaceByAlpha} --confirm-volume diary.0.data`)).toContain("aether volume remove diary.0.data");
+      expect(await rented.aether(replaceByAlpha, exit.rejected)).toMatch(
+        /volume diary\.0\.data is deleted \(.*8 MiB on n1, no backup\)/,
+      );
+      expect(await rented.aether(`${replaceByAlpha} --confirm-volume diary.0.data`)).toContain(
+        "aether volume remove diary.0.data",
+      );
       visitor.entrances = addressesOf("alpha", "beta", "gamma");
       await untilServed();
     },
@@ -151,7 +169,9 @@ function deadServer(): void {
     "when that server comes back, cleaning it erases the volume only by name",
     async () => {
       await rented.lab.powerOn("delta");
-      expect(await rented.aether(clean, exit.rejected)).toMatch(/volume diary\.0\.data is deleted \(\d+ KiB on 192\.0\.2\.14, no backup\)/);
+      expect(await rented.aether(clean, exit.rejected)).toMatch(
+        /volume diary\.0\.data is deleted \(\d+ KiB on 192\.0\.2\.14, no backup\)/,
+      );
       expect(await readDiary()).toBe("dear diary\n");
       await rented.aether(`${clean} --confirm-volume diary.0.data`);
       await expect(readDiary()).rejects.toThrow("No such file");

@@ -53,6 +53,10 @@ describe("the workloads of a local cluster", { timeout: 200_000 }, () => {
 
   it("keep their node from being scaled away with their volume", async () => {
     expect((await operator.run("cluster", "scale", "--agents", "0")).stderr).toContain("only a1 has the data of idle.a1.data");
+    const forced = await operator.run("node", "shutdown", "a1", "--force", "--reason", "old");
+    expect(forced.stderr).toMatch(
+      /volume idle\.a1\.data is deleted \(.*8 MiB on a1, no backup\).*--confirm-volume idle\.a1\.data/s,
+    );
   });
 
   it("end when their node is revoked", async () => {

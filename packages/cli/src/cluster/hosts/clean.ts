@@ -30,7 +30,11 @@ export const run: Run = async (call, shell) => {
     if (login !== null) {
       const stored = await onHosts(() => instances.storedVolumes(record));
       if (stored.length > 0)
-        await confirmErasure(shell, { host: name, stored, lastBackups: await askForLastBackups(call, shell) }, confirmedVolumes(call));
+        await confirmErasure(
+          shell,
+          { host: name, stored, lastBackups: await askForLastBackups(call, shell) },
+          confirmedVolumes(call),
+        );
       await onHosts(() => instances.uninstall(record));
     }
     await instances.forget(record.id);

@@ -1,6 +1,15 @@
 /** The commands for clusters on one's own machines, as data. */
 import type { CommandSpec } from "../../base/terminal/command.ts";
-import { allOutputs, confirmVolume, file, ignoreCheck, nodeArgument, tableAndJson, text, timeout } from "../../base/terminal/flags.ts";
+import {
+  allOutputs,
+  confirmVolume,
+  file,
+  ignoreCheck,
+  nodeArgument,
+  tableAndJson,
+  text,
+  timeout,
+} from "../../base/terminal/flags.ts";
 
 const hostArgument = { name: "host", about: "its name in [[hosts]], or its address if it has none" };
 

@@ -11,19 +11,21 @@ export interface Erasure {
 }
 
 /** Names the volumes, and asks for each that `confirmed` lacks. */
-export async function confirmErasure(shell: Shell, { host, stored, lastBackups }: Erasure, confirmed: readonly string[]): Promise<void> {
-  const volumes = stored.map(
-    ({ volume, bytes }): VolumeAtStake => ({
-      volume,
-      effect: "deleted",
-      needsConsent: true,
-      node: host,
-      sizeBytes: bytes,
-      usedBytes: null,
-      lastBackupAt: lastBackups.get(volume) ?? null,
-      owner: null,
-    }),
-  );
+export async function confirmErasure(
+  shell: Shell,
+  { host, stored, lastBackups }: Erasure,
+  confirmed: readonly string[],
+): Promise<void> {
+  const volumes = stored.map(({ volume, bytes }): VolumeAtStake => ({
+    volume,
+    effect: "deleted",
+    needsConsent: true,
+    node: host,
+    sizeBytes: bytes,
+    usedBytes: null,
+    lastBackupAt: lastBackups.get(volume) ?? null,
+    owner: null,
+  }));
   await confirmStakes(shell, { volumes, serving: [] }, confirmed);
 }
 

@@ -62,7 +62,11 @@ async function followMove(api: Api, shell: Shell, id: string, volume: string): P
   const ended = await watchProgress(api, id, shell);
   const why = ended.targets[0]?.why || ended.why;
   if (ended.state === "needs-operator")
-    throw new Failure(exit.failed, `the migration of ${volume} needs you, and no node was stopped: ${why}`, `see: aether volume show ${volume}`);
+    throw new Failure(
+      exit.failed,
+      `the migration of ${volume} needs you, and no node was stopped: ${why}`,
+      `see: aether volume show ${volume}`,
+    );
   if (ended.state === "completed") shell.err(`${volume} has moved\n`);
   else tellWhyNot(shell, volume, why);
 }

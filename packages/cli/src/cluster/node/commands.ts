@@ -1,6 +1,15 @@
 /** `aether node …`, as data. */
 import type { CommandSpec, Flag } from "../../base/terminal/command.ts";
-import { allOutputs, confirmVolume, detach, nodeArgument, profileFlags, reason, tableAndJson, timeout } from "../../base/terminal/flags.ts";
+import {
+  allOutputs,
+  confirmVolume,
+  detach,
+  nodeArgument,
+  profileFlags,
+  reason,
+  tableAndJson,
+  timeout,
+} from "../../base/terminal/flags.ts";
 import { stale } from "../../base/terminal/stale.ts";
 
 /** The flags by which `node list` and `node top` choose nodes. */

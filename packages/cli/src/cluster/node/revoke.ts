@@ -1,3 +1,4 @@
+import { consentTo } from "@aether/core/internal/storage/stakes/commands";
 import { isShared } from "@aether/core/internal/workloads/spec/storage";
 import { mayLive } from "@aether/core/internal/cluster/cloud-instance/transitions";
 import { clientOf, once, type Api } from "../../base/context/api.ts";
@@ -10,17 +11,19 @@ import { confirmedVolumes } from "../../base/terminal/confirm-stakes.ts";
 import { exit } from "../../base/terminal/failure.ts";
 import { printResult } from "../../base/terminal/result.ts";
 import type { Shell } from "../../base/terminal/shell.ts";
+import { sendWithConsent } from "../../base/placement/stakes.ts";
 import { volumesRoute } from "../../base/placement/volumes.ts";
 import { withAgents } from "../../base/nodes/with-agents.ts";
-import { confirmDiskLoss, consentToDiskLoss } from "../../storage/volume/disk-stakes.ts";
+import { confirmDiskLoss } from "../../storage/volume/disk-stakes.ts";
 
 /** `aether node revoke NODE`: done when the entry is committed; says which members were not seen to apply it. */
 export const run: Run = (call, shell) =>
   withAgents(call, shell, async (connection) => {
     const name = await nodeNamed(connection.api, call.arg("node"));
     const givenUp = await confirmRevocation(connection.api, shell, name, call.switched("yes"), confirmedVolumes(call));
-    const options = once({ body: { reason: call.text("reason"), ...(await consentToDiskLoss(connection.api, givenUp)) } });
-    const { index, changed } = await clientOf(connection.api).agents.revoke(name, options);
+    const { index, changed } = await sendWithConsent(consentTo(givenUp), (consent) =>
+      clientOf(connection.api).agents.revoke(name, once({ body: { reason: call.text("reason"), ...consent } })),
+    );
     const pending = await membersBehind(connection, shell.home, index);
     const what = changed ? `revoked the agent of ${name} at index ${index}` : `the agent of ${name} was revoked already`;
     const where = pending.length === 0 ? "every member refuses its key" : `not confirmed by ${pending.join(", ")}`;
@@ -33,7 +36,13 @@ export const run: Run = (call, shell) =>
  * Without a terminal only the loss of a cloud machine or a volume needs --yes. A cloud machine's disk is deleted, so each of its volumes
  * needs consent too; any other host keeps its data. Resolves with the volumes that are given up.
  */
-export async function confirmRevocation(api: Api, shell: Shell, name: string, yes: boolean, confirmed: readonly string[] = []): Promise<readonly string[]> {
+export async function confirmRevocation(
+  api: Api,
+  shell: Shell,
+  name: string,
+  yes: boolean,
+  confirmed: readonly string[] = [],
+): Promise<readonly string[]> {
   const { agent } = await clientOf(api).nodes.get(name);
   if (agent == null || agent.revoked) return [];
   const { items } = await allItems(api, volumesRoute, {});

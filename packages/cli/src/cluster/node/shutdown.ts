@@ -1,5 +1,6 @@
 import { seconds } from "effect/Duration";
 import { clusterLabels } from "@aether/cloud/internal/contract/labels";
+import { consentTo } from "@aether/core/internal/storage/stakes/commands";
 import { shortDigest } from "@aether/core/internal/workloads/artifact/names";
 import { readJournal, writeJournal, type Journal } from "../../base/home/journal.ts";
 import { contextFor } from "../provision/identity.ts";
@@ -12,9 +13,10 @@ import { saveContext } from "../../base/context/contexts.ts";
 import { readFence } from "../../fencing/fence/api.ts";
 import { some } from "../../fencing/fence/text.ts";
 import { Evacuation } from "../../base/placement/evacuation.ts";
-import { confirmDiskLoss, consentToDiskLoss } from "../../storage/volume/disk-stakes.ts";
+import { confirmDiskLoss } from "../../storage/volume/disk-stakes.ts";
 import { drain } from "./drain.ts";
 import { orNull } from "../../base/placement/read.ts";
+import { sendWithConsent } from "../../base/placement/stakes.ts";
 import { clusterFolder, type ClusterFolder } from "../../base/home/home.ts";
 import type { Run } from "../../base/terminal/command.ts";
 import { confirm } from "../../base/terminal/confirm.ts";
@@ -112,7 +114,13 @@ export async function refuseLastCopies(api: Api, name: string): Promise<void> {
  * Begins the shutdown. If it gets a refusal that --force overrides, a user at a terminal is asked whether to force it, and for a reason.
  * Force names no volume, so each that the node has needs consent of its own. Resolves with those that are given up.
  */
-async function beginOrForce(api: Api, shell: Shell, name: string, options: ShutdownOptions, confirmed: readonly string[]): Promise<readonly string[]> {
+async function beginOrForce(
+  api: Api,
+  shell: Shell,
+  name: string,
+  options: ShutdownOptions,
+  confirmed: readonly string[],
+): Promise<readonly string[]> {
   if (!options.force) {
     try {
       await beginShutdown(api, name, options);
@@ -127,7 +135,7 @@ async function beginOrForce(api: Api, shell: Shell, name: string, options: Shutd
   const givenUp = await confirmDiskLoss(api, shell, name, confirmed);
   const reason = options.reason === "" ? (await shell.ask("Why? It is written into the log: ")).trim() : options.reason;
   if (reason === "") throw usage("a forced shutdown needs a reason: nothing was changed", "give one, or --reason TEXT");
-  await askDuty(api, name, "shutdown", { force: true, reason, ...(await consentToDiskLoss(api, givenUp)) });
+  await sendWithConsent(consentTo(givenUp), (consent) => askDuty(api, name, "shutdown", { force: true, reason, ...consent }));
   return givenUp;
 }
 
@@ -169,7 +177,13 @@ async function hasConfirmed(api: Api, { name, index }: NodeAnswer): Promise<bool
 }
 
 /** Stops the node that has left and drops it from this computer's journal. Does nothing if the cluster is not managed from here. */
-async function cleanUpLocalNode(shell: Shell, cluster: string, name: string, givenUp: readonly string[], report: (text: string) => void): Promise<void> {
+async function cleanUpLocalNode(
+  shell: Shell,
+  cluster: string,
+  name: string,
+  givenUp: readonly string[],
+  report: (text: string) => void,
+): Promise<void> {
   const { home } = shell;
   const journal = await readJournal(clusterFolder(home, cluster).journal);
   // In a cloud the leader removes the machine of a node that has left.

@@ -2,7 +2,16 @@
 import { phases } from "@aether/core/internal/metal/machine/transitions";
 import { bootFrom, powerActions } from "../../fencing/fence/commands.ts";
 import type { CommandSpec, Flag, Group } from "../../base/terminal/command.ts";
-import { allOutputs, confirmVolume, detach, nodeArgument, reason, tableAndJson, timeout, yes } from "../../base/terminal/flags.ts";
+import {
+  allOutputs,
+  confirmVolume,
+  detach,
+  nodeArgument,
+  reason,
+  tableAndJson,
+  timeout,
+  yes,
+} from "../../base/terminal/flags.ts";
 import { stale } from "../../base/terminal/stale.ts";
 
 export const machineGroups: readonly Group[] = [
@@ -25,7 +34,13 @@ const choice: readonly Flag[] = [
   { ...text("node", "and this name for its node"), placeholder: "NAME" },
 ];
 const force = toggle("force", "do not wait for the drain, and ask to give up its volumes; needs --reason");
-const wiping = [toggle("consent-wipe", "wipe the disks that it shows, without asking"), force, confirmVolume, reason, ...following];
+const wiping = [
+  toggle("consent-wipe", "wipe the disks that it shows, without asking"),
+  force,
+  confirmVolume,
+  reason,
+  ...following,
+];
 const asks = "It shows each disk that it would wipe, with its contents, and asks.";
 
 type Verb = keyof typeof import("./verbs.ts");

@@ -1,5 +1,4 @@
 /** What is lost with a node's disk, and a person's consent to that (docs/guides/storage/data-protection.md). */
-import { consentTo, type Consent } from "@aether/core/internal/storage/stakes/commands";
 import type { Stakes, VolumeAtStake } from "@aether/core/internal/storage/stakes/shapes";
 import { isShared } from "@aether/core/internal/workloads/spec/storage";
 import { clientOf, type Api } from "../../base/context/api.ts";
@@ -16,16 +15,14 @@ export async function readDiskStakes(api: Api, node: string): Promise<Stakes> {
 }
 
 /** Shows what the node's disk has, and asks for each volume that `confirmed` lacks. Resolves with the ids of all that are given up. */
-export async function confirmDiskLoss(api: Api, shell: Shell, node: string, confirmed: readonly string[]): Promise<readonly string[]> {
+export async function confirmDiskLoss(
+  api: Api,
+  shell: Shell,
+  node: string,
+  confirmed: readonly string[],
+): Promise<readonly string[]> {
   const { confirmVolumes = [] } = await confirmStakes(shell, await readDiskStakes(api, node), confirmed);
   return confirmVolumes;
-}
-
-/** The fields for a command that gives up a disk. Below feature level 7 the leader may be of a release that refuses them, and none asks for them. */
-export async function consentToDiskLoss(api: Api, givenUp: readonly string[]): Promise<Consent> {
-  if (givenUp.length === 0) return {};
-  const { featureLevel } = await clientOf(api).cluster.get();
-  return featureLevel < 7 ? {} : consentTo(givenUp);
 }
 
 /** By the volume's id, for those that have a backup. */
@@ -38,17 +35,15 @@ async function listVolumesAtStake(api: Api, node: string): Promise<Stakes> {
   const { items = [] } = (await orNull(allItems(api, volumesRoute, {}))) ?? {};
   const held = items.filter((volume) => volume.node === node && !isShared(volume.driver) && !volume.deleting);
   const lastBackups = await readLastBackups(api);
-  const volumes = held.map(
-    ({ id, sizeBytes }): VolumeAtStake => ({
-      volume: id,
-      effect: "deleted",
-      needsConsent: true,
-      node,
-      sizeBytes,
-      usedBytes: null,
-      lastBackupAt: lastBackups.get(id) ?? null,
-      owner: null,
-    }),
-  );
+  const volumes = held.map(({ id, sizeBytes }): VolumeAtStake => ({
+    volume: id,
+    effect: "deleted",
+    needsConsent: true,
+    node,
+    sizeBytes,
+    usedBytes: null,
+    lastBackupAt: lastBackups.get(id) ?? null,
+    owner: null,
+  }));
   return { volumes, serving: [] };
 }

@@ -1,4 +1,5 @@
 import { describe, expect, it } from "vitest";
+import { AgentLost } from "../../cluster/agent/events.ts";
 import { blueprintText, workloadText } from "../../sources/testing/apply-bench.ts";
 import { serviceVolumeText, StakesBench, volumeText } from "../../sources/testing/stakes-bench.ts";
 import { VolumeBackedUp } from "../../storage/backup/events.ts";
@@ -96,7 +97,7 @@ describe("a blueprint", () => {
   });
 });
 
-it("a node's disk holds the volumes whose primary it is, and no shared one", () => {
+it("a node's disk holds the volumes whose primary it is, the replicas of silent primaries, and no shared one", () => {
   const bench = withFiles({ "db.toml": workloadText(volumeText()) });
   bench.apply([
     VolumeBound.of("files.0.data", { node: "a1", driver: "shared", sizeBytes: 2 ** 30, tenant: null }),
@@ -108,4 +109,7 @@ it("a node's disk holds the volumes whose primary it is, and no shared one", () 
   expect(formatStakes(stakes)).toEqual(["volume db.0.data is deleted (1 GiB on a1, a copy on a2, no backup)"]);
   expect(stakes.volumes[0]?.needsConsent).toBe(true);
   expect(findStakesOfDisk(bench.world, "a2").volumes).toEqual([]);
+
+  bench.apply([AgentLost.of("a1", {})]);
+  expect(formatStakes(findStakesOfDisk(bench.world, "a2"))).toEqual(["volume db.0.data is deleted (1 GiB on a2, no backup)"]);
 });

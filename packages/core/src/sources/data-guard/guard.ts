@@ -19,6 +19,7 @@ import { VolumeDeleted, VolumeDeletionOrdered, VolumeKeptFor, VolumeReleased } f
 import { volumes } from "../../storage/volume/state.ts";
 import { WorkloadPurgeOrdered } from "../../workloads/workload/events.ts";
 import { RecoverWorkload } from "../../workloads/workload/commands.ts";
+import { withDeletedDisks } from "./disks.ts";
 import { undeclaredBy, withOwnWords } from "./own-words.ts";
 
 /** The events that can end a volume. Controllers and agents write many entries, and theirs are compared only if they have one of these. */
@@ -57,7 +58,8 @@ export function findStakesOfCommand(
   context: DecideContext,
 ): Stakes {
   const undeclared = undeclaredBy(command, world, context.actor);
-  return withOwnWords(findStakesOfEvents(registry, world, events, context, undeclared), command, world);
+  const stakes = withOwnWords(findStakesOfEvents(registry, world, events, context, undeclared), command, world);
+  return withDeletedDisks(stakes, world, events);
 }
 
 /**

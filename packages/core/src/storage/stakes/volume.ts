@@ -1,5 +1,6 @@
 /** What the list of stakes says about a volume that exists, and what is at stake on one node's disk. */
 import { featureLevelOf } from "../../cluster/cluster/state.ts";
+import { volumesOn } from "../../cluster/member/removal-risks.ts";
 import { services } from "../../delivery/application/state.ts";
 import type { DomainEvent } from "../../kernel/event.ts";
 import type { World } from "../../kernel/world.ts";
@@ -52,8 +53,8 @@ export function describeVolume(world: World, volume: Volume, effect: VolumeEffec
 }
 
 /**
- * What is lost if this node's disk is given up: the volumes whose primary it is. Shared volumes are elsewhere, and so is the primary of a
- * replica. Only a current synchronous copy makes consent needless, since an asynchronous one lacks the newest writes.
+ * What is lost if this node's disk is given up: the volumes whose primary it is. A replica counts only while its primary is silent or
+ * behind, and a shared volume never. Only a current synchronous copy makes consent needless, since an asynchronous one lacks the newest writes.
  */
 export function findStakesOfDisk(world: World, node: string): Stakes {
   const held = world.by(volumes, "kept", node).filter(({ row }) => !isShared(row.driver));
@@ -66,5 +67,9 @@ export function findStakesOfDisk(world: World, node: string): Stakes {
   });
   const users = atStake.flatMap(({ volume, needsConsent }) => (needsConsent ? (userOfVolume(world, volume) ?? []) : []));
   const names = [...new Set(users.map(({ row }) => row.workload))];
-  return { volumes: atStake, serving: names.map((name) => ({ name, stops: true, routes: [] })) };
+  const lastCopies = volumesOn(world, node)
+    .flatMap((id) => world.get(volumes, id) ?? [])
+    .filter(({ row }) => row.node !== node)
+    .map((volume) => ({ ...describeVolume(world, volume, "deleted"), node }));
+  return { volumes: [...atStake, ...lastCopies], serving: names.map((name) => ({ name, stops: true, routes: [] })) };
 }

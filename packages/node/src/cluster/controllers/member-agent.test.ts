@@ -79,7 +79,10 @@ describe("a member on a machine", () => {
   it("keeps its agent while that has a volume, whatever the file says", () => {
     const { bench, step, joined } = cluster({ agents: false, entrances: false });
     const file = joined("a");
-    bench.apply([VolumeBound.of("db.0.data", { node: "n1", driver: "folder", sizeBytes: 1, tenant: null })]);
+    bench.world.apply([VolumeBound.of("db.0.data", { node: "n1", driver: "folder", sizeBytes: 1, tenant: null })], {
+      at: bench.now,
+      actor: memberOf("n1"),
+    });
     expect(step(file)).toBeNull();
   });
 });

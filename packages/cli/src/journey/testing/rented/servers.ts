@@ -14,7 +14,6 @@ export interface Server {
   readonly name: string;
   readonly engine: ContainerEngine;
   readonly address: string;
-  readonly ipv6Address: string;
 }
 
 const engines = { alpha: "podman", beta: "docker", gamma: "podman", delta: "podman" } as const;
@@ -24,7 +23,6 @@ export const servers: readonly Server[] = Object.entries(engines).map(([name, en
   name,
   engine,
   address: `192.0.2.${11 + at}`,
-  ipv6Address: `2001:db8::${11 + at}`,
 }));
 
 /** The port that the project's service `web` publishes. */

@@ -2,16 +2,27 @@
 import { execFile } from "node:child_process";
 import { promisify } from "node:util";
 import type { HostsLab } from "@aether/cloud/internal/testing/hosts/lab";
-import { servers, type Server } from "./servers.ts";
+import { servers } from "./servers.ts";
 
 /** The open ports of each server, by its name. */
 export type OpenPorts = Readonly<Record<string, readonly number[]>>;
 
-const addressKeys = { "-4": "address", "-6": "ipv6Address" } as const satisfies Record<string, keyof Server>;
-type Family = keyof typeof addressKeys;
+// A firewall that drops gives nmap no answers to pace itself by, so the rate is fixed.
+const scanOptions = "-sS -p 1-65535 -n -Pn --min-rate 40000 --max-retries 0 --max-rtt-timeout 200ms".split(" ");
 
-// A firewall that drops gives nmap no answers to pace itself by, so the rate is fixed. Each silent port is tried twice.
-const scanOptions = "-sS -p 1-65535 -n -Pn --min-rate 40000 --max-retries 1 --max-rtt-timeout 200ms -oG -".split(" ");
+/**
+ * On a busy computer nmap overlooks answers, and an open database could pass for closed. So nmap only asks, and the stranger's kernel notes
+ * each port that accepts.
+ */
+const recorder = `table ip stranger
+delete table ip stranger
+table ip stranger {
+  set accepted { type ipv4_addr . inet_service; flags dynamic; size 65535; }
+  chain answers {
+    type filter hook prerouting priority raw;
+    tcp flags & (syn | ack) == syn | ack add @accepted { ip saddr . tcp sport }
+  }
+}`;
 
 export class Stranger {
   readonly #network: string;
@@ -25,17 +36,21 @@ export class Stranger {
     return new Stranger(await lab.connectOutsider("stranger", 66));
   }
 
-  async scan(family: Family = "-4"): Promise<OpenPorts> {
-    const scans = servers.map(
-      async (server) => [server.name, await this.#scanAddress(family, server[addressKeys[family]])] as const,
-    );
-    return Object.fromEntries(await Promise.all(scans));
+  async scan(): Promise<OpenPorts> {
+    await this.#run("nft", recorder);
+    await Promise.all(servers.map(({ address }) => this.#run("nmap", ...scanOptions, address)));
+    const accepted = await this.#run("nft", "--numeric", "list set ip stranger accepted");
+    return Object.fromEntries(servers.map(({ name, address }) => [name, parsePorts(accepted, address)]));
   }
 
-  async #scanAddress(family: Family, address: string): Promise<readonly number[]> {
-    const words = [`--net=${this.#network}`, "nmap", family, ...scanOptions, address];
-    const { stdout } = await promisify(execFile)("nsenter", words, { timeout: 180_000 });
-    // nmap's grepable output has "Ports: 22/open/tcp//ssh///, 443/closed/tcp//https///".
-    return [...stdout.matchAll(/(\d+)\/open\/tcp/g)].map(([, port]) => Number(port));
+  async #run(...words: readonly string[]): Promise<string> {
+    const { stdout } = await promisify(execFile)("nsenter", [`--net=${this.#network}`, ...words], { timeout: 240_000 });
+    return stdout;
   }
+}
+
+/** From the set's elements, such as "192.0.2.11 . 22". */
+function parsePorts(elements: string, address: string): readonly number[] {
+  const own = [...elements.matchAll(/([\d.]+) \. (\d+)/g)].filter(([, source]) => source === address);
+  return own.map(([, , port]) => Number(port)).toSorted((a, b) => a - b);
 }

@@ -1,0 +1,30 @@
+/**
+ * The disks that a command's events delete. In a cloud the leader deletes the machine of a node that leaves, or whose agent is revoked. On
+ * other providers no event erases a disk: the command that does it looks at the disk first (docs/internals/cluster/hosts.md).
+ */
+import { AgentRevoked, AgentShutdownStarted } from "../../cluster/agent/events.ts";
+import { carriesAgent } from "../../cluster/cloud-instance/agent-machine.ts";
+import { cloudInstances } from "../../cluster/cloud-instance/state.ts";
+import { mayLive } from "../../cluster/cloud-instance/transitions.ts";
+import { featureLevelOf } from "../../cluster/cluster/state.ts";
+import { NodeShutdownStarted } from "../../cluster/member/events.ts";
+import type { DomainEvent } from "../../kernel/event.ts";
+import type { World } from "../../kernel/world.ts";
+import { joinStakes, type Stakes } from "../../storage/stakes/shapes.ts";
+import { findStakesOfDisk } from "../../storage/stakes/volume.ts";
+
+/** Adds what is on those disks. Below feature level 7 a consent may not arrive, because it can pass a member that lacks the field. */
+export function withDeletedDisks(stakes: Stakes, world: World, events: readonly DomainEvent[]): Stakes {
+  if (featureLevelOf(world) < 7) return stakes;
+  const nodes = new Set(events.filter((event) => deletesMachine(world, event)).map(({ id }) => id));
+  return nodes.size === 0 ? stakes : joinStakes([stakes, ...[...nodes].map((node) => findStakesOfDisk(world, node))]);
+}
+
+function deletesMachine(world: World, { type, id }: DomainEvent): boolean {
+  const endsAgent = type === AgentShutdownStarted.type || type === AgentRevoked.type;
+  if (!endsAgent && type !== NodeShutdownStarted.type) return false;
+  const machine = world.get(cloudInstances, id)?.row;
+  if (machine === undefined || !mayLive(machine.state)) return false;
+  // A member's machine stays when only its agent ends.
+  return !endsAgent || carriesAgent(world, machine);
+}
