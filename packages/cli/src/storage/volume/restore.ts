@@ -5,7 +5,7 @@ import { confirmByName } from "../../base/terminal/confirm.ts";
 import { exit, Failure, usage } from "../../base/terminal/failure.ts";
 import { momentText, parseMoment } from "../../base/terminal/moment.ts";
 import { checkedSnapshot, checkedVolume, listBackups, readCatalog, runJob, withBackups, type Session } from "./backup-api.ts";
-import { backupText } from "./backup-text.ts";
+import { backupText, warningsOf } from "./backup-text.ts";
 
 interface Choice {
   readonly task: JobTask;
@@ -54,7 +54,9 @@ async function chooseBackup(session: Session, id: string): Promise<Choice> {
     task: { kind: "restore", from, backup, ...(node !== undefined && { node }) },
     what: `${from === id ? "" : `${from}'s `}backup ${text}`,
   });
-  const known = pick(from === id ? (await readCatalog(api, id)).backups : []);
+  const catalog = await readCatalog(api, id);
+  session.shell.err(warningsOf(catalog));
+  const known = pick(from === id ? catalog.backups : []);
   // The catalog lists only the newest backups. A named one that it lacks is passed on, for the node to find in the repository.
   if (named !== undefined) return choice(named, known === undefined ? named : backupText(known));
   if (known !== undefined) return choice(known.id, backupText(known));

@@ -30,11 +30,13 @@ import { VolumeReplicaDropped } from "../volume/events.ts";
 import { volumes } from "../volume/state.ts";
 import { actorRefusal } from "../../cluster/cluster/access.ts";
 import { endBlankJob, isBlankVolume, listSnapshotsOn } from "./blank-snapshots.ts";
+import { inOrderOfAge } from "./dates.ts";
 import { award, planDispatch, isTooOld } from "./dispatch.ts";
 import * as events from "./events.ts";
 import { placements } from "../../workloads/placement/state.ts";
 import { isShared, isStandalone } from "../../workloads/spec/storage.ts";
 import { cancellation, endJob, failure, jobId, jobsOf, request, reviewVolume } from "./review.ts";
+import { catalogOf } from "./state.ts";
 import { declarationOf, maySeeVolume, needsData, resolveBackupPolicy, listSnapshots } from "./target.ts";
 import { disksWith, isVmJob, vmJobFault } from "./vm-jobs.ts";
 import { peersOf } from "../drbd/state.ts";
@@ -89,7 +91,7 @@ export const volumeJobRules = [
       );
     return { events: row.state === "queued" ? endJob(world, job, cancellation(id)) : [VolumeJobCancelOrdered.of(id, {})] };
   }),
-  commands.ReportVolumeJob.decidedBy((world, { id, stamp, state }, { actor, bits }) => {
+  commands.ReportVolumeJob.decidedBy((world, { id, stamp, state }, { actor, at, bits }) => {
     const job = world.get(volumeJobs, id);
     // A receipt counts only from the node, and the incarnation of it, that got the newest order.
     if (job?.row.order?.node !== actor.name || job.row.order.index !== state.index) return nothing;
@@ -97,7 +99,9 @@ export const volumeJobRules = [
     if (findCandidate(world, actor.name)?.incarnation !== row.order?.incarnation) return nothing;
     if ("outcome" in state) {
       const fault = isVmJob(row) && row.task.kind === "snapshot" ? vmJobFault(world, row) : null;
-      return { events: endingEvents(world, job, { ...(fault !== null && { fault }), ...state.outcome }, bits) };
+      const { backups } = state.outcome;
+      const sorted = backups && { backups: inOrderOfAge(backups, catalogOf(world, row.volume).backups, at) };
+      return { events: endingEvents(world, job, { ...(fault !== null && { fault }), ...state.outcome, ...sorted }, bits) };
     }
     if ("staged" in state)
       return row.state === "running" && replacedBy(row).length > 0 ? { events: [VolumeJobStaged.of(id, {})] } : nothing;

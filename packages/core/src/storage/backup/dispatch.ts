@@ -19,12 +19,14 @@ import { migratedEntries } from "../../workloads/scheduler/volume-claims.ts";
 import { isolationNeeds } from "../../workloads/placement/isolation.ts";
 import { VolumeJobDelayed, VolumeJobOrdered } from "../job/events.ts";
 import { faultCharsMax } from "../job/limits.ts";
+import type { JobTask } from "../job/shapes.ts";
 import { copyTargetsOf, parentOf, replacesData, stemsOfJob, volumeJobs, type VolumeJob } from "../job/state.ts";
 import { volumes } from "../volume/state.ts";
-import { backendOf } from "../../workloads/spec/backup.ts";
+import { backendOf, type BackupPolicy } from "../../workloads/spec/backup.ts";
 import { requiredCapabilities } from "../../workloads/spec/needs.ts";
 import { isShared, roomFor, slotOf, storageKey, storageOf } from "../../workloads/spec/storage.ts";
 import { specOfVolume } from "../volume/replicas.ts";
+import { listMisdated } from "./dates.ts";
 import { catalogOf } from "./state.ts";
 import { declarationOf, isBeingDeletedOn, needsData, resolveBackupPolicy, listSnapshots } from "./target.ts";
 import { diskTermsOf } from "./vm-jobs.ts";
@@ -102,7 +104,7 @@ function findInitialisingJob(world: World, volume: string): VolumeJob | undefine
 /** The event that gives the job to the node, with all that the node needs to know. */
 export function orderOn(world: World, { id, row: { volume, task, dueAt, vm } }: VolumeJob, node: string): DomainEvent {
   const known = world.get(volumes, volume)?.row ?? declarationOf(world, volume) ?? { driver: "folder", sizeBytes: 0 };
-  const policy = resolveBackupPolicy(world, volume, task);
+  const policy = policyFor(world, volume, task, node);
   const scheduled =
     task.kind === "snapshot" && dueAt !== null ? listSnapshots(world, volume).filter((each) => each.scheduled) : [];
   const { location, backups } = catalogOf(world, volume);
@@ -124,6 +126,17 @@ export function orderOn(world: World, { id, row: { volume, task, dueAt, vm } }: 
     ...((vm !== undefined || task.kind === "clone") && { disks: diskTermsOf(world, vm?.disks ?? copyTargetsOf(task)) }),
   };
   return VolumeJobOrdered.of(id, { terms });
+}
+
+/** The volume's policy, changed where an agent before 0.7.0 would do harm with it. */
+function policyFor(world: World, volume: string, task: JobTask, node: string): BackupPolicy {
+  const policy = resolveBackupPolicy(world, volume, task);
+  if (agentLevelOf(world, node) >= 7) return policy;
+  // It would read the disk's file while the guest writes. With this method it copies the file in a pause, or fails.
+  if (task.kind === "backup" && specOfVolume(world, volume)?.template.kind === "vm") return { ...policy, method: "snapshot" };
+  // It would keep the misdated backups in place of the good ones.
+  if (task.kind === "verify" && listMisdated(world, volume).length > 0) return { ...policy, keep: {} };
+  return policy;
 }
 
 /** What a bidder must have: restic, the repository, and for a restore all that the instance needs. For a clone, room. */

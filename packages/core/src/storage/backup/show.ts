@@ -3,6 +3,7 @@ import type { World } from "../../kernel/world.ts";
 import { isResponding } from "../../workloads/scheduler/volume-failover.ts";
 import { isOpen, type VolumeJob } from "../job/state.ts";
 import { volumes } from "../volume/state.ts";
+import { explainMisdated } from "./dates.ts";
 import { planDispatch } from "./dispatch.ts";
 import { jobsOf, swapObstacle } from "./review.ts";
 import type { CatalogShown, JobShown } from "./shapes.ts";
@@ -46,6 +47,10 @@ export function showCatalog(world: World, volume: string): CatalogShown {
     nextBackupAt: next.backup?.at ?? null,
     nextSnapshotAt: next.snapshot?.at ?? null,
     jobs: open,
-    problems: [...failures, ...overdue.map(({ task, waiting }) => `its scheduled ${task.kind} waits: ${waiting}`)],
+    problems: [
+      ...failures,
+      ...(location === repository ? explainMisdated(world, volume) : []),
+      ...overdue.map(({ task, waiting }) => `its scheduled ${task.kind} waits: ${waiting}`),
+    ],
   };
 }

@@ -1,13 +1,20 @@
 import { agents } from "../../cluster/agent/state.ts";
 import type { NounView } from "../../kernel/view.ts";
+import type { World } from "../../kernel/world.ts";
 import { ReportVolumeJob } from "./commands.ts";
 import { VolumeJobOrdered } from "./events.ts";
-import type { VolumeJobRow } from "./state.ts";
+import { volumeJobs, type VolumeJobRow } from "./state.ts";
 import { jobsInView } from "./view-key.ts";
 
 /** A job as its node's view has it, under "volume-job/ID". */
 export type JobOrder = NonNullable<VolumeJobRow["order"]> &
-  Pick<VolumeJobRow, "volume" | "tenant" | "task" | "cancelling" | "vm"> & { readonly at: number; readonly scheduled?: true };
+  Pick<VolumeJobRow, "volume" | "tenant" | "task" | "cancelling" | "vm"> & {
+    /** The cluster's time when the job was ordered. */
+    readonly at: number;
+    readonly scheduled?: true;
+    /** Of a verification: the id of the backup that a job has reported last. Level 7. */
+    readonly lastBackup?: string;
+  };
 
 export const volumeJobView: NounView<VolumeJobRow, JobOrder> = {
   key: jobsInView,
@@ -26,6 +33,13 @@ export const volumeJobView: NounView<VolumeJobRow, JobOrder> = {
           at: startedAt ?? 0,
           ...(vm && { vm }),
           ...(level >= 6 && dueAt !== null && { scheduled: true }),
+          ...(level >= 7 && task.kind === "verify" && lastBackupOf(world, volume)),
         },
   receipt: ReportVolumeJob.type,
 };
+
+function lastBackupOf(world: World, volume: string): Pick<JobOrder, "lastBackup"> {
+  const jobs = world.by(volumeJobs, "volume", volume).toSorted((a, b) => a.row.requested.index - b.row.requested.index);
+  const lastBackup = jobs.flatMap(({ row }) => row.outcome.backup?.id ?? []).at(-1);
+  return lastBackup === undefined ? {} : { lastBackup };
+}

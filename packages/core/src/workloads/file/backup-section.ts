@@ -41,7 +41,7 @@ const keys = {
     is.oneOf(Method),
     '"snapshot"',
     "live",
-    "Whether the backup of a folder reads the live files, or a copy made while the instance is frozen.",
+    "Whether the backup of a folder reads the live files, or a copy made while the instance is frozen. A machine's disk is never read live.",
   ),
   max_pause: key(is.duration(0, 600_000), '"20s"', '`"5s"`', "How long the instance may be frozen while a snapshot is copied."),
   keep_last: keep(3, "Keeps so many of the newest backups. Without any such rule, all are kept."),

@@ -12,6 +12,7 @@ import { ReconcileSecret, RemoveSecret, ResealSecret, SetSecret } from "./comman
 import { SecretAnnounced, SecretForgotten, SecretRemoved, SecretResealed, SecretSet } from "./events.ts";
 import { usersOf } from "./grants.ts";
 import { owningTenant } from "./names.ts";
+import { repositoryPasswordRefusal } from "./repository-password.ts";
 import { dueOf, ownerKey, sealedAt, secrets } from "./state.ts";
 import { tpmKeyRefusal } from "./tpm-key.ts";
 
@@ -31,6 +32,8 @@ export const secretRules = (grants: readonly SecretGrant[]): readonly CommandTyp
     if (isSameJson(row?.sealed, sealed)) return { events: [] };
     const locksTpm = sealedAt(world, id) === undefined ? null : tpmKeyRefusal(world, id);
     if (locksTpm !== null) return locksTpm;
+    const locksBackups = repositoryPasswordRefusal(world, id, sealed);
+    if (locksBackups !== null) return locksBackups;
     const max = tenant === undefined ? secretsMax.cluster : secretsMax.tenant;
     const set = SecretSet.of(id, { sealed });
     if (row !== undefined || world.countBy(secrets, "owner", ownerKey(tenant)) < max) return { events: [set] };
@@ -45,6 +48,8 @@ export const secretRules = (grants: readonly SecretGrant[]): readonly CommandTyp
     if (sealedAt(world, id) === undefined) return noSecret(id);
     const locksTpm = force ? null : tpmKeyRefusal(world, id);
     if (locksTpm !== null) return locksTpm;
+    const locksBackups = repositoryPasswordRefusal(world, id, null);
+    if (locksBackups !== null) return locksBackups;
     const users = usersOf(grants, world, id);
     if (force || users.length === 0) return { events: [SecretRemoved.of(id, {})] };
     const more = users.length > namedMax ? ` and ${users.length - namedMax} more` : "";

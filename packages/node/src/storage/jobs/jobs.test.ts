@@ -2,57 +2,32 @@
 import { GenerationBegun, GenerationSettled } from "@aether/core/internal/cluster/generation/events";
 import { currentGeneration, generationId } from "@aether/core/internal/cluster/generation/state";
 import { operator } from "@aether/core/internal/testing/rules-bench";
-import { jobsOf } from "@aether/core/internal/storage/backup/review";
-import { showCatalog, showJob } from "@aether/core/internal/storage/backup/show";
+import { showCatalog } from "@aether/core/internal/storage/backup/show";
 import { catalogs } from "@aether/core/internal/storage/backup/state";
 import { volumeJobGrant } from "@aether/core/internal/storage/job/grant";
 import { volumeJobs } from "@aether/core/internal/storage/job/state";
 import { volumeJobView } from "@aether/core/internal/storage/job/view";
 import { volumes } from "@aether/core/internal/storage/volume/state";
-import { defaultBackupPolicy, type BackupPolicy } from "@aether/core/internal/workloads/spec/backup";
+import type { BackupPolicy } from "@aether/core/internal/workloads/spec/backup";
 import { GiB, specOf } from "@aether/core/internal/workloads/spec/testing/specs";
 import { describe, expect, it } from "vitest";
 import { Market } from "../../workloads/scheduler/testing/market.ts";
 import { adopted } from "@aether/core/internal/sites/profile/testing/profiles";
-
-const id = "db.0.data";
-const plain = { name: "data", path: "data", sizeBytes: GiB, driver: "folder" } as const;
-const repository = { location: "/backups", password: "${secrets:restic}" };
-const policy: BackupPolicy = { ...defaultBackupPolicy, repository };
-const restore = { kind: "restore", from: id, backup: "b359aec7" };
-const made = { backup: { id: "b359aec7", bytes: 1, addedBytes: 1, consistency: "hook" } };
-const everyMinute = { cron: "* * * * *", timeZone: "UTC" };
-
-/** db runs on a1, and a2 is there too. */
-async function running(changes: Partial<BackupPolicy> = {}, volume: object = {}): Promise<Market> {
-  const m = new Market("a1");
-  await m.run(
-    "db",
-    { backup: { ...policy, ...changes } },
-    { singleton: "replication" in volume, volumes: [{ ...plain, ...volume }] },
-  );
-  m.join("a2");
-  for (const node of ["a1", "a2"]) m.reportAgent(node, { level: 4 });
-  await m.pass(2_000);
-  return m;
-}
-
-async function ask(m: Market, task: object, volume = id): Promise<string> {
-  await m.order("RequestVolumeJob", volume, { task });
-  return jobsOf(m.world, volume).at(-1)!.id;
-}
-const shown = (m: Market, job: string) => showJob(m.world, m.world.get(volumeJobs, job)!);
-const ordered = (m: Market, node = "a1") => m.world.by(volumeJobs, "view", node);
-const refusal = (m: Market, type: string, thing: string, fields = {}, actor = operator): string => {
-  const answer = m.try({ type, id: thing, ...fields }, actor);
-  return answer.ok ? "ok" : `${answer.rejection.reason}: ${answer.rejection.message}`;
-};
-
-async function report(m: Market, job: string, state: object): Promise<void> {
-  const { order } = m.world.get(volumeJobs, job)!.row;
-  m.receipt(order!.node, "ReportVolumeJob", job, { index: order!.index, ...state });
-  await m.pass();
-}
+import {
+  ask,
+  everyMinute,
+  id,
+  made,
+  ordered,
+  plain,
+  policy,
+  refusal,
+  report,
+  repository,
+  restore,
+  running,
+  shown,
+} from "./testing/job-market.ts";
 
 async function finishAll(m: Market): Promise<void> {
   for (let job = ordered(m)[0]; job !== undefined; job = ordered(m)[0]) {

@@ -10,14 +10,23 @@ import type { DiskDriver } from "../../workloads/runtime/runtime.ts";
 import { runTool } from "../../workloads/runtime/tool.ts";
 import { betweenHooks } from "./hooks.ts";
 import { diskFile, hostOf, type Job } from "./job.ts";
+import { withMachineCopy } from "./machine-copy.ts";
+import { flushVolume, sharesFileTimes, whileTimesAreWatched } from "./mapped-files.ts";
 import { Omissions } from "./omissions.ts";
 import { asCount, parseMessage, shortId } from "./restic-output.ts";
-import { isIncomplete, lacksRepository, type Restic } from "./restic.ts";
+import { isIncomplete, lacksRepository, timeText, type Restic } from "./restic.ts";
 import { listed, listIfThere } from "./retention-and-verify.ts";
 import { takeSnapshot } from "./snapshots.ts";
 
 /** The dot keeps this name apart from operators' snapshots. It is fixed, because at the same path restic reads only the files that have changed. */
 export const backupSnapshot = "aether.backup";
+
+/** What restic is to read. `rereadsAll`: it may not skip the files whose times are as in the last backup. */
+interface Reading {
+  readonly disk: Disk;
+  readonly consistency: Consistency;
+  readonly rereadsAll: boolean;
+}
 
 export async function backUp(job: Job): Promise<void> {
   const { volume, scheduled } = job.order;
@@ -45,37 +54,68 @@ async function refuseOverEarlier(job: Job, restic: Restic): Promise<void> {
   );
 }
 
-/** Backs up a folder's files in place if nothing writes to them, or if the policy asks for no snapshot. All else is read from a snapshot. */
+/**
+ * Chooses what restic reads, in this order:
+ * 1. A volume that lies in files and belongs to a running QEMU machine: a copy of one moment, which QEMU makes. The policy has no say.
+ * 2. A folder that nothing writes to: its files.
+ * 3. The folder of a process or container, unless the policy asks for a snapshot: its live files.
+ * 4. All else: a snapshot of the driver. For a folder, also a Firecracker machine's, that is a copy made in a pause.
+ */
 async function readAndStore(job: Job, driver: DiskDriver, restic: Restic): Promise<void> {
-  const { volume, sizeBytes, policy } = job.order;
+  const writer = job.writer();
+  const isFolderDriver = driver instanceof FolderContent;
+  if (writer?.template.vm?.engine === "qemu" && (isFolderDriver || job.order.driver === "qcow2"))
+    return withMachineCopy(job, writer, (copy) => store(job, restic, { disk: copy, consistency: "snapshot", rereadsAll: true }));
+  const mayReadLive = job.order.policy.method !== "snapshot" && writer?.template.kind !== "vm";
+  if (isFolderDriver && (writer === undefined || mayReadLive)) return storeInPlace(job, driver, restic);
+  return storeSnapshot(job, driver, restic);
+}
+
+async function storeInPlace(job: Job, driver: DiskDriver, restic: Restic): Promise<void> {
+  const { volume, sizeBytes, tenant } = job.order;
   const isStopped = job.writer() === undefined;
-  if (driver instanceof FolderContent && (isStopped || policy.method !== "snapshot")) {
-    if (!isStopped && job.order.tenant !== null && !job.order.machine && process.getuid?.() !== 0)
-      throw new Error('the live files of a tenant need an agent that runs as root; write method = "snapshot"');
-    const stopWatching = isStopped ? job.restartOnWriter() : undefined;
-    const disk = await driver.attach(volume, sizeBytes, "folder");
-    return betweenHooks(job, (isPrepared) =>
-      store(job, restic, disk, isStopped ? "stopped" : isPrepared ? "hook" : "none"),
-    ).finally(stopWatching);
-  }
+  if (!isStopped && tenant !== null && process.getuid?.() !== 0)
+    throw new Error('the live files of a tenant need an agent that runs as root; write method = "snapshot"');
+  const stopWatching = isStopped ? job.restartOnWriter() : undefined;
   try {
+    const disk = await driver.attach(volume, sizeBytes, "folder");
+    await betweenHooks(job, (isPrepared) =>
+      whileTimesAreWatched(job, async (rereadsAll) => {
+        const live = isPrepared ? "hook" : "none";
+        await flushVolume(job);
+        await store(job, restic, { disk, consistency: isStopped ? "stopped" : live, rereadsAll });
+      }),
+    );
+  } finally {
+    stopWatching?.();
+  }
+}
+
+async function storeSnapshot(job: Job, driver: DiskDriver, restic: Restic): Promise<void> {
+  const { volume } = job.order;
+  const storeOne = async (rereadsAll: boolean): Promise<void> => {
     const consistency = await takeSnapshot(job, backupSnapshot);
-    const opened = await driver.openSnapshot(volume, backupSnapshot, job.withRoom);
+    // The snapshot of a qcow2 image lies inside the file that a machine would open.
+    const stopWatching = job.order.driver === "qcow2" ? job.restartOnWriter() : undefined;
+    const opened = await driver.openSnapshot(volume, backupSnapshot, job.withRoom).finally(stopWatching);
     try {
-      await store(job, restic, opened, consistency);
+      await store(job, restic, { disk: opened, consistency, rereadsAll });
     } finally {
       await opened.close();
     }
+  };
+  try {
+    await (sharesFileTimes(job) ? whileTimesAreWatched(job, storeOne) : storeOne(true));
   } finally {
     await driver.deleteSnapshot(volume, backupSnapshot);
   }
 }
 
 /** Uploads the disk, and makes the repository first if it is missing and the order allows that. */
-async function store(job: Job, restic: Restic, disk: Disk, consistency: Consistency): Promise<void> {
+async function store(job: Job, restic: Restic, reading: Reading): Promise<void> {
   const location = job.order.policy.repository?.location ?? "";
   try {
-    await upload(job, restic, disk, consistency);
+    await upload(job, restic, reading);
   } catch (error) {
     if (!lacksRepository(error)) throw error;
     const refresh = `aether volume backups ${job.order.volume} --refresh`;
@@ -85,18 +125,17 @@ async function store(job: Job, restic: Restic, disk: Disk, consistency: Consiste
       throw new Error(`this node has no folder ${location}; make or mount it there`, { cause: error });
     job.say({ step: "making the repository" });
     await restic.run(["init"]);
-    await upload(job, restic, disk, consistency);
+    await upload(job, restic, reading);
   }
 }
 
-async function upload(job: Job, restic: Restic, disk: Disk, consistency: Consistency): Promise<void> {
-  const { volume, tenant, cluster, machine } = job.order;
+async function upload(job: Job, restic: Restic, { disk, consistency, rereadsAll }: Reading): Promise<void> {
+  const { volume, tenant, cluster, at } = job.order;
   const isLive = consistency === "hook" || consistency === "none";
-  const { words, through, root } = await prepareSource(
-    disk,
-    isLive && tenant !== null && !machine ? inFolderWithoutLinks : inFolder,
-  );
+  const { words, through, root } = await prepareSource(disk, isLive && tenant !== null ? inFolderWithoutLinks : inFolder);
   const tags = [`cluster=${cluster}`, `job=${job.id}`, `consistency=${consistency}`].flatMap((tag) => ["--tag", tag]);
+  // Retention and restores go by the date, so it is the cluster's and not this node's.
+  const options = ["--time", timeText(at), ...(rereadsAll ? ["--force"] : [])];
   let summary = parseMessage("");
   const onLine = (line: string): void => {
     const message = parseMessage(line);
@@ -111,7 +150,7 @@ async function upload(job: Job, restic: Restic, disk: Disk, consistency: Consist
   }
   job.say({ step: "backing up" });
   await restic
-    .run(["backup", "--json", "--host", hostOf(volume, tenant), ...tags, ...words], {
+    .run(["backup", "--json", "--host", hostOf(volume, tenant), ...tags, ...options, ...words], {
       through,
       onLine,
       onErrorLine: omissions.take,

@@ -27,6 +27,7 @@ import { volumeIdsOf } from "../../workloads/tasks/view.ts";
 import { backUp, backupSnapshot } from "./backup.ts";
 import { runAfterHook } from "./hooks.ts";
 import { writtenBy, type Instances, type Job, type JobVolume, type VolumeAccess } from "./job.ts";
+import { endLeftMachineCopy } from "./machine-copy.ts";
 import { list, verify } from "./retention-and-verify.ts";
 import { Restic } from "./restic.ts";
 import { restore } from "./restore.ts";
@@ -138,6 +139,7 @@ export class JobRunner {
     try {
       // The hook needs a guest that runs.
       if (job.isResumed && job.order.disks !== undefined) await undoVmAttempt(job);
+      if (job.isResumed && job.order.task.kind === "backup") await endLeftMachineCopy(job);
       if (this.#record?.owesHook === true) await runAfterHook(job);
       delete job.outcome.fault;
       // A resumed job that is cancelled must still delete the snapshot of its earlier attempt. That also clears the attempt's unfinished
@@ -168,6 +170,7 @@ export class JobRunner {
     const on = (volume: JobVolume): VolumeAccess => ({
       driver: () => p.driver(volume),
       notes: async () => new DataNotes(await this.#locate(volume)),
+      place: async () => (await this.#locate(volume)).place,
       withRoom: async (work) => {
         const { disks, place } = await this.#locate(volume);
         const measure = () => disks.poolRoom?.() ?? roomIn(dirname(place));

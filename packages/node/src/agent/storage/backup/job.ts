@@ -17,6 +17,8 @@ export type JobVolume = NonNullable<JobOrder["disks"]>[number];
 export interface VolumeAccess {
   readonly driver: () => Promise<DiskDriver>;
   readonly notes: () => Promise<DataNotes>;
+  /** The volume's folder, or where that would be. */
+  readonly place: () => Promise<string>;
   /** For work that writes a copy beside the volume. The signal is the job's, and also aborts when the disk runs short. */
   readonly withRoom: (work: (signal: AbortSignal) => Promise<void>) => Promise<void>;
 }

@@ -179,6 +179,7 @@ describe.skipIf(pathOf("restic") === undefined)("jobs on a volume", { timeout: 1
     fs.writeFileSync(device, "blocks");
     node.driver = {
       has: () => Promise.resolve(true),
+      attachReader: () => Promise.resolve({ type: "device", path: device }),
       takeSnapshot: noted("take"),
       deleteSnapshot: noted("delete"),
       openSnapshot: () => Promise.resolve({ type: "device", path: device, close: noted("close") }),

@@ -2,6 +2,7 @@
 import { getSystemErrorMap } from "node:util";
 import { parseJson } from "@aether/core/internal/kernel/json";
 import type { Consistency } from "@aether/core/internal/storage/job/shapes";
+import { wrongPasswordFault } from "@aether/core/internal/workloads/spec/repository-faults";
 
 /** One of restic's snapshots. */
 export interface Stored {
@@ -87,8 +88,7 @@ const remedies: readonly (readonly [RegExp, string])[] = [
 
 /** Cause and remedy, from the end of restic's standard error. */
 export function faultIn(errors: string, secrets: readonly string[]): string {
-  if (errors.includes("wrong password or no key found"))
-    return "the password does not open the repository; check the secret that `password` names";
+  if (errors.includes("wrong password or no key found")) return `${wrongPasswordFault}; check the secret that \`password\` names`;
   const hidden = secrets.reduce((text, secret) => (secret === "" ? text : text.replaceAll(secret, "[secret]")), errors);
   const lines = hidden.split(/[\r\n]+/).filter((line) => line.trim() !== "");
   const [known] = remedies.flatMap(([pattern, remedy]) => lines.flatMap((line) => (pattern.test(line) ? { line, remedy } : [])));

@@ -57,6 +57,9 @@ const fatalOf = (error: unknown): string => (error instanceof ResticError && !is
 export const lacksFlag = (error: unknown, flag: string): boolean => fatalOf(error).includes(`unknown flag: ${flag}`);
 export const lacksRepository = (error: unknown): boolean => isMissing(fatalOf(error));
 
+/** For `--time`, which restic reads in the zone of TZ. */
+export const timeText = (at: number): string => new Date(at).toISOString().replace("T", " ").replace("Z", "");
+
 /** restic takes another computer's lock for stale after 30 minutes. */
 const lockedMsMax = 45 * 60_000;
 const [retryMs, retryMsMax] = [250, 15_000];
@@ -93,6 +96,7 @@ export class Restic {
     this.#environment = {
       PATH: toolEnvironment()["PATH"] ?? "",
       LC_ALL: "C",
+      TZ: "UTC",
       RESTIC_REPOSITORY: location,
       RESTIC_CACHE_DIR: setting.cacheFolder,
       RESTIC_PROGRESS_FPS: "1",

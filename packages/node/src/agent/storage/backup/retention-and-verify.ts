@@ -1,5 +1,6 @@
 /** Jobs that need only the repository: listing, verifying and the rules of retention. */
 import { backupsListedMax, othersMax, volumeIdPattern } from "@aether/core/internal/storage/job/limits";
+import type { JobOrder } from "@aether/core/internal/storage/job/view";
 import { hostOf, type Job } from "./job.ts";
 import { consistencyOf, type Stored } from "./restic-output.ts";
 import { lacksRepository, type Restic } from "./restic.ts";
@@ -17,7 +18,7 @@ export async function list(job: Job, from: string): Promise<void> {
 
 /** `isUpkeep` also applies the retention rules. Backups are removed only after the check has passed, and only those of this cluster. */
 export async function verify(job: Job, isUpkeep: boolean): Promise<void> {
-  const { volume, tenant, cluster, policy } = job.order;
+  const { volume, tenant, policy } = job.order;
   const [restic, percent, own] = [await job.restic(), isUpkeep ? policy.verifyPercent : 100, ["--host", hostOf(volume, tenant)]];
   job.say({ step: `verifying, with ${percent}% of the data` });
   await restic.run(["check", ...(percent === 0 ? [] : [percent === 100 ? "--read-data" : `--read-data-subset=${percent}%`])]);
@@ -25,9 +26,28 @@ export async function verify(job: Job, isUpkeep: boolean): Promise<void> {
   const rules = Object.entries(policy.keep).flatMap(([rule, count]) => [`--keep-${rule}`, String(count)]);
   if (isUpkeep && rules.length > 0) {
     job.say({ step: "removing old backups" });
-    await restic.run(["forget", ...own, "--tag", `cluster=${cluster}`, "--group-by", "host", ...rules, "--prune"]);
+    const scope = retentionScope(job.order, await restic.list(...own));
+    if (scope !== null) await restic.run(["forget", ...own, ...scope, "--group-by", "host", ...rules, "--prune"]);
   }
   job.outcome.backups = listed(await restic.list(...own));
+}
+
+/**
+ * The options of `restic forget` that say which backups the rules apply to, or null for none. The rules go by dates, so a backup that is
+ * dated in the future would count as the newest for ever, and push out good ones. It is left out, and stays. The last backup that a job
+ * has reported stays too, whatever its date, and whatever a failed job has left after it.
+ */
+function retentionScope({ cluster, at, lastBackup }: JobOrder, stored: readonly Stored[]): readonly string[] | null {
+  const ours = stored.filter(({ tags }) => tags.get("cluster") === cluster);
+  const jobTagsOf = (backups: readonly Stored[]) =>
+    backups.flatMap(({ tags }) => (tags.has("job") ? `job=${tags.get("job")}` : []));
+  const last = ours.filter(({ id }) => lastBackup !== undefined && id.startsWith(lastBackup));
+  const protection = jobTagsOf(last).flatMap((tag) => ["--keep-tag", tag]);
+  const misdated = new Set(jobTagsOf(ours.filter((backup) => backup.at > at)));
+  if (ours.every((backup) => backup.at <= at)) return ["--tag", `cluster=${cluster}`, ...protection];
+  // restic selects by tags alone. A backup is selected if it has all the tags of any one option.
+  const selection = jobTagsOf(ours).flatMap((tag) => (misdated.has(tag) ? [] : ["--tag", `cluster=${cluster},${tag}`]));
+  return selection.length === 0 ? null : [...selection, ...protection];
 }
 
 export const listIfThere = (restic: Restic, ...filter: readonly string[]): Promise<readonly Stored[]> =>

@@ -1,5 +1,6 @@
 /** A repository's secrets come from the node's file, else from a member. They are never stored. */
 import { setTimeout as sleep } from "node:timers/promises";
+import { unreadableSecretFault } from "@aether/core/internal/workloads/spec/repository-faults";
 import { referencesIn, referenceText } from "@aether/core/internal/workloads/spec/secrets";
 import { isOutage, type FetchSecrets } from "../../workloads/resources/fetch-secrets.ts";
 import { hasSecretFile, secretsIn, withSecrets } from "../../workloads/resources/secrets.ts";
@@ -21,6 +22,6 @@ export async function resolveSecret({ dataDir, fetchSecrets, tenant, signal }: S
   for (const until = performance.now() + outageMs; ; await sleep(retryMs, undefined, { signal })) {
     const [answer = { fault: "no answer", isOutage: true }] = await fetchSecrets([referenceText(reference)]);
     if ("value" in answer) return withSecrets(text, tenant, () => Buffer.from(answer.value, "base64"));
-    if (!isOutage(answer) || performance.now() > until) throw new Error(`cannot get ${text}: ${answer.fault}`);
+    if (!isOutage(answer) || performance.now() > until) throw new Error(`${unreadableSecretFault(text)}: ${answer.fault}`);
   }
 }

@@ -5,6 +5,7 @@ import { noSnapshot } from "../drivers/content.ts";
 import { refuseIfLow, refuseRollBackWithoutRoom } from "./disk-space-guard.ts";
 import { betweenHooks } from "./hooks.ts";
 import type { Job } from "./job.ts";
+import { flushVolume, sharesFileTimes } from "./mapped-files.ts";
 
 export async function snapshot(job: Job, name = snapshotName(job)): Promise<void> {
   const { volume, expired } = job.order;
@@ -23,6 +24,7 @@ export async function takeSnapshot(job: Job, name: string): Promise<Consistency>
   await driver.deleteSnapshot(volume, name);
   await betweenHooks(job, async () => {
     job.say({ step: "taking a snapshot" });
+    if (sharesFileTimes(job)) await flushVolume(job);
     await driver.takeSnapshot(volume, name, async (work) => {
       const task = job.writer();
       const copy = (over: AbortSignal) => job.withRoom((signal) => work(AbortSignal.any([over, signal])));

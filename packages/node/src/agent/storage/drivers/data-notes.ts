@@ -9,8 +9,9 @@ import { markFolder, type MarkFiles } from "./epoch-mark.ts";
 /**
  * `tenant`: "" for none. `node`: who writes at a `location`. `began`: "empty" until the first backup or restore. `incoming`: the migration
  * that fills it, until its commit. `made`: the epoch for which it was made. `seed` and `trial`: see drbd/kernel-device.ts.
+ * `times`: "trusted" while a backup may skip the files whose times have not changed (backup/mapped-files.ts).
  */
-type Key = "tenant" | "node" | "began" | "incoming" | "made" | "seed" | "trial" | MigrationKey;
+type Key = "tenant" | "node" | "began" | "incoming" | "made" | "seed" | "trial" | "times" | MigrationKey;
 /** Of a volume's migration (docs/internals/storage/volume-migration.md#notes). */
 type MigrationKey = "closed" | "filling" | "copied" | "complete" | "sealed";
 

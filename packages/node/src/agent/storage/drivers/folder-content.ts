@@ -111,7 +111,7 @@ export async function withScratch(place: string, work: (folder: string) => Promi
 }
 
 /** Renames the scratch folder before deleting it. On shared storage it may hold another node's draft, which must not be published half deleted. */
-async function clearScratch(place: string): Promise<void> {
+export async function clearScratch(place: string): Promise<void> {
   const trash = trashFolder(place);
   await removeFolder(trash);
   if ((await runTool("mv", ["-T", "--", scratchFolder(place), trash]).catch(tolerate(/No such file or directory$/))) !== null)

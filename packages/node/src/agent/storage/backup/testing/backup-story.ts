@@ -10,9 +10,10 @@ import type { JobOrder } from "@aether/core/internal/storage/job/view";
 import { defaultBackupPolicy } from "@aether/core/internal/workloads/spec/backup";
 import { AgentFolder } from "../../../folder.ts";
 import type { AgentDisk } from "../../../host.ts";
-import type { DiskDriver } from "../../../workloads/runtime/runtime.ts";
+import { execute } from "../../../workloads/runtime/execution.ts";
+import type { DiskDriver, Task } from "../../../workloads/runtime/runtime.ts";
 import { Slots } from "../../../workloads/tasks/slots.ts";
-import { JobRunner } from "../job-runner.ts";
+import { JobRunner, type JobPorts } from "../job-runner.ts";
 import { makeQuickRepository } from "./quick-repository.ts";
 
 const [volume, MiB] = ["story.0.data", 2 ** 20];
@@ -44,30 +45,52 @@ export async function backsUpAndRestores(driver: DiskDriver, name: JobOrder["dri
   }
 }
 
-async function run(folder: string, driver: DiskDriver, task: JobTask, changes: Partial<JobOrder>): Promise<Outcome> {
+/** The volume's instance, as a job sees it. */
+export interface Instance {
+  readonly task: Task;
+  readonly pid: number | undefined;
+}
+
+const run = (folder: string, driver: DiskDriver, task: JobTask, changes: Partial<JobOrder>): Promise<Outcome> =>
+  startJob({ folder, driver, instance: () => undefined }, task, changes).outcome;
+
+export interface JobSetting {
+  /** The agent's data folder. The repository is its child `repository`. */
+  readonly folder: string;
+  readonly driver: DiskDriver;
+  readonly instance: () => Instance | undefined;
+}
+
+let jobCount = 0;
+
+/** A swap is ordered from the start. Call `tasksChanged` when the instance has come or gone. */
+export function startJob({ folder, driver, instance }: JobSetting, task: JobTask, changes: Partial<JobOrder>) {
   const repository = { location: join(folder, "repository"), password: "${secrets:password}" };
-  const ports = {
+  const ports: JobPorts = {
     folder: new AgentFolder(folder, { writeDurably: writeFile } as unknown as AgentDisk),
     log: { info: () => undefined, warn: () => undefined },
-    launcher: { locate: () => assert.fail("no task runs") },
-    exec: () => assert.fail("no task runs"),
+    launcher: { locate: () => ({ cgroups: [], mark: "", pid: instance()?.pid, start: 0 }) },
+    exec: (_task, { command }) => execute({ command, environment: process.env, cwd: folder }),
     logFile: () => undefined,
-    tasks: () => [],
+    tasks: () => [instance()?.task ?? []].flat(),
     driver: () => Promise.resolve(driver),
     fetchSecrets: () => Promise.resolve([{ value: btoa("password") }]),
     onChange: () => undefined,
   };
-  const order = orderOf(task, { policy: { ...defaultBackupPolicy, repository }, swap: epoch, ...changes });
-  const runner = new JobRunner(ports, `${volume}.1`, order, null);
+  const policy = { ...(changes.policy ?? defaultBackupPolicy), repository };
+  const order = orderOf(task, { swap: epoch, ...changes, policy });
+  jobCount += 1;
+  const runner = new JobRunner(ports, `${order.volume}.${jobCount}`, order, null);
   runner.obey(order, epoch);
-  await runner.run(new Slots(1));
-  return (runner.report as { outcome: Outcome }).outcome;
+  const outcome = runner.run(new Slots(1)).then(() => (runner.report as { outcome: Outcome }).outcome);
+  return { outcome, tasksChanged: () => runner.obey(order, epoch), cancel: () => runner.obey(undefined, epoch) };
 }
 
 const epoch = { generation: 1, index: 5 };
 
 export const orderOf = (task: JobTask, changes: Partial<JobOrder>): JobOrder => ({
   ...({ node: "a1", incarnation: 1, driver: "folder", sizeBytes: 1, machine: false, cluster: "c1", volume, task } as const),
-  ...{ policy: defaultBackupPolicy, mayInit: false, expired: [], index: 1, swap: null, tenant: null, cancelling: false, at: 0 },
+  ...{ policy: defaultBackupPolicy, mayInit: false, expired: [], index: 1, swap: null, tenant: null, cancelling: false },
+  at: Date.now(),
   ...changes,
 });

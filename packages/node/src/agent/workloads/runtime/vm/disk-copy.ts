@@ -21,10 +21,11 @@ export interface DiskState {
   readonly changedBytes: ReadonlyMap<string, number>;
 }
 
-interface Job {
+export interface Job {
   readonly id: string;
   readonly status: string;
   readonly error?: string;
+  readonly "current-progress": number;
   readonly "total-progress": number;
 }
 
@@ -41,12 +42,12 @@ interface CopyOptions {
 const name = "aether-copy";
 const [askMs, pollMs] = [60_000, 50];
 /** Each worker takes 1 MiB of the engine's memory limit, at which the machine is killed. QEMU's default is 64 of them. */
-const tuning = { "x-perf": { "max-workers": 8 } };
+export const tuning = { "x-perf": { "max-workers": 8 } };
 
 /** A connection for each command, so that the monitor stays free for others. */
-const ask = async <T>(runFolder: string, command: string, parameters = {}): Promise<T> =>
+export const ask = async <T>(runFolder: string, command: string, parameters = {}): Promise<T> =>
   (await askMonitor(runFolder, command, AbortSignal.timeout(askMs), parameters)) as T;
-const listJobs = (runFolder: string) => ask<readonly Job[]>(runFolder, "query-jobs");
+export const listJobs = (runFolder: string) => ask<readonly Job[]>(runFolder, "query-jobs");
 
 export class TrackedDisk {
   readonly #runFolder: string;
@@ -118,16 +119,19 @@ export class TrackedDisk {
 }
 
 /** Ends a copy that is under way, also one of an earlier agent. Call it before other work on a machine's disks, which its job would block. */
-export async function endDiskCopy(runFolder: string, monitor?: Monitor): Promise<void> {
+export const endDiskCopy = (runFolder: string, monitor?: Monitor): Promise<void> => endBlockJob(runFolder, name, monitor);
+
+/** Ends the job of this name, if there is one, and closes its target, which has the same name. */
+export async function endBlockJob(runFolder: string, jobName: string, monitor?: Monitor): Promise<void> {
   const send = <T>(command: string, parameters = {}): Promise<T> =>
     monitor?.ask<T>(command, parameters) ?? ask<T>(runFolder, command, parameters);
   for (; ; await sleep(pollMs)) {
-    const job = (await send<readonly Job[]>("query-jobs")).find(({ id }) => id === name);
+    const job = (await send<readonly Job[]>("query-jobs")).find(({ id }) => id === jobName);
     if (job === undefined) break;
     // Either is refused if the job has just moved on.
-    await send(job.status === "concluded" ? "job-dismiss" : "job-cancel", { id: name }).catch(() => undefined);
+    await send(job.status === "concluded" ? "job-dismiss" : "job-cancel", { id: jobName }).catch(() => undefined);
   }
-  await send("blockdev-del", { "node-name": name }).catch((error: unknown) => {
+  await send("blockdev-del", { "node-name": jobName }).catch((error: unknown) => {
     if (!/Failed to find node/.test(String(error))) throw error;
   });
 }

@@ -85,7 +85,9 @@ export async function lendToEngine<T>(runFolder: string, path: string, open: (fi
   if (path.startsWith(`${runFolder}/`) && (await lstat(path)).isSocket()) return chown(path, user.uid, 0).then(() => open(path));
   const [type, owner = ""] = (await runTool("stat", ["-Lc", "%A +%u", "--", path])).trim().split(" ");
   const fault = await failureMessage(runTool("chown", [`+${user.uid}`, "--", path]));
-  if (fault !== null) throw new Error(`${fault}; a running machine takes no file of an export that squashes root: stop it first`);
+  const needsOwner = type?.endsWith("rw-") !== true;
+  if (fault !== null && needsOwner)
+    throw new Error(`${fault}; a running machine takes no file of an export that squashes root: stop it first`);
   // The user cannot walk the folders above the file, but it may open what another process of its own has open.
   const script = `exec ${asUser(user).join(" ")} sh -c 'echo; read -r _' 3<"$0"`;
   const holder = spawn("sh", ["-c", script, path], { cwd: "/", env: toolEnvironment(), stdio: ["pipe", "pipe", "ignore"] });

@@ -1,0 +1,76 @@
+/**
+ * A repository's password is part of the repository, and no command shows a secret's value. So another value, or none, would lock every
+ * backup in it, maybe for good (docs/guides/storage/volume-backups.md#change-the-password).
+ */
+import { reject, type Rejection } from "../../kernel/command.ts";
+import type { World } from "../../kernel/world.ts";
+import { catalogOf, catalogs } from "../../storage/backup/state.ts";
+import { isOpen, usesRepository, volumeJobs } from "../../storage/job/state.ts";
+import { volumes } from "../../storage/volume/state.ts";
+import type { Repository } from "../spec/backup.ts";
+import { unreadableSecretFault, wrongPasswordFault } from "../spec/repository-faults.ts";
+import { referencesIn } from "../spec/secrets.ts";
+import { workloads } from "../workload/state.ts";
+import type { Sealed } from "./events.ts";
+import { secrets } from "./state.ts";
+
+interface Use {
+  readonly volume: string;
+  readonly repository: Repository;
+}
+
+/**
+ * Refuses to give the secret the value `next`, or with null to remove it, while it opens a repository that has backups. That includes the
+ * backups of a removed workload. It names no volume, because a workload without a tenant can name a tenant's secret too.
+ */
+export function repositoryPasswordRefusal(world: World, path: string, next: Sealed | null): Rejection | null {
+  const row = world.get(secrets, path)?.row;
+  if (row?.sealed == null) return null;
+  const present = { since: row.changes[0].at, mayBeUnreadable: next !== null && next.keyId !== row.sealed.keyId };
+  const byRepository = Map.groupBy(listUses(world, path), ({ repository }) => repository.location);
+  const opensBackups = [...byRepository.values()].some(
+    (uses) => uses.some((use) => hasBackups(world, use)) && !isProvenUseless(world, uses, present),
+  );
+  if (!opensBackups) return null;
+  return reject(
+    "conflict",
+    `secret ${path} is the password of a repository, whose backups would not open with another value or without it`,
+    "add the new password there with `restic key add`, set it as another secret, and name that as password in [backup]; " +
+      "if the repository has another password already, first: aether volume backup list VOLUME --refresh",
+  );
+}
+
+function listUses(world: World, path: string): readonly Use[] {
+  return world.by(workloads, "backupSecret", path).flatMap(({ id, row: { spec } }) => {
+    const repository = spec.backup?.repository;
+    if (repository === undefined || referencesIn([repository.password ?? ""], spec.tenant)[0]?.path !== path) return [];
+    const rows = [...world.by(volumes, "workload", id), ...world.by(volumes, "user", id), ...world.by(catalogs, "workload", id)];
+    return [...new Set(rows.map((each) => each.id))].map((volume) => ({ volume, repository }));
+  });
+}
+
+/** A backup under way counts: it may be making the repository with the present value. */
+function hasBackups(world: World, { volume, repository }: Use): boolean {
+  const { location, backups } = catalogOf(world, volume);
+  if (location === repository.location && backups.length > 0) return true;
+  return world.by(volumeJobs, "volume", volume).some(({ row }) => row.task.kind === "backup" && row.order !== null);
+}
+
+/**
+ * Whether the repository's last job has shown that the present value does not open it. Nothing is lost with such a value, and the right one
+ * must be able to take its place.
+ */
+function isProvenUseless(world: World, uses: readonly Use[], present: { since: number; mayBeUnreadable: boolean }): boolean {
+  const jobs = uses.flatMap(({ volume, repository }) =>
+    world.by(volumeJobs, "volume", volume).map(({ row }) => ({ row, password: repository.password ?? "" })),
+  );
+  const last = jobs
+    // A job that reads another volume's backups may have gone to another repository.
+    .filter(({ row }) => !isOpen(row) && usesRepository(row.task) && !("from" in row.task && row.task.from !== row.volume))
+    .filter(({ row }) => row.startedAt !== null && row.startedAt > present.since)
+    .toSorted((a, b) => a.row.requested.index - b.row.requested.index)
+    .at(-1);
+  const fault = last?.row.outcome.fault ?? "";
+  if (fault.includes(wrongPasswordFault)) return true;
+  return present.mayBeUnreadable && fault.startsWith(unreadableSecretFault(last?.password ?? ""));
+}

@@ -1,0 +1,125 @@
+/** The leader's part in true backups: what earlier agents are told, the order of backups, and the repository's password. */
+import { showCatalog } from "@aether/core/internal/storage/backup/show";
+import { volumeJobView } from "@aether/core/internal/storage/job/view";
+import { secretBackup } from "@aether/core/internal/workloads/secret/backup";
+import { secrets } from "@aether/core/internal/workloads/secret/state";
+import { describe, expect, it } from "vitest";
+import { MachineMarket } from "../../workloads/scheduler/testing/machines.ts";
+import type { Market } from "../../workloads/scheduler/testing/market.ts";
+import { ask, id, made, ordered, plain, policy, refusal, report, repository, running, shown } from "./testing/job-market.ts";
+
+const yearMs = 365 * 86_400_000;
+const listed = (backup: string, at: number) => ({ id: backup, at, bytes: null, consistency: "none" });
+
+/** Makes a backup. Its upkeep reports this list. */
+async function backUp(m: Market, backups?: readonly object[]): Promise<void> {
+  await report(m, await ask(m, { kind: "backup" }), { outcome: made });
+  await report(m, ordered(m)[0]!.id, { outcome: backups === undefined ? {} : { backups } });
+}
+
+it("an agent before level 7 is told to copy a machine's disk in a pause, whatever the policy says", async () => {
+  const m = new MachineMarket("a1");
+  await m.runMachine("pc", { backup: { ...policy, method: "live" } }, { volumes: [{ ...plain, path: "/data" }] });
+  m.reportAgent("a1", { level: 6 });
+  await ask(m, { kind: "backup" }, "pc.0.data");
+  expect(ordered(m)[0]?.row.order).toMatchObject({ machine: true, policy: { method: "snapshot" } });
+});
+
+describe("a backup with a wrong date", () => {
+  const ids = (m: Market) => showCatalog(m.world, id).backups.map((backup) => backup.id);
+
+  it("in the future is never the newest, also in a job's list, and is warned of", async () => {
+    const m = await running();
+    const backups = [listed(made.backup.id, m.clock.now()), listed("ffffffff", yearMs)];
+    await backUp(m, backups);
+    expect(ids(m)).toEqual(["ffffffff", made.backup.id]);
+    expect(showCatalog(m.world, id).problems).toEqual([expect.stringContaining("ffffffff is dated in the future (1971-01-01)")]);
+    const list = await ask(m, { kind: "list", from: "other.0.data" });
+    await report(m, list, { outcome: { backups } });
+    expect(shown(m, list).outcome.backups?.at(-1)?.id).toBe(made.backup.id);
+  });
+
+  it.each([0, yearMs])("of %d ms from an earlier agent is the newest if a job has just made it", async (at) => {
+    const m = await running();
+    await m.pass(60_000);
+    await backUp(
+      m,
+      [listed(made.backup.id, at), listed("aaaaaaaa", 1_000)].toSorted((a, b) => a.at - b.at),
+    );
+    expect(ids(m)).toEqual(["aaaaaaaa", made.backup.id]);
+  });
+
+  it("keeps an earlier agent from removing any, and a newer one is told which must stay", async () => {
+    const m = await running({ keep: { last: 1 } });
+    await backUp(m, [listed("ffffffff", yearMs)]);
+    async function upkeepAt(level: number) {
+      m.reportAgent("a1", { level });
+      await report(m, await ask(m, { kind: "backup" }), { outcome: made });
+      const upkeep = ordered(m)[0]!;
+      const order = volumeJobView.render(upkeep.row, level, m.world);
+      await report(m, upkeep.id, { outcome: {} });
+      return [order?.policy.keep, order?.lastBackup];
+    }
+    expect(await upkeepAt(6)).toEqual([{}, undefined]);
+    expect(await upkeepAt(7)).toEqual([{ last: 1 }, made.backup.id]);
+  });
+});
+
+describe("the password of a repository", () => {
+  const sealed = (letter: string, key = "0") => ({ keyId: key.repeat(16), data: letter.repeat(40) });
+  const set = (m: Market, letter: string, key?: string) => refusal(m, "SetSecret", "restic", { sealed: sealed(letter, key) });
+  const remove = (m: Market, force: boolean) => refusal(m, "RemoveSecret", "restic", { force });
+  const locked = expect.stringMatching(/^conflict: secret restic is the password of a repository/);
+
+  async function backedUp(): Promise<Market> {
+    const m = await running();
+    expect([set(m, "Z"), set(m, "A")]).toEqual(["ok", "ok"]);
+    await m.pass(1_000);
+    await backUp(m);
+    return m;
+  }
+
+  async function failToList(m: Market, fault: string): Promise<void> {
+    await m.pass(1_000);
+    await report(m, await ask(m, { kind: "list", from: id }), { outcome: { fault } });
+  }
+
+  it("is neither changed nor removed while it opens backups, also those of a removed workload", async () => {
+    const m = await backedUp();
+    expect([set(m, "A"), set(m, "B"), remove(m, true)]).toEqual(["ok", locked, locked]);
+    await m.order("RemoveWorkload", "db", { purge: false });
+    expect(remove(m, false)).toEqual(locked);
+  });
+
+  it("is not changed while the first backup makes the repository", async () => {
+    const m = await running();
+    set(m, "A");
+    await ask(m, { kind: "backup" });
+    expect(set(m, "B")).toEqual(locked);
+  });
+
+  it("stays through a restore of the cluster", async () => {
+    const m = await backedUp();
+    const restored = (wanted: unknown) => secretBackup.restore("restic", m.world.get(secrets, "restic")?.row, wanted, m.world);
+    for (const wanted of [undefined, { sealed: null }, { sealed: sealed("Z") }])
+      expect(restored(wanted)).toContain("is the password");
+    expect(restored({ sealed: sealed("A") })).toHaveLength(1);
+  });
+
+  it("is free once the file names another secret", async () => {
+    const m = await backedUp();
+    const next = { ...repository, password: "${secrets:restic-2}" };
+    await m.run("db", { backup: { ...policy, repository: next } }, { volumes: [plain] });
+    expect(remove(m, false)).toBe("ok");
+  });
+
+  it("is changed once after a job has shown that it is wrong, or that no member can read it", async () => {
+    const m = await backedUp();
+    await failToList(m, "restic snapshots failed: the server does not answer");
+    expect(set(m, "B")).toEqual(locked);
+    await failToList(m, "restic snapshots failed: the password does not open the repository; check the secret");
+    expect([set(m, "B"), set(m, "C")]).toEqual(["ok", locked]);
+    await failToList(m, "cannot get ${secrets:restic}: another cluster secret has sealed it");
+    expect([set(m, "C"), set(m, "C", "1")]).toEqual([locked, "ok"]);
+  });
+});
