@@ -85,7 +85,7 @@ describe("at the limits", { timeout: 240_000 }, () => {
     await admin("workload stop hog");
     await admin("volume remove hog.0.data --yes");
     await expect.poll(() => existsSync(join(dataDir, "volumes/hog.0.data")), patiently).toBe(false);
-    await expect.poll(() => admin("workload list"), patiently).toMatch(/^web +running/m);
+    await expect.poll(() => admin("workload list"), patiently).toMatch(/^web .* running/m);
     await expect.poll(() => admin("health", "any"), patiently).not.toMatch(/disk of node|hog/);
     expect(readFileSync(join(dataDir, "volumes/db.0.data/starts"), "utf8")).toBe("start\n");
     expect(await admin("cluster history agent/box")).not.toMatch(/suspected|lost/i);
