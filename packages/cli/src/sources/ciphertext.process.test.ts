@@ -23,6 +23,7 @@ const encrypt = (format: keyof typeof plainTexts): string => encryptWithSops(pla
 
 const asSaved = (text: string): readonly Uint8Array[] => [
   Buffer.from(text),
+  Buffer.from(`# a comment\n${text}`),
   Buffer.from(`\uFEFF${text.replaceAll("\n", "\r\n")}`),
   Buffer.from(text.replaceAll("\n", "\r")),
   Buffer.from(`\uFEFF${text}`, "utf16le"),

@@ -12,8 +12,9 @@ const metadataOfFormats = [
   /^sops_mac[ \t]*=/m, // dotenv
   /^["']?sops["']?[ \t]*:/m, // YAML
   /^\[sops\]/m, // INI
+  /^(?:\t| {1,4})"sops"[ \t]*:/m, // JSON, also behind a comment
 ];
-/** SOPS also writes JSON for a file of any other format, which it calls binary. */
+/** Of JSON in any layout. SOPS also writes JSON for a file of any other format, which it calls binary. */
 const metadataOfJson = /"sops"\s*:\s*\{/;
 
 export const sopsFault: TextFault = {

@@ -22,6 +22,8 @@ export interface CommitFiles {
 const [filesMax, bytesMax, includedBytesMax] = [2_500, 2 * 2 ** 20, 8 * 2 ** 20];
 const isSops = ({ path }: TreeEntry): boolean => isSopsFile(path);
 const isRead = (entry: TreeEntry): boolean => /\.(?:toml|json)$/i.test(entry.path) || isSops(entry);
+/** Other usual names of SOPS files, such as secrets.enc.yaml and app.sops.env. */
+const looksEncrypted = ({ path }: TreeEntry): boolean => /\.(?:enc|sops)\.\w+$/i.test(path);
 const isHidden = ({ path }: TreeEntry): boolean => posix.basename(path).startsWith(".");
 
 export class FileReader {
@@ -37,7 +39,7 @@ export class FileReader {
 
   /** Throws an InputFault for what concerns the whole. It reads one file at a time, so the leader goes on answering. */
   async readAll(): Promise<CommitFiles> {
-    const entries = this.#listFiles();
+    const { entries, skipped } = this.#listFiles();
     const [parts, fleet, faults, notes]: [ReadFiles[], TextDocument[], PlacedFault[], string[]] = [[], [], [], []];
     for (const entry of entries.filter((each) => !isSops(each))) {
       const document = readDocument(entry.path, await this.#tree.read(entry));
@@ -52,7 +54,7 @@ export class FileReader {
       objects: parts.flatMap((part) => part.objects),
       sopsFiles: entries.filter(isSops),
       faults: [...faults, ...parts.flatMap((part) => part.faults)],
-      notes: [...notes, ...parts.flatMap((part) => part.warnings)],
+      notes: [...notes, ...skipped.filter(looksEncrypted).map(noteUndecrypted), ...parts.flatMap((part) => part.warnings)],
     };
   }
 
@@ -92,8 +94,9 @@ export class FileReader {
   }
 
   /** Whatever cannot be read is a fault: skipping it would prune its objects. */
-  #listFiles(): readonly TreeEntry[] {
+  #listFiles(): { readonly entries: readonly TreeEntry[]; readonly skipped: readonly TreeEntry[] } {
     const files = new Map<string, TreeEntry>();
+    const skipped = new Set<TreeEntry>();
     for (const path of this.#spec.paths) {
       const found = this.#expand(path).flatMap((entry) =>
         entry.type === "folder"
@@ -106,13 +109,14 @@ export class FileReader {
           "folders inside it are not searched; name them with --path, such as --path 'apps/*'",
         );
       for (const { path: file } of found.filter(isRead)) files.set(file, this.#require(file));
+      for (const entry of found.filter((each) => !isRead(each))) skipped.add(entry);
     }
     if (files.size > filesMax || [...files.values()].reduce((sum, { bytes }) => sum + bytes, 0) > bytesMax)
       throw new InputFault(
         `a source reads at most ${filesMax} files, of ${bytesMax / 2 ** 20} MiB in all`,
         "split them among several sources",
       );
-    return [...files.values()];
+    return { entries: [...files.values()], skipped: [...skipped] };
   }
 
   #expand(path: string): readonly TreeEntry[] {
@@ -138,6 +142,9 @@ export class FileReader {
     return found;
   }
 }
+
+const noteUndecrypted = ({ path }: TreeEntry): string =>
+  `${path} sets no secrets: only *.sops.yaml and *.sops.json are decrypted`;
 
 export function readDocument(file: string, bytes: Uint8Array): TextDocument | PlacedFault {
   const decoded = decodeToml(bytes);

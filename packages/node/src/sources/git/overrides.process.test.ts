@@ -88,6 +88,12 @@ describe.skipIf(!hasSops)("a secret that a person has changed", { timeout: 120_0
     expect(await leader.push("a readme", { "README.md": "Hello" })).toBe(waits);
   });
 
+  it("is not set by a SOPS file of another name, and the commit says so", async () => {
+    const { leader } = following();
+    await leader.push("one", { "live/web.toml": workloadText(), "live/secrets.enc.yaml": "", "live/notes.md": "" });
+    expect(leader.shown.applied?.plan.notes).toEqual([expect.stringContaining("live/secrets.enc.yaml sets no secrets")]);
+  });
+
   it("never becomes ciphertext that was encrypted twice", async () => {
     const inner = "ENC[AES256_GCM,data:AA==,iv:AA==,tag:AA==,type:str]";
     expect(await following().push("one", `password: "${inner}"`)).toContain("the secret password is encrypted twice");
