@@ -11,8 +11,9 @@ it("a commit that changes only a secret is healthy once its users have restarted
   const m = new SecretMarket("a1");
   const uses = 'environment = { A = "${secrets:db}" }';
   const texts = { "web.toml": workloadText(uses), "calm.toml": workloadText(`${uses}\non_secret_change = "none"`) };
+  const sinceBase = [{ id: "secret/db", isChanged: true }];
   const commit = (fill: string) =>
-    m.try(...commitCommand(m.world, fill, texts, { secrets: [{ path: "db", sealed: sealedSample(fill) }] }));
+    m.try(...commitCommand(m.world, fill, texts, { secrets: [{ path: "db", sealed: sealedSample(fill) }], sinceBase }));
   const applied = () => sourceIn(m.world).row.applied!;
   const evaluate = () => evaluateCommit(m.world, sourceIn(m.world), applied(), m.clock.now());
   m.must("SetGitSource", "fleet", { spec: plainSpec });
