@@ -179,6 +179,7 @@ export class NodeWork implements Work {
       runtimes,
       secrets,
       holds: new PortHolds(o),
+      earlierPaths: () => this.#supervisor.earlierPaths,
       dataDir: o.folder.path,
       view: () => this.#view,
       copied: async (id) => this.#replicator?.idle(id),

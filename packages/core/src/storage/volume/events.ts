@@ -128,9 +128,18 @@ export const VolumeReopened = defineEvent({ ...sixth, type: "VolumeReopened", fi
 /** The service that had it is removed, and only this application gets the data back unasked. Null: it has gone to another owner. */
 export const VolumeKeptFor = defineEvent({ v: 1, level: 7, type: "VolumeKeptFor", fields: { application: Schema.NullOr(Name) } });
 
+/** A process has had the volume at `path`, and its working folder at `folder`. It is written once. */
+export const VolumePathsRecorded = defineEvent({
+  type: "VolumePathsRecorded",
+  v: 1,
+  level: 7,
+  fields: { path: text(4_096), folder: text(4_096) },
+});
+
 export const volumeEvents = [
   VolumeBound,
   VolumeUsed,
+  VolumePathsRecorded,
   VolumeDeletionOrdered,
   VolumeDeleted,
   VolumeReleased,

@@ -20,6 +20,14 @@ export interface VolumeOrder extends Storage {
   readonly drbd?: DrbdOrder;
   /** The slot of its only DRBD copy, unless that is 0. Level 6. */
   readonly drbdSlot?: number;
+  /** Null until a node has reported them. Level 7. */
+  readonly processPaths?: ProcessPaths | null;
+}
+
+/** Where the first process that had a volume saw it, and its own working folder. Every later process sees them there too. */
+export interface ProcessPaths {
+  readonly path: string;
+  readonly folder: string;
 }
 
 export interface Holders {

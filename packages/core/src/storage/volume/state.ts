@@ -6,7 +6,7 @@ import { foreignEvent, type EventContext } from "../../kernel/event.ts";
 import type { Epoch } from "../../kernel/view.ts";
 import type { Stored, Table, World } from "../../kernel/world.ts";
 import type { Binding, Copy, Origin, VolumeEvent } from "./events.ts";
-import type { VolumeOrder } from "./order.ts";
+import type { ProcessPaths, VolumeOrder } from "./order.ts";
 import { roomSums } from "../../workloads/bid/protocol.ts";
 import {
   isSamePlace,
@@ -45,6 +45,7 @@ export interface VolumeRow extends Binding, Pick<VolumeOrder, "wanted" | "index"
   readonly formerly?: readonly Storage[];
   /** An instance has run with it. From then on a node that lacks its data does not make it again. */
   readonly used: boolean;
+  readonly processPaths?: ProcessPaths;
   readonly replica: {
     readonly node: string;
     readonly incarnation: number;
@@ -175,6 +176,8 @@ export function evolveVolume(row: VolumeRow | undefined, event: VolumeEvent, con
   switch (event.type) {
     case "VolumeUsed":
       return { ...row, used: true };
+    case "VolumePathsRecorded":
+      return { ...row, processPaths: { path: event.path, folder: event.folder } };
     case "VolumeDeletionOrdered":
       return { ...row, wanted: "deleted", index, promotion: null };
     case "VolumeMoved":

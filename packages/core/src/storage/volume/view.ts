@@ -25,6 +25,7 @@ export const volumeView: NounView<VolumeRow, VolumeOrder> = {
       ...(row.reopened !== undefined && { reopened: row.reopened }),
       ...(row.created !== undefined && row.tenant !== null && { tenant: row.tenant }),
       ...(row.drbdSlot !== undefined && { drbdSlot: row.drbdSlot }),
+      ...(level >= 7 && { processPaths: row.processPaths ?? null }),
       ...(drbd && {
         drbd: { ...drbd, copies: drbd.copies.map(({ report: _report, incarnation: _incarnation, ...copy }) => copy) },
       }),

@@ -1,23 +1,25 @@
 /** The rules for an agent's receipt about a placement, and for an operator's request to move one. */
 import { agents, agentLifecycle } from "../../cluster/agent/state.ts";
+import { featureLevelOf } from "../../cluster/cluster/state.ts";
 import { reject } from "../../kernel/command.ts";
 import type { DomainEvent, Identity } from "../../kernel/event.ts";
 import { isNewer } from "../../kernel/view.ts";
 import type { World } from "../../kernel/world.ts";
-import { VolumeReleased, VolumeUsed } from "../../storage/volume/events.ts";
+import { VolumePathsRecorded, VolumeReleased, VolumeUsed } from "../../storage/volume/events.ts";
 import { volumes, volumesOf } from "../../storage/volume/state.ts";
 import { isTiedToNode } from "../spec/lease.ts";
-import { isPlugged, isStandalone } from "../spec/storage.ts";
+import { isPlugged, isReader, isStandalone } from "../spec/storage.ts";
 import { templateAt, workloads } from "../workload/state.ts";
 import { MovePlacement, ReportPlacement } from "./commands.ts";
 import { answerTo, withDisks } from "./disks.ts";
 import { PlacementDiskReleased, PlacementMoveRequested, PlacementReported } from "./events.ts";
+import type { VolumePaths } from "./report.ts";
 import { isActive, placements, withRebound, type PlacementRow } from "./state.ts";
 import { isFinal, type Phase } from "./transitions.ts";
 import { isCurrent, peersOf } from "../../storage/drbd/state.ts";
 
 export const placementRules = [
-  ReportPlacement.decidedBy((world, { id, stamp, state }, { actor }) => {
+  ReportPlacement.decidedBy((world, { id, stamp, state: { paths = [], ...state } }, { actor }) => {
     const row = world.get(placements, id)?.row;
     if (row === undefined || !speaksFor(world, actor, row))
       return reject("forbidden", `agent ${actor.name} has no placement ${id}`);
@@ -28,7 +30,8 @@ export const placementRules = [
     if (isFinal(state.phase) && !isOnlyBoot && (row.singleton ?? templateOf(world, row)?.singleton) === true)
       return reject("not_ready", `another boot of node ${row.node} may still run ${id}`);
     const derived = [...volumeEvents(world, row, state.phase), ...diskEvents(world, id, { ...row, report: { stamp, state } })];
-    return { events: [PlacementReported.of(id, { stamp, state }), ...derived] };
+    const ofPaths = state.phase === "refused" ? [] : pathEvents(world, row, paths);
+    return { events: [PlacementReported.of(id, { stamp, state }), ...derived, ...ofPaths] };
   }),
   MovePlacement.decidedBy((world, { id }) => {
     const row = world.get(placements, id)?.row;
@@ -75,6 +78,17 @@ function volumeEvents(world: World, row: PlacementRow, phase: Phase): readonly D
       .filter(({ id, index }) => index === row.placed.index && !isStandalone(id))
       .map(({ id }) => VolumeReleased.of(id, {}));
   return phase === "running" || phase === "succeeded" ? unused.map(({ id }) => VolumeUsed.of(id, {})) : [];
+}
+
+/** The first paths that are reported for a volume hold for its whole life. A node speaks only for the volumes that its placement writes to. */
+function pathEvents(world: World, row: PlacementRow, paths: readonly VolumePaths[]): readonly DomainEvent[] {
+  if (paths.length === 0 || featureLevelOf(world) < VolumePathsRecorded.level) return [];
+  const written = (templateOf(world, row)?.volumes ?? []).filter((entry) => !isReader(entry));
+  return volumesOf(world, row.workload, row.slot, written).flatMap(({ id, row: { processPaths } }) => {
+    const reported = paths.find(({ volume }) => volume === id);
+    if (reported === undefined || processPaths !== undefined) return [];
+    return VolumePathsRecorded.of(id, { path: reported.path, folder: reported.folder });
+  });
 }
 
 /** Only the answer to its newest order releases a disk. */

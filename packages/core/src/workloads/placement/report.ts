@@ -36,6 +36,10 @@ const DiskReport = Schema.Struct({
 });
 export type DiskReport = typeof DiskReport.Type;
 
+/** Where a process sees a volume, and its working folder. */
+export const VolumePaths = Schema.Struct({ volume: text(200), path: text(4_096), folder: text(4_096) });
+export type VolumePaths = typeof VolumePaths.Type;
+
 export const PlacementReport = Schema.Struct({
   phase: Schema.Literals(phases),
   /** `unchecked`: the template has no health check. `unknown`: no verdict since the last start. */

@@ -14,6 +14,7 @@ export const samples = [
   events.VolumeReadersChanged.of(id, { readers: ["report"] }),
   events.VolumeReclaimed.of(id, { node: "a2", epoch: { generation: 1, index: 90 } }),
   events.VolumeUsed.of(id, {}),
+  events.VolumePathsRecorded.of(id, { path: "/run/aether-instance/volume-data", folder: "/run/aether-instance/work" }),
   events.VolumeMoved.of(id, { node: "a3" }),
   events.VolumeReplicaAssigned.of(id, { node: "a2", incarnation: 7 }),
   events.VolumeCopyFailed.of(id, { fault: "a2 does not answer" }),

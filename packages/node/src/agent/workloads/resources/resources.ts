@@ -2,6 +2,7 @@
 import { chmod, readFile, rm, writeFile } from "node:fs/promises";
 import { join } from "node:path";
 import type { Assignment, Preload } from "@aether/core/internal/workloads/placement/assignment";
+import type { VolumePaths } from "@aether/core/internal/workloads/placement/report";
 import type { Storage } from "@aether/core/internal/workloads/spec/storage";
 import { artifactsOf } from "@aether/core/internal/workloads/spec/artifacts";
 import type { LoadOrder } from "@aether/core/internal/workloads/successor/view-key";
@@ -16,6 +17,7 @@ import { PortClaims } from "./addresses.ts";
 import { ownVariables } from "./environment.ts";
 import { loadAhead, type LoadSources } from "./load-ahead.ts";
 import type { PortHolds } from "./port-holds.ts";
+import { listVolumePaths, withStablePaths } from "./process-paths.ts";
 import { rewriteFile } from "./rewrite-file.ts";
 import { fileWithSecrets, withSecrets, type SecretOf } from "./secrets.ts";
 import type { TaskSecrets } from "./task-secrets.ts";
@@ -29,6 +31,8 @@ interface Sources extends VolumeSources, Pick<LoadSources, "fetchSecrets"> {
   readonly runtimes: Runtimes;
   readonly secrets: TaskSecrets;
   readonly holds?: PortHolds;
+  /** Where the processes of this node have seen their volumes. */
+  readonly earlierPaths?: () => readonly VolumePaths[];
   readonly privatePorts?: Pick<PrivatePorts, "beforeStart" | "release">;
   readonly fetchArtifact: (digest: string, signal: AbortSignal) => Promise<string>;
   readonly address: () => Promise<string>;
@@ -61,7 +65,7 @@ export class Resources {
     const volumes = await attachVolumes(this.#s, assignment);
     await this.#s.evictSquatters?.(template);
     const [host, ports] = [await this.#s.address(), await this.ports.assign(id, template, {}, assignment)];
-    return {
+    const task: Task = {
       ...assignment,
       ...this.#s.store.placeOf(id),
       host,
@@ -71,7 +75,10 @@ export class Resources {
       ...(account && { account }),
       ...(isOpen && { isOpen }),
     };
+    return withStablePaths(task, this.#s.view(), this.#s.earlierPaths?.() ?? []);
   }
+
+  pathsOf = listVolumePaths;
 
   async preload(task: Task, { artifacts: digests, image }: Preload, signal: AbortSignal): Promise<void> {
     const artifacts: Record<string, string> = {};

@@ -15,6 +15,7 @@ import { withReadOnlyVolumes } from "./read-only.ts";
 import { mountLines, withResolver } from "./resolver-mounts.ts";
 import type { Account, Task } from "./runtime.ts";
 import { systemPath, type Program } from "./shim.ts";
+import { isInMountFolder, prepareStableMounts, stableMountLines, type StableMount } from "./stable-paths.ts";
 import { failureMessage, runTool, ToolError } from "./tool.ts";
 import { workFolderOf } from "./work-folder.ts";
 
@@ -55,22 +56,44 @@ const trySwitchUser = (account: Account) => runTool("unshare", ["--mount", "setp
  * one.
  */
 export async function opensFolder({ kind, references, unpack }: Template): Promise<boolean> {
-  if (kind !== "process" || (references ?? unpack) === undefined || process.getuid?.() !== 0) return false;
-  return (await failureMessage(runTool("unshare", ["--mount", "true"]))) === null;
+  return kind === "process" && (references ?? unpack) !== undefined && (await canMount());
 }
+
+/** Whether the agent can give a process a mount namespace. */
+export const canMount = async (): Promise<boolean> =>
+  process.getuid?.() === 0 && (await failureMessage(runTool("unshare", ["--mount", "true"]))) === null;
 
 /**
  * Whether the volume is bind-mounted into the run folder. An open task needs that only for one with an owner or mode: any other volume is
  * closed to other users anyway, and keeps its real path.
  */
-const isMounted = ({ account, isOpen, template }: Task, name: string): boolean =>
+const isMountedForUser = ({ account, isOpen, template }: Task, name: string): boolean =>
   account !== undefined ||
   (isOpen === true && template.volumes.some((each) => each.name === name && (each.owner ?? each.mode) !== undefined));
 
+/** A volume that is mounted at a stable path may hide the real paths of the others. So if one needs that, all get it. */
+function isMounted(task: Task, name: string): boolean {
+  if (isMountedForUser(task, name)) return true;
+  return task.template.volumes.some((each) => {
+    const path = volumePathOf(task, each.name);
+    if (isInMountFolder(path)) return each.name === name;
+    return path !== realPathOf(task, each.name) || isMountedForUser(task, each.name);
+  });
+}
+
+const realPathOf = (task: Task, name: string): string => task.volumes[name]?.path ?? "";
+const mountPointOf = (task: Task, name: string): string => join(runPath(task), `volume-${name}`);
+const ownHomeOf = (task: Task): string => (task.account || task.isOpen ? join(runPath(task), "work") : workFolderOf(task));
+const ownPathOf = (task: Task, name: string): string =>
+  isMountedForUser(task, name) ? mountPointOf(task, name) : realPathOf(task, name);
+
 /** The working folder and the volumes as the process sees them. Another user cannot pass through the agent's data folder. */
-export const homeOf = (task: Task): string => (task.account || task.isOpen ? join(runPath(task), "work") : workFolderOf(task));
-export const volumePathOf = (task: Task, name: string): string =>
-  isMounted(task, name) ? join(runPath(task), `volume-${name}`) : (task.volumes[name]?.path ?? "");
+export const homeOf = (task: Task): string => task.paths?.folder ?? ownHomeOf(task);
+export const volumePathOf = (task: Task, name: string): string => task.paths?.volumes[name] ?? ownPathOf(task, name);
+
+/** Where the volume's link in the working folder leads. */
+export const linkTargetOf = (task: Task, name: string): string =>
+  task.paths?.mayMeetOlderAgent === true ? ownPathOf(task, name) : volumePathOf(task, name);
 
 /**
  * Gives the user its folders, and makes their mount points. A tree whose top is the user's already is left alone. That is safe after a
@@ -84,18 +107,25 @@ export async function handOver(task: Task, account: Account, runFolder: string):
     await mkdir(mountPoint, { recursive: true });
     if (!(isOwned ?? (await stat(folder)).uid === uid)) await runTool("chown", ["-hRP", `+${uid}:+${gid}`, "--", `${folder}/`]);
   }
+  await prepareStableMounts(task, listStableMounts(task));
 }
 
 /** Makes the mount points of an open task. */
 export async function openUp(task: Task, runFolder: string): Promise<void> {
   await chmod(runFolder, 0o711);
   for (const { mountPoint } of listMounts(task)) await mkdir(mountPoint, { recursive: true });
+  await prepareStableMounts(task, listStableMounts(task));
 }
 
 /** Wraps the command of an open task. The programs are named by absolute paths, because PATH may be the workload's. */
 function inOpenFolder(task: Task, command: readonly string[]): readonly string[] {
   if (task.isOpen !== true) return command;
-  const lines = [...bindLines(task).map((line) => `/bin/${line}`), `cd ${quoted(homeOf(task))}; unset OLDPWD`, 'exec "$@"'];
+  const lines = [
+    ...bindLines(task).map((line) => `/bin/${line}`),
+    ...stableMountLines(task, listStableMounts(task)),
+    `cd ${quoted(homeOf(task))}; unset OLDPWD`,
+    'exec "$@"',
+  ];
   return ["/usr/bin/unshare", "--mount", "--propagation=slave", ...shell(lines), ...command];
 }
 
@@ -114,6 +144,7 @@ export function asAccount(task: Task, program: Program): Program {
   const asRoot = [
     ...bindLines(task),
     ...mountLines(task.resolver?.files),
+    ...stableMountLines(task, listStableMounts(task)),
     // Only the owner of a pipe or terminal can open it again, as /dev/stdout.
     `if [ -p /proc/self/fd/1 ] || [ -t 1 ]; then chown +${account.uid} /proc/self/fd/1; fi`,
     ...(isConfined(task) ? confinementLines(task) : []),
@@ -145,14 +176,17 @@ function bindOptions({ account }: Task, readOnly: boolean): string {
 }
 
 const listMounts = (task: Task) => [
-  { folder: workFolderOf(task), mountPoint: homeOf(task), isOwned: undefined, readOnly: false },
+  { folder: workFolderOf(task), mountPoint: ownHomeOf(task), path: homeOf(task), isOwned: undefined, readOnly: false },
   ...task.template.volumes
     .filter(({ name }) => isMounted(task, name))
     .map(({ name, readOnly = false }) => {
       const { path: folder = "", isOwned } = task.volumes[name] ?? {};
-      return { folder, mountPoint: volumePathOf(task, name), isOwned, readOnly };
+      return { folder, mountPoint: mountPointOf(task, name), path: volumePathOf(task, name), isOwned, readOnly };
     }),
 ];
+
+const listStableMounts = (task: Task): readonly StableMount[] =>
+  task.paths === undefined ? [] : listMounts(task).map(({ mountPoint, path }) => ({ source: mountPoint, path }));
 
 const setprivOptions = ({ name, uid, gid }: Account): readonly string[] => [
   `--reuid=${uid}`,

@@ -30,18 +30,18 @@ export const tenantIdOf = (tenant: string): number =>
 
 export const tenantUserName = ({ tenant }: Pick<Task, "tenant">): string => `aether-${tenant}`;
 
-const dataDirOf = ({ folder }: Place): string => dirname(dirname(folder));
+export const dataDirOf = ({ folder }: Place): string => dirname(dirname(folder));
 /** Its /tmp and /var/tmp, as the node sees them. */
 export const tmpFolderOf = ({ folder }: Place): string => join(folder, "tmp");
 /** Where the data folder is mounted again in the task's mount namespace, since its real path is hidden there. Only root can enter it. */
-const passage = (task: Place): string => join(runPath(task), "agent", "data");
+export const passageOf = (task: Place): string => join(runPath(task), "agent", "data");
 
 /** Where root finds a path of the agent's data folder in the mount namespace of a confined task. */
-export const behindPassage = (task: Place, path: string): string => join(passage(task), relative(dataDirOf(task), path));
+export const behindPassage = (task: Place, path: string): string => join(passageOf(task), relative(dataDirOf(task), path));
 
 /** Before each start. Programs such as initdb and ssh refuse a user that has no name. */
 export async function prepareConfinement(task: Task, { uid }: Account, home: string): Promise<void> {
-  await mkdir(passage(task), { recursive: true, mode: 0o700 });
+  await mkdir(passageOf(task), { recursive: true, mode: 0o700 });
   await mkdir(tmpFolderOf(task), { recursive: true });
   await chmod(tmpFolderOf(task), 0o1777);
   const name = tenantUserName(task);
@@ -55,7 +55,7 @@ export async function prepareConfinement(task: Task, { uid }: Account, home: str
 /** Shell commands for root in the task's mount namespace. They must come after all other mounts, whose sources may lie in what these hide. */
 export const confinementLines = (task: Place): readonly string[] => [
   ...userFiles.map((file) => `mount -n --bind -o ro ${quoted(join(task.folder, file))} /etc/${file}`),
-  `mount -n --bind ${quoted(dataDirOf(task))} ${quoted(passage(task))}`,
+  `mount -n --bind ${quoted(dataDirOf(task))} ${quoted(passageOf(task))}`,
   ...[dataDirOf(task), ...hiddenFolders]
     .map(quoted)
     .map((path) => `[ ! -d ${path} ] || mount -n -t tmpfs -o ro,mode=755 hidden ${path}`),

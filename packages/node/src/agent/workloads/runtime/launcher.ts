@@ -5,7 +5,7 @@
  */
 import { spawn, type ChildProcessByStdio, type StdioOptions } from "node:child_process";
 import { hash, randomUUID } from "node:crypto";
-import { existsSync, lstatSync, mkdirSync, rmSync, statfsSync, writeFileSync } from "node:fs";
+import { existsSync, lstatSync, mkdirSync, readdirSync, rmSync, statfsSync, writeFileSync } from "node:fs";
 import { writeFile } from "node:fs/promises";
 import { constants } from "node:os";
 import { join } from "node:path";
@@ -179,7 +179,7 @@ export class Launcher {
   async remove(task: Place): Promise<void> {
     await this.stop(task, "SIGKILL", 0);
     readLaunch(task).cgroups.forEach(removeCgroup);
-    rmSync(runPath(task), { recursive: true, force: true });
+    removeRunFolder(runPath(task));
   }
 
   /** A short private path in memory, for sockets and secrets. The call makes the folder. */
@@ -270,6 +270,14 @@ export function makeRunFolder(place: Pick<Place, "folder">): string {
   mkdirSync(path, { recursive: true, mode: 0o700 });
   if (isOwnFolder(path)) return path;
   throw new Error(`${path} belongs to another user; remove it`);
+}
+
+/** In a run folder over which a later task has mounted its stable paths. Removing the folder would take those mounts from that task. */
+export const keptMarker = ".kept";
+
+function removeRunFolder(path: string): void {
+  if (!isOwnFolder(path) || !existsSync(join(path, keptMarker))) return rmSync(path, { recursive: true, force: true });
+  for (const name of readdirSync(path)) if (name !== keptMarker) rmSync(join(path, name), { recursive: true, force: true });
 }
 
 export function isOwnFolder(path: string): boolean {

@@ -9,7 +9,7 @@ import { syncFile } from "@aether/cloud/internal/local/durable-file";
 import { isPackedFolder } from "@aether/core/internal/workloads/spec/archives";
 import { needsLease } from "@aether/core/internal/workloads/spec/lease";
 import { UnfitArchive } from "../archive/entries.ts";
-import { asAccount, handOver, homeOf, lackOfUser, openUp, volumePathOf } from "./account.ts";
+import { asAccount, handOver, homeOf, lackOfUser, linkTargetOf, openUp } from "./account.ts";
 import { isConfined, tenantUserName, tmpFolderOf } from "./confinement.ts";
 import { isInitShell, startCommand } from "./init.ts";
 import { execute } from "./execution.ts";
@@ -20,6 +20,7 @@ import { installedNode } from "../../installed-program.ts";
 import { removeTree } from "./remove-tree.ts";
 import type { ExecRequest, Execution, Inputs, Observation, Runtime, Task } from "./runtime.ts";
 import { systemPath, type Program } from "./shim.ts";
+import { makeFolderLink, removeFolderLink } from "./stable-paths.ts";
 import { runTool } from "./tool.ts";
 import { putInWorkFolder, workFolderOf } from "./work-folder.ts";
 
@@ -50,7 +51,7 @@ export class ProcessRuntime implements Runtime {
     else if (task.account) await chown(workFolderOf(task), task.account.uid, task.account.gid);
     if (task.isOpen) await chmod(workFolderOf(task), 0o755);
     for (const { name, path } of volumes)
-      await putInWorkFolder(task, path, (temporary) => symlink(volumePathOf(task, name), temporary));
+      await putInWorkFolder(task, path, (temporary) => symlink(linkTargetOf(task, name), temporary));
     if (unpack) await runTool("sync", ["-f", workFolderOf(task)]);
     if (artifact === undefined || (unpack && isPackedFolder(artifact.name))) return;
     // A copy, because the workload could change the cache through a link. It is made once, so it must survive a power cut.
@@ -71,6 +72,7 @@ export class ProcessRuntime implements Runtime {
         return symlink(source, temporary);
       });
     }
+    await makeFolderLink(task);
     const program = buildProgram(task, inputs, startCommand(task, buildCommand(task)));
     // Look for the program first, for a clear error. That is not possible if it may lie on a mount that only the process has.
     const hasOwnMounts = (account ?? task.isOpen) !== undefined;
@@ -102,6 +104,7 @@ export class ProcessRuntime implements Runtime {
   async remove(task: Task): Promise<void> {
     await this.#launcher.remove(task);
     if (isConfined(task)) await unfilterPorts(task);
+    await removeFolderLink(task);
     await removeTree(workFolderOf(task));
   }
 

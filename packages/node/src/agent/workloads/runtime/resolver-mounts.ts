@@ -4,7 +4,7 @@ import { open } from "node:fs/promises";
 import { basename } from "node:path";
 import { quoted } from "@aether/core/internal/kernel/text/shell-quote";
 import { textIn } from "../../monitoring/telemetry/reading.ts";
-import { behindPassage, isConfined } from "./confinement.ts";
+import { behindPassage, passageOf } from "./confinement.ts";
 import type { Task, TaskResolver } from "./runtime.ts";
 import { runTool } from "./tool.ts";
 
@@ -51,7 +51,8 @@ export async function remount(
     // Never enter if the workload has its own user namespace, where it may have replaced /bin/sh. It cannot leave that one, so the check holds.
     if (readlinkSync(`/proc/${pid}/ns/user`) !== readlinkSync("/proc/self/ns/user")) return;
     if (readlinkSync(held) === readlinkSync("/proc/self/ns/mnt")) return;
-    const files = lost.map(([path, source]) => [path, isConfined(task) ? behindPassage({ folder }, source) : source] as const);
+    const isDataDirHidden = mounted.includes(` ${passageOf({ folder })} `);
+    const files = lost.map(([path, source]) => [path, isDataDirHidden ? behindPassage({ folder }, source) : source] as const);
     await runTool("nsenter", [`--mount=${held}`, "/bin/sh", "-ec", strictMountLines(Object.fromEntries(files)).join("\n")]);
   } finally {
     await namespace.close();

@@ -32,6 +32,13 @@ export interface Task extends NodeAssignment {
   readonly engineGid?: number;
   /** Set for a process of root whose children can reach its working folder as other users too: see `opensFolder` in account.ts. */
   readonly isOpen?: true;
+  /** Where a process sees its working folder and its volumes, by name: see stable-paths.ts. Tasks of agents before 0.7.0 have none. */
+  readonly paths?: {
+    readonly folder: string;
+    readonly volumes: Readonly<Record<string, string>>;
+    /** The agent may still be rolled back to one that does not mount these, so the links in the working folder do not use them. */
+    readonly mayMeetOlderAgent?: boolean;
+  };
   /** The resolver that it got at its latest start. Absent: it has the node's own resolvers. */
   readonly resolver?: TaskResolver;
   /** The environment variables that describe the services that it uses, as of its latest start. */

@@ -1,6 +1,6 @@
 /** What the supervisor keeps, and what it needs of its machine. The process and the simulator differ only in these. */
 import type { Assignment, Preload } from "@aether/core/internal/workloads/placement/assignment";
-import type { PlacementReport } from "@aether/core/internal/workloads/placement/report";
+import type { PlacementReport, VolumePaths } from "@aether/core/internal/workloads/placement/report";
 import type { VolumeOrder } from "@aether/core/internal/storage/volume/order";
 import type { CheckKind } from "@aether/core/internal/workloads/spec/checks";
 import type { LoadOrder } from "@aether/core/internal/workloads/successor/view-key";
@@ -28,6 +28,8 @@ export interface TaskRecord {
   readonly readyAt: number | null;
   /** When the run of a job with a timeout fails, on the same clock. Restarts do not move it. */
   readonly endsAt?: number | null;
+  /** Where its process saw its volumes. It is set when `task` becomes null. */
+  readonly paths?: readonly VolumePaths[];
   /** The `secretsChanged.at` that it has carried out. */
   readonly secretsAt?: number;
   /** Its files may have been rewritten, and it may not have had the signal. */
@@ -67,6 +69,8 @@ export interface WorkPorts extends Pick<AgentPorts, "boot" | "clock" | "log"> {
     preload?(task: Task, order: Preload, signal: AbortSignal): Promise<void>;
     /** Loads what an instance needs that this node is to run next. `id` is the instance's name. */
     loadAhead?(id: string, order: LoadOrder, signal: AbortSignal): Promise<void>;
+    /** Where a process sees the volumes that it writes to. */
+    pathsOf?(task: Task): readonly VolumePaths[];
     /** A service that the task uses, while its start should wait for a healthy instance of that. */
     awaitedService?(task: Task): string | undefined;
     /** Resolves when other services have let go of the task, or `isOver`. */

@@ -1,6 +1,6 @@
 /** Makes the placements and volume orders of a view real, by the table in docs/internals/workloads/workloads.md. It does no I/O of its own. */
 import type { Assignment, PlacementView, Preload } from "@aether/core/internal/workloads/placement/assignment";
-import type { PlacementReport } from "@aether/core/internal/workloads/placement/report";
+import type { PlacementReport, VolumePaths } from "@aether/core/internal/workloads/placement/report";
 import { successorsInView, type LoadOrder } from "@aether/core/internal/workloads/successor/view-key";
 import { isFinal } from "@aether/core/internal/workloads/placement/transitions";
 import type { VolumeOrder } from "@aether/core/internal/storage/volume/order";
@@ -82,6 +82,11 @@ export class Supervisor implements Work {
     return [...this.#runners.values()].flatMap(({ record }) => record.task ?? []);
   }
 
+  /** Where the processes of the tasks that have ended saw their volumes. */
+  get earlierPaths(): readonly VolumePaths[] {
+    return [...this.#runners.values()].flatMap(({ record }) => record.paths ?? []);
+  }
+
   recordOf(id: string): TaskRecord | undefined {
     return this.#runners.get(id)?.record;
   }
@@ -122,7 +127,7 @@ export class Supervisor implements Work {
       if (!isFinal(record.report.phase)) running.push(placementsInView.key(id));
       if (this.#quiet.has(id) && report?.phase === "starting" && report.message === "") continue;
       if (report !== null && (this.#placements.get(id)?.wanted ?? "ended") !== "ended")
-        states[placementsInView.key(id)] = this.#withPreload(id, report);
+        states[placementsInView.key(id)] = { ...this.#withPreload(id, report), ...this.#unrecordedPaths(record) };
     }
     for (const [id, { order, fault }] of this.#successorLoads.results)
       states[successorsInView.key(id)] = { index: order.index, fault };
@@ -148,6 +153,13 @@ export class Supervisor implements Work {
   async #preload(id: string, order: Preload, signal: AbortSignal): Promise<void> {
     const task = this.recordOf(id)?.task;
     if (task != null) await this.#p.resources.preload?.(task, order, signal);
+  }
+
+  /** The last receipt has them too, so the cluster knows them before it places the instance again. */
+  #unrecordedPaths({ task, paths = [] }: TaskRecord): { readonly paths?: readonly VolumePaths[] } {
+    const all = task === null ? paths : (this.#p.resources.pathsOf?.(task) ?? []);
+    const asked = all.filter(({ volume }) => this.#volumes.get(volume)?.processPaths === null);
+    return asked.length === 0 ? {} : { paths: asked };
   }
 
   #withPreload(id: string, report: PlacementReport): PlacementReport {

@@ -343,7 +343,7 @@ export class TaskRunner {
     if (task !== null) {
       await (await this.#p.runtimeOf(task)).remove(task);
       await this.#p.resources.release(id, task);
-      await this.#save({ task: null });
+      await this.#save({ task: null, paths: this.#p.resources.pathsOf?.(task) ?? [] });
       this.#node.onReleased();
     } else if (wanted === "deleted") {
       await this.#p.resources.release(id);

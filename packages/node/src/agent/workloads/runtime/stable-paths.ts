@@ -1,0 +1,127 @@
+/**
+ * Programs write absolute paths into their data, so a process sees each volume at one path for the volume's whole life, and its working folder
+ * too (docs/internals/workloads/runtimes.md, "Stable paths"). The paths are mounts in the process's own namespace.
+ */
+import { accessSync, constants } from "node:fs";
+import { mkdir, readlink, rm, symlink, writeFile } from "node:fs/promises";
+import { basename, dirname, join, normalize } from "node:path";
+import { quoted } from "@aether/core/internal/kernel/text/shell-quote";
+import type { ProcessPaths } from "@aether/core/internal/storage/volume/order";
+import { volumeIdOf } from "@aether/core/internal/workloads/spec/storage";
+import { dataDirOf, isConfined, passageOf } from "./confinement.ts";
+import { isOwnFolder, keptMarker } from "./launcher.ts";
+import type { Task } from "./runtime.ts";
+import { workFolderOf } from "./work-folder.ts";
+
+type Entry = Task["template"]["volumes"][number];
+type StablePaths = NonNullable<Task["paths"]>;
+
+/** The paths that each volume has had, by its id. */
+export type KnownPaths = (volume: string) => ProcessPaths | undefined;
+
+/** The folder of stable paths, or the run folder of a task that an agent before 0.7.0 has started. */
+const mountFolderPattern = /^\/(?:run|dev\/shm)\/aether-(?:instance|[0-9a-f]{16})$/;
+
+export const isInMountFolder = (path: string): boolean => mountFolderPattern.test(dirname(path));
+const isMountPoint = (path: string, name: RegExp): boolean => isInMountFolder(path) && name.test(basename(path));
+
+/** Every process has its own mounts there, so the folder's name can be the same for all. */
+function mountFolder(): string {
+  try {
+    accessSync("/run", constants.W_OK);
+    return "/run/aether-instance";
+  } catch {
+    return "/dev/shm/aether-instance";
+  }
+}
+
+/** Whether a volume has had another path than it has on this node's disk, so that even a process of root needs a mount for it. */
+export const hasMovedVolume = (task: Task, known: KnownPaths): boolean =>
+  task.template.volumes.some((entry) => (knownPathOf(task, entry, known) ?? realPathOf(task, entry)) !== realPathOf(task, entry));
+
+/** For a task with a mount namespace. A volume keeps the path that it has had, and the working folder the one that it had beside it. */
+export function chooseMountedPaths(task: Task, known: KnownPaths): Pick<StablePaths, "folder" | "volumes"> {
+  const volumes: Record<string, string> = {};
+  const isFree = (path: string): boolean => !Object.values(volumes).includes(path);
+  for (const entry of task.template.volumes) {
+    const path = knownPathOf(task, entry, known);
+    if (path !== undefined && isFree(path)) volumes[entry.name] = path;
+  }
+  for (const entry of task.template.volumes) volumes[entry.name] ??= firstPathOf(task, entry, isFree);
+  const folders = task.template.volumes.flatMap((entry) => known(idOf(task, entry))?.folder ?? []);
+  return { folder: folders.find((folder) => isMountPoint(folder, /^work$/)) ?? join(mountFolder(), "work"), volumes };
+}
+
+/** Without a mount namespace the working folder is reached through this link. */
+export const folderLinkOf = (task: Task): string => join(dataDirOf(task), "instances", `${task.workload}.${task.slot}`);
+
+export async function makeFolderLink(task: Task): Promise<void> {
+  const link = folderLinkOf(task);
+  if (task.paths?.folder !== link) return;
+  await mkdir(dirname(link), { recursive: true, mode: 0o700 });
+  await rm(link, { force: true });
+  await symlink(workFolderOf(task), link);
+}
+
+export async function removeFolderLink(task: Task): Promise<void> {
+  const link = folderLinkOf(task);
+  if (task.paths?.folder === link && (await readlink(link).catch(() => null)) === workFolderOf(task)) await rm(link);
+}
+
+const idOf = ({ workload, slot }: Task, entry: Entry): string => volumeIdOf(workload, slot, entry);
+const realPathOf = (task: Task, { name }: Entry): string => task.volumes[name]?.path ?? "";
+
+/** Another node may have reported the path, and root mounts at it. So it must be a path that an agent would have given to this volume. */
+function knownPathOf(task: Task, entry: Entry, known: KnownPaths): string | undefined {
+  const path = known(idOf(task, entry))?.path;
+  if (path === undefined || path !== normalize(path)) return undefined;
+  if (isMountPoint(path, /^volume-/)) return path;
+  const isRealPath = basename(path) === idOf(task, entry) && /^\/[^/]+\//.test(path);
+  return isRealPath && !isConfined(task) ? path : undefined;
+}
+
+function firstPathOf(task: Task, entry: Entry, isFree: (path: string) => boolean): string {
+  // A process of root may hand the path to a daemon of the node, which does not see its mounts.
+  if (task.account === undefined && (entry.owner ?? entry.mode) === undefined) return realPathOf(task, entry);
+  const byName = join(mountFolder(), `volume-${entry.name}`);
+  return isFree(byName) ? byName : join(mountFolder(), `volume-${idOf(task, entry)}`);
+}
+
+/** A folder that the task has mounted already, and the stable path at which it is to appear too. */
+export interface StableMount {
+  readonly source: string;
+  readonly path: string;
+}
+
+/**
+ * The folders that get an empty file system in the task's namespace. The mount points are made in that, and never on the node, where an empty
+ * folder would pass for a volume. Other users cannot pass through the agent's data folder, so that is covered whole.
+ */
+function coversOf(task: Task, mounts: readonly StableMount[]): readonly string[] {
+  const dataDir = dataDirOf(task);
+  return [...new Set(mounts.map(({ path }) => (path.startsWith(`${dataDir}/`) ? dataDir : dirname(path))))].toSorted();
+}
+
+/** Before each start, since a boot empties /run. */
+export async function prepareStableMounts(task: Task, mounts: readonly StableMount[]): Promise<void> {
+  for (const cover of coversOf(task, mounts)) {
+    if (cover === dataDirOf(task)) await mkdir(passageOf(task), { recursive: true, mode: 0o700 });
+    await mkdir(cover, { recursive: true });
+    if (!mountFolderPattern.test(cover)) continue;
+    if (!isOwnFolder(cover)) throw new Error(`${cover} belongs to another user; remove it`);
+    await writeFile(join(cover, keptMarker), "");
+  }
+}
+
+/** Shell commands for root in the task's namespace. They come after the mounts whose sources they may hide. */
+export function stableMountLines(task: Task, mounts: readonly StableMount[]): readonly string[] {
+  if (mounts.length === 0) return [];
+  const covers = coversOf(task, mounts);
+  const dataDir = dataDirOf(task);
+  return [
+    ...(covers.includes(dataDir) ? [`/bin/mount -n --bind ${quoted(dataDir)} ${quoted(passageOf(task))}`] : []),
+    ...covers.map((cover) => `/bin/mount -n -t tmpfs -o mode=755,nodev,nosuid paths ${quoted(cover)}`),
+    `(umask 022; /bin/mkdir -p ${mounts.map(({ path }) => quoted(path)).join(" ")})`,
+    ...mounts.map(({ source, path }) => `/bin/mount -n --bind ${quoted(source)} ${quoted(path)}`),
+  ];
+}
