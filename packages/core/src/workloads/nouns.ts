@@ -1,6 +1,7 @@
 import type { Domain } from "../kernel/domain.ts";
 import { artifact } from "./artifact/artifact.ts";
 import { access } from "./exec/access.ts";
+import { pinnedImage } from "./pinned-image/pinned-image.ts";
 import { placement } from "./placement/placement.ts";
 import { pool } from "./pool/pool.ts";
 import { rebalanceRoutes } from "./rebalance/routes.ts";
@@ -32,6 +33,7 @@ export const workloadsDomain: Domain = {
     nic,
     addressHold,
     successor,
+    pinnedImage,
   ],
   routes: [rebalanceRoutes, imageRoutes],
   secretGrants: [workloadGrant, memberSecretUsers],

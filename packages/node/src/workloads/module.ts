@@ -17,6 +17,8 @@ import { accessHandlers } from "./exec/handlers.ts";
 import { StreamService } from "./exec/service.ts";
 import { relayMigrations } from "./migration/relay.ts";
 import { imageHandlers } from "./registry/handlers.ts";
+import { pinnedImageController } from "./registry/pinned-images.ts";
+import { hasImage } from "./registry/resolve.ts";
 import { workloadController, type SchedulerPorts } from "./scheduler/controller.ts";
 import { migrationAuctionController } from "./scheduler/migration-auctions.ts";
 import { auctionHandlers } from "./scheduler/handlers.ts";
@@ -58,6 +60,7 @@ export const workloadsModule = defineModule({
       controllers: [
         ...artifactControllers(artifacts),
         resealController(secrets.keyring),
+        pinnedImageController({ hasImage: (image, tenant) => hasImage(secrets, image, tenant), now: () => s.timers.now() }),
         versionCheckController({ versionOf: secrets.versionOf, now: () => s.timers.now() }),
       ],
       agentEndpoints: {

@@ -104,6 +104,15 @@ class Registry {
     return `sha256:${createHash("sha256").update(answer.body).digest("hex")}`;
   }
 
+  /** Whether it has the manifest. Only by HEAD, which Docker Hub does not count as a pull. */
+  async hasManifest(): Promise<boolean> {
+    const first = await this.#sendFirst();
+    const login = first.status === 401 ? await this.#logins.find() : null;
+    const { status } = first.status === 401 ? await this.#send("HEAD", this.#manifest, await this.#authorization(first, login)) : first;
+    if (status !== 200 && status !== 404) throw this.#refusal(status, login);
+    return status === 200;
+  }
+
   /** Only a registry on this computer may be tried again without TLS. */
   #sendFirst(): Promise<HttpResponse> {
     return this.#send("HEAD", this.#manifest).catch((error: unknown) => {

@@ -1,7 +1,7 @@
 /** A member turns an image's tag into a digest, with the login that the cluster keeps for the workload's tenant. */
 import { loginPath, malformedLoginText, parseLogin } from "@aether/core/internal/workloads/secret/registry-login";
 import type { MemberSecrets } from "../secrets/service.ts";
-import { pinReference, type Login } from "./client.ts";
+import { pinReference, withRegistry, type Login, type Logins } from "./client.ts";
 import { InputFault } from "../../base/process/input-fault.ts";
 import { parseImageName } from "./reference.ts";
 
@@ -15,8 +15,18 @@ export async function resolveImage(
   signal?: AbortSignal,
 ): Promise<string> {
   const image = parseImageName(name);
-  const path = loginPath(image.host, tenant);
-  return pinReference(image, { find: () => readLogin(secrets, path), remedy: `aether secret set ${path} -` }, signal);
+  return pinReference(image, loginsFor(secrets, image.host, tenant), signal);
+}
+
+/** Whether the registry still has "host/repository@sha256:…". Throws an InputFault if it does not tell. */
+export async function hasImage(secrets: Secrets, reference: string, tenant: string | undefined): Promise<boolean> {
+  const image = parseImageName(reference);
+  return withRegistry(image, loginsFor(secrets, image.host, tenant), (registry) => registry.hasManifest());
+}
+
+function loginsFor(secrets: Secrets, host: string, tenant: string | null | undefined): Logins {
+  const path = loginPath(host, tenant);
+  return { find: () => readLogin(secrets, path), remedy: `aether secret set ${path} -` };
 }
 
 /** Null if the cluster has none. It is read as for a node, so a member and the nodes agree on it. */

@@ -3,6 +3,7 @@ import type { Assignment, PlacementView, Preload } from "@aether/core/internal/w
 import type { VolumeOrder } from "@aether/core/internal/storage/volume/order";
 import { digestsFor } from "@aether/core/internal/workloads/spec/artifacts";
 import { isReader, volumeIdOf } from "@aether/core/internal/workloads/spec/storage";
+import { keptImagesInView } from "@aether/core/internal/workloads/pinned-image/view-key";
 import { placementsInView } from "@aether/core/internal/workloads/placement/view-key";
 import { volumesInView } from "@aether/core/internal/storage/volume/view-key";
 import { successorsInView, type LoadOrder } from "@aether/core/internal/workloads/successor/view-key";
@@ -27,11 +28,13 @@ export function preloadsOf(placements: ReadonlyMap<string, PlacementView>): Read
 }
 
 /** The images that the node keeps although no container has them. */
-export const keptImagesOf = (view: View): readonly string[] =>
-  [...loadOrdersOf(view).values()].flatMap(({ image }) => {
+export function keptImagesOf(view: View): readonly string[] {
+  const loadedAhead = [...loadOrdersOf(view).values()].flatMap(({ image }) => {
     if (image === undefined) return [];
     return "digest" in image ? image.digest : image.reference;
   });
+  return [...loadedAhead, ...keptImagesInView.entries(view).map(([, { digest }]) => digest)];
+}
 
 export const assignmentsOf = (view: View): readonly Assignment[] =>
   [...placementsOf(view).values()].filter((one) => one.wanted !== "ended");

@@ -96,6 +96,8 @@ export class Images {
     const { image } = task.template;
     const explain = (remedy: string) => (cause: unknown) => {
       signal.throwIfAborted();
+      if (image !== undefined && "reference" in image && droppedPattern.test(errorText(cause)))
+        throw new Error(droppedText(image.reference), { cause });
       throw new Error(`cannot load the image: ${errorText(cause)}; ${remedy}`, { cause });
     };
     if (image !== undefined && "digest" in image)
@@ -126,6 +128,13 @@ export class Images {
     return join(this.#folder, tenant === null ? hex : `${hex}.${tenant}`);
   }
 }
+
+/** What podman and Docker say of a registry's 404, and what Docker says of it with containerd's store. */
+const droppedPattern = /manifest unknown|@sha256:[0-9a-f]{64}"?:? not found/;
+
+const droppedText = (reference: string): string =>
+  `cannot load the image: the registry does not have ${reference}. Some registries drop a digest once its tag has moved; ` +
+  "push that image again, or run or deploy the file again, with a tag that never moves";
 
 const hexOf = (name: string): string => /sha256:([0-9a-f]{64})$/.exec(name)?.[1] ?? "none";
 
