@@ -119,7 +119,7 @@ describe("workloads", { timeout: 180_000 }, () => {
   });
 
   it("run on while a change cannot start, and taking it back restarts nothing", async () => {
-    const text = 'command = "exec sleep 600"\ncpu = 0.01\nsingleton = true\n';
+    const text = 'command = "exec sleep 600"\ncpu = 0.01\nvolumes = [{ name = "data", path = "data", size = "8MiB" }]\n';
     await run("keeper", text);
     const placement = (await show("keeper")).instances[0]?.placement;
     const huge = write("keeper.toml", `${text}memory = "900GiB"`);
@@ -134,8 +134,12 @@ describe("workloads", { timeout: 180_000 }, () => {
     );
     await run("keeper", text);
     expect(await show("keeper")).toMatchObject({ revision: 4, instances: [{ placement, ready: true, restarts: 0 }] });
-    await run("keeper", withSecret(""));
+    await run("keeper", `${withSecret("")}\nartifact = ${JSON.stringify(write("keeper.txt", "loaded"))}`);
     expect((await aether("exec keeper -- printenv KEY")).stdout).toBe("hush\n");
+    expect((await aether("exec keeper -- cat keeper.txt")).stdout).toBe("loaded");
+    expect((await aether("cluster history volume/keeper.0.data")).stdout).toContain("VolumePathsRecorded");
+    const blueprint = write("big.toml", `name = "big"\n[[services]]\nname = "big"\n${text}memory = "900GiB"`);
+    expect((await aether(`deploy ${blueprint} --dry-run`)).stderr).toMatch(/big would wait: .*memory/);
     await aether("workload remove keeper --detach");
   });
 

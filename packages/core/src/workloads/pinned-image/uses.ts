@@ -31,7 +31,7 @@ export function imagesOfService(name: string, { stable, previous, removing }: Se
 
 function useOf(spec: WorkloadSpec | null | undefined, user: ImageUse["user"], isKept: boolean): readonly ImageUse[] {
   const image = spec?.template.image;
-  if (image === undefined || !("reference" in image) || !image.reference.includes("@sha256:")) return [];
+  if (image === undefined || !("reference" in image) || !/^[^@]+@sha256:[0-9a-f]{64}$/.test(image.reference)) return [];
   const id = hash("sha256", `${spec?.tenant ?? ""} ${image.reference}`).slice(0, 32);
   return [{ id, reference: image.reference, tenant: spec?.tenant, user, isKept }];
 }

@@ -108,7 +108,8 @@ class Registry {
   async hasManifest(): Promise<boolean> {
     const first = await this.#sendFirst();
     const login = first.status === 401 ? await this.#logins.find() : null;
-    const { status } = first.status === 401 ? await this.#send("HEAD", this.#manifest, await this.#authorization(first, login)) : first;
+    const { status } =
+      first.status === 401 ? await this.#send("HEAD", this.#manifest, await this.#authorization(first, login)) : first;
     if (status !== 200 && status !== 404) throw this.#refusal(status, login);
     return status === 200;
   }

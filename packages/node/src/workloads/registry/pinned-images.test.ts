@@ -15,7 +15,8 @@ import { hasImage } from "./resolve.ts";
 const hourMs = 3_600_000;
 const digest = (digit: string): string => `sha256:${digit.repeat(64)}`;
 const reference = (digit: string, host = "registry.example"): string => `${host}/web@${digest(digit)}`;
-const container = (digit: string, host?: string) => ({ kind: "container", image: { reference: reference(digit, host) } }) as const;
+const container = (digit: string, host?: string) =>
+  ({ kind: "container", image: { reference: reference(digit, host) } }) as const;
 const nightly = { type: "job", schedule: { cron: "0 3 * * *", timeZone: "UTC" } } as const;
 
 /** Starts the controller on the market's leader. The registry has every image that `answers` do not name. */
@@ -28,8 +29,17 @@ function lead(m: Market) {
     return answer;
   };
   const { store, clock } = m;
-  const log = makeLog((line) => m.logged.push(line), () => new Date(0));
-  const runner = new Runner([pinnedImageController({ hasImage: ask, now: () => clock.now() })], { node: "n1", store, timers: clock, clock, log });
+  const log = makeLog(
+    (line) => m.logged.push(line),
+    () => new Date(0),
+  );
+  const runner = new Runner([pinnedImageController({ hasImage: ask, now: () => clock.now() })], {
+    node: "n1",
+    store,
+    timers: clock,
+    clock,
+    log,
+  });
   onTestFinished(() => runner.stop());
   return registry;
 }
@@ -54,7 +64,10 @@ describe("nodes are told to keep", () => {
 
   it("the images of a service's stable and previous release, and no older one", async () => {
     const blueprint = (release: number): string =>
-      serviceText(release, 'deployment.strategy = "immediate"').replace(/^command = .*$/m, `image = "${reference(String(release))}"`);
+      serviceText(release, 'deployment.strategy = "immediate"').replace(
+        /^command = .*$/m,
+        `image = "${reference(String(release))}"`,
+      );
     const site = await servingSite(blueprint(1));
     lead(site);
     for (const release of [2, 3]) {

@@ -4,6 +4,7 @@ import { services } from "@aether/core/internal/delivery/application/state";
 import { isSameJson } from "@aether/core/internal/kernel/canonical-json";
 import type { Command } from "@aether/core/internal/kernel/command";
 import { changedIds, type Wakeup } from "@aether/core/internal/kernel/controller";
+import type { Table } from "@aether/core/internal/kernel/world";
 import { RecordPinnedImage } from "@aether/core/internal/workloads/pinned-image/commands";
 import { PinnedImageRecorded } from "@aether/core/internal/workloads/pinned-image/events";
 import { pinnedImages } from "@aether/core/internal/workloads/pinned-image/state";
@@ -55,8 +56,8 @@ class PinnedImages implements Reconciler {
 
   reconcile(wakeup: Wakeup): readonly Command[] {
     const { world } = this.#context;
-    const idsOf = (table: typeof workloads | typeof services): readonly string[] =>
-      wakeup.sweep ? Array.from(world.all<unknown>(table), ({ id }) => id) : changedIds(wakeup, table.name);
+    const idsOf = <Row>(table: Table<Row>): readonly string[] =>
+      wakeup.sweep ? Array.from(world.all(table), ({ id }) => id) : changedIds(wakeup, table.name);
     for (const name of idsOf(workloads)) {
       const row = world.get(workloads, name)?.row;
       this.#noteUses(`workload/${name}`, row === undefined ? [] : imagesOfWorkload(name, row));
