@@ -26,22 +26,23 @@ export const notWithClocks = [
   "cloud",
 ] as const;
 
-export function withClocks<P extends { readonly seed: number }>(
+export function withClocks<P extends { readonly seed: number; readonly partitionsPerS: number }>(
   plan: P,
   forMs: number | undefined,
   off: (kind: "skew" | "crash", value: number) => number,
 ) {
   const draw = makeStream(plan.seed, "plan/clocks");
   const length = draw.between(8_000, 16_000);
-  const clocks: ClocksPlan = { wrongPerS: off("skew", draw.between(0.2, 1)), misdates: draw.chance(off("skew", 0.5)) };
+  const clocks: ClocksPlan = { wrongPerS: off("skew", draw.between(0.2, 0.6)), misdates: draw.chance(off("skew", 0.5)) };
   return {
     ...plan,
     profile: "clocks" as const,
     forMs: forMs ?? length,
     members: draw.pick([3, 3, 3, 5]),
-    // Members that start while others are down hear no majority of right clocks.
-    crashesPerS: off("crash", draw.between(0.2, 0.6)),
-    restartsPerS: draw.between(0.5, 2),
+    // Members stay down for long, so that one which starts meanwhile hears no majority of right clocks.
+    crashesPerS: off("crash", draw.between(0.02, 0.1)),
+    restartsPerS: draw.between(0.3, 0.8),
+    partitionsPerS: Math.min(0.2, plan.partitionsPerS),
     clocks,
   };
 }

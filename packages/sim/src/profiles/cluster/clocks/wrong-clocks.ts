@@ -71,7 +71,17 @@ export class WrongClocks {
     const wrong = chance.pick(nodes);
     const offsetMs = Math.round(chance.between(hourMs, yearMs)) * (chance.chance(0.75) ? 1 : -1);
     this.#setClocks((node) => (node === wrong ? offsetMs : 0));
+    if (this.#cluster.plan.crashesPerS > 0 && chance.chance(0.7)) this.#rebootBesideBareQuorum(wrong);
     world.after(chance.around(1_000 / this.#plan.wrongPerS), null, "wrong clock", () => this.#setOneWrong());
+  }
+
+  /** The member boots with its wrong clock while so many are down that it completes the quorum. Then no majority of the clocks agrees. */
+  #rebootBesideBareQuorum(wrong: SimNode): void {
+    const { nodes } = this.#cluster;
+    const others = nodes.filter((node) => node !== wrong && node.process !== null);
+    const spare = others.slice(Math.floor(nodes.length / 2));
+    for (const node of [wrong, ...spare]) if (node.process !== null) node.crash("is killed");
+    wrong.start();
   }
 
   #setClocks(offsetOf: (node: SimNode) => number): void {
