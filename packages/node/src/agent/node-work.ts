@@ -44,7 +44,7 @@ import { lostPromotions, notedPromotions } from "./storage/drivers/promotion-not
 import { Runtimes } from "./workloads/runtime/list.ts";
 import { evictSquatters } from "./workloads/resources/evict-squatters.ts";
 import { fillCommand } from "./workloads/runtime/references.ts";
-import type { ExecRequest, Execution } from "./workloads/runtime/runtime.ts";
+import type { ExecRequest, Execution, Task } from "./workloads/runtime/runtime.ts";
 import { logName } from "./workloads/runtime/shim.ts";
 import type { StreamEnd } from "./workloads/streams/stream-end.ts";
 import { emptyView, ownView } from "./link/view.ts";
@@ -155,10 +155,8 @@ export class NodeWork implements Work {
     this.#risks = new Risks({ ...o, labels: () => ownView(this.#view, o.node)?.labels ?? {}, things: () => this.#view.things });
     this.meter = new Meter(o.folder.path, runtimes.launcher);
     this.pools = new StoragePools({ ...o, driver: runtimes.driver, volumes: () => volumesOf(this.#view) });
-    this.#pressure = new DiskPressure(
-      o.folder.path,
-      async (task) => (await runtimes.of(task)).foldersOf?.(task).catch(() => []) ?? [],
-    );
+    const foldersOf = async (task: Task) => (await runtimes.of(task)).foldersOf?.(task).catch(() => []) ?? [];
+    this.#pressure = new DiskPressure(o.folder.path, foldersOf, o.memberFolder);
     this.names = new NodeNames({
       ...o,
       checkInstance,
@@ -342,7 +340,8 @@ export class NodeWork implements Work {
   }
 
   async relieveDiskPressure(): Promise<void> {
-    const running = this.#supervisor.tasks.filter((task) => task.tenant !== null && this.runtimes.launcher.runs(task));
+    const watched = this.#supervisor.tasks.filter(({ tenant, template }) => tenant !== null || template.volumes.length > 0);
+    const running = watched.filter((task) => this.runtimes.launcher.runs(task));
     for (const { task, why } of await this.#pressure.findEvictions(running)) {
       this.#supervisor.evict(task.id, why);
       // Its own grace period could be long enough to fill the rest.

@@ -1,7 +1,7 @@
 /** Run as root in namespaces of its own, where the node's data folder is a disk of 200 MiB. */
 import assert from "node:assert/strict";
 import { execFileSync } from "node:child_process";
-import { rmSync, writeFileSync } from "node:fs";
+import { mkdirSync, rmSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
 import type { Assignment } from "@aether/core/internal/workloads/placement/assignment";
 import type { PlacementReport } from "@aether/core/internal/workloads/placement/report";
@@ -11,7 +11,9 @@ import { openWork, order } from "./open-work.ts";
 
 const [MiB, dataDir] = [2 ** 20, process.argv[2] ?? ""];
 execFileSync("sh", ["-ec", 'ip link set lo up; mount -t tmpfs -o size=200m,mode=755 disk "$0"', dataDir]);
-const work = await openWork(dataDir);
+// A member comes to this disk near the end.
+const memberFolder = join(dataDir, "member");
+const work = await openWork(dataDir, undefined, memberFolder);
 const things: Record<string, Assignment> = {};
 const reportOf = (id: string) => work.observe().states[`placement/${id}`] as PlacementReport | undefined;
 const reaches = async (id: string, phase: string) =>
@@ -61,6 +63,17 @@ assert.match(reportOf("hoard.0.bb")?.message ?? "", /volume hoard\.0\.data has 5
 rmSync(join(dataDir, "logs"));
 place("hoard.0.cc", "mill");
 await reaches("hoard.0.cc", "running");
+
+// The operator's own volume has been left alone so far. Beside a member, it must not take the last room.
+mkdirSync(memberFolder);
+await write("hoard.0.cc", "data/file", 0);
+await write("own.0.aa", "data/more", 143);
+await work.relieveDiskPressure();
+await reaches("own.0.aa", "failed");
+assert.equal(reportOf("modest.0.aa")?.phase, "running");
+delete things["placement/own.0.aa"];
+place("own.0.bb", null);
+await reaches("own.0.bb", "refused");
 
 order(work, {});
 assert.ok(await waitUntil(async () => work.observe().running.length === 0, 30_000));

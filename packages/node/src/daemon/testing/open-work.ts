@@ -9,13 +9,14 @@ import { agentFolder } from "../../cluster/configuration/agent-folder.ts";
 export const clock = bootClock();
 
 /** The work of the node "box", without a cluster. Every artifact is the file `cached` of the data folder. */
-export const openWork = (dataDir: string, watchdog?: string): Promise<NodeWork> =>
+export const openWork = (dataDir: string, watchdog?: string, memberFolder?: string): Promise<NodeWork> =>
   NodeWork.open({
     node: "box",
     key: "key",
     boot: bootId(),
     clock,
     watchdog,
+    memberFolder,
     upstreams: [],
     log: { info: () => undefined, warn: () => undefined },
     folder: agentFolder(dataDir),

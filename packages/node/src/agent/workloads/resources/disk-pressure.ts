@@ -2,7 +2,8 @@
  * Keeps a tenant from filling a disk that others share. Folders have no quota, so the agent acts when room runs out, as a kubelet does.
  *
  * Invariant: only a tenant that holds a real share of that disk beyond its reservations loses an instance.
- * A disk that others have filled stops nothing.
+ * A disk that others have filled stops nothing. The operators' own workloads count like a tenant only with their folder volumes, and only when
+ * these are about to end a member: it exits at its first failed write, and without a quorum nobody could remove the volume.
  */
 import { stat, statfs } from "node:fs/promises";
 import type { Assignment } from "@aether/core/internal/workloads/placement/assignment";
@@ -13,6 +14,8 @@ import type { Task } from "../runtime/runtime.ts";
 
 /** Shares of the file system: it is under pressure with less than `free`, and a tenant is to blame from `excess` on. */
 const share = { free: 0.05, excess: 0.01 };
+/** A member's disk is in danger with less than this free, if it is under pressure too. */
+const memberReserveBytes = 2 ** 30;
 
 /** Folders that share one reservation. */
 interface Allowance {
@@ -30,10 +33,13 @@ interface Excess {
 export class DiskPressure {
   readonly #dataDir: string;
   readonly #foldersOf: (task: Task) => Promise<readonly string[]>;
+  readonly #memberFolder: string | undefined;
 
   /** `foldersOf`: where a task writes, apart from its volumes. */
-  constructor(dataDir: string, foldersOf: (task: Task) => Promise<readonly string[]>) {
-    [this.#dataDir, this.#foldersOf] = [dataDir, foldersOf];
+  constructor(dataDir: string, foldersOf: (task: Task) => Promise<readonly string[]>, memberFolder?: string) {
+    this.#dataDir = dataDir;
+    this.#foldersOf = foldersOf;
+    this.#memberFolder = memberFolder;
   }
 
   /** For each tenant that is to blame for a disk, its task with the largest excess there. */
@@ -43,6 +49,8 @@ export class DiskPressure {
       const own = { folders: await this.#foldersOf(task), bytes: task.template.resources.diskBytes };
       allowances.push(...[own, ...this.#volumesOf(task)].map((allowance) => ({ ...allowance, task })));
     }
+    const ofOperators = (await this.#isMemberInDanger()) ? running.filter(({ tenant }) => tenant === null) : [];
+    for (const task of ofOperators) allowances.push(...this.#volumesOf(task).map((allowance) => ({ ...allowance, task })));
     const largestFirst = (await measureExcesses(allowances)).toSorted((a, b) => b.bytes - a.bytes);
     return [...Map.groupBy(largestFirst, ({ task, disk }) => `${task.tenant} ${disk}`).values()]
       .filter((ofTenant) => ofTenant.reduce((sum, excess) => sum + excess.share, 0) >= share.excess)
@@ -52,10 +60,18 @@ export class DiskPressure {
 
   /** A volume outlives an eviction, and the next instance would go on filling the disk. */
   async findRefusal(assignment: Assignment): Promise<string | null> {
-    const excesses = await measureExcesses(assignment.tenant === null ? [] : this.#volumesOf(assignment));
+    const isExempt = assignment.tenant === null && !(await this.#isMemberInDanger());
+    const excesses = await measureExcesses(isExempt ? [] : this.#volumesOf(assignment));
     const volume = excesses.find((excess) => excess.share >= share.excess);
     if (volume === undefined) return null;
     return `${describe(`volume ${volume.id} has`, volume.bytes)} its size; free room on the node, or raise the size`;
+  }
+
+  async #isMemberInDanger(): Promise<boolean> {
+    if (this.#memberFolder === undefined) return false;
+    const reads = Promise.all([stat(this.#dataDir), stat(this.#memberFolder), statfs(this.#dataDir)]);
+    const [own, member, room] = await reads.catch(() => []);
+    return room !== undefined && own?.dev === member?.dev && room.bavail * room.bsize < memberReserveBytes;
   }
 
   #volumesOf({ workload, slot, template }: Assignment): readonly (Allowance & { readonly id: string })[] {
