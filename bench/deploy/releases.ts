@@ -4,7 +4,7 @@ import { text } from "node:stream/consumers";
 import type { HistoryAnswer } from "@aether/cli/internal/base/context/api";
 import { Load, readAnswer, send } from "@aether/cli/internal/delivery/deploy/testing/load";
 import { hostOf, type Entrance, type Site } from "@aether/cli/internal/delivery/deploy/testing/site";
-import { sideHeader } from "@aether/core/internal/delivery/application/traffic-plan";
+import { sideHeader } from "@aether/core/internal/delivery/routing/plan";
 import { pause, report } from "../stage.ts";
 import { splitPercent, type Releases, type Share } from "./tables.ts";
 
