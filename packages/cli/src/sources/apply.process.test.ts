@@ -106,3 +106,60 @@ describe("a folder of all kinds", { timeout: 400_000 }, () => {
     expect(await aether("fleet owner list")).toMatch(/^pool\/batch +ci +record /m);
   });
 });
+
+describe("data at stake", { timeout: 400_000 }, () => {
+  const folder = join(operator.folder, "stateful");
+  mkdirSync(folder);
+  /** It notes who has first run with the volume. */
+  const keys = (writer: string): string => `command = "test -f data/by || echo ${writer} > data/by; exec sleep 600"\n${small}`;
+  const volume = (name: string): string => `name = "${name}"\npath = "data"\nsize = "8MiB"\n`;
+  function workload(volumeName: string): string {
+    writeFileSync(join(folder, "db.toml"), `${keys(volumeName)}[[volumes]]\n${volume(volumeName)}`);
+    return join(folder, "db.toml");
+  }
+  function blueprint(name: string): string {
+    const service = `[[services]]\nname = "pg"\n${keys(name)}[[services.volumes]]\n${volume("data")}`;
+    writeFileSync(join(operator.folder, `${name}.toml`), `name = "${name}"\n[deployment]\nhealthy_for = "0s"\n${service}`);
+    return join(operator.folder, `${name}.toml`);
+  }
+  async function expectWriter(name: string, writer: string): Promise<void> {
+    const read = async (): Promise<string> => (await operator.run("exec", name, "--", "cat", "data/by")).stdout;
+    await expect.poll(read, { timeout: 30_000 }).toBe(writer);
+  }
+  const leftUnused = (id: string): string => `volume ${id} is left unused, with its data (8 MiB on n1, no backup)`;
+
+  it("a renamed volume waits for a consent that names it, and so does the restore that takes that back", async () => {
+    await aether(`run ${workload("data")}`);
+    const { commit } = await operator.json<{ commit: string }>("backup", "create");
+    const renamed = workload("pgdata");
+    expect(await aether(`run ${renamed} --dry-run`)).toContain(leftUnused("db.0.data"));
+    expect(await aether(`run ${renamed}`, exit.rejected)).toContain("add --confirm-volume db.0.data");
+    await expectWriter("db", "data\n");
+    await aether(`run ${renamed} --confirm-volume db.0.data`);
+    await expectWriter("db", "pgdata\n");
+    const restore = `backup restore ${commit} --only workload/db --yes`;
+    expect(await aether(restore, exit.rejected)).toContain(leftUnused("db.0.pgdata"));
+    await aether(`${restore} --confirm-volume db.0.pgdata`);
+    await expectWriter("db", "data\n");
+    await aether("volume remove db.0.pgdata --yes");
+  });
+
+  it("scaling says what starts empty, and --yes does not prune a workload with data", async () => {
+    expect(await aether("workload scale db --instances 2 --detach")).toContain("volume db.1.data starts empty");
+    await aether(`apply ${workload("data")} --owner stateful`);
+    writeFileSync(join(folder, "db.toml"), "[classes]\n");
+    const prune = `apply ${folder} --owner stateful --prune --yes`;
+    expect(await aether(prune, exit.rejected)).toContain(leftUnused("db.0.data"));
+    await aether(`${prune} --confirm-volume db.0.data`);
+  });
+
+  it("a removed application's data goes to another only by name", async () => {
+    await aether(`deploy ${blueprint("one")}`);
+    expect(await aether("app remove one --yes")).toContain(leftUnused("pg.0.data"));
+    const handedOver = "volume pg.0.data goes with its data from application one to application two";
+    expect(await aether(`deploy ${blueprint("two")} --dry-run`)).toContain(handedOver);
+    expect(await aether(`deploy ${blueprint("two")}`, exit.rejected)).toContain("aether volume remove pg.0.data");
+    await aether(`deploy ${blueprint("two")} --confirm-volume pg.0.data`);
+    await expectWriter("pg", "one\n");
+  });
+});

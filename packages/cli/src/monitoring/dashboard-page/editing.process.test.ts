@@ -136,6 +136,35 @@ describe.skipIf(chromiumPath === undefined)("changing things in the dashboard", 
     await tab.button("Recover").waitFor();
   });
 
+  it("scaling a workload with a volume, and renaming that, say what becomes of the data, and ask", async () => {
+    const file = (volume: string): string =>
+      `command = "exec sleep 600"\ncpu = 0.05\nmemory = "32MiB"\nvolumes = [{ name = "${volume}", path = "data", size = "1MiB" }]\n`;
+    const agree = () => dialog().getByLabel("I agree to what happens to these volumes").check();
+    write({ "diary.toml": file("data") });
+    await typed("aether run diary.toml");
+    await tab.goTo("#/workloads/diary");
+    await scale(2);
+    await tab.sees("volume diary.1.data starts empty; the data is in diary.0.data", dialog());
+    expect(await tab.barriers()).toEqual([]);
+    expect(await typed("aether export workload/diary")).not.toContain("replicas = 2");
+    await agree();
+    await confirm("Scale");
+    await tab.sees("2 of 2");
+
+    write({ "diary.toml": file("pages") });
+    await tab.goTo("#/create?kind=process");
+    await choose("Open files", "diary.toml");
+    await tab.sees("diary.toml, with 1 file");
+    await tab.button("Show the plan").click();
+    await tab.sees("volume diary.0.data is left unused", dialog());
+    expect(await sameCommand()).toContain("--confirm-volume diary.0.data");
+    await agree();
+    await dialog().getByLabel("I agree to this").check();
+    await confirm("Apply");
+    await tab.sees("diary.0.pages");
+    await typed("aether workload remove diary --purge --volumes --yes");
+  });
+
   it("a folder is deployed as the command would, scaled, and released as a canary from an upload", async () => {
     const program = readFileSync(join(shell.folder, "fixtures/applications/shop/shop.mjs"), "utf8");
     const blueprint = `name = "shop"\n[deployment]\nhealthy_for = "1s"\n[[services]]\nname = "web"\nartifact = "./web"
