@@ -65,6 +65,22 @@ describe("a workload's file", () => {
     expect(scaled(1)).toEqual({ lines: [unused.replace("db.0", "db.1")], asks: [] });
   });
 
+  it("asks about a renamed volume while it has no instances, which would start empty later", () => {
+    const bench = withFiles(database);
+    bench.run({ "db.toml": workloadText(`replicas = 0\n${volumeText()}`) }, owned);
+    expect(bench.stakes({ "db.toml": workloadText(`replicas = 0\n${volumeText("pgdata")}`) }, owned).asks).toEqual(["db.0.data"]);
+    expect(bench.stakes({ "db.toml": workloadText(`replicas = 0\ncpu = 2\n${volumeText()}`) }, owned).lines).toEqual([]);
+  });
+
+  it("says where the data is when a removed workload comes back with another volume", () => {
+    const bench = withFiles(database);
+    bench.run({}, pruned);
+    expect(bench.stakes({ "db.toml": workloadText(volumeText("pgdata")) }, owned)).toEqual({
+      lines: ["volume db.0.pgdata starts empty; the data is in db.0.data"],
+      asks: [],
+    });
+  });
+
   it("asks nothing about a volume that no instance has run with", () => {
     const bench = new StakesBench();
     bench.applyFiles(database, owned);

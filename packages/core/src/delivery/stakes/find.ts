@@ -112,11 +112,14 @@ function findUnused({ before, after, claims }: Comparison): readonly VolumeAtSta
   };
   return claims.flatMap(({ old, next }) => {
     if (old === undefined) return [];
-    const used = namedVolumes(before, old).filter((volume) => hasData(volume) && usesVolume(old, volume.id));
-    const left = used.filter((volume) => !stillUsed.has(volume.id) && !isUsedByWriter(volume));
-    // A lower number of instances says what it does, and a higher one brings the data back. So scaling needs no consent.
-    const isScaledAway = (id: string): boolean => next !== undefined && namesVolume(next, id);
-    return left.map((volume) => ({ ...describeVolume(before, volume, "unused"), needsConsent: !isScaledAway(volume.id) }));
+    const named = namedVolumes(before, old).filter(hasData);
+    const left = named.filter((volume) => !stillUsed.has(volume.id) && !isUsedByWriter(volume));
+    return left.flatMap((volume) => {
+      const stake = describeVolume(before, volume, "unused");
+      if (next === undefined || !namesVolume(next, volume.id)) return [stake];
+      // A lower number of instances says what it does, and a higher one brings the data back. So scaling needs no consent.
+      return usesVolume(old, volume.id) ? [{ ...stake, needsConsent: false }] : [];
+    });
   });
 }
 
@@ -152,17 +155,25 @@ function findEmpty(
   const abandonedByName = new Map(abandoned.map(({ id }) => [namePart(id), id]));
   return claims.flatMap(({ old, next }) => {
     if (next === undefined) return [];
+    const leftAtRemoval = old === undefined ? findOwnUnnamed(after, next) : [];
     const fresh = plannedVolumes(next, old).filter(({ id }) => after.get(volumes, id)?.row.wanted !== "kept");
     return fresh.map(({ id, firstId, sizeBytes }): VolumeAtStake => {
       const renamed = abandonedByName.get(namePart(id));
       const left = unusedByInstance.get(instancePart(id)) ?? unusedByName.get(namePart(id));
+      const leftEarlier = leftAtRemoval.find((each) => instancePart(each) === instancePart(id));
       const ofFirstInstance = after.get(volumes, firstId)?.row.used === true ? firstId : undefined;
-      const insteadOf = renamed ?? left ?? ofFirstInstance;
+      const insteadOf = renamed ?? left ?? leftEarlier ?? ofFirstInstance;
       const blank = { node: null, usedBytes: null, lastBackupAt: null };
       const stake = { volume: id, effect: "empty", needsConsent: renamed !== undefined, sizeBytes, owner: next.owner } as const;
       return { ...stake, ...blank, ...(insteadOf !== undefined && { insteadOf }) };
     });
   });
+}
+
+/** The volumes with data that this name has had under the same owner, and that the claim does not name. */
+function findOwnUnnamed(world: World, claim: Claim): readonly string[] {
+  const own = world.by(volumes, "workload", claim.name).filter((volume) => ownerOfVolume(world, volume) === claim.owner);
+  return own.filter((volume) => hasData(volume) && !namesVolume(claim, volume.id)).map(idOf);
 }
 
 /** Of "db.0.data": "db.0" and "0.data". */
