@@ -145,12 +145,12 @@ describe("data at stake", { timeout: 400_000 }, () => {
   });
 
   it("scaling says what starts empty, and --yes does not prune a workload with data", async () => {
-    expect(await aether("workload scale db --instances 2 --detach")).toContain("volume db.1.data starts empty");
+    expect(await aether("workload scale db --instances 2")).toContain("volume db.1.data starts empty");
     await aether(`apply ${workload("data")} --owner stateful`);
     writeFileSync(join(folder, "db.toml"), "[classes]\n");
     const prune = `apply ${folder} --owner stateful --prune --yes`;
     expect(await aether(prune, exit.rejected)).toContain(leftUnused("db.0.data"));
-    await aether(`${prune} --confirm-volume db.0.data`);
+    await aether(`${prune} --confirm-volume db.0.data,db.1.data`);
   });
 
   it("a removed application's data goes to another only by name", async () => {

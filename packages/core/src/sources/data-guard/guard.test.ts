@@ -203,7 +203,7 @@ describe("a command whose own words name what happens", () => {
     const scale = (total: number) => ScaleService.of("db", { total, floor: total, cause: "a test" });
     expect(bench.preview(scale(2))).toEqual(["volume db.1.data starts empty; the data is in db.0.data"]);
     expect([bench.ask(scale(2)), bench.ask(scale(1))]).toEqual(["ok", "ok"]);
-    bench.must({ ...bench.deploy("one", "pgdata"), ...confirmed });
+    bench.must({ ...bench.deploy("one", "pgdata"), confirmVolumes: ["db.0.data", "db.1.data"] });
     expect(bench.ask(RollBackDeployment.of("db.2", {}))).toBe("ok");
   });
 });

@@ -1,0 +1,50 @@
+import type { Stakes, VolumeAtStake } from "@aether/core/internal/storage/stakes/shapes";
+import { expect, it } from "vitest";
+import { sendWithConsent } from "../placement/stakes.ts";
+import { confirmStakes } from "./confirm-stakes.ts";
+import { exit, refused } from "./failure.ts";
+import type { Shell } from "./shell.ts";
+
+const facts = { node: "n1", sizeBytes: 2 ** 30, usedBytes: null, lastBackupAt: null, owner: "workload db" };
+const unused = (volume: string): VolumeAtStake => ({ ...facts, volume, effect: "unused", needsConsent: true });
+const stakesOf = (...volumes: VolumeAtStake[]): Stakes => ({ volumes, serving: [] });
+
+/** A terminal at which a person types `answer`. */
+function terminal(answer: string) {
+  const printed: string[] = [];
+  const ask = async (question: string): Promise<string> => {
+    printed.push(question);
+    return answer;
+  };
+  const shell = { inIsTerminal: true, err: (text: string) => void printed.push(text), ask } as Shell;
+  return { shell, printed };
+}
+
+it("a person agrees by typing the volume's id, and a plain yes changes nothing", async () => {
+  const stakes = stakesOf(unused("db.0.data"));
+  const { shell, printed } = terminal("db.0.data");
+  expect(await confirmStakes(shell, stakes, [])).toEqual({ confirmVolumes: ["db.0.data"] });
+  expect(printed.join("")).toMatch(/^At stake:\n {2}volume db.0.data is left unused[^]*Type db.0.data to go on: $/);
+  await expect(confirmStakes(terminal("yes").shell, stakes, [])).rejects.toMatchObject({ code: exit.rejected });
+});
+
+it("only the volumes that the flag lacks are asked about, and the consent has all", async () => {
+  const stakes = stakesOf(unused("db.0.data"), unused("db.1.data"), unused("db.2.data"));
+  const consent = await confirmStakes(terminal("2 volumes").shell, stakes, ["db.0.data"]);
+  expect(consent).toEqual({ confirmVolumes: ["db.0.data", "db.1.data", "db.2.data"] });
+});
+
+it("a workload's first volume is neither shown nor asked about, and adds no field to the request", async () => {
+  const { shell, printed } = terminal("");
+  const first = { ...unused("db.0.data"), effect: "empty", needsConsent: false } as const;
+  expect([await confirmStakes(shell, stakesOf(first), ["other.0.data"]), printed]).toEqual([{}, []]);
+});
+
+it("a leader that does not know the field of the consent gets the request without it", async () => {
+  const message = 'DeclareWorkload: field "confirmVolumes" is not known';
+  const send = async (fields: object): Promise<string> => {
+    if ("confirmVolumes" in fields) throw refused({ reason: "invalid", message, hint: "" });
+    return "done";
+  };
+  expect(await sendWithConsent({ confirmVolumes: ["db.0.data"] }, send)).toBe("done");
+});
