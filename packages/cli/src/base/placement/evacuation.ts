@@ -85,6 +85,7 @@ function describeMove({ name, placement, node }: InstanceShown, workload: Worklo
     return resting(`waits for a node: ${reasonsText(workload.waiting)}`);
   if (old === undefined)
     return workload.instances.length < workload.desired && workload.type !== "job" ? going("is stopping") : resting("stopped");
+  if (old.message.startsWith("it runs on while")) return going(old.message.replace(/^it /, ""));
   if (workload.type === "job") return going("runs to its end");
   if (workload.ready === workload.desired && workload.volumes?.some((each) => tiesTo(node, each)))
     return resting("has to stop, since its data is here; clients on this node leave first");

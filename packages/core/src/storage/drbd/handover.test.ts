@@ -1,9 +1,11 @@
 /** How a machine's volume changes its primary: in a drain, and in a live migration. */
 import { describe, expect, it } from "vitest";
 import { agents } from "../../cluster/agent/state.ts";
+import { FeatureLevelRaised } from "../../cluster/cluster/events.ts";
 import { MigrationBench, type NodeName } from "../../maintenance/migration/testing/migration-bench.ts";
 import { memberOf } from "../../testing/rules-bench.ts";
 import { localVolume } from "../../workloads/migration/testing/machine.ts";
+import { successors } from "../../workloads/successor/state.ts";
 import { workloads } from "../../workloads/workload/state.ts";
 import { volumes } from "../volume/state.ts";
 import { whyDrainWaits } from "./drain.ts";
@@ -119,6 +121,11 @@ describe("a drain", () => {
     ]);
     site.tell("a1");
     expect([site.row.node, whyDrainWaits(site.world, "a1")]).toEqual(["a2", null]);
+  });
+
+  it("chooses the node of the other copy as the successor's, before the instance stops", () => {
+    const site = drained((each) => each.apply([FeatureLevelRaised.of("home", { from: 6, level: 7 })]));
+    expect(site.world.get(successors, "db.0")?.row.node).toBe("a2");
   });
 
   it("lets the instance run on while the other copy catches up", () => {

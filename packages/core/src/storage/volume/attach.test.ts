@@ -1,5 +1,6 @@
 import fc from "fast-check";
 import { describe, expect, it } from "vitest";
+import { FeatureLevelRaised } from "../../cluster/cluster/events.ts";
 import { nodeNames, type NodeName } from "../../maintenance/migration/testing/migration-bench.ts";
 import { operations } from "../../maintenance/operation/state.ts";
 import { placements } from "../../workloads/placement/state.ts";
@@ -215,6 +216,15 @@ describe("an attached volume", () => {
     expect(bench.ask("DetachVolume", "disk")).toBe(`operation ${operation} holds the instance db.0`);
     bench.settle();
     expect([bench.writers(), bench.show()?.node, attachmentIn(bench)?.state]).toEqual([["a3 db.0"], "a3", "attached"]);
+  });
+
+  it("does not stand in the way of its own machine's successor", () => {
+    const bench = attached();
+    bench.apply([FeatureLevelRaised.of("home", { from: 6, level: 7 })]);
+    bench.declare({ environment: { RELEASE: "2" } });
+    bench.settle();
+    const { instances } = showWorkload(bench.world, bench.world.get(workloads, "db")!, bench.now);
+    expect([instances.map(({ revision }) => revision), bench.writers()]).toEqual([[2], ["a1 db.0"]]);
   });
 
   it("no longer keeps its machine from leaving a lost node once it is detached", () => {

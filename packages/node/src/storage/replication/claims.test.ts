@@ -41,7 +41,7 @@ it("a volume grows with its next placement, if its node has the room, and never 
   const declare = (sizeBytes: number) => m.run("db", {}, { volumes: [{ ...plain, sizeBytes }] });
   await declare(GiB);
   await declare(2 ** 49);
-  expect([m.where("db"), reserved(m)]).toEqual([[], 1]);
+  expect([m.where("db"), reserved(m)]).toEqual([["a1 running"], 1]);
   await declare(3 * GiB);
   expect([m.where("db"), reserved(m)]).toEqual([["a1 running"], 3]);
   await expect(declare(2 * GiB)).rejects.toThrow("cannot shrink");

@@ -110,8 +110,8 @@ export class BatchAnnouncement {
   }
 
   /**
-   * Adds the nodes of instances that can run on only one node or prefer one, and returns the needs that apply to single instances. If these exceed the
-   * limit, each try takes the next part.
+   * Adds the nodes of instances that can run on only one node or prefer one, and returns the needs that apply to single instances. If
+   * these exceed the limit, each try takes the next part.
    */
   #addPinned(pending: readonly PendingInstance[], tries: number): readonly string[] {
     const pinned = pending
