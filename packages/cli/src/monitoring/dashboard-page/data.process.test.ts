@@ -151,8 +151,13 @@ describe.skipIf(chromiumPath === undefined || !has("restic"))("the dashboard's d
     await tab.goTo("#/");
     await tab.find("three", /^three of notes.0.data.*Snapshot/);
     await tab.page.keyboard.press("Enter");
-    await act("Remove");
-    await tab.sees("It has no snapshots");
+    // The two restores have kept what they replaced.
+    const snapshots = tab.region("Snapshots").getByRole("row");
+    const three = snapshots.filter({ hasText: /^three/ });
+    await three.getByRole("button", { name: "Remove…" }).click();
+    await confirm("Remove");
+    await three.waitFor({ state: "detached" });
+    expect(await snapshots.filter({ hasText: "by a restore, for a day" }).count()).toBe(2);
   });
 
   it("the keyboard alone grows and deletes a volume, and the focus is never lost", async () => {

@@ -17,6 +17,10 @@ export const run = withMachine(async (session) => {
   await confirmByName(shell, loss, workload, call.switched("yes"));
   const written = await clientOf(api).vmSnapshots.revert(`${instance}.${name}`, once({ body: { keepDefinition } }));
   if (!(await awaitJob(session, written.answer.job))) return;
+  const { kept } = (await clientOf(api).volumeBackups.job(written.answer.job)).outcome;
+  if (kept?.whyNot !== undefined) shell.err(`warning: not all replaced data is kept: ${kept.whyNot}\n`);
+  for (const volume of kept?.volumes ?? [])
+    shell.err(`the former data of ${volume} is kept for a day: aether volume restore ${volume} --undo\n`);
   const [now, words] = [await readWorkload(api, workload), `${instance} is back at snapshot ${name}`];
   if (now.spec.type === "job" || now.state === "stopped" || now.state === "removed") return printResult(call, shell, now, words);
   shell.err(`${words}\n`);

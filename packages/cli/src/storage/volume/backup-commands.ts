@@ -60,18 +60,21 @@ export const volumeBackupCommands: readonly CommandSpec[] = [
     path: ["volume", "restore"],
     summary: "Replace a volume's data with a backup or snapshot",
     about:
-      "The backup is restored beside the data and verified. Then the instance stops, the data is swapped, and it starts again.",
+      "The backup is restored beside the data and verified. Then the instance is drained and stopped, the data is swapped, and it " +
+      "starts again. The replaced data is kept for a day, while there is room.",
     examples: [
       { line: "aether volume restore db.0.data", about: "the newest backup" },
       { line: "aether volume restore db.0.data --at '2h ago' --node a2", about: "an earlier one, on another node" },
       { line: "aether volume restore test.0.data --from-volume db.0.data", about: "into another workload" },
       { line: "aether volume restore db.0.data --snapshot before-upgrade", about: "" },
+      { line: "aether volume restore db.0.data --undo", about: "back to the data that the last restore replaced" },
     ],
     args: [volumeArgument],
     flags: [
       text("backup", "ID", "one of `aether volume backup list` (default: the newest)"),
       text("at", "TIME", "the newest backup up to this time: '2026-11-21 12:00', '2h ago'"),
       text("snapshot", "NAME", "go back to this snapshot instead"),
+      { name: "undo", kind: "switch", about: "go back to the data that the last restore has replaced" },
       from,
       { ...text("node", "NODE", "where (default: the volume's node if it answers, else the best bidder)"), completion: "node" },
       yes,

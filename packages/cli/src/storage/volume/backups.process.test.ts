@@ -76,6 +76,14 @@ describe("a volume at a location", { timeout: 180_000 }, () => {
     expect(await aether("volume backups old.0.data")).toContain(" snapshot ");
   });
 
+  it("keeps what the rollback has replaced, and gets it back by one command", async () => {
+    expect(await aether("volume backups old.0.data")).toMatch(/before-restore-\w{8} snapshot .* replaced data, until /);
+    expect(await aether("volume restore old.0.data --undo --snapshot before", exit.usage)).toContain("do not go together");
+    const said = await aether("volume restore old.0.data --undo --yes");
+    expect(said).toMatch(/the present data of old.0.data \(.*2(\.0)? MiB on a1, no backup\) is kept for a day/);
+    await expect.poll(starts, patiently).toBe("damaged\npg\n");
+  });
+
   it("is deleted with its last writer", async () => {
     await aether("workload remove pg --purge --volumes --yes");
     await expect.poll(() => readdirSync(join(disk, "aether-volumes")), patiently).toEqual([]);
@@ -119,6 +127,12 @@ ${more}`;
     expect([existsSync(fileOf("a1", "dump")), readdirSync(at("repository/snapshots")).length]).toEqual([false, 1]);
   });
 
+  it("keeps its password until the repository has another", async () => {
+    writeFileSync(at("other"), "another");
+    for (const line of [`secret set backup/password @${at("other")}`, "secret remove backup/password --force"])
+      expect(await aether(line, exit.rejected)).toContain("restic key add");
+  });
+
   it("is restored on another node when its own is fenced", async () => {
     await aether("cluster scale --agents 2");
     await aether("fence a1 --because test --yes");
@@ -131,14 +145,16 @@ ${more}`;
     await aether("workload remove db --purge --volumes --yes");
     await declare("copy");
     expect(await aether("volume restore copy.0.data --yes", exit.notFound)).toContain("it has some of db.0.data");
-    await aether("volume restore copy.0.data --from db.0.data --yes");
+    expect(await aether("volume restore copy.0.data --from db.0.data --yes")).toContain(
+      "aether volume restore copy.0.data --undo",
+    );
     await expect.poll(() => read("a2", "seen", "copy.0.data"), patiently).toBe("three");
   });
 
   it("is scheduled without a restart, and can be cancelled", async () => {
     writeFileSync(fileOf("a2", "rows", "copy.0.data"), "four");
     writeFileSync(at("slow"), "");
-    await declare("copy", 'schedule = "* * * * * *"');
+    expect(await declare("copy", 'schedule = "* * * * * *"')).toMatch(/hold no single moment.*method = "snapshot"/);
     await expect.poll(() => read("a2", "dump", "copy.0.data"), patiently).toBe("four");
     const { jobs } = await operator.json<{ jobs: JobShown[] }>("volume", "jobs", "copy");
     expect(await aether(`volume cancel ${jobs.find(({ dueAt }) => dueAt !== null)?.id}`)).toContain("is cancelled");

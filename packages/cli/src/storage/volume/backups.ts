@@ -6,12 +6,16 @@ import { renderTable, type Column } from "../../base/terminal/table.ts";
 import { checkedVolume, listBackups, readCatalog, withBackups } from "./backup-api.ts";
 import { consistencyText, warningsOf } from "./backup-text.ts";
 
-const columns: readonly Column<Backup & { readonly kind: string }>[] = [
+const columns: readonly Column<Backup & { readonly kind: string; readonly keptUntil?: number }>[] = [
   { title: "ID", cell: ({ id }) => id },
   { title: "KIND", cell: ({ kind }) => kind },
   { title: "TIME", cell: ({ at }) => momentText(at) },
   { title: "SIZE", cell: ({ bytes }) => (bytes === null ? "-" : bytesText(bytes)), right: true },
-  { title: "HOLDS", cell: ({ consistency }) => consistencyText[consistency] },
+  {
+    title: "HOLDS",
+    cell: ({ consistency, keptUntil }) =>
+      keptUntil === undefined ? consistencyText[consistency] : `replaced data, until ${momentText(keptUntil)}`,
+  },
 ];
 
 /** `aether volume backup list ID`. */

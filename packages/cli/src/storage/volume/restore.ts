@@ -1,5 +1,7 @@
+import type { RestorePlan } from "@aether/core/internal/storage/backup/shapes";
 import type { Backup, JobTask } from "@aether/core/internal/storage/job/shapes";
 import type { VolumeShown } from "@aether/core/internal/storage/volume/shapes";
+import { isShared } from "@aether/core/internal/workloads/spec/storage";
 import { readVolume } from "../../base/placement/volumes.ts";
 import { confirmByName } from "../../base/terminal/confirm.ts";
 import { exit, Failure, usage } from "../../base/terminal/failure.ts";
@@ -15,19 +17,52 @@ interface Choice {
 /** `aether volume restore ID`. */
 export const run = withBackups(async (session) => {
   const { api, call, shell } = session;
-  const [id, snapshot] = [checkedVolume(call.arg("volume")), call.text("snapshot")];
-  const given = ["snapshot", "backup", "at", ...(snapshot === undefined ? [] : ["from", "node"])].filter(
-    (flag) => call.text(flag) !== undefined,
-  );
-  if (given.length > 1) throw usage(`--${given[0]} and --${given[1]} do not go together`, "see: aether volume restore --help");
-  const { task, what } = snapshot === undefined ? await chooseBackup(session, id) : await chooseSnapshot(session, id, snapshot);
+  const id = checkedVolume(call.arg("volume"));
+  refuseMixedSources(session);
+  const { task, what } = await chooseSource(session, id);
   const volume = await readVolume(api, id);
+  const { restorePlan } = await readCatalog(api, id);
+  if (restorePlan !== undefined) shell.err(`${planText(id, restorePlan, volume, call.text("node"))}\n`);
   await confirmByName(shell, `this replaces the data of ${id} with ${what}${consequenceText(volume)}`, id, call.switched("yes"));
-  await runJob(session, id, task, ({ node }) => `${id} on ${node} is restored from ${what}`);
+  const { outcome } = await runJob(session, id, task, ({ node }) => `${id} on ${node} is restored from ${what}`);
+  if (outcome.kept?.whyNot !== undefined) shell.err(`warning: the replaced data is not kept: ${outcome.kept.whyNot}\n`);
+  else if (outcome.kept?.volumes.includes(id) === true)
+    shell.err(`to undo this within a day: aether volume restore ${id} --undo\n`);
 });
+
+function refuseMixedSources({ call }: Session): void {
+  const isOwnCopy = call.switched("undo") || call.text("snapshot") !== undefined;
+  const texts = ["snapshot", "backup", "at", ...(isOwnCopy ? ["from-volume", "node"] : [])];
+  const given = [...(call.switched("undo") ? ["undo"] : []), ...texts.filter((flag) => call.text(flag) !== undefined)];
+  if (given.length > 1) throw usage(`--${given[0]} and --${given[1]} do not go together`, "see: aether volume restore --help");
+}
+
+function planText(id: string, plan: RestorePlan, volume: VolumeShown | undefined, node: string | undefined): string {
+  const staysBehind = volume !== undefined && node !== undefined && node !== volume.node && !isShared(volume.driver);
+  const whyNotKept = staysBehind ? `${volume.node} sets it aside` : plan.whyNotKept;
+  const fate = whyNotKept === null ? "is kept for a day, while there is room" : `cannot be brought back by --undo: ${whyNotKept}`;
+  return `the present data of ${id} (${plan.replaces}) ${fate}`;
+}
 
 const consequenceText = (volume: VolumeShown | undefined): string =>
   volume?.inUse === true ? ", and restarts its instance" : "";
+
+function chooseSource(session: Session, id: string): Promise<Choice> {
+  const snapshot = session.call.text("snapshot");
+  if (session.call.switched("undo")) return chooseKeptData(session, id);
+  return snapshot === undefined ? chooseBackup(session, id) : chooseSnapshot(session, id, snapshot);
+}
+
+async function chooseKeptData({ api }: Session, id: string): Promise<Choice> {
+  const found = (await readCatalog(api, id)).snapshots.findLast(({ keptUntil }) => keptUntil !== undefined);
+  if (found === undefined)
+    throw new Failure(
+      exit.notFound,
+      `${id} has no data that a restore has replaced; that is kept for a day, on its node and while there is room`,
+      `for its backups and snapshots: aether volume backup list ${id}`,
+    );
+  return { task: { kind: "rollback", name: found.name }, what: `what it held until ${momentText(found.at)}` };
+}
 
 async function chooseSnapshot({ api }: Session, id: string, name: string): Promise<Choice> {
   const found = (await readCatalog(api, id)).snapshots.find((each) => each.name === checkedSnapshot(name));

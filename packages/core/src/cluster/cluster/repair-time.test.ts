@@ -40,7 +40,7 @@ describe("the repair of the log's time", () => {
   });
 
   it("makes a volume's backup due at once", () => {
-    const row = { next: { backup: { at: from + dayMs }, snapshot: null } };
+    const row = { next: { backup: { at: from + dayMs }, snapshot: null }, snapshots: [] };
     expect(registry.noun("volume-backup")?.due?.(repaired("volume-backup", row))).toBe(to);
   });
 

@@ -203,7 +203,8 @@ export function volumeRefusal(world: World, volume: Volume, storage: Storage): R
   const [reader] = readersOf(world, volume);
   if (reader !== undefined)
     return refusal(`${reader.id} reads ${id}`, `stop it first: aether workload stop ${reader.row.workload}`);
-  const [snapshot] = listSnapshots(world, id);
+  // What a restore has kept stays with the source's copy.
+  const snapshot = listSnapshots(world, id).find(({ keptUntil }) => keptUntil === undefined);
   if (snapshot !== undefined)
     return refusal(
       `${id} has snapshots, and only its present data would be copied`,

@@ -22,7 +22,7 @@ import { readerRefusal } from "../../workloads/scheduler/volume-claims.ts";
 import { specRefusal } from "../../workloads/tenant/policy.ts";
 import * as commands from "../job/commands.ts";
 import { VolumeJobCancelOrdered, VolumeJobEnded, VolumeJobProgressed, VolumeJobStaged } from "../job/events.ts";
-import { snapshotsMax } from "../job/limits.ts";
+import { ownSnapshotsMax, snapshotsMax } from "../job/limits.ts";
 import type { JobTask, Outcome, Snapshot } from "../job/shapes.ts";
 import { isOpen, parentOf, replacedBy, replacesData, usesRepository, volumeJobs, type VolumeJob } from "../job/state.ts";
 import { snapshotNameOf, vmSnapshots } from "../vm-snapshot/state.ts";
@@ -35,6 +35,7 @@ import { award, planDispatch, isTooOld } from "./dispatch.ts";
 import * as events from "./events.ts";
 import { placements } from "../../workloads/placement/state.ts";
 import { isShared, isStandalone } from "../../workloads/spec/storage.ts";
+import { listKeptData } from "./replaced-data.ts";
 import { cancellation, endJob, failure, jobId, jobsOf, request, reviewVolume } from "./review.ts";
 import { catalogOf } from "./state.ts";
 import { declarationOf, maySeeVolume, needsData, resolveBackupPolicy, listSnapshots } from "./target.ts";
@@ -42,8 +43,6 @@ import { disksWith, isVmJob, vmJobFault } from "./vm-jobs.ts";
 import { peersOf } from "../drbd/state.ts";
 
 const openMax = 16;
-/** The most snapshots that people may take of a volume. The other half is reserved for scheduled ones. */
-const ownSnapshotsMax = snapshotsMax / 2;
 
 export const noJob = (id: string): Rejection => reject("not_found", `there is no job ${id}`, "see: aether volume job list");
 
@@ -101,7 +100,8 @@ export const volumeJobRules = [
       const fault = isVmJob(row) && row.task.kind === "snapshot" ? vmJobFault(world, row) : null;
       const { backups } = state.outcome;
       const sorted = backups && { backups: inOrderOfAge(backups, catalogOf(world, row.volume).backups, at) };
-      return { events: endingEvents(world, job, { ...(fault !== null && { fault }), ...state.outcome, ...sorted }, bits) };
+      const outcome = { ...(fault !== null && { fault }), ...state.outcome, ...sorted };
+      return { events: [...endingEvents(world, job, outcome, bits), ...listKeptData(world, row, outcome, at)] };
     }
     if ("staged" in state)
       return row.state === "running" && replacedBy(row).length > 0 ? { events: [VolumeJobStaged.of(id, {})] } : nothing;

@@ -27,6 +27,7 @@ import { requiredCapabilities } from "../../workloads/spec/needs.ts";
 import { isShared, roomFor, slotOf, storageKey, storageOf } from "../../workloads/spec/storage.ts";
 import { specOfVolume } from "../volume/replicas.ts";
 import { listMisdated } from "./dates.ts";
+import { keepingTerms } from "./replaced-data.ts";
 import { catalogOf } from "./state.ts";
 import { declarationOf, isBeingDeletedOn, needsData, resolveBackupPolicy, listSnapshots } from "./target.ts";
 import { diskTermsOf } from "./vm-jobs.ts";
@@ -102,7 +103,8 @@ function findInitialisingJob(world: World, volume: string): VolumeJob | undefine
 }
 
 /** The event that gives the job to the node, with all that the node needs to know. */
-export function orderOn(world: World, { id, row: { volume, task, dueAt, vm } }: VolumeJob, node: string): DomainEvent {
+export function orderOn(world: World, job: VolumeJob, node: string): DomainEvent {
+  const { volume, task, dueAt, vm } = job.row;
   const known = world.get(volumes, volume)?.row ?? declarationOf(world, volume) ?? { driver: "folder", sizeBytes: 0 };
   const policy = policyFor(world, volume, task, node);
   const scheduled =
@@ -124,8 +126,9 @@ export function orderOn(world: World, { id, row: { volume, task, dueAt, vm } }: 
     // The oldest scheduled snapshots, which make room for the one that this job takes.
     expired: scheduled.slice(0, Math.max(0, scheduled.length + 1 - policy.keepSnapshots)).map(({ name }) => name),
     ...((vm !== undefined || task.kind === "clone") && { disks: diskTermsOf(world, vm?.disks ?? copyTargetsOf(task)) }),
+    ...keepingTerms(world, job, node),
   };
-  return VolumeJobOrdered.of(id, { terms });
+  return VolumeJobOrdered.of(job.id, { terms });
 }
 
 /** The volume's policy, changed where an agent before 0.7.0 would do harm with it. */

@@ -26,6 +26,7 @@ import { isRemoved } from "../../workloads/workload/transitions.ts";
 import { planDispatch, orderOn } from "./dispatch.ts";
 import { VolumeBackupsForgotten, VolumeScheduleAdvanced, VolumeSnapshotsListed } from "./events.ts";
 import { snapshotToDrop } from "./low-pools.ts";
+import { findExpired } from "./replaced-data.ts";
 import { snapshotExcess } from "./snapshot-quota.ts";
 import { catalogOf, catalogs, isOfWorkload } from "./state.ts";
 import { declarationOf, isBeingDeletedOn, needsData, resolveBackupPolicy, listSnapshots } from "./target.ts";
@@ -54,6 +55,7 @@ export function reviewVolume(world: World, volume: string, now: number, bits: st
     ...jobs.map((job) => () => planJobStep(world, job)),
     () => tidy(world, volume, jobs),
     () => relievePool(world, volume, jobs, now, bits),
+    () => expireKeptData(world, volume, jobs, now, bits),
     () => advanceSchedule(world, volume, "backup", now, bits),
     () => advanceSchedule(world, volume, "snapshot", now, bits),
   ];
@@ -196,6 +198,14 @@ function tidy(world: World, volume: string, jobs: readonly VolumeJob[]): Events 
 function relievePool(world: World, volume: string, jobs: readonly VolumeJob[], now: number, bits: string): Events {
   const name = snapshotToDrop(world, volume, jobs, now);
   return name === undefined ? [] : [request(world, jobId(volume, bits), { kind: "remove-snapshot", name })];
+}
+
+function expireKeptData(world: World, volume: string, jobs: readonly VolumeJob[], now: number, bits: string): Events {
+  const expired = findExpired(world, volume, now);
+  if (expired === undefined) return [];
+  const task = { kind: "remove-snapshot", name: expired.name } as const;
+  const isRequested = jobs.some(({ row }) => isOpen(row) && isSameJson(row.task, task));
+  return isRequested ? [expired.postponed] : [expired.postponed, request(world, jobId(volume, bits), task)];
 }
 
 /** One entry requests the job of a due time and names the next, so no leader can skip or repeat one. */

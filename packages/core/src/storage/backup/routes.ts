@@ -7,6 +7,7 @@ import { JobTask } from "../job/shapes.ts";
 import { volumeJobs } from "../job/state.ts";
 import { volumes } from "../volume/state.ts";
 import { noJob } from "./decide.ts";
+import { planRestore } from "./replaced-data.ts";
 import { CatalogShown, JobShown } from "./shapes.ts";
 import { showCatalog, showJob } from "./show.ts";
 import { catalogs } from "./state.ts";
@@ -42,10 +43,11 @@ export const volumeBackupRoutes = routeGroup("volumeBackups", "Snapshots, backup
     params,
     query: consistency,
     success: CatalogShown,
-    read: (world, { params: { id }, caller }) =>
-      maySeeVolume(world, caller, id) && (world.get(volumes, id) ?? declarationOf(world, id))
-        ? showCatalog(world, id)
-        : noVolume(id),
+    read: (world, { params: { id }, caller }) => {
+      if (!maySeeVolume(world, caller, id) || !(world.get(volumes, id) ?? declarationOf(world, id))) return noVolume(id);
+      const restorePlan = planRestore(world, id);
+      return { ...showCatalog(world, id), ...(restorePlan && { restorePlan }) };
+    },
   }),
   request: route({
     ...write,

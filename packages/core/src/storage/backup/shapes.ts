@@ -28,6 +28,14 @@ export const JobShown = named(
 );
 export type JobShown = typeof JobShown.Type;
 
+const RestorePlan = Schema.Struct({
+  /** The present data in words: its size, its node and its last backup. */
+  replaces: Text,
+  /** Null: it is kept for a day, if there is room. */
+  whyNotKept: Schema.NullOr(Text),
+});
+export type RestorePlan = typeof RestorePlan.Type;
+
 export const CatalogShown = named(
   "VolumeBackups",
   Schema.Struct({
@@ -43,6 +51,8 @@ export const CatalogShown = named(
     jobs: Schema.Array(JobShown),
     /** One line for each of the last snapshot, backup and verification that failed, for dates in the future, and for each scheduled job that waits for a node. */
     problems: Schema.Array(Text),
+    /** What a restore would replace. Only of one volume that has data, and not in lists. */
+    restorePlan: Schema.optionalKey(RestorePlan),
   }),
 );
 export type CatalogShown = typeof CatalogShown.Type;

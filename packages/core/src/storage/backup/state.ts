@@ -34,8 +34,10 @@ const emptyCatalog: CatalogRow = {
 export const catalogs: Table<CatalogRow, "workload"> = {
   name: "volume-backup",
   indexes: { workload: (_row, id) => id.split(".", 1) },
-  due: ({ next: { backup, snapshot } }) =>
-    backup === null && snapshot === null ? null : Math.min(backup?.at ?? Infinity, snapshot?.at ?? Infinity),
+  due({ next, snapshots }) {
+    const times = [next.backup?.at, next.snapshot?.at, ...snapshots.map(({ keptUntil }) => keptUntil)].flatMap((at) => at ?? []);
+    return times.length === 0 ? null : Math.min(...times);
+  },
 };
 
 /**

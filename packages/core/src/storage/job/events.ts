@@ -36,6 +36,8 @@ export const Terms = Schema.Struct({
   expired: listOf(SnapshotName, snapshotsMax),
   /** Of a job on a whole machine, in the order of its `disks`; or the volume that a clone goes `into`. Feature level 6. */
   disks: Schema.optionalKey(listOf(Schema.Struct({ volume: VolumeId, ...storageFields }), 8)),
+  /** The name of the snapshot in which the node keeps the data that the job replaces. Feature level 7. */
+  keepAs: Schema.optionalKey(SnapshotName),
 });
 export type Terms = typeof Terms.Type;
 

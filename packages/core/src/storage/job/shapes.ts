@@ -78,6 +78,8 @@ export const Snapshot = Schema.Struct({
   /** These two are of a standalone volume. `blank`: it had no data yet, and no node has the snapshot. Feature level 6. */
   sizeBytes: optional(Index),
   blank: optional(Schema.Literal(true)),
+  /** It holds the data that a restore has replaced, and is removed at this time. Feature level 7. */
+  keptUntil: optional(Timestamp),
 });
 export type Snapshot = typeof Snapshot.Type;
 
@@ -100,6 +102,8 @@ export const Outcome = Schema.Struct({
   /** Other volumes of its tenant that the repository has backups of. */
   others: optional(listOf(VolumeId, othersMax)),
   verifiedPercent: optional(Index),
+  /** Of a job whose order has `keepAs`: the volumes that have this snapshot now, and why another has none. Feature level 7. */
+  kept: optional(Schema.Struct({ name: SnapshotName, volumes: Disks, whyNot: optional(Fault) })),
 });
 export type Outcome = typeof Outcome.Type;
 

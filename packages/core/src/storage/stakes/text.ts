@@ -27,7 +27,7 @@ export function formatVolumeAtStake(stake: VolumeAtStake): string {
   }
 }
 
-function formatData({ sizeBytes, usedBytes, node, copiesOn = [], lastBackupAt }: VolumeAtStake): string {
+export function formatData({ sizeBytes, usedBytes, node, copiesOn = [], lastBackupAt }: VolumeAtStake): string {
   const size = usedBytes === null ? bytesText(sizeBytes) : `${bytesText(usedBytes)} of ${bytesText(sizeBytes)}`;
   const place = node === null ? size : `${size} on ${node}`;
   const copies = copiesOn.length === 0 ? [] : [`a copy on ${copiesOn.join(" and ")}`];

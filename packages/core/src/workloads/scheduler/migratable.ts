@@ -92,7 +92,9 @@ function whyVolumeStays(world: World, volume: Volume): string | null {
     const hasPeer = peersOf(row).some((copy) => isCurrent(world, copy));
     return hasPeer ? null : `its volume ${id} has no current copy on another node (see: aether volume show ${id})`;
   }
-  const snapshot = (catalog?.snapshotsOn ?? row.node) === row.node ? catalog?.snapshots[0] : undefined;
+  const snapshots = (catalog?.snapshotsOn ?? row.node) === row.node ? catalog?.snapshots : undefined;
+  // What a restore has kept stays with the source's copy.
+  const snapshot = snapshots?.find(({ keptUntil }) => keptUntil === undefined);
   if (snapshot === undefined) return null;
   return `its volume ${id} has snapshots, which cannot move (remove each, as with: ${formatSnapshotRemoval(world, id, snapshot)})`;
 }

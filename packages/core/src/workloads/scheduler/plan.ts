@@ -74,8 +74,10 @@ export function planWorkload(world: World, workload: Workload, now: number): Pla
   const { events, vacancies, obstacles, takeDowns } = planner;
   for (const { id } of world.by(successors, "workload", workload.id))
     if (!planner.keptSuccessors.has(id)) events.push(SuccessorReleased.of(id, {}));
-  const afterDrain = drainedFirst(world, workload, instances, takeDowns);
-  events.push(...takeDowns.filter((order) => !afterDrain.includes(order)));
+  // A restore drains also the last instance: the request that it would cut may be a write.
+  const drainedForRestore = isRouted(world, workload) ? planner.restoreStops : [];
+  const afterDrain = [...drainedFirst(world, workload, instances, takeDowns), ...drainedForRestore];
+  events.push(...[...takeDowns, ...planner.restoreStops].filter((order) => !afterDrain.includes(order)));
   const nics = planNics(world, workload, instances, now);
   if (!isSettled(world)) {
     // Where there never was an agent, nothing can be running.
@@ -111,17 +113,23 @@ function drainedFirst(
   instances: readonly Instance[],
   orders: readonly DomainEvent[],
 ): readonly DomainEvent[] {
-  const service = orders.length === 0 ? undefined : findOwningService(world, workload);
-  if (service === undefined || world.get(routings, service.id) === undefined) return [];
+  if (orders.length === 0 || !isRouted(world, workload)) return [];
   const ready = new Set(instances.flatMap(({ active }) => active.filter((each) => isReady(world, each)).map(({ id }) => id)));
   const ofReady = orders.filter(({ id }) => ready.has(id));
   return ofReady.length < ready.size ? ofReady : [];
+}
+
+function isRouted(world: World, workload: Workload): boolean {
+  const service = findOwningService(world, workload);
+  return service !== undefined && world.get(routings, service.id) !== undefined;
 }
 
 class Planner {
   readonly events: DomainEvent[] = [];
   /** Orders that stop or restart an instance which is still wanted. */
   readonly takeDowns: DomainEvent[] = [];
+  /** Orders that stop an instance whose data is to be replaced. */
+  readonly restoreStops: DomainEvent[] = [];
   readonly vacancies: PendingInstance[] = [];
   readonly departures: Placement[] = [];
   readonly obstacles: Obstacle[] = [];
@@ -168,7 +176,7 @@ class Planner {
     const stems =
       current?.row.exclusive === true ? stemsOf(this.#workload.id, instance.slot, this.#workload.row.spec.template.volumes) : [];
     if (current !== undefined && stems.some((stem) => mustStopForRestore(this.#world, stem)))
-      return this.#stop(current, "updated");
+      return this.#stop(current, "updated", this.restoreStops);
     if (current !== undefined && this.#mayHaveStaleData(current, instance.slot)) return this.#stop(current, "replaced");
     // A move has failed. The instance has not finished, because its old placement still runs.
     if (current !== undefined && instance.finished !== undefined) this.events.push(PlacementRetired.of(instance.finished.id, {}));

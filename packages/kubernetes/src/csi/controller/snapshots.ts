@@ -53,7 +53,7 @@ export const readCatalog = async (aether: Aether, volume: string): Promise<Catal
 
 /** The names of those that somebody has asked for, also if they are still being taken. A schedule's are not among them. */
 export const listKept = ({ snapshots, jobs }: CatalogShown): readonly string[] => [
-  ...snapshots.flatMap(({ name, scheduled }) => (scheduled ? [] : name)),
+  ...snapshots.flatMap(({ name, scheduled, keptUntil }) => (scheduled || keptUntil !== undefined ? [] : name)),
   ...jobs.flatMap(({ task }) => (task.kind === "snapshot" ? (task.name ?? []) : [])),
 ];
 

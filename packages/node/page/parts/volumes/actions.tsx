@@ -70,10 +70,12 @@ export function VolumeTools({ volume, catalog }: VolumeProps) {
 /** `source` is "snapshot NAME" or "backup ID". Without it the person chooses one. */
 export function Restore({ volume, catalog, source }: VolumeProps & { readonly source?: string }) {
   const { volume: id, snapshots, backups } = catalog;
+  // The first is the default. That is neither a backup with a wrong date, which the catalog lists early, nor what a restore has replaced.
+  const newestAt = backups.at(-1)?.at ?? 0;
   const sources = [
-    ...snapshots.map(({ name, at }) => [`snapshot ${name}`, at] as const),
-    ...backups.map((backup) => [`backup ${backup.id}`, backup.at] as const),
-  ].toSorted((a, b) => b[1] - a[1]);
+    ...snapshots.map(({ name, at, keptUntil }) => [`snapshot ${name}`, at, keptUntil === undefined ? at : 0] as const),
+    ...backups.map(({ id: backup, at }) => [`backup ${backup}`, at, at > newestAt ? 0 : at] as const),
+  ].toSorted((a, b) => b[2] - a[2]);
   if (sources.length === 0) return null;
   const chosen = (answers: Answers) => (source ?? answers["source"] ?? "").split(" ") as [kind: string, name: string];
   return (
@@ -101,11 +103,22 @@ export function Restore({ volume, catalog, source }: VolumeProps & { readonly so
         />
       )}
       <p>
-        All that was written since then is lost.{volume?.inUse === true && " Its instance stops for the swap, and starts again."}
+        {replacedText(catalog)}
+        {volume?.inUse === true && " Its instance stops for the swap, and starts again."}
       </p>
       <TypedName name={id} />
     </Action>
   );
+}
+
+function replacedText({ restorePlan }: VolumeProps["catalog"]): string {
+  if (restorePlan === undefined) return "All that was written since then is lost.";
+  const { replaces, whyNotKept } = restorePlan;
+  const fate =
+    whyNotKept === null
+      ? "It is kept as a snapshot for a day, while there is room."
+      : `It is not kept as a snapshot: ${whyNotKept}.`;
+  return `This replaces the present data (${replaces}). ${fate}`;
 }
 
 function Migrate({ volume: { id, node } }: { readonly volume: VolumeShown }) {

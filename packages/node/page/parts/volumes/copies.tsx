@@ -28,7 +28,11 @@ export function Snapshots({ volume, catalog }: VolumeProps) {
         empty={<Empty>It has no snapshots. They undo a mistake, and are lost with the volume's disk.</Empty>}
         columns={{
           Snapshot: ({ name }) => name,
-          Taken: ({ at, scheduled }) => [<Time at={at} />, scheduled && ", scheduled"],
+          Taken: ({ at, scheduled, keptUntil }) => [
+            <Time at={at} />,
+            scheduled && ", scheduled",
+            keptUntil !== undefined && ", by a restore, for a day",
+          ],
           Holds: ({ consistency, blank }) => (blank ? "no data" : consistencyText[consistency]),
           Actions: ({ name }) =>
             rowTools(

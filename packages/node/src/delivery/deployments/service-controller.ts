@@ -18,6 +18,8 @@ import { auctions } from "@aether/core/internal/workloads/auction/state";
 import { successors } from "@aether/core/internal/workloads/successor/state";
 import { workloads } from "@aether/core/internal/workloads/workload/state";
 import { serviceOfWorkload } from "@aether/core/internal/delivery/discovery/naming";
+import { replacesData, volumeJobs } from "@aether/core/internal/storage/job/state";
+import { workloadOfVolume } from "@aether/core/internal/workloads/scheduler/volume-failover";
 import type { NodeController } from "../../cluster/runner/controller.ts";
 
 export const serviceController: NodeController = {
@@ -36,6 +38,7 @@ export const serviceController: NodeController = {
     generations,
     pools,
     nodeClasses,
+    volumeJobs,
   ].map(({ name }) => name),
   // Each change of a routing goes to every entrance whole, so receipts that come together share one.
   gapMs: 10,
@@ -73,7 +76,12 @@ function concerned(world: World, wakeup: Wakeup): readonly string[] {
   const placed = [...changed(placements), ...nodes.flatMap((node) => world.by(placements, "node", node).map(({ id }) => id))];
   // An instance leaves the routing only when its successor is ready, or its drain has found no node for one.
   const succeeded = [...changed(successors).map(workloadOf), ...changed(auctions)];
-  const owners = [...new Set([...changed(workloads), ...placed.map(workloadOf), ...succeeded])].flatMap((id) => {
+  // A restore waits for its instance's drain.
+  const restored = changed(volumeJobs).flatMap((id) => {
+    const job = world.get(volumeJobs, id)?.row;
+    return job !== undefined && replacesData(job.task) ? workloadOfVolume(world, job.volume) : [];
+  });
+  const owners = [...new Set([...changed(workloads), ...placed.map(workloadOf), ...succeeded, ...restored])].flatMap((id) => {
     const spec = world.get(workloads, id)?.row.spec;
     if (spec === undefined) return ownersOfPurged(world, id);
     const { service, application } = spec;

@@ -11,7 +11,7 @@ import { migrations } from "@aether/core/internal/workloads/migration/state";
 import { placements } from "@aether/core/internal/workloads/placement/state";
 import { siteProfiles } from "@aether/core/internal/sites/profile/state";
 import { planDispatch, buildBidRequest } from "@aether/core/internal/storage/backup/dispatch";
-import { dropEveryMs, lowPoolsOf } from "@aether/core/internal/storage/backup/low-pools";
+import { dropEveryMs, hasFullDisk, lowPoolsOf } from "@aether/core/internal/storage/backup/low-pools";
 import { reviewVolume } from "@aether/core/internal/storage/backup/review";
 import { catalogs } from "@aether/core/internal/storage/backup/state";
 import { AssignVolumeJob, ReviewVolumeJobs } from "@aether/core/internal/storage/job/commands";
@@ -52,7 +52,7 @@ class VolumeJobs implements Reconciler {
   readonly #candidates: Candidates;
   /** Jobs that need bids, and when to ask. Infinity while the nodes are being asked. */
   readonly #askAt = new Map<string, number>();
-  /** The nodes with a storage pool below its reserve. Time alone lets their volumes' next snapshots go. */
+  /** The nodes with a storage pool below its reserve, or a full disk. Time alone lets their volumes' next snapshots go. */
   readonly #lowNodes = new Set<string>();
   /** Errors from asking for bids. The next pass throws them, so that the runner logs them and backs off. */
   readonly #errors: unknown[] = [];
@@ -91,7 +91,7 @@ class VolumeJobs implements Reconciler {
   #inLowPools(wakeup: Wakeup): readonly string[] {
     const world = this.#world;
     for (const node of wakeup.sweep ? Array.from(world.all(agents), ({ id }) => id) : changedIds(wakeup, agents.name))
-      if (lowPoolsOf(world, node).length > 0) this.#lowNodes.add(node);
+      if (lowPoolsOf(world, node).length > 0 || hasFullDisk(world, node)) this.#lowNodes.add(node);
       else this.#lowNodes.delete(node);
     if (this.#lowNodes.size > 0) this.#context.wakeIn(dropEveryMs / 4);
     return [...this.#lowNodes].flatMap((node) => world.by(volumes, "kept", node).map(({ id }) => id));

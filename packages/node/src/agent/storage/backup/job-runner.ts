@@ -28,6 +28,7 @@ import { backUp, backupSnapshot } from "./backup.ts";
 import { runAfterHook } from "./hooks.ts";
 import { writtenBy, type Instances, type Job, type JobVolume, type VolumeAccess } from "./job.ts";
 import { endLeftMachineCopy } from "./machine-copy.ts";
+import { noteKeptData } from "./replaced-data.ts";
 import { list, verify } from "./retention-and-verify.ts";
 import { Restic } from "./restic.ts";
 import { restore } from "./restore.ts";
@@ -159,6 +160,7 @@ export class JobRunner {
     clearTimeout(stallTimer);
     if (["snapshot", "remove-snapshot", "rollback"].includes(job.order.task.kind))
       await noteSnapshots(job).catch(() => undefined);
+    await noteKeptData(job).catch(() => undefined);
     await removeTree(runPath(this.#place)).catch(() => undefined);
     const { fault } = job.outcome;
     return { ...job.outcome, ...(fault !== undefined && { fault: fault.slice(0, faultCharsMax).toWellFormed() }) };

@@ -53,6 +53,9 @@ export interface Job extends Instances, VolumeAccess {
 export const writtenBy = (order: JobOrder): readonly JobVolume[] =>
   order.disks?.map((disk, at) => ({ ...disk, volume: order.vm?.clone?.disks[at] ?? disk.volume })) ?? [order];
 
+/** These take a snapshot, and roll back to one, without a copy that could be made ahead. */
+export const isPooled = ({ driver }: JobVolume): boolean => ["zfs", "lvm", "drbd"].includes(driver);
+
 /** restic's name for the origin of a backup. */
 export const hostOf = (volume: string, tenant: string | null): string => (tenant === null ? volume : `${volume}@${tenant}`);
 

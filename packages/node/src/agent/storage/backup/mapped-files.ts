@@ -8,13 +8,13 @@
 import { succeeds } from "@aether/core/internal/kernel/succeeds";
 import { runTool } from "../../workloads/runtime/tool.ts";
 import { slow } from "../drivers/content.ts";
-import type { Job } from "./job.ts";
+import { isPooled, type Job } from "./job.ts";
 
 /** Files' times are coarse, and a file server's clock may differ. */
 const slackMs = 60_000;
 
 /** Whether a snapshot has the volume's own inodes and times, and lacks what is not flushed. A copy of a folder has neither fault. */
-export const sharesFileTimes = ({ order }: Job): boolean => !order.machine && ["zfs", "lvm", "drbd"].includes(order.driver);
+export const sharesFileTimes = ({ order }: Job): boolean => !order.machine && isPooled(order);
 
 export async function flushVolume(job: Job): Promise<void> {
   const folder = await findFolder(job);

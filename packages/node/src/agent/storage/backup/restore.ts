@@ -8,6 +8,7 @@ import { runTool } from "../../workloads/runtime/tool.ts";
 import { textIn } from "../../monitoring/telemetry/reading.ts";
 import { digHoles } from "./holes.ts";
 import { diskFile, hostOf, type Job } from "./job.ts";
+import { keepReplacedData } from "./replaced-data.ts";
 import type { Stored } from "./restic-output.ts";
 import { lacksFlag, type Call, type Restic } from "./restic.ts";
 
@@ -27,6 +28,7 @@ export async function restore(job: Job, from: string, backup: string): Promise<v
     // Note this node as the writer before the swap. The former holder may see the same disk, and would otherwise set this data aside.
     if (location !== undefined && !isShared(job.order.driver)) await notes.add("node", node);
     await job.awaitSwap();
+    await keepReplacedData(job, job.order, stage);
     await notes.set("tenant", tenant ?? "");
   });
   await notes.set("began", null);

@@ -4,8 +4,9 @@ import { whilePaused } from "../replication/pause.ts";
 import { noSnapshot } from "../drivers/content.ts";
 import { refuseIfLow, refuseRollBackWithoutRoom } from "./disk-space-guard.ts";
 import { betweenHooks } from "./hooks.ts";
-import type { Job } from "./job.ts";
+import { isPooled, type Job } from "./job.ts";
 import { flushVolume, sharesFileTimes } from "./mapped-files.ts";
+import { keepReplacedData } from "./replaced-data.ts";
 
 export async function snapshot(job: Job, name = snapshotName(job)): Promise<void> {
   const { volume, expired } = job.order;
@@ -47,7 +48,14 @@ export async function rollBack(job: Job, name: string): Promise<void> {
   if (!(await driver.listSnapshots(volume)).some((each) => each.name === name)) throw noSnapshot(volume, name);
   await refuseRollBackWithoutRoom(job, [job.order], name);
   await job.awaitSwap();
-  await driver.rollBack(volume, name, job.withRoom);
+  if (isPooled(job.order)) {
+    await keepReplacedData(job, job.order);
+    return driver.rollBack(volume, name, job.withRoom);
+  }
+  await driver.rollBack(volume, name, async (copy) => {
+    await job.withRoom(copy);
+    await keepReplacedData(job, job.order);
+  });
 }
 
 /** "20261225-183000-5f3a", in UTC. */

@@ -7,6 +7,7 @@ import { once } from "node:events";
 import * as fs from "node:fs";
 import { join } from "node:path";
 import { createInterface } from "node:readline";
+import { succeeds } from "@aether/core/internal/kernel/succeeds";
 import type { JobTask } from "@aether/core/internal/storage/job/shapes";
 import type { JobOrder } from "@aether/core/internal/storage/job/view";
 import { defaultBackupPolicy } from "@aether/core/internal/workloads/spec/backup";
@@ -14,6 +15,9 @@ import { describe, expect, it, onTestFinished, vi } from "vitest";
 import { exportDrives, nbdSocket } from "../../workloads/migration/nbd.ts";
 import { makeRunFolder } from "../../workloads/runtime/launcher.ts";
 import { dataDirOf, disposeTask, taskOf } from "../../workloads/runtime/testing/task.ts";
+import { runTool } from "../../workloads/runtime/tool.ts";
+import { beginDiskBackup } from "../../workloads/runtime/vm/disk-backup.ts";
+import { TrackedDisk } from "../../workloads/runtime/vm/disk-copy.ts";
 import { admitEngine, findEngineUser } from "../../workloads/runtime/vm/engine-user.ts";
 import { listDrives, withMonitor } from "../../workloads/runtime/vm/monitor.ts";
 import { bareOptions, qemu } from "../../workloads/runtime/vm/qemu-command.ts";
@@ -36,7 +40,10 @@ type DriverName = "folder" | "shared" | "qcow2";
 
 /** An agent's data folder with a repository, and the volume of a machine that does not run yet. */
 async function setUp(name: DriverName) {
-  const task = taskOf({ kind: "vm", vm: linux, volumes: [{ name: "data", path: "/", sizeBytes, driver: name }] });
+  const task = taskOf(
+    { kind: "vm", vm: linux, volumes: [{ name: "data", path: "/", sizeBytes, driver: name }] },
+    { workload: "story" },
+  );
   const folder = dataDirOf(task);
   onTestFinished(() => disposeTask(task));
   fs.mkdirSync(join(folder, "aether-volumes"));
@@ -176,6 +183,38 @@ describe.skipIf(!has("restic") || !has(qemu) || !has("qemu-img"))("a running mac
     node.wrap("cmp", `kill -KILL ${node.running.pid}`);
     expect((await node.backUp(machine)).fault).toContain("the machine has stopped while QEMU copied its disk");
     expect(fs.readdirSync(join(node.folder, "repository/snapshots"))).toEqual([]);
+  });
+
+  it("that an agent has left in QEMU is ended by the next, also if the job is cancelled", async () => {
+    const node = await setUp("folder");
+    node.running = await startMachine(node);
+    fs.mkdirSync(`${node.data}@scratch`);
+    await beginDiskBackup({ runFolder: makeRunFolder(node.machine), drive: "root" }, `${node.data}@scratch/disk.raw`);
+    const job = startJob({ ...node, isResumed: true }, { kind: "backup" }, { ...machine, cancelling: true });
+    expect([await job.outcome, await askQemu(node, "query-jobs")]).toEqual([{ fault: "it was cancelled" }, []]);
+    expect(fs.existsSync(`${node.data}@scratch`)).toBe(false);
+  });
+
+  it("is a state that existed also while a replica's copies follow each other", async () => {
+    const node = await setUp("qcow2");
+    const writer = await startMachine(node);
+    const tracked = new TrackedDisk({ runFolder: makeRunFolder(node.machine), drive: "root" }, 2 ** 20);
+    const done = new AbortController();
+    const idle = () => Promise.resolve();
+    async function replicate(): Promise<number> {
+      let copies = 0;
+      for (let tries = 0; !done.signal.aborted; tries++) {
+        const image = join(node.folder, "changes");
+        await runTool("qemu-img", ["create", "-q", "-f", "qcow2", image, `${sizeBytes}`]);
+        const options = { since: undefined, next: `${tries}`, onBegun: idle, checkRoom: idle, signal: done.signal };
+        if (await succeeds(tracked.copyInto(image, options))) copies += 1;
+      }
+      return copies;
+    }
+    const copies = replicate();
+    const trial = { seed, rounds: 2, order: { ...machine, driver: "qcow2" } } as const;
+    await records.checkBackups(node, writer, trial).finally(() => done.abort());
+    expect(await copies).toBeGreaterThan(0);
   });
 
   it("is made in a pause, or fails, if the engine has no backup job", async () => {

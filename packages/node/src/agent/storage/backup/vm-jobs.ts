@@ -13,15 +13,13 @@ import { whilePaused } from "../replication/pause.ts";
 import { backupSnapshot } from "./backup.ts";
 import { refuseIfLow, refuseRollBackWithoutRoom } from "./disk-space-guard.ts";
 import { betweenHooks } from "./hooks.ts";
-import { writtenBy, type Job, type JobVolume } from "./job.ts";
+import { isPooled, writtenBy, type Job, type JobVolume } from "./job.ts";
+import { keepReplacedData } from "./replaced-data.ts";
 
 type Work = (over: AbortSignal) => Promise<void>;
 
 /** A driver's step that first prepares, then awaits `meet`, and only then commits. */
 type Step = (meet: () => Promise<void>) => Promise<void>;
-
-/** These take a snapshot, and roll back to one, without a copy that could be made ahead. */
-const isPooled = ({ driver }: JobVolume): boolean => ["zfs", "lvm", "drbd"].includes(driver);
 
 export async function carryOutVmJob(job: Job): Promise<void> {
   const { task, disks = [] } = job.order;
@@ -124,7 +122,11 @@ async function revertMachine(job: Job, disks: readonly JobVolume[], name: string
   await refuseRollBackWithoutRoom(job, pooled, name);
   await together(copied.map(stage), async () => {
     await job.awaitSwap();
-    for (const disk of pooled) await (await job.on(disk).driver()).rollBack(disk.volume, name, job.on(disk).withRoom);
+    for (const disk of copied) await keepReplacedData(job, disk);
+    for (const disk of pooled) {
+      await keepReplacedData(job, disk);
+      await (await job.on(disk).driver()).rollBack(disk.volume, name, job.on(disk).withRoom);
+    }
   });
 }
 

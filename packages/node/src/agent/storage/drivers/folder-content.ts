@@ -12,7 +12,7 @@ import type { Disk, Hold, OpenSnapshot, Snapshot, VolumeContent } from "./conten
 
 export const snapshotsFolder = (place: string): string => `${place}@snapshots`;
 /** Holds only what may be thrown away: unfinished copies, and what is being deleted. */
-const scratchFolder = (place: string): string => `${place}@scratch`;
+export const scratchFolder = (place: string): string => `${place}@scratch`;
 /** The scratch folder while it is being deleted. */
 const trashFolder = (place: string): string => `${place}@trash`;
 /** Restored data that is complete and synced. It counts as the volume from the moment that it has this name. */
@@ -20,6 +20,8 @@ export const restoredFolder = (place: string): string => `${place}@restored`;
 export const replicaFolder = (place: string): string => `${place}@replica`;
 export const companionsOf = (place: string): readonly string[] =>
   [restoredFolder, snapshotsFolder, scratchFolder, trashFolder, replicaFolder].map((of) => of(place));
+
+const childFolders = ["-mindepth", "1", "-maxdepth", "1", "-type", "d"];
 
 export abstract class FolderContent implements VolumeContent {
   /** The path of the volume's folder. */
@@ -39,10 +41,19 @@ export abstract class FolderContent implements VolumeContent {
     await publish(place, snapshot, (temporary) => hold((over) => copyTree(place, join(temporary, "data"), over)));
   }
 
+  /** Has the next swap turn the data that it replaces into this snapshot, without a copy. Until then the snapshot is an empty folder. */
+  async keepAtNextSwap(id: string, name: string): Promise<void> {
+    const folder = snapshotsFolder(await this.locate(id));
+    await makeFolder(folder);
+    await runTool("find", [folder, ...childFolders, "-empty", "-delete"]);
+    await makeFolder(join(folder, checkedName(name)));
+    await runTool("sync", ["--", folder, dirname(folder)]);
+  }
+
   async listSnapshots(id: string): Promise<readonly Snapshot[]> {
     const folder = snapshotsFolder(await this.locate(id));
     if (!(await isFolder(folder))) return [];
-    const found = await runTool("find", [folder, "-mindepth", "1", "-maxdepth", "1", "-type", "d", "-printf", "%T@ %f\\n"]);
+    const found = await runTool("find", [folder, ...childFolders, "!", "-empty", "-printf", "%T@ %f\\n"]);
     const all = [...found.matchAll(/^(\S+) (.*)$/gm)].map(([, at, name = ""]) => ({ name, at: Math.floor(Number(at) * 1_000) }));
     return oldestFirst(all.filter(({ name }) => isSnapshotName(name)));
   }
@@ -82,9 +93,18 @@ async function replaceFolder(place: string, fill: (temporary: string) => Promise
 /** Puts a committed restore in the volume's place, if there is one. Call it before the volume's folder is used. */
 export async function finishRestore(place: string): Promise<void> {
   if (!(await isFolder(restoredFolder(place)))) return;
+  const waiting = await findEmptySnapshot(place);
+  if (waiting !== undefined && (await isFolder(place))) await move(place, join(waiting, "data"));
   await discard(place, place);
   await move(restoredFolder(place), place);
   await clearScratch(place);
+}
+
+async function findEmptySnapshot(place: string): Promise<string | undefined> {
+  const folder = snapshotsFolder(place);
+  if (!(await isFolder(folder))) return undefined;
+  const name = await runTool("find", [folder, ...childFolders, "-empty", "-printf", "%f", "-quit"]);
+  return name === "" ? undefined : join(folder, name);
 }
 
 /**

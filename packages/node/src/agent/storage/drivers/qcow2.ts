@@ -142,6 +142,8 @@ async function finishRestore(folder: string): Promise<void> {
     qemuImg("convert", "-t", "writeback", ...options, "-f", "raw", "-O", "qcow2", raw, to);
   if ((await isFile(image)) && (await readImageInfo(image).catch(() => null))?.snapshots !== undefined) {
     await growImage(image, (await readImageInfo(raw, "raw"))["virtual-size"]);
+    // An image that has grown since must not keep its old data beyond the end of the new.
+    await runTool("truncate", ["--size", `>${(await readImageInfo(image))["virtual-size"]}`, "--", raw]);
     await convert(image, "-n");
   } else await convert(`${image}.new`).then(() => move(`${image}.new`, image));
   await runTool("rm", ["--", raw]);

@@ -16,6 +16,7 @@ import { emptyView } from "../../../agent/link/view.ts";
 // The bundle of `ws` needs it.
 globalThis.require = createRequire(import.meta.url);
 const { backsUpAndRestores } = await import("../../../agent/storage/backup/testing/backup-story.ts");
+const { backsUpOneMomentOfFiles } = await import("../../../agent/storage/backup/testing/true-backups.ts");
 const { keepsZvols, sendsZfsStreams } = await import("./zfs-story.ts");
 const { moveStory } = await import("../../../agent/storage/migration/testing/story.ts");
 const poolStories = await import("./pool-story.ts");
@@ -23,12 +24,14 @@ const poolStories = await import("./pool-story.ts");
 async function zfs(): Promise<void> {
   await keepsSnapshots(new ZfsDriver("tank"));
   await backsUpAndRestores(new ZfsDriver("tank"), "zfs", true);
+  await backsUpOneMomentOfFiles(new ZfsDriver("tank"), "zfs", 1, 1);
 }
 
 async function lvm(): Promise<void> {
   const driver = new LvmDriver("thick");
   await keepsSnapshots(driver);
   await backsUpAndRestores(driver, "lvm", true);
+  await backsUpOneMomentOfFiles(driver, "lvm", 1, 1);
   const { path } = await driver.attach("vm", 8 * MiB, "device");
   sh(`echo one | dd of=${path} conv=fsync`);
   await driver.takeSnapshot("vm", "s");
@@ -58,7 +61,8 @@ async function nfs(): Promise<void> {
   await assert.rejects(start(1, "vers=4.2"), /a writer of epoch 1.2/);
   await keepsSnapshots(new NfsDriver(entry.location, "vers=4.2"));
   await backsUpAndRestores(new NfsDriver(entry.location, "vers=4.2"), "nfs");
-  sh("rm -r /srv/share/story.0.data@epoch");
+  await backsUpOneMomentOfFiles(new NfsDriver(entry.location, "vers=4.2"), "nfs", 1, 1);
+  sh("rm -rf /srv/share/story.0.data@epoch /srv/share/copy.0.data@epoch");
 
   sh("iptables -A INPUT -i lo -p tcp --dport 2049 -j DROP");
   const starts = Promise.allSettled(Array.from({ length: 12 }, (_, at) => start(3, at % 2 === 0 ? "vers=4.1" : "vers=4.0")));

@@ -31,9 +31,14 @@ export async function backsUpAndRestores(driver: DiskDriver, name: JobOrder["dri
     const { backup, fault } = await run(folder, driver, { kind: "backup" }, { driver: name });
     assert.deepEqual([fault, backup?.bytes, await driver.listSnapshots(volume)], [undefined, data.length, []]);
     writeFileSync(join(await pathOf(volume, 32 * MiB), "later"), "");
-    assert.equal(await restoreInto(volume, 32 * MiB, backup?.id), undefined);
+    const keeping = (task: JobTask, keepAs: string) => run(folder, driver, task, { driver: name, sizeBytes: 32 * MiB, keepAs });
+    const restored = await keeping({ kind: "restore", from: volume, backup: backup?.id ?? "" }, "kept");
+    assert.deepEqual(restored, { kept: { name: "kept", volumes: [volume] } });
     const path = await pathOf(volume, 32 * MiB);
     assert.ok(readFileSync(join(path, "file")).equals(data) && !existsSync(join(path, "later")));
+    assert.equal((await keeping({ kind: "rollback", name: "kept" }, "undone")).fault, undefined);
+    assert.ok(existsSync(join(await pathOf(volume, 32 * MiB), "later")));
+    assert.deepEqual((await driver.listSnapshots(volume)).map((snapshot) => snapshot.name).toSorted(), ["kept", "undone"]);
     await driver.delete(volume);
     if (!isLimited) return;
     writeFileSync(join(await pathOf("small.0.data", MiB), "old"), "");
@@ -59,12 +64,14 @@ export interface JobSetting {
   readonly folder: string;
   readonly driver: DiskDriver;
   readonly instance: () => Instance | undefined;
+  /** An agent that died has begun the job. */
+  readonly isResumed?: true;
 }
 
 let jobCount = 0;
 
 /** A swap is ordered from the start. Call `tasksChanged` when the instance has come or gone. */
-export function startJob({ folder, driver, instance }: JobSetting, task: JobTask, changes: Partial<JobOrder>) {
+export function startJob({ folder, driver, instance, isResumed }: JobSetting, task: JobTask, changes: Partial<JobOrder>) {
   const repository = { location: join(folder, "repository"), password: "${secrets:password}" };
   const ports: JobPorts = {
     folder: new AgentFolder(folder, { writeDurably: writeFile } as unknown as AgentDisk),
@@ -80,10 +87,15 @@ export function startJob({ folder, driver, instance }: JobSetting, task: JobTask
   const policy = { ...(changes.policy ?? defaultBackupPolicy), repository };
   const order = orderOf(task, { swap: epoch, ...changes, policy });
   jobCount += 1;
-  const runner = new JobRunner(ports, `${order.volume}.${jobCount}`, order, null);
+  const runner = new JobRunner(
+    ports,
+    `${order.volume}.${jobCount}`,
+    order,
+    isResumed ? { order, owesHook: false, outcome: null } : null,
+  );
   runner.obey(order, epoch);
   const outcome = runner.run(new Slots(1)).then(() => (runner.report as { outcome: Outcome }).outcome);
-  return { outcome, tasksChanged: () => runner.obey(order, epoch), cancel: () => runner.obey(undefined, epoch) };
+  return { outcome, tasksChanged: () => runner.obey(order, epoch) };
 }
 
 const epoch = { generation: 1, index: 5 };

@@ -36,7 +36,7 @@ export function slotsAfter(record: number): readonly number[] {
   return slots;
 }
 
-export const writtenVolume = "web.0.data";
+export const writtenVolume = "story.0.data";
 const restoredVolume = "copy.0.data";
 export const sizeBytes = 32 * 2 ** 20;
 
@@ -104,8 +104,8 @@ for (let record = 1; process.ppid === parent; record++) {
 }`;
 
 export const processTask = {
-  id: "web.0.1",
-  workload: "web",
+  id: "story.0.1",
+  workload: "story",
   slot: "0",
   template: templateOf({ volumes: [{ name: "data", path: "data", sizeBytes, driver: "folder" }] }),
 } as Task;

@@ -27,6 +27,7 @@ const pollMs = 50;
  */
 export async function beginDiskBackup({ runFolder, drive }: MachineDisk, file: string): Promise<DiskBackup> {
   const tables = `${file}.tables`;
+  await endDiskBackup(runFolder);
   // A replica's copy gives way, as it does to a snapshot.
   await endDiskCopy(runFolder);
   const drives = await withMonitor(runFolder, "qmp", AbortSignal.timeout(askMs), listDrives);

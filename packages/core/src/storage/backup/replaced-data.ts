@@ -1,0 +1,84 @@
+/**
+ * A restore, a rollback and a machine's revert keep the data that they replace, as a snapshot of each volume. So a rollback to that
+ * snapshot undoes them. It is removed after a day, or earlier if room runs short (low-pools.ts).
+ */
+import { agentLevelOf } from "../../cluster/agent/state.ts";
+import { featureLevelOf } from "../../cluster/cluster/state.ts";
+import type { DomainEvent } from "../../kernel/event.ts";
+import type { World } from "../../kernel/world.ts";
+import { isResponding } from "../../workloads/scheduler/volume-failover.ts";
+import { isShared } from "../../workloads/spec/storage.ts";
+import type { Terms } from "../job/events.ts";
+import { ownSnapshotsMax, snapshotsMax } from "../job/limits.ts";
+import type { Outcome, Snapshot } from "../job/shapes.ts";
+import { replacedBy, replacesData, type VolumeJob, type VolumeJobRow } from "../job/state.ts";
+import { describeVolume } from "../stakes/volume.ts";
+import { formatData } from "../stakes/text.ts";
+import { volumes } from "../volume/state.ts";
+import { listSnapshotsOn } from "./blank-snapshots.ts";
+import type { RestorePlan } from "./shapes.ts";
+import { snapshotExcess } from "./snapshot-quota.ts";
+import { catalogOf } from "./state.ts";
+import { listSnapshots } from "./target.ts";
+
+const level = 7;
+const keptMs = 86_400_000;
+/** A removal that has failed is tried again after this time. */
+const retryMs = 3_600_000;
+
+/** Why a job on `node` would not keep the data of these volumes, or null. The node may still lack the room. */
+function whyNotKept(world: World, disks: readonly string[], node: string): string | null {
+  if (featureLevelOf(world) < level) return `that needs feature level ${level}`;
+  for (const volume of disks) {
+    const row = world.get(volumes, volume)?.row;
+    if (row?.wanted !== "kept" || !row.used) return "there is none";
+    if (row.node !== node && !isShared(row.driver)) return `${row.node} sets it aside`;
+    // Its snapshots are taken while the resource is up, and the swap needs it down.
+    if (row.driver === "drbd") return "a DRBD volume cannot keep it; take a snapshot first";
+    if (listSnapshots(world, volume).filter(({ scheduled }) => !scheduled).length >= ownSnapshotsMax)
+      return `${volume} has ${ownSnapshotsMax} snapshots`;
+  }
+  if (agentLevelOf(world, node) < level) return `the agent of ${node} is older than 0.7.0`;
+  return snapshotExcess(world, disks[0] ?? "", false, disks);
+}
+
+export function keepingTerms(world: World, { id, row }: VolumeJob, node: string): Pick<Terms, "keepAs"> {
+  const isKept = replacesData(row.task) && whyNotKept(world, replacedBy(row), node) === null;
+  return isKept ? { keepAs: `before-restore-${id.slice(-8)}` } : {};
+}
+
+/** What a restore on the volume's own node would replace. Undefined while it has no data. */
+export function planRestore(world: World, id: string): RestorePlan | undefined {
+  const volume = world.get(volumes, id);
+  if (volume?.row.used !== true) return undefined;
+  const { node, driver } = volume.row;
+  const staysThere = isShared(driver) || isResponding(world, node);
+  return {
+    replaces: formatData(describeVolume(world, volume, "deleted")),
+    whyNotKept: staysThere ? whyNotKept(world, [id], node) : `${node} sets it aside if it returns`,
+  };
+}
+
+/** They go into the entry that ends the job, after its other events. A job that has failed may have replaced the data too. */
+export function listKeptData(world: World, row: VolumeJobRow, { kept, snapshots }: Outcome, at: number): readonly DomainEvent[] {
+  if (kept === undefined || kept.name !== row.order?.keepAs) return [];
+  const snapshot: Snapshot = { name: kept.name, at, consistency: "stopped", scheduled: false, keptUntil: at + keptMs };
+  return replacedBy(row).flatMap((id) => {
+    const volume = world.get(volumes, id)?.row;
+    if (volume === undefined || !kept.volumes.includes(id)) return [];
+    const others = listSnapshots(world, id).filter(({ name, blank }) => blank === true || (snapshots?.includes(name) ?? true));
+    return listSnapshotsOn(id, isShared(volume.driver) ? null : row.node, [...others, snapshot].slice(-snapshotsMax));
+  });
+}
+
+/**
+ * A snapshot whose day is over, and the event that goes with the request for its removal. That event puts the time off, so that a removal
+ * which fails or waits does not hide the catalog's other due times.
+ */
+export function findExpired(world: World, volume: string, now: number): { name: string; postponed: DomainEvent } | undefined {
+  const all = listSnapshots(world, volume);
+  const expired = all.find(({ keptUntil }) => keptUntil !== undefined && keptUntil <= now);
+  if (expired === undefined) return undefined;
+  const snapshots = all.map((each) => (each === expired ? { ...each, keptUntil: now + retryMs } : each));
+  return { name: expired.name, postponed: listSnapshotsOn(volume, catalogOf(world, volume).snapshotsOn, snapshots) };
+}

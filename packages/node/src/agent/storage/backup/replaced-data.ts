@@ -1,0 +1,75 @@
+/** Keeps the data that a job replaces as a snapshot, if its order names one and there is room. The job goes on in any case. */
+import { faultCharsMax } from "@aether/core/internal/storage/job/limits";
+import type { DiskDriver } from "../../workloads/runtime/runtime.ts";
+import { runTool, ToolError } from "../../workloads/runtime/tool.ts";
+import { reasonOf } from "../../workloads/tasks/record.ts";
+import { hasSnapshot, refuseOverfill, slow, type Disk } from "../drivers/content.ts";
+import { FolderContent, scratchFolder } from "../drivers/folder-content.ts";
+import { imageIn } from "../drivers/qcow2.ts";
+import { refuseIfLow } from "./disk-space-guard.ts";
+import { writtenBy, type Job, type JobVolume } from "./job.ts";
+
+/** qemu-img check's exit code for an image that only wastes room. */
+const leakedClustersCode = 3;
+
+/**
+ * Call it when the instance has stopped, and before the driver commits the swap. The new data of a qcow2 image must be staged by then.
+ * `stage` is that of a restore.
+ */
+export async function keepReplacedData(job: Job, disk: JobVolume, stage?: Disk): Promise<void> {
+  const name = job.order.keepAs;
+  if (name === undefined) return;
+  const driver = await job.on(disk).driver();
+  try {
+    // The snapshot of an earlier attempt stays: the volume may have the new data by now.
+    if (!(await driver.has(disk.volume)) || (await hasSnapshot(driver, disk.volume, name))) return;
+    if (driver instanceof FolderContent) return await driver.keepAtNextSwap(disk.volume, name);
+    await refuseIfLow(driver, disk);
+    if (disk.driver === "qcow2") await refuseDamagedImage(await job.on(disk).place());
+    await driver.takeSnapshot(disk.volume, name);
+    await giveWayToSwap(job, driver, disk, stage);
+  } catch (error) {
+    job.outcome.kept = { name, volumes: [], whyNot: reasonOf(error).slice(0, faultCharsMax).toWellFormed() };
+  }
+}
+
+/** Call it when the job has ended, also after a failure. */
+export async function noteKeptData(job: Job): Promise<void> {
+  const name = job.order.keepAs;
+  if (name === undefined) return;
+  const volumes: string[] = [];
+  for (const disk of writtenBy(job.order))
+    if (await hasSnapshot(await job.on(disk).driver(), disk.volume, name)) volumes.push(disk.volume);
+  job.outcome.kept = { ...job.outcome.kept, name, volumes };
+}
+
+/** With the snapshot the old data frees no room. It is deleted again if the swap would then not fit. */
+async function giveWayToSwap(job: Job, driver: DiskDriver, disk: JobVolume, stage: Disk | undefined): Promise<void> {
+  try {
+    await refuseOverfill(driver, await measureSwap(job, driver, disk, stage), "the old data beside the new");
+  } catch (error) {
+    await driver.deleteSnapshot(disk.volume, job.order.keepAs ?? "");
+    throw error;
+  }
+}
+
+/** The bytes that the swap still takes of the pool. An image or a dataset that has snapshots is overwritten with a copy of its stage. */
+async function measureSwap(job: Job, driver: DiskDriver, disk: JobVolume, stage: Disk | undefined): Promise<number> {
+  const { task } = job.order;
+  if (disk.driver === "qcow2") return measureFolder(scratchFolder(await job.on(disk).place()));
+  if (task.kind === "rollback") return (await driver.measureRollBack?.(disk.volume, task.name)) ?? 0;
+  if (disk.driver !== "zfs") return 0;
+  // ZFS counts a file's blocks only some seconds after they are written.
+  return stage?.type === "folder" ? measureFolder(stage.path, "--apparent-size") : disk.sizeBytes;
+}
+
+const measureFolder = async (folder: string, ...options: readonly string[]): Promise<number> =>
+  Number.parseInt(await runTool("du", ["--summarize", "--block-size=1", ...options, "--", folder], slow), 10);
+
+/** An image with a snapshot is overwritten in place, so its damage would outlast the restore. Without one it is made anew. */
+async function refuseDamagedImage(folder: string): Promise<void> {
+  await runTool("qemu-img", ["check", "-q", "-f", "qcow2", "--", imageIn(folder)], slow).catch((error: unknown) => {
+    if (!(error instanceof ToolError) || error.exitCode !== leakedClustersCode)
+      throw new Error("the old image is damaged", { cause: error });
+  });
+}

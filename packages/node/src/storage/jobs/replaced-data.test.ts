@@ -1,0 +1,131 @@
+/** The leader's side of the data that restores keep, and of the drain before a restore. */
+import { FeatureLevelRaised } from "@aether/core/internal/cluster/cluster/events";
+import { featureLevelOf } from "@aether/core/internal/cluster/cluster/state";
+import { planRestore } from "@aether/core/internal/storage/backup/replaced-data";
+import { listSnapshots } from "@aether/core/internal/storage/backup/target";
+import { volumeJobs } from "@aether/core/internal/storage/job/state";
+import { describe, expect, it } from "vitest";
+import { serviceText, servingSite } from "../../delivery/deployments/testing/site.ts";
+import { MachineMarket } from "../../workloads/scheduler/testing/machines.ts";
+import type { Market } from "../../workloads/scheduler/testing/market.ts";
+import { ask, id, ordered, plain, refusal, report, restore, running, shown } from "./testing/job-market.ts";
+
+const hourMs = 3_600_000;
+const keepAsOf = (m: Market, job: string) => m.world.get(volumeJobs, job)?.row.order?.keepAs;
+const tasks = (m: Market) => ordered(m).map(({ row }) => row.task);
+
+function raiseLevel<M extends Market>(m: M, level = 7): M {
+  if (featureLevelOf(m.world) !== level) m.apply([FeatureLevelRaised.of("home", { from: featureLevelOf(m.world), level })]);
+  return m;
+}
+
+/** Resolves with the name of the kept snapshot. */
+async function finish(m: Market, job: string, volumes = [id]): Promise<string> {
+  const name = keepAsOf(m, job) ?? expect.unreachable();
+  await report(m, job, { staged: true });
+  await report(m, job, { outcome: { kept: { name, volumes } } });
+  return name;
+}
+
+async function restored(volume: object = {}) {
+  const m = raiseLevel(await running({}, volume, 7));
+  return { m, name: await finish(m, await ask(m, restore)) };
+}
+
+describe("the data that a restore replaces", () => {
+  it("is a snapshot for a day, and a removal that fails is tried again after an hour", async () => {
+    const { m, name } = await restored();
+    expect(listSnapshots(m.world, id)).toMatchObject([{ name, keptUntil: expect.any(Number) }]);
+    await m.pass(24 * hourMs - 60_000);
+    expect(tasks(m)).toEqual([]);
+    await m.pass(120_000);
+    expect(tasks(m)).toEqual([{ kind: "remove-snapshot", name }]);
+    await report(m, ordered(m)[0]!.id, { outcome: { fault: "busy", snapshots: [name] } });
+    expect(tasks(m)).toEqual([]);
+    await m.pass(hourMs);
+    await report(m, ordered(m)[0]!.id, { outcome: { snapshots: [] } });
+    expect(listSnapshots(m.world, id)).toEqual([]);
+  });
+
+  it("stays when it is rolled back to, which keeps its own", async () => {
+    const { m, name } = await restored();
+    const second = await finish(m, await ask(m, { kind: "rollback", name }));
+    expect(listSnapshots(m.world, id).map((snapshot) => snapshot.name)).toEqual([name, second]);
+  });
+
+  it.each([
+    ["folder", { warnings: [{ name: "disk-full", why: "no space" }] }],
+    ["zfs", { poolFaults: [{ key: "zfs", name: "tank", isLow: true, lostSnapshots: [] }] }],
+  ])("on %s gives way when room runs short", async (driver, state) => {
+    const { m, name } = await restored({ driver });
+    m.reportAgent("a1", { level: 7, ...state });
+    await m.pass(5_000);
+    expect(tasks(m)).toEqual([{ kind: "remove-snapshot", name }]);
+  });
+
+  it("holds up no migration", async () => {
+    const { m } = await restored();
+    expect(refusal(m, "MigrateVolume", "0000000a", { volume: id, to: "a2" })).toBe("ok");
+  });
+
+  it("is named by the plan, which says if it will not be kept", async () => {
+    const m = raiseLevel(await running({}, {}, 7), 6);
+    expect(planRestore(m.world, id)).toEqual({ replaces: "1 GiB on a1, no backup", whyNotKept: "that needs feature level 7" });
+    expect(planRestore(raiseLevel(m).world, id)?.whyNotKept).toBeNull();
+    m.reportAgent("a1", { level: 6 });
+    expect(planRestore(m.world, id)?.whyNotKept).toBe("the agent of a1 is older than 0.7.0");
+    expect(keepAsOf(m, await ask(m, restore))).toBeUndefined();
+  });
+
+  it("is not taken from what another node has left over", async () => {
+    const m = raiseLevel(await running({}, {}, 7));
+    const job = await ask(m, { ...restore, node: "a2" });
+    expect([shown(m, job).node, keepAsOf(m, job)]).toEqual(["a2", undefined]);
+  });
+
+  it("is kept on each disk of a reverted machine", async () => {
+    const m = raiseLevel(new MachineMarket("a1"));
+    const disks = ["pc.0.root", "pc.0.data"];
+    await m.runMachine(
+      "pc",
+      {},
+      {
+        volumes: [
+          { ...plain, name: "root", path: "/" },
+          { ...plain, path: "/data" },
+        ],
+      },
+    );
+    m.reportAgent("a1", { level: 7 });
+    await m.order("TakeVmSnapshot", "pc.0.one");
+    const outcome = { snapshot: { name: "one", consistency: "snapshot" }, capture: { consistency: "quiesced", pauseMs: 9 } };
+    await report(m, ordered(m)[0]!.id, { outcome });
+    await m.order("RevertVm", "pc.0.one");
+    const name = await finish(m, ordered(m)[0]!.id, disks);
+    for (const disk of disks) expect(listSnapshots(m.world, disk).map((snapshot) => snapshot.name)).toEqual(["one", name]);
+  });
+});
+
+it("a restore stops a service's only instance when it is drained, and a cancellation puts it back", async () => {
+  const volumes = 'volumes = [{ name = "data", path = "data", size = "1GiB" }]';
+  const backup = 'backup = { repository = "/backups", password = "${secrets:restic}" }';
+  const site = await servingSite(serviceText(1, `${volumes}\n${backup}`).replace("instances = 4", "instances = 1"));
+  for (const node of ["a1", "a2", "edge"]) site.reportAgent(node, { level: 4 });
+  site.busy.add(site.routing()!.sides[0]!.instances[0]!.id);
+  async function stage(): Promise<string> {
+    const job = await ask(site, { ...restore, from: "web.0.data" }, "web.0.data");
+    await report(site, job, { staged: true });
+    await site.pass(1_000);
+    expect([site.routing()?.sides.flatMap(({ instances }) => instances), site.events("PlacementStopOrdered")]).toEqual([[], []]);
+    return job;
+  }
+  const cancelled = await stage();
+  await site.order("CancelVolumeJob", cancelled);
+  await report(site, cancelled, { outcome: { fault: "it was cancelled" } });
+  await site.pass(1_000);
+  expect(site.split()).toBe("web 100% ×1");
+  const job = await stage();
+  site.busy.clear();
+  await site.pass(2_000);
+  expect(shown(site, job).state).toBe("swapping");
+});
