@@ -126,19 +126,20 @@ describe("data at stake", { timeout: 400_000 }, () => {
     const read = async (): Promise<string> => (await operator.run("exec", name, "--", "cat", "data/by")).stdout;
     await expect.poll(read, { timeout: 30_000 }).toBe(writer);
   }
-  const leftUnused = (id: string): string => `volume ${id} is left unused, with its data (8 MiB on n1, no backup)`;
+  /** Once the node has measured the volume, its usage stands before its size. */
+  const leftUnused = (id: string) => new RegExp(`volume ${id} is left unused, with its data \\(.*8 MiB on n1, no backup\\)`);
 
   it("a renamed volume waits for a consent that names it, and so does the restore that takes that back", async () => {
     await aether(`run ${workload("data")}`);
     const { commit } = await operator.json<{ commit: string }>("backup", "create");
     const renamed = workload("pgdata");
-    expect(await aether(`run ${renamed} --dry-run`)).toContain(leftUnused("db.0.data"));
+    expect(await aether(`run ${renamed} --dry-run`)).toMatch(leftUnused("db.0.data"));
     expect(await aether(`run ${renamed}`, exit.rejected)).toContain("add --confirm-volume db.0.data");
     await expectWriter("db", "data\n");
     await aether(`run ${renamed} --confirm-volume db.0.data`);
     await expectWriter("db", "pgdata\n");
     const restore = `backup restore ${commit} --only workload/db --yes`;
-    expect(await aether(restore, exit.rejected)).toContain(leftUnused("db.0.pgdata"));
+    expect(await aether(restore, exit.rejected)).toMatch(leftUnused("db.0.pgdata"));
     await aether(`${restore} --confirm-volume db.0.pgdata`);
     await expectWriter("db", "data\n");
     await aether("volume remove db.0.pgdata --yes");
@@ -149,13 +150,13 @@ describe("data at stake", { timeout: 400_000 }, () => {
     await aether(`apply ${workload("data")} --owner stateful`);
     writeFileSync(join(folder, "db.toml"), "[classes]\n");
     const prune = `apply ${folder} --owner stateful --prune --yes`;
-    expect(await aether(prune, exit.rejected)).toContain(leftUnused("db.0.data"));
+    expect(await aether(prune, exit.rejected)).toMatch(leftUnused("db.0.data"));
     await aether(`${prune} --confirm-volume db.0.data,db.1.data`);
   });
 
   it("a removed application's data goes to another only by name", async () => {
     await aether(`deploy ${blueprint("one")}`);
-    expect(await aether("app remove one --yes")).toContain(leftUnused("pg.0.data"));
+    expect(await aether("app remove one --yes")).toMatch(leftUnused("pg.0.data"));
     const handedOver = "volume pg.0.data goes with its data from application one to application two";
     expect(await aether(`deploy ${blueprint("two")} --dry-run`)).toContain(handedOver);
     expect(await aether(`deploy ${blueprint("two")}`, exit.rejected)).toContain("aether volume remove pg.0.data");
