@@ -53,7 +53,7 @@ export const suites: readonly Suite[] = [
     name: "rented-servers",
     about: "a Compose project on hosts with ufw, podman and Docker: no lost write, and no private port open to a stranger",
     image: "rented",
-    short: 0.7,
+    short: 0.55,
     process: ["packages/cli/src/journey/rented-servers.process.test.ts"],
     covers: [
       "packages/core/src",
