@@ -125,8 +125,8 @@ async function replace(r: Replacing, connection: Connection) {
 const attemptOf = ({ labels }: Installation): number => Number(labels[bookKeys.attempt]);
 
 /**
- * Chooses the host, asks the user, moves the volumes, stops the old daemon, and writes the new attempt to the journal. Returns the node as the journal has it
- * then. If an interrupted run has got that far, and `--host` names no other host, its choice stands.
+ * Chooses the host, asks the user, moves the volumes, stops the old daemon, and writes the new attempt to the journal. Returns the node
+ * as the journal has it then. If an interrupted run has got that far, and `--host` names no other host, its choice stands.
  */
 async function placeReplacement(r: Replacing, connection: Connection, row: NodeAnswer): Promise<JournalNode> {
   const { call, shell, cluster, progress, view, takeBudget } = r;
