@@ -49,7 +49,10 @@ export const CatalogShown = named(
     nextSnapshotAt: Time,
     /** Those that have not ended. */
     jobs: Schema.Array(JobShown),
-    /** One line for each of the last snapshot, backup and verification that failed, for dates in the future, and for each scheduled job that waits for a node. */
+    /**
+     * One line for each of the last snapshot, backup and verification that failed, for dates in the future, and for each scheduled job that
+     * waits for a node.
+     */
     problems: Schema.Array(Text),
     /** What a restore would replace. Only of one volume that has data, and not in lists. */
     restorePlan: Schema.optionalKey(RestorePlan),
