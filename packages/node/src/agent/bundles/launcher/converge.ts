@@ -12,7 +12,15 @@ import type { HostChange, LauncherHost, Planner, Step } from "./component.ts";
 import { LauncherFault, type LauncherEvent, type PlannedStep } from "./events.ts";
 import { hideSecrets } from "./inputs.ts";
 import type { Journal } from "./journal.ts";
-import { claimsBeyond, keepOriginalFiles, keepOriginalUnits, listClaims, originalPath, type ClaimsByKind } from "./originals.ts";
+import {
+  claimsBeyond,
+  keepOriginalFiles,
+  keepOriginalUnits,
+  listClaims,
+  originalPath,
+  planReplacedFiles,
+  type ClaimsByKind,
+} from "./originals.ts";
 import { listMissingFolders, removeFile, replaceFile } from "./replace-file.ts";
 import type { Store } from "./store.ts";
 
@@ -50,7 +58,8 @@ export async function applyAll(work: Work, journal: Journal): Promise<void> {
     await keepOriginalUnits(host, claimsBeyond(listClaims(host.index, claims), claimedBefore).units);
   let lastChanged = 0;
   for (const [at, component] of components.entries()) {
-    const claimed = claims[component.kind]?.(component);
+    const isWanted = findComponent(host.index, component.kind) !== undefined;
+    const claimed = isWanted ? claims[component.kind]?.(component) : undefined;
     const hasBegun = journal.steps.some(({ kind }) => kind === component.kind);
     // Files are kept only now: what a package of this run has brought is the host's own file, since packages stay.
     if (claimed !== undefined && !hasBegun)
@@ -64,19 +73,22 @@ export async function applyAll(work: Work, journal: Journal): Promise<void> {
   }
 }
 
-function listComponents({ host, previous }: Work): readonly Component[] {
+function listComponents({ host, previous, claims }: Work): readonly Component[] {
   return componentKinds.flatMap((kind) => {
-    const isDropped = removableKinds.includes(kind) && findComponent(previous, kind) !== undefined;
-    return findComponent(host.index, kind) ?? (isDropped ? { kind, settings: {}, files: [] } : []);
+    const isDropped = findComponent(previous, kind) !== undefined;
+    const leavesWork = removableKinds.includes(kind) || claims[kind] !== undefined;
+    return findComponent(host.index, kind) ?? (isDropped && leavesWork ? { kind, settings: {}, files: [] } : []);
   });
 }
 
 export const findComponent = (index: RoleIndex | undefined, kind: ComponentKind): Component | undefined =>
   index?.components.find((component) => component.kind === kind);
 
-function plan({ host, planners, previous }: Work, component: Component): Promise<readonly Step[]> {
+function plan({ host, planners, previous, claims }: Work, component: Component): Promise<readonly Step[]> {
   const { kind } = component;
   host.signal.throwIfAborted();
+  if (findComponent(host.index, kind) === undefined && !removableKinds.includes(kind))
+    return asComponent(kind, () => planReplacedFiles(host, findComponent(previous, kind), claims));
   const planner = planners[kind];
   if (planner === undefined)
     throw new LauncherFault("preflight", `this launcher has no component ${kind}`, "use the launcher that the bundle carries");

@@ -73,6 +73,20 @@ it("Docker gets the operator's own configuration back", async () => {
   expect(host.read("/etc/docker/daemon.json")).toBe('{"data-root":"/srv"}');
 });
 
+it.each([
+  ['{"data-root":"/srv"}', '{"data-root":"/srv"}'],
+  [undefined, '{\n  "mtu": 9000\n}\n'],
+])("a rollback to a bundle without Docker, on a host whose configuration was %s, leaves %j", async (own, left) => {
+  const host = makeFakeRoot({ docker: () => ({}) });
+  addSystemd(host);
+  if (own !== undefined) host.write("/etc/docker/daemon.json", own);
+  await host.launch("install", bundle(1, {}));
+  const components = [{ kind: "docker", settings: { daemon: { mtu: 9000 }, users: [] } } as const];
+  await host.launch("upgrade", signedBundle({ sequence: 2, components }));
+  expect((await host.launch("rollback")).outcome).toBe("changed");
+  expect(host.read("/etc/docker/daemon.json")).toBe(left);
+});
+
 it("a unit that ran before goes on with its own file, the bundle's unit stops, and sshd never does", async () => {
   const host = makeFakeRoot();
   const loaded: string[] = [];

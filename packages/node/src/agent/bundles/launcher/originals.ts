@@ -144,6 +144,23 @@ export async function planOriginalFiles(host: LauncherHost, paths: readonly stri
   return steps;
 }
 
+/**
+ * For a component that the bundle no longer has, and that stays on the host. Its new files stay with it. Those that it has replaced
+ * return, because their copies are deleted after the run.
+ */
+export async function planReplacedFiles(
+  host: LauncherHost,
+  dropped: Component | undefined,
+  claimsByKind: ClaimsByKind,
+): Promise<readonly Step[]> {
+  const claimed = dropped && claimsByKind[dropped.kind]?.(dropped);
+  if (claimed === undefined) return [];
+  const { files } = await readOriginals(host.root);
+  const { paths } = claimsBeyond(claimed, listClaims(host.index, claimsByKind));
+  const replaced = paths.filter((path) => files[path] !== null);
+  return [...(await planOriginalFiles(host, replaced)).values()];
+}
+
 async function planRestore(host: LauncherHost, path: string, original: OriginalFile): Promise<readonly Step[]> {
   if (await isInPlace(host, path, original)) return [];
   const text = `${path} is no longer in the bundle: restore the host's own file`;
