@@ -25,16 +25,20 @@ const privateTargets = [...privateOverIpv4, ...overBoth("2001:db8::2:26379")];
 const publicTargets = overBoth("192.0.2.2:8080", "192.0.2.2:27000", "2001:db8::2:27000");
 const unspecifiedTargets = overBoth("192.0.2.2:28000");
 const allTargets = [...privateTargets, ...publicTargets, ...unspecifiedTargets];
-const nodes = { "agent/a1": { host: "192.0.2.2" }, "agent/a2": { host: "192.0.2.3", sources: ["2001:db8::3"] } };
+const nodes = {
+  "agent/a1": { host: "192.0.2.2", sources: ["2001:db8::2"] },
+  "agent/a2": { host: "192.0.2.3", sources: ["2001:db8::3"] },
+};
 
 describe.skipIf(!canMakeSite)("a node's private ports", { timeout: 90_000 }, () => {
   const site = new Site();
   const dataDir = mkdtempSync(join(tmpdir(), "aether-private-"));
-  const newTable = (): PortTable => new PortTable(dataDir, site.nft);
-  let rig = new Rig(dataDir, newTable());
+  const newTable = (): PortTable => new PortTable(dataDir, site.nft, site.newMonitor());
+  let rig: Rig;
 
   beforeAll(async () => {
     await site.open();
+    rig = new Rig(dataDir, newTable());
     await Promise.all([
       site.serve("node", [26_379, 27_000, 28_000]),
       site.serve("container", [5432]),
@@ -64,6 +68,13 @@ describe.skipIf(!canMakeSite)("a node's private ports", { timeout: 90_000 }, () 
     const ofContainer = [...privateOverIpv4, ...overBoth("192.0.2.3:21000")];
     const reached = [site.reached("peer", allTargets), site.reached("node", allTargets), site.reached("container", ofContainer)];
     expect(await Promise.all(reached)).toEqual([allTargets, allTargets, ofContainer]);
+  });
+
+  it("are closed at a virtual address, which the caller's node would not close to its tenants", async () => {
+    await site.run("node", "ip address add 192.0.2.100/24 dev eth0");
+    const reached = await site.reached("peer", ["tcp:192.0.2.100:26379", "tcp:192.0.2.100:27000"]);
+    await site.run("node", "ip address del 192.0.2.100/24 dev eth0");
+    expect(reached).toEqual(["tcp:192.0.2.100:27000"]);
   });
 
   it("do not take a neighbour with an address of the containers' subnet for a container", async () => {
@@ -120,10 +131,30 @@ describe.skipIf(!canMakeSite)("a node's private ports", { timeout: 90_000 }, () 
     expect(await Promise.all(reached)).toEqual([allowed, allowed, ofProcess]);
   });
 
-  it("come back after a firewall has flushed all rules", async () => {
+  it("keep a tenant's running containers confined while the engine does not answer, and start no further one", async () => {
+    rig.isEngineDown = true;
+    const refusal = await rig.ports.beforeStart(ofTenant).catch((error: Error) => error.message);
+    const reached = await site.reached("tenantContainer", ["tcp:192.0.2.3:21000", "tcp:192.0.2.3:22000"]);
+    rig.isEngineDown = false;
+    expect(reached).toEqual(["tcp:192.0.2.3:21000"]);
+    expect(refusal).toContain("the engine does not answer");
+  });
+
+  it("come back after a firewall has flushed all rules, without waiting for the next check", async () => {
     rig.obey({ privatePorts: true });
     await rig.ports.check();
     await site.nft(`flush ruleset\n${engineRules}`);
+    await expect.poll(() => site.nft("list tables"), { timeout: 10_000 }).toContain("-private");
+    expect(await site.reached("stranger", allTargets)).toEqual(publicTargets);
+  });
+
+  it("replace an old copy of their table that a firewall has saved and loads again", async () => {
+    rig.obey({ privatePorts: false });
+    await rig.ports.check();
+    const saved = await site.nft("list ruleset");
+    rig.obey({ privatePorts: true });
+    await rig.ports.check();
+    await site.nft(`flush ruleset\n${saved}`);
     await rig.ports.check();
     expect(await site.reached("stranger", allTargets)).toEqual(publicTargets);
   });

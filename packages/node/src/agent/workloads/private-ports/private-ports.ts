@@ -73,6 +73,7 @@ export class PrivatePorts {
   constructor(options: PrivatePortsOptions, table = new PortTable(options.folder.path), readSubnets = readContainerSubnets) {
     this.#options = options;
     this.#table = table;
+    table.onDeleted = () => void this.#verifyAndUpdate();
     this.#readSubnets = readSubnets;
     this.#nodesFile = new EndpointsFile(options, this.#nodes, nodeAddressesFile);
   }
@@ -86,6 +87,7 @@ export class PrivatePorts {
   async close(): Promise<void> {
     this.#isClosed = true;
     await Promise.all([this.#lastUpdate, this.#nodesFile.close()]);
+    this.#table.close();
   }
 
   obey(view: View): void {
@@ -119,10 +121,8 @@ export class PrivatePorts {
   async beforeStart(task: Task): Promise<void> {
     if (isLoopback(task.host)) return;
     this.#started.set(task.id, task);
-    // Somebody may have pruned the engine's network, and the new one may have another subnet.
-    if (task.template.kind === "container") this.#subnetsByTenant.delete(task.tenant);
-    await this.#table.verify();
-    const refusal = this.#refusalFor(await this.#update());
+    if (task.template.kind === "container") await this.#renewSubnets(task);
+    const refusal = this.#refusalFor(await this.#verifyAndUpdate());
     if (refusal !== null && this.#needsFilter(task)) throw new Error(refusal);
   }
 
@@ -133,14 +133,36 @@ export class PrivatePorts {
 
   /** Call it every few seconds: it restores what a firewall has flushed, and repeats what has failed. */
   async check(): Promise<void> {
-    await this.#table.verify();
-    await this.#update();
+    await this.#verifyAndUpdate();
     if (this.#checksUntilRouteReading-- > 0) return;
     this.#checksUntilRouteReading = checksPerRouteReading;
     const sources = await this.#nodes.findSources(this.#options.node);
     if (isDeepStrictEqual(sources, this.sources)) return;
     this.sources = sources;
     this.#options.onChange();
+  }
+
+  /**
+   * Somebody may have pruned the engine's network, and the new one may have another subnet. If the engine does not say, the known subnet
+   * stays in the rules for the containers that run. A tenant's container must then not start, because nothing might confine it.
+   */
+  async #renewSubnets({ template, tenant }: Task): Promise<void> {
+    if (!this.#listTasks().some((task) => this.#needsFilter(task))) {
+      this.#subnetsByTenant.delete(tenant);
+      return;
+    }
+    try {
+      this.#subnetsByTenant.set(tenant, await this.#readSubnets(this.#options.folder.path, tenant));
+    } catch (error) {
+      const refusal = this.#refusalFor(errorText(error));
+      const needsSubnets = isKeptToItsTenant(template, tenant, this.#settings?.privatePorts === true);
+      if (needsSubnets && refusal !== null) throw new Error(refusal, { cause: error });
+    }
+  }
+
+  #verifyAndUpdate(): Promise<string | null> {
+    this.#table.doubt();
+    return this.#update();
   }
 
   /** Updates run one at a time, and all callers that wait share the next one. Resolves with why it failed, or null. */
@@ -175,7 +197,8 @@ export class PrivatePorts {
     const ofMembers = members.filter(({ name }) => !this.#nodes.has(name)).map(({ host }) => host);
     return {
       ports: tasks.flatMap((task) => listPorts(task, privatePortsOf(task.template, privatePorts))),
-      nodes: [...this.#nodes.addresses, ...ofMembers],
+      // This node's own address may not have come back in a broadcast yet.
+      nodes: [...this.#nodes.addresses, ...ofMembers, ...tasks.map(({ host }) => host)],
       allowFrom,
       containerSubnets: [...subnets.values()].flat(),
       tenants: this.#listTenants(tasks).map((tenant) => this.#buildAccess(tenant, tasks, subnets.get(tenant) ?? [])),

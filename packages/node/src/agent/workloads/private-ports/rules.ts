@@ -74,10 +74,13 @@ function preroutingRules(tenants: readonly TenantAccess[]): readonly string[] {
   ];
 }
 
-/** This node's containers call from their own addresses. Those count only on the interface that leads to them. */
+/**
+ * Another node must call an address that all nodes know, because it keeps its tenants from no other, such as a virtual IP.
+ * This node's containers call from their own addresses. Those count only on the interface that leads to them.
+ */
 const fromNodesRules = [
   ...families.flatMap(({ match, version }) => [
-    `${match} saddr @nodes${version} accept`,
+    `${match} saddr @nodes${version} ${match} daddr @nodes${version} accept`,
     `${match} saddr @allowed${version} accept`,
     `${match} saddr @containers${version} fib saddr . iif oif exists accept`,
   ]),

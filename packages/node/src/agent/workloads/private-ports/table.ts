@@ -1,7 +1,9 @@
 /** An agent's table of private ports in the kernel. It outlives the agent, as the workloads do. */
+import { createHash } from "node:crypto";
 import { basename } from "node:path";
 import { ProxyFolder } from "../../delivery/ingress/proxy-folder.ts";
 import { failureMessage, nft } from "../runtime/tool.ts";
+import { TableMonitor } from "./monitor.ts";
 import { renderRules, type PortFilter } from "./rules.ts";
 
 /** In the run folder, which is in memory: a full disk must not keep ports open. It exists as long as the table may. */
@@ -9,17 +11,22 @@ const rulesFile = "rules.nft";
 const emptyFilter: PortFilter = { ports: [], nodes: [], allowFrom: [], containerSubnets: [], tenants: [] };
 
 export class PortTable {
+  /** Somebody has deleted the table. That may have been `load` itself, which replaces it. */
+  onDeleted = (): void => undefined;
   readonly #folder: ProxyFolder;
   readonly #name: string;
   readonly #nft: typeof nft;
-  /** The rules that this process has loaded. */
+  readonly #monitor: TableMonitor;
+  /** The digest of the rules that this process has loaded. */
   #loaded: string | undefined;
+  #isInDoubt = false;
 
   /** `run` runs nft. */
-  constructor(dataDir: string, run = nft) {
+  constructor(dataDir: string, run = nft, monitor = new TableMonitor()) {
     this.#folder = new ProxyFolder(dataDir, "private-ports");
     this.#name = `inet ${basename(this.#folder.path)}-private`;
     this.#nft = run;
+    this.#monitor = monitor;
   }
 
   /** Why this node cannot filter, or null. It changes nothing. */
@@ -31,20 +38,37 @@ export class PortTable {
 
   async load(filter: PortFilter): Promise<void> {
     const rules = renderRules(this.#name, filter);
-    if (rules === this.#loaded) return;
-    this.#folder.write(rulesFile, rules);
-    await this.#nft("--file", this.#folder.pathOf(rulesFile));
-    this.#loaded = rules;
+    const digest = createHash("sha256").update(rules).digest("hex");
+    if (!(await this.#isLoaded(digest))) {
+      this.#loaded = undefined;
+      this.#folder.write(rulesFile, `${rules}add rule ${this.#name} prerouting accept comment "${digest}"\n`);
+      await this.#nft("--file", this.#folder.pathOf(rulesFile));
+      this.#loaded = digest;
+    }
+    this.#monitor.start(this.#name, () => this.onDeleted());
   }
 
-  /** A firewall that is reloaded may flush all tables. The next `load` then makes this one again. */
-  async verify(): Promise<void> {
-    if (this.#loaded === undefined) return;
+  /** The next `load` asks the kernel whether it still has the rules. */
+  doubt(): void {
+    this.#isInDoubt = true;
+  }
+
+  /** A firewall that is reloaded may flush all tables, and may bring back an old copy of this one that it has saved. */
+  async #isLoaded(digest: string): Promise<boolean> {
+    if (digest !== this.#loaded) return false;
+    if (!this.#isInDoubt) return true;
+    this.#isInDoubt = false;
     const listed = await this.#nft(`list chain ${this.#name} prerouting`).catch(() => "");
-    if (!listed.includes("goto from_nodes")) this.#loaded = undefined;
+    return listed.includes(digest);
+  }
+
+  /** Leaves the table in the kernel. */
+  close(): void {
+    this.#monitor.stop();
   }
 
   async remove(): Promise<void> {
+    this.#monitor.stop();
     this.#loaded = undefined;
     if (!this.#folder.exists) return;
     // The table may be gone already, or was never made because nft is missing.

@@ -23,6 +23,7 @@ export class Rig {
   readonly ports: PrivatePorts;
   readonly endpoints = new Map<string, unknown>();
   readonly logged: string[] = [];
+  isEngineDown = false;
 
   /** A second one of the same folder is the agent after a restart. `tasks` are those that it finds running. */
   constructor(dataDir: string, table: PortTable, tasks: readonly Task[] = []) {
@@ -41,7 +42,10 @@ export class Rig {
       endpoints: this.endpoints,
       onChange: () => undefined,
     };
-    this.ports = new PrivatePorts(options, table, async (_, tenant) => [tenant === null ? "10.89.0.0/24" : "10.89.1.0/24"]);
+    this.ports = new PrivatePorts(options, table, async (_, tenant) => {
+      if (this.isEngineDown) throw new Error("the engine does not answer");
+      return [tenant === null ? "10.89.0.0/24" : "10.89.1.0/24"];
+    });
   }
 
   obey(policy: Partial<PortPolicy> = {}, labels: Readonly<Record<string, string>> = {}, more: object = {}): void {

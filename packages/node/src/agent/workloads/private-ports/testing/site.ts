@@ -6,6 +6,7 @@ import { spawn, spawnSync, type ChildProcessWithoutNullStreams } from "node:chil
 import { once } from "node:events";
 import { join } from "node:path";
 import { runTool, toolEnvironment } from "../../runtime/tool.ts";
+import { TableMonitor } from "../monitor.ts";
 
 const names = ["lan", "node", "peer", "stranger", "container", "tenantContainer"] as const;
 export type HostName = (typeof names)[number];
@@ -64,6 +65,8 @@ export class Site {
 
   /** On the node. */
   nft = (...words: readonly string[]): Promise<string> => runTool("nsenter", [this.#enter("node"), "nft", ...words]);
+
+  newMonitor = (): TableMonitor => new TableMonitor(["nsenter", this.#enter("node"), "nft"]);
 
   /** Starts a program that ends with the site. */
   start(name: HostName, words: readonly string[]): ChildProcessWithoutNullStreams {
