@@ -43,6 +43,11 @@ describe.runIf(canShift)("a cluster whose clocks run ahead", { timeout: 240_000 
     return Math.abs(Math.round((at - Date.now()) / dayMs));
   }
 
+  async function snapshotNames(): Promise<readonly string[]> {
+    const { snapshots } = await admin.json<{ snapshots: { name: string }[] }>("volume", "backup", "list", "db.0.data");
+    return snapshots.map(({ name }) => name);
+  }
+
   async function runWorkload(name: string, keys: string): Promise<void> {
     const file = join(admin.folder, `${name}.toml`);
     writeFileSync(file, `name = "${name}"\n${keys}\n`);
@@ -61,10 +66,14 @@ describe.runIf(canShift)("a cluster whose clocks run ahead", { timeout: 240_000 
     await admin.succeed("cluster", "scale", "--agents", "1");
     await setPassword("first");
     const serve = `echo $PASSWORD >> ${admin.folder}/passwords; exec sleep 600`;
-    await runWorkload(
-      "db",
-      `command = ["sh", "-c", "${serve}"]\nstay = true\nenvironment = { PASSWORD = "\${secrets:password}" }`,
-    );
+    const keys = [
+      `command = ["sh", "-c", "${serve}"]`,
+      "stay = true",
+      'environment = { PASSWORD = "${secrets:password}" }',
+      'volumes = [{ name = "data", path = "data", size = "8MiB" }]',
+      'backup = { snapshot_schedule = "@daily" }',
+    ];
+    await runWorkload("db", keys.join("\n"));
   }, 180_000);
   afterAll(async () => {
     await Promise.all([...daemons.keys()].map(kill));
@@ -99,19 +108,26 @@ describe.runIf(canShift)("a cluster whose clocks run ahead", { timeout: 240_000 
     await expect.poll(daysAheadOfWrite, patiently).toBe(aheadDays);
     await runWorkload("tick", `type = "job"\nschedule = "* * * * *"\ncommand = ["sh", "-c", "echo ran >> ${admin.folder}/runs"]`);
     await setPassword("second");
+    const blueprint = join(admin.folder, "blueprint.toml");
+    writeFileSync(blueprint, 'name = "shop"\n[[services]]\ncommand = ["sleep", "600"]\n');
+    await admin.succeed("deploy", blueprint, "--detach");
     expect(await printed("cluster", "status")).toMatch(/LOG TIME IS .* AHEAD.*aether cluster repair-time/);
     await expect.poll(() => printed("health"), patiently).toContain("aether cluster repair-time");
     expect(linesOf("passwords")).not.toContain("second");
     expect(linesOf("runs")).toEqual([]);
+    expect(await printed("app", "deployment", "list")).toContain("preparing");
   });
 
-  it("goes on with schedules and restarts after one command", async () => {
+  it("goes on with schedules, restarts and releases after one command", async () => {
+    const before = await snapshotNames();
     expect((await admin.run("cluster", "repair-time")).stderr).toContain("add --yes");
     expect((await admin.succeed("cluster", "repair-time", "--yes")).stdout).toMatch(/log time is set back by (199|200)d/);
     expect(await daysAheadOfWrite()).toBe(0);
     const repairedBy = new Date().toISOString();
     start("n3");
     await expect.poll(() => linesOf("passwords").at(-1), patiently).toBe("second");
+    await expect.poll(() => printed("app", "deployment", "list"), patiently).toContain("completed");
+    await expect.poll(async () => (await snapshotNames()).some((name) => !before.includes(name)), patiently).toBe(true);
     await kill("n1");
     start("n1");
     await expect.poll(() => linesOf("runs").length, patiently).toBeGreaterThan(0);
