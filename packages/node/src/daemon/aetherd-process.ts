@@ -19,7 +19,7 @@ import { makeAddressBook, routeVia, type AddressBook } from "../cluster/member/a
 import { ClusterClock } from "../cluster/member/cluster-clock.ts";
 import { readPeerAddresses } from "../cluster/member/peer-addresses.ts";
 import { makePeerHttp, type PeerHttp } from "../cluster/member/peer-http.ts";
-import { judgeClocks, type HeardStatus } from "../cluster/member/peer-status.ts";
+import { evaluateClocks, type HeardStatus } from "../cluster/member/peer-status.ts";
 import { openWatermarks, type Watermarks } from "../cluster/member/watermarks.ts";
 import { exitCodes, type ExitCode } from "../base/process/exit-codes.ts";
 import type { LogTail } from "../base/process/log-tail.ts";
@@ -199,6 +199,6 @@ export class Aetherd {
   /** What the others say of themselves: where they are, and what their clocks show. */
   heard(store: EventStore, self: number, statuses: readonly HeardStatus[]): void {
     for (const { member, address } of statuses) this.heardAddress(store, member, address);
-    judgeClocks(this.clock, store, self, statuses);
+    evaluateClocks(this.clock, store, self, statuses);
   }
 }

@@ -1,7 +1,7 @@
 /** The clock by which a simulated member dates entries. */
 import { ClusterClock, type ClockReading } from "@aether/node/internal/cluster/member/cluster-clock";
 import {
-  judgeClocks,
+  evaluateClocks,
   withClockCompared,
   type HeardStatus,
   type PeerStatus,
@@ -42,6 +42,6 @@ export function makeMemberClock(plan: Plan, process: ReturnType<typeof makeProce
       const compared: ClockReading = { wall: wall(), steady: steady() };
       return (peer) => withClockCompared(peer, compared, steady());
     },
-    heard: (store, member, statuses) => judgeClocks(cluster, store, member, statuses),
+    heard: (store, member, statuses) => evaluateClocks(cluster, store, member, statuses),
   };
 }

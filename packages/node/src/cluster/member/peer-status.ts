@@ -116,7 +116,7 @@ export function withClockCompared(peer: PeerStatus, compared: ClockReading, answ
 export const isTimely = ({ clock, clockAheadMs }: HeardStatus): boolean => clock === undefined || clockAheadMs !== undefined;
 
 /** Gives the cluster clock one round of answers. */
-export function judgeClocks(
+export function evaluateClocks(
   clock: ClusterClock,
   store: Pick<EventStore, "membership" | "moment">,
   self: number,
