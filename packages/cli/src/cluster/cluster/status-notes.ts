@@ -16,7 +16,9 @@ export function renderNotes(view: Pick<ClusterView, "leader" | "members" | "cloc
       : [`${name} GETS NO ENTRIES: ${leader} hears it and cannot connect to it at ${cut.address} (${cut.why})`],
   );
   const { logAheadMs = 0, wrong = [] } = clocks ?? {};
-  const ahead = `LOG TIME IS ${humanDuration(logAheadMs)} AHEAD: schedules wait, and a restore takes --at-index, not --at. Once all clocks are right: aether cluster repair-time`;
+  const ahead =
+    `LOG TIME IS ${humanDuration(logAheadMs)} AHEAD: schedules wait, and a restore takes --at-index, not --at. ` +
+    "Once all clocks are right: aether cluster repair-time";
   const off = wrong.map(({ node, aheadMs }) => {
     const by = `${humanDuration(Math.abs(aheadMs))} ${aheadMs > 0 ? "ahead of" : "behind"}`;
     return `THE CLOCK OF ${node} IS ${by} the others': set it, and keep it right with NTP`;

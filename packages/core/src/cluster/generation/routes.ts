@@ -31,7 +31,8 @@ export const generationRoutes = routeGroup("generation", "Agents after a recover
     roles: ["operator"],
     summary: "Stop waiting for agents that have not reported",
     description:
-      "`answer` is `{abandoned}`, their number. `conflict` if one may have newer data of a volume: then issue the command `SettleGeneration` with `confirmVolumes`.",
+      "`answer` is `{abandoned}`, their number. `conflict` if one may have newer data of a volume: " +
+      "then issue the command `SettleGeneration` with `confirmVolumes`.",
     success: writtenWith({ abandoned: Schema.Number }),
     command: () => SettleGeneration.unparsed(generationId, {}),
   }),
