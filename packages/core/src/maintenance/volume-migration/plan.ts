@@ -203,8 +203,8 @@ export function volumeRefusal(world: World, volume: Volume, storage: Storage): R
   const [reader] = readersOf(world, volume);
   if (reader !== undefined)
     return refusal(`${reader.id} reads ${id}`, `stop it first: aether workload stop ${reader.row.workload}`);
-  // What a restore has kept stays with the source's copy.
-  const snapshot = listSnapshots(world, id).find(({ keptUntil }) => keptUntil === undefined);
+  // What a restore has kept stays with the source's copy. A qcow2 image would carry it along, where nothing would ever remove it.
+  const snapshot = listSnapshots(world, id).find(({ keptUntil }) => keptUntil === undefined || row.driver === "qcow2");
   if (snapshot !== undefined)
     return refusal(
       `${id} has snapshots, and only its present data would be copied`,

@@ -9,7 +9,7 @@ import type { World } from "../../kernel/world.ts";
 import { isResponding } from "../../workloads/scheduler/volume-failover.ts";
 import { isShared } from "../../workloads/spec/storage.ts";
 import type { Terms } from "../job/events.ts";
-import { ownSnapshotsMax, snapshotsMax } from "../job/limits.ts";
+import { keptSnapshotName, ownSnapshotsMax, snapshotsMax } from "../job/limits.ts";
 import type { Outcome, Snapshot } from "../job/shapes.ts";
 import { replacedBy, replacesData, type VolumeJob, type VolumeJobRow } from "../job/state.ts";
 import { describeVolume } from "../stakes/volume.ts";
@@ -44,7 +44,7 @@ function whyNotKept(world: World, disks: readonly string[], node: string): strin
 
 export function keepingTerms(world: World, { id, row }: VolumeJob, node: string): Pick<Terms, "keepAs"> {
   const isKept = replacesData(row.task) && whyNotKept(world, replacedBy(row), node) === null;
-  return isKept ? { keepAs: `before-restore-${id.slice(-8)}` } : {};
+  return isKept ? { keepAs: keptSnapshotName(id) } : {};
 }
 
 /** What a restore on the volume's own node would replace. Undefined while it has no data. */

@@ -7,3 +7,7 @@ export const [backupsListedMax, snapshotsMax, othersMax, faultCharsMax] = [200, 
 export const ownSnapshotsMax = snapshotsMax / 2;
 /** Also a standalone volume's. */
 export const anyVolumeIdPattern = new RegExp(`${volumeIdPattern.source}|^[a-z](?:[a-z0-9-]{0,38}[a-z0-9])?$`);
+
+/** The snapshot in which a job keeps the data that it replaces. */
+export const keptSnapshotName = (job: string): string => `before-restore-${job.slice(-8)}`;
+export const keptSnapshotPattern = /^before-restore-[0-9a-f]{8}$/;

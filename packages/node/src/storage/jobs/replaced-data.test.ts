@@ -4,11 +4,14 @@ import { featureLevelOf } from "@aether/core/internal/cluster/cluster/state";
 import { planRestore } from "@aether/core/internal/storage/backup/replaced-data";
 import { listSnapshots } from "@aether/core/internal/storage/backup/target";
 import { volumeJobs } from "@aether/core/internal/storage/job/state";
+import { templateOf } from "@aether/core/internal/workloads/spec/testing/specs";
 import { describe, expect, it } from "vitest";
+import { refuseSnapshots } from "../../agent/workloads/migration/blockers.ts";
+import type { DiskDriver, Task } from "../../agent/workloads/runtime/runtime.ts";
 import { serviceText, servingSite } from "../../delivery/deployments/testing/site.ts";
 import { MachineMarket } from "../../workloads/scheduler/testing/machines.ts";
 import type { Market } from "../../workloads/scheduler/testing/market.ts";
-import { ask, id, ordered, plain, refusal, report, restore, running, shown } from "./testing/job-market.ts";
+import { ask, id, ordered, plain, policy, refusal, report, restore, running, shown } from "./testing/job-market.ts";
 
 const hourMs = 3_600_000;
 const keepAsOf = (m: Market, job: string) => m.world.get(volumeJobs, job)?.row.order?.keepAs;
@@ -63,9 +66,26 @@ describe("the data that a restore replaces", () => {
     expect(tasks(m)).toEqual([{ kind: "remove-snapshot", name }]);
   });
 
-  it("holds up no migration", async () => {
-    const { m } = await restored();
-    expect(refusal(m, "MigrateVolume", "0000000a", { volume: id, to: "a2" })).toBe("ok");
+  it("holds up no migration, unless the copy would carry it along", async () => {
+    const migrate = (m: Market) => refusal(m, "MigrateVolume", "0000000a", { volume: id, to: "a2" });
+    expect(migrate((await restored()).m)).toBe("ok");
+    const m = raiseLevel(new MachineMarket("a1"));
+    await m.runMachine("db", { backup: policy }, { volumes: [{ ...plain, path: "/data", driver: "qcow2" }] });
+    m.add("a2");
+    m.reportAgent("a1", { level: 7 });
+    await finish(m, await ask(m, restore));
+    await m.order("StopWorkload", "db");
+    expect(migrate(m)).toContain("has snapshots");
+  });
+
+  it("is no snapshot that a machine's node would refuse a live migration for", async () => {
+    const task = { workload: "db", slot: "0", template: templateOf({ volumes: [plain] }) } as Task;
+    function refuseWith(name: string): Promise<void> {
+      const driver = { listSnapshots: () => Promise.resolve([{ name, at: 0 }]) } as unknown as DiskDriver;
+      return refuseSnapshots({ runtimes: { driver: () => Promise.resolve(driver) } }, task);
+    }
+    await refuseWith((await restored()).name);
+    await expect(refuseWith("before-restore")).rejects.toThrow("would be lost");
   });
 
   it("is named by the plan, which says if it will not be kept", async () => {

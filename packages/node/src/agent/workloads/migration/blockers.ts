@@ -1,6 +1,7 @@
 /** Why a running machine cannot migrate, beside QEMU's own reasons. Each is a clause. */
 import { existsSync } from "node:fs";
 import { join } from "node:path";
+import { keptSnapshotPattern } from "@aether/core/internal/storage/job/limits";
 import { volumeIdOf } from "@aether/core/internal/workloads/spec/storage";
 import { isPortable } from "../../delivery/addresses/bindings.ts";
 import type { Task } from "../runtime/runtime.ts";
@@ -24,7 +25,9 @@ export async function refuseSnapshots(
 ): Promise<void> {
   for (const entry of template.volumes.filter((each) => !staysInPlace(each))) {
     const id = volumeIdOf(workload, slot, entry);
-    if ((await (await runtimes.driver(entry)).listSnapshots(id)).length > 0)
+    const snapshots = await (await runtimes.driver(entry)).listSnapshots(id);
+    // What a restore has kept stays with the source's copy.
+    if (snapshots.some(({ name }) => !keptSnapshotPattern.test(name)))
       throw new Error(`the snapshots of its volume ${id} would be lost (to remove them: aether volume show ${id})`);
   }
 }
