@@ -9,7 +9,7 @@ import { isActive, placements } from "../placement/state.ts";
 import { newestPathsIn, newestPathsOf, referencesIn, startTextsOf } from "../spec/secrets.ts";
 import type { WorkloadSpec } from "../spec/spec.ts";
 import { WorkloadRestarted } from "../workload/events.ts";
-import { workloads, type WorkloadRow } from "../workload/state.ts";
+import { templateAt, workloads, type WorkloadRow } from "../workload/state.ts";
 import { SecretAnnounced } from "./events.ts";
 
 export type Reaction = NonNullable<WorkloadSpec["onSecretChange"]>;
@@ -63,7 +63,14 @@ export function announce(
 function orders(world: World, workload: Stored<WorkloadRow>, path: string, at: number): readonly DomainEvent[] {
   const signal = chooseReaction(world, workload, path);
   if (signal === "none") return [];
-  const behind = world.by(placements, "workload", workload.id).filter(({ row }) => isActive(row) && row.placed.at < at);
+  // An instance that runs on while an update waits may not have the secret at all.
+  const namesSecret = (revision: number): boolean => {
+    const template = templateAt(workload.row, revision);
+    return template !== undefined && newestPathsOf(template, workload.row.spec.tenant).includes(path);
+  };
+  const behind = world
+    .by(placements, "workload", workload.id)
+    .filter(({ row }) => isActive(row) && row.placed.at < at && namesSecret(row.revision));
   if (signal === "restart") return behind.length === 0 ? [] : [WorkloadRestarted.of(workload.id, {})];
   return behind.flatMap(({ id, row }) => {
     const canFetch = agentLevelOf(world, row.node) >= PlacementSecretsChanged.level;

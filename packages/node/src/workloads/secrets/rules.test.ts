@@ -63,6 +63,16 @@ describe("a change", () => {
     expect(ids(m, "PlacementRestartOrdered")).toHaveLength(3);
   });
 
+  it("does not restart an instance that runs on in a revision which does not name it", async () => {
+    const m = new SecretMarket("a1");
+    await m.run("web", {}, tiny);
+    await m.change("db", "one");
+    await m.run("web", {}, { ...inVariable, resources: { ...tiny.resources, memoryBytes: 2 ** 40 } });
+    await m.change("db", "two");
+    await m.run("web", {}, tiny);
+    expect([ids(m, "WorkloadRestarted"), ids(m, "PlacementMade").length]).toEqual([[], 1]);
+  });
+
   it("does to each workload what it declares", async () => {
     const m = new SecretMarket("a1");
     await m.change("db", "one");
