@@ -225,7 +225,7 @@ describe.skipIf(labObstacle() !== null)("the launcher on a Debian host", { timeo
     expect(await on("getent hosts core")).toContain("192.0.2.77");
     expect((await launch("rollback")).outcome).toBe("changed");
     expect(await on(facts)).toBe(before);
-    expect(await login("admin", "echo in")).toBe("in");
+    expect(await login("admin", "id -un")).toMatch(/admin$/);
   });
 
   it("refuses a service that crashes after some seconds, and reports one that begins to as drift", async () => {
