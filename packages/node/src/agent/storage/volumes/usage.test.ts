@@ -59,3 +59,13 @@ it("a node with very many volumes reports the fullest, and forgets those that it
   await usage.update();
   expect(usage.report).toEqual([]);
 });
+
+it("a node whose many volumes grow slowly, each at its own time, reports once in five minutes", async () => {
+  const { node, usage } = makeNode(times(200, Number).map(String));
+  for (node.now = 0; node.now < 3_600_000; node.now += 5_000) {
+    node.mibOf = (id) => 10 * 1.06 ** Math.floor((node.now + 3_000 * Number(id)) / 600_000);
+    await usage.update();
+  }
+  expect(node.reports).toBeLessThanOrEqual(13);
+  expect(Math.min(...usage.report.map(({ usedBytes }) => usedBytes))).toBeGreaterThan(13 * MiB);
+});

@@ -20,23 +20,30 @@ export interface UsagePorts {
   readonly onChange: () => void;
 }
 
-interface Figure {
+interface Change {
+  readonly id: string;
   readonly usedBytes: number;
-  readonly reportedAt: number;
+  readonly kind: "rise" | "fall" | "drift";
 }
 
 /** A change of less than this is reported only if it changes the volume's fullness. */
 const changeMin = { share: 0.05, bytes: 64 * 1024 };
-/** How long a figure stands before it follows a large fall, or a small change. A large rise is reported at once. */
+/**
+ * How long after the node's last refresh a change may cause the next. A refresh takes the changes of all volumes, so that the number of
+ * reports does not grow with the number of volumes. A large rise, or a first figure, is reported at once and by itself.
+ */
 const holdMs = { fall: 60_000, drift: 300_000 };
 
 export class VolumeUsage {
   readonly #ports: UsagePorts;
-  readonly #figures = new Map<string, Figure>();
+  /** The used bytes as they are reported. */
+  readonly #figures = new Map<string, number>();
+  #refreshedAt: number;
   #report: NonNullable<Report["volumeUsage"]> = [];
 
   constructor(ports: UsagePorts) {
     this.#ports = ports;
+    this.#refreshedAt = ports.clock.now();
   }
 
   /** In the order of the ids. A node with too many volumes reports the fullest. */
@@ -46,25 +53,36 @@ export class VolumeUsage {
 
   /** A volume that cannot be measured now, such as one that is not mounted, keeps its figure. */
   async update(): Promise<void> {
-    const { node, clock, volumes, measuredBytes } = this.#ports;
+    const { node, clock, volumes } = this.#ports;
     const held = new Map([...volumes()].filter(([, order]) => order.wanted === "kept" && isHeldBy(order, node)));
-    const mounts = this.#listMounts();
     const gone = [...this.#figures.keys()].filter((id) => !held.has(id));
     for (const id of gone) this.#figures.delete(id);
-    let hasChanged = gone.length > 0;
-    for (const [id, order] of held) {
-      const hasOwnFileSystem = order.driver === "lvm" || order.driver === "drbd";
-      const usedBytes = hasOwnFileSystem ? await measureMount(mounts.get(id), order.sizeBytes) : measuredBytes(id, order);
-      if (usedBytes === undefined || !isDue(this.#figures.get(id), usedBytes, order.sizeBytes, clock.now())) continue;
-      this.#figures.set(id, { usedBytes, reportedAt: clock.now() });
-      hasChanged = true;
-    }
-    if (!hasChanged) return;
-    const usages = Array.from(this.#figures, ([volume, { usedBytes }]) => ({ volume, usedBytes }));
+    const changes = await this.#measureChanges(held);
+    const isRefreshDue = changes.some(({ kind }) => kind !== "rise" && clock.now() - this.#refreshedAt >= holdMs[kind]);
+    if (isRefreshDue) this.#refreshedAt = clock.now();
+    const due = changes.filter(({ kind }) => isRefreshDue || kind === "rise");
+    for (const { id, usedBytes } of due) this.#figures.set(id, usedBytes);
+    if (gone.length + due.length === 0) return;
+    const usages = Array.from(this.#figures, ([volume, usedBytes]) => ({ volume, usedBytes }));
     const shareOf = ({ volume, usedBytes }: (typeof usages)[number]): number => usedBytes / (held.get(volume)?.sizeBytes ?? 1);
     const fullest = usages.toSorted((a, b) => shareOf(b) - shareOf(a)).slice(0, usagesMax);
     this.#report = fullest.toSorted((a, b) => (a.volume < b.volume ? -1 : 1));
     this.#ports.onChange();
+  }
+
+  async #measureChanges(held: ReadonlyMap<string, VolumeOrder>): Promise<readonly Change[]> {
+    const mounts = this.#listMounts();
+    const changes: Change[] = [];
+    for (const [id, order] of held) {
+      const hasOwnFileSystem = order.driver === "lvm" || order.driver === "drbd";
+      const usedBytes = hasOwnFileSystem
+        ? await measureMount(mounts.get(id), order.sizeBytes)
+        : this.#ports.measuredBytes(id, order);
+      if (usedBytes === undefined) continue;
+      const kind = classifyChange(this.#figures.get(id), usedBytes, order.sizeBytes);
+      if (kind !== null) changes.push({ id, usedBytes, kind });
+    }
+    return changes;
   }
 
   /** The folders that tasks have, by volume. */
@@ -87,12 +105,12 @@ async function measureMount(path: string | undefined, sizeBytes: number): Promis
   return Math.max(0, sizeBytes - found.bavail * found.bsize);
 }
 
-function isDue(figure: Figure | undefined, usedBytes: number, sizeBytes: number, now: number): boolean {
-  if (figure === undefined) return true;
-  const before = figure.usedBytes;
+/** Null for a change that is not worth a report. */
+function classifyChange(before: number | undefined, usedBytes: number, sizeBytes: number): Change["kind"] | null {
+  if (before === undefined) return "rise";
   const changesFullness = fullnessOf(usedBytes, sizeBytes) !== fullnessOf(before, sizeBytes);
-  if (!changesFullness && Math.abs(usedBytes - before) < Math.max(changeMin.bytes, changeMin.share * before)) return false;
+  if (!changesFullness && Math.abs(usedBytes - before) < Math.max(changeMin.bytes, changeMin.share * before)) return null;
   const isLarge = changesFullness || usedBytes > 2 * before || usedBytes < before / 2;
-  if (isLarge && usedBytes > before) return true;
-  return now - figure.reportedAt >= (isLarge ? holdMs.fall : holdMs.drift);
+  if (!isLarge) return "drift";
+  return usedBytes > before ? "rise" : "fall";
 }
