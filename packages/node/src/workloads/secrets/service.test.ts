@@ -21,7 +21,11 @@ import { answerer } from "./serve.ts";
 import { MemberSecrets, type SecretParts } from "./service.ts";
 import { caKeys, SecretMarket } from "./testing/secret-market.ts";
 
-const cloud = envSecrets("aws", { AETHER_SECRET_PROD_DB: "of the cloud", AETHER_SECRET_TENANTS_A_B_DB: "theirs" });
+const cloud = envSecrets("aws", {
+  AETHER_SECRET_PROD_SOPS: "ENC[AES256_GCM,data:AA==,iv:AA==,tag:AA==,type:str]",
+  AETHER_SECRET_PROD_DB: "of the cloud",
+  AETHER_SECRET_TENANTS_A_B_DB: "theirs",
+});
 const memberIn = (store: SecretParts["store"], keys = [caKeys.now]) =>
   new MemberSecrets({
     node: "n1",
@@ -114,6 +118,12 @@ it("the cluster's secret comes before a store's, and only a declared store is as
   );
   await vault.seal();
   expect(await fetch(member, "apps/none")).toEqual(matching(/^outage: store corp: .*sealed/));
+});
+
+it("a value that SOPS has encrypted is refused when a store has it", async () => {
+  const m = new SecretMarket();
+  m.apply([SecretStoreSet.of("aws", { store: { prefix: "prod/" } })]);
+  expect(await fetch(memberIn(m), "prod/sops")).toEqual(matching(/^fault: .*prod\/sops is encrypted with SOPS/));
 });
 
 it("a number in a field arrives as it is written, also from Vault", async () => {

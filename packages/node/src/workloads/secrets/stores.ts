@@ -3,6 +3,7 @@ import type { CloudError, Secrets, SecretValue } from "@aether/cloud/internal/co
 import { VaultClient, type FellowLogins } from "@aether/cloud/internal/secrets/vault";
 import { theCluster } from "@aether/core/internal/cluster/cluster/state";
 import type { SecretReference } from "@aether/core/internal/config/references";
+import { isSopsCiphertext } from "@aether/core/internal/kernel/text/sops-text";
 import type { Stored } from "@aether/core/internal/kernel/world";
 import type { SecretStore, Vault } from "@aether/core/internal/workloads/secret-store/events";
 import { secretStores } from "@aether/core/internal/workloads/secret-store/state";
@@ -30,7 +31,11 @@ export class OutsideStores {
   /** Without a declared store it asks the cloud's. Undefined when there is no store to ask. */
   async read(store: Stored<SecretStore> | undefined, reference: SecretReference): Promise<string | undefined> {
     const found = await this.resolve(store, reference);
-    return found && reveal(found.value);
+    if (found === undefined) return undefined;
+    const text = reveal(found.value);
+    if (isSopsCiphertext(Buffer.from(text)))
+      throw new SecretFault(`secret ${reference.path} is encrypted with SOPS; put the decrypted value into the store`);
+    return text;
   }
 
   resolve(store: Stored<SecretStore> | undefined, reference: SecretReference): Promise<SecretValue | undefined> {

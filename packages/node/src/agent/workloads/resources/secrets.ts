@@ -5,6 +5,7 @@ import { join } from "node:path";
 import { parseSecretReference, replaceReferences, type SecretReference } from "@aether/core/internal/config/references";
 import { purposeOf } from "@aether/core/internal/workloads/secret/names";
 import { decodeText } from "@aether/core/internal/kernel/text/decode-text";
+import { isSopsCiphertext } from "@aether/core/internal/kernel/text/sops-text";
 import { inTenant, referenceText, secretPieces } from "@aether/core/internal/workloads/spec/secrets";
 
 /** The text of a node's file. Throws when there is none. */
@@ -30,6 +31,8 @@ export const secretsIn =
     const file = join(dataDir, "secrets", path);
     const bytes = statSync(file).size > secretBytesMax ? null : readFileSync(file);
     if (bytes === null || !isUtf8(bytes)) throw new Error(`the file secrets/${path} must be UTF-8 text of at most 1 MiB`);
+    if (isSopsCiphertext(bytes))
+      throw new Error(`the file secrets/${path} is encrypted with SOPS; decrypt it: sops decrypt -i FILE`);
     return new TextDecoder().decode(bytes);
   };
 
