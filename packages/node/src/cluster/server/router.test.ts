@@ -21,6 +21,7 @@ import { declaredHandlers } from "./declared-handlers.ts";
 import { handleRaw, provide } from "./handler.ts";
 import type { Call } from "./https-server.ts";
 import { openRouter, type Router } from "./router.ts";
+import { TenantRequests } from "./tenant-requests.ts";
 
 const boxRoutes = routeGroup("boxes", "Boxes.", {
   add: route({
@@ -73,7 +74,8 @@ let notRunning: Rejection | null = null;
 function callOf(req: IncomingMessage): Call {
   const url = new URL(req.url ?? "", "http://node");
   const found = routes.find(({ method, path }) => method === req.method && pathPattern(path).test(url.pathname)) as Route;
-  return { caller: operator, url, route: found, door: found, address: "" };
+  const caller = req.headers["x-tenant"] === undefined ? operator : { ...operator, name: "deploy@shop" };
+  return { caller, url, route: found, door: found, address: "" };
 }
 
 beforeAll(async () => {
@@ -90,6 +92,11 @@ beforeAll(async () => {
       handleRaw(boxRoutes.routes.broken, () => Promise.reject(new Error("no disk"))),
     ],
     applied: () => notRunning ?? store.applied,
+    // The clock stands still, so the bucket is not refilled.
+    tenantRequests: new TenantRequests(
+      () => 1,
+      () => 0,
+    ),
     onError,
   });
   server.on("request", (req, res) => router.onRequest(req, res, callOf(req)));
@@ -119,6 +126,15 @@ async function ask(
   const answer = await fetch(urlOf(path), { method, body, headers: { "content-type": "application/json", ...headers } });
   return { status: answer.status, etag: answer.headers.get("etag"), ...((await answer.json()) as object) };
 }
+
+it("a tenant's request beyond its rate is delayed, and one far beyond it is refused", async () => {
+  const askAsTenant = (method: string, path: string) => ask(method, path, null, { "x-tenant": "shop" });
+  await askAsTenant("GET", "/things");
+  const began = performance.now();
+  expect(await askAsTenant("POST", "/faulty")).toMatchObject({ reason: "invalid" });
+  expect(performance.now() - began).toBeGreaterThan(900);
+  expect(await askAsTenant("GET", "/things")).toMatchObject({ status: 429, reason: "too_many" });
+});
 
 describe("a route that declares a command", () => {
   it("honours If-Match and Idempotency-Key, and sends the version as ETag", async () => {

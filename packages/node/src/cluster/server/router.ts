@@ -1,4 +1,5 @@
 /** Hands each request that the route policy has admitted to the handler of its route. */
+import type { Writable } from "node:stream";
 import { reject, type Rejection } from "@aether/core/internal/kernel/command";
 import type { RouteGroup, RoutePolicy } from "@aether/core/internal/kernel/route";
 import { refuseUpgrade, sendProblem } from "../../base/http/problem.ts";
@@ -45,10 +46,8 @@ export async function openRouter({ groups, handlers, applied, tenantRequests, on
       onError(handler.route, error);
     }
   };
-  return {
+  const router: Router = {
     onRequest: (req, res, call) => {
-      const throttled = tenantRequests?.admit(call, res);
-      if (throttled) return sendProblem(res, throttled.rejection, undefined, retryAfter(throttled));
       const at = applied(call);
       if (typeof at === "number") res.setHeader("aether-index", at);
       else if (call.route.always !== true) return sendProblem(res, at);
@@ -58,8 +57,6 @@ export async function openRouter({ groups, handlers, applied, tenantRequests, on
       sendProblem(res, reject("not_found", `${call.route.path} is a websocket`, "connect with a websocket client"));
     },
     onUpgrade: (req, socket, head, call) => {
-      const throttled = tenantRequests?.admit(call, socket);
-      if (throttled) return refuseUpgrade(socket, throttled.rejection, retryAfter(throttled));
       const at = applied(call);
       if (typeof at !== "number" && call.route.always !== true) return refuseUpgrade(socket, at);
       const handler = byRoute.get(call.route);
@@ -68,6 +65,28 @@ export async function openRouter({ groups, handlers, applied, tenantRequests, on
     },
     close: () => api.close(),
   };
+  return tenantRequests === undefined ? router : withTenantLimits(router, tenantRequests);
+}
+
+const withTenantLimits = (router: Router, tenantRequests: TenantRequests): Router => ({
+  ...router,
+  onRequest: (req, res, call) => {
+    const admission = tenantRequests.admit(call, res);
+    if (admission.kind === "throttled") return sendProblem(res, admission.rejection, undefined, retryAfter(admission));
+    serveAfter(admission.delayMs, res, () => router.onRequest(req, res, call));
+  },
+  onUpgrade: (req, socket, head, call) => {
+    const admission = tenantRequests.admit(call, socket);
+    if (admission.kind === "throttled") return refuseUpgrade(socket, admission.rejection, retryAfter(admission));
+    serveAfter(admission.delayMs, socket, () => router.onUpgrade(req, socket, head, call));
+  },
+});
+
+/** A request whose caller has gone meanwhile is not served. */
+function serveAfter(delayMs: number, holder: Writable, serve: () => void): void {
+  if (delayMs === 0) return serve();
+  const timer = setTimeout(serve, delayMs);
+  holder.once("close", () => clearTimeout(timer));
 }
 
 const retryAfter = ({ retryAfterSeconds }: Throttled) => ({ "retry-after": String(retryAfterSeconds) });

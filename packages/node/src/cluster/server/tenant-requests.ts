@@ -5,13 +5,16 @@ import { tenantOf } from "@aether/core/internal/kernel/tenancy";
 import { TenantShares } from "../../base/http/tenant-shares.ts";
 import type { Call } from "./https-server.ts";
 
+export type Admission = { readonly kind: "admitted"; readonly delayMs: number } | Throttled;
+
 /** Nothing of the request was done, so the client may send it again after the wait. */
 export interface Throttled {
+  readonly kind: "throttled";
   readonly rejection: Rejection;
   readonly retryAfterSeconds: number;
 }
 
-/** A token bucket. */
+/** A token bucket. It has fewer than no tokens while requests are delayed. */
 interface Bucket {
   readonly tokens: number;
   readonly filledAt: number;
@@ -19,6 +22,11 @@ interface Bucket {
 
 /** A tenant that has been quiet may send the requests of so many seconds at once. */
 const burstSeconds = 10;
+/**
+ * A request is delayed for up to so long rather than refused. So a client that waits for its answers is only slowed down, also if it does
+ * not know Retry-After. Clients allow a member 2 s beyond the deadline of a write.
+ */
+const delayMsMax = 2_000;
 /** A list reads many rows. It costs no more than the burst at the lowest rate, so it is always possible. */
 const tokensPerList = 10;
 /** All tenants together get a quarter of a member's connections. A feed or a websocket counts for as long as it is open. */
@@ -36,28 +44,27 @@ export class TenantRequests {
     this.#now = now;
   }
 
-  /** Null if the request may go on. `holder` is its answer or its socket. */
-  admit({ caller, route }: Pick<Call, "caller" | "route">, holder: Writable): Throttled | null {
+  /** `holder` is the request's answer or its socket. */
+  admit({ caller, route }: Pick<Call, "caller" | "route">, holder: Writable): Admission {
     const tenant = tenantOf(caller);
-    if (tenant === undefined) return null;
+    if (tenant === undefined) return { kind: "admitted", delayMs: 0 };
     const rate = this.#rateOf(tenant);
-    const missingTokens = this.#take(tenant, rate, "list" in route ? tokensPerList : 1);
-    if (missingTokens > 0) {
+    const now = this.#now();
+    const tokens = this.#countTokens(tenant, rate, now) - ("list" in route ? tokensPerList : 1);
+    const delayMs = Math.max(0, (-1_000 * tokens) / rate);
+    if (delayMs > delayMsMax) {
       const message = `tenant ${tenant} sends more than its ${rate} requests a second`;
       const hint = `wait and try again, or ask an operator for: aether tenant set ${tenant} --requests N`;
-      return { rejection: reject("too_many", message, hint), retryAfterSeconds: Math.ceil(missingTokens / rate) };
+      return { kind: "throttled", rejection: reject("too_many", message, hint), retryAfterSeconds: Math.ceil(delayMs / 1_000) };
     }
     const rejection = this.#open.takeUntilClose(tenant, holder);
-    return rejection === null ? null : { rejection, retryAfterSeconds: 1 };
+    if (rejection !== null) return { kind: "throttled", rejection, retryAfterSeconds: 1 };
+    this.#buckets.set(tenant, { tokens, filledAt: now });
+    return { kind: "admitted", delayMs };
   }
 
-  /** Takes the tokens and returns 0, or takes none and returns how many are missing. */
-  #take(tenant: string, rate: number, wanted: number): number {
-    const now = this.#now();
-    const { tokens: left = Infinity, filledAt = now } = this.#buckets.get(tenant) ?? {};
-    const tokens = Math.min(burstSeconds * rate, left + (rate * (now - filledAt)) / 1_000);
-    if (tokens < wanted) return wanted - tokens;
-    this.#buckets.set(tenant, { tokens: tokens - wanted, filledAt: now });
-    return 0;
+  #countTokens(tenant: string, rate: number, now: number): number {
+    const { tokens = Infinity, filledAt = now } = this.#buckets.get(tenant) ?? {};
+    return Math.min(burstSeconds * rate, tokens + (rate * (now - filledAt)) / 1_000);
   }
 }
