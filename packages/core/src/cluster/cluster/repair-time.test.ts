@@ -39,6 +39,15 @@ describe("the repair of the log's time", () => {
     expect(repaired("workload", { purgeAt: to + 6 * dayMs })).toEqual({ purgeAt: to + 6 * dayMs });
   });
 
+  it("does not delete the data that a restore has kept", () => {
+    const dueOf = (keptUntil: number) => {
+      const row = { next: { backup: null, snapshot: null }, snapshots: [{ keptUntil }] };
+      return registry.noun("volume-backup")?.due?.(repaired("volume-backup", row));
+    };
+    expect(dueOf(to + dayMs / 2)).toBe(to + dayMs / 2);
+    expect(dueOf(from + dayMs / 2)).toBe(to + dayMs);
+  });
+
   it("makes a volume's backup due at once", () => {
     const row = { next: { backup: { at: from + dayMs }, snapshot: null }, snapshots: [] };
     expect(registry.noun("volume-backup")?.due?.(repaired("volume-backup", row))).toBe(to);

@@ -12,6 +12,9 @@ import { aheadLeastMs } from "./times-ahead.ts";
 /** How far the caller's clock may be from the cluster's. */
 const witnessToleranceMs = 5 * 60_000;
 
+/** A restore keeps the data that it replaces for this long (storage/backup/replaced-data.ts). */
+const replacedKeptMs = 86_400_000;
+
 /** The keys under which rows hold cluster time. Where one of them holds an index instead, that is far too small to be touched. */
 const timeFields =
   `appliedAt asOf at behindSince changedAt created createdAt deadline deferredUntil dueAt endedAt expires healthyAt keptUntil
@@ -25,6 +28,7 @@ export const timeRules: readonly TimeRule[] = [
   { noun: "fence", field: "notBefore", treatment: { as: "shifted" } },
   // The repair must delete nothing, so it never brings a purge nearer than a removal at this moment would.
   { noun: "workload", field: "purgeAt", treatment: { as: "capped", afterMs: removedKeptMs } },
+  { noun: "volume-backup", field: "keptUntil", treatment: { as: "capped", afterMs: replacedKeptMs } },
   // The scheduler takes the next time from the schedule. A job must not run at a time that its schedule does not name.
   { noun: "workload", field: "nextRunAt", treatment: { as: "cleared" } },
   // Backups have been missed, so one is due at once.
