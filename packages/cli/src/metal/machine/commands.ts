@@ -198,6 +198,7 @@ export const machineCommands: readonly CommandSpec[] = [
     flags: [
       bootFrom,
       { ...reason, aliases: ["because"], about: "for confirm-off: how you know" },
+      toggle("wiped", "for confirm-off: also state that its disk is wiped or destroyed"),
       yes,
       detach,
       timeout("how long to follow (5m)"),
