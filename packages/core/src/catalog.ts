@@ -309,6 +309,7 @@ const entries = [
   ["FenceLevelFailed", { noun: "fence", times: [] }],
   ["FenceUnproven", { noun: "fence", times: ["notBefore"] }],
   ["FenceProven", { noun: "fence", times: [] }],
+  ["FenceHostWiped", { noun: "fence", times: [] }],
   ["FenceCancelled", { noun: "fence", times: [] }],
   ["FenceClosed", { noun: "fence", times: [] }],
   ["FenceForgotten", { noun: "fence", times: [] }],

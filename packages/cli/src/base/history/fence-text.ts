@@ -27,6 +27,7 @@ const texts: Texts = {
   FenceUnproven: () => "unproven: no level is left",
   FenceProven: ({ by: prover, evidence }, by) =>
     `${prover === "operator" ? `confirmed by ${by}` : `proven by ${prover}`}: ${evidence}`,
+  FenceHostWiped: ({ because }, by) => `confirmed as wiped by ${by}: ${because}`,
   FenceCancelled: ({ because }, by) => `cancelled by ${by}: ${because}`,
   FenceClosed: ({ why }) => `closed: ${closures[why]}`,
   FenceForgotten: () => "forgotten with its node",

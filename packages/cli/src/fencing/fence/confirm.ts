@@ -42,12 +42,14 @@ export async function confirmOff(api: Api, node: string, call: Invocation, shell
     hint: "nothing was confirmed; run this again",
     say: (text: string) => progress.say(text),
   };
-  const { index, changed, instances: waited, earlierBox } = await waitFor(waiting, () => probe().catch(waitOutOutage));
+  const { index, changed, ...before } = await waitFor(waiting, () => probe().catch(waitOutOutage));
   progress.end();
-  const { instances: left, next } = await readFence(api, node);
+  const { instances: left, next, proof } = await readFence(api, node);
+  // The statement was about the present host if it has given that host's fence a new proof.
+  const earlierBox = before.earlierBox && proof?.at === before.proof?.at;
   if (left.length > 0 && next !== null)
     shell.err(`note: ${some(left)} cannot start elsewhere yet; ${next.when}: ${next.command}\n`);
-  const instances = waited.filter((instance) => !left.includes(instance));
+  const instances = before.instances.filter((instance) => !left.includes(instance));
   const freed = instances.length === 0 ? "" : `; this frees ${some(instances)}`;
   const words = changed
     ? `${earlierBox ? "the earlier host " : ""}${node} is confirmed off${freed}`

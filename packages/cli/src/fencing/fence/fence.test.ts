@@ -225,6 +225,40 @@ describe("a statement", () => {
     expect([site.printed.includes("this frees till.0"), site.status]).toEqual([true, ""]);
   });
 
+  it("of a wipe is taken for a node that was revoked after its proof, and frees its stray", async () => {
+    const site = new Site("a1", "a2");
+    site.reportAgent("a1", { running: 1, strays: ["placement/till.0.12345678"] });
+    await site.run("till", {}, { singleton: true, stay: true });
+    await site.turn("lost", "a1");
+    await confirmOff(site.api, "a1", call, site.shell);
+    await site.order("RevokeAgent", "a1", { reason: "scrapped" });
+    await confirmOff(site.api, "a1", typed("fence confirm a1 --wiped --reason scrapped"), site.shell);
+    await site.pass(20_000);
+    expect(site.where("till")).toEqual(["a2 running"]);
+  });
+
+  it("is also made by machine power confirm-off", async () => {
+    const site = await Site.start();
+    await site.turn("lost", "a1");
+    await confirmOff(site.api, "a1", typed("machine power a1 confirm-off --reason unplugged"), site.shell);
+    expect(site.printed).toContain("a1 is confirmed off");
+  });
+
+  it("covers the present box while a singleton of an earlier one waits to be wiped", async () => {
+    const site = new Site("a1");
+    await site.run("till", {}, { singleton: true, stay: true });
+    await site.turn("lost", "a1");
+    site.must("RevokeAgent", "a1", { reason: "stolen" });
+    site.join("a1");
+    await site.turn("reachable", "a1");
+    await site.run("db", {}, { singleton: true });
+    await expect(confirmOff(site.api, "a1", call, site.shell)).rejects.toThrow("whenever it boots");
+    await site.turn("lost", "a1");
+    await confirmOff(site.api, "a1", call, site.shell);
+    expect(site.fence("a1").state).toBe("proven");
+    expect(site.printed).toMatch(/^a1 is confirmed off; this frees db\.0$/m);
+  });
+
   it("is asked for when a new box has taken the name, whose levels are not the old ones", async () => {
     const site = await Site.start();
     site.must("SetFenceLevels", "a1", { levels: [ipmi] });

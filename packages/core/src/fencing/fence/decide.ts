@@ -6,14 +6,15 @@ import { disruptionOf, takeBudget } from "../../cluster/disruption/state.ts";
 import { members } from "../../cluster/member/state.ts";
 import { noSuchNode } from "../levels/decide.ts";
 import { isNode, effectiveFenceLevels } from "../levels/state.ts";
-import { reject, type Decision } from "../../kernel/command.ts";
+import { isRejection, reject, type Decision } from "../../kernel/command.ts";
+import type { DomainEvent } from "../../kernel/event.ts";
 import type { World } from "../../kernel/world.ts";
 import { PlacementAbandoned } from "../../workloads/placement/events.ts";
 import { wipeStatement } from "../../workloads/placement/fence-progress.ts";
 import { placements, returnsAtBoot, type Placement } from "../../workloads/placement/state.ts";
 import { contactOf, incarnationOf } from "../../cluster/agent/contact.ts";
 import { CancelFence, ConfirmFence, RequestFence } from "./commands.ts";
-import { FenceCancelled, FenceProven, FenceRequested, type Cause } from "./events.ts";
+import { FenceCancelled, FenceHostWiped, FenceProven, FenceRequested, type Cause } from "./events.ts";
 import { Guards } from "./guards.ts";
 import { runningOn } from "./review.ts";
 import { fences } from "./state.ts";
@@ -32,24 +33,14 @@ export const fenceRules = [
     return reject("conflict", `node ${id} cannot be fenced: ${held.evidence}`, hint);
   }),
   ConfirmFence.decidedBy((world, { id, because, wiped = false }, { at }) => {
-    const [state, contact, incarnation] = [stateOf(world, id), contactOf(world, id), incarnationOf(world, id)];
-    const leaseRuns = reject("not_ready", `the lease of node ${id} may not have run out yet`, "try again in half a minute");
-    const ofEarlierHosts = world.by(placements, "node", id).filter(({ row }) => row.incarnation !== incarnation);
-    if (ofEarlierHosts.length > 0)
-      return (world.get(agents, id)?.row.handover ?? null) === null ? abandon(ofEarlierHosts, because, wiped) : leaseRuns;
-    if (!isNode(world, id)) return noSuchNode(id);
-    if (state === "proven" && !outlastsProof(world, id)) return abandon(givenUp(world, id), because, wiped);
-    if (contact === "reachable")
-      return reject(
-        "conflict",
-        `node ${id} still speaks, so it is not off`,
-        "if it went off just now, try again in half a minute",
-      );
-    if (contact !== "lost") return leaseRuns;
-    const proven = FenceProven.of(id, { by: "operator", evidence: because });
-    const opened = state === "closed" ? [requested(world, id, "operator", because, at)] : [];
-    const freed = wiped ? givenUp(world, id).map((each) => PlacementAbandoned.of(each.id, { because })) : [];
-    return { events: [...opened, proven, ...freed] };
+    const statement = { because, wiped };
+    const ofEarlierHosts = world.by(placements, "node", id).filter(({ row }) => row.incarnation !== incarnationOf(world, id));
+    if (ofEarlierHosts.length === 0) return confirmPresentHost(world, id, statement, at);
+    if ((world.get(agents, id)?.row.handover ?? null) !== null) return leaseRuns(id);
+    const decision = abandon(ofEarlierHosts, statement);
+    // An earlier host that may never be wiped must not keep the present one from being confirmed.
+    const isPresentAwaited = contactOf(world, id) === "lost" && (stateOf(world, id) !== "proven" || outlastsProof(world, id));
+    return isRejection(decision) && isPresentAwaited ? confirmPresentHost(world, id, statement, at) : decision;
   }),
   CancelFence.decidedBy((world, { id, because }, { actor, at }) => {
     const state = stateOf(world, id);
@@ -69,8 +60,41 @@ export const fenceRules = [
   }),
 ];
 
+interface Statement {
+  readonly because: string;
+  readonly wiped: boolean;
+}
+
+const leaseRuns = (node: string) =>
+  reject("not_ready", `the lease of node ${node} may not have run out yet`, "try again in half a minute");
+
+function confirmPresentHost(world: World, node: string, statement: Statement, at: number): Decision {
+  if (!isNode(world, node)) return noSuchNode(node);
+  const state = stateOf(world, node);
+  if (state === "proven" && !outlastsProof(world, node))
+    return statement.wiped ? { events: recordWipe(world, node, statement) } : abandon(givenUp(world, node), statement);
+  const contact = contactOf(world, node);
+  if (contact === "reachable")
+    return reject(
+      "conflict",
+      `node ${node} still speaks, so it is not off`,
+      "if it went off just now, try again in half a minute",
+    );
+  if (contact !== "lost") return leaseRuns(node);
+  const opened = state === "closed" ? [requested(world, node, "operator", statement.because, at)] : [];
+  const proven = FenceProven.of(node, { by: "operator", evidence: statement.because });
+  return { events: [...opened, proven, ...(statement.wiped ? recordWipe(world, node, statement) : [])] };
+}
+
+/** Below feature level 7 the statement cannot be kept, so it frees only the placements that wait for it now. */
+function recordWipe(world: World, node: string, { because }: Statement): readonly DomainEvent[] {
+  const freed = givenUp(world, node).map(({ id }) => PlacementAbandoned.of(id, { because }));
+  const isKnown = stateOf(world, node) === "proven" && world.get(fences, node)?.row.wiped === true;
+  return isKnown || featureLevelOf(world) < FenceHostWiped.level ? freed : [FenceHostWiped.of(node, { because }), ...freed];
+}
+
 /** Ends these placements of one node, as far as the statement covers them. Refused if it covers none of them. */
-function abandon(waiting: readonly Placement[], because: string, wiped: boolean): Decision {
+function abandon(waiting: readonly Placement[], { because, wiped }: Statement): Decision {
   const freed = waiting.filter(({ row }) => wiped || !returnsAtBoot(row));
   const [first] = waiting;
   if (first === undefined || freed.length > 0) return { events: freed.map(({ id }) => PlacementAbandoned.of(id, { because })) };

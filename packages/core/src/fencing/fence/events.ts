@@ -40,6 +40,8 @@ export const FenceLevelFailed = defineEvent({
 });
 export const FenceUnproven = defineEvent({ ...first, type: "FenceUnproven", fields: { notBefore: Timestamp } });
 export const FenceProven = defineEvent({ ...first, type: "FenceProven", fields: { by: Prover, evidence: Evidence } });
+/** An operator has stated that the fenced host can never start its work again. */
+export const FenceHostWiped = defineEvent({ v: 1, level: 7, type: "FenceHostWiped", fields: { because: Because } });
 export const FenceCancelled = defineEvent({ ...first, type: "FenceCancelled", fields: { because: Because } });
 export const FenceClosed = defineEvent({ ...first, type: "FenceClosed", fields: { why: Closure } });
 export const FenceForgotten = defineEvent({ ...first, type: "FenceForgotten", fields: {} });
@@ -54,6 +56,7 @@ export const fenceEvents = [
   FenceLevelFailed,
   FenceUnproven,
   FenceProven,
+  FenceHostWiped,
   FenceCancelled,
   FenceClosed,
   FenceForgotten,

@@ -30,6 +30,8 @@ export interface FenceRow {
   readonly rounds: number;
   readonly failures: readonly { readonly level: FenceLevel["type"]; readonly evidence: string }[];
   readonly proof: { readonly by: typeof Prover.Type; readonly evidence: string; readonly at: number } | null;
+  /** An operator has stated that the host can never start its work again. */
+  readonly wiped?: true;
   readonly closed: typeof Closure.Type | null;
 }
 
@@ -49,6 +51,9 @@ export function isProven(world: World, node: string, incarnation: number): boole
   const row = world.get(fences, node)?.row;
   return row?.state === "proven" && row.incarnation === incarnation;
 }
+
+export const isWiped = (world: World, node: string, incarnation: number): boolean =>
+  isProven(world, node, incarnation) && world.get(fences, node)?.row.wiped === true;
 
 const untried = { hold: null, position: 0, trying: null } as const;
 
@@ -103,6 +108,8 @@ export function evolveFence(
       };
     case "FenceProven":
       return { ...row, ...untried, proof: { by: event.by, evidence: event.evidence, at } };
+    case "FenceHostWiped":
+      return { ...row, wiped: true };
     case "FenceCancelled":
       return { ...row, ...untried };
     case "FenceClosed":

@@ -22,6 +22,7 @@ export const fenceTransitions: Readonly<
   FenceUnproven: { from: pendingStates, to: "unproven" },
   // From feature level 6 on, an operator's confirmation can follow a proof by the lease.
   FenceProven: { from: [...pendingStates, "cancelled", "proven"], to: "proven" },
+  FenceHostWiped: { from: ["proven"], to: "proven" },
   FenceCancelled: { from: pendingStates, to: "cancelled" },
   FenceClosed: { from: [...pendingStates, "proven", "cancelled"], to: "closed" },
   FenceForgotten: { from: fenceStates, to: "closed" },

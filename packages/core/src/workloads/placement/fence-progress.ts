@@ -64,16 +64,19 @@ export const wipeProgress = (node: string): Progress =>
 /** Why an instance of this host waits. */
 export function unprovenText(world: World, instance: string, node: string, incarnation = incarnationOf(world, node)): string {
   const row = world.get(fences, node)?.row;
-  const fact = `${instance} may still run on ${node}`;
   // If the fence has a proof and the instance still waits, the proof is the end of the lease, which this instance does not need.
   const isCovered = row?.proof === null && row.state !== "closed" && row.incarnation === incarnation;
   const isStaying = world
     .by(placements, "exclusive", node)
     .some((each) => `${each.row.workload}.${each.row.slot}` === instance && returnsAtBoot(each.row));
   const uncovered = isStaying ? wipeProgress(node) : strandedProgress(node, incarnation !== incarnationOf(world, node));
-  const { status, next } = isCovered ? describeFence(world, node) : uncovered;
-  return `${fact} (fence: ${status})${next === null ? "" : `; ${next.when}: ${next.command}`}`;
+  return waitText(instance, node, isCovered ? describeFence(world, node) : uncovered);
 }
+
+export const unwipedText = (instance: string, node: string): string => waitText(instance, node, wipeProgress(node));
+
+const waitText = (instance: string, node: string, { status, next }: Progress): string =>
+  `${instance} may still run on ${node} (fence: ${status})${next === null ? "" : `; ${next.when}: ${next.command}`}`;
 
 const statement = (node: string) => ({
   when: "if you know that host to be off",

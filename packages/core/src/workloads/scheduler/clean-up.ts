@@ -1,6 +1,6 @@
 /** Removes the rows that a workload needs no longer, and at last its own. */
 import { agents } from "../../cluster/agent/state.ts";
-import { fences } from "../../fencing/fence/state.ts";
+import { fences, isWiped } from "../../fencing/fence/state.ts";
 import type { DomainEvent } from "../../kernel/event.ts";
 import type { World } from "../../kernel/world.ts";
 import { PlacementAbandoned, PlacementFenced, PlacementForgotten } from "../placement/events.ts";
@@ -66,6 +66,7 @@ function planPlacementEnd(world: World, { id, row }: Placement): DomainEvent | n
   const agent = world.get(agents, row.node)?.row;
   // The provider deletes the machine of a node that has left, so that one never boots again.
   const mayBoot = returnsAtBoot(row) && world.get(fences, row.node)?.row.proof?.by !== "provider";
-  const isOver = (agent?.incarnation === row.incarnation && agent.vacated) || (isProvenOver && !mayBoot);
+  const isVacated = agent?.incarnation === row.incarnation && agent.vacated;
+  const isOver = isVacated || isWiped(world, row.node, row.incarnation) || (isProvenOver && !mayBoot);
   return isOver || row.singleton !== true || row.workloadType === "daemon" ? PlacementAbandoned.of(id, {}) : null;
 }

@@ -1,8 +1,11 @@
 /** An instance that needs a node, and what stands in the way of its auction. */
-import { agents } from "../../cluster/agent/state.ts";
+import { agents, type AgentRow } from "../../cluster/agent/state.ts";
+import { featureLevelOf } from "../../cluster/cluster/state.ts";
+import { FenceHostWiped } from "../../fencing/fence/events.ts";
+import { fences, isFencedOff, isWiped } from "../../fencing/fence/state.ts";
 import { backoffMs } from "../../kernel/backoff.ts";
 import type { Reason } from "../auction/reasons.ts";
-import { unprovenText } from "../placement/fence-progress.ts";
+import { unprovenText, unwipedText } from "../placement/fence-progress.ts";
 import type { World } from "../../kernel/world.ts";
 import { isTiedByData } from "../placement/decide.ts";
 import { attachmentNeeds, specWithDisks } from "../placement/disks.ts";
@@ -76,7 +79,7 @@ export function findPendingInstance(
   const [last] = placements;
   if (last?.row.ended === null && last.row.stop !== null && placementPresence(world, last.row) === "present") return null;
   const stray = isSingleton(spec) ? strayNode(world, name, spec.template.stay) : undefined;
-  if (stray !== undefined) return { reason: "stray", detail: unprovenText(world, name, stray) };
+  if (stray !== undefined) return { reason: "stray", detail: strayText(world, name, stray, spec.template.stay) };
 
   // Jobs on volumes are found by stem: the NAME.SLOT with which a volume's id begins.
   const stems = spec.template.volumes.length === 0 ? [] : stemsOf(id, slot, spec.template.volumes);
@@ -213,9 +216,23 @@ function awayFromHome(instance: string, node: string, why: string): Obstacle {
 /** After a recovery a node may run a placement of which the cluster has no row. */
 const strayNode = (world: World, instance: string, stay: true | undefined): string | undefined =>
   world.by(agents, "has", "strays").find(({ id, row }) => {
-    // The lost row said whether the placement runs on without a lease, so assume that it does. An agent below level 6 stops it, unless it
-    // stays.
-    if (isProvenFor(world, id, row.incarnation, (row.report?.state.level ?? 0) >= 6 || stay)) return false;
+    if (isStrayOver(world, id, row, stay)) return false;
     const strays = row.report?.state.strays ?? [];
     return strays.length >= straysMax || strays.some((thing) => thing.startsWith(`placement/${instance}.`));
   })?.id;
+
+function isStrayOver(world: World, node: string, agent: AgentRow, stay: true | undefined): boolean {
+  // The lost row said whether the placement runs on without a lease, so assume that it does. An agent below level 6 stops it, unless it
+  // stays.
+  if (!isProvenFor(world, node, agent.incarnation, (agent.report?.state.level ?? 0) >= 6 || stay)) return false;
+  // The provider deletes the machine of a node that has left, so that one never boots again.
+  const isDeleted = agent.left && world.get(fences, node)?.row.proof?.by === "provider";
+  return !needsWipe(world, stay) || isDeleted || isWiped(world, node, agent.incarnation);
+}
+
+/** A host starts a stray that stays whenever it boots. Below feature level 7 no statement of a wipe is kept, so none can be awaited. */
+const needsWipe = (world: World, stay: true | undefined): boolean =>
+  stay === true && featureLevelOf(world) >= FenceHostWiped.level;
+
+const strayText = (world: World, instance: string, node: string, stay: true | undefined): string =>
+  needsWipe(world, stay) && isFencedOff(world, node) ? unwipedText(instance, node) : unprovenText(world, instance, node);

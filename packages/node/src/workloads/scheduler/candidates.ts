@@ -3,7 +3,7 @@ import { staleRouterTo } from "@aether/core/internal/cluster/agent/port-reuse-ho
 import { agents } from "@aether/core/internal/cluster/agent/state";
 import type { Selection } from "@aether/core/internal/workloads/auction/commands";
 import { Tallies } from "@aether/core/internal/workloads/auction/reasons";
-import { fences, isProven } from "@aether/core/internal/fencing/fence/state";
+import { fences, isProven, isWiped } from "@aether/core/internal/fencing/fence/state";
 import type { World } from "@aether/core/internal/kernel/world";
 import { placements } from "@aether/core/internal/workloads/placement/state";
 import { poolRules } from "@aether/core/internal/workloads/pool/state";
@@ -36,11 +36,12 @@ export class Candidates {
   refresh(name: string): boolean {
     const [row, candidate] = [this.#world.get(agents, name)?.row, findCandidate(this.#world, name)];
     const proven = row && isProven(this.#world, name, row.incarnation) && this.#world.get(fences, name)?.row.proof?.by;
+    const wiped = row && isWiped(this.#world, name, row.incarnation);
     const router = candidate && staleRouterTo(this.#world, name);
     if (router === undefined) this.#staleRouters.delete(name);
     else this.#staleRouters.set(name, router);
     const facts =
-      row && JSON.stringify([candidate, proven, router, row.contact, row.left, row.handover, row.report?.state.strays]);
+      row && JSON.stringify([candidate, proven, wiped, router, row.contact, row.left, row.handover, row.report?.state.strays]);
     if (facts === this.#seen.get(name)) return false;
     if (facts === undefined) this.#seen.delete(name);
     else this.#seen.set(name, facts);

@@ -100,6 +100,40 @@ it("a singleton starts elsewhere only when its host is wiped: one that is merely
   expect(m.where("till")).toEqual(["a1 running"]);
 });
 
+it("the statement that a host is wiped also counts when its node is given up afterwards", async () => {
+  const m = await site({ ...stay, singleton: true });
+  await m.contact("a2", "lost");
+  await m.order("ConfirmFence", "a2", { because: "scrapped", wiped: true });
+  await m.order("ShutDownAgent", "a2", { force: true, reason: "closed" });
+  expect(m.where("till")).toEqual(["a1 running"]);
+});
+
+describe("a singleton whose placement a recovery has lost", () => {
+  async function confirmedOff(level: number): Promise<Market> {
+    const m = new Market("a1", "a2");
+    m.apply([FeatureLevelRaised.of("home", { from: 1, level })]);
+    m.reportAgent("a2", { running: 1, strays: ["placement/till.0.12345678"] });
+    await m.run("till", {}, { ...stay, singleton: true });
+    await m.contact("a2", "lost");
+    await m.order("ConfirmFence", "a2", { because: "unplugged" });
+    return m;
+  }
+
+  it("starts elsewhere only when its host is wiped", async () => {
+    const m = await confirmedOff(7);
+    expect(m.where("till")).toEqual([]);
+    expect(m.why("till")?.[0]).toContain("aether fence confirm a2 --wiped");
+    await m.order("ConfirmFence", "a2", { because: "scrapped", wiped: true });
+    expect(m.where("till")).toEqual(["a1 running"]);
+  });
+
+  it("does not wait for a statement that the cluster's level cannot record", async () => {
+    const m = await confirmedOff(6);
+    await m.order("ConfirmFence", "a2", { because: "scrapped", wiped: true });
+    expect([m.where("till"), m.events("FenceHostWiped")]).toEqual([["a1 running"], []]);
+  });
+});
+
 it("the end of a lease does not prove that such a singleton has ended", async () => {
   const m = await site({ ...stay, singleton: true });
   await m.contact("a2", "lost");

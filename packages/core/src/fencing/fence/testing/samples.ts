@@ -13,6 +13,7 @@ export const samples = [
   events.FenceUnproven.of("box7", { notBefore }),
   events.FenceCancelled.of("box7", { because: "the switch is being replaced" }),
   events.FenceProven.of("box7", { by: "operator", evidence: "unplugged" }),
+  events.FenceHostWiped.of("box7", { because: "its disk is shredded" }),
   events.FenceClosed.of("box7", { why: "returned" }),
   events.FenceForgotten.of("box7", {}),
 ];
