@@ -78,6 +78,7 @@ class Lagging {
           return BackupReader.open(this.home.dir, registry);
         },
       },
+      clock: Date.now,
     } as unknown as BackupDeps;
   }
 

@@ -24,7 +24,8 @@ describe("role × route", () => {
   it("gives a viewer nothing but reads, plans, renewal, logout and links, an agent nothing but health, and peers' routes to members alone", () => {
     for (const route of allRoutes) {
       const may = `${route.method} ${route.path}: ${route.roles.join(" ")}`;
-      const harmless = /^POST \/v1\/(certificate\/renew|rotation\/certificate|logout|dashboard\/(links|.*\/end)|objects\/plan):/;
+      const harmless =
+        /^POST \/v1\/(certificate\/renew|rotation\/certificate|logout|dashboard\/(links|.*\/end)|objects\/plan|stakes):/;
       if (!harmless.test(may)) expect(may).not.toMatch(/^(PUT|POST|DELETE) .*: .*viewer/);
       expect(may).not.toMatch(/^GET \/v1\/(?!health\/).*: .*agent/);
       expect(may).not.toMatch(/ \/v1\/peer\/.*: .*(operator|viewer|agent)/);
@@ -56,7 +57,7 @@ describe("role × route", () => {
         "applications: list get; scaling: get model; deployments: list get traffic; dashboard: link end tunnel; " +
         "git: list get; migrations: get; operations: list get target; siteProfile: gates; vmSnapshots: list; volumeMigrations: plan get; " +
         "owners: list get; images: resolve; failureDomains: list; overview: get stream search; telemetry: instances traffic; " +
-        "objects: list get; plans: make; files: ofObject schema; log: history auction; feeds: events",
+        "objects: list get; plans: make; files: ofObject schema; stakes: preview; log: history auction; feeds: events",
     );
     expect(open("operator")).toBe(
       "cluster: level; operators: renew; rotation: certificate; access: logs exec; artifacts: list get remove copies upload append; " +
@@ -70,7 +71,7 @@ describe("role × route", () => {
         "migrations: start get; operations: list get target cancel; siteProfile: gates; " +
         "vmSnapshots: list take remove revert clone; volumeMigrations: plan start get; " +
         "owners: list get remove; images: resolve; failureDomains: list; overview: get stream search; telemetry: instances traffic; " +
-        "objects: list get; plans: make apply; files: ofObject plan schema; log: history auction; feeds: events",
+        "objects: list get; plans: make apply; files: ofObject plan schema; stakes: preview; log: history auction; feeds: events",
     );
   });
 
