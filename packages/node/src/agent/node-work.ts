@@ -29,7 +29,7 @@ import { repeat } from "./repeat.ts";
 import type { Replicator } from "./storage/replication/replicator.ts";
 import { checkHealth, checkInstance } from "./workloads/resources/health-check.ts";
 import type { PortClaims } from "./workloads/resources/addresses.ts";
-import { DiskPressure } from "./workloads/resources/disk-pressure.ts";
+import { DiskPressure, isWatched } from "./workloads/resources/disk-pressure.ts";
 import { PrivatePorts } from "./workloads/private-ports/private-ports.ts";
 import { PortHolds } from "./workloads/resources/port-holds.ts";
 import { readRegistryLogin } from "./workloads/resources/registry-login.ts";
@@ -113,6 +113,7 @@ export class NodeWork implements Work {
   readonly #bridged: BridgedMachines;
   readonly #migrations: LazyMigrations | undefined;
   readonly listTasks = (): Supervisor["tasks"] => this.#supervisor.tasks;
+  readonly #listDiskUsers = () => this.#supervisor.tasks.filter((task) => isWatched(task) && this.runtimes.launcher.runs(task));
   readonly #sessions = new WritingSessions(() => this.#view);
   #view = emptyView;
   #volumes: ReadonlyMap<string, VolumeOrder> = new Map();
@@ -184,7 +185,8 @@ export class NodeWork implements Work {
       fetchArtifact: (digest, signal) => o.artifacts.fetch(digest, signal),
       lackOf: (need) => this.#needs.lackOf(need),
       findRefusal: async (assignment) =>
-        (await this.#risks.findRefusal(assignment, (need) => this.#needs.lackOf(need))) ?? this.#pressure.findRefusal(assignment),
+        (await this.#risks.findRefusal(assignment, (need) => this.#needs.lackOf(need))) ??
+        this.#pressure.findRefusal(assignment, this.#listDiskUsers),
       evictSquatters: (template) => evictSquatters(template, this.#supervisor, runtimes.launcher),
     });
     this.#deadman = new Deadman({
@@ -340,9 +342,7 @@ export class NodeWork implements Work {
   }
 
   async relieveDiskPressure(): Promise<void> {
-    const watched = this.#supervisor.tasks.filter(({ tenant, template }) => tenant !== null || template.volumes.length > 0);
-    const running = watched.filter((task) => this.runtimes.launcher.runs(task));
-    for (const { task, why } of await this.#pressure.findEvictions(running)) {
+    for (const { task, why } of await this.#pressure.findEvictions(this.#listDiskUsers())) {
       this.#supervisor.evict(task.id, why);
       // Its own grace period could be long enough to fill the rest.
       await (await this.runtimes.of(task)).stop(task, Math.min(task.template.stop.graceMs, pressureGraceMs));

@@ -28,7 +28,7 @@ it.skipIf(lack !== null)(
 );
 
 it.skipIf(lack !== null)(
-  `a tenant that fills the node's disk is stopped, and nobody else${lack === null ? "" : ` (skipped: ${lack})`}`,
+  `whoever fills the node's disk for others is stopped, and nobody else${lack === null ? "" : ` (skipped: ${lack})`}`,
   { timeout: 200_000 },
   async () => {
     const words = [

@@ -19,12 +19,15 @@ const reportOf = (id: string) => work.observe().states[`placement/${id}`] as Pla
 const reaches = async (id: string, phase: string) =>
   assert.ok(await waitUntil(async () => reportOf(id)?.phase === phase, 60_000), `${id}: ${JSON.stringify(reportOf(id))}`);
 
+// A refused placement deletes a volume that was made at its own index.
+let lastIndex = 0;
+
 function place(id: string, tenant: string | null): void {
   const volumes = [{ name: "data", path: "data", sizeBytes: 10 * MiB, driver: "folder" }] as const;
   const resources = { cpuMillis: 1_000, memoryBytes: 2 ** 30, diskBytes: 0 };
   things[`placement/${id}`] = assignmentOf(
     { command: ["sleep", "600"], volumes, resources },
-    { workload: id.split(".")[0] ?? "", tenant },
+    { workload: id.split(".")[0] ?? "", tenant, index: ++lastIndex },
   );
   order(work, { ...things });
 }
@@ -64,13 +67,34 @@ rmSync(join(dataDir, "logs"));
 place("hoard.0.cc", "mill");
 await reaches("hoard.0.cc", "running");
 
-// The operator's own volume has been left alone so far. Beside a member, it must not take the last room.
-mkdirSync(memberFolder);
+// Of the operator's own volumes, the one that takes the last room is stopped, and not the one that is furthest beyond its size.
 await write("hoard.0.cc", "data/file", 0);
-await write("own.0.aa", "data/more", 143);
+place("leak.0.aa", null);
+await reaches("leak.0.aa", "running");
+await work.relieveDiskPressure();
+await write("own.0.aa", "data/more", 121);
+await write("leak.0.aa", "data/file", 20);
+await work.relieveDiskPressure();
+await write("leak.0.aa", "data/more", 6);
+await work.relieveDiskPressure();
+await reaches("leak.0.aa", "failed");
+delete things["placement/leak.0.aa"];
+place("leak.0.bb", null);
+await reaches("leak.0.bb", "refused");
+assert.deepEqual(phases().slice(0, 2), ["running", "running"]);
+
+// Alone on its disk, it may take the rest.
+for (const id of ["modest.0.aa", "hoard.0.cc"]) delete things[`placement/${id}`];
+order(work, { ...things });
+assert.ok(await waitUntil(async () => work.observe().running.length === 1, 30_000));
+await write("own.0.aa", "data/rest", 2);
+await work.relieveDiskPressure();
+assert.equal(reportOf("own.0.aa")?.phase, "running");
+
+// Beside a member, it must not.
+mkdirSync(memberFolder);
 await work.relieveDiskPressure();
 await reaches("own.0.aa", "failed");
-assert.equal(reportOf("modest.0.aa")?.phase, "running");
 delete things["placement/own.0.aa"];
 place("own.0.bb", null);
 await reaches("own.0.bb", "refused");

@@ -2,8 +2,9 @@
  * Keeps a tenant from filling a disk that others share. Folders have no quota, so the agent acts when room runs out, as a kubelet does.
  *
  * Invariant: only a tenant that holds a real share of that disk beyond its reservations loses an instance.
- * A disk that others have filled stops nothing. The operators' own workloads count like a tenant only with their folder volumes, and only when
- * these are about to end a member: it exits at its first failed write, and without a quorum nobody could remove the volume.
+ * A disk that others have filled stops nothing. The operators' own workloads count only with their folder volumes, and only in two cases:
+ * - They are about to end a member. It exits at its first failed write, and without a quorum nobody could remove the volume.
+ * - The volume is using up the last room of other instances' volumes. A database that is alone on its disk may fill it.
  */
 import { stat, statfs } from "node:fs/promises";
 import type { Assignment } from "@aether/core/internal/workloads/placement/assignment";
@@ -14,8 +15,8 @@ import type { Task } from "../runtime/runtime.ts";
 
 /** Shares of the file system: it is under pressure with less than `free`, and a tenant is to blame from `excess` on. */
 const share = { free: 0.05, excess: 0.01 };
-/** A member's disk is in danger with less than this free, if it is under pressure too. */
-const memberReserveBytes = 2 ** 30;
+/** A member, or the volume of another instance, is in danger with less than this free, if the disk is under pressure too. */
+const dangerBytes = 2 ** 30;
 
 /** Folders that share one reservation. */
 interface Allowance {
@@ -26,14 +27,27 @@ interface Allowance {
 interface Excess {
   /** The device of the file system. */
   readonly disk: number;
-  readonly bytes: number;
+  readonly excessBytes: number;
   readonly share: number;
+  readonly diskBytes: number;
+  readonly freeBytes: number;
 }
+
+type VolumeAllowance = Allowance & { readonly id: string };
+
+interface Eviction {
+  readonly task: Task;
+  readonly why: string;
+}
+
+export const isWatched = ({ tenant, template }: Task): boolean => tenant !== null || template.volumes.length > 0;
 
 export class DiskPressure {
   readonly #dataDir: string;
   readonly #foldersOf: (task: Task) => Promise<readonly string[]>;
   readonly #memberFolder: string | undefined;
+  /** For each of the operators' volumes that is beyond its size on a disk under pressure: the least that it has held since. */
+  readonly #baselines = new Map<string, { readonly volume: VolumeAllowance; readonly heldBytes: number }>();
 
   /** `foldersOf`: where a task writes, apart from its volumes. */
   constructor(dataDir: string, foldersOf: (task: Task) => Promise<readonly string[]>, memberFolder?: string) {
@@ -42,8 +56,13 @@ export class DiskPressure {
     this.#memberFolder = memberFolder;
   }
 
+  async findEvictions(running: readonly Task[]): Promise<readonly Eviction[]> {
+    const largest = await this.#findLargest(running);
+    return [...largest, ...(await this.#findRunaway(running))];
+  }
+
   /** For each tenant that is to blame for a disk, its task with the largest excess there. */
-  async findEvictions(running: readonly Task[]): Promise<readonly { readonly task: Task; readonly why: string }[]> {
+  async #findLargest(running: readonly Task[]): Promise<readonly Eviction[]> {
     const allowances = [];
     for (const task of running.filter(({ tenant }) => tenant !== null)) {
       const own = { folders: await this.#foldersOf(task), bytes: task.template.resources.diskBytes };
@@ -51,36 +70,82 @@ export class DiskPressure {
     }
     const ofOperators = (await this.#isMemberInDanger()) ? running.filter(({ tenant }) => tenant === null) : [];
     for (const task of ofOperators) allowances.push(...this.#volumesOf(task).map((allowance) => ({ ...allowance, task })));
-    const largestFirst = (await measureExcesses(allowances)).toSorted((a, b) => b.bytes - a.bytes);
+    const largestFirst = (await measureExcesses(allowances)).toSorted((a, b) => b.excessBytes - a.excessBytes);
     return [...Map.groupBy(largestFirst, ({ task, disk }) => `${task.tenant} ${disk}`).values()]
       .filter((ofTenant) => ofTenant.reduce((sum, excess) => sum + excess.share, 0) >= share.excess)
       .flatMap((ofTenant) => ofTenant.slice(0, 1))
-      .map(({ task, bytes }) => ({ task, why: `${describe("it has", bytes)} its reservations` }));
+      .map(({ task, excessBytes }) => ({ task, why: `${describe("it has", excessBytes)} its reservations` }));
+  }
+
+  /** The task of the operators that is using up the room of its neighbours. */
+  async #findRunaway(running: readonly Task[]): Promise<readonly Eviction[]> {
+    if (await this.#isMemberInDanger()) return [];
+    const watched = running.filter((task) => task.tenant === null && hasNeighbour(task, running));
+    const volumes = watched.flatMap((task) => this.#volumesOf(task));
+    // A stopped instance keeps its baseline, so that it is refused until there is room.
+    const known = Array.from(this.#baselines.values(), ({ volume }) => volume);
+    const excesses = await measureExcesses([...new Map([...known, ...volumes].map((volume) => [volume.id, volume])).values()]);
+    this.#updateBaselines(excesses);
+    for (const excess of excesses.filter((each) => this.#isRunaway(each))) {
+      const task = watched.find((each) => this.#volumesOf(each).some(({ id }) => id === excess.id));
+      if (task !== undefined) return [{ task, why: `${describe(`volume ${excess.id} has`, excess.excessBytes)} its size` }];
+    }
+    return [];
+  }
+
+  #updateBaselines(excesses: readonly (VolumeAllowance & Excess)[]): void {
+    const before = new Map(this.#baselines);
+    this.#baselines.clear();
+    for (const volume of excesses) {
+      const heldBytes = Math.min(heldBytesOf(volume), before.get(volume.id)?.heldBytes ?? Infinity);
+      this.#baselines.set(volume.id, { volume, heldBytes });
+    }
+  }
+
+  /** Under pressure it has taken a real share, and more than is left. To stop a volume that hardly grows would help nobody. */
+  #isRunaway(volume: VolumeAllowance & Excess): boolean {
+    const takenBytes = heldBytesOf(volume) - (this.#baselines.get(volume.id)?.heldBytes ?? Infinity);
+    return volume.freeBytes < dangerBytes && takenBytes > volume.freeBytes && takenBytes >= share.excess * volume.diskBytes;
   }
 
   /** A volume outlives an eviction, and the next instance would go on filling the disk. */
-  async findRefusal(assignment: Assignment): Promise<string | null> {
-    const isExempt = assignment.tenant === null && !(await this.#isMemberInDanger());
-    const excesses = await measureExcesses(isExempt ? [] : this.#volumesOf(assignment));
-    const volume = excesses.find((excess) => excess.share >= share.excess);
+  async findRefusal(assignment: Assignment, listRunning: () => readonly Task[]): Promise<string | null> {
+    const isLikeTenant = assignment.tenant !== null || (await this.#isMemberInDanger());
+    const excesses = await measureExcesses(
+      this.#volumesOf(assignment).filter(({ id }) => isLikeTenant || this.#baselines.has(id)),
+    );
+    const endangersNeighbour = (excess: VolumeAllowance & Excess) =>
+      this.#isRunaway(excess) && hasNeighbour(assignment, listRunning());
+    const volume = excesses.find((excess) => (isLikeTenant ? excess.share >= share.excess : endangersNeighbour(excess)));
     if (volume === undefined) return null;
-    return `${describe(`volume ${volume.id} has`, volume.bytes)} its size; free room on the node, or raise the size`;
+    return `${describe(`volume ${volume.id} has`, volume.excessBytes)} its size; free room on the node, or raise the size`;
   }
 
   async #isMemberInDanger(): Promise<boolean> {
     if (this.#memberFolder === undefined) return false;
     const reads = Promise.all([stat(this.#dataDir), stat(this.#memberFolder), statfs(this.#dataDir)]);
     const [own, member, room] = await reads.catch(() => []);
-    return room !== undefined && own?.dev === member?.dev && room.bavail * room.bsize < memberReserveBytes;
+    return room !== undefined && own?.dev === member?.dev && room.bavail * room.bsize < dangerBytes;
   }
 
-  #volumesOf({ workload, slot, template }: Assignment): readonly (Allowance & { readonly id: string })[] {
+  #volumesOf({ workload, slot, template }: Assignment): readonly VolumeAllowance[] {
     return template.volumes
       .filter((volume) => volume.driver === "folder" && !isReader(volume))
       .map((volume) => ({ id: volumeIdOf(workload, slot, volume), bytes: volume.sizeBytes }))
       .map((volume) => ({ ...volume, folders: [volumeFolder(this.#dataDir, volume.id)] }));
   }
 }
+
+const heldBytesOf = ({ bytes, excessBytes }: Allowance & Excess): number => bytes + excessBytes;
+
+/** Whether another instance writes to a volume in the agent's data folder. */
+const hasNeighbour = ({ workload, slot }: Assignment, running: readonly Task[]): boolean =>
+  running
+    .filter((other) => other.workload !== workload || other.slot !== slot)
+    .flatMap(({ template }) => template.volumes)
+    .some(
+      (volume) => (volume.driver === "folder" || volume.driver === "qcow2") && volume.location === undefined && !isReader(volume),
+    );
 
 const describe = (subject: string, bytes: number): string =>
   `the node's disk is nearly full, and ${subject} ${Math.ceil(bytes / 2 ** 20)} MiB more than`;
@@ -92,11 +157,11 @@ async function measureExcesses<A extends Allowance>(allowances: readonly A[]): P
     const [first = ""] = allowance.folders;
     const [room, found] = await Promise.all([statfs(first), stat(first)]).catch(() => []);
     if (room !== undefined && found !== undefined && room.bavail < share.free * room.blocks)
-      pressed.push({ allowance, disk: found.dev, diskBytes: room.blocks * room.bsize });
+      pressed.push({ allowance, disk: found.dev, diskBytes: room.blocks * room.bsize, freeBytes: room.bavail * room.bsize });
   }
   const sizes = await measureFolders([...new Set(pressed.flatMap(({ allowance }) => allowance.folders))]);
-  return pressed.flatMap(({ allowance, disk, diskBytes }) => {
-    const bytes = allowance.folders.reduce((sum, folder) => sum + (sizes.get(folder) ?? 0), 0) - allowance.bytes;
-    return bytes > 0 ? { ...allowance, disk, bytes, share: bytes / diskBytes } : [];
+  return pressed.flatMap(({ allowance, disk, diskBytes, freeBytes }) => {
+    const excessBytes = allowance.folders.reduce((sum, folder) => sum + (sizes.get(folder) ?? 0), 0) - allowance.bytes;
+    return excessBytes > 0 ? { ...allowance, disk, excessBytes, share: excessBytes / diskBytes, diskBytes, freeBytes } : [];
   });
 }
