@@ -162,7 +162,8 @@ async function placeReplacement(r: Replacing, connection: Connection, row: NodeA
   progress.end();
   const { moves, stuck } = await planVolumeMoves(api, shell, row);
   await confirmLoss(r, { volumes: stuck, serving: [] });
-  const question = `this gives up the data of ${name} on ${old.name} and reinstalls ${name} on ${host.name}`;
+  const first = moves.length === 0 ? "" : "moves those volumes, ";
+  const question = `this ${first}gives up the disk of ${name} on ${old.name} and reinstalls ${name} on ${host.name}`;
   await confirmByName(shell, question, name, call.switched("yes"));
   await moveVolumes(api, shell, name, moves);
   await confirmRemainingVolumes(r, api, name);
