@@ -1,4 +1,6 @@
 import { describe, expect, it } from "vitest";
+import { LogTimeRewound } from "../../cluster/cluster/events.ts";
+import { timeRules } from "../../cluster/cluster/repair-time.ts";
 import { qualifiedPersonName } from "../../kernel/grammar.ts";
 import { tenantOf } from "../../kernel/tenancy.ts";
 import { loginIdOf, loginName } from "../../kernel/person.ts";
@@ -50,6 +52,21 @@ describe("a login", () => {
       expect(bench.outcome(end)).toContain("AgentTokenRevoked");
     },
   );
+
+  it("that was revoked while the log was ahead is not revived by a login after the repair of its time", () => {
+    const bench = readyCluster(1);
+    bench.try(set());
+    const to = bench.now;
+    bench.now += 365 * 86_400_000;
+    logIn(bench);
+    bench.try({ type: "EndLogins", id });
+    bench.world.apply([LogTimeRewound.of("home", { from: bench.now, to, rules: timeRules, opaque: [] })], { at: to });
+    // The certificate bears an end in a year, and outlasts the row.
+    bench.now = to + provider.lifetimeMs + loginKeptMs;
+    expect(bench.outcome({ type: "ForgetLogins", id }, member)).toEqual(["LoginsForgotten"]);
+    logIn(bench);
+    expect(states(bench, 1, bench.world.get(logins, id)?.row.issue)).toEqual(["ended", "valid"]);
+  });
 
   it("ends alone by a logout, and with all others by a revocation, which a new login does not undo", () => {
     const bench = loggedInTwice();

@@ -1,5 +1,6 @@
 /** The rules of the provider and of logins. */
-import { featureLevelOf } from "../../cluster/cluster/state.ts";
+import { featureLevelOf, theCluster } from "../../cluster/cluster/state.ts";
+import { LogTimeRewound } from "../../cluster/cluster/events.ts";
 import { isSameJson } from "../../kernel/canonical-json.ts";
 import { reject, type Decision } from "../../kernel/command.ts";
 import type { World } from "../../kernel/world.ts";
@@ -72,6 +73,16 @@ function endUnless(world: World, at: number, stays: (grant: Grant) => boolean) {
   };
 }
 
+/**
+ * No certificate that has outlasted its row has a higher `issue`. That happens only after the log's time has run ahead, and the cluster's
+ * row has been written since. Each login takes an entry, so an `issue` is never higher than the index of its entry.
+ */
+function forgottenIssuesMax(world: World): number {
+  const cluster = theCluster(world);
+  if (cluster?.row.timesAhead === undefined || featureLevelOf(world) < LogTimeRewound.level) return 0;
+  return cluster.index;
+}
+
 export const loginRules = [
   RecordLogin.decidedBy((world, command, { at }): Decision => {
     const { id, subject, account, grant, from } = command;
@@ -84,7 +95,7 @@ export const loginRules = [
       return reject("too_many", `${accountsMax} accounts have logged in within a day`, "ask an operator for an access file");
     // Certificates state whole seconds.
     const until = Math.floor((at + provider.lifetimeMs) / 1_000) * 1_000;
-    const terms = { name: loginName(account, id, grant.tenant), issue: (row?.issue ?? 0) + 1, until };
+    const terms = { name: loginName(account, id, grant.tenant), issue: (row?.issue ?? forgottenIssuesMax(world)) + 1, until };
     return { events: [LoggedIn.of(id, { account, ...terms, ...grant, subject, from })], answer: { ...terms, role: grant.role } };
   }),
   EndLogins.decidedBy((world, { id, issue, reason = "" }, context) => {

@@ -16,7 +16,7 @@ export interface Session extends Grant {
 export interface LoginRow {
   readonly subject: string;
   readonly account: string;
-  /** Counts the logins. */
+  /** Grows with each login. */
   readonly issue: number;
   /** When the last of all its certificates expires, ended ones included. */
   readonly until: number;

@@ -84,7 +84,7 @@ export function readIdentity(
 }
 
 const issueOf = (certificate: X509Certificate): number =>
-  Number(/(?:^|, )URI:urn:aether:issue:(\d{1,9})(?:, |$)/.exec(certificate.subjectAltName ?? "")?.[1] ?? 0);
+  Number(/(?:^|, )URI:urn:aether:issue:(\d{1,15})(?:, |$)/.exec(certificate.subjectAltName ?? "")?.[1] ?? 0);
 
 export const isRefusal = (x: PeerIdentity | IdentityRefusal): x is IdentityRefusal => "refused" in x;
 const refuse = (refused: RefusalReason, detail: string): IdentityRefusal => ({ refused, detail });
