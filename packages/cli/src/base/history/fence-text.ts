@@ -36,12 +36,14 @@ const texts: Texts = {
     return `set by ${by}: ${types}; ${lock === null ? "no lock" : `locked: ${lock.because}`}`;
   },
   FencingRemoved: (_event, by) => `set by ${by}: default levels; no lock`,
+  FenceDeviceVerified: ({ device }) => `verified by a reset: ${device}`,
   PowerRequested: ({ action }, by) => `power ${action} requested by ${by}`,
   PowerBootChosen: ({ boot }) =>
     boot.from === "eject"
       ? "its virtual media is to be ejected"
       : `it is to boot once from ${"image" in boot ? boot.image : boot.from}`,
   PowerOrdered: ({ level, evidence }) => `switching by ${level}; until now: ${evidence}`,
+  PowerTrialStarted: ({ device }) => `a new boot will verify ${device}`,
   PowerObserved: ({ level, evidence }) => `observed by ${level}: ${evidence}`,
   PowerFailed: ({ evidence }) => `switching failed: ${evidence}`,
   PowerSettled: () => "fences no longer wait for the switching",

@@ -108,6 +108,9 @@ describe("a fence", () => {
   it("needs a person from its first failed round to its proof, and keeps the evidence from tenants", async () => {
     const site = await Site.start();
     site.must("SetFenceLevels", "a1", { levels: [ipmi] });
+    expect(levelsFacts(showFenceLevels(site.world, "a1")).devices).toBe(
+      "not verified: level 1 (ipmi); verify by a reboot: aether node power a1 reset",
+    );
     await site.turn("lost", "a1");
     const off = ["RecordFenceOff", { step: 2, evidence: "bmc.example.org is off" }] as const;
     const start = ["StartFenceLevel", {}] as const;

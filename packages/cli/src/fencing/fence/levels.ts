@@ -57,7 +57,7 @@ export function requireUsable(node: string, readings: readonly { readonly usable
 }
 
 function render(shown: FenceLevelsShown, status: PowerStatus | null, paint: Paint): string {
-  const { levels, locked } = levelsFacts(shown);
+  const { levels, devices, locked } = levelsFacts(shown);
   const lines = shown.levels.flatMap((level, at) => {
     const [head, reading] = [printable(`${at + 1}. ${level.type} ${formatTarget(level)}`.trimEnd()), status?.readings[at]];
     if (reading === undefined) return [head];
@@ -69,6 +69,7 @@ function render(shown: FenceLevelsShown, status: PowerStatus | null, paint: Pain
   return [
     `levels of ${shown.node}: ${levels}`,
     lines.length === 0 ? "if it dies, its singletons wait for an operator's statement" : lines,
+    devices === "" ? [] : paint("yellow", devices),
     locked === "" ? [] : `locked ${printable(locked)}`,
     shown.outdated ? `to declare them for this host: aether fence levels ${shown.node} FILE` : [],
   ]

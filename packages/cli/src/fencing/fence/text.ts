@@ -10,10 +10,17 @@ export const nextText = ({ next }: FenceShown): string => (next === null ? "" : 
 
 export const stateText = ({ state, status }: FenceShown): string => (status.startsWith(state) ? status : `${state}, ${status}`);
 
-export function levelsFacts({ levels, declared, outdated, lock, watchdog }: FenceLevelsShown) {
+function unverifiedText({ node, levels, unverified = [] }: FenceLevelsShown): string {
+  const names = unverified.map((position) => `level ${position + 1} (${levels[position]?.type})`);
+  return names.length === 0 ? "" : `not verified: ${names.join(", ")}; verify by a reboot: aether node power ${node} reset`;
+}
+
+export function levelsFacts(shown: FenceLevelsShown) {
+  const { levels, declared, outdated, lock, watchdog } = shown;
   const source = outdated ? "default; those declared belong to an earlier host" : declared ? "declared" : "default";
   return {
     levels: `${levels.map(({ type }) => type).join(", ") || "none"} (${source})`,
+    devices: unverifiedText(shown),
     watchdog: watchdog === null ? "none" : `${watchdog.virtual ? "virtual" : "hardware"}, ${watchdog.timeoutMs / 1_000} s`,
     locked: lock === null ? "" : `by ${lock.by}: ${lock.because}`,
   };

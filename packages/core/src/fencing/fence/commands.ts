@@ -29,7 +29,7 @@ export const ReviewFences = defineCommand({ ...member, type: "ReviewFences", fie
 export const StartFenceLevel = defineCommand({ ...member, type: "StartFenceLevel", fields: {} });
 /** Answers `true` if the leader may now cut the power. */
 export const OrderFencePowerOff = defineCommand({ ...inStep, type: "OrderFencePowerOff" });
-/** Records that the fence device reads "off". Answers `true` if this reading completes the proof. `isUnverified`: it may be another host's. */
+/** Records that the fence device reads "off". Answers `true` if this reading ends the level. `isUnverified`: it may be another host's. */
 export const RecordFenceOff = defineCommand({
   ...inStep,
   type: "RecordFenceOff",

@@ -16,7 +16,7 @@ import { contactOf, incarnationOf } from "../../cluster/agent/contact.ts";
 import { CancelFence, ConfirmFence, RequestFence } from "./commands.ts";
 import { FenceCancelled, FenceHostWiped, FenceProven, FenceRequested, type Cause } from "./events.ts";
 import { Guards } from "./guards.ts";
-import { runningOn } from "./review.ts";
+import { mayRunOn } from "./review.ts";
 import { fences } from "./state.ts";
 import { pendingStates, type FenceState } from "./transitions.ts";
 
@@ -109,9 +109,7 @@ function abandon(waiting: readonly Placement[], { because, wiped }: Statement): 
 
 /** Whether the fence is proven only by the lease, while the node may still run work that outlives a lease. */
 const outlastsProof = (world: World, node: string): boolean =>
-  world.get(fences, node)?.row.proof?.by === "lease" &&
-  featureLevelOf(world) >= 6 &&
-  (runningOn(world, node).length > 0 || (world.get(agents, node)?.row.report?.state.strays.length ?? 0) > 0);
+  world.get(fences, node)?.row.proof?.by === "lease" && featureLevelOf(world) >= 6 && mayRunOn(world, node);
 
 /** The `stay` placements of a node that the cluster has given up. No proof ends the singletons among them. */
 function givenUp(world: World, node: string) {

@@ -46,6 +46,10 @@ export function nextStartTime(world: World, node: string, row: FenceRow): number
 export const runningOn = (world: World, node: string, incarnation = incarnationOf(world, node)): readonly PlacementRow[] =>
   world.by(placements, "singleton", hostKey(node, incarnation ?? -1)).flatMap(({ row }) => (row.whenCutOff === "run" ? row : []));
 
+/** Whether the node may run work that outlives a lease. A stray of a recovery may be such work. */
+export const mayRunOn = (world: World, node: string): boolean =>
+  runningOn(world, node).length > 0 || (world.get(agents, node)?.row.report?.state.strays.length ?? 0) > 0;
+
 /** Whether a member has got a new cloud machine since the fence was requested. Unlike an agent, a member has no incarnation to show that. */
 export function hasNewMachine(world: World, node: string, { requested }: FenceRow): boolean {
   const machine = world.get(cloudInstances, node);

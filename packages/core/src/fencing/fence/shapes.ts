@@ -51,6 +51,8 @@ export const FenceLevelsShown = named(
     declared: Schema.Boolean,
     /** Levels were declared for an earlier host of this name, and are ignored. */
     outdated: Schema.Boolean,
+    /** The positions in `levels`, from 0, of the fence devices that may be another host's. Absent when there is none. */
+    unverified: Schema.optionalKey(Schema.Array(Count)),
     lock: Fencing.fields.lock,
     watchdog: NullOr(Struct({ timeoutMs: Count, virtual: Schema.Boolean })),
   }),

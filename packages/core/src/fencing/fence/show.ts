@@ -1,6 +1,7 @@
 /** A node's fence and its levels for readers. */
 import { agents, isGone } from "../../cluster/agent/state.ts";
 import { declaredFenceLevels, fencings, effectiveFenceLevels } from "../levels/state.ts";
+import { unverifiedPositions } from "../levels/verified.ts";
 import type { World } from "../../kernel/world.ts";
 import { isTiedByData } from "../../workloads/placement/decide.ts";
 import { endsByFence, returnsAtBoot, placements, type PlacementRow } from "../../workloads/placement/state.ts";
@@ -73,7 +74,16 @@ export function showFenceLevels(world: World, node: string): FenceLevelsShown {
   const { levels = null, lock = null } = world.get(fencings, node)?.row ?? {};
   const declared = declaredFenceLevels(world, node) !== null;
   const watchdog = world.get(agents, node)?.row.report?.state.watchdog ?? null;
-  return { node, levels: effectiveFenceLevels(world, node), declared, outdated: !declared && levels !== null, lock, watchdog };
+  const unverified = unverifiedPositions(world, node);
+  return {
+    node,
+    levels: effectiveFenceLevels(world, node),
+    declared,
+    outdated: !declared && levels !== null,
+    lock,
+    watchdog,
+    ...(unverified.length > 0 && { unverified }),
+  };
 }
 
 /** Whether the node's fence is open, or its singletons wait for an operator's confirmation. */

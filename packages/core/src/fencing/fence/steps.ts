@@ -6,7 +6,7 @@
  */
 import { agents, isMonitored, reportedIn } from "../../cluster/agent/state.ts";
 import type { LeaseFenceLevel, PowerFenceLevel } from "../levels/levels.ts";
-import { effectiveFenceLevels } from "../levels/state.ts";
+import { deviceName, effectiveFenceLevels, hasPassedReset, verifiesDevices } from "../levels/state.ts";
 import { currentGeneration } from "../../cluster/generation/state.ts";
 import { reject, type Command, type Decide, type Decision } from "../../kernel/command.ts";
 import type { World } from "../../kernel/world.ts";
@@ -16,12 +16,15 @@ import { contactOf, incarnationOf, memberContactOf } from "../../cluster/agent/c
 import * as commands from "./commands.ts";
 import * as events from "./events.ts";
 import { Guards } from "./guards.ts";
-import { interruption, review, runningOn, nextStartTime } from "./review.ts";
+import { interruption, mayRunOn, review, runningOn, nextStartTime } from "./review.ts";
 import { fences, type FenceRow } from "./state.ts";
 import { leaseProofMs, readingsApartMs, retryMs } from "./times.ts";
 
-/** A level that has started: a switch to use, or a time to wait. */
-export type Step = { readonly step: number } & ({ readonly power: PowerFenceLevel } | { readonly waitMs: number });
+/** A level that has started: a switch to use, or a time to wait. `hasPassedReset`: a reset has shown that the switch is the node's. */
+export type Step = { readonly step: number } & (
+  | { readonly power: PowerFenceLevel; readonly hasPassedReset?: true }
+  | { readonly waitMs: number }
+);
 
 type Trying = FenceRow & { readonly trying: NonNullable<FenceRow["trying"]> };
 
@@ -39,7 +42,10 @@ export const stepRules = [
     const [level, step] = [effectiveFenceLevels(world, id)[row.position], row.step + 1];
     if (level === undefined) return { events: [events.FenceUnproven.of(id, { notBefore: at + retryMs(row.rounds) })] };
     const started = events.FenceLevelStarted.of(id, { step, position: row.position, level: level.type });
-    if (level.type !== "lease") return { events: [started], answer: { step, power: level } satisfies Step };
+    if (level.type !== "lease") {
+      const hasPassed = hasPassedReset(world, id, deviceName(world, id, level));
+      return { events: [started], answer: { step, power: level, ...(hasPassed && { hasPassedReset: true }) } satisfies Step };
+    }
     const waitOrObstacle = leaseObstacle(world, id, row) ?? requiredLeaseWait(world, id, level);
     return typeof waitOrObstacle === "number"
       ? { events: [started], answer: { step, waitMs: waitOrObstacle } satisfies Step }
@@ -52,14 +58,17 @@ export const stepRules = [
       return { events: [instead ?? events.FencePowerOffOrdered.of(id, { evidence })], answer: instead === null };
     }),
   ),
-  // Answers true if this reading of "off" completes the proof.
+  // Answers true if this reading of "off" ends the level.
   commands.RecordFenceOff.decidedBy(
-    inStep((world, { trying: { level, offAt } }, { id, evidence, isUnverified }, at) => {
+    inStep((world, row, { id, evidence, isUnverified }, at) => {
+      const { level, offAt } = row.trying;
       if (offAt === null) return { events: [events.FenceReadOff.of(id, { evidence })], answer: false };
       const isHeard = contactOf(world, id) === "reachable" || memberContactOf(world, id) === "reachable";
       if (at - offAt < readingsApartMs || isHeard) return { events: [], answer: false };
       // If the device is another host's, the node still runs. Once it is lost its lease is over, and it has ended its singletons by itself.
       if (isUnverified === true && contactOf(world, id) === "suspected") return { events: [], answer: false };
+      if (isUnverified === true && verifiesDevices(world) && mayRunOn(world, id))
+        return { events: [endUnverifiedLevel(world, id, row)], answer: true };
       return { events: [events.FenceProven.of(id, { by: level, evidence })], answer: true };
     }),
   ),
@@ -84,15 +93,29 @@ export const stepRules = [
 ];
 
 /**
+ * An unverified device says nothing of work that runs on, so all that the fence knows is that the lease is over. That proof ends the fence,
+ * so later devices get one round first. Healing has no use for it.
+ */
+function endUnverifiedLevel(world: World, node: string, row: Trying): events.FenceEvent {
+  const { level } = row.trying;
+  const doubt = "reads off, but it is not verified and may be another host's";
+  if (row.cause === "healing" || (row.rounds === 0 && hasLaterDevice(world, node, row.position)))
+    return events.FenceLevelFailed.of(node, { level, evidence: `it ${doubt}` });
+  return events.FenceProven.of(node, { by: "lease", evidence: `only the lease is known to be over: ${level} ${doubt}` });
+}
+
+const hasLaterDevice = (world: World, node: string, position: number): boolean =>
+  effectiveFenceLevels(world, node).some(({ type }, at) => at > position && type !== "lease");
+
+/**
  * Why a `lease` level must fail now, or null. Its proof would end the fence while singletons that outlive the lease still run, so later
  * fence devices get one round first. Only one, because other singletons wait for the lease.
  */
 function leaseObstacle(world: World, node: string, { cause, rounds, position }: FenceRow): string | null {
   if (cause === "healing") return "a lease does not show that its machine is off";
-  const hasLaterDevice = effectiveFenceLevels(world, node).some(({ type }, at) => at > position && type !== "lease");
   // Nobody's power is cut for an instance that could not move, unless an operator asks.
   const counts = (row: PlacementRow): boolean => cause === "operator" || !isTiedByData(world, row);
-  const waiting = rounds === 0 && hasLaterDevice ? runningOn(world, node).find(counts) : undefined;
+  const waiting = rounds === 0 && hasLaterDevice(world, node, position) ? runningOn(world, node).find(counts) : undefined;
   return waiting === undefined ? null : `${waiting.workload}.${waiting.slot} runs on without a lease, so the switches go first`;
 }
 

@@ -6,7 +6,16 @@ import { placements } from "../../workloads/placement/state.ts";
 import { LockFencing, SetFenceLevels, UnlockFencing } from "./commands.ts";
 import { FencingRemoved, FencingSet, type Fencing } from "./events.ts";
 import { deviceAddresses, type FenceLevel } from "./levels.ts";
-import { declaredFenceLevels, fencings, isProvided, isSwitchable, keyOf, machineOfNode, nodeOfMachine } from "./state.ts";
+import {
+  declaredFenceLevels,
+  declaredPart,
+  fencings,
+  isProvided,
+  isSwitchable,
+  keyOf,
+  machineOfNode,
+  nodeOfMachine,
+} from "./state.ts";
 
 const undeclared: Fencing = { levels: null, key: null, lock: null };
 
@@ -46,10 +55,11 @@ function usesFenceLevels(world: World, node: string): boolean {
 }
 
 function change(world: World, id: string, changes: Partial<Fencing>): Decision {
-  const before = world.get(fencings, id)?.row;
-  if (before === undefined && !isSwitchable(world, id)) return noSuchNode(id);
-  const fencing = { ...undeclared, ...before, ...changes };
-  if (canonicalJson(fencing) === canonicalJson(before ?? undeclared)) return { events: [] };
+  const row = world.get(fencings, id)?.row;
+  const before = declaredPart(row ?? undeclared);
+  if (row === undefined && !isSwitchable(world, id)) return noSuchNode(id);
+  const fencing = { ...before, ...changes };
+  if (canonicalJson(fencing) === canonicalJson(before)) return { events: [] };
   return {
     events: [fencing.levels === null && fencing.lock === null ? FencingRemoved.of(id, {}) : FencingSet.of(id, { fencing })],
   };

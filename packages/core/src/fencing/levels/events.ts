@@ -8,6 +8,9 @@ export const Because = text(500).check(Schema.isPattern(/\S/, { expected: "a rea
 /** Null: the default levels. Empty: only an operator's confirmation can prove the node off. */
 export const FenceLevels = Schema.NullOr(listOf(FenceLevel, fenceLevelsMax));
 
+/** See `deviceName` in state.ts. */
+export const DeviceName = text(4_096);
+
 export const Fencing = Schema.Struct({
   levels: FenceLevels,
   /** The key of the agent for which the levels were declared, which ties them to one host. Null for a member without an agent. */
@@ -19,5 +22,13 @@ export type Fencing = typeof Fencing.Type;
 export const FencingSet = defineEvent({ type: "FencingSet", v: 1, level: 3, fields: { fencing: Fencing } });
 export const FencingRemoved = defineEvent({ type: "FencingRemoved", v: 1, level: 3, fields: {} });
 
-export const fencingEvents = [FencingSet, FencingRemoved];
+/** A reset through `device` has rebooted the host whose agent has this key. The id is of the node or machine that declares the device. */
+export const FenceDeviceVerified = defineEvent({
+  type: "FenceDeviceVerified",
+  v: 1,
+  level: 7,
+  fields: { key: Sha256, device: DeviceName },
+});
+
+export const fencingEvents = [FencingSet, FencingRemoved, FenceDeviceVerified];
 export type FencingEvent = EventOf<(typeof fencingEvents)[number]>;

@@ -3,7 +3,7 @@ import { decoded } from "../../kernel/declared-backup.ts";
 import { defineNoun } from "../../kernel/noun.ts";
 import { fencingRules } from "./decide.ts";
 import { Fencing, fencingEvents, FencingSet } from "./events.ts";
-import { evolveFencing, fencings } from "./state.ts";
+import { declaredPart, evolveFencing, fencings } from "./state.ts";
 
 export const fencing = defineNoun({
   ...fencings,
@@ -14,7 +14,7 @@ export const fencing = defineNoun({
     folder: "fencing",
     v: 1,
     upcast: {},
-    wanted: (row) => row,
+    wanted: declaredPart,
     row: (wanted) => wanted as Fencing,
     restore: (id, now, wanted) => {
       if (now !== undefined) return "levels and locks describe the hardware of now, so a restore does not change them";

@@ -1,17 +1,26 @@
 /** How a node is fenced: what an operator has declared, or the defaults. */
 import { tokenIdOf } from "../../cluster/agent-protocol/token.ts";
 import { agents, isMonitored, isMemberName, agentLifecycle } from "../../cluster/agent/state.ts";
-import { theCluster } from "../../cluster/cluster/state.ts";
+import { featureLevelOf, theCluster } from "../../cluster/cluster/state.ts";
 import { cloudInstances } from "../../cluster/cloud-instance/state.ts";
 import { parseAddress } from "../../kernel/address.ts";
 import type { Table, World } from "../../kernel/world.ts";
 import { members } from "../../cluster/member/state.ts";
 import { machines } from "../../metal/machine/state.ts";
 import { placements } from "../../workloads/placement/state.ts";
-import type { Fencing, FencingEvent } from "./events.ts";
-import { deviceAddresses, type FenceLevel } from "./levels.ts";
+import { chassisTable } from "../chassis/state.ts";
+import { FenceDeviceVerified, type Fencing, type FencingEvent } from "./events.ts";
+import { deviceAddresses, fenceLevelsMax, type FenceLevel, type PowerFenceLevel } from "./levels.ts";
 
-export const fencings: Table<Fencing, "secret" | "switch"> = {
+export interface FencingRow extends Fencing {
+  /** The devices through which a reset has rebooted the host of this agent's key, oldest first. */
+  readonly verified?: { readonly key: string; readonly devices: readonly string[] };
+}
+
+/** The part that an operator has declared. */
+export const declaredPart = ({ levels, key, lock }: FencingRow): Fencing => ({ levels, key, lock });
+
+export const fencings: Table<FencingRow, "secret" | "switch"> = {
   name: "fencing",
   indexes: {
     secret: ({ levels }) => [...new Set(JSON.stringify(levels).match(/(?<=\$\{secrets:)[^@#}]+/g))],
@@ -19,8 +28,13 @@ export const fencings: Table<Fencing, "secret" | "switch"> = {
   },
 };
 
-export const evolveFencing = (_row: Fencing | undefined, event: FencingEvent): Fencing | undefined =>
-  event.type === "FencingSet" ? event.fencing : undefined;
+export function evolveFencing(row: FencingRow | undefined, event: FencingEvent): FencingRow | undefined {
+  if (event.type === "FencingSet")
+    return row?.verified === undefined ? event.fencing : { ...event.fencing, verified: row.verified };
+  if (event.type === "FencingRemoved" || row === undefined) return undefined;
+  const earlier = row.verified?.key === event.key ? row.verified.devices : [];
+  return { ...row, verified: { key: event.key, devices: [...earlier, event.device].slice(-fenceLevelsMax) } };
+}
 
 export const isNode = (world: World, node: string): boolean =>
   world.get(agents, node) !== undefined || world.get(members, node) !== undefined;
@@ -43,13 +57,18 @@ export const machineOfNode = (world: World, node: string): string | undefined =>
 
 export const keyOf = (world: World, node: string): string | null => world.get(agents, node)?.row.key ?? null;
 
-/** The node's declared levels, or else its machine's. Levels that were declared for another host of this name are ignored. */
-export function declaredFenceLevels(world: World, node: string): readonly FenceLevel[] | null {
+/** Whose declared levels count: the node's, or else its machine's. Levels that were declared for another host of this name are ignored. */
+export function declaringName(world: World, node: string): string | undefined {
   const row = world.get(fencings, node)?.row;
-  if (row?.key === keyOf(world, node) && row.levels !== null) return row.levels;
+  if (row?.key === keyOf(world, node) && row.levels !== null) return node;
   const machine = machineOfNode(world, node);
   const ofMachine = machine === undefined ? undefined : world.get(fencings, machine)?.row;
-  return ofMachine?.key === null ? ofMachine.levels : null;
+  return ofMachine?.key === null ? machine : undefined;
+}
+
+export function declaredFenceLevels(world: World, node: string): readonly FenceLevel[] | null {
+  const name = declaringName(world, node);
+  return name === undefined ? null : (world.get(fencings, name)?.row.levels ?? null);
 }
 
 export const effectiveFenceLevels = (world: World, node: string): readonly FenceLevel[] =>
@@ -76,4 +95,29 @@ export function isProvided(world: World, node: string): boolean {
   // An operator can join any host under a member's name.
   const mayWork = agent !== undefined && (agentLifecycle(agent) === "active" || world.countBy(placements, "node", node) > 0);
   return !mayWork || agent.address === parseAddress(machine.address ?? member.address ?? "")?.host;
+}
+
+export const verifiesDevices = (world: World): boolean => featureLevelOf(world) >= FenceDeviceVerified.level;
+
+/** Names what the level switches. It holds no credentials, so a new password keeps a device verified. It is stored, and must not change. */
+export function deviceName(world: World, node: string, level: PowerFenceLevel): string {
+  if (level.type !== "chassis") return [level.type, ...deviceAddresses(level).toSorted()].join(" ");
+  const { chassis = "", slot = "" } = world.get(agents, node)?.row.profile.labels ?? {};
+  const manager = world.get(chassisTable, chassis)?.row.manager;
+  return ["chassis", manager?.url ?? "", manager?.enclosure ?? "", slot].join(" ");
+}
+
+/** Whether a reset through the device of this name has rebooted the node's present host. */
+export function hasPassedReset(world: World, node: string, device: string): boolean {
+  const verified = world.get(fencings, declaringName(world, node) ?? node)?.row.verified;
+  return verified !== undefined && verified.key === keyOf(world, node) && verified.devices.includes(device);
+}
+
+/** Whether the device is known to switch the node's host, and not another. */
+export function isVerified(world: World, node: string, level: PowerFenceLevel): boolean {
+  // The provider finds the machine by the cluster's own records.
+  if (level.type === "provider") return true;
+  // Such a BMC is compared with the host at each use. If it names no UUID, its readings say that they are unverified.
+  if (level.type === "redfish" && world.get(agents, node)?.row.report?.state.systemUuid !== undefined) return true;
+  return hasPassedReset(world, node, deviceName(world, node, level));
 }

@@ -15,7 +15,16 @@ import { truncated } from "../../kernel/fields.ts";
 import type { World } from "../../kernel/world.ts";
 import { joinedMembers, members } from "../../cluster/member/state.ts";
 import { incarnationOf } from "../../cluster/agent/contact.ts";
-import { FailPower, ForgetPower, OrderPower, RecordPower, RequestBoot, RequestPower, SettlePower } from "./commands.ts";
+import {
+  FailPower,
+  ForgetPower,
+  OrderPower,
+  RecordPower,
+  RequestBoot,
+  RequestPower,
+  SettlePower,
+  VerifyFenceDevice,
+} from "./commands.ts";
 import {
   PowerBootChosen,
   PowerFailed,
@@ -29,6 +38,7 @@ import {
 } from "./events.ts";
 import { settlesAt } from "./settling.ts";
 import { isPending, powers, powerFenceLevels, type PowerRow } from "./state.ts";
+import { passTrial, startTrial } from "./trial.ts";
 import { isObserveOnly, observeOnlyRefusal } from "../../cluster/agent/state.ts";
 
 /** A request expires, so that one which an outage has delayed does not switch a node by surprise. */
@@ -42,10 +52,11 @@ export const powerRules = [
   ),
   // Answers true if the leader may now call the device.
   OrderPower.decidedBy(
-    ofRequest((world, row, { id, level, evidence }, at) => {
+    ofRequest((world, row, { id, level, evidence, device }, at) => {
+      const trial = device === undefined || level === "provider" ? [] : startTrial(world, id, row, device);
       const blocker = findBlocker(world, id, row, at);
       return blocker === undefined
-        ? { events: [PowerOrdered.of(id, { level, evidence })], answer: true }
+        ? { events: [PowerOrdered.of(id, { level, evidence }), ...trial], answer: true }
         : { events: [PowerFailed.of(id, { evidence: String(truncated(Evidence, blocker)) })], answer: false };
     }),
   ),
@@ -56,6 +67,11 @@ export const powerRules = [
   SettlePower.decidedBy((world, { id }, { at }) => {
     const row = world.get(powers, id)?.row;
     return { events: row === undefined || at < settlesAt(world, id, row) ? [] : [PowerSettled.of(id, {})] };
+  }),
+  VerifyFenceDevice.decidedBy((world, { id }, { at }) => {
+    const row = world.get(powers, id)?.row;
+    const verified = row === undefined ? null : passTrial(world, id, row, at);
+    return { events: verified === null ? [] : [verified] };
   }),
   ForgetPower.decidedBy((world, { id }) => {
     const row = world.get(powers, id)?.row;

@@ -1,8 +1,9 @@
 import * as Schema from "effect/Schema";
 import { Evidence } from "../fence/events.ts";
+import { DeviceName } from "../levels/events.ts";
 import { FenceLevelType } from "../levels/levels.ts";
 import { defineEvent, type EventOf } from "../../kernel/define.ts";
-import { Index, matching } from "../../kernel/fields.ts";
+import { Index, matching, text } from "../../kernel/fields.ts";
 import { imageUrl } from "./image-url.ts";
 
 const first = { v: 1, level: 3 } as const;
@@ -32,6 +33,13 @@ export type BootOrder = typeof BootOrder.Type;
 export const PowerBootChosen = defineEvent({ type: "PowerBootChosen", v: 1, level: 5, fields: { boot: BootOrder } });
 /** Committed before the order goes out, with what the switch read until then. */
 export const PowerOrdered = defineEvent({ ...first, type: "PowerOrdered", fields: reading });
+/** It follows `PowerOrdered` in the same entry: a reset goes through `device` while the node speaks in this boot. */
+export const PowerTrialStarted = defineEvent({
+  type: "PowerTrialStarted",
+  v: 1,
+  level: 7,
+  fields: { device: DeviceName, boot: text(64) },
+});
 export const PowerObserved = defineEvent({ ...first, type: "PowerObserved", fields: reading });
 export const PowerFailed = defineEvent({ ...first, type: "PowerFailed", fields: { evidence: Evidence } });
 export const PowerSettled = defineEvent({ ...first, type: "PowerSettled", fields: {} });
@@ -41,6 +49,7 @@ export const powerEvents = [
   PowerRequested,
   PowerBootChosen,
   PowerOrdered,
+  PowerTrialStarted,
   PowerObserved,
   PowerFailed,
   PowerSettled,

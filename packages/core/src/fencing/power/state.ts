@@ -18,18 +18,23 @@ export interface PowerRow {
   readonly evidence: string;
   /** An order may have gone out, and the node's contact does not show its end yet. */
   readonly settling: boolean;
+  /** See trial.ts. `until`: set when the order has settled; a boot that is reported later has another cause. */
+  readonly trial?: { readonly device: string; readonly boot: string; readonly until?: number };
 }
 
 const keptMs = 86_400_000;
+/** A node's heartbeat settles the order, and the report of its new boot may come a little later. */
+const reportMs = 15_000;
 
 export const isPending = ({ state }: PowerRow): boolean => state === "requested" || state === "ordered";
 
-export const powers: Table<PowerRow, "is" | "down" | "booting"> = {
+export const powers: Table<PowerRow, "is" | "down" | "booting" | "has"> = {
   name: "power",
   indexes: {
     is: (row) => (isPending(row) ? ["pending"] : row.settling ? ["settling"] : []),
     down: (row, id) => ((isPending(row) || row.settling) && row.action !== "on" ? [id] : []),
     booting: (row, id) => ((isPending(row) || row.settling) && row.action !== "off" ? [id] : []),
+    has: (row) => (row.trial === undefined ? [] : ["trial"]),
   },
   due: (row) => (isPending(row) ? null : row.since + keptMs),
 };
@@ -61,12 +66,14 @@ export function evolvePower(
       return { ...row, boot: event.boot };
     case "PowerOrdered":
       return { ...row, state: "ordered", settling: true, since: at, level: event.level, evidence: event.evidence };
+    case "PowerTrialStarted":
+      return { ...row, trial: { device: event.device, boot: event.boot } };
     case "PowerObserved":
       return { ...row, state: "done", since: at, level: event.level, evidence: event.evidence };
     case "PowerFailed":
       return { ...row, state: "failed", since: at, evidence: event.evidence };
     case "PowerSettled":
-      return { ...row, settling: false };
+      return { ...row, settling: false, ...(row.trial && { trial: { ...row.trial, until: at + reportMs } }) };
     case "PowerForgotten":
       return undefined;
     default:

@@ -25,6 +25,7 @@ import {
 import { joinedMembers, members } from "../../cluster/member/state.ts";
 import { openPortNotes } from "./open-ports.ts";
 import type { Reason, Verdict } from "./shapes.ts";
+import { unverifiedDeviceNotes } from "./unverified-devices.ts";
 import { counted, noQuorumReason, buildReason, withStatus } from "./wording.ts";
 
 /** What a member knows besides its rows. */
@@ -67,7 +68,7 @@ export function evaluateHealth(world: World, index: number, observation?: Member
     ...reasonsOfAlerts(audible),
   ];
   const alerts = countAlerts(firing);
-  const notes = [...signingNotes(world), ...oldAgentNotes(world), ...openPortNotes(world)];
+  const notes = [...signingNotes(world), ...oldAgentNotes(world), ...openPortNotes(world), ...unverifiedDeviceNotes(world)];
   const member = observation?.member ?? null;
   return withStatus({ index, cluster: name, member, leader, quorum, reasons, alerts, ...(notes.length > 0 && { notes }) });
 }

@@ -4,7 +4,7 @@
  */
 import { agents } from "../../cluster/agent/state.ts";
 import { featureLevelOf } from "../../cluster/cluster/state.ts";
-import { effectiveFenceLevels } from "../../fencing/levels/state.ts";
+import { effectiveFenceLevels, isVerified, verifiesDevices } from "../../fencing/levels/state.ts";
 import type { Stored, World } from "../../kernel/world.ts";
 import { poolOf, poolRules } from "../pool/state.ts";
 import { isSingleton, isTiedToNode, type WhenCutOff } from "../spec/lease.ts";
@@ -24,9 +24,15 @@ export function cutOffChooser(world: World, workload: Stored<WorkloadRow>): (nod
     if (type === "daemon" || isTiedToNode(template)) return "run";
     const { whenCutOff = "auto" } = poolRules(world, poolOf(world, agent.profile));
     if (whenCutOff !== "auto") return whenCutOff === "run" ? "run" : stop;
-    const levels = effectiveFenceLevels(world, node);
-    return stop !== undefined && levels.length > 0 && levels.every((level) => level.type !== "lease") ? "run" : stop;
+    return stop !== undefined && isFencedByDevice(world, node) ? "run" : stop;
   };
+}
+
+/** Whether the node has no `lease` level, and a fence device whose "off" would free a singleton that runs on. */
+function isFencedByDevice(world: World, node: string): boolean {
+  const levels = effectiveFenceLevels(world, node);
+  if (!levels.every((level) => level.type !== "lease")) return false;
+  return levels.some((level) => !verifiesDevices(world) || isVerified(world, node, level));
 }
 
 /**

@@ -35,7 +35,7 @@ async function cutOff(ms = 60_000): Promise<void> {
 
 beforeEach(() => {
   r = new Rack("a1");
-  r.reportAgent("a1", { level: 6 });
+  r.reportAgent("a1", { level: 7, systemUuid: "4c4c4544-0042-3510-8052-b4c04f385931" });
 });
 
 describe("a new singleton", () => {

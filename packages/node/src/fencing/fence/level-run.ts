@@ -90,8 +90,10 @@ export class FenceLevelRun {
 
   /** Proves the power off: two readings of "off", `readingsApartMs` apart, after which the node is silent. */
   async #prove(power: FenceDevice, first: PowerReading): Promise<void> {
+    const { step } = this.#step;
+    const hasPassedReset = "hasPassedReset" in this.#step;
     const record = ({ evidence, isUnverified }: PowerReading) =>
-      this.#submit(RecordFenceOff.of(this.#node, { step: this.#step.step, evidence, ...(isUnverified && { isUnverified }) }));
+      this.#submit(RecordFenceOff.of(this.#node, { step, evidence, ...(isUnverified && !hasPassedReset && { isUnverified }) }));
     await record(first);
     await failpoints.at?.("afterFenceReadOff");
     await this.#sleep(readingsApartMs);
@@ -111,7 +113,7 @@ export class FenceLevelRun {
 
   /**
    * Throws `Overtaken` when the command is refused. Otherwise returns the rule's answer: whether the power may be cut now, or whether a
-   * reading has completed the proof.
+   * reading has ended the level.
    */
   async #submit(command: Command): Promise<boolean> {
     const answer = await this.#p.submit(command);

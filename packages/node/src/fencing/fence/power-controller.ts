@@ -1,10 +1,19 @@
 /** The leader's controller of `aether node power`: tries the node's switches in order, until one reads as it should. */
 import { agents } from "@aether/core/internal/cluster/agent/state";
 import type { PowerFenceLevel } from "@aether/core/internal/fencing/levels/levels";
+import { deviceName } from "@aether/core/internal/fencing/levels/state";
 import { members } from "@aether/core/internal/cluster/member/state";
-import { FailPower, ForgetPower, OrderPower, RecordPower, SettlePower } from "@aether/core/internal/fencing/power/commands";
+import {
+  FailPower,
+  ForgetPower,
+  OrderPower,
+  RecordPower,
+  SettlePower,
+  VerifyFenceDevice,
+} from "@aether/core/internal/fencing/power/commands";
 import { settlesAt } from "@aether/core/internal/fencing/power/settling";
-import { powers, powerFenceLevels, type PowerRow } from "@aether/core/internal/fencing/power/state";
+import { powers, type PowerRow } from "@aether/core/internal/fencing/power/state";
+import { devicesToTry, passTrial } from "@aether/core/internal/fencing/power/trial";
 import { errorText } from "@aether/core/internal/kernel/text/error-text";
 import type { ControllerContext, NodeController } from "../../cluster/runner/controller.ts";
 import { awaitPower, pollMs, sleep } from "./await-power.ts";
@@ -47,7 +56,14 @@ export const powerController = (ports: PowerPorts): NodeController => ({
           context.wakeIn(waitMs);
           return [];
         });
-        return [...settled, ...due.filter(({ noun }) => noun === powers.name).map(({ id }) => ForgetPower.of(id, {}))];
+        const verified = context.world
+          .by(powers, "has", "trial")
+          .flatMap(({ id, row }) => (passTrial(context.world, id, row, now) === null ? [] : VerifyFenceDevice.of(id, {})));
+        return [
+          ...verified,
+          ...settled,
+          ...due.filter(({ noun }) => noun === powers.name).map(({ id }) => ForgetPower.of(id, {})),
+        ];
       },
       stop: async () => void (await Promise.all(Array.from(running.values(), (run) => run.stop()))),
     };
@@ -88,11 +104,12 @@ class PowerRun {
 
   async #tryLevels(): Promise<void> {
     const failures: string[] = [];
-    for (const level of powerFenceLevels(this.#p.world, this.#node)) {
+    for (const level of devicesToTry(this.#p.world, this.#node, this.#row)) {
+      const device = deviceName(this.#p.world, this.#node, level);
       let power: FenceDevice | undefined;
       try {
         power = await this.#p.openSwitch(this.#node, level, this.#abort.signal);
-        return await this.#applyPowerOrder(power, level.type);
+        return await this.#applyPowerOrder(power, level.type, device);
       } catch (error) {
         if (this.#abort.signal.aborted) return;
         failures.push(`${level.type}: ${errorText(error)}`);
@@ -109,7 +126,7 @@ class PowerRun {
    * Commits the intent, confirms the leadership, gives the order, and records the reading that follows. A switch that already reads as
    * wanted gets no order. `boot` asks for one boot from another device.
    */
-  async #applyPowerOrder(power: FenceDevice, level: PowerFenceLevel["type"]): Promise<void> {
+  async #applyPowerOrder(power: FenceDevice, level: PowerFenceLevel["type"], device: string): Promise<void> {
     const [{ action, requested, boot }, { submit, timers }] = [this.#row, this.#p];
     const fields = ({ evidence }: PowerReading) => ({ request: requested.index, level, evidence });
     let reading = await power.read();
@@ -117,7 +134,7 @@ class PowerRun {
     else if (action === "reset" && reading.power === "off")
       return this.#fail(`it is off; switch it on instead (${reading.evidence})`);
     if (reading.power !== action || boot !== undefined) {
-      const intent = await submit(OrderPower.of(this.#node, fields(reading)));
+      const intent = await submit(OrderPower.of(this.#node, { ...fields(reading), device }));
       if (!intent.ok || intent.answer !== true || !(await passesBarrier(this.#p))) return;
       this.#abort.signal.throwIfAborted();
       this.#isOrdered = true;

@@ -1,7 +1,8 @@
 /** Probes whether each fence level of a node would work now. It only reads, and never changes the power. */
 import { requiredLeaseWait } from "@aether/core/internal/fencing/fence/steps";
 import type { LeaseFenceLevel, PowerFenceLevel } from "@aether/core/internal/fencing/levels/levels";
-import { effectiveFenceLevels } from "@aether/core/internal/fencing/levels/state";
+import { deviceName, effectiveFenceLevels, hasPassedReset, isVerified } from "@aether/core/internal/fencing/levels/state";
+import { verifyCommand } from "@aether/core/internal/fencing/levels/verified";
 import { errorText } from "@aether/core/internal/kernel/text/error-text";
 import type { World } from "@aether/core/internal/kernel/world";
 import type { PowerStatus } from "@aether/core/internal/fencing/power/routes";
@@ -16,7 +17,7 @@ const timeoutMs = 15_000;
 export async function probeFenceLevels(ports: Ports, world: World, node: string): Promise<Omit<PowerStatus, "readBy">> {
   const readings = await Promise.all(
     effectiveFenceLevels(world, node).map((level) =>
-      level.type === "lease" ? Promise.resolve(probeLease(world, node, level)) : probeDevice(ports, node, level),
+      level.type === "lease" ? Promise.resolve(probeLease(world, node, level)) : probeDevice(ports, world, node, level),
     ),
   );
   return { node, power: readings.find(({ usable, power }) => usable && power !== null)?.power ?? "unknown", readings };
@@ -29,16 +30,23 @@ function probeLease(world: World, node: string, level: LeaseFenceLevel): Reading
   return { level: "lease", usable, power: null, evidence };
 }
 
-async function probeDevice({ timers, openSwitch }: Ports, node: string, level: PowerFenceLevel): Promise<Reading> {
+async function probeDevice({ timers, openSwitch }: Ports, world: World, node: string, level: PowerFenceLevel): Promise<Reading> {
   const abort = new AbortController();
   const timedOut = Promise.withResolvers<PowerReading>();
   const cancel = timers.after(timeoutMs, () => {
     timedOut.resolve({ power: "unknown", evidence: `no answer within ${timeoutMs / 1_000} s` });
     abort.abort();
   });
-  const { power, evidence } = await Promise.race([timedOut.promise, readPower(() => openSwitch(node, level, abort.signal))]);
+  const { power, evidence, isUnverified } = await Promise.race([
+    timedOut.promise,
+    readPower(() => openSwitch(node, level, abort.signal)),
+  ]);
   cancel();
-  return { level: level.type, usable: power !== "unknown", power, evidence };
+  // The rows take a Redfish BMC as verified by its UUID. Only a reading shows that it names none.
+  const lacksUuid =
+    isUnverified === true && isVerified(world, node, level) && !hasPassedReset(world, node, deviceName(world, node, level));
+  const doubt = lacksUuid ? `; it names no system UUID, so verify it by a reboot: ${verifyCommand(node)}` : "";
+  return { level: level.type, usable: power !== "unknown", power, evidence: evidence + doubt };
 }
 
 async function readPower(open: () => Promise<FenceDevice>): Promise<PowerReading> {

@@ -218,6 +218,7 @@ export class SimHost {
     const ports: AgentPorts = {
       version: "0.0.0",
       level: agentFeatureLevel,
+      systemUuid: this.label,
       ...host,
       random: () => this.#draw.next(),
       dial: (address, { certificate }, events) => this.#p.dial(this, address, certificate, events),
