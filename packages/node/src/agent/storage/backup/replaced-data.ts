@@ -6,7 +6,6 @@ import { reasonOf } from "../../workloads/tasks/record.ts";
 import { hasSnapshot, refuseOverfill, slow, type Disk } from "../drivers/content.ts";
 import { FolderContent, scratchFolder } from "../drivers/folder-content.ts";
 import { imageIn } from "../drivers/qcow2.ts";
-import { refuseIfLow } from "./disk-space-guard.ts";
 import { writtenBy, type Job, type JobVolume } from "./job.ts";
 
 /** qemu-img check's exit code for an image that only wastes room. */
@@ -24,7 +23,6 @@ export async function keepReplacedData(job: Job, disk: JobVolume, stage?: Disk):
     // The snapshot of an earlier attempt stays: the volume may have the new data by now.
     if (!(await driver.has(disk.volume)) || (await hasSnapshot(driver, disk.volume, name))) return;
     if (driver instanceof FolderContent) return await driver.keepAtNextSwap(disk.volume, name);
-    await refuseIfLow(driver, disk);
     if (disk.driver === "qcow2") await refuseDamagedImage(await job.on(disk).place());
     await driver.takeSnapshot(disk.volume, name);
     await giveWayToSwap(job, driver, disk, stage);
