@@ -162,7 +162,8 @@ describe.skipIf(!hasKubernetes || !has("qemu-system-x86_64"))("the operator", { 
     expect((await stage.get(avds, "tight"))?.status).toMatchObject({ state: "stopped", conditions: [{}, { type: "Stalled" }] });
     await stage.patch(avds, "tight", { spec: withRoot("16Mi") });
     await until("tight").toMatch(/^True Stopped: .* applies at its next start$/);
-    expect(await stage.workload("tight")).toMatchObject({ state: "stopped", volumes: [{ sizeBytes: 2 ** 23 }] });
+    const unusedAndRoot = [{ sizeBytes: 2 ** 22 }, { sizeBytes: 2 ** 23 }];
+    expect(await stage.workload("tight")).toMatchObject({ state: "stopped", volumes: unusedAndRoot });
     await kube.kubectl(["-n", "shop", "delete", "avd/tight"]);
   });
 
