@@ -17,6 +17,8 @@ import { secrets } from "./state.ts";
 interface Use {
   readonly volume: string;
   readonly repository: Repository;
+  /** When its workload was last changed. */
+  readonly since: number;
 }
 
 /**
@@ -41,11 +43,11 @@ export function repositoryPasswordRefusal(world: World, path: string, next: Seal
 }
 
 function listUses(world: World, path: string): readonly Use[] {
-  return world.by(workloads, "backupSecret", path).flatMap(({ id, row: { spec } }) => {
+  return world.by(workloads, "backupSecret", path).flatMap(({ id, row: { spec, since } }) => {
     const repository = spec.backup?.repository;
     if (repository === undefined || referencesIn([repository.password ?? ""], spec.tenant)[0]?.path !== path) return [];
     const rows = [...world.by(volumes, "workload", id), ...world.by(volumes, "user", id), ...world.by(catalogs, "workload", id)];
-    return [...new Set(rows.map((each) => each.id))].map((volume) => ({ volume, repository }));
+    return [...new Set(rows.map((each) => each.id))].map((volume) => ({ volume, repository, since }));
   });
 }
 
@@ -61,8 +63,8 @@ function hasBackups(world: World, { volume, repository }: Use): boolean {
  * must be able to take its place.
  */
 function isProvenUseless(world: World, uses: readonly Use[], present: { since: number; mayBeUnreadable: boolean }): boolean {
-  const jobs = uses.flatMap(({ volume, repository }) =>
-    world.by(volumeJobs, "volume", volume).map(({ row }) => ({ row, password: repository.password ?? "" })),
+  const jobs = uses.flatMap(({ volume, repository, since }) =>
+    world.by(volumeJobs, "volume", volume).map(({ row }) => ({ row, since, password: repository.password ?? "" })),
   );
   const last = jobs
     // A job that reads another volume's backups may have gone to another repository.
@@ -70,7 +72,9 @@ function isProvenUseless(world: World, uses: readonly Use[], present: { since: n
     .filter(({ row }) => row.startedAt !== null && row.startedAt > present.since)
     .toSorted((a, b) => a.row.requested.index - b.row.requested.index)
     .at(-1);
-  const fault = last?.row.outcome.fault ?? "";
+  // A job from before the workload's last change may have tried another secret, or another repository.
+  if (last === undefined || (last.row.startedAt ?? 0) <= last.since) return false;
+  const fault = last.row.outcome.fault ?? "";
   if (fault.includes(wrongPasswordFault)) return true;
-  return present.mayBeUnreadable && fault.startsWith(unreadableSecretFault(last?.password ?? ""));
+  return present.mayBeUnreadable && fault.startsWith(unreadableSecretFault(last.password));
 }

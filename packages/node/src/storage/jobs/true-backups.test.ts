@@ -113,6 +113,15 @@ describe("the password of a repository", () => {
     expect(remove(m, false)).toBe("ok");
   });
 
+  it("is not proved wrong by a job that has tried another secret", async () => {
+    const m = await backedUp();
+    const mistaken = { ...repository, password: "${secrets:restic-2}" };
+    await m.run("db", { backup: { ...policy, repository: mistaken } }, { volumes: [plain] });
+    await failToList(m, "restic snapshots failed: the password does not open the repository; check the secret");
+    await m.run("db", { backup: policy }, { volumes: [plain] });
+    expect([set(m, "B"), remove(m, true)]).toEqual([locked, locked]);
+  });
+
   it("is changed once after a job has shown that it is wrong, or that no member can read it", async () => {
     const m = await backedUp();
     await failToList(m, "restic snapshots failed: the server does not answer");
