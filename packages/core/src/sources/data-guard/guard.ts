@@ -13,7 +13,7 @@ import type { Noun } from "../../kernel/noun.ts";
 import type { Registry } from "../../kernel/registry.ts";
 import type { World } from "../../kernel/world.ts";
 import type { Consent } from "../../storage/stakes/commands.ts";
-import { unconfirmedVolumes, type Stakes } from "../../storage/stakes/shapes.ts";
+import { noStakes, unconfirmedVolumes, type Stakes } from "../../storage/stakes/shapes.ts";
 import { consentRefusal, formatVolumeAtStake } from "../../storage/stakes/text.ts";
 import { VolumeDeleted, VolumeDeletionOrdered, VolumeKeptFor, VolumeReleased } from "../../storage/volume/events.ts";
 import { volumes } from "../../storage/volume/state.ts";
@@ -64,7 +64,7 @@ export function findStakesOfCommand(
 
 /**
  * Controllers and agents carry out what a person has ordered, so they may move a service to its new volumes. But they have no consent to
- * give: a volume with data that nobody has ordered deleted stays.
+ * give: a volume with data that nobody has ordered deleted stays, and so does the cloud machine that has it.
  */
 function clusterRefusal(
   registry: Registry,
@@ -73,8 +73,9 @@ function clusterRefusal(
   events: readonly DomainEvent[],
   context: DecideContext,
 ): Decision | null {
-  if (!events.some((event) => deletingEvents.has(event.type))) return null;
-  const stakes = findStakesOfEvents(registry, world, events, context);
+  const mayDelete = events.some((event) => deletingEvents.has(event.type));
+  const ofRows = mayDelete ? findStakesOfEvents(registry, world, events, context) : noStakes;
+  const stakes = withDeletedDisks(ofRows, world, events);
   const lost = unconfirmedVolumes(stakes).find(({ effect }) => effect === "deleted");
   if (lost === undefined) return null;
   const hint = `only a person can order that: aether volume remove ${lost.volume}`;

@@ -40,3 +40,14 @@ it.each([
   await settle(world, leader, 20);
   expect(nodesAt(world.vendor)).not.toContain(command.id);
 });
+
+it("an agent cannot leave by itself while its machine, which would be deleted, has a volume", async () => {
+  const { world, leader } = await withVolumeOn("a1");
+  const leave = () => world.say({ type: "LeaveAgent", id: "a1" }, { name: "a1", role: "agent" });
+  expect(leave()).toMatchObject({ rejection: { message: expect.stringContaining("volume db.0.data is deleted") } });
+  await settle(world, leader, 20);
+  expect(nodesAt(world.vendor)).toContain("a1");
+
+  world.say({ type: "DeleteVolume", id: "db.0.data" });
+  expect(leave().ok).toBe(true);
+});
