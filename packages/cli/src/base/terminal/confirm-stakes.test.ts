@@ -37,7 +37,11 @@ it("only the volumes that the flag lacks are asked about, and the consent has al
 it("a workload's first volume is neither shown nor asked about, and adds no field to the request", async () => {
   const { shell, printed } = terminal("");
   const first = { ...unused("db.0.data"), effect: "empty", needsConsent: false } as const;
-  expect([await confirmStakes(shell, stakesOf(first), ["other.0.data"]), printed]).toEqual([{}, []]);
+  expect([await confirmStakes(shell, stakesOf(first), []), printed]).toEqual([{}, []]);
+});
+
+it.each([undefined, stakesOf()])("the flag is passed on also where the preview has given %j", async (stakes) => {
+  expect(await confirmStakes(terminal("").shell, stakes, ["db.0.data"])).toEqual({ confirmVolumes: ["db.0.data"] });
 });
 
 it("a leader that does not know the field of the consent gets the request without it", async () => {

@@ -31,9 +31,10 @@ export async function confirmStakes(shell: Shell, stakes: Stakes | undefined, co
 
 /** The same for a command that has shown the stakes as a part of its plan. */
 export async function askForConsent(shell: Shell, stakes: Stakes | undefined, confirmed: readonly string[]): Promise<Consent> {
-  if (stakes === undefined) return {};
+  // The list may be missing or outdated, and the member judges by its own. So the consent has all that the person has named.
+  if (stakes === undefined) return consentTo(confirmed);
   const missing = unconfirmedVolumes(stakes, confirmed);
-  const consent = consentTo(unconfirmedVolumes(stakes).map(({ volume }) => volume));
+  const consent = consentTo([...confirmed, ...missing.map(({ volume }) => volume)]);
   const [first] = missing;
   if (first === undefined) return consent;
 

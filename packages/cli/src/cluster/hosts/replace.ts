@@ -191,7 +191,7 @@ async function placeReplacement(r: Replacing, connection: Connection, row: NodeA
 async function confirmLoss({ shell, progress, givenUp }: Replacing, stakes: Stakes): Promise<void> {
   progress.end();
   const { confirmVolumes = [] } = await confirmStakes(shell, stakes, givenUp);
-  givenUp.push(...confirmVolumes);
+  givenUp.push(...confirmVolumes.filter((volume) => !givenUp.includes(volume)));
 }
 
 /** Asks for the volumes that the node still has, unless all of them are given up already. */
