@@ -3,6 +3,7 @@ import { apiPaths } from "@aether/core/internal/api/client-paths";
 import type { Commit, Summary } from "@aether/core/internal/sources/git-source/events";
 import type { DriftPatch } from "@aether/core/internal/sources/git-source/routes";
 import type { GitSourceShown } from "@aether/core/internal/sources/git-source/show";
+import { listVolumesIn } from "@aether/core/internal/sources/git-source/volume-reasons";
 import { call, failure } from "../data/api.ts";
 import { mayChange } from "../data/state.ts";
 import { useRead, useWorld } from "../data/use-read.ts";
@@ -188,6 +189,7 @@ function Waiting({
   readonly name: string;
   readonly waiting: NonNullable<Source["waiting"]>;
 }) {
+  const confirmVolumes = listVolumesIn(reasons);
   // Its key closes the question when another plan comes to wait: an approval is of the plan that was read.
   const approve = (
     <Action
@@ -196,7 +198,7 @@ function Waiting({
       kind="primary"
       command={aether`git approve ${name} --digest ${digest}`}
       path={apiPaths.git.approve(name)}
-      body={() => ({ digest })}
+      body={() => (confirmVolumes.length === 0 ? { digest } : { digest, confirmVolumes })}
       question={`Apply commit ${commit.id.slice(0, 8)}?`}
       done="The commit is approved."
     >

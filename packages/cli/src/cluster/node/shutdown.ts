@@ -62,17 +62,19 @@ export const run: Run = async (call, shell) => {
     return exit.done;
   }
   const node = await untilLeft(connection.api, name, options);
-  // Such an agent (member id 0, not made by the provider) has nothing on this computer to clean up. Only its own word says that it has ended.
-  const isJoinedByHand = node?.member === 0 && node.agent?.managed === false;
-  const confirmed = isJoinedByHand ? await hasConfirmed(connection.api, node) : undefined;
+  // An agent that was joined by hand has nothing on this computer to clean up. Only its own word says that it has ended.
+  const confirmed = node !== null && isJoinedByHand(node) ? await hasConfirmed(connection.api, node) : undefined;
   if (force) await noteSingletons(connection.api, name, progress.tell);
   connection.close();
-  if (!isJoinedByHand) await cleanUpLocalNode(shell, connection.context.cluster.name, name, givenUp, options.say);
+  if (!isJoinedByHand(node)) await cleanUpLocalNode(shell, connection.context.cluster.name, name, givenUp, options.say);
   progress.end();
   const how = confirmed === false ? "without confirming it: its agent and its work may still run" : "and its process has ended";
   printResult(call, shell, { name, duty: "shutting-down", left: true, confirmed }, `${name} has left the cluster ${how}`);
   return exit.done;
 };
+
+/** It is no member, and the provider has not made it. So nothing erases its disk when it leaves. */
+const isJoinedByHand = (node: NodeAnswer | null): boolean => node?.member === 0 && node.agent?.managed === false;
 
 export interface ShutdownOptions {
   readonly force: boolean;
@@ -114,7 +116,7 @@ export async function refuseLastCopies(api: Api, name: string): Promise<void> {
  * Begins the shutdown. If it gets a refusal that --force overrides, a user at a terminal is asked whether to force it, and for a reason.
  * Force names no volume, so each that the node has needs consent of its own. Resolves with those that are given up.
  */
-async function beginOrForce(
+export async function beginOrForce(
   api: Api,
   shell: Shell,
   name: string,
@@ -132,7 +134,8 @@ async function beginOrForce(
       await confirm(shell, `Force it: ${name} leaves the cluster as it is, and what only it holds is lost`, false);
     }
   }
-  const givenUp = await confirmDiskLoss(api, shell, name, confirmed);
+  const disk = isJoinedByHand(await findNode(api, name)) ? "kept" : "erased";
+  const givenUp = await confirmDiskLoss(api, shell, name, confirmed, disk);
   const reason = options.reason === "" ? (await shell.ask("Why? It is written into the log: ")).trim() : options.reason;
   if (reason === "") throw usage("a forced shutdown needs a reason: nothing was changed", "give one, or --reason TEXT");
   await sendWithConsent(consentTo(givenUp), (consent) => askDuty(api, name, "shutdown", { force: true, reason, ...consent }));

@@ -1,7 +1,9 @@
 /** The commands that change a machine's phase. */
 import type { MachineDetail } from "@aether/core/internal/metal/machine/shapes";
+import { consentTo, type Consent } from "@aether/core/internal/storage/stakes/commands";
 import { clientOf, once, type Api, type Written } from "../../base/context/api.ts";
 import { nodeNamed } from "../../base/members/node-name.ts";
+import { sendWithConsent } from "../../base/placement/stakes.ts";
 import type { Invocation, Run } from "../../base/terminal/command.ts";
 import { confirmByName } from "../../base/terminal/confirm.ts";
 import { confirmedVolumes } from "../../base/terminal/confirm-stakes.ts";
@@ -58,9 +60,19 @@ function parseForceFlags(call: Invocation) {
 }
 
 /** Without --force the cluster waits until the machine's node has no volume. With it, each volume needs consent. */
-async function confirmVolumeLoss(api: Api, machine: MachineDetail, call: Invocation, shell: Shell): Promise<void> {
-  if (!call.switched("force") || !hasNode(machine) || machine.node === null) return;
-  await confirmDiskLoss(api, shell, machine.node, confirmedVolumes(call));
+export async function confirmVolumeLoss(
+  api: Api,
+  machine: MachineDetail,
+  disk: "erased" | "kept",
+  call: Invocation,
+  shell: Shell,
+): Promise<Consent> {
+  if (!call.switched("force")) return {};
+  const confirmed = confirmedVolumes(call);
+  // A machine that has failed keeps the node that it had.
+  const mayHaveVolumes = hasNode(machine) || machine.phase === "failed";
+  if (!mayHaveVolumes || machine.node === null) return consentTo(confirmed);
+  return consentTo(await confirmDiskLoss(api, shell, machine.node, confirmed, disk));
 }
 
 /** Shows the disks to be wiped, asks for consent, and returns their ids. The cluster refuses the request if it would wipe others by then. */
@@ -83,7 +95,6 @@ async function consentedDisks(
       "add --consent-wipe if this is what you want",
     );
   await confirmByName(shell, what, machine.node ?? machine.name, call.switched("consent-wipe"));
-  await confirmVolumeLoss(api, machine, call, shell);
   return wipes.map(({ id }) => id);
 }
 
@@ -96,10 +107,11 @@ const installing =
       // The cluster refuses to install a machine that has a node, so no consent is asked for first.
       const isRefused = verb === "install" && hasNode(before);
       const disks = isRefused ? [] : await consentedDisks(api, before, { verb: "install", ...choice }, call, shell);
-      const asked = await requested(
-        before.name,
-        clientOf(api).machines[verb](before.name, once({ body: { ...options, disks } })),
+      const consent = isRefused ? {} : await confirmVolumeLoss(api, before, "erased", call, shell);
+      const written = sendWithConsent(consent, (fields) =>
+        clientOf(api).machines[verb](before.name, once({ body: { ...options, disks, ...fields } })),
       );
+      const asked = await requested(before.name, written);
       const isReached = (now: MachineDetail) => serves(now) && now.system?.plan !== before.system?.plan;
       await finish(api, [asked], { what: "active with a new system", isReached }, call, shell);
     });
@@ -114,13 +126,11 @@ export const release: Run = (call, shell) =>
       disks: hasNode(machine) ? await consentedDisks(api, machine, { verb: "release" }, call, shell) : [],
     };
     const goal: Goal = { what: "released", isReached: ({ request, disks }) => request === null && disks === "clean" };
-    await finish(
-      api,
-      [await requested(machine.name, clientOf(api).machines.release(machine.name, once({ body })))],
-      goal,
-      call,
-      shell,
+    const consent = hasNode(machine) ? await confirmVolumeLoss(api, machine, "erased", call, shell) : {};
+    const written = sendWithConsent(consent, (fields) =>
+      clientOf(api).machines.release(machine.name, once({ body: { ...body, ...fields } })),
     );
+    await finish(api, [await requested(machine.name, written)], goal, call, shell);
   });
 
 export const retire: Run = (call, shell) =>
@@ -129,12 +139,12 @@ export const retire: Run = (call, shell) =>
     if (keepDisks && call.switched("consent-wipe"))
       throw usage("give either --keep-disks or --consent-wipe", "see: aether machine retire --help");
     const wipes = !keepDisks && hasNode(machine);
-    if (keepDisks) await confirmVolumeLoss(api, machine, call, shell);
     const disks = wipes ? await consentedDisks(api, machine, { verb: "release" }, call, shell) : [];
-    const asked = await requested(
-      machine.name,
-      clientOf(api).machines.retire(machine.name, once({ body: { ...options, keepDisks, disks } })),
+    const consent = await confirmVolumeLoss(api, machine, wipes ? "erased" : "kept", call, shell);
+    const written = sendWithConsent(consent, (fields) =>
+      clientOf(api).machines.retire(machine.name, once({ body: { ...options, keepDisks, disks, ...fields } })),
     );
+    const asked = await requested(machine.name, written);
     await finish(api, [asked], { what: "retired", isReached: ({ phase }) => phase === "retired" }, call, shell);
   });
 

@@ -1,5 +1,5 @@
 /** What is lost with a node's disk, and a person's consent to that (docs/guides/storage/data-protection.md). */
-import type { Stakes, VolumeAtStake } from "@aether/core/internal/storage/stakes/shapes";
+import { withDiskKept, type Stakes, type VolumeAtStake } from "@aether/core/internal/storage/stakes/shapes";
 import { isShared } from "@aether/core/internal/workloads/spec/storage";
 import { clientOf, type Api } from "../../base/context/api.ts";
 import { allItems } from "../../base/context/list-items.ts";
@@ -20,8 +20,10 @@ export async function confirmDiskLoss(
   shell: Shell,
   node: string,
   confirmed: readonly string[],
+  disk: "erased" | "kept" = "erased",
 ): Promise<readonly string[]> {
-  const { confirmVolumes = [] } = await confirmStakes(shell, await readDiskStakes(api, node), confirmed);
+  const stakes = await readDiskStakes(api, node);
+  const { confirmVolumes = [] } = await confirmStakes(shell, disk === "kept" ? withDiskKept(stakes) : stakes, confirmed);
   return confirmVolumes;
 }
 

@@ -8,6 +8,7 @@ import { MachineIdentity, MachineInventory } from "../hardware/inventory.ts";
 import { DiskId } from "../install-protocol/objects.ts";
 import { defineCommand } from "../../kernel/define.ts";
 import { diagnostic, hex, listOf, NodeName, text } from "../../kernel/fields.ts";
+import { consentFields } from "../../storage/stakes/commands.ts";
 import { SecretPath } from "../../workloads/secret/events.ts";
 import { BootId, StepName, SystemReport } from "./events.ts";
 
@@ -22,8 +23,11 @@ export const choiceFields = {
   pool: Schema.optional(GroupName),
   node: Schema.optional(NodeName),
 };
-/** `disks`: the ids that the operator was shown; no others are wiped. `force` skips the drain and gives up volumes; it needs `reason`. */
-export const wipeFields = { disks: Schema.optional(listOf(DiskId, 128)), force: flag, reason };
+/**
+ * `disks`: the ids that the operator was shown; no others are wiped. `force` skips the drain and gives up volumes. It needs `reason`, and
+ * `confirmVolumes` with each of those volumes.
+ */
+export const wipeFields = { disks: Schema.optional(listOf(DiskId, 128)), force: flag, reason, ...consentFields };
 export const installFields = { ...choiceFields, ...wipeFields };
 export const retireFields = { ...wipeFields, keepDisks: flag };
 export const rescueFields = { force: flag, reason };

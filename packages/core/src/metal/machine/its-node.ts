@@ -2,10 +2,15 @@
 import { AgentDrainCancelled, AgentDrainStarted, AgentLeft, AgentShutdownStarted } from "../../cluster/agent/events.ts";
 import type { AgentRow } from "../../cluster/agent/state.ts";
 import { isDrained } from "../../cluster/agent/transitions.ts";
+import { featureLevelOf } from "../../cluster/cluster/state.ts";
 import { describeDisruption, disruptionOf, takeBudget } from "../../cluster/disruption/state.ts";
 import { quorumShortfall } from "../../fencing/fence/guards.ts";
 import { volumesOn } from "../../cluster/member/removal-risks.ts";
 import { members } from "../../cluster/member/state.ts";
+import type { Rejection } from "../../kernel/command.ts";
+import { withDiskKept } from "../../storage/stakes/shapes.ts";
+import { consentRefusal } from "../../storage/stakes/text.ts";
+import { findStakesOfDisk } from "../../storage/stakes/volume.ts";
 import { placements } from "../../workloads/placement/state.ts";
 import type { MachineTx } from "./transaction.ts";
 import { command, type Verb, type Wait } from "./waits.ts";
@@ -88,6 +93,16 @@ export function dataLeft(tx: MachineTx, verb: Verb): Wait | null {
     for: `another copy of volume ${first}${more.length > 0 ? ` and ${more.length} more` : ""}, or its deletion`,
     next: forced(tx, verb),
   };
+}
+
+/**
+ * Why `force` may not give up its volumes, or null. Below feature level 7 a consent may not arrive, because it can pass a member that
+ * lacks the field.
+ */
+export function volumeConsentRefusal(tx: MachineTx, verb: Verb, confirmed: readonly string[] = []): Rejection | null {
+  if (agentOf(tx) === undefined || featureLevelOf(tx.world) < 7) return null;
+  const stakes = findStakesOfDisk(tx.world, nodeOf(tx));
+  return consentRefusal(verb === "retire-unwiped" ? withDiskKept(stakes) : stakes, confirmed);
 }
 
 const forced = (tx: MachineTx, verb: Verb): string => `${command(tx, verb)} --force --reason TEXT`;

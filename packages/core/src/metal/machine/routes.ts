@@ -30,7 +30,8 @@ const write = { method: "POST", roles: ["operator"], params, success: Written, r
 const word = Schema.optionalKey(Schema.String);
 const version = Schema.optionalKey(wholeNumber(1, Number.MAX_SAFE_INTEGER));
 const wipesDescription =
-  "`answer` is `{disks}`, the ids of the disks that are wiped. With `disks` it is refused if others would be.";
+  "`answer` is `{disks}`, the ids of the disks that are wiped. With `disks` it is refused if others would be. " +
+  "With `force` it is refused unless `confirmVolumes` has each volume that only its node has.";
 
 interface Unparsed {
   unparsed(id: string, fields: never): Command;

@@ -26,6 +26,7 @@ import {
   isNodeDrained,
   nodeOf,
   shortfallWithout,
+  volumeConsentRefusal,
   workLeft,
 } from "./its-node.ts";
 import { machinesMax } from "./limits.ts";
@@ -218,7 +219,8 @@ function recordConsent(tx: MachineTx, wipes: readonly DiskWipe[], { disks: shown
 }
 
 /** Why its node cannot be given up, or null. With `drains` a drain will follow, so work and data on the node are no reason yet. */
-function nodeRefusal(tx: MachineTx, verb: Verb, { force = false, reason = "" }: Asked, drains: boolean): Rejection | null {
+function nodeRefusal(tx: MachineTx, verb: Verb, asked: Asked, drains: boolean): Rejection | null {
+  const { force = false, reason = "", confirmVolumes } = asked;
   if (isMember(tx))
     return reject(
       "quorum_at_risk",
@@ -227,7 +229,7 @@ function nodeRefusal(tx: MachineTx, verb: Verb, { force = false, reason = "" }: 
     );
   if (agentOf(tx)?.managed === true)
     return reject("conflict", `node ${nodeOf(tx)} belongs to the cluster's provider`, "aether cluster scale removes it");
-  if (force) return reason.trim() === "" ? needsReason("--force") : null;
+  if (force) return reason.trim() === "" ? needsReason("--force") : volumeConsentRefusal(tx, verb, confirmVolumes);
   const wait = drains ? null : (workLeft(tx, verb) ?? dataLeft(tx, verb));
   return wait === null ? null : blocked(tx, wait);
 }

@@ -1,6 +1,7 @@
 import * as Schema from "effect/Schema";
 import { defineCommand } from "../../kernel/define.ts";
 import { between, Index, listOf, matching, text } from "../../kernel/fields.ts";
+import { consentFields } from "../../storage/stakes/commands.ts";
 import { Sealed, SecretPath } from "../../workloads/secret/events.ts";
 import { Digest, Name } from "../../workloads/spec/spec.ts";
 import { objectsMax } from "../apply/commands.ts";
@@ -27,7 +28,11 @@ export const suspendFields = {
 };
 export const SuspendGitSource = defineCommand({ ...people, type: "SuspendGitSource", fields: suspendFields });
 export const ResumeGitSource = defineCommand({ ...people, type: "ResumeGitSource", fields: {} });
-export const ApproveGitCommit = defineCommand({ ...people, type: "ApproveGitCommit", fields: { digest: PlanDigest } });
+export const ApproveGitCommit = defineCommand({
+  ...people,
+  type: "ApproveGitCommit",
+  fields: { digest: PlanDigest, ...consentFields },
+});
 
 const CommitSecret = Schema.Struct({ path: SecretPath, sealed: Sealed });
 export type CommitSecret = typeof CommitSecret.Type;

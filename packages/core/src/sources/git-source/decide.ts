@@ -1,5 +1,6 @@
 /** The rules of git sources, but for the apply of a commit (apply-commit.ts). */
 import { actorRefusal, operatorOf } from "../../cluster/cluster/access.ts";
+import { featureLevelOf } from "../../cluster/cluster/state.ts";
 import { loginActorRefusal } from "../../identity/operator/decide.ts";
 import { isSameJson } from "../../kernel/canonical-json.ts";
 import { nothing, reject, type DecideContext, type Decision, type Rejection } from "../../kernel/command.ts";
@@ -15,6 +16,7 @@ import { cutLine } from "./lines.ts";
 import { evaluateCommit, settingsFault, sponsorFault } from "./progress.ts";
 import { transportOf, type SourceSpec } from "./spec.ts";
 import { actorOf, gitSources, noSource, type GitSource } from "./state.ts";
+import { listVolumesIn } from "./volume-reasons.ts";
 
 export function findSource(world: World, caller: Pick<Identity, "name">, name: string): GitSource | Rejection {
   const source = world.get(gitSources, name);
@@ -120,14 +122,30 @@ const ofPeople = [
     }),
   ),
   commands.ApproveGitCommit.decidedBy(
-    ofSource((_world, { row: { blocked } }, { id, digest }) => {
+    ofSource((world, { row: { blocked } }, { id, digest, confirmVolumes }) => {
       const hint = `see: aether git status ${id}`;
       if (blocked?.gate == null) return reject("conflict", `no commit of git source ${id} waits for approval`, hint);
       if (blocked.gate.digest !== digest) return reject("stale", `the plan that waits is no longer ${digest}`, hint);
-      return blocked.gate.approvedBy === null ? { events: [events.GitCommitApproved.of(id, { digest })] } : nothing;
+      if (blocked.gate.approvedBy !== null) return nothing;
+      const refusal = unnamedVolumesRefusal(world, blocked.gate.reasons, confirmVolumes);
+      return refusal ?? { events: [events.GitCommitApproved.of(id, { digest })] };
     }),
   ),
 ];
+
+/**
+ * The digest alone is no consent to a volume: a client of 0.6.0 fetches it for `--yes`, and nobody has read the list then. Below feature
+ * level 7 a consent may not arrive, because it can pass a member that lacks the field.
+ */
+function unnamedVolumesRefusal(world: World, reasons: readonly string[], confirmed: readonly string[] = []): Rejection | null {
+  const unnamed = listVolumesIn(reasons).filter((volume) => !confirmed.includes(volume));
+  if (unnamed.length === 0 || featureLevelOf(world) < 7) return null;
+  return reject(
+    "conflict",
+    `data is at stake: the approval does not name ${unnamed.join(", ")}`,
+    "approve it with aether 0.7.0 or later, or in the dashboard (in the API: confirmVolumes)",
+  );
+}
 
 /** Each writes only what is new, so a source that is idle, or fails in the same way, writes nothing. */
 const ofLeader = [

@@ -1,6 +1,7 @@
 /** A commit waits for a person if it puts data or a service at stake. */
 import { describe, expect, it } from "vitest";
 import { VolumeBackedUp } from "../../storage/backup/events.ts";
+import { consentTo, type Consent } from "../../storage/stakes/commands.ts";
 import { workloads } from "../../workloads/workload/state.ts";
 import { blueprintText, workloadText } from "../testing/apply-bench.ts";
 import type { Texts } from "../testing/files.ts";
@@ -8,22 +9,24 @@ import { serviceVolumeText, StakesBench, volumeText } from "../testing/stakes-be
 import { ApproveGitCommit, SetGitSource } from "./commands.ts";
 import { showSource } from "./show.ts";
 import { commitCommand, outcomeOf, plainSpec, sourceIn } from "./testing/source-bench.ts";
+import { listVolumesIn } from "./volume-reasons.ts";
 
 const idle = { "a.toml": workloadText(), "b.toml": workloadText() };
 const database = (volume = "data", more = ""): Texts => ({ "db.toml": workloadText(`${more}\n${volumeText(volume)}`) });
 const leftUnused = "volume db.0.data is left unused, with its data (1 GiB on a1, no backup)";
 
 /** A source whose first commit runs, and has written to its volumes. */
-function following(texts: Texts, prune = true) {
-  const bench = new StakesBench();
+function following(texts: Texts, prune = true, level = 7) {
+  const bench = new StakesBench(level);
   const send = (subject: string, next: Texts) => bench.try(...commitCommand(bench.world, subject, { ...idle, ...next }));
   const commit = (subject: string, next: Texts): string => outcomeOf(send(subject, next));
   const shown = () => showSource(bench.world, sourceIn(bench.world), bench.now);
-  const approve = () => bench.must(ApproveGitCommit.of("fleet", { digest: shown().waiting?.digest ?? "" }));
+  const approval = (consent: Consent) => ApproveGitCommit.of("fleet", { digest: shown().waiting?.digest ?? "", ...consent });
+  const approve = () => bench.must(approval(consentTo(listVolumesIn(shown().waiting?.reasons ?? []))));
   bench.must(SetGitSource.of("fleet", { spec: { ...plainSpec, prune } }));
   expect(commit("first", texts)).toBe("GitCommitApplied");
   bench.settle();
-  return { bench, send, commit, shown, approve };
+  return { bench, send, commit, shown, approval, approve };
 }
 
 describe("a commit that renames a volume", () => {
@@ -35,6 +38,22 @@ describe("a commit that renames a volume", () => {
     expect(shown().waiting?.plan.notes).toEqual(["volume db.0.pgdata starts empty; the data is in db.0.data"]);
     approve();
     expect([commit("rename", database("pgdata")), mounted()]).toEqual(["GitCommitApplied", "pgdata"]);
+  });
+
+  it("is not approved by the digest alone, which a client may have fetched unseen", () => {
+    const { bench, commit, approval } = following(database());
+    commit("rename", database("pgdata"));
+    const refusal = { reason: "conflict", hint: expect.stringContaining("confirmVolumes") };
+    expect(bench.try(approval({}))).toMatchObject({ ...refusal, message: expect.stringContaining("db.0.data") });
+    expect(bench.try(approval({ confirmVolumes: ["db.0.pgdata"] }))).toMatchObject(refusal);
+    expect(commit("rename", database("pgdata"))).toBe("nothing");
+  });
+
+  it("is approved by the digest alone below feature level 7", () => {
+    const { bench, commit, approval } = following(database(), true, 6);
+    commit("rename", database("pgdata"));
+    bench.must(approval({}));
+    expect(commit("rename", database("pgdata"))).toBe("GitCommitApplied");
   });
 
   it("waits again if the list has changed since the approval", () => {
@@ -50,13 +69,8 @@ describe("a commit that renames a volume", () => {
   it("names every volume, also where they are more than the lines of an event", () => {
     const { commit, shown } = following(database("data", "replicas = 30"));
     commit("rename", database("pgdata", "replicas = 30"));
-    expect(
-      new Set(
-        shown()
-          .waiting?.reasons.join(" ")
-          .match(/db\.\d+\.data/g),
-      ).size,
-    ).toBe(30);
+    const ids = Array.from({ length: 30 }, (_, slot) => `db.${slot}.data`);
+    expect(listVolumesIn(shown().waiting?.reasons ?? [])).toEqual(ids.toSorted());
   });
 });
 
@@ -74,6 +88,13 @@ describe("pruning waits", () => {
     approve();
     expect(commit("prune", {})).toBe("GitCommitApplied");
   });
+});
+
+it("a commit that puts no volume at stake is approved by its digest alone, as clients of 0.6.0 do it", () => {
+  const { bench, commit, approval } = following({ ...database(), "entrances.toml": "[entrances.a1]" });
+  expect(commit("prune", database())).toBe("GitCommitGated");
+  bench.must(approval({}));
+  expect(commit("prune", database())).toBe("GitCommitApplied");
 });
 
 it("a renamed workload waits also without pruning, since it would start empty", () => {

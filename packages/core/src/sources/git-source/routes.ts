@@ -3,6 +3,7 @@ import { listOf } from "../../kernel/fields.ts";
 import { consistency, Count, named, Written } from "../../kernel/route-shapes.ts";
 import { readers, route, routeGroup } from "../../kernel/route.ts";
 import { sees } from "../../kernel/tenancy.ts";
+import { consentFields } from "../../storage/stakes/commands.ts";
 import { DeclaredObject } from "../object/object.ts";
 import { ApproveGitCommit, RemoveGitSource, ResumeGitSource, SetGitSource, suspendFields, SuspendGitSource } from "./commands.ts";
 import { findSource } from "./decide.ts";
@@ -87,7 +88,8 @@ export const gitSourceRoutes = routeGroup("git", "Repositories whose commits the
     ...verb,
     path: `${one.path}/approve`,
     summary: "Let the commit that waits be applied, if its plan still has this digest",
-    payload: Struct({ digest: Text }),
+    description: "It is refused unless `confirmVolumes` has each volume that the reasons of the wait name.",
+    payload: Struct({ digest: Text, ...consentFields }),
     success: Written,
     command: (_world, { params, payload }) => ApproveGitCommit.unparsed(params.name, payload),
   }),

@@ -10,4 +10,10 @@ export function formatVolumeReasons(volumes: readonly VolumeAtStake[], linesMax:
   return [...volumes.slice(0, linesMax - 1).map(formatVolumeAtStake), lastLine];
 }
 
-export const hasVolumeReason = (reasons: readonly string[]): boolean => reasons.some((reason) => reason.startsWith("volume "));
+/** The ids in the lines that `formatVolumeReasons` has made. An approval must name them. */
+export function listVolumesIn(reasons: readonly string[]): readonly string[] {
+  return reasons.flatMap((reason) => {
+    const listed = /^volume (\S+) /.exec(reason) ?? /^and \d+ more volumes, [^:]*: (.*)/.exec(reason);
+    return listed?.[1]?.match(/[^\s,]+/g) ?? [];
+  });
+}

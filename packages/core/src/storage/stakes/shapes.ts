@@ -2,9 +2,10 @@
 
 /**
  * `deleted`: its data is destroyed. `unused`: it keeps its data, but nothing mounts it any more. `empty`: it does not exist yet, and an
- * instance will start on it without data. `handed-over`: another application or workload gets its data.
+ * instance will start on it without data. `handed-over`: another application or workload gets its data. `left-behind`: its node leaves the
+ * cluster, and nothing erases that disk.
  */
-export const volumeEffects = ["deleted", "unused", "handed-over", "empty"] as const;
+export const volumeEffects = ["deleted", "unused", "handed-over", "empty", "left-behind"] as const;
 export type VolumeEffect = (typeof volumeEffects)[number];
 
 export interface VolumeAtStake {
@@ -48,6 +49,12 @@ export const hasStakes = ({ volumes, serving }: Stakes): boolean => volumes.leng
 export const joinStakes = (all: readonly Stakes[]): Stakes => ({
   volumes: all.flatMap(({ volumes }) => volumes),
   serving: all.flatMap(({ serving }) => serving),
+});
+
+/** The stakes of a node's disk, for a command that gives up the node and erases nothing. */
+export const withDiskKept = (stakes: Stakes): Stakes => ({
+  ...stakes,
+  volumes: stakes.volumes.map((stake) => ({ ...stake, effect: "left-behind" })),
 });
 
 /** The volumes that need consent and are not among `confirmed`. */

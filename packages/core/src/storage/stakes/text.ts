@@ -20,6 +20,8 @@ export function formatVolumeAtStake(stake: VolumeAtStake): string {
       return `volume ${volume} is deleted (${formatData(stake)})`;
     case "unused":
       return `volume ${volume} is left unused, with its data (${formatData(stake)})`;
+    case "left-behind":
+      return `volume ${volume} stays on its disk, out of the cluster's reach (${formatData(stake)})`;
     case "handed-over":
       return `volume ${volume} goes with its data from ${owner ?? "a removed application"} to ${stake.newOwner} (${formatData(stake)})`;
     default:
