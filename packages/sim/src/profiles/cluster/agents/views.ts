@@ -12,9 +12,9 @@ import { jobs } from "@aether/node/internal/cluster/agent-sessions/testing/job-n
 const refusal = "needs a newer agent";
 const toJsonLine = (things: object): string => canonicalJson(things).replaceAll(/\n */g, "");
 
-/** Placements, volumes, their jobs, routing, migrations and operation orders are not compared here: other rules check their effects. */
+/** Placements, successors, images, volumes, jobs, routing, migrations and operation orders are left out: other rules check their effects. */
 const isCompared = ([thing]: readonly [string, unknown]): boolean =>
-  !/^(placement|volume|volume-job|entrance|routing|endpoint|operation-target|node-system|node-facts|(?:volume-)?migration)\//.test(
+  !/^(placement|successor|pinned-image|volume|volume-job|entrance|routing|endpoint|operation-target|node-system|node-facts|(?:volume-)?migration)\//.test(
     thing,
   );
 
