@@ -37,7 +37,7 @@ size = "8MiB"
 `;
 
 describe(`a cluster of version ${previous.version} that serves an application`, { timeout: 300_000 }, () => {
-  const { operator, before, today, written } = earlierCluster(previous, 3);
+  const { operator, before, today, written } = earlierCluster(previous);
   const deploy = (release: number): string => `deploy ${written("shop.toml", blueprintText(release))}`;
   const runKeeper = (start: number): string => `run ${written("keeper.toml", keeperText(start))}`;
   let bundle = "";
@@ -77,25 +77,20 @@ describe(`a cluster of version ${previous.version} that serves an application`, 
     await expectNoNewRelease(before, 2);
   });
 
-  it("is finalized, and still obeys the previous command with its old agents", async () => {
+  it("is finalized with its agent, and still obeys the previous command", async () => {
     await today(`cluster upgrade --yes --to ${bundle}`);
     expect(await operator.json("cluster", "upgrade", "--finalize")).toMatchObject({ from: previous.featureLevel, featureLevel });
+    expect(await today("cluster status")).not.toContain("not at version");
     for (const command of [before, today]) await expectNoNewRelease(command, 2);
     await today(deploy(3));
     await before(runKeeper(4));
     for (const line of ["app list", "workload list", "volume list", "ingress list", "events"]) await before(line);
   });
 
-  it("upgrades its agents too", async () => {
-    expect(await today("cluster status")).toContain(`not at version ${version}: 3 of 3 agents`);
-    expect(await today("cluster upgrade --yes")).toContain("3 agents by a restart on this computer");
-    await today(runKeeper(5));
-  });
-
   it("has served its visitor and kept the volume throughout", async () => {
     const exchanges = (await load?.end()) ?? [];
     expect(exchanges.filter(({ lost }) => lost !== undefined)).toEqual([]);
     expect([...new Set(exchanges.flatMap((one) => one.version ?? []))]).toEqual([1, 2, 3]);
-    await expect.poll(keeperStarts).toEqual(["1\n2\n3\n4\n5\n"]);
+    await expect.poll(keeperStarts).toEqual(["1\n2\n3\n4\n"]);
   });
 });

@@ -87,7 +87,9 @@ describe.each(releaseFixtures)("a cluster that version $version has written", (r
     expectExit(await cluster.run("node", "undrain", "n2"), exit.done);
     expectExit(await cluster.run("settings", "set", "app/new", "[1]", "--if-version", "0"), exit.done);
     const taken = await cluster.json<BackupTaken>("backup", "trigger");
-    expect(taken).toMatchObject({ new: true, changed: 2 });
+    // From 0.6.0 on a member has an agent, whose duty has changed too.
+    const changes = await cluster.run("backup", "show", taken.commit);
+    expect(taken, changes.stdout).toMatchObject({ new: true, changed: release.featureLevel >= 6 ? 3 : 2 });
     expectExit(await cluster.run("backup", "push"), exit.done);
     expect(await cluster.json<BackupsAnswer>("backup", "list")).toMatchObject({
       pushed: { commit: taken.commit, remote: cluster.remote },

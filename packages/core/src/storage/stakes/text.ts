@@ -54,7 +54,7 @@ export function adviseOn(volumes: readonly VolumeAtStake[]): readonly string[] {
   if (handedOver !== undefined) return [`to start empty, delete the data first: aether volume remove ${handedOver.volume}`];
   const kept = volumes.find(({ effect }) => effect === "unused")?.volume ?? volumes.find((each) => each.insteadOf)?.insteadOf;
   const [from, , name] = kept?.split(".") ?? [];
-  return name === undefined ? [] : [`to go on using the data, give the volume name = "${name}" and from = "${from}"`];
+  return name === undefined ? [] : [`if this is a rename, give the volume name = "${name}" and from = "${from}"`];
 }
 
 /** "--confirm-volume a,b". */
