@@ -55,6 +55,15 @@ describe("a folder", () => {
     expect([fs.readdirSync(path), fs.readFileSync(`${path}@snapshots/kept/data/file`, "utf8")]).toEqual([[], "second"]);
   });
 
+  it("is reported and comes back if the agent dies after the commit, and its next attempt fails early", async () => {
+    const { path, rollBack, file } = await changedAfterSnapshot();
+    fs.mkdirSync(`${path}@snapshots/kept`);
+    fs.mkdirSync(`${path}@restored`);
+    expect(await rollBack("gone", { keepAs: "kept" })).toMatchObject({ kept, fault: expect.stringContaining("gone") });
+    expect(await rollBack("kept")).not.toHaveProperty("fault");
+    expect(fs.readFileSync(file, "utf8")).toBe("second");
+  });
+
   it("is kept by a machine's revert", async () => {
     const { rollBack } = await changedAfterSnapshot();
     const disks = [{ volume, driver: "folder", sizeBytes: MiB }] as const;

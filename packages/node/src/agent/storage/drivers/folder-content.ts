@@ -51,15 +51,20 @@ export abstract class FolderContent implements VolumeContent {
   }
 
   async listSnapshots(id: string): Promise<readonly Snapshot[]> {
-    const folder = snapshotsFolder(await this.locate(id));
+    const place = await this.locate(id);
+    const folder = snapshotsFolder(place);
     if (!(await isFolder(folder))) return [];
-    const found = await runTool("find", [folder, ...childFolders, "!", "-empty", "-printf", "%T@ %f\\n"]);
+    // The snapshot that waits for a swap counts from the commit on, although it is empty until `finishRestore` has run.
+    const filter = (await isFolder(restoredFolder(place))) ? [] : ["!", "-empty"];
+    const found = await runTool("find", [folder, ...childFolders, ...filter, "-printf", "%T@ %f\\n"]);
     const all = [...found.matchAll(/^(\S+) (.*)$/gm)].map(([, at, name = ""]) => ({ name, at: Math.floor(Number(at) * 1_000) }));
     return oldestFirst(all.filter(({ name }) => isSnapshotName(name)));
   }
 
   async openSnapshot(id: string, name: string): Promise<OpenSnapshot> {
-    const path = join(snapshotsFolder(await this.locate(id)), checkedName(name), "data");
+    const place = await this.locate(id);
+    const path = join(snapshotsFolder(place), checkedName(name), "data");
+    await finishRestore(place);
     if (!(await isFolder(path))) throw noSnapshot(id, name);
     return { type: "folder", path, close: () => Promise.resolve() };
   }
