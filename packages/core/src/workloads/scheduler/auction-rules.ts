@@ -1,7 +1,7 @@
 /** Decides a batch of auctions. It takes only the answers from the command: who needs a node and who has room come from the rows. */
 import { DecideAuctions, type Lot, type Outcome, type Selection } from "../auction/commands.ts";
 import { AuctionClosed } from "../auction/events.ts";
-import { hasNewReason, isUnheard, Tallies } from "../auction/reasons.ts";
+import { hasNewReason, isUnheard, Tallies, type Reason } from "../auction/reasons.ts";
 import { auctions, knownReasons } from "../auction/state.ts";
 import type { World } from "../../kernel/world.ts";
 import { attachedDisks } from "../placement/disks.ts";
@@ -70,9 +70,14 @@ function decideLot(batch: Batch, lot: Lot, selection: Selection, now: number): "
   const [before, reasons] = [batch.world.get(auctions, workload.id)?.row, tallies.list()];
   if (lot.patient && reasons.some(isUnheard)) return "undecided";
   if (counted.size === 0 && before !== undefined) batch.add(AuctionClosed.of(workload.id, {}));
-  if (counted.size > 0 && hasNewReason(before && knownReasons(before), reasons)) auction.recordFailure(asked, reasons);
+  // A drain waits while the record says that a node is late, so it must learn when all have answered.
+  const endsWait = vacancies.some(({ seeks }) => seeks === "successor") && hasLateNode(before?.reasons) && !hasLateNode(reasons);
+  const isNews = endsWait || hasNewReason(before && knownReasons(before), reasons);
+  if (counted.size > 0 && isNews) auction.recordFailure(asked, reasons);
   return "decided";
 }
+
+const hasLateNode = (reasons: readonly Reason[] = []): boolean => reasons.some(({ reason }) => reason === "late");
 
 /** The plan's vacancies, then the blank instances that it leaves out. These must have their turn before a less important workload has. */
 function* withUnlisted(

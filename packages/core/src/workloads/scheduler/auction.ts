@@ -28,6 +28,7 @@ import { buildBid, type Bidder, type Field } from "./bidders.ts";
 import { findCandidate, ineligibility, placementPresence } from "./eligibility.ts";
 import { isExclusive, type Instance, type Workload } from "./instances.ts";
 import { charged, excessOver, reservationIn } from "./ledger.ts";
+import { findKeptNode, isLackOfRoom, lowestScore } from "./own-room.ts";
 import { quotaExcess } from "./tenant-quota.ts";
 import { cheapestEviction } from "./preemption.ts";
 import { Spread } from "./spread.ts";
@@ -85,14 +86,19 @@ export class WorkloadAuction {
     const demand = this.#demandOf(pending, "node");
     const charge = this.#demandOf(pending, "tenant");
     const excess = this.#withOwnRoomFree(pending, () => this.#quotaExcess(pending, charge));
-    if (excess !== null) return { asked: 0, bidders: [], others: [{ ...excess, nodes: 0 }] };
+    const keptNode = findKeptNode(this.#batch.world, this.#spec, pending, [demand, charge]);
+    if (excess !== null && keptNode === undefined) return { asked: 0, bidders: [], others: [{ ...excess, nodes: 0 }] };
     const wanted = this.#spec.template.vm?.network;
     const nic = wanted && this.#batch.nics.offer(`${this.#workload.id}.${pending.slot}`, this.#spec.tenant ?? null, wanted);
     if (nic !== undefined && "reason" in nic) return { asked: 0, bidders: [], others: [{ ...nic, nodes: 0 }] };
     // The instance must not count against the node where it is. It is counted again if nobody wins.
     const countedAt = (pending.held ?? pending.replaces)?.row.node;
     this.#spread.add(countedAt, -1);
-    const { field, bids, short, others } = this.#withOwnRoomFree(pending, () => this.#collectBids(pending, demand, isPatient));
+    // Beyond the quota, only the room that it has is open to it.
+    const contender = excess === null ? pending : { ...pending, node: keptNode };
+    const { field, bids, short, others } = this.#withOwnRoomFree(pending, () =>
+      this.#collectBids(contender, demand, keptNode, isPatient),
+    );
     const winner = field.bidders.find(({ name }) => name === bids[0]?.[0]);
     this.#spread.add(winner?.name ?? countedAt);
     if (winner === undefined) return { asked: field.asked, bidders: short, others };
@@ -142,8 +148,8 @@ export class WorkloadAuction {
   }
 
   /** The node where the instance has room already wins if it bids, since it has the instance's files. Otherwise all nodes compete. */
-  #collectBids(pending: PendingInstance, demand: Reservation, isPatient: boolean) {
-    const bidsOf = (field: Field) => ({ field, ...this.#score(field, pending, demand) });
+  #collectBids(pending: PendingInstance, demand: Reservation, keptNode: string | undefined, isPatient: boolean) {
+    const bidsOf = (field: Field) => ({ field, ...this.#score(field, pending, demand, keptNode) });
     const fieldOfOne = (node: string): Field => this.#fieldOf({ nodes: [node], others: [] }, this.#needsOf(pending));
     if (pending.node !== undefined) return bidsOf(fieldOfOne(pending.node));
     const preferred = this.#preferredNode(pending);
@@ -212,7 +218,7 @@ export class WorkloadAuction {
     return { asked: nodes.length, bidders, others: tallies.list() };
   }
 
-  #score({ bidders, others }: Field, pending: Contender, demand: Reservation) {
+  #score({ bidders, others }: Field, pending: Contender, demand: Reservation, keptNode?: string) {
     const [bids, short, tallies] = [new Array<Bid>(), new Array<Bidder>(), new Tallies(others)];
     let valid = 0;
     for (const bidder of bidders) {
@@ -221,7 +227,9 @@ export class WorkloadAuction {
       // An instance that has stopped on the word of its successor's node may have no other.
       const isBound = pending.node !== undefined || pending.held?.row.node === name;
       const bar = (isBound ? null : barOfChangingHost(bidder)) ?? this.#barOf(name, siblings, pending);
-      const score = bar ?? computeScore(demand, { offer, reserved: account.reserved, limits: profile.limits }, this.#rules);
+      const computed = computeScore(demand, { offer, reserved: account.reserved, limits: profile.limits }, this.#rules);
+      const keepsRoom = name === keptNode && typeof computed !== "number" && isLackOfRoom(computed);
+      const score = bar ?? (keepsRoom ? lowestScore : computed);
       if (typeof score === "number") {
         keepBest(bids, buildBid(bidder, score, siblings), this.#order);
         valid += 1;

@@ -20,8 +20,8 @@ import { volumes, volumesOf } from "../../storage/volume/state.ts";
 import { hasCheck } from "../spec/checks.ts";
 import { isShared, stemsOf } from "../spec/storage.ts";
 import { wantsInstances, workloads } from "../workload/state.ts";
-import { routings } from "../../delivery/routing/state.ts";
 import { cleanUp } from "./clean-up.ts";
+import { drainedFirst, isRouted } from "./drained-first.ts";
 import { findCandidate, mismatch, placementPresence } from "./eligibility.ts";
 import { listInstances, isReady, type Instance, type Workload } from "./instances.ts";
 import { sumAccount, charged } from "./ledger.ts";
@@ -29,7 +29,15 @@ import { quotaExcess } from "./tenant-quota.ts";
 import { explainColdMove, planDeparture } from "./migratable.ts";
 import { findOwningService } from "./owned.ts";
 import { awaitPreload } from "./preload.ts";
-import { canLoadInputs, findSuccessor, isChangeTakenBack, needsSuccessor, reviewSuccession } from "./succession.ts";
+import {
+  canLoadInputs,
+  countOwedRestarts,
+  findSuccessor,
+  hasFoundNoNode,
+  isChangeTakenBack,
+  needsSuccessor,
+  reviewSuccession,
+} from "./succession.ts";
 import { SuccessorReleased } from "../successor/events.ts";
 import { successors, type Successor } from "../successor/state.ts";
 import { findRival } from "./volume-rival.ts";
@@ -103,27 +111,6 @@ export function planWorkload(world: World, workload: Workload, now: number): Pla
   };
 }
 
-/**
- * The orders that wait until the proxies have drained their instances. None waits if no other instance would serve: the drain would only
- * lengthen the outage.
- */
-function drainedFirst(
-  world: World,
-  workload: Workload,
-  instances: readonly Instance[],
-  orders: readonly DomainEvent[],
-): readonly DomainEvent[] {
-  if (orders.length === 0 || !isRouted(world, workload)) return [];
-  const ready = new Set(instances.flatMap(({ active }) => active.filter((each) => isReady(world, each)).map(({ id }) => id)));
-  const ofReady = orders.filter(({ id }) => ready.has(id));
-  return ofReady.length < ready.size ? ofReady : [];
-}
-
-function isRouted(world: World, workload: Workload): boolean {
-  const service = findOwningService(world, workload);
-  return service !== undefined && world.get(routings, service.id) !== undefined;
-}
-
 class Planner {
   readonly events: DomainEvent[] = [];
   /** Orders that stop or restart an instance which is still wanted. */
@@ -194,8 +181,7 @@ class Planner {
     if (isChangeTakenBack(this.#world, this.#workload, current)) {
       this.events.push(PlacementCarriedOver.of(current.id, { revision, run }));
     } else if (isBehind && (current.row.revision !== revision || this.#hasOutdatedChoice(current))) {
-      if (this.#awaitsSuccessor(instance, current) || this.#awaitsPreload(current)) return;
-      if (this.#mayTakeDown(current)) this.#stop(current, "updated", this.takeDowns);
+      this.#update(instance, current);
     } else if (isBehind && this.#startsSuccessorFirst(current)) {
       if (older.length === 0) this.#open(instance);
     } else if (isBehind) {
@@ -204,6 +190,22 @@ class Planner {
     else if (spec.type === "service" && older.length === 0 && isVacating(this.#world, current.row.node)) {
       if (leavesBeforeSwitch(this.#world, current) && this.#surge-- > 0) this.#open(instance);
     }
+  }
+
+  #update(instance: Instance, current: Placement): void {
+    const obstaclesBefore = this.obstacles.length;
+    const mustWait = this.#awaitsSuccessor(instance, current) || this.#awaitsPreload(current);
+    if (!mustWait) {
+      if (this.#mayTakeDown(current)) this.#stop(current, "updated", this.takeDowns);
+      return;
+    }
+    // An update that is under way is the restart. One that cannot start must not hold it up: it may be for a secret that has leaked.
+    const seeksNode = this.vacancies.at(-1)?.slot === instance.slot;
+    const hasLostAuction = seeksNode && this.#world.get(auctions, this.#workload.id) !== undefined;
+    const isStuck = hasLostAuction || this.obstacles.length > obstaclesBefore;
+    const restarts = countOwedRestarts(this.#workload, current);
+    if (isStuck && restarts > 0 && this.#mayTakeDown(current))
+      this.takeDowns.push(PlacementRestartOrdered.of(current.id, { run: current.row.run + restarts }));
   }
 
   /** Whether the placement must run on, because no node is known to be ready for the instance. */
@@ -222,11 +224,9 @@ class Planner {
         if (this.#leavesWithoutSuccessor(current)) return false;
         this.obstacles.push(succession.obstacle);
         return true;
-      case "unchosen": {
+      case "unchosen":
         this.vacancies.push(succession.pending);
-        const hasFoundNoNode = this.#world.get(auctions, this.#workload.id) !== undefined;
-        return !(hasFoundNoNode && this.#leavesWithoutSuccessor(current));
-      }
+        return !(hasFoundNoNode(this.#world, this.#workload) && this.#leavesWithoutSuccessor(current));
       case "faulty":
         this.obstacles.push(succession.obstacle);
         if (succession.pending !== undefined) this.vacancies.push(succession.pending);

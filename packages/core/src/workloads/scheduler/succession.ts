@@ -6,6 +6,7 @@ import { agents } from "../../cluster/agent/state.ts";
 import { featureLevelOf } from "../../cluster/cluster/state.ts";
 import { isSameJson } from "../../kernel/canonical-json.ts";
 import type { World } from "../../kernel/world.ts";
+import { auctions } from "../auction/state.ts";
 import type { Placement } from "../placement/state.ts";
 import { artifactsOf } from "../spec/artifacts.ts";
 import { referencesOf, referenceText } from "../spec/secrets.ts";
@@ -94,16 +95,24 @@ export function listInputs({ template, tenant }: WorkloadSpec): SuccessorRow["in
   return { artifacts, ...(image && { image }), secrets };
 }
 
-/**
- * Whether every change since the placement was made has been taken back, so that it runs what the workload asks for. Each revision
- * begins one run. Any further run is a restart that somebody has asked for.
- */
-export function isChangeTakenBack(world: World, { row: workload }: Workload, { row }: Placement): boolean {
-  if (workload.spec.type === "job" || featureLevelOf(world) < SuccessorChosen.level) return false;
-  const revisionsBehind = workload.revision - row.revision;
-  if (revisionsBehind < 2 || workload.run - row.run !== revisionsBehind) return false;
-  return isSameJson(templateAt(workload, row.revision) ?? null, workload.spec.template);
+/** Whether every change since the placement was made has been taken back, so that it runs what the workload asks for. */
+export function isChangeTakenBack(world: World, workload: Workload, placement: Placement): boolean {
+  const { spec, revision } = workload.row;
+  if (spec.type === "job" || featureLevelOf(world) < SuccessorChosen.level) return false;
+  if (revision - placement.row.revision < 2 || countOwedRestarts(workload, placement) !== 0) return false;
+  return isSameJson(templateAt(workload.row, placement.row.revision) ?? null, spec.template);
 }
+
+/** Each revision begins one run. Any further run that the placement is behind is a restart that somebody has asked for, except in a job. */
+export const countOwedRestarts = ({ row: workload }: Workload, { row }: Placement): number =>
+  workload.spec.type === "job" ? 0 : workload.run - row.run - (workload.revision - row.revision);
+
+/**
+ * Whether the workload's auction has failed, and no node is about to answer or to have room. Nodes that were not asked do not count: a large
+ * pool has some in every auction, and its drains would never end.
+ */
+export const hasFoundNoNode = (world: World, { id }: Workload): boolean =>
+  world.get(auctions, id)?.row.reasons.every(({ reason }) => reason !== "late" && reason !== "preemption") === true;
 
 function asIfStopped(instance: Instance, current: Placement, now: number): Instance {
   const stopped: Placement = { ...current, row: { ...current.row, ended: "stopped", since: now } };

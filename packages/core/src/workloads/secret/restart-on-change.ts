@@ -29,11 +29,15 @@ export function reactionRefusal(world: World, { onSecretChange }: WorkloadSpec):
 }
 
 /** A variable cannot change in a running program, so a secret in one restarts it. A job is never run again for a secret. */
-export function chooseReaction(world: World, { id, row: { spec, wanted } }: Stored<WorkloadRow>, path: string): Reaction {
-  const { template, tenant, type, onSecretChange = "restart" } = spec;
-  const runs = wanted === "running" && world.by(placements, "workload", id).some(({ row }) => isActive(row));
-  if (!runs || onSecretChange === "none" || !newestPathsOf(template, tenant).includes(path)) return "none";
-  const isFixed = newestPathsIn(referencesIn(startTextsOf(template), tenant)).includes(path);
+export function chooseReaction(world: World, { id, row: workload }: Stored<WorkloadRow>, path: string): Reaction {
+  const { template, tenant, type, onSecretChange = "restart" } = workload.spec;
+  const active = world.by(placements, "workload", id).filter(({ row }) => isActive(row));
+  if (workload.wanted !== "running" || active.length === 0 || onSecretChange === "none") return "none";
+  // An instance that runs on while an update waits may have a secret that the update no longer names.
+  const running = workload.earlier.filter(({ revision }) => active.some(({ row }) => row.revision === revision));
+  const templates = [template, ...running.map((each) => each.template)];
+  if (!templates.some((each) => newestPathsOf(each, tenant).includes(path))) return "none";
+  const isFixed = newestPathsIn(referencesIn(templates.flatMap(startTextsOf), tenant)).includes(path);
   if (onSecretChange !== "restart" && !isFixed) return onSecretChange;
   return type === "job" ? "none" : "restart";
 }

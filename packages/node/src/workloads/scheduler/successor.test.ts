@@ -1,6 +1,8 @@
 import { FeatureLevelRaised } from "@aether/core/internal/cluster/cluster/events";
+import { memberOf } from "@aether/core/internal/testing/rules-bench";
 import { placementView } from "@aether/core/internal/workloads/placement/view";
 import { placements } from "@aether/core/internal/workloads/placement/state";
+import { defaultPool } from "@aether/core/internal/workloads/pool/state";
 import { workloadGrant } from "@aether/core/internal/workloads/secret/grants";
 import type { Template } from "@aether/core/internal/workloads/spec/spec";
 import { GiB, specOf } from "@aether/core/internal/workloads/spec/testing/specs";
@@ -82,6 +84,98 @@ describe("a change that no node can hold leaves the instance running, and says w
     const m = await cluster({}, { level: 6 });
     await m.run("db", {}, memory(900));
     expect(instancesOf(m)).toEqual([]);
+  });
+});
+
+describe("an update that needs no more than the instance has", () => {
+  const shop = { tenant: "shop" };
+
+  async function overQuota(template: Partial<Template> = {}): Promise<Market> {
+    const m = await cluster(memory(0.5), { others: [] });
+    const setQuota = (gib: number) => m.order("SetTenant", "shop", { tenant: { quota: { memoryBytes: gib * GiB }, vlan: null } });
+    await setQuota(8);
+    for (const name of ["api", "web"]) await m.run(name, shop, { ...template, ...memory(4) });
+    m.join("a2");
+    await setQuota(4);
+    return m;
+  }
+
+  it.each([{}, volume])("goes on where it is, although the tenant is over its quota: %j", async (template) => {
+    const m = await overQuota(template);
+    for (const name of ["api", "web"]) await m.run(name, shop, { ...template, ...memory(2) });
+    expect([...instancesOf(m, "api"), ...instancesOf(m, "web")]).toEqual(["a1 running 2", "a1 running 2"]);
+  });
+
+  it.each([
+    ["more of another resource", {}, { resources: { cpuMillis: 200, memoryBytes: 2 * GiB, diskBytes: 0 } }],
+    ["a new volume", {}, { ...volume, ...memory(2) }],
+    ["another node", { constraints: { ...anywhere, nodes: ["a2"] } }, memory(2)],
+  ])("still waits for the quota if it needs %s", async (_what, spec, template) => {
+    const m = await overQuota();
+    await m.run("api", { ...shop, ...spec }, template);
+    expect(instancesOf(m, "api")).toEqual(["a1 running 1"]);
+    expect(m.why("api")).toEqual([expect.stringContaining("memory-quota")]);
+  });
+
+  it("leaves the instance running if its node cannot run the update", async () => {
+    const m = await overQuota();
+    m.box("a1").lacks = { "program:rare": "rare is not installed" };
+    await m.run("api", shop, { ...memory(2), command: ["rare"] });
+    expect(instancesOf(m, "api")).toEqual(["a1 running 1"]);
+  });
+
+  it("goes on although its node is overcommitted", async () => {
+    const m = await cluster(memory(4), { others: [] });
+    await m.run("web", {}, memory(4));
+    m.box("a1").offer = { ...m.box("a1").offer, memoryBytes: { total: 10 * GiB, outside: 6 * GiB } };
+    for (const name of ["db", "web"]) await m.run(name, {}, memory(2));
+    expect([...instancesOf(m), ...instancesOf(m, "web")]).toEqual(["a1 running 2", "a1 running 2"]);
+  });
+});
+
+describe("a restart while an update cannot start", () => {
+  const runsOf = (m: Market) => m.world.by(placements, "node", "a1").map(({ row }) => row.report?.state.run);
+
+  it.each([
+    ["no node has room", memory(900), {}],
+    ["its volume is elsewhere", memory(2), { constraints: { ...anywhere, nodes: ["a2"] } }],
+  ])("happens once, in the revision that runs: %s", async (_why, template, spec) => {
+    const m = await cluster(volume);
+    await m.run("db", spec, { ...volume, ...template });
+    await m.order("RestartWorkload", "db");
+    await m.pass(60_000);
+    expect(instancesOf(m)).toEqual(["a1 running 1"]);
+    expect(runsOf(m)).toEqual([2]);
+    await m.run("db", {}, volume);
+    expect(instancesOf(m)).toEqual(["a1 running 3"]);
+    expect(m.events("PlacementRestartOrdered")).toHaveLength(1);
+    expect(m.events("PlacementMade")).toHaveLength(1);
+  });
+
+  it("waits while the node loads, but not when that has failed, and the update follows later", async () => {
+    const m = await cluster(image("1"));
+    await m.run("db", {}, image("2"));
+    await m.order("RestartWorkload", "db");
+    expect(runsOf(m)).toEqual([1]);
+    await reportLoad(m, "429 Too Many Requests");
+    expect(runsOf(m)).toEqual([2]);
+    await reportLoad(m, null);
+    expect(instancesOf(m)).toEqual(["a1 running 2"]);
+  });
+
+  it("follows a changed secret, also one that the update no longer names", async () => {
+    const m = await cluster({});
+    const setKey = (letter: string) =>
+      m.order("SetSecret", "key", { sealed: { keyId: "0".repeat(16), data: letter.repeat(40) } });
+    await setKey("A");
+    await m.run("db", {}, { environment: { KEY: "${secrets:key}" } });
+    await reportLoad(m, null);
+    await m.run("db", {}, memory(900));
+    await setKey("B");
+    m.must("ReconcileSecret", "key", {}, memberOf("n1"));
+    await m.pass();
+    expect(instancesOf(m)).toEqual(["a1 running 2"]);
+    expect(m.events("PlacementRestartOrdered")).toHaveLength(1);
   });
 });
 
@@ -211,6 +305,34 @@ describe("a drain", () => {
     m.join("a3");
     await m.contact("a2", "lost");
     expect(instancesOf(m)).toEqual(["a3 running 1"]);
+  });
+
+  it.each([
+    ["moves it when that node bids", 1, ["a2 running 1"]],
+    ["stops it when that node has no room", 9, []],
+  ])("waits for a node that answers late, and %s", async (_what, usedGiB, instances) => {
+    const m = await cluster({ singleton: true, ...memory(2) }, { others: ["a2", "a3"] });
+    await m.run("filler", { constraints: { ...anywhere, nodes: ["a2"] } }, memory(usedGiB));
+    await m.run("other", { constraints: { ...anywhere, nodes: ["a3"] } }, memory(9));
+    m.box("a2").bidMs = 60_000;
+    await drain(m);
+    await m.pass(40_000);
+    expect(instancesOf(m)).toEqual(["a1 running 1"]);
+    m.box("a2").bidMs = 2;
+    await m.pass(20_000);
+    expect(instancesOf(m)).toEqual(instances);
+  });
+
+  it("waits while less important instances make room", async () => {
+    const m = await cluster({ singleton: true, ...memory(2) });
+    await m.run("filler", { priority: 10, constraints: { ...anywhere, nodes: ["a2"] } }, memory(9));
+    await m.order("SetPool", "default", { pool: { ...defaultPool, preemption: true } });
+    m.stopsTo = "stopping";
+    await drain(m);
+    expect([...instancesOf(m), ...m.where("filler")]).toEqual(["a1 running 1", "a2 stopping"]);
+    m.stopsTo = "stopped";
+    await m.pass();
+    expect(instancesOf(m)).toEqual(["a2 running 1"]);
   });
 
   it.each([

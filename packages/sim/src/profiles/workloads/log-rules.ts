@@ -68,19 +68,22 @@ export class LogRules {
     if (bids[1]?.[1] === best[1]) this.#scene.count("ties");
   }
 
-  #made({ id, workload, slot, node, run }: Placed): void {
+  #made({ id, workload, slot, node, run, reservation }: Placed): void {
     const [{ rows }, spec] = [this.#scene, this.#specOf(workload)];
     const onNode = placed(rows, { node, ended: null });
     // A node takes at most one placement with fixed ports.
     const fits = memoryOf(onNode) <= roomOf(node) && onNode.filter(({ ports }) => ports !== undefined).length <= 1;
     hold(fits, "no node is overbooked", () => `${node} has ${idsOf(onNode)}`);
-    hold(isWithinQuota(rows, spec, 0), "no auction exceeds a quota", () => id);
+    const before = placed(rows, { workload, slot }).at(-2);
+    // An update keeps the room of the placement that it replaces, on that node, whatever the quota is by now.
+    const hasMadeWay = before?.node === node && (before.stop === "updated" || before.stop === "moved");
+    const keepsRoom = hasMadeWay && reservation.memoryBytes <= before.reservation.memoryBytes;
+    hold(keepsRoom || isWithinQuota(rows, spec, 0), "no auction exceeds a quota", () => id);
     const all = placed(rows, { workload, slot, ...(mayOverlap(spec) ? wanted : { ended: null }) });
     // An instance of a service may have its old and its new placement at once, unless it is a singleton or has volumes.
     const most = mayOverlap(spec) && spec.type === "service" ? 2 : 1;
     hold(all.length <= most, "an instance has no placement too many", () => idsOf(all));
     if (all.length === 2) this.#scene.count("overlaps");
-    const before = placed(rows, { workload, slot }).at(-2);
     const wasDone = before?.ended === "succeeded" && before.stop === null && before.report?.state.run === run && !before.retired;
     hold(!wasDone, "what has succeeded does not run again", () => `${id} follows ${before?.id}`);
   }

@@ -121,7 +121,8 @@ export class Outcome {
     const mayStop = hasBudget && this.#mayMakeWay(current, spec);
     // A restart needs no room, unless it makes a new placement for a singleton whose choice has changed.
     const isReplaced = current.revision !== revision || current.whenCutOff !== undefined;
-    if (current.run !== run) return (isReplaced ? mayStop : hasBudget) ? `${current.id} is outdated` : null;
+    const owesRestart = spec.type !== "job" && run - current.run > revision - current.revision;
+    if (current.run !== run) return (isReplaced && !owesRestart ? mayStop : hasBudget) ? `${current.id} is outdated` : null;
     if (!current.moving && takesWork(this.#rows, current.node)) return null;
     const canMove = mayOverlap(spec) && hasQuota ? free.some((node) => node !== current.node) : mayStop;
     return canMove ? `${current.id} could leave ${current.node}` : null;
@@ -130,9 +131,11 @@ export class Outcome {
   /** Whether the placement may stop for an update or a move: its successor fits somewhere, or a drain needs its node empty. */
   #mayMakeWay(current: Placed, spec: WorkloadSpec): boolean {
     if (!takesWork(this.#rows, current.node) && !mayOverlap(spec)) return true;
-    if (!hasQuotaFor(this.#rows, spec, current)) return false;
+    const hasQuota = hasQuotaFor(this.#rows, spec, current);
+    const needsNoMore = spec.template.resources.memoryBytes <= current.reservation.memoryBytes;
     const isPinned = spec.type === "daemon" || spec.template.volumes.length > 0;
     return this.#onDuty
+      .filter(({ simHost }) => hasQuota || (needsNoMore && simHost.name === current.node))
       .filter(({ simHost }) => isPinned || !current.moving || simHost.name !== current.node)
       .some((machine) => this.#fits(machine, current.workload, current.slot, spec, current));
   }
