@@ -245,6 +245,7 @@ const entries = [
   ["VolumeBackupsVerified", { noun: "volume-backup", times: [] }],
   ["VolumeSnapshotsListed", { noun: "volume-backup", times: [] }],
   ["VolumeBackupsForgotten", { noun: "volume-backup", times: [] }],
+  ["VolumeRepositoryOpened", { noun: "volume-backup", times: [] }],
   ["PlacementMade", { noun: "placement", times: [] }],
   ["PlacementReported", { noun: "placement", times: [] }],
   ["PlacementStopOrdered", { noun: "placement", times: [] }],

@@ -40,6 +40,7 @@ import { cancellation, endJob, failure, jobId, jobsOf, request, reviewVolume } f
 import { catalogOf } from "./state.ts";
 import { declarationOf, maySeeVolume, needsData, resolveBackupPolicy, listSnapshots } from "./target.ts";
 import { disksWith, isVmJob, vmJobFault } from "./vm-jobs.ts";
+import { noteWorkingPassword } from "./working-password.ts";
 import { peersOf } from "../drbd/state.ts";
 
 const openMax = 16;
@@ -279,6 +280,7 @@ function endingEvents(world: World, ended: VolumeJob, outcome: Outcome, bits: st
     recorded.push(listSnapshotsOn(volume, isShared(order?.driver ?? "") ? null : row.node, present));
   }
   if (location === undefined) return recorded;
+  recorded.push(...noteWorkingPassword(world, row, outcome));
   if (backups !== undefined && (task.kind !== "list" || task.from === volume))
     recorded.push(events.VolumeBackupsListed.of(volume, { location, backups }));
   if (verifiedPercent !== undefined) recorded.push(events.VolumeBackupsVerified.of(volume, { percent: verifiedPercent }));

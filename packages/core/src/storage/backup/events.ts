@@ -1,6 +1,6 @@
 import * as Schema from "effect/Schema";
 import { defineEvent, type EventOf } from "../../kernel/define.ts";
-import { Index, listOf, NodeName, Timestamp } from "../../kernel/fields.ts";
+import { Index, listOf, NodeName, text, Timestamp } from "../../kernel/fields.ts";
 import { backupsListedMax, snapshotsMax } from "../job/limits.ts";
 import { Backup, Snapshot } from "../job/shapes.ts";
 import { Location, Schedule } from "../../workloads/spec/backup.ts";
@@ -27,6 +27,13 @@ export const VolumeSnapshotsListed = defineEvent({
   type: "VolumeSnapshotsListed",
   fields: { node: Schema.NullOr(NodeName), snapshots: listOf(Snapshot, snapshotsMax) },
 });
+/** A job has opened the repository with the password in the secret of this path. Null: the password is no secret's. */
+export const VolumeRepositoryOpened = defineEvent({
+  type: "VolumeRepositoryOpened",
+  v: 1,
+  level: 7,
+  fields: { location: Location, secret: Schema.NullOr(text(1_024)) },
+});
 /** Its workload is purged. The repository stays as it is. */
 export const VolumeBackupsForgotten = defineEvent({ ...first, type: "VolumeBackupsForgotten", fields: {} });
 
@@ -37,5 +44,6 @@ export const volumeBackupEvents = [
   VolumeBackupsVerified,
   VolumeSnapshotsListed,
   VolumeBackupsForgotten,
+  VolumeRepositoryOpened,
 ];
 export type VolumeBackupEvent = EventOf<(typeof volumeBackupEvents)[number]>;

@@ -19,6 +19,8 @@ export interface CatalogRow {
   readonly snapshotsOn: string | null;
   readonly verified: { readonly at: number; readonly percent: number } | null;
   readonly next: Readonly<Record<"backup" | "snapshot", typeof Next.Type | null>>;
+  /** The secret whose password has last worked, and the index of the entry that says so. Level 7. */
+  readonly opened?: { readonly location: string; readonly secret: string | null; readonly index: number };
 }
 
 const emptyCatalog: CatalogRow = {
@@ -31,9 +33,12 @@ const emptyCatalog: CatalogRow = {
   next: { backup: null, snapshot: null },
 };
 
-export const catalogs: Table<CatalogRow, "workload"> = {
+export const catalogs: Table<CatalogRow, "workload" | "password"> = {
   name: "volume-backup",
-  indexes: { workload: (_row, id) => id.split(".", 1) },
+  indexes: {
+    workload: (_row, id) => id.split(".", 1),
+    password: ({ opened }) => (opened?.secret == null ? [] : [opened.secret]),
+  },
   due({ next, snapshots }) {
     const times = [next.backup?.at, next.snapshot?.at, ...snapshots.map(({ keptUntil }) => keptUntil)].flatMap((at) => at ?? []);
     return times.length === 0 ? null : Math.min(...times);
@@ -54,6 +59,17 @@ export const isOfWorkload = (world: World, id: string, index: number): boolean =
 export function catalogOf(world: World, volume: string): CatalogRow {
   const row = world.get(catalogs, volume)?.row;
   return row !== undefined && isOfWorkload(world, volume, row.created) ? row : emptyCatalog;
+}
+
+/** The secret that has last opened the repository. The volumes of a workload share it, so the newest record among them counts for all. */
+export function findWorkingPassword(world: World, volume: string, location: string): string | null | undefined {
+  const [workload = ""] = volume.split(".", 1);
+  return world
+    .by(catalogs, "workload", workload)
+    .flatMap(({ id }) => catalogOf(world, id).opened ?? [])
+    .filter((opened) => opened.location === location)
+    .toSorted((a, b) => a.index - b.index)
+    .at(-1)?.secret;
 }
 
 export function evolveCatalog(
@@ -77,6 +93,8 @@ export function evolveCatalog(
       return { ...row, verified: { at, percent: event.percent } };
     case "VolumeSnapshotsListed":
       return { ...row, snapshots: event.snapshots, snapshotsOn: event.node };
+    case "VolumeRepositoryOpened":
+      return { ...row, opened: { location: event.location, secret: event.secret, index } };
     case "VolumeBackupsForgotten":
       return undefined;
     default:

@@ -4,12 +4,13 @@
  */
 import { reject, type Rejection } from "../../kernel/command.ts";
 import type { World } from "../../kernel/world.ts";
-import { catalogOf, catalogs } from "../../storage/backup/state.ts";
+import { catalogOf, catalogs, findWorkingPassword } from "../../storage/backup/state.ts";
 import { isOpen, usesRepository, volumeJobs } from "../../storage/job/state.ts";
 import { volumes } from "../../storage/volume/state.ts";
-import type { Repository } from "../spec/backup.ts";
+import { workloadOf } from "../placement/state.ts";
+import { passwordPathOf, type Repository } from "../spec/backup.ts";
 import { unreadableSecretFault, wrongPasswordFault } from "../spec/repository-faults.ts";
-import { referencesIn } from "../spec/secrets.ts";
+import { isStandalone } from "../spec/storage.ts";
 import { workloads } from "../workload/state.ts";
 import type { Sealed } from "./events.ts";
 import { secrets } from "./state.ts";
@@ -33,7 +34,7 @@ export function repositoryPasswordRefusal(world: World, path: string, next: Seal
   const opensBackups = [...byRepository.values()].some(
     (uses) => uses.some((use) => hasBackups(world, use)) && !isProvenUseless(world, uses, present),
   );
-  if (!opensBackups) return null;
+  if (!opensBackups) return formerPasswordRefusal(world, path);
   return reject(
     "conflict",
     `secret ${path} is the password of a repository, whose backups would not open with another value or without it`,
@@ -42,10 +43,37 @@ export function repositoryPasswordRefusal(world: World, path: string, next: Seal
   );
 }
 
+/** A file may name another secret although the repository was never given that password. So the former one stays until a job has shown it. */
+function formerPasswordRefusal(world: World, path: string): Rejection | null {
+  const namesAnother = (volume: string): boolean => {
+    const workload = world.get(volumes, volume)?.row.workload ?? (isStandalone(volume) ? "" : workloadOf(volume));
+    const spec = world.get(workloads, workload)?.row.spec;
+    return spec?.backup?.repository !== undefined && passwordPathOf(spec.backup.repository, spec.tenant) !== path;
+  };
+  if (!listOpenedVolumes(world, path).some(namesAnother)) return null;
+  return reject(
+    "conflict",
+    `secret ${path} is the last password that has opened a repository, and no job has succeeded with the new one`,
+    "add the new password there with `restic key add`, and then: aether volume backup list VOLUME --refresh",
+  );
+}
+
+/** The volumes whose backups the secret has last opened, or is making now. */
+function listOpenedVolumes(world: World, path: string): readonly string[] {
+  const recorded = world.by(catalogs, "password", path).filter(({ id }) => {
+    const { location, backups } = catalogOf(world, id);
+    return location !== null && backups.length > 0 && findWorkingPassword(world, id, location) === path;
+  });
+  const underWay = world
+    .by(volumeJobs, "open", "running")
+    .filter(({ row }) => row.task.kind === "backup" && passwordPathOf(row.order?.policy.repository, row.tenant) === path);
+  return [...recorded.map(({ id }) => id), ...underWay.map(({ row }) => row.volume)];
+}
+
 function listUses(world: World, path: string): readonly Use[] {
   return world.by(workloads, "backupSecret", path).flatMap(({ id, row: { spec, since } }) => {
     const repository = spec.backup?.repository;
-    if (repository === undefined || referencesIn([repository.password ?? ""], spec.tenant)[0]?.path !== path) return [];
+    if (repository === undefined || passwordPathOf(repository, spec.tenant) !== path) return [];
     const rows = [...world.by(volumes, "workload", id), ...world.by(volumes, "user", id), ...world.by(catalogs, "workload", id)];
     return [...new Set(rows.map((each) => each.id))].map((volume) => ({ volume, repository, since }));
   });

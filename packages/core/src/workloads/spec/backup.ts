@@ -74,3 +74,6 @@ export function repositorySecretsOf(policy: BackupPolicy | undefined, tenant: st
   const { password = "", accessKey = "", secretKey = "", sshKey = "" } = policy?.repository ?? {};
   return [...new Set(referencesIn([password, accessKey, secretKey, sshKey], tenant).map(({ path }) => path))];
 }
+
+export const passwordPathOf = (repository: Repository | undefined, tenant: string | null | undefined): string | null =>
+  referencesIn([repository?.password ?? ""], tenant)[0]?.path ?? null;

@@ -1,4 +1,5 @@
 /** The leader's part in true backups: what earlier agents are told, the order of backups, and the repository's password. */
+import { FeatureLevelRaised } from "@aether/core/internal/cluster/cluster/events";
 import { showCatalog } from "@aether/core/internal/storage/backup/show";
 import { volumeJobView } from "@aether/core/internal/storage/job/view";
 import { secretBackup } from "@aether/core/internal/workloads/secret/backup";
@@ -71,8 +72,9 @@ describe("the password of a repository", () => {
   const remove = (m: Market, force: boolean) => refusal(m, "RemoveSecret", "restic", { force });
   const locked = expect.stringMatching(/^conflict: secret restic is the password of a repository/);
 
-  async function backedUp(): Promise<Market> {
+  async function backedUp(level = 6): Promise<Market> {
     const m = await running();
+    m.apply([FeatureLevelRaised.of("home", { from: 1, level })]);
     expect([set(m, "Z"), set(m, "A")]).toEqual(["ok", "ok"]);
     await m.pass(1_000);
     await backUp(m);
@@ -106,7 +108,48 @@ describe("the password of a repository", () => {
     expect(restored({ sealed: sealed("A") })).toHaveLength(1);
   });
 
-  it("is free once the file names another secret", async () => {
+  describe("that the file no longer names", () => {
+    const stillNeeded = expect.stringMatching(/^conflict: secret restic is the last password that has opened a repository/);
+    const renamed = { ...policy, repository: { ...repository, password: "${secrets:restic-2}" } };
+    const rename = (m: Market, replicas = 1) => m.run("db", { replicas, backup: renamed }, { volumes: [plain] });
+    const list = async (m: Market) =>
+      report(m, await ask(m, { kind: "list", from: id }), { outcome: { backups: [listed(made.backup.id, 0)] } });
+
+    it("stays until a job has succeeded with the new one", async () => {
+      const m = await backedUp(7);
+      await rename(m);
+      expect([set(m, "B"), remove(m, true)]).toEqual([stillNeeded, stillNeeded]);
+      await failToList(m, "restic snapshots failed: the password does not open the repository; check the secret");
+      expect([set(m, "B"), remove(m, true)]).toEqual([stillNeeded, stillNeeded]);
+      await list(m);
+      expect(remove(m, false)).toBe("ok");
+    });
+
+    it("is freed by a job on any volume of the workload", async () => {
+      const m = await backedUp(7);
+      await m.run("db", { replicas: 2, backup: policy }, { volumes: [plain] });
+      await report(m, await ask(m, { kind: "backup" }, "db.1.data"), { outcome: made });
+      await rename(m, 2);
+      await list(m);
+      expect(remove(m, true)).toBe("ok");
+    });
+
+    it("stays while a first backup makes the repository with it", async () => {
+      const m = await running();
+      set(m, "A");
+      await ask(m, { kind: "backup" });
+      await rename(m);
+      expect(set(m, "B")).toEqual(stillNeeded);
+    });
+
+    it("is free if the file names no repository", async () => {
+      const m = await backedUp(7);
+      await m.run("db", {}, { volumes: [plain] });
+      expect(remove(m, false)).toBe("ok");
+    });
+  });
+
+  it("is free once the file names another secret, below feature level 7", async () => {
     const m = await backedUp();
     const next = { ...repository, password: "${secrets:restic-2}" };
     await m.run("db", { backup: { ...policy, repository: next } }, { volumes: [plain] });
@@ -123,7 +166,7 @@ describe("the password of a repository", () => {
   });
 
   it("is changed once after a job has shown that it is wrong, or that no member can read it", async () => {
-    const m = await backedUp();
+    const m = await backedUp(7);
     await failToList(m, "restic snapshots failed: the server does not answer");
     expect(set(m, "B")).toEqual(locked);
     await failToList(m, "restic snapshots failed: the password does not open the repository; check the secret");

@@ -10,4 +10,5 @@ export const samples = [
   events.VolumeBackupsVerified.of(id, { percent: 10 }),
   events.VolumeSnapshotsListed.of(id, { node: "a1", snapshots: [{ name: "old", at, consistency: "frozen", scheduled: false }] }),
   events.VolumeBackupsForgotten.of(id, {}),
+  events.VolumeRepositoryOpened.of(id, { location, secret: "backup/password" }),
 ];
