@@ -68,7 +68,9 @@ printf %s ${quoted(file)} >/root/w.toml; aether run /root/w.toml`);
       expect(await on("cat /proc/$(systemctl show -P MainPID aether-agent)/cmdline")).toContain("/aetherd-agent.js");
       await on("aether agent leave --force --timeout 30s");
       expect(await processes()).toBe("");
-      expect(await on("find /run /sys/fs/cgroup/system.slice -maxdepth 1 -name 'aether-*'")).toBe("");
+      // The empty mount point of stable paths stays until the next boot: another agent's processes may have their mounts on it.
+      expect(await on("find /run /sys/fs/cgroup/system.slice -maxdepth 1 -name 'aether-*'")).toBe("/run/aether-instance\n");
+      expect(await on("ls /run/aether-instance")).toBe("");
     });
 
     it("the agent comes back after kill -9 and after a power cut", async () => {
