@@ -6,7 +6,7 @@
  */
 import { agents, isMonitored, reportedIn } from "../../cluster/agent/state.ts";
 import type { LeaseFenceLevel, PowerFenceLevel } from "../levels/levels.ts";
-import { deviceName, effectiveFenceLevels, hasPassedReset, verifiesDevices } from "../levels/state.ts";
+import { deviceName, effectiveFenceLevels, hasPassedReset, isVerified, verifiesDevices } from "../levels/state.ts";
 import { currentGeneration } from "../../cluster/generation/state.ts";
 import { reject, type Command, type Decide, type Decision } from "../../kernel/command.ts";
 import type { World } from "../../kernel/world.ts";
@@ -94,15 +94,25 @@ export const stepRules = [
 
 /**
  * An unverified device says nothing of work that runs on, so all that the fence knows is that the lease is over. That proof ends the fence,
- * so later devices get one round first. Healing has no use for it.
+ * so later devices get one round first, and a verified device gets several. Healing has no use for it.
  */
 function endUnverifiedLevel(world: World, node: string, row: Trying): events.FenceEvent {
   const { level } = row.trying;
   const doubt = "reads off, but it is not verified and may be another host's";
-  if (row.cause === "healing" || (row.rounds === 0 && hasLaterDevice(world, node, row.position)))
+  const awaitsLaterDevice = row.rounds === 0 && hasLaterDevice(world, node, row.position);
+  const awaitsVerifiedDevice = row.rounds < verifiedRoundsMax && hasOtherVerifiedDevice(world, node, row.position);
+  if (row.cause === "healing" || awaitsLaterDevice || awaitsVerifiedDevice)
     return events.FenceLevelFailed.of(node, { level, evidence: `it ${doubt}` });
   return events.FenceProven.of(node, { by: "lease", evidence: `only the lease is known to be over: ${level} ${doubt}` });
 }
+
+/** Few, because the singletons that stop by their lease wait meanwhile. */
+const verifiedRoundsMax = 2;
+
+const hasOtherVerifiedDevice = (world: World, node: string, position: number): boolean =>
+  effectiveFenceLevels(world, node).some(
+    (level, at) => at !== position && level.type !== "lease" && isVerified(world, node, level),
+  );
 
 const hasLaterDevice = (world: World, node: string, position: number): boolean =>
   effectiveFenceLevels(world, node).some(({ type }, at) => at > position && type !== "lease");

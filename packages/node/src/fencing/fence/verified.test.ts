@@ -118,6 +118,18 @@ describe("the fence of a node with a singleton that runs on", () => {
     expect(rack.where("db")).toEqual(["a2 running"]);
   });
 
+  it("tries a verified device again that has failed once, although an unverified one reads off", async () => {
+    await verify();
+    setLevels(ipmi, second);
+    await runSingletons();
+    const { read } = rack.faults;
+    const hasFailedOnce = () => (rack.fence()?.failures.length ?? 0) > 0;
+    rack.faults = { read: (...words) => (hasFailedOnce() ? read!(...words) : Promise.reject(new Error("no answer"))) };
+    await cutOff();
+    await rack.pass(300_000);
+    expect(rack.where("db")).toEqual(["a2 running"]);
+  });
+
   it("goes on to a later device that is verified, and is proven by it", async () => {
     await verify();
     setLevels(second, ipmi);
