@@ -187,7 +187,7 @@ function spelledOut(rest: string, { why, reason }: LogEvent): Phrase {
 const routine =
   /^(Checkpoint|Dashboard|Endpoint|Routing|MemberMinted|ArtifactRoot|BackupRequested|Generation|AuctionClosed|AccessClosed|CertificateRecorded)/;
 const steps =
-  /^(NotificationOrdered|Power(Ordered|TrialStarted|Observed|Settled)|Target(Planned|Prepared)|VolumeJob(Ordered|Staged|SwapOrdered)|Volume\w+Listed)$/;
+  /^(NotificationOrdered|Power(Ordered|TrialStarted|Observed|Settled)|Target(Planned|Prepared)|VolumeJob((Swap)?Ordered|Staged)|Volume\w+Listed)$/;
 
 /** Bookkeeping, which the first screen leaves to the log. */
 export function isRoutine({ type, state }: LogEvent): boolean {

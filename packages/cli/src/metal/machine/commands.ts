@@ -43,7 +43,7 @@ const wiping = [
 ];
 const asks = "It shows each disk that it would wipe, with its contents, and asks.";
 
-type Verb = keyof typeof import("./verbs.ts");
+type Verb = Exclude<keyof typeof import("./verbs.ts"), "confirmVolumeLoss">;
 
 /** The common part of a command on one machine. An example is the words after the verb, and what they do. */
 const machineCommand = (verb: string, summary: string, ...examples: readonly (readonly [string, string])[]) => ({

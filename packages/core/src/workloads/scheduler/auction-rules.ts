@@ -72,8 +72,8 @@ function decideLot(batch: Batch, lot: Lot, selection: Selection, now: number): "
   if (counted.size === 0 && before !== undefined) batch.add(AuctionClosed.of(workload.id, {}));
   // A drain waits while the record says that a node is late, so it must learn when all have answered.
   const endsWait = vacancies.some(({ seeks }) => seeks === "successor") && hasLateNode(before?.reasons) && !hasLateNode(reasons);
-  const isNews = endsWait || hasNewReason(before && knownReasons(before), reasons);
-  if (counted.size > 0 && isNews) auction.recordFailure(asked, reasons);
+  const hasChanged = endsWait || hasNewReason(before && knownReasons(before), reasons);
+  if (counted.size > 0 && hasChanged) auction.recordFailure(asked, reasons);
   return "decided";
 }
 

@@ -37,7 +37,7 @@ it("the page takes no code from other packages than the paths of the API, the na
   const allowed = [
     /^packages\/node\/page\//,
     /^packages\/core\/src\/(api\/client-(paths|routes)|kernel\/(route|grammar)|workloads\/((artifact|secret)\/names|spec\/archives))\.ts$/,
-    /^packages\/core\/src\/(storage\/stakes\/(shapes|text)|kernel\/(command|text\/(bytes|day)-text))\.ts$/,
+    /^packages\/core\/src\/(storage\/stakes\/(shapes|text)|sources\/git-source\/volume-reasons|kernel\/(command|text\/(bytes|day)-text))\.ts$/,
     /node_modules\/(preact|uplot|@xterm|@novnc|smol-toml|ignore|@noble\/hashes)\//,
     /node_modules\/(@codemirror|@lezer|@marijn|crelt|style-mod|w3c-keyname)\//,
   ];

@@ -13,10 +13,23 @@ const refusal = "needs a newer agent";
 const toJsonLine = (things: object): string => canonicalJson(things).replaceAll(/\n */g, "");
 
 /** Placements, successors, images, volumes, jobs, routing, migrations and operation orders are left out: other rules check their effects. */
-const isCompared = ([thing]: readonly [string, unknown]): boolean =>
-  !/^(placement|successor|pinned-image|volume|volume-job|entrance|routing|endpoint|operation-target|node-system|node-facts|(?:volume-)?migration)\//.test(
-    thing,
-  );
+const uncomparedNouns = new Set([
+  "placement",
+  "successor",
+  "pinned-image",
+  "volume",
+  "volume-job",
+  "entrance",
+  "routing",
+  "endpoint",
+  "operation-target",
+  "node-system",
+  "node-facts",
+  "migration",
+  "volume-migration",
+]);
+
+const isCompared = ([thing]: readonly [string, unknown]): boolean => !uncomparedNouns.has(thing.slice(0, thing.indexOf("/")));
 
 export const formatView = ({ things, refused }: View): string =>
   toJsonLine(
