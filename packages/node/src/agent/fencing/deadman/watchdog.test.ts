@@ -79,9 +79,10 @@ it.each([
 });
 
 it("a trial keeps its hardware watchdog until a singleton needs it", async () => {
-  const feeder = spawn("sh", ["-c", "read -r line", "/dev/watchdog0"]);
+  const feeder = spawn("sh", ["-c", "echo ready; read -r line", "/dev/watchdog0"]);
   onTestFinished(() => void feeder.kill());
-  await once(feeder, "spawn");
+  // At the event "spawn" the kernel may still be loading the shell, and /proc then shows no command line.
+  await once(feeder.stdout, "data");
   const [ended, trial] = [once(feeder, "exit"), [String(feeder.pid), ""]];
   const watchdog = { timeoutMs: 15_000, virtual: false };
   const armed = [hardware, softdog].map((one) => ({ ...one, state: "active" }));
