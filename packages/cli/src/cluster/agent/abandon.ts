@@ -1,8 +1,12 @@
 /** `aether agent abandon`: after a recovery, the cluster stops waiting for the agents that have not reported. */
+import { SettleGeneration } from "@aether/core/internal/cluster/generation/commands";
+import { generationId } from "@aether/core/internal/cluster/generation/state";
 import { someOf } from "@aether/core/internal/monitoring/alert/names";
+import { consentTo } from "@aether/core/internal/storage/stakes/commands";
 import { volumesInDoubt } from "@aether/core/internal/storage/volume/in-doubt";
-import { clientOf, once, type Api } from "../../base/context/api.ts";
+import { clientOf, once } from "../../base/context/api.ts";
 import { allItems } from "../../base/context/list-items.ts";
+import { sendWithConsent } from "../../base/placement/stakes.ts";
 import { volumesRoute } from "../../base/placement/volumes.ts";
 import type { Run } from "../../base/terminal/command.ts";
 import { confirmByName } from "../../base/terminal/confirm.ts";
@@ -41,22 +45,13 @@ export const run: Run = (call, shell) =>
       throw new Failure(exit.rejected, what, `if that is what you want, add --yes --confirm-volume ${volumes.join(",")}`);
     // `--yes` names no volume, so it does not agree to old data.
     await confirmByName(shell, what, context.cluster.name, call.switched("yes") && unconfirmed.length === 0);
-    const answer = await settle(api, volumes);
+    const written = await sendWithConsent(consentTo(volumes), (consent) =>
+      clientOf(api).cluster.command(once({ body: SettleGeneration.of(generationId, consent) })),
+    );
+    const answer = written.answer as { readonly abandoned: number };
     const words =
       `no longer waiting for ${counted(answer.abandoned, "agent")}; an agent that returns is still accepted\n` +
       "next: for each host that is gone for good, aether node revoke NODE";
     printResult(call, shell, { ...result, ...answer }, words);
     return exit.done;
   });
-
-/** A leader of 0.6.0 asks for no consent and refuses the field, so the consent is sent only when it is asked for. */
-async function settle(api: Api, confirmVolumes: readonly string[]): Promise<{ readonly abandoned: number }> {
-  try {
-    return (await clientOf(api).generation.settle(once())).answer;
-  } catch (error) {
-    if (!(error instanceof Failure) || error.reason !== "conflict" || confirmVolumes.length === 0) throw error;
-    const body = { type: "SettleGeneration", id: "current", confirmVolumes };
-    const { answer } = await clientOf(api).cluster.command(once({ body }));
-    return answer as { readonly abandoned: number };
-  }
-}

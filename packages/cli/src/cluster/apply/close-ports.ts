@@ -6,7 +6,7 @@ import { connectContext, resolveContext } from "../../base/context/connection.ts
 import { requireFeatureLevel } from "../../base/context/require-feature-level.ts";
 import type { Run } from "../../base/terminal/command.ts";
 import { confirm } from "../../base/terminal/confirm.ts";
-import { exit, Failure } from "../../base/terminal/failure.ts";
+import { exit } from "../../base/terminal/failure.ts";
 import { printResult } from "../../base/terminal/result.ts";
 import type { Shell } from "../../base/terminal/shell.ts";
 
@@ -30,12 +30,6 @@ async function closePorts(api: Api, shell: Shell, isConfirmed: boolean) {
   const { name, configuration, configurationIndex = 0 } = await clientOf(api).cluster.get();
   const network = networkSectionIn(configuration);
   if (network.private_ports === true) return { name, changed: false, index: configurationIndex };
-  if (!isConfirmed && !shell.inIsTerminal)
-    throw new Failure(
-      exit.rejected,
-      `${effect}, and there is no terminal to confirm it on`,
-      "add --yes if this is what you want",
-    );
   await confirm(shell, effect, isConfirmed);
   const closed = { ...(configuration as object), network: { ...network, private_ports: true } };
   const body = ConfigureCluster.of(name, { configuration: closed, replaces: configurationIndex });

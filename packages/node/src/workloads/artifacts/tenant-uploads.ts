@@ -30,8 +30,11 @@ export class TenantUploads {
   async admit(world: World, tenant: string, digest: string, bytes: number): Promise<Rejection | null> {
     const uploads = this.#uploads.get(tenant) ?? new Map<string, Upload>();
     this.#uploads.set(tenant, uploads);
-    if (findRefusal(world, tenant, uploads, digest, bytes) !== null) await this.#dropIdle(world, uploads, digest);
-    const refusal = findRefusal(world, tenant, uploads, digest, bytes);
+    let refusal = findRefusal(world, tenant, uploads, digest, bytes);
+    if (refusal !== null) {
+      await this.#dropIdle(world, uploads, digest);
+      refusal = findRefusal(world, tenant, uploads, digest, bytes);
+    }
     // The largest size counts, because the parts that were sent under it are still on the disk.
     if (refusal === null)
       uploads.set(digest, { bytes: Math.max(bytes, uploads.get(digest)?.bytes ?? 0), lastPartAt: this.#now() });

@@ -8,8 +8,7 @@ import {
   type SecretReference,
 } from "@aether/core/internal/config/references";
 import { purposes, type Purpose } from "@aether/core/internal/workloads/secret/names";
-import { decodeText } from "@aether/core/internal/kernel/text/decode-text";
-import { isSopsCiphertext } from "@aether/core/internal/kernel/text/sops-text";
+import { decodeClearText, sopsFault } from "@aether/core/internal/kernel/text/sops-text";
 
 export interface SecretPlaces {
   readonly member: string;
@@ -71,8 +70,9 @@ function readSecret(file: string, member: string): string | undefined {
     throw unreadable(`${code}; give it to the user of aetherd`);
   }
   if (bytes === null) throw unreadable("it must be a file of at most 64 KiB");
-  if (isSopsCiphertext(bytes)) throw unreadable("it is encrypted with SOPS; decrypt it: sops decrypt -i FILE");
-  const decoded = decodeText(bytes);
-  if ("fault" in decoded) throw unreadable("save it as plain text, in UTF-8");
-  return decoded.text;
+  const decoded = decodeClearText(bytes);
+  if ("text" in decoded) return decoded.text;
+  // The message of any other fault may quote a character of the secret.
+  if (decoded.fault === sopsFault) throw unreadable("it is encrypted with SOPS; decrypt it: sops decrypt -i FILE");
+  throw unreadable("save it as plain text, in UTF-8");
 }
