@@ -407,6 +407,7 @@ const entries = [
   ["GitFetchRecovered", { noun: "git-source", times: [] }],
   ["GitCommitRefused", { noun: "git-source", times: [] }],
   ["GitCommitGated", { noun: "git-source", times: [] }],
+  ["GitVolumesAtStake", { noun: "git-source", times: [] }],
   ["GitCommitApproved", { noun: "git-source", times: [] }],
   ["GitCommitApplied", { noun: "git-source", times: [] }],
   ["GitCommitEvaluated", { noun: "git-source", times: [] }],

@@ -72,6 +72,7 @@ const phraseBuilders: Readonly<Record<string, (event: LogEvent) => Phrase>> = {
   GitCommitApplied: ({ commit }) => `applied a commit${because(commit?.subject)}`,
   GitCommitRefused: ({ commit }) => [`refused a commit${because(commit?.subject)}`, "bad"],
   GitCommitGated: ({ commit }) => [`has a commit that waits for approval${because(commit?.subject)}`, "warn"],
+  GitVolumesAtStake: () => ["needs consent for volumes", "warn"],
   GitCommitApproved: () => "got the approval of its commit",
   GitCommitEvaluated: ({ health, reason }) =>
     health === "failed" ? [`has a commit that failed${because(reason)}`, "bad"] : ["is healthy", "good"],

@@ -3,7 +3,7 @@ import { apiPaths } from "@aether/core/internal/api/client-paths";
 import type { Commit, Summary } from "@aether/core/internal/sources/git-source/events";
 import type { DriftPatch } from "@aether/core/internal/sources/git-source/routes";
 import type { GitSourceShown } from "@aether/core/internal/sources/git-source/show";
-import { listVolumesIn } from "@aether/core/internal/sources/git-source/volume-reasons";
+import { explainWait } from "@aether/core/internal/sources/git-source/volume-reasons";
 import { call, failure } from "../data/api.ts";
 import { mayChange } from "../data/state.ts";
 import { useRead, useWorld } from "../data/use-read.ts";
@@ -182,14 +182,9 @@ const Changes = ({ commit, plan: { count, changes, notes } }: { readonly commit:
   </ul>
 );
 
-function Waiting({
-  name,
-  waiting: { commit, plan, reasons, digest, approvedBy },
-}: {
-  readonly name: string;
-  readonly waiting: NonNullable<Source["waiting"]>;
-}) {
-  const confirmVolumes = listVolumesIn(reasons);
+function Waiting({ name, waiting }: { readonly name: string; readonly waiting: NonNullable<Source["waiting"]> }) {
+  const { commit, plan, digest, approvedBy, volumes: confirmVolumes = [] } = waiting;
+  const reasons = explainWait(waiting);
   // Its key closes the question when another plan comes to wait: an approval is of the plan that was read.
   const approve = (
     <Action

@@ -1,6 +1,7 @@
 /** A git source, for people. */
 import type { Commit, Summary } from "@aether/core/internal/sources/git-source/events";
 import type { GitSourceShown } from "@aether/core/internal/sources/git-source/show";
+import { explainWait } from "@aether/core/internal/sources/git-source/volume-reasons";
 import { counted } from "../../base/terminal/counted.ts";
 import { momentText } from "../../base/terminal/moment.ts";
 import { printable } from "../../base/terminal/printable.ts";
@@ -26,10 +27,10 @@ function planLines({ count, changes, notes }: Summary, most: number): readonly s
   ];
 }
 
-export const waitingLines = ({ commit, reasons, plan }: NonNullable<GitSourceShown["waiting"]>): readonly string[] => [
-  commitText(commit),
-  ...reasons,
-  ...planLines(plan, Infinity),
+export const waitingLines = (waiting: NonNullable<GitSourceShown["waiting"]>): readonly string[] => [
+  commitText(waiting.commit),
+  ...explainWait(waiting),
+  ...planLines(waiting.plan, Infinity),
 ];
 
 export function statusText(source: GitSourceShown): string {

@@ -1,5 +1,5 @@
 /** `aether git sync|approve|suspend|resume|patch`. */
-import { listVolumesIn } from "@aether/core/internal/sources/git-source/volume-reasons";
+import { putsDataAtStake } from "@aether/core/internal/sources/git-source/volume-reasons";
 import { consentTo } from "@aether/core/internal/storage/stakes/commands";
 import { clientOf, once } from "../../base/context/api.ts";
 import { sendWithConsent } from "../../base/placement/stakes.ts";
@@ -20,11 +20,10 @@ export const approve: Run = (call, shell) =>
     if (waiting === null)
       throw new Failure(exit.rejected, `no commit of git source ${name} waits for approval`, `see: aether git status ${name}`);
     const digest = call.text("digest");
-    const volumes = listVolumesIn(waiting.reasons);
     if (digest === undefined) {
       shell.err(`${waitingLines(waiting).map(printable).join("\n")}\n`);
       // The flag --yes names no volume, and a newer commit may wait than the one that its author has seen.
-      const isDataAtStake = volumes.length > 0;
+      const isDataAtStake = putsDataAtStake(waiting);
       if (isDataAtStake && !shell.inIsTerminal)
         throw new Failure(
           exit.rejected,
@@ -34,7 +33,7 @@ export const approve: Run = (call, shell) =>
       await confirm(shell, "this commit will be applied", call.switched("yes") && !isDataAtStake);
     }
     // A digest that the person gives covers the list of volumes, and the member refuses that of another list.
-    await sendWithConsent(consentTo(volumes), (consent) =>
+    await sendWithConsent(consentTo(waiting.volumes ?? []), (consent) =>
       clientOf(api).git.approve(name, once({ body: { digest: digest ?? waiting.digest, ...consent } })),
     );
     return followSource(api, name, `approved commit ${shortId(waiting.commit)}`, call, shell);

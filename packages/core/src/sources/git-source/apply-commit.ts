@@ -10,14 +10,15 @@ import { entryBytesMax, type DomainEvent } from "../../kernel/event.ts";
 import type { Registry } from "../../kernel/registry.ts";
 import { sees } from "../../kernel/tenancy.ts";
 import type { World } from "../../kernel/world.ts";
+import { confirmedVolumesMax } from "../../storage/stakes/commands.ts";
 import { chooseReaction } from "../../workloads/secret/restart-on-change.ts";
 import { jsonBytes } from "../../workloads/spec/rules.ts";
 import { workloads } from "../../workloads/workload/state.ts";
 import { liveServices, wantedRelease } from "../object/application.ts";
 import { idOf } from "../object/object.ts";
 import { ApplyGitCommit } from "./commands.ts";
-import { GitCommitApplied, GitCommitGated, listedMax, watchedMax, type Summary } from "./events.ts";
-import { findGate, noteStakes } from "./gate.ts";
+import { GitCommitApplied, GitCommitGated, GitVolumesAtStake, listedMax, watchedMax, type Summary } from "./events.ts";
+import { findGate, noteStakes, type Gate } from "./gate.ts";
 import { cutLines } from "./lines.ts";
 import { planCommit, refusedFor, type PlannedCommit, type RefusedCommit } from "./plan-commit.ts";
 import { isFollowing, needsReapply } from "./progress.ts";
@@ -83,20 +84,34 @@ function concludeCommit(world: World, source: GitSource, command: Apply, planned
       ...noteStakes(stakes),
     ]),
   };
-  const { reasons, digest } = findGate(world, source, command, planned);
-  const gate = source.row.blocked?.gate;
-  if (reasons.length > 0 && gate?.digest !== digest)
-    return { events: [GitCommitGated.of(id, { commit, pins, plan, reasons, digest })] };
-  if (reasons.length > 0 && gate?.approvedBy === null) return { events: [] };
+  const gate = findGate(world, source, command, planned);
+  if (gate.reasons.length > 0) {
+    const recorded = source.row.blocked?.gate;
+    // A gate from before feature level 7 has the same digest and no ids, so its approval has named no volume.
+    const isRecorded = recorded?.digest === gate.digest && isSameJson(recorded.volumes ?? [], gate.volumes);
+    if (!isRecorded) return recordGate(command, plan, gate);
+    if (recorded.approvedBy === null) return { events: [] };
+  }
   const applied = GitCommitApplied.of(id, { commit, pins, plan, ...listWatched(source, command, planned) });
   const events: readonly DomainEvent[] = [...planned.events, applied];
-  if (jsonBytes(events) > entryBytesMax - 4_096)
-    return {
-      events: [],
-      answer: refusedFor({ message: "its changes take more than 1 MiB", hint: "bring them in several commits" }),
-    };
+  if (!fitsEntry(events)) return tooLarge("its changes take more than 1 MiB");
   return command.uploads.length > 0 ? { events: [], answer: { needsUploads: true } satisfies CommitAnswer } : { events };
 }
+
+function recordGate({ id, commit, pins }: Apply, plan: Summary, { reasons, digest, volumes }: Gate): Decision {
+  const gated = GitCommitGated.of(id, { commit, pins, plan, reasons, digest });
+  if (volumes.length === 0) return { events: [gated] };
+  const events = [gated, GitVolumesAtStake.of(id, { volumes })];
+  if (volumes.length <= confirmedVolumesMax && fitsEntry(events)) return { events };
+  return tooLarge(`it puts ${volumes.length} volumes at stake, which is more than one approval can name`);
+}
+
+const fitsEntry = (events: readonly DomainEvent[]): boolean => jsonBytes(events) <= entryBytesMax - 4_096;
+
+const tooLarge = (message: string): Decision => ({
+  events: [],
+  answer: refusedFor({ message, hint: "bring them in several commits" }),
+});
 
 /** What the commit's health depends on. Workloads that an earlier commit has left unhealthy still count. */
 function listWatched(source: GitSource, { objects }: Apply, { plan, after, held }: PlannedCommit) {

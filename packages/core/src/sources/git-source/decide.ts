@@ -1,12 +1,12 @@
 /** The rules of git sources, but for the apply of a commit (apply-commit.ts). */
 import { actorRefusal, operatorOf } from "../../cluster/cluster/access.ts";
-import { featureLevelOf } from "../../cluster/cluster/state.ts";
 import { loginActorRefusal } from "../../identity/operator/decide.ts";
 import { isSameJson } from "../../kernel/canonical-json.ts";
 import { nothing, reject, type DecideContext, type Decision, type Rejection } from "../../kernel/command.ts";
 import type { Identity } from "../../kernel/event.ts";
 import { sees, tenantOf } from "../../kernel/tenancy.ts";
 import type { World } from "../../kernel/world.ts";
+import { someOf } from "../../monitoring/alert/names.ts";
 import { OwnerRemoved } from "../ownership/events.ts";
 import { ownerships } from "../ownership/state.ts";
 import { findUnchanged } from "./apply-commit.ts";
@@ -16,7 +16,6 @@ import { cutLine } from "./lines.ts";
 import { evaluateCommit, settingsFault, sponsorFault } from "./progress.ts";
 import { transportOf, type SourceSpec } from "./spec.ts";
 import { actorOf, gitSources, noSource, type GitSource } from "./state.ts";
-import { listVolumesIn } from "./volume-reasons.ts";
 
 export function findSource(world: World, caller: Pick<Identity, "name">, name: string): GitSource | Rejection {
   const source = world.get(gitSources, name);
@@ -122,28 +121,26 @@ const ofPeople = [
     }),
   ),
   commands.ApproveGitCommit.decidedBy(
-    ofSource((world, { row: { blocked } }, { id, digest, confirmVolumes }) => {
+    ofSource((_world, { row: { blocked } }, { id, digest, confirmVolumes }) => {
       const hint = `see: aether git status ${id}`;
       if (blocked?.gate == null) return reject("conflict", `no commit of git source ${id} waits for approval`, hint);
       if (blocked.gate.digest !== digest) return reject("stale", `the plan that waits is no longer ${digest}`, hint);
       if (blocked.gate.approvedBy !== null) return nothing;
-      const refusal = unnamedVolumesRefusal(world, blocked.gate.reasons, confirmVolumes);
+      const refusal = unnamedVolumesRefusal(blocked.gate.volumes, confirmVolumes);
       return refusal ?? { events: [events.GitCommitApproved.of(id, { digest })] };
     }),
   ),
 ];
 
-/**
- * The digest alone is no consent to a volume: a client of 0.6.0 fetches it for `--yes`, and nobody has read the list then. Below feature
- * level 7 a consent may not arrive, because it can pass a member that lacks the field.
- */
-function unnamedVolumesRefusal(world: World, reasons: readonly string[], confirmed: readonly string[] = []): Rejection | null {
-  const unnamed = listVolumesIn(reasons).filter((volume) => !confirmed.includes(volume));
-  if (unnamed.length === 0 || featureLevelOf(world) < 7) return null;
+/** The digest alone is no consent to a volume: a client of 0.6.0 fetches it for `--yes`, and nobody has read the list then. */
+function unnamedVolumesRefusal(volumes: readonly string[] = [], confirmed: readonly string[] = []): Rejection | null {
+  const named = new Set(confirmed);
+  const unnamed = volumes.filter((volume) => !named.has(volume));
+  if (unnamed.length === 0) return null;
   return reject(
     "conflict",
-    `data is at stake: the approval does not name ${unnamed.join(", ")}`,
-    "approve it with aether 0.7.0 or later, or in the dashboard (in the API: confirmVolumes)",
+    `data is at stake: the approval does not name ${someOf(unnamed, 10)}`,
+    "approve it with aether 0.7.0 or later, or in the dashboard (in the API: confirmVolumes, with the ids of waiting.volumes)",
   );
 }
 

@@ -1,6 +1,7 @@
 import * as Schema from "effect/Schema";
 import { defineEvent, type EventOf } from "../../kernel/define.ts";
 import { diagnostic, hex, Index, listOf, matching, text, Timestamp } from "../../kernel/fields.ts";
+import { confirmedVolumesMax } from "../../storage/stakes/commands.ts";
 import { Digest, Name } from "../../workloads/spec/spec.ts";
 import { SourceSpec } from "./spec.ts";
 
@@ -76,6 +77,13 @@ export const GitCommitGated = defineEvent({
   type: "GitCommitGated",
   fields: { commit: Commit, pins: Pins, plan: Summary, reasons: Lines, digest: PlanDigest },
 });
+/** It follows `GitCommitGated` in the same entry. The approval must name each of these volumes, whereas the reasons describe only some. */
+export const GitVolumesAtStake = defineEvent({
+  v: 1,
+  level: 7,
+  type: "GitVolumesAtStake",
+  fields: { volumes: listOf(text(128), confirmedVolumesMax) },
+});
 export const GitCommitApproved = defineEvent({ ...first, type: "GitCommitApproved", fields: { digest: PlanDigest } });
 /**
  * The entry's other events are its changes. The same commit is applied again to correct drift, and after a change of the source.
@@ -115,6 +123,7 @@ export const gitSourceEvents = [
   GitFetchRecovered,
   GitCommitRefused,
   GitCommitGated,
+  GitVolumesAtStake,
   GitCommitApproved,
   GitCommitApplied,
   GitCommitEvaluated,

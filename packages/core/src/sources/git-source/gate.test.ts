@@ -1,5 +1,6 @@
 /** A commit waits for a person if it puts data or a service at stake. */
 import { describe, expect, it } from "vitest";
+import { FeatureLevelRaised } from "../../cluster/cluster/events.ts";
 import { VolumeBackedUp } from "../../storage/backup/events.ts";
 import { consentTo, type Consent } from "../../storage/stakes/commands.ts";
 import { workloads } from "../../workloads/workload/state.ts";
@@ -9,7 +10,7 @@ import { serviceVolumeText, StakesBench, volumeText } from "../testing/stakes-be
 import { ApproveGitCommit, SetGitSource } from "./commands.ts";
 import { showSource } from "./show.ts";
 import { commitCommand, outcomeOf, plainSpec, sourceIn } from "./testing/source-bench.ts";
-import { listVolumesIn } from "./volume-reasons.ts";
+import { explainWait, putsDataAtStake } from "./volume-reasons.ts";
 
 const idle = { "a.toml": workloadText(), "b.toml": workloadText() };
 const database = (volume = "data", more = ""): Texts => ({ "db.toml": workloadText(`${more}\n${volumeText(volume)}`) });
@@ -22,7 +23,7 @@ function following(texts: Texts, prune = true, level = 7) {
   const commit = (subject: string, next: Texts): string => outcomeOf(send(subject, next));
   const shown = () => showSource(bench.world, sourceIn(bench.world), bench.now);
   const approval = (consent: Consent) => ApproveGitCommit.of("fleet", { digest: shown().waiting?.digest ?? "", ...consent });
-  const approve = () => bench.must(approval(consentTo(listVolumesIn(shown().waiting?.reasons ?? []))));
+  const approve = () => bench.must(approval(consentTo(shown().waiting?.volumes ?? [])));
   bench.must(SetGitSource.of("fleet", { spec: { ...plainSpec, prune } }));
   expect(commit("first", texts)).toBe("GitCommitApplied");
   bench.settle();
@@ -66,11 +67,32 @@ describe("a commit that renames a volume", () => {
     expect(shown().waiting).toMatchObject({ approvedBy: null, reasons: [expect.stringContaining("backup 2026-11-21 02:30")] });
   });
 
-  it("names every volume, also where they are more than the lines of an event", () => {
-    const { commit, shown } = following(database("data", "replicas = 30"));
-    commit("rename", database("pgdata", "replicas = 30"));
-    const ids = Array.from({ length: 30 }, (_, slot) => `db.${slot}.data`);
-    expect(listVolumesIn(shown().waiting?.reasons ?? [])).toEqual(ids.toSorted());
+  it("waits again if it was approved by the digest alone, and the feature level has risen since", () => {
+    const { bench, commit, shown, approval } = following(database(), true, 6);
+    commit("rename", database("pgdata"));
+    expect(shown().waiting).not.toHaveProperty("volumes");
+    expect(putsDataAtStake(shown().waiting!)).toBe(true);
+    bench.must(approval({}));
+    bench.apply([FeatureLevelRaised.of("home", { from: 6, level: 7 })]);
+    expect(commit("rename", database("pgdata"))).toBe("GitCommitGated");
+    expect(shown().waiting).toMatchObject({ approvedBy: null, volumes: ["db.0.data"] });
+  });
+
+  it("shows each of 500 volumes, and needs an approval that names each", () => {
+    const { bench, commit, shown, approval, approve } = following(database("data", "replicas = 500"));
+    const renamed = database("pgdata", "replicas = 500");
+    commit("rename", renamed);
+    const ids = Array.from({ length: 500 }, (_, slot) => `db.${slot}.data`).toSorted();
+    expect(shown().waiting?.volumes).toEqual(ids);
+    expect(explainWait(shown().waiting!).slice(-2)).toEqual([
+      "and 481 more volumes, which aether diff describes",
+      `all 500 volumes at stake: ${ids.join(", ")}`,
+    ]);
+    expect(bench.try(approval({ confirmVolumes: ids.slice(0, -1) }))).toMatchObject({
+      message: "data is at stake: the approval does not name db.99.data",
+    });
+    approve();
+    expect(commit("rename", renamed)).toBe("GitCommitApplied");
   });
 });
 

@@ -1,5 +1,6 @@
 /** Why a commit's plan waits for a person. */
 import { hash } from "node:crypto";
+import { featureLevelOf } from "../../cluster/cluster/state.ts";
 import { ServiceRemovalOrdered } from "../../delivery/application/events.ts";
 import { entrances } from "../../delivery/ingress/state.ts";
 import { canonicalJson } from "../../kernel/canonical-json.ts";
@@ -9,21 +10,21 @@ import { formatServingAtStake, formatStakes } from "../../storage/stakes/text.ts
 import type { Planned } from "../apply/plan.ts";
 import { ownerships } from "../ownership/state.ts";
 import type { ApplyGitCommit } from "./commands.ts";
-import { faultsMax } from "./events.ts";
+import { faultsMax, GitVolumesAtStake } from "./events.ts";
 import { cutLines } from "./lines.ts";
 import { actorOf, type GitSource } from "./state.ts";
-import { formatVolumeReasons } from "./volume-reasons.ts";
+import { formatVolumeReasons, volumeLinesMin } from "./volume-reasons.ts";
 
 export interface Gate {
   /** Empty: the commit may be applied. */
   readonly reasons: readonly string[];
   /** What an approval quotes. */
   readonly digest: string;
+  /** The ids that an approval must name. None below feature level 7, where a consent can pass a member that lacks its field. */
+  readonly volumes: readonly string[];
 }
 
 const removalsMax = 5;
-/** Volumes get at least so many of the lines, however many other reasons there are. */
-const volumeLinesMin = 10;
 
 export function findGate(world: World, source: GitSource, command: typeof ApplyGitCommit.Type, planned: Planned): Gate {
   const { stakes = noStakes, revision } = planned.plan;
@@ -34,7 +35,8 @@ export function findGate(world: World, source: GitSource, command: typeof ApplyG
   // A volume's usage changes with each write, so an approval that quoted it would never hold.
   const quoted = formatStakes({ volumes: volumes.map((stake) => ({ ...stake, usedBytes: null })), serving: [] });
   const digest = hash("sha256", canonicalJson([command.commit.id, revision, [...quoted, ...others]])).slice(0, 16);
-  return { reasons, digest };
+  const ids = featureLevelOf(world) < GitVolumesAtStake.level ? [] : volumes.map(({ volume }) => volume);
+  return { reasons, digest, volumes: ids };
 }
 
 /** What is at stake and waits for nobody, such as the empty volumes of new instances. */

@@ -88,7 +88,7 @@ export const gitSourceRoutes = routeGroup("git", "Repositories whose commits the
     ...verb,
     path: `${one.path}/approve`,
     summary: "Let the commit that waits be applied, if its plan still has this digest",
-    description: "It is refused unless `confirmVolumes` has each volume that the reasons of the wait name.",
+    description: "It is refused unless `confirmVolumes` has each id of the source's `waiting.volumes`.",
     payload: Struct({ digest: Text, ...consentFields }),
     success: Written,
     command: (_world, { params, payload }) => ApproveGitCommit.unparsed(params.name, payload),

@@ -53,6 +53,8 @@ export const GitSourceShown = named(
         plan: Summary,
         reasons: Schema.Array(Text),
         digest: Text,
+        /** The ids that the approval must have in `confirmVolumes`. */
+        volumes: Schema.optionalKey(Schema.Array(Text)),
         approvedBy: NullOr(Text),
       }),
     ),

@@ -32,6 +32,8 @@ export interface BlockedCommit {
     readonly plan: Summary;
     readonly reasons: readonly string[];
     readonly digest: string;
+    /** The ids that the approval must name. Absent if there are none, and below feature level 7. */
+    readonly volumes?: readonly string[];
     readonly approvedBy: string | null;
   } | null;
 }
@@ -141,9 +143,10 @@ export function evolveGitSource(
       const { commit, pins, plan, reasons, digest } = event;
       return withBlocked(row, { commit, since: at, faults: [], gate: { pins, plan, reasons, digest, approvedBy: null } });
     }
+    case "GitVolumesAtStake":
+      return withGate(row, event.id, { volumes: event.volumes });
     case "GitCommitApproved":
-      if (row.blocked?.gate == null) throw new Error(`no commit of git source ${event.id} waits for approval`);
-      return { ...row, blocked: { ...row.blocked, gate: { ...row.blocked.gate, approvedBy: actor.name } } };
+      return withGate(row, event.id, { approvedBy: actor.name });
     case "GitCommitApplied":
       return withApplied(row, event, context);
     case "GitCommitEvaluated": {
@@ -198,6 +201,11 @@ function withBlocked(row: GitSourceRow, blocked: BlockedCommit): GitSourceRow {
       ? { commit: commit.id, state: "failure", description: "Refused, nothing was changed; see aether git status" }
       : { commit: commit.id, state: "pending", description: "Waits for approval; see aether git status" };
   return withStatuses({ ...row, blocked }, [...superseded(gatedCommit(row), commit), status]);
+}
+
+function withGate(row: GitSourceRow, id: string, changes: Partial<NonNullable<BlockedCommit["gate"]>>): GitSourceRow {
+  if (row.blocked?.gate == null) throw new Error(`no commit of git source ${id} waits for approval`);
+  return { ...row, blocked: { ...row.blocked, gate: { ...row.blocked.gate, ...changes } } };
 }
 
 function withApplied(row: GitSourceRow, event: typeof GitCommitApplied.Type, { at, index }: EventContext): GitSourceRow {

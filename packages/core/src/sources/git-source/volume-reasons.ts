@@ -1,19 +1,27 @@
-/** The volumes among the reasons of a commit that waits. A reason is a line of text, also in the log. */
+/** The volumes among the reasons of a commit that waits. A reason is a line of text, also in the log, so their number and length are limited. */
 import type { VolumeAtStake } from "../../storage/stakes/shapes.ts";
 import { formatVolumeAtStake } from "../../storage/stakes/text.ts";
 
-/** One line for each volume. Beyond `linesMax`, the last line names the rest. */
-export function formatVolumeReasons(volumes: readonly VolumeAtStake[], linesMax: number): readonly string[] {
-  if (volumes.length <= linesMax) return volumes.map(formatVolumeAtStake);
-  const rest = volumes.slice(linesMax - 1).map(({ volume }) => volume);
-  const lastLine = `and ${rest.length} more volumes, which aether diff describes: ${rest.join(", ")}`;
-  return [...volumes.slice(0, linesMax - 1).map(formatVolumeAtStake), lastLine];
+interface Wait {
+  readonly reasons: readonly string[];
+  readonly volumes?: readonly string[];
 }
 
-/** The ids in the lines that `formatVolumeReasons` has made. An approval must name them. */
-export function listVolumesIn(reasons: readonly string[]): readonly string[] {
-  return reasons.flatMap((reason) => {
-    const listed = /^volume (\S+) /.exec(reason) ?? /^and \d+ more volumes, [^:]*: (.*)/.exec(reason);
-    return listed?.[1]?.match(/[^\s,]+/g) ?? [];
-  });
+/** Volumes get at least so many of the lines, however many other reasons there are. */
+export const volumeLinesMin = 10;
+
+/** One line for each volume. Beyond `linesMax`, the last line counts the rest. */
+export function formatVolumeReasons(volumes: readonly VolumeAtStake[], linesMax: number): readonly string[] {
+  if (volumes.length <= linesMax) return volumes.map(formatVolumeAtStake);
+  const described = volumes.slice(0, linesMax - 1).map(formatVolumeAtStake);
+  return [...described, `and ${volumes.length - described.length} more volumes, which aether diff describes`];
 }
+
+/** What a person reads before an approval. It has every id that the approval will name. */
+export function explainWait({ reasons, volumes = [] }: Wait): readonly string[] {
+  if (volumes.length <= volumeLinesMin) return reasons;
+  return [...reasons, `all ${volumes.length} volumes at stake: ${volumes.join(", ")}`];
+}
+
+/** It reads the reasons, because no ids are stored below feature level 7. */
+export const putsDataAtStake = ({ reasons }: Wait): boolean => reasons.some((reason) => reason.startsWith("volume "));

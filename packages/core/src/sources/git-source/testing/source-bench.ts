@@ -8,6 +8,7 @@ import { ApplyBench } from "../../testing/apply-bench.ts";
 import { objectsIn, type Texts } from "../../testing/files.ts";
 import type { CommitAnswer } from "../apply-commit.ts";
 import { ApplyGitCommit, SetGitSource } from "../commands.ts";
+import { GitVolumesAtStake } from "../events.ts";
 import { showSource, type GitSourceShown } from "../show.ts";
 import type { SourceSpec } from "../spec.ts";
 import { actorOf, gitSources, type GitSource } from "../state.ts";
@@ -31,10 +32,11 @@ export function commitCommand(world: World, subject: string, texts: Texts, more:
   return [ApplyGitCommit.of("fleet", { revision, base, commit, descends: true, ...read, ...more }), actor];
 }
 
-/** The last event's type, the first fault, the refusal's reason, or "nothing". */
+/** The type of the commit's event, the first fault, the refusal's reason, or "nothing". */
 export function outcomeOf(done: Done | Rejection): string {
   if ("rejected" in done) return done.reason;
-  return done.events.at(-1)?.type ?? (done.answer as CommitAnswer | undefined)?.faults?.[0]?.message ?? "nothing";
+  const last = done.events.findLast(({ type }) => type !== GitVolumesAtStake.type);
+  return last?.type ?? (done.answer as CommitAnswer | undefined)?.faults?.[0]?.message ?? "nothing";
 }
 
 export class SourceBench extends ApplyBench {
