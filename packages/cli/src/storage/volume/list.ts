@@ -1,6 +1,4 @@
 import { bytesText } from "@aether/core/internal/kernel/text/bytes-text";
-import { spanText } from "@aether/core/internal/kernel/text/span-text";
-import { isShared } from "@aether/core/internal/workloads/spec/storage";
 import type { CatalogShown } from "@aether/core/internal/storage/backup/shapes";
 import type { VolumeShown } from "@aether/core/internal/storage/volume/shapes";
 import { allItems } from "../../base/context/list-items.ts";
@@ -13,6 +11,7 @@ import { withWorkloads } from "../../workloads/workload/with-workloads.ts";
 import { stateText, volumesRoute } from "../../base/placement/volumes.ts";
 import { readCatalogs } from "./backup-api.ts";
 import { warningsOf } from "./backup-text.ts";
+import { mayLoseCell } from "./may-lose.ts";
 import { usageText } from "./usage-text.ts";
 
 const columns: readonly Column<VolumeShown & { readonly backup: CatalogShown | null }>[] = [
@@ -29,7 +28,7 @@ const columns: readonly Column<VolumeShown & { readonly backup: CatalogShown | n
         .map(({ node }) => node)
         .join() ?? (replication === null ? "-" : (replication.node ?? "none")),
   },
-  { title: "MAY LOSE", cell: mayLoseText },
+  { title: "MAY LOSE", cell: (volume) => mayLoseCell(volume, volume.backup) },
   { title: "USED", cell: (volume) => usageText(volume) ?? "-", right: true },
   { title: "LAST BACKUP", cell: ({ backup }) => backup?.backups.map(({ at }) => momentText(at)).at(-1) ?? "-", spare: 2 },
   { title: "SNAPSHOTS", cell: ({ backup }) => String(backup?.snapshots.length ?? 0), right: true, wide: true },
@@ -57,9 +56,3 @@ export const run: Run = (call, shell) =>
     for (const catalog of catalogs.values()) shell.err(warningsOf(catalog));
     return exit.done;
   });
-
-function mayLoseText({ driver, replication, copies = [] }: VolumeShown): string {
-  if (isShared(driver)) return "-";
-  if (copies.slice(1).some(({ state }) => state === "current")) return "nothing";
-  return replication?.lossMs == null ? "all" : spanText(replication.lossMs);
-}

@@ -1,5 +1,6 @@
 import { bytesText } from "@aether/core/internal/kernel/text/bytes-text";
 import { spanText } from "@aether/core/internal/kernel/text/span-text";
+import type { CatalogShown } from "@aether/core/internal/storage/backup/shapes";
 import type { VolumeShown } from "@aether/core/internal/storage/volume/shapes";
 import type { Run } from "../../base/terminal/command.ts";
 import { exit } from "../../base/terminal/failure.ts";
@@ -10,6 +11,7 @@ import { withWorkloads } from "../../workloads/workload/with-workloads.ts";
 import { lossText, requireVolume, stateText } from "../../base/placement/volumes.ts";
 import { readCatalogs } from "./backup-api.ts";
 import { catalogFacts, warningsOf } from "./backup-text.ts";
+import { mayLoseFact } from "./may-lose.ts";
 import { usageText } from "./usage-text.ts";
 
 /** `aether volume show ID`. */
@@ -40,7 +42,7 @@ export const run: Run = (call, shell) =>
       from:
         origin === undefined ? "" : `${origin.volume}@${origin.snapshot} (${[origin.state, origin.why ?? []].flat().join(": ")})`,
       tenant: tenant ?? "",
-      ...(replication && replicationFacts(id, replication)),
+      ...(replication && replicationFacts(id, replication, backup)),
       ...Object.fromEntries(volume.copies?.map((copy) => [`copy on ${copy.node}`, copyText(volume, copy)]) ?? []),
       promoted: promoted === null ? "" : `${momentText(promoted.at)} from ${promoted.from}, lacking ${lossText(promoted.lossMs)}`,
       migration: volume.spareCopy === undefined ? "" : spareCopyText(id, volume.spareCopy),
@@ -80,12 +82,16 @@ function spareCopyText(
   return `it is being copied to ${copy}; see: aether operation show ${migration}`;
 }
 
-function replicationFacts(id: string, replication: NonNullable<VolumeShown["replication"]>): Record<string, string> {
+function replicationFacts(
+  id: string,
+  replication: NonNullable<VolumeShown["replication"]>,
+  catalog: CatalogShown | null,
+): Record<string, string> {
   const { node, everyMs, asOf, bytes, lossMs, maxLossMs, fault, promotable, promoting } = replication;
   return {
     replica: `${node ?? "none"}, ${everyMs === null ? "no longer copied" : `copied every ${spanText(everyMs)}`}`,
     "last copy": asOf === null ? "none" : `${momentText(asOf)}, ${bytesText(bytes ?? 0)}`,
-    "may lose": lossText(lossMs),
+    "may lose": mayLoseFact(lossMs, catalog),
     promotion: `after a fence, by ${maxLossMs === null ? "an operator" : `itself if at most ${spanText(maxLossMs)} are lost`}`,
     problem: fault ?? "",
     next: promotable && !promoting ? `aether volume promote ${id}` : "",

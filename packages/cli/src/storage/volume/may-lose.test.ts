@@ -1,0 +1,19 @@
+import type { VolumeShown } from "@aether/core/internal/storage/volume/shapes";
+import { expect, it } from "vitest";
+import { mayLoseCell, mayLoseFact } from "./may-lose.ts";
+
+const backedUp = { backups: [{ id: "b359aec7", at: 1, bytes: 1, consistency: "hook" }] } as const;
+const catalogs = [null, { backups: [] }, backedUp];
+const volumeWith = (replication: object | null) => ({ driver: "folder", replication }) as VolumeShown;
+
+it("a volume without a copy may lose all only if it has no backup", () => {
+  for (const volume of [volumeWith(null), volumeWith({ lossMs: null })])
+    expect(catalogs.map((catalog) => mayLoseCell(volume, catalog))).toEqual(["all", "all", "since backup"]);
+  const facts = catalogs.map((catalog) => mayLoseFact(null, catalog));
+  expect(facts).toEqual(["everything", "everything", "the writes since its last backup"]);
+});
+
+it("a replica's copy says what a failover loses, also beside a backup", () => {
+  expect(mayLoseCell(volumeWith({ lossMs: 5_000 }), backedUp)).toBe("5s");
+  expect(mayLoseFact(5_000, backedUp)).toBe("up to 5s of writes");
+});

@@ -1,0 +1,22 @@
+/** What is lost if the disk of a volume's node fails now. Snapshots do not count, because they are on that disk. */
+import { spanText } from "@aether/core/internal/kernel/text/span-text";
+import type { CatalogShown } from "@aether/core/internal/storage/backup/shapes";
+import type { VolumeShown } from "@aether/core/internal/storage/volume/shapes";
+import { isShared } from "@aether/core/internal/workloads/spec/storage";
+import { lossText } from "../../base/placement/volumes.ts";
+
+type Catalog = Pick<CatalogShown, "backups"> | null;
+
+const hasBackup = (catalog: Catalog): boolean => catalog !== null && catalog.backups.length > 0;
+
+/** For `volume list`. A replica comes before a backup, because a failover takes the replica. */
+export function mayLoseCell({ driver, replication, copies = [] }: VolumeShown, catalog: Catalog): string {
+  if (isShared(driver)) return "-";
+  if (copies.slice(1).some(({ state }) => state === "current")) return "nothing";
+  if (replication?.lossMs != null) return spanText(replication.lossMs);
+  return hasBackup(catalog) ? "since backup" : "all";
+}
+
+/** For `volume show`. `lossMs` is null while the replica has no copy. */
+export const mayLoseFact = (lossMs: number | null, catalog: Catalog): string =>
+  lossMs === null && hasBackup(catalog) ? "the writes since its last backup" : lossText(lossMs);
