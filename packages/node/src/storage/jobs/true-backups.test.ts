@@ -1,5 +1,6 @@
 /** The leader's part in true backups: what earlier agents are told, the order of backups, and the repository's password. */
 import { FeatureLevelRaised } from "@aether/core/internal/cluster/cluster/events";
+import { volumeBackupFailing } from "@aether/core/internal/storage/backup/conditions";
 import { showCatalog } from "@aether/core/internal/storage/backup/show";
 import { volumeJobView } from "@aether/core/internal/storage/job/view";
 import { secretBackup } from "@aether/core/internal/workloads/secret/backup";
@@ -17,6 +18,20 @@ async function backUp(m: Market, backups?: readonly object[]): Promise<void> {
   await report(m, await ask(m, { kind: "backup" }), { outcome: made });
   await report(m, ordered(m)[0]!.id, { outcome: backups === undefined ? {} : { backups } });
 }
+
+it("a password that has changed in an outside store raises the alert, and the backups stay in the catalog", async () => {
+  const m = await running();
+  await backUp(m);
+  const fault = "restic backup failed: the password does not open the repository";
+  await report(m, await ask(m, { kind: "backup" }), { outcome: { fault } });
+  expect(showCatalog(m.world, id)).toMatchObject({
+    backups: [{ id: made.backup.id }],
+    problems: [expect.stringContaining(fault)],
+  });
+  expect(volumeBackupFailing.check(undefined as never, id, m.world, m.clock.now())).toMatchObject({ needsPerson: true });
+  // No retention follows a failed backup.
+  expect(ordered(m)).toEqual([]);
+});
 
 it("an agent before level 7 is told to copy a machine's disk in a pause, whatever the policy says", async () => {
   const m = new MachineMarket("a1");

@@ -86,9 +86,13 @@ const remedies: readonly (readonly [RegExp, string])[] = [
   [/no space left on device|disk quota exceeded/i, "a disk is full; make room, and try again"],
 ];
 
+/** A secret in an outside store or a node's file can change at any time, and the repository knows only the value that it was given. */
+const wrongPasswordRemedy =
+  "check the secret that `password` names. If it was changed, put its former value back, or add the new one with `restic key add`";
+
 /** Cause and remedy, from the end of restic's standard error. */
 export function faultIn(errors: string, secrets: readonly string[]): string {
-  if (errors.includes("wrong password or no key found")) return `${wrongPasswordFault}; check the secret that \`password\` names`;
+  if (errors.includes("wrong password or no key found")) return `${wrongPasswordFault}; ${wrongPasswordRemedy}`;
   const hidden = secrets.reduce((text, secret) => (secret === "" ? text : text.replaceAll(secret, "[secret]")), errors);
   const lines = hidden.split(/[\r\n]+/).filter((line) => line.trim() !== "");
   const [known] = remedies.flatMap(([pattern, remedy]) => lines.flatMap((line) => (pattern.test(line) ? { line, remedy } : [])));

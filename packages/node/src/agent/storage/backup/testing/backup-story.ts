@@ -66,12 +66,15 @@ export interface JobSetting {
   readonly instance: () => Instance | undefined;
   /** An agent that died has begun the job. */
   readonly isResumed?: true;
+  /** The value that the members give for the repository's password. */
+  readonly password?: string;
 }
 
 let jobCount = 0;
 
 /** A swap is ordered from the start. Call `tasksChanged` when the instance has come or gone. */
-export function startJob({ folder, driver, instance, isResumed }: JobSetting, task: JobTask, changes: Partial<JobOrder>) {
+export function startJob(setting: JobSetting, task: JobTask, changes: Partial<JobOrder>) {
+  const { folder, driver, instance, isResumed, password = "password" } = setting;
   const repository = { location: join(folder, "repository"), password: "${secrets:password}" };
   const ports: JobPorts = {
     folder: new AgentFolder(folder, { writeDurably: writeFile } as unknown as AgentDisk),
@@ -81,7 +84,7 @@ export function startJob({ folder, driver, instance, isResumed }: JobSetting, ta
     logFile: () => undefined,
     tasks: () => [instance()?.task ?? []].flat(),
     driver: () => Promise.resolve(driver),
-    fetchSecrets: () => Promise.resolve([{ value: btoa("password") }]),
+    fetchSecrets: () => Promise.resolve([{ value: btoa(password) }]),
     onChange: () => undefined,
   };
   const policy = { ...(changes.policy ?? defaultBackupPolicy), repository };
