@@ -33,6 +33,7 @@ export function marksOf(ref: Ref, { name: person, tenant }: Pick<Access, "name" 
   const digest = digestOf(`${tenant ?? ""}/${keyOf(ref)}`);
   const stem = ref.name.replaceAll(".", "-").replace(/^\d/, "vm-$&").slice(0, 29).replace(/-+$/, "");
   const name = `${stem}-${digest}`;
+  // The members recognise a deletion by this form of the owner (core/src/sources/data-guard/own-words.ts).
   const owner = `kubernetes/${digest}/${person.replace(/@.*/, "").slice(0, 41)}`;
   return {
     name,

@@ -74,7 +74,7 @@ describe("a workload's file", () => {
 
   it("says where the data is when a removed workload comes back with another volume", () => {
     const bench = withFiles(database);
-    bench.run({}, pruned);
+    bench.run({}, { ...pruned, confirmVolumes: ["db.0.data"] });
     expect(bench.stakes({ "db.toml": workloadText(volumeText("pgdata")) }, owned)).toEqual({
       lines: ["volume db.0.pgdata starts empty; the data is in db.0.data"],
       asks: [],

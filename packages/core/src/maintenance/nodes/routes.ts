@@ -99,7 +99,7 @@ export const rosterRoutes = routeGroup("nodes", "Members and agents, by name.", 
     roles: ["operator"],
     summary: "Let a drained node leave and end",
     description:
-      "`force`, with a reason, also without a drain. In a cloud `confirmVolumes` must then name each volume that is deleted with its machine.",
+      "`force`, with a reason, also without a drain. For a member or a cloud machine, `confirmVolumes` must then name each of its volumes.",
     params,
     payload: ShutdownRequest,
     success: Written,

@@ -1,6 +1,9 @@
 /**
- * The disks that a command's events delete. In a cloud the leader deletes the machine of a node that leaves, or whose agent is revoked. On
- * other providers no event erases a disk: the command that does it looks at the disk first (docs/internals/cluster/hosts.md).
+ * The disks that a command's events take from the cluster for good.
+ *
+ * In a cloud the leader deletes the machine of a node that leaves, or whose agent is revoked. On other providers no event erases a disk: the
+ * command that does it looks at the disk first (docs/internals/cluster/hosts.md). There a member that leaves strands its volumes, because no
+ * host can take its name again. An agent strands nothing: its volumes are bound to its name, under which its host can join again.
  */
 import { AgentRevoked, AgentShutdownStarted } from "../../cluster/agent/events.ts";
 import { carriesAgent } from "../../cluster/cloud-instance/agent-machine.ts";
@@ -10,14 +13,19 @@ import { featureLevelOf } from "../../cluster/cluster/state.ts";
 import { NodeShutdownStarted } from "../../cluster/member/events.ts";
 import type { DomainEvent } from "../../kernel/event.ts";
 import type { World } from "../../kernel/world.ts";
-import { joinStakes, type Stakes } from "../../storage/stakes/shapes.ts";
+import { joinStakes, withDiskKept, type Stakes } from "../../storage/stakes/shapes.ts";
 import { findStakesOfDisk } from "../../storage/stakes/volume.ts";
 
 /** Adds what is on those disks. Below feature level 7 a consent may not arrive, because it can pass a member that lacks the field. */
-export function withDeletedDisks(stakes: Stakes, world: World, events: readonly DomainEvent[]): Stakes {
+export function withLostDisks(stakes: Stakes, world: World, events: readonly DomainEvent[]): Stakes {
   if (featureLevelOf(world) < 7) return stakes;
-  const nodes = new Set(events.filter((event) => deletesMachine(world, event)).map(({ id }) => id));
-  return nodes.size === 0 ? stakes : joinStakes([stakes, ...[...nodes].map((node) => findStakesOfDisk(world, node))]);
+  const deleted = new Set(events.filter((event) => deletesMachine(world, event)).map(({ id }) => id));
+  const stranded = events.filter(({ type, id }) => type === NodeShutdownStarted.type && !deleted.has(id));
+  const ofDisks = [
+    ...[...deleted].map((node) => findStakesOfDisk(world, node)),
+    ...stranded.map(({ id }) => withDiskKept(findStakesOfDisk(world, id))),
+  ];
+  return ofDisks.length === 0 ? stakes : joinStakes([stakes, ...ofDisks]);
 }
 
 function deletesMachine(world: World, { type, id }: DomainEvent): boolean {

@@ -117,8 +117,22 @@ describe("pruning", () => {
     expect(bench.world.get(workloads, "db")?.row.wanted).toBe("removed");
   });
 
-  it("needs no names to remove all that an owner has, as the Kubernetes operator does", () => {
-    expect(withBoth().tryFiles({}, pruning)).not.toHaveProperty("rejected");
+  it("needs the names also if the list of objects is empty, as that of a failed script is", () => {
+    const bench = withBoth();
+    expect(bench.tryFiles({}, pruning)).toMatchObject({ message: leftUnused });
+    expect(bench.tryFiles({}, { ...pruning, ...confirmed })).not.toHaveProperty("rejected");
+  });
+
+  it("needs no names for the deletion of a Kubernetes object, whose data stays and can be recovered", () => {
+    const bench = new Bench();
+    const ofObject = { owner: "kubernetes/0123456789/ann", prune: true };
+    bench.run({ "db.toml": workloadText(volumeText()) }, ofObject);
+    expect(bench.tryFiles(web, ofObject)).toMatchObject({ message: leftUnused });
+    bench.applyFiles({}, ofObject);
+    bench.now += 8 * 86_400_000;
+    bench.must(ReconcileWorkload.of("db", {}), memberOf("n1"));
+    expect(bench.world.get(volumes, "db.0.data")?.row).toMatchObject({ wanted: "kept", used: true });
+    expect(bench.ask(RecoverWorkload.of("db", {}))).toBe("ok");
   });
 });
 

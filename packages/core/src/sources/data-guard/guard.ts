@@ -19,7 +19,7 @@ import { VolumeDeleted, VolumeDeletionOrdered, VolumeKeptFor, VolumeReleased } f
 import { volumes } from "../../storage/volume/state.ts";
 import { WorkloadPurgeOrdered } from "../../workloads/workload/events.ts";
 import { RecoverWorkload } from "../../workloads/workload/commands.ts";
-import { withDeletedDisks } from "./disks.ts";
+import { withLostDisks } from "./disks.ts";
 import { undeclaredBy, withOwnWords } from "./own-words.ts";
 
 /** The events that can end a volume. Controllers and agents write many entries, and theirs are compared only if they have one of these. */
@@ -59,7 +59,7 @@ export function findStakesOfCommand(
 ): Stakes {
   const undeclared = undeclaredBy(command, world, context.actor);
   const stakes = withOwnWords(findStakesOfEvents(registry, world, events, context, undeclared), command, world);
-  return withDeletedDisks(stakes, world, events);
+  return withLostDisks(stakes, world, events);
 }
 
 /**
@@ -75,7 +75,7 @@ function clusterRefusal(
 ): Decision | null {
   const mayDelete = events.some((event) => deletingEvents.has(event.type));
   const ofRows = mayDelete ? findStakesOfEvents(registry, world, events, context) : noStakes;
-  const stakes = withDeletedDisks(ofRows, world, events);
+  const stakes = withLostDisks(ofRows, world, events);
   const lost = unconfirmedVolumes(stakes).find(({ effect }) => effect === "deleted");
   if (lost === undefined) return null;
   const hint = `only a person can order that: aether volume remove ${lost.volume}`;

@@ -21,6 +21,13 @@ type Covers = (stake: VolumeAtStake, command: Command, world: World) => boolean;
 
 const keepsData: Covers = ({ effect }) => effect === "unused";
 
+/**
+ * The Kubernetes operator, also that of 0.6.0, gives each object's workload an owner of its own, and removes it by pruning with no object.
+ * That names one workload, as `RemoveWorkload` does. Any other owner's empty list may be the output of a script that has failed.
+ */
+const deletesKubernetesObject = ({ objects, owner = "" }: typeof ApplyObjects.Type): boolean =>
+  objects.length === 0 && /^kubernetes\/[0-9a-f]{10}\//.test(owner);
+
 export const ownWords: ReadonlyMap<string, Covers> = new Map<string, Covers>([
   [DeleteVolume.type, ({ volume }, { id }) => volume === id],
   [RemoveWorkload.type, ({ effect }, { volumes }) => effect === "unused" || volumes === true],
@@ -30,8 +37,10 @@ export const ownWords: ReadonlyMap<string, Covers> = new Map<string, Covers>([
   // These two go back to what ran before, which must not wait. The volumes that they leave came with what is taken back.
   [RollBackDeployment.type, keepsData],
   [RevertVm.type, keepsData],
-  // Pruning with no object at all says "remove all that this owner has". The Kubernetes operator deletes its workloads so.
-  [ApplyObjects.type, ({ effect }, command) => effect === "unused" && (command as typeof ApplyObjects.Type).objects.length === 0],
+  [
+    ApplyObjects.type,
+    ({ effect }, command) => effect === "unused" && deletesKubernetesObject(command as typeof ApplyObjects.Type),
+  ],
   // The gate has listed the volumes, and the approval has quoted the gate's digest.
   [ApplyGitCommit.type, (_stake, { id }, world) => typeof world.get(gitSources, id)?.row.blocked?.gate?.approvedBy === "string"],
 ]);

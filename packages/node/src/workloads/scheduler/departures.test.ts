@@ -1,5 +1,6 @@
 /** What the removal of a node must not do to volumes and singletons. */
 import { agents } from "@aether/core/internal/cluster/agent/state";
+import { FeatureLevelRaised } from "@aether/core/internal/cluster/cluster/events";
 import { memberOf } from "@aether/core/internal/testing/rules-bench";
 import { GiB, specOf } from "@aether/core/internal/workloads/spec/testing/specs";
 import { workloadBackup } from "@aether/core/internal/workloads/workload/restore";
@@ -45,6 +46,24 @@ it("nor is a member shut down whose agent has a volume", async () => {
   const m = new Market("n1");
   await m.run("db", {}, { volumes: [volume] });
   expect(() => m.must("ShutDownNode", "n1")).toThrow("only n1 has the data");
+});
+
+it("the volume of an agent that was shut down by force waits, and is used again when its host joins under that name", async () => {
+  const m = new Market("box");
+  m.apply([FeatureLevelRaised.of("home", { from: 1, level: 7 })]);
+  await m.run("db", {}, { volumes: [volume] });
+  m.join("other");
+  await m.contact("box", "lost");
+  await m.order("ShutDownAgent", "box", { force: true, reason: "silent" });
+  await m.pass(60_000);
+  expect(m.where("db")).toEqual([]);
+
+  m.join("box");
+  const since = m.world.get(agents, "box")?.row.handover;
+  if (since != null) m.must("CompleteHandover", "box", { since }, memberOf("n1"));
+  await m.pass(60_000);
+  expect([m.where("db"), m.why("db")]).toEqual([["box running"], undefined]);
+  expect(m.events("VolumeBound")).toHaveLength(1);
 });
 
 it("a singleton waits for its stray on a node that was thrown out, until that node is fenced", async () => {
