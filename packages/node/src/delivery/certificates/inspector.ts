@@ -5,11 +5,11 @@
 import { clusters, featureLevelOf } from "@aether/core/internal/cluster/cluster/state";
 import { parseSecretReference, type SecretReference } from "@aether/core/internal/config/references";
 import { RecordInspection } from "@aether/core/internal/delivery/certificate/commands";
-import { CertificateInspected, type Inspection } from "@aether/core/internal/delivery/certificate/events";
+import { CertificateInspected } from "@aether/core/internal/delivery/certificate/events";
 import { certificates, inspectionOf, secretRevisionOf } from "@aether/core/internal/delivery/certificate/state";
 import type { Command } from "@aether/core/internal/kernel/command";
 import type { FetchedSecret } from "@aether/core/internal/workloads/secret/names";
-import { coversHost, normalPem } from "../../agent/delivery/ingress/pem.ts";
+import { inspectPem } from "../../agent/delivery/ingress/pem.ts";
 import type { ControllerContext, NodeController, Reconciler } from "../../cluster/runner/controller.ts";
 
 export interface InspectorPorts {
@@ -48,7 +48,7 @@ class Inspector implements Reconciler {
       const dueAt = this.#retryAt.get(key) ?? now;
       const pem = dueAt <= now ? await this.#read(row.secret) : null;
       if (pem !== null) {
-        commands.push(RecordInspection.of(host, { secret: row.secret, revision, inspection: inspect(pem, host) }));
+        commands.push(RecordInspection.of(host, { secret: row.secret, revision, inspection: inspectPem(pem, host) }));
         continue;
       }
       const nextAt = dueAt <= now ? now + retryMs : dueAt;
@@ -66,16 +66,4 @@ class Inspector implements Reconciler {
     const [fetched] = await this.#ports.readSecrets([reference]);
     return fetched !== undefined && "value" in fetched ? Buffer.from(fetched.value, "base64").toString() : null;
   }
-}
-
-function inspect(text: string, host: string): Inspection {
-  const pem = normalPem(text);
-  if ("fault" in pem) return { kind: "unusable", fault: pem.fault };
-  return {
-    kind: "read",
-    // The log holds no time before 1970.
-    notBefore: Math.max(0, pem.leaf.validFromDate.getTime()),
-    notAfter: Math.max(0, pem.leaf.validToDate.getTime()),
-    coversHost: coversHost(pem.leaf, host),
-  };
 }

@@ -1,9 +1,10 @@
 /** Fetches the certificates that a view names, in the background, so that a change of routings never waits for a secret. */
 import { isDeepStrictEqual } from "node:util";
+import { givenFault } from "@aether/core/internal/delivery/certificate/given-fault";
 import { certificatesInView } from "@aether/core/internal/delivery/certificate/view-key";
 import type { View } from "../../ports.ts";
 import { reasonOf } from "../../workloads/tasks/record.ts";
-import { normalPem, visitorsFault } from "./pem.ts";
+import { inspectPem } from "./pem.ts";
 import type { EntrancePorts, ProxyTable } from "./ports.ts";
 import { readById } from "./things.ts";
 
@@ -121,12 +122,11 @@ export class CertificateCache {
 /** A certificate that visitors accept is not replaced by one that they would refuse. Null: the new one is to be served. */
 function whyHeldBack(host: string, newText: string, oldText: string | null): string | null {
   if (oldText === null) return null;
-  const newPem = normalPem(newText);
-  const oldPem = normalPem(oldText);
+  const inspection = inspectPem(newText, host);
   // The proxy reports a text that is no certificate.
-  if ("fault" in newPem || "fault" in oldPem) return null;
+  if (inspection.kind === "unusable") return null;
   const now = Date.now();
-  const fault = visitorsFault(newPem.leaf, host, now);
-  if (fault === null || visitorsFault(oldPem.leaf, host, now) !== null) return null;
+  const fault = givenFault(inspection, host, now);
+  if (fault === null || givenFault(inspectPem(oldText, host), host, now) !== null) return null;
   return `the new one ${fault}, so the earlier one is still served`;
 }

@@ -1,6 +1,7 @@
 /** Validates and normalises the PEM of a server certificate before a proxy gets it. */
 import { createPrivateKey, X509Certificate } from "node:crypto";
 import { isIP } from "node:net";
+import type { Inspection } from "@aether/core/internal/delivery/certificate/events";
 
 export interface ServerCertificate {
   readonly leaf: X509Certificate;
@@ -33,15 +34,21 @@ export function normalPem(text: string): ServerCertificate | { readonly fault: s
   }
 }
 
-/** A wildcard route needs a wildcard certificate, so it is tried with a name that no certificate lists. */
-export function coversHost(leaf: X509Certificate, host: string): boolean {
-  if (isIP(host) !== 0) return leaf.checkIP(host) !== undefined;
-  return leaf.checkHost(host.replace("*", "any-name-of-the-route")) !== undefined;
+/** The dates of the certificate in `text`, and whether it names `host`. `givenFault` tells from them whether visitors accept it. */
+export function inspectPem(text: string, host: string): Inspection {
+  const pem = normalPem(text);
+  if ("fault" in pem) return { kind: "unusable", fault: pem.fault };
+  return {
+    kind: "read",
+    // The log holds no time before 1970.
+    notBefore: Math.max(0, pem.leaf.validFromDate.getTime()),
+    notAfter: Math.max(0, pem.leaf.validToDate.getTime()),
+    coversHost: coversHost(pem.leaf, host),
+  };
 }
 
-/** Why visitors of `host` would refuse the certificate at this time, or null. */
-export function visitorsFault(leaf: X509Certificate, host: string, nowMs: number): string | null {
-  if (!coversHost(leaf, host)) return "does not name the host";
-  if (nowMs >= leaf.validToDate.getTime()) return "has expired";
-  return nowMs < leaf.validFromDate.getTime() ? "is not valid yet" : null;
+/** A wildcard route needs a wildcard certificate, so it is tried with a name that no certificate lists. */
+function coversHost(leaf: X509Certificate, host: string): boolean {
+  if (isIP(host) !== 0) return leaf.checkIP(host) !== undefined;
+  return leaf.checkHost(host.replace("*", "any-name-of-the-route")) !== undefined;
 }
