@@ -16,7 +16,7 @@ export const hasRegistry = (): boolean => spawnSync("docker-registry", ["--versi
 /** Registries with the same folder hold the same images. `auth` is that section of its configuration. */
 export async function startRegistry(folder: string, auth?: object): Promise<ImageRegistry> {
   const file = join(folder, "registry.yml");
-  const storage = { filesystem: { rootdirectory: folder } };
+  const storage = { filesystem: { rootdirectory: folder }, delete: { enabled: true } };
   writeFileSync(file, JSON.stringify({ version: "0.1", storage, http: { addr: "127.0.0.1:0" }, auth }));
   const child = spawn("setpriv", ["--pdeathsig", "KILL", "docker-registry", "serve", file], {
     stdio: ["ignore", "ignore", "pipe"],

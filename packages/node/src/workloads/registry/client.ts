@@ -61,6 +61,9 @@ class Registry {
   readonly #transport: Transport;
   readonly #signal: AbortSignal;
   readonly #manifest: URL;
+  /** Both are set once the registry has asked for a login. */
+  #login: Login | null = null;
+  #authorization: string | undefined;
 
   constructor(image: ImageReference, logins: Logins, transport: Transport, signal: AbortSignal) {
     this.#image = image;
@@ -78,27 +81,17 @@ class Registry {
 
   async headers(): Promise<Readonly<Record<string, string>>> {
     const first = await this.#sendFirst();
-    const authorization = first.status === 401 ? await this.#authorization(first, await this.#logins.find()) : undefined;
-    return { accept, ...(authorization !== undefined && { authorization }) };
+    if (first.status === 401) await this.#logIn(first);
+    return { accept, ...(this.#authorization !== undefined && { authorization: this.#authorization }) };
   }
 
   /** By HEAD if the registry tells it that way: Docker Hub counts a GET of a manifest as a pull. */
   async digest(): Promise<string> {
-    const first = await this.#sendFirst();
-    let login: Login | null = null;
-    let authorization: string | undefined;
-    // The first 401 is answered with a login, and the request is sent again. Any other answer is returned as it is.
-    const retryWithLogin = async (method: Method, answer: HttpResponse): Promise<HttpResponse> => {
-      if (answer.status !== 401 || authorization !== undefined) return answer;
-      login = await this.#logins.find();
-      authorization = await this.#authorization(answer, login);
-      return this.#send(method, this.#manifest, authorization);
-    };
-    const { status, headers } = await retryWithLogin("HEAD", first);
+    const { status, headers } = await this.#retryWithLogin("HEAD", await this.#sendFirst());
     const [type, told] = [headers["content-type"]?.split(";")[0] ?? "", headers["docker-content-digest"] ?? ""];
     if (status === 200 && manifestTypes.includes(type) && /^sha256:[0-9a-f]{64}$/.test(told)) return told;
-    const answer = await retryWithLogin("GET", await this.#send("GET", this.#manifest, authorization));
-    if (answer.status !== 200) throw this.#refusal(answer.status, login);
+    const answer = await this.#retryWithLogin("GET", await this.#send("GET", this.#manifest, this.#authorization));
+    if (answer.status !== 200) throw this.#refusal(answer.status);
     if ((parseJson(answer) as { schemaVersion?: unknown } | null)?.schemaVersion !== 2)
       throw this.#failure("the answer is not an image's manifest", "check that the host is a container registry");
     return `sha256:${createHash("sha256").update(answer.body).digest("hex")}`;
@@ -106,11 +99,8 @@ class Registry {
 
   /** Whether it has the manifest. Only by HEAD, which Docker Hub does not count as a pull. */
   async hasManifest(): Promise<boolean> {
-    const first = await this.#sendFirst();
-    const login = first.status === 401 ? await this.#logins.find() : null;
-    const { status } =
-      first.status === 401 ? await this.#send("HEAD", this.#manifest, await this.#authorization(first, login)) : first;
-    if (status !== 200 && status !== 404) throw this.#refusal(status, login);
+    const { status } = await this.#retryWithLogin("HEAD", await this.#sendFirst());
+    if (status !== 200 && status !== 404) throw this.#refusal(status);
     return status === 200;
   }
 
@@ -123,9 +113,21 @@ class Registry {
     });
   }
 
+  /** The first 401 is answered with a login, and the request is sent again. Any other answer is returned as it is. */
+  async #retryWithLogin(method: Method, answer: HttpResponse): Promise<HttpResponse> {
+    if (answer.status !== 401 || this.#authorization !== undefined) return answer;
+    await this.#logIn(answer);
+    return this.#send(method, this.#manifest, this.#authorization);
+  }
+
+  async #logIn(challenge: HttpResponse): Promise<void> {
+    this.#login = await this.#logins.find();
+    this.#authorization = await this.#answerChallenge(challenge);
+  }
+
   /** Answers a Basic challenge with the login, and a Bearer challenge with a token from the service that it names. */
-  async #authorization({ headers }: HttpResponse, login: Login | null): Promise<string | undefined> {
-    const basic = login === null ? undefined : `Basic ${login.basic}`;
+  async #answerChallenge({ headers }: HttpResponse): Promise<string | undefined> {
+    const basic = this.#login === null ? undefined : `Basic ${this.#login.basic}`;
     const challenge = /(?:^|,)\s*Bearer\s(.*)/i.exec(headers["www-authenticate"] ?? "")?.[1];
     if (challenge === undefined) return basic;
     const parameter = (key: string) =>
@@ -134,7 +136,7 @@ class Registry {
     if (parameter("service") !== "") url.searchParams.set("service", parameter("service"));
     url.searchParams.set("scope", `repository:${this.#image.repository}:pull`);
     const answer = await this.#send("GET", url, basic);
-    if (answer.status !== 200) throw this.#refusal(answer.status, login);
+    if (answer.status !== 200) throw this.#refusal(answer.status);
     const body = parseJson(answer) as { token?: unknown; access_token?: unknown } | null;
     const token = body?.token || body?.access_token;
     if (typeof token === "string" && /^[!-~]+$/.test(token)) return `Bearer ${token}`;
@@ -162,10 +164,10 @@ class Registry {
     throw this.#failure("the registry refers to an address without TLS", `correct the registry's configuration, ${byDigest}`);
   }
 
-  #refusal(status: number, login: Login | null): InputFault {
+  #refusal(status: number): InputFault {
     if (status === 404) return this.#failure("the registry has no such image", "check the repository and the tag", "notFound");
     if (status !== 401 && status !== 403) return this.#failure(`the registry answered ${status}`, `try again later, ${byDigest}`);
-    const why = login === null ? "it needs a login" : `the login from ${login.source} is refused`;
+    const why = this.#login === null ? "it needs a login" : `the login from ${this.#login.source} is refused`;
     return this.#failure(`it does not exist, or ${why}`, `check the name, or run \`${this.#logins.remedy}\``);
   }
 

@@ -1,6 +1,9 @@
 import { once } from "node:events";
+import { mkdtempSync, rmSync } from "node:fs";
 import { createServer } from "node:http";
 import type { AddressInfo } from "node:net";
+import { tmpdir } from "node:os";
+import { join } from "node:path";
 import { FeatureLevelRaised } from "@aether/core/internal/cluster/cluster/events";
 import { pinnedImage } from "@aether/core/internal/workloads/pinned-image/pinned-image";
 import { pinnedImages } from "@aether/core/internal/workloads/pinned-image/state";
@@ -8,6 +11,15 @@ import { describe, expect, it, onTestFinished } from "vitest";
 import { Runner } from "../../cluster/runner/runner.ts";
 import { makeLog } from "../../base/process/log.ts";
 import { servingSite, serviceText } from "../../delivery/deployments/testing/site.ts";
+import {
+  buildExampleImage,
+  hasRegistry,
+  pushArchive,
+  registryLogin,
+  startRegistry,
+  withPassword,
+  type ImageRegistry,
+} from "../../testing/image-registry.ts";
 import { Market } from "../scheduler/testing/market.ts";
 import { pinnedImageController } from "./pinned-images.ts";
 import { hasImage } from "./resolve.ts";
@@ -144,5 +156,28 @@ describe("the leader asks registries", () => {
     expect([await ask("1"), await ask("2")]).toEqual([true, false]);
     await expect(ask("3")).rejects.toThrow("429");
     expect([...methods]).toEqual(["HEAD"]);
+  });
+});
+
+describe.skipIf(!hasRegistry())("docker-registry", () => {
+  it("tells that a manifest was deleted, with and without a login", { timeout: 120_000 }, async () => {
+    const folder = mkdtempSync(join(tmpdir(), "aether-registry-"));
+    onTestFinished(() => rmSync(folder, { recursive: true }));
+    const open = await startRegistry(folder);
+    onTestFinished(() => open.close());
+    const guarded = await startRegistry(folder, withPassword(folder));
+    onTestFinished(() => guarded.close());
+    buildExampleImage(join(folder, "image.tar"));
+    const { latest } = await pushArchive(open, "web", join(folder, "image.tar"));
+    const ask = ({ host }: ImageRegistry, login = registryLogin): Promise<boolean> => {
+      const secrets = { forAgent: async () => [{ value: Buffer.from(login).toString("base64") }] };
+      return hasImage(secrets, `${host}/web@${latest}`, undefined);
+    };
+    expect([await ask(open), await ask(guarded)]).toEqual([true, true]);
+
+    const deletion = await fetch(`http://${open.host}/v2/web/manifests/${latest}`, { method: "DELETE" });
+    expect(deletion.status).toBe(202);
+    expect([await ask(open), await ask(guarded)]).toEqual([false, false]);
+    await expect(ask(guarded, "reader:wrong")).rejects.toThrow("is refused");
   });
 });
