@@ -149,7 +149,8 @@ const faultsOf = ({ bad }: Form): Readonly<Record<string, Fault>> => ({
     keys: `healthy_within = "${healthyWithinMs}ms"`,
   },
   errors: { reason: /worse twice in a row.*failed/, isJudged: true, withinMs: 4 * bad.evaluateMs },
-  slow: { reason: /worse twice in a row.*took over/, isJudged: true, withinMs: 4 * bad.evaluateMs },
+  // A busy machine can stall the stable instance for seconds. The release is then not slow beside it, but more of its requests wait.
+  slow: { reason: /worse twice in a row.*(?:took over|got no answer)/, isJudged: true, withinMs: 4 * bad.evaluateMs },
   leak: { reason: /crashed twice|no instance is healthy|failed|took over|no answer/, isJudged: false, withinMs: 3_000 },
 });
 
