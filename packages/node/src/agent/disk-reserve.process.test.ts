@@ -8,6 +8,7 @@ import { mountSmallDisk, whyNoSmallDisk, type DiskKind } from "../testing/small-
 import { DiskWatch } from "./disk-watch.ts";
 import { emptyView } from "./link/view.ts";
 import { Warnings } from "./warnings.ts";
+import { TaskStore } from "./workloads/resources/task-store.ts";
 
 const viewAt = (index: number) => ({ ...emptyView, epoch: { generation: 1, index }, things: { text: "x".repeat(500 * index) } });
 
@@ -39,6 +40,21 @@ for (const kind of ["tmpfs", "ext4"] as const)
         takeWhatIsFree();
         await folder.saveView(viewAt(index));
         expect(await folder.readView()).toEqual(viewAt(index));
+      }
+    });
+
+    it("takes lease after lease, so that the next agent lets the singletons run", async () => {
+      const { disk, folder, takeWhatIsFree } = await openFolder(kind);
+      const store = new TaskStore(folder);
+      const leaseOfNextAgent = async () => (await new TaskStore(folder).load(async () => undefined)).leaseUntil;
+      store.saveLease(1);
+      await expect.poll(leaseOfNextAgent).toBe(1);
+      disk.fill();
+      // These are more leases than the reserve has files.
+      for (let until = 2; until < 70; until++) {
+        takeWhatIsFree();
+        store.saveLease(until);
+        await expect.poll(leaseOfNextAgent, { interval: 5, timeout: 5_000 }).toBe(until);
       }
     });
 

@@ -36,7 +36,7 @@ export class DiskReserve {
     this.#path = path;
   }
 
-  /** Replaces a JSON file by `write`, or from the reserve if the disk has no room. The text may then end in blanks. */
+  /** Replaces a text file by `write`, or from the reserve if the disk has no room. The text may then end in blanks. */
   async save(path: string, text: string, write: () => Promise<void>): Promise<void> {
     const content = Buffer.from(text);
     if (content.length > this.#largeBytes / 1.5) this.#growTo(2 * content.length);

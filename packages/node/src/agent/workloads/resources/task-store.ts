@@ -66,8 +66,10 @@ export class TaskStore {
     if (until === this.#leaseUntil) return;
     this.#leaseUntil = until;
     const save = async (): Promise<void> => {
-      await mkdir(this.path, { recursive: true, mode: 0o700 });
-      await writeAtomically(this.#leaseFile, `${bootId()} ${until}`);
+      const { reserve } = this.#folder;
+      const text = `${bootId()} ${until}`;
+      await reserve.withRoom(() => mkdir(this.path, { recursive: true, mode: 0o700 }));
+      await reserve.save(this.#leaseFile, text, () => writeAtomically(this.#leaseFile, text));
     };
     this.#leaseSaved = this.#leaseSaved.then(save).catch(() => undefined);
   }
