@@ -83,9 +83,18 @@ export class WorkloadAuction {
 
   /** Null when it is placed, or has a successor. With `isPatient` it waits for the bid of the node that it prefers. */
   place(pending: PendingInstance, isPatient = false): Failure | null {
+    this.#chargeOwnRoom(pending, -1);
+    const failure = this.#auction(pending, isPatient);
+    // Only a new placement takes over the room that the instance has.
+    if (failure !== null || pending.seeks === "successor") this.#chargeOwnRoom(pending, 1);
+    return failure;
+  }
+
+  /** The ledger does not count the instance's own room meanwhile. */
+  #auction(pending: PendingInstance, isPatient: boolean): Failure | null {
     const demand = this.#demandOf(pending, "node");
     const charge = this.#demandOf(pending, "tenant");
-    const excess = this.#withOwnRoomFree(pending, () => this.#quotaExcess(pending, charge));
+    const excess = this.#quotaExcess(pending, charge);
     const keptNode = findKeptNode(this.#batch.world, this.#spec, pending, [demand, charge]);
     if (excess !== null && keptNode === undefined) return { asked: 0, bidders: [], others: [{ ...excess, nodes: 0 }] };
     const wanted = this.#spec.template.vm?.network;
@@ -96,9 +105,7 @@ export class WorkloadAuction {
     this.#spread.add(countedAt, -1);
     // Beyond the quota, only the room that it has is open to it.
     const contender = excess === null ? pending : { ...pending, node: keptNode };
-    const { field, bids, short, others } = this.#withOwnRoomFree(pending, () =>
-      this.#collectBids(contender, demand, keptNode, isPatient),
-    );
+    const { field, bids, short, others } = this.#collectBids(contender, demand, keptNode, isPatient);
     const winner = field.bidders.find(({ name }) => name === bids[0]?.[0]);
     this.#spread.add(winner?.name ?? countedAt);
     if (winner === undefined) return { asked: field.asked, bidders: short, others };
@@ -110,7 +117,6 @@ export class WorkloadAuction {
     const record = this.#record(field.asked, others);
     this.#batch.add(AuctionWon.of(this.#workload.id, { ...record, placement, bids }));
     this.#award(placement, record.n, pending, winner, nic);
-    this.#chargeOwnRoom(pending, -1);
     this.#reserve(winner.name, demand, charge);
     return null;
   }
@@ -134,7 +140,9 @@ export class WorkloadAuction {
     const reservation = this.#demandOf(pending, "node");
     for (const { account } of bidders) this.#batch.effort += account.instances;
     const claim = { reservation, priority: this.#spec.priority, rules: this.#rules, stopped };
-    const eviction = this.#withOwnRoomFree(pending, () => cheapestEviction(world, bidders, claim));
+    this.#chargeOwnRoom(pending, -1);
+    const eviction = cheapestEviction(world, bidders, claim);
+    this.#chargeOwnRoom(pending, 1);
     if (eviction === undefined || (!mayEvict && eviction.victims.length > 0)) return null;
     for (const victim of eviction.victims.slice(0, victimsMax))
       this.#batch.stop(victim, { reason: "preempted", by: this.#workload.id });
@@ -166,13 +174,6 @@ export class WorkloadAuction {
     const node = own && findCandidate(this.#batch.world, own.node);
     if (node === undefined || ineligibility(node, this.#spec.constraints) !== null) return undefined;
     return pending.seeks === "successor" && this.#spread.countAt(node) > 0 ? undefined : node.name;
-  }
-
-  #withOwnRoomFree<T>(pending: PendingInstance, use: () => T): T {
-    this.#chargeOwnRoom(pending, -1);
-    const result = use();
-    this.#chargeOwnRoom(pending, 1);
-    return result;
   }
 
   #chargeOwnRoom(pending: PendingInstance, times: 1 | -1): void {
