@@ -56,7 +56,8 @@ const known = (reading: number | "unknown"): number | null => (reading === "unkn
 function parseBidder(world: World, ledger: Ledger, name: string, answer: unknown): Bidder | Reason {
   const candidate = findCandidate(world, name);
   if (candidate === undefined) return { reason: "duty" };
-  if (!isBidAnswer(answer)) return { reason: answer === null ? "late" : "invalid" };
+  if (answer === null) return { reason: "late", detail: name };
+  if (!isBidAnswer(answer)) return { reason: "invalid" };
   const neighbours = baysAround(candidate).flatMap((bay) =>
     world.by(agents, "bay", bay).map(({ id }) => ledger.account("node", id)),
   );

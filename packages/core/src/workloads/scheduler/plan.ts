@@ -33,10 +33,10 @@ import {
   canLoadInputs,
   countOwedRestarts,
   findSuccessor,
-  hasFoundNoNode,
   isChangeTakenBack,
   needsSuccessor,
   reviewSuccession,
+  searchEndsAt,
 } from "./succession.ts";
 import { SuccessorReleased } from "../successor/events.ts";
 import { successors, type Successor } from "../successor/state.ts";
@@ -226,12 +226,19 @@ class Planner {
         return true;
       case "unchosen":
         this.vacancies.push(succession.pending);
-        return !(hasFoundNoNode(this.#world, this.#workload) && this.#leavesWithoutSuccessor(current));
+        return !this.#leavesWithoutSuccessor(current) || this.#awaitsBids(current);
       case "faulty":
         this.obstacles.push(succession.obstacle);
         if (succession.pending !== undefined) this.vacancies.push(succession.pending);
         return true;
     }
+  }
+
+  #awaitsBids({ row }: Placement): boolean {
+    const endsAt = searchEndsAt(this.#world, this.#workload, row.node);
+    if (endsAt <= this.#now) return false;
+    if (endsAt < Infinity) this.#planAgainAt(endsAt);
+    return true;
   }
 
   /** A drain must be able to empty a node, so it stops an instance that can run nowhere else, such as one whose volume is there. */

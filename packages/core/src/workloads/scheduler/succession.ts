@@ -32,6 +32,8 @@ export type Succession =
 
 /** A node that cannot load the inputs keeps trying for so long. Then another is tried, since the fault may be that node's own. */
 const faultyNodeMs = 120_000;
+/** A drain waits so long for the bid of a late node. A node can stay in contact and yet never bid in time. */
+const lateNodeMs = 120_000;
 
 /** Whether the placement waits for a successor before it stops. One that has never started has nothing to lose, and nor has a job. */
 export function needsSuccessor(world: World, spec: WorkloadSpec, { row }: Placement): boolean {
@@ -108,11 +110,20 @@ export const countOwedRestarts = ({ row: workload }: Workload, { row }: Placemen
   workload.spec.type === "job" ? 0 : workload.run - row.run - (workload.revision - row.revision);
 
 /**
- * Whether the workload's auction has failed, and no node is about to answer or to have room. Nodes that were not asked do not count: a large
- * pool has some in every auction, and its drains would never end.
+ * When the drain of `node` stops waiting for a successor that no auction finds. Infinity before an auction has failed, and while other
+ * instances stop to make room, which their grace periods limit. Nodes that were not asked do not count: a large pool has some in every
+ * auction, and its drains would never end.
  */
-export const hasFoundNoNode = (world: World, { id }: Workload): boolean =>
-  world.get(auctions, id)?.row.reasons.every(({ reason }) => reason !== "late" && reason !== "preemption") === true;
+export function searchEndsAt(world: World, { id }: Workload, node: string): number {
+  const failed = world.get(auctions, id);
+  if (failed === undefined) return Infinity;
+  const reasons = failed.row.reasons.map(({ reason }) => reason);
+  if (reasons.includes("preemption")) return Infinity;
+  if (!reasons.includes("late")) return -Infinity;
+  // The record may be older than the drain, if an update waits too.
+  const drainedSince = world.get(agents, node)?.row.since.at ?? 0;
+  return Math.max(failed.at, drainedSince) + lateNodeMs;
+}
 
 function asIfStopped(instance: Instance, current: Placement, now: number): Instance {
   const stopped: Placement = { ...current, row: { ...current.row, ended: "stopped", since: now } };

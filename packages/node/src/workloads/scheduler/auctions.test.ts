@@ -94,7 +94,7 @@ describe("an auction", () => {
     m.box("a1").silent = true;
     expect(await m.run("web")).toMatchObject({ state: "starting" });
     await m.pass(5_000);
-    expect(m.why("web")).toEqual(["late: 1 node did not answer in time"]);
+    expect(m.why("web")).toEqual([expect.stringMatching(/^late: 1 node did not answer in time \(\w+\)$/)]);
   });
 
   it("waits longer for a slow node when no other takes the instance, and records no failure meanwhile", async () => {

@@ -323,6 +323,21 @@ describe("a drain", () => {
     expect(instancesOf(m)).toEqual(instances);
   });
 
+  it("names a node that always answers late, and waits for it for two minutes", async () => {
+    const m = await cluster({ singleton: true });
+    await m.pass(600_000);
+    m.box("a2").bidMs = 60_000;
+    await drain(m);
+    await m.pass(110_000);
+    expect(instancesOf(m)).toEqual(["a1 running 1"]);
+    expect.soft(m.why("db")).toContain("late: 1 node did not answer in time (a2)");
+    await m.pass(30_000);
+    expect(instancesOf(m)).toEqual([]);
+    m.box("a2").bidMs = 2;
+    await m.pass(20_000);
+    expect(instancesOf(m)).toEqual(["a2 running 1"]);
+  });
+
   it("waits while less important instances make room", async () => {
     const m = await cluster({ singleton: true, ...memory(2) });
     await m.run("filler", { priority: 10, constraints: { ...anywhere, nodes: ["a2"] } }, memory(9));
