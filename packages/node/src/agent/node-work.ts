@@ -143,7 +143,7 @@ export class NodeWork implements Work {
     void work.#repeat(everyMs.folders, restFactor, () => work.checkDiskUse());
     void work.#repeat(everyMs.use, 1, async () => work.pools.check());
     void work.#repeat(everyMs.folders, restFactor, () => work.pools.measureFolders());
-    void work.#repeat(everyMs.use, pressureRestFactor, () => work.relieveDiskPressure());
+    void work.#repeat(everyMs.use, pressureRestFactor, () => work.relieveDiskPressure(), () => work.#pressure.pauseMs);
     return work;
   }
 
@@ -392,8 +392,8 @@ export class NodeWork implements Work {
     this.#loading ??= load().catch((error: unknown) => this.#o.log.warn("volume-stuck", { why: reasonOf(error) }));
   }
 
-  #repeat(pauseMs: number, rest: number, measure: () => Promise<void>): Promise<void> {
+  #repeat(pauseMs: number, rest: number, measure: () => Promise<void>, nextPauseMs?: () => number): Promise<void> {
     const task = () => measure().catch((error: unknown) => this.#o.log.warn("not-measured", { why: reasonOf(error) }));
-    return repeat(pauseMs, rest, task, () => this.#isClosed);
+    return repeat(pauseMs, rest, task, () => this.#isClosed, nextPauseMs);
   }
 }

@@ -1,12 +1,13 @@
 /** Run as root in namespaces of its own, where the node's data folder is a disk of 200 MiB. */
 import assert from "node:assert/strict";
 import { execFileSync } from "node:child_process";
-import { mkdirSync, rmSync, writeFileSync } from "node:fs";
+import { mkdirSync, rmSync, statSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
 import type { Assignment } from "@aether/core/internal/workloads/placement/assignment";
 import type { PlacementReport } from "@aether/core/internal/workloads/placement/report";
 import { waitUntil } from "../../agent/delivery/ingress/proxy-folder.ts";
 import { assignmentOf } from "../../agent/workloads/runtime/testing/task.ts";
+import { agentFolder } from "../../cluster/configuration/agent-folder.ts";
 import { openWork, order } from "./open-work.ts";
 
 const [MiB, dataDir] = [2 ** 20, process.argv[2] ?? ""];
@@ -98,6 +99,19 @@ await reaches("own.0.aa", "failed");
 delete things["placement/own.0.aa"];
 place("own.0.bb", null);
 await reaches("own.0.bb", "refused");
+
+// A writer that is faster than any check takes the last block. The agent still stops it, and the neighbour keeps its data.
+delete things["placement/own.0.bb"];
+for (const volume of ["own.0.data", "leak.0.data"]) rmSync(join(dataDir, "volumes", volume), { recursive: true });
+await agentFolder(dataDir).reserve.refill();
+place("modest.0.bb", "bank");
+place("burst.0.aa", "mill");
+for (const id of ["modest.0.bb", "burst.0.aa"]) await reaches(id, "running");
+assert.throws(() => writeFileSync(join(dataDir, "volumes/burst.0.data/file"), Buffer.alloc(200 * MiB)), /ENOSPC/);
+await reaches("burst.0.aa", "failed");
+assert.equal(reportOf("modest.0.bb")?.phase, "running");
+assert.equal(statSync(join(dataDir, "volumes/modest.0.data/file")).size, 9 * MiB);
+rmSync(join(dataDir, "volumes/burst.0.data/file"));
 
 order(work, {});
 assert.ok(await waitUntil(async () => work.observe().running.length === 0, 30_000));

@@ -17,6 +17,8 @@ import type { Task } from "../runtime/runtime.ts";
 const share = { free: 0.05, excess: 0.01 };
 /** A member, or the volume of another instance, is in danger with less than this free, if the disk is under pressure too. */
 const dangerBytes = 2 ** 30;
+/** The pause between two checks shrinks with the free space, so that a writer of 1 GiB/s takes at most a quarter of that meanwhile. */
+const pause = { msPerFreeGiB: 250, msMin: 250, msMax: 5_000 };
 
 /** Folders that share one reservation. */
 interface Allowance {
@@ -43,6 +45,8 @@ interface Eviction {
 export const isWatched = ({ tenant, template }: Task): boolean => tenant !== null || template.volumes.length > 0;
 
 export class DiskPressure {
+  /** How long to wait before the next `findEvictions`. */
+  pauseMs = pause.msMin;
   readonly #dataDir: string;
   readonly #foldersOf: (task: Task) => Promise<readonly string[]>;
   readonly #memberFolder: string | undefined;
@@ -57,6 +61,9 @@ export class DiskPressure {
   }
 
   async findEvictions(running: readonly Task[]): Promise<readonly Eviction[]> {
+    const { bavail, bsize } = await statfs(this.#dataDir);
+    const freeGiB = (bavail * bsize) / 2 ** 30;
+    this.pauseMs = Math.min(pause.msMax, Math.max(pause.msMin, pause.msPerFreeGiB * freeGiB));
     const largest = await this.#findLargest(running);
     return [...largest, ...(await this.#findRunaway(running))];
   }
