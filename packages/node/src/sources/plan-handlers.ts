@@ -2,10 +2,10 @@
 import type { DecideContext, Rejection } from "@aether/core/internal/kernel/command";
 import type { Identity } from "@aether/core/internal/kernel/event";
 import { objectRegistry } from "@aether/core/internal/registry";
-import { estimateFit, listBidders, listDemands } from "@aether/core/internal/sources/apply/fit";
+import { estimateDrain, estimateFit, listBidders, listDemands, listDrainDemands } from "@aether/core/internal/sources/apply/fit";
 import { planObjects, type PlanRequest } from "@aether/core/internal/sources/apply/plan";
 import { applyRoutes } from "@aether/core/internal/sources/apply/routes";
-import type { PlanAnswer } from "@aether/core/internal/sources/apply/shapes";
+import type { DrainFit, PlanAnswer } from "@aether/core/internal/sources/apply/shapes";
 import { previewStakes } from "@aether/core/internal/sources/data-guard/preview";
 import { stakesRoutes } from "@aether/core/internal/sources/data-guard/routes";
 import { bidTopic, bidVersion, noReservation, type Announcement } from "@aether/core/internal/workloads/bid/protocol";
@@ -22,6 +22,10 @@ export const planHandlers: readonly Handler<PlanParts>[] = [
   handle(applyRoutes.routes.make, async (d, { payload, caller }) => {
     const at = await readPoint(d, "linearizable");
     return typeof at === "number" ? makePlan(d, payload, caller) : at;
+  }),
+  handle(applyRoutes.routes.drain, async (d, { params: { name } }) => {
+    const at = await readPoint(d, "linearizable");
+    return typeof at === "number" ? planDrain(d, name) : at;
   }),
   handle(stakesRoutes.routes.preview, async (d, { payload, caller }) => {
     const at = await readPoint(d, "linearizable");
@@ -47,11 +51,21 @@ export async function makePlan(
   if (payload.fit === false) return { ...plan, fit: { instances: 0, complete: false, waiting: [] } };
   const demands = plan.faults.length > 0 ? [] : listDemands(after, plan.changes);
   const { names, needs } = listBidders(after, demands);
+  return { ...plan, fit: estimateFit(after, demands, await askForBids(d, names, needs)) };
+}
+
+export async function planDrain(d: PlanParts, node: string): Promise<DrainFit> {
+  const demands = listDrainDemands(d.store.world, node);
+  const { names, needs } = listBidders(d.store.world, demands);
+  const others = names.filter((name) => name !== node);
+  const answers = await askForBids(d, others, needs);
+  return estimateDrain(d.store.world, node, demands, answers);
+}
+
+/** By node. Null for one that has not answered. */
+async function askForBids(d: PlanParts, names: readonly string[], needs: readonly string[]): Promise<Record<string, unknown>> {
   const body: Announcement = { v: bidVersion, pools: {}, requests: [{ pool: "default", reservation: noReservation, needs }] };
   const replies = names.length === 0 ? [] : await d.agents.ask({ names, topic: bidTopic, body, withinMs });
   const heard = new Map(replies.map((reply) => [reply.name, reply.body]));
-  return {
-    ...plan,
-    fit: estimateFit(after, demands, Object.fromEntries(names.map((name) => [name, heard.get(name) ?? null]))),
-  };
+  return Object.fromEntries(names.map((name) => [name, heard.get(name) ?? null]));
 }

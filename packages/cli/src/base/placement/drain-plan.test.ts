@@ -2,12 +2,18 @@ import type { WorkloadShown } from "@aether/core/internal/workloads/scheduler/sh
 import { specOf } from "@aether/core/internal/workloads/spec/testing/specs";
 import { expect, it } from "vitest";
 import type { Api } from "../context/api.ts";
-import { planDrain, warnOfStops } from "./drain-plan.ts";
+import { exit } from "../terminal/failure.ts";
+import type { Shell } from "../terminal/shell.ts";
+import { confirmStops, planDrain, warnOfStops } from "./drain-plan.ts";
 
 const firecracker = "only machines under QEMU migrate";
 const local = { volumes: [{ id: "db.0.data", node: "n1", driver: "folder" }] };
+const withoutNode = (stops: boolean) => ({
+  kind: "process",
+  unplaced: [{ instance: "db.0", stops, reasons: ["nodes: no other is on duty"] }],
+});
 
-/** It answers for the node and for the workload alike. */
+/** It answers for the node, its drain's plan and the workload alike. */
 function clusterWith(more: object, migration?: object): Api {
   const instance = { name: "db.0", workload: "db", node: "n1", state: "running" };
   const instances = [
@@ -23,6 +29,8 @@ it.each<[string, string, object, object?]>([
   ["move", "moves to another node", { kind: "process" }],
   ["stop", "stops until n1 is back on duty", { kind: "process", ...local }],
   ["move", "moves to another node", { kind: "process", volumes: [{ node: "n1", driver: "drbd", hasCurrentCopy: true }] }],
+  ["stop", "stops and stays down, since no other node is known to fit (nodes: no other is on duty)", withoutNode(true)],
+  ["wait", "runs on, and the drain waits: no other node is known to fit (nodes: no other is on duty)", withoutNode(false)],
   ["finish", "runs to its end", { type: "job" }, { blocker: "it is a job" }],
   ["migrate", "migrates live; if that fails, the drain waits", {}, { holdsUpDrain: true }],
   ["migrate", "migrates live; if that fails, it stops until n1 is back on duty", local, {}],
@@ -33,10 +41,36 @@ it.each<[string, string, object, object?]>([
   expect(await planDrain(clusterWith(workload, migration), ["n1"])).toMatchObject([{ instance: "db.0", action, text }]);
 });
 
-it("a drain warns of the machines that it will switch off, and of nothing else", async () => {
+it("a drain warns of the machines that it will switch off, of what stays down, and of nothing else", async () => {
   expect(await warnOfStops(clusterWith({}, { blocker: firecracker, rootDisk: "lost" }), ["n1"])).toBe(
     `warning: the machine db.0 stops, and boots on another node, since it cannot migrate: ${firecracker}; its root disk is lost\n`,
   );
   expect(await warnOfStops(clusterWith({}, {}), ["n1"])).toBe("");
-  expect(await warnOfStops(clusterWith({ kind: "process", ...local }), ["n1"])).toBe("");
+  expect(await warnOfStops(clusterWith({ kind: "process" }), ["n1"])).toBe("");
+  expect(await warnOfStops(clusterWith({ kind: "process", ...local }), ["n1"])).toBe(
+    "warning: db.0 stops until n1 is back on duty\n",
+  );
+});
+
+/** Resolves with all that was printed. A person who is asked types `answer`. */
+async function confirmAs(workload: object, { answer = "n", yes = false, inIsTerminal = true, errIsTerminal = true } = {}) {
+  let printed = "";
+  const err = (text: string): void => void (printed += text);
+  const ask = async (question: string): Promise<string> => {
+    err(question);
+    return answer;
+  };
+  await confirmStops(clusterWith(workload), { inIsTerminal, errIsTerminal, err, ask } as Shell, "n1", yes);
+  return printed;
+}
+
+it("a person is asked before an instance is left without a node, and only then", async () => {
+  await expect(confirmAs(withoutNode(true))).rejects.toMatchObject({ code: exit.rejected });
+  expect(await confirmAs(withoutNode(true), { answer: "y" })).toMatch(/^warning: db.0 stops.*\nthis stops 1 instance .*Go on/);
+  expect(await confirmAs(withoutNode(false))).toBe("");
+  expect(await confirmAs({ type: "daemon", kind: "process" })).toBe("");
+});
+
+it.each([{ yes: true }, { inIsTerminal: false }, { errIsTerminal: false }])("a script is only warned: %j", async (how) => {
+  expect(await confirmAs(withoutNode(true), how)).toMatch(/^warning: db.0 stops.*\n$/);
 });

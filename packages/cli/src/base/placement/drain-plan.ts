@@ -1,8 +1,12 @@
 /** What a drain would do to each instance, as far as the cluster knows before any auction. */
+import type { DrainFit } from "@aether/core/internal/sources/apply/shapes";
 import type { InstanceShown, WorkloadShown } from "@aether/core/internal/workloads/scheduler/shapes";
-import type { Api } from "../context/api.ts";
+import { clientOf, type Api } from "../context/api.ts";
 import { allItems } from "../context/list-items.ts";
+import { confirm } from "../terminal/confirm.ts";
+import { counted } from "../terminal/counted.ts";
 import { printable } from "../terminal/printable.ts";
+import type { Shell } from "../terminal/shell.ts";
 import { orNull, readCarried, readWorkload, tiesTo, workloadsRoute } from "./read.ts";
 
 export interface DrainStep {
@@ -12,7 +16,12 @@ export interface DrainStep {
   readonly action: "migrate" | "move" | "stop" | "wait" | "finish";
   /** The same for people, with the reason. */
   readonly text: string;
+  /** It stops, and can run on no other node. Not set for a daemon, which belongs to its node. */
+  readonly staysDown?: true;
 }
+
+type Outcome = Omit<DrainStep, "instance" | "kind">;
+type Unplaced = DrainFit["unplaced"][number];
 
 /** Of the instances on these nodes, and of the machines in the pool. */
 export async function planDrain(api: Api, nodes: readonly string[], pool?: string): Promise<readonly DrainStep[]> {
@@ -20,37 +29,78 @@ export async function planDrain(api: Api, nodes: readonly string[], pool?: strin
   for (const node of nodes) for (const { workload } of (await readCarried(api, node)).instances) names.add(workload);
   if (pool !== undefined)
     for (const { name, kind } of (await allItems(api, workloadsRoute)).items) if (kind === "vm") names.add(name);
+  const unplaced = await readUnplaced(api, nodes);
   for (const name of [...names].toSorted()) {
     const workload = await readWorkload(api, name);
     const isDrained = ({ node }: InstanceShown): boolean => nodes.includes(node) || workload.spec.constraints.pool === pool;
     for (const instance of workload.instances.filter((each) => isDrained(each) && !hasEnded(each)))
-      steps.push({ instance: instance.name, kind: workload.kind, ...planStep(instance, workload) });
+      steps.push({ instance: instance.name, kind: workload.kind, ...planStep(instance, workload, unplaced.get(instance.name)) });
   }
   return steps;
 }
 
-/** A line for each machine that would be switched off. It is only a courtesy, so a plan that cannot be read gives none. */
-export async function warnOfStops(api: Api, nodes: readonly string[], pool?: string): Promise<string> {
-  const stops = (await orNull(planDrain(api, nodes, pool)))?.filter(({ kind, action }) => kind === "vm" && action === "stop");
-  return (stops ?? []).map(({ instance, text }) => `warning: the machine ${instance} ${printable(text)}\n`).join("");
+/** A line for each instance that would stay down, and each machine that would be switched off. */
+export const warnOfStops = async (api: Api, nodes: readonly string[], pool?: string): Promise<string> =>
+  formatWarnings(await listStops(api, nodes, pool));
+
+/**
+ * Prints those lines, and asks a person before an instance is left without a node. A script is not asked, because those that drain a
+ * database's node or a last node must keep working. Nor is anybody asked who would not see the question.
+ */
+export async function confirmStops(api: Api, shell: Shell, node: string, yes: boolean): Promise<void> {
+  const stops = await listStops(api, [node]);
+  shell.err(formatWarnings(stops));
+  const down = stops.filter(({ staysDown }) => staysDown === true);
+  if (down.length === 0 || !shell.inIsTerminal || !shell.errIsTerminal) return;
+  await confirm(shell, `this stops ${counted(down.length, "instance")} that can run nowhere else`, yes);
+}
+
+/** The warning is only a courtesy, so a plan that cannot be read gives none. */
+async function listStops(api: Api, nodes: readonly string[], pool?: string): Promise<readonly DrainStep[]> {
+  const steps = (await orNull(planDrain(api, nodes, pool))) ?? [];
+  return steps.filter(({ kind, action, staysDown }) => staysDown === true || (kind === "vm" && action === "stop"));
+}
+
+const formatWarnings = (stops: readonly DrainStep[]): string =>
+  stops.map(({ instance, kind, text }) => `warning: ${kind === "vm" ? "the machine " : ""}${instance} ${printable(text)}\n`).join("");
+
+/** By instance. Each node is judged as if it drained alone. Members before 0.7.0 cannot tell. */
+async function readUnplaced(api: Api, nodes: readonly string[]): Promise<ReadonlyMap<string, Unplaced>> {
+  const unplaced = new Map<string, Unplaced>();
+  for (const node of nodes) {
+    const fit = await orNull(clientOf(api).plans.drain(node));
+    for (const each of fit?.unplaced ?? []) unplaced.set(each.instance, each);
+  }
+  return unplaced;
 }
 
 const hasEnded = ({ state }: InstanceShown): boolean => ["succeeded", "failed", "stopped"].includes(state);
 
-function planStep({ node, migration }: InstanceShown, workload: WorkloadShown): Pick<DrainStep, "action" | "text"> {
+function planStep(instance: InstanceShown, workload: WorkloadShown, unplaced: Unplaced | undefined): Outcome {
   const { type, kind, spec, volumes } = workload;
+  const { node, migration } = instance;
   if (type === "job") return { action: "finish", text: "runs to its end" };
   if (type === "daemon") return { action: "stop", text: "stops last, since it is a daemon" };
+  if (unplaced !== undefined) return planWithoutTarget(instance, unplaced);
   const stays = spec.template.stay === true || volumes.some((each) => tiesTo(node, each));
   const stop = stays ? `stops until ${node} is back on duty` : "stops, and boots on another node";
-  if (kind !== "vm") return stays ? { action: "stop", text: stop } : { action: "move", text: "moves to another node" };
-  const loss = migration?.rootDisk === "lost" ? "; its root disk is lost" : "";
-  if (spec.onDrain === "stop") return { action: "stop", text: `${stop}, since on_drain is "stop"${loss}` };
+  const stopping = (text: string): Outcome => ({ action: "stop", text, ...(stays && { staysDown: true }) });
+  if (kind !== "vm") return stays ? stopping(stop) : { action: "move", text: "moves to another node" };
+  const loss = describeLoss(instance);
+  if (spec.onDrain === "stop") return stopping(`${stop}, since on_drain is "stop"${loss}`);
   // Members before 0.6.0 send no `migration`.
   const { blocker, holdsUpDrain } = migration ?? { blocker: "the members are older than 0.6.0", holdsUpDrain: false };
   if (blocker === null)
     return { action: "migrate", text: `migrates live; if that fails, ${holdsUpDrain ? "the drain waits" : `it ${stop}${loss}`}` };
   return holdsUpDrain
     ? { action: "wait", text: `runs on, and the drain waits: ${blocker}` }
-    : { action: "stop", text: `${stop}, since it cannot migrate: ${blocker}${loss}` };
+    : stopping(`${stop}, since it cannot migrate: ${blocker}${loss}`);
 }
+
+function planWithoutTarget(instance: InstanceShown, { stops, reasons }: Unplaced): Outcome {
+  const why = `no other node is known to fit (${reasons.join("; ")})`;
+  if (!stops || instance.migration?.holdsUpDrain === true) return { action: "wait", text: `runs on, and the drain waits: ${why}` };
+  return { action: "stop", text: `stops and stays down, since ${why}${describeLoss(instance)}`, staysDown: true };
+}
+
+const describeLoss = ({ migration }: InstanceShown): string => (migration?.rootDisk === "lost" ? "; its root disk is lost" : "");

@@ -124,7 +124,8 @@ export const nodeCommands: readonly CommandSpec[] = [
     about:
       "Its services move to other nodes, its jobs finish, and its daemons stop last.\n" +
       "Virtual machines migrate live if they can. Other instances with a volume on the node stop, and wait for it,\n" +
-      "unless DRBD has a current copy elsewhere. The drain waits for a copy that is catching up.",
+      "unless DRBD has a current copy elsewhere. The drain waits for a copy that is catching up.\n" +
+      "It first names the instances that will stop and can run nowhere else. On a terminal it then asks.",
     examples: [
       { line: "aether node drain n2", about: "and wait until it is drained" },
       { line: "aether node drain n2 --dry-run", about: "what would move, and what would stop" },
@@ -135,6 +136,7 @@ export const nodeCommands: readonly CommandSpec[] = [
     flags: [
       deadline("then stop whatever still runs on it"),
       { name: "dry-run", kind: "switch", about: "say what would happen to its instances; change nothing" },
+      { name: "yes", short: "y", kind: "switch", about: "do not ask on a terminal" },
       reason,
       detach,
       timeout("how long to follow without progress (60s)"),

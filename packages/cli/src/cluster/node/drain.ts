@@ -9,7 +9,7 @@ import { printResult } from "../../base/terminal/result.ts";
 import type { Api, NodeAnswer } from "../../base/context/api.ts";
 import { askDuty, followNode } from "../../base/members/row.ts";
 import { nodeNamed } from "../../base/members/node-name.ts";
-import { planDrain, warnOfStops } from "../../base/placement/drain-plan.ts";
+import { confirmStops, planDrain } from "../../base/placement/drain-plan.ts";
 import { Evacuation } from "../../base/placement/evacuation.ts";
 
 const followMs = 60_000;
@@ -30,7 +30,7 @@ export const run: Run = async (call, shell) => {
     );
     return exit.done;
   }
-  shell.err(await warnOfStops(connection.api, [name]));
+  await confirmStops(connection.api, shell, name, call.switched("yes"));
   const progress = follow(shell);
   const detached = call.switched("detach");
   const evacuation = new Evacuation(connection.api, name, progress.tell);

@@ -228,7 +228,10 @@ describe("workloads", { timeout: 180_000 }, () => {
     await run("hello-daemon", fixture("workloads/hello-daemon.toml"));
     const { node } = await show("hello");
     expect((await aether(`node show ${node}`)).stdout).toMatch(/reserved +cpu 0\.6, memory 160 MiB[^]*\nhello\.0 +running/);
+    await run("pinned", `command = ["sleep", "600"]\nsingleton = true\nconstraints.nodes = ["${node}"]`);
     const { stderr } = await aether(`node drain ${node}`);
+    expect(stderr).toMatch(/^warning: pinned\.0 stops and stays down, since .* \(node: 2 nodes do not match\)\n/m);
+    await aether("workload remove pinned --purge");
     const moved = await show("hello");
     expect(stderr).toContain(`hello.0 moved to ${moved.node}`);
     expect(stderr).toContain(`hello-daemon.${node} stopped`);

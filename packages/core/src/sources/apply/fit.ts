@@ -13,6 +13,7 @@ import { poolRules } from "../../workloads/pool/state.ts";
 import { Bidders, type Bidder } from "../../workloads/scheduler/bidders.ts";
 import { findCandidate, ineligibility } from "../../workloads/scheduler/eligibility.ts";
 import { charged, reservationIn, Ledger } from "../../workloads/scheduler/ledger.ts";
+import { mayOverlap } from "../../workloads/scheduler/plan.ts";
 import { Spread } from "../../workloads/scheduler/spread.ts";
 import { needsSuccessor } from "../../workloads/scheduler/succession.ts";
 import { quotaExcess } from "../../workloads/scheduler/tenant-quota.ts";
@@ -21,8 +22,9 @@ import { needsIn } from "../../workloads/secret/needs.ts";
 import { portKey } from "../../workloads/spec/needs.ts";
 import type { WorkloadSpec } from "../../workloads/spec/spec.ts";
 import { isShared } from "../../workloads/spec/storage.ts";
+import { workloads } from "../../workloads/workload/state.ts";
 import { liveServices, wantedRelease } from "../object/application.ts";
-import type { Change, Fit } from "./shapes.ts";
+import type { Change, DrainFit, Fit } from "./shapes.ts";
 
 export interface Demand {
   /** Of the workload or the service. */
@@ -56,6 +58,19 @@ export function listDemands(world: World, changes: readonly Change[]): readonly 
   });
 }
 
+/** The workloads whose instances a drain of the node would move to other nodes. */
+export function listDrainDemands(world: World, node: string): readonly Demand[] {
+  const names = new Set(world.by(placements, "node", node).map(({ row }) => row.workload));
+  return [...names].flatMap((name) => {
+    const spec = world.get(workloads, name)?.row.spec;
+    if (spec?.type !== "service" || isBoundToNode(spec)) return [];
+    return { name, workload: name, spec, needs: needsIn(world, spec, name) };
+  });
+}
+
+const isBoundToNode = ({ template }: WorkloadSpec): boolean =>
+  template.stay === true || template.volumes.some(({ driver }) => !isShared(driver));
+
 /** Whom to ask for a bid, and about what. */
 export function listBidders(world: World, demands: readonly Demand[]): { names: readonly string[]; needs: readonly string[] } {
   const names = (demands.length === 0 ? [] : world.by(agents, "standing", "active")).map(({ id }) => id);
@@ -85,6 +100,38 @@ export function estimateFit(world: World, demands: readonly Demand[], answers: R
     waiting.push({ name: demand.name, ...counts, reasons: reasons.length === 0 ? ["nodes: none is on duty"] : reasons });
   }
   return { instances, complete: true, waiting };
+}
+
+/** `answers`: as for {@link estimateFit}, without the node that would drain. */
+export function estimateDrain(
+  world: World,
+  node: string,
+  demands: readonly Demand[],
+  answers: Readonly<Record<string, unknown>>,
+): DrainFit {
+  const ledger = new Ledger(world);
+  const bidders = new Bidders(world, ledger, answers);
+  const others = Object.keys(answers);
+  const carried = world.by(placements, "node", node).filter(({ row }) => isActive(row));
+  const unplaced: DrainFit["unplaced"][number][] = [];
+  let effort = 0;
+  for (const demand of demands.toSorted((a, b) => b.spec.priority - a.spec.priority)) {
+    const leaving = carried.filter(({ row }) => row.workload === demand.workload);
+    effort += demand.spec.replicas + others.length * leaving.length;
+    if (effort > effortMax) return { complete: false, unplaced };
+    const trial = new Trial(world, ledger, bidders, demand, others);
+    for (const placement of leaving) {
+      const { workload, slot } = placement.row;
+      const reasons = trial.place(slot)?.list().map(tallyText);
+      if (reasons === undefined) continue;
+      unplaced.push({
+        instance: `${workload}.${slot}`,
+        stops: !mayOverlap(world, placement),
+        reasons: reasons.length === 0 ? ["nodes: no other is on duty"] : reasons,
+      });
+    }
+  }
+  return { complete: true, unplaced };
 }
 
 /** The instances of one workload. */
@@ -136,8 +183,8 @@ class Trial {
     const held = spec.tenant === undefined ? undefined : charged(this.#ledger.account("tenant", spec.tenant), asked);
     const excess = held && quotaExcess(this.#world, spec.tenant ?? "", held);
     if (excess != null) return new Tallies([{ ...excess, nodes: 0 }]);
-    const isBound = spec.template.stay === true || spec.template.volumes.some(({ driver }) => !isShared(driver));
-    const only = spec.type === "daemon" ? slot : isBound ? own?.node : undefined;
+    const home = isBoundToNode(spec) ? own?.node : undefined;
+    const only = spec.type === "daemon" ? slot : home;
     let best: { readonly node: string; readonly score: number } | undefined;
     const candidates = only === undefined ? this.#nodes : [only];
     for (const node of candidates) {

@@ -7,7 +7,7 @@ import { SecretPath } from "../../workloads/secret/events.ts";
 import { Digest } from "../../workloads/spec/spec.ts";
 import { commitSecretsMax } from "../git-source/commands.ts";
 import { applyFields, ApplyObjects, ApplyRequest, objectsMax } from "./commands.ts";
-import { PlanAnswer } from "./shapes.ts";
+import { DrainFit, PlanAnswer } from "./shapes.ts";
 
 export const planBytesMax = 4 * 2 ** 20;
 
@@ -29,6 +29,15 @@ export const applyRoutes = routeGroup("plans", "Changing objects of all kinds at
     }),
     bodyBytesMax: planBytesMax,
     success: PlanAnswer,
+  }),
+  drain: route({
+    roles: readers,
+    method: "GET",
+    path: "/v1/nodes/{name}/drain-plan",
+    summary: "The instances that would find no other node if this node drained",
+    description: "It asks the other nodes for bids, and changes nothing. Instances that a volume or `stay` ties to the node are left out.",
+    params: { name: Schema.String },
+    success: DrainFit,
   }),
   apply: route({
     roles: ["operator"],

@@ -67,6 +67,18 @@ export const Fit = Schema.Struct({
 });
 export type Fit = typeof Fit.Type;
 
+/** An estimate from the other nodes' bids at this moment. It leaves out the instances that their volumes or `stay` tie to the node. */
+export const DrainFit = named(
+  "DrainFit",
+  Schema.Struct({
+    /** False: there were too many to look at all. */
+    complete: Schema.Boolean,
+    /** The instances that would find no other node. `stops`: the drain would stop it, and not wait for a node. */
+    unplaced: Schema.Array(Schema.Struct({ instance: Text, stops: Schema.Boolean, reasons: Texts })),
+  }),
+);
+export type DrainFit = typeof DrainFit.Type;
+
 export const PlanAnswer = named("Plan", Schema.Struct({ ...Plan.fields, fit: Fit }));
 export type PlanAnswer = typeof PlanAnswer.Type;
 
