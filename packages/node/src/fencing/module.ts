@@ -7,6 +7,7 @@ import { chassisController } from "./chassis/controller.ts";
 import { fenceController } from "./fence/controller.ts";
 import { powerHandlers } from "./fence/handlers.ts";
 import { powerController } from "./fence/power-controller.ts";
+import { uuidController } from "./fence/uuid-controller.ts";
 import type { FencePorts } from "./fence/level-run.ts";
 import { makeFenceDevices } from "./fence/devices.ts";
 
@@ -18,7 +19,8 @@ interface Ports extends FencePorts {
 export const fencingModule = defineModule({
   start: ({ daemon: { configuration, dialAt, clock, tls }, store, gateway, timers }: ClusterServices) => {
     const switches = makeFenceDevices({ configuration, store, dialAt, now: clock.now, caKeys: () => tls.caKeys() });
-    return { gives: switches, controllers: [chassisController({ ...switches, gateway, timers })] };
+    const ports = { ...switches, gateway, timers };
+    return { gives: switches, controllers: [chassisController(ports), uuidController(ports)] };
   },
   controllers: (p: Ports) => [
     fenceController(p),

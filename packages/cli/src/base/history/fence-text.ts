@@ -36,6 +36,8 @@ const texts: Texts = {
     return `set by ${by}: ${types}; ${lock === null ? "no lock" : `locked: ${lock.because}`}`;
   },
   FencingRemoved: (_event, by) => `set by ${by}: default levels; no lock`,
+  FenceDeviceCompared: ({ device, uuid }) =>
+    `${device} names ${{ same: "the host's", other: "another host's", missing: "no" }[uuid]} system UUID`,
   FenceDeviceVerified: ({ device }) => `verified by a reset: ${device}`,
   PowerRequested: ({ action }, by) => `power ${action} requested by ${by}`,
   PowerBootChosen: ({ boot }) =>

@@ -3,18 +3,21 @@ import { canonicalJson } from "../../kernel/canonical-json.ts";
 import { reject, type Decision, type Rejection } from "../../kernel/command.ts";
 import type { World } from "../../kernel/world.ts";
 import { placements } from "../../workloads/placement/state.ts";
-import { LockFencing, SetFenceLevels, UnlockFencing } from "./commands.ts";
-import { FencingRemoved, FencingSet, type Fencing } from "./events.ts";
+import { LockFencing, RecordUuidMatch, SetFenceLevels, UnlockFencing } from "./commands.ts";
+import { FenceDeviceCompared, FencingRemoved, FencingSet, type Fencing } from "./events.ts";
 import { deviceAddresses, type FenceLevel } from "./levels.ts";
 import {
   declaredFenceLevels,
   declaredPart,
+  declaringName,
   fencings,
   isProvided,
   isSwitchable,
+  isUnmatched,
   keyOf,
   machineOfNode,
   nodeOfMachine,
+  verifiesDevices,
 } from "./state.ts";
 
 const undeclared: Fencing = { levels: null, key: null, lock: null };
@@ -28,6 +31,12 @@ export const fencingRules = [
   ),
   LockFencing.decidedBy((world, { id, because }, { actor }) => change(world, id, { lock: { by: actor.name, because } })),
   UnlockFencing.decidedBy((world, { id }) => change(world, id, { lock: null })),
+  RecordUuidMatch.decidedBy((world, { id, key, device, uuid }) => {
+    const owner = declaringName(world, id);
+    if (!verifiesDevices(world) || owner === undefined || key !== keyOf(world, id)) return { events: [] };
+    const isKnown = isUnmatched(world, id, device) === (uuid !== "same");
+    return { events: isKnown ? [] : [FenceDeviceCompared.of(owner, { key, device, uuid })] };
+  }),
 ];
 
 export const noSuchNode = (node: string): Rejection =>

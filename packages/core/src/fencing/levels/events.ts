@@ -30,5 +30,17 @@ export const FenceDeviceVerified = defineEvent({
   fields: { key: Sha256, device: DeviceName },
 });
 
-export const fencingEvents = [FencingSet, FencingRemoved, FenceDeviceVerified];
+/** What a Redfish BMC names as its system's UUID, compared with the one that the node's agent reports. */
+export const UuidMatch = Schema.Literals(["same", "other", "missing"]);
+export type UuidMatch = typeof UuidMatch.Type;
+
+/** Written when a BMC is found not to name the UUID of the host whose agent has this key, and when it names it again. The id is as above. */
+export const FenceDeviceCompared = defineEvent({
+  type: "FenceDeviceCompared",
+  v: 1,
+  level: 7,
+  fields: { key: Sha256, device: DeviceName, uuid: UuidMatch },
+});
+
+export const fencingEvents = [FencingSet, FencingRemoved, FenceDeviceVerified, FenceDeviceCompared];
 export type FencingEvent = EventOf<(typeof fencingEvents)[number]>;

@@ -12,9 +12,17 @@ import { chassisTable } from "../chassis/state.ts";
 import { FenceDeviceVerified, type Fencing, type FencingEvent } from "./events.ts";
 import { deviceAddresses, fenceLevelsMax, type FenceLevel, type PowerFenceLevel } from "./levels.ts";
 
+/** Names of devices, oldest first. They count only for the host whose agent has this key. */
+interface DeviceList {
+  readonly key: string;
+  readonly devices: readonly string[];
+}
+
 export interface FencingRow extends Fencing {
-  /** The devices through which a reset has rebooted the host of this agent's key, oldest first. */
-  readonly verified?: { readonly key: string; readonly devices: readonly string[] };
+  /** The devices through which a reset has rebooted the host. */
+  readonly verified?: DeviceList;
+  /** The Redfish BMCs that name no system UUID, or not the host's. */
+  readonly unmatched?: DeviceList;
 }
 
 /** The part that an operator has declared. */
@@ -30,11 +38,16 @@ export const fencings: Table<FencingRow, "secret" | "switch"> = {
 
 export function evolveFencing(row: FencingRow | undefined, event: FencingEvent): FencingRow | undefined {
   if (event.type === "FencingSet")
-    return row?.verified === undefined ? event.fencing : { ...event.fencing, verified: row.verified };
+    return { ...event.fencing, ...(row?.verified && { verified: row.verified }), ...(row?.unmatched && { unmatched: row.unmatched }) };
   if (event.type === "FencingRemoved" || row === undefined) return undefined;
-  const earlier = row.verified?.key === event.key ? row.verified.devices : [];
-  return { ...row, verified: { key: event.key, devices: [...earlier, event.device].slice(-fenceLevelsMax) } };
+  const { key, device } = event;
+  if (event.type === "FenceDeviceVerified") return { ...row, verified: listOf(key, [...devicesIn(row.verified, key), device]) };
+  const others = devicesIn(row.unmatched, key).filter((each) => each !== device);
+  return { ...row, unmatched: listOf(key, event.uuid === "same" ? others : [...others, device]) };
 }
+
+const listOf = (key: string, devices: readonly string[]): DeviceList => ({ key, devices: devices.slice(-fenceLevelsMax) });
+const devicesIn = (list: DeviceList | undefined, key: string | null): readonly string[] => (list?.key === key ? list.devices : []);
 
 export const isNode = (world: World, node: string): boolean =>
   world.get(agents, node) !== undefined || world.get(members, node) !== undefined;
@@ -110,14 +123,25 @@ export function deviceName(world: World, node: string, level: PowerFenceLevel): 
 /** Whether a reset through the device of this name has rebooted the node's present host. */
 export function hasPassedReset(world: World, node: string, device: string): boolean {
   const verified = world.get(fencings, declaringName(world, node) ?? node)?.row.verified;
-  return verified !== undefined && verified.key === keyOf(world, node) && verified.devices.includes(device);
+  return devicesIn(verified, keyOf(world, node)).includes(device);
 }
+
+/** Whether the BMC of this name was last found to name no system UUID, or not that of the node's present host. */
+export function isUnmatched(world: World, node: string, device: string): boolean {
+  const unmatched = world.get(fencings, declaringName(world, node) ?? node)?.row.unmatched;
+  return devicesIn(unmatched, keyOf(world, node)).includes(device);
+}
+
+/** Whether each reading of the level's device is compared with the UUID of the node's host. */
+export const isComparedByUuid = (world: World, node: string, level: FenceLevel): boolean =>
+  level.type === "redfish" && world.get(agents, node)?.row.report?.state.systemUuid !== undefined;
 
 /** Whether the device is known to switch the node's host, and not another. */
 export function isVerified(world: World, node: string, level: PowerFenceLevel): boolean {
   // The provider finds the machine by the cluster's own records.
   if (level.type === "provider") return true;
-  // Such a BMC is compared with the host at each use. If it names no UUID, its readings say that they are unverified.
-  if (level.type === "redfish" && world.get(agents, node)?.row.report?.state.systemUuid !== undefined) return true;
-  return hasPassedReset(world, node, deviceName(world, node, level));
+  const device = deviceName(world, node, level);
+  // The leader reads such a BMC as soon as it is declared, and records if the comparison fails.
+  if (isComparedByUuid(world, node, level) && !isUnmatched(world, node, device)) return true;
+  return hasPassedReset(world, node, device);
 }

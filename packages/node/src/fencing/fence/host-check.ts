@@ -1,6 +1,9 @@
 /** A fence device that an operator has declared may be another host's. This checks what can be checked, and marks the rest. */
 import type { FenceDevice, PowerReading } from "../devices/fence-device.ts";
 
+/** The device names another system UUID than the node's host has. */
+export class WrongHost extends Error {}
+
 /**
  * `systemUuid`: what the node's agent has read from its firmware. A device that names another system is not used at all. Where either UUID
  * is missing, the readings are `isUnverified`.
@@ -10,7 +13,7 @@ export function withHostCheck(device: FenceDevice, node: string, systemUuid: str
     const reading = await device.read();
     if (systemUuid === undefined || reading.systemUuid === undefined) return { ...reading, isUnverified: true };
     if (isSameUuid(systemUuid, reading.systemUuid)) return reading;
-    throw new Error(
+    throw new WrongHost(
       `it is another host's: it has the system UUID ${reading.systemUuid}, and ${node} has ${systemUuid}; ${reading.evidence}`,
     );
   }

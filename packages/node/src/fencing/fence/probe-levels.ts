@@ -42,7 +42,7 @@ async function probeDevice({ timers, openSwitch }: Ports, world: World, node: st
     readPower(() => openSwitch(node, level, abort.signal)),
   ]);
   cancel();
-  // The rows take a Redfish BMC as verified by its UUID. Only a reading shows that it names none.
+  // The rows take a Redfish BMC as verified by its UUID until the leader has read it, so this reading may be the first to know.
   const lacksUuid =
     isUnverified === true && isVerified(world, node, level) && !hasPassedReset(world, node, deviceName(world, node, level));
   const doubt = lacksUuid ? `; it names no system UUID, so verify it by a reboot: ${verifyCommand(node)}` : "";

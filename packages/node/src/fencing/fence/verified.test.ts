@@ -5,7 +5,8 @@ import { fencing } from "@aether/core/internal/fencing/levels/fencing";
 import { fencings } from "@aether/core/internal/fencing/levels/state";
 import { evaluateHealth } from "@aether/core/internal/monitoring/health/verdict";
 import { beforeEach, describe, expect, it } from "vitest";
-import { Rack } from "./testing/rack.ts";
+import { WrongHost } from "./host-check.ts";
+import { bmc, Rack } from "./testing/rack.ts";
 
 const ipmi = { type: "ipmi", host: "bmc1.example.org", port: 623, user: "aether", password: "${secrets:bmc}" } as const;
 const second = { ...ipmi, host: "bmc2.example.org" };
@@ -99,6 +100,50 @@ describe("a fence device", () => {
   it("is not verified in a backup", async () => {
     await verify();
     expect(fencing.backup?.wanted(rack.world.get(fencings, "a1")!.row)).not.toHaveProperty("verified");
+  });
+});
+
+describe("a Redfish BMC of a host that reports its UUID", () => {
+  const notes = () => evaluateHealth(rack.world, 0).notes?.filter((note) => note.includes("aether node power a1 reset")) ?? [];
+
+  async function declareBmc(): Promise<void> {
+    rack.reportAgent("a1", { level: 7, systemUuid: "4c4c4544-0042-3510-8052-b4c04f385931" });
+    setLevels(bmc);
+    await rack.pass();
+  }
+
+  it("is not verified if it names none, until a reset has rebooted the node", async () => {
+    await declareBmc();
+    expect(unverified()).toEqual([0]);
+    expect(notes()).toHaveLength(1);
+    expect(await choiceOf("before")).toBe("stop");
+    await verify();
+    expect(notes()).toEqual([]);
+    expect(await choiceOf("after")).toBe("run");
+    await cutOff();
+    expect(rack.where("after")).toEqual(["a2 running"]);
+  });
+
+  it("is not verified while it names another, also after a lock, and that is logged once", async () => {
+    rack.faults = { read: () => Promise.reject(new WrongHost("it is another host's")) };
+    await declareBmc();
+    rack.must("LockFencing", "a1", { because: "repair" });
+    expect(unverified()).toEqual([0]);
+    await rack.pass(610_000);
+    expect(rack.events("FenceDeviceCompared")).toMatchObject([{ uuid: "other" }]);
+    rack.faults = {};
+    await rack.pass(610_000);
+    expect(unverified()).toEqual([]);
+    expect(rack.openSwitches).toBe(0);
+  });
+
+  it("is read again if it could not be read at first", async () => {
+    const { faults } = rack;
+    rack.faults = { read: () => Promise.reject(new Error("no answer")) };
+    await declareBmc();
+    rack.faults = faults;
+    await rack.pass(610_000);
+    expect(unverified()).toEqual([0]);
   });
 });
 

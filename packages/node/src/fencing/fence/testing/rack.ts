@@ -5,6 +5,7 @@ import { makeLog } from "../../../base/process/log.ts";
 import { Runner } from "../../../cluster/runner/runner.ts";
 import { fenceController } from "../controller.ts";
 import { powerController } from "../power-controller.ts";
+import { uuidController } from "../uuid-controller.ts";
 import type { FenceDevice } from "../../devices/fence-device.ts";
 
 export const bmc = { type: "redfish", url: "https://bmc.example.org", user: "aether", password: "${secrets:bmc}" } as const;
@@ -57,7 +58,8 @@ export class Rack extends Market {
       (line) => this.logged.push(line),
       () => new Date(0),
     );
-    return new Runner([fenceController(ports), powerController(ports)], { node: "n1", store, timers: clock, clock, log });
+    const controllers = [fenceController(ports), powerController(ports), uuidController(ports)];
+    return new Runner(controllers, { node: "n1", store, timers: clock, clock, log });
   }
 
   #switchOf(node: string): FenceDevice {

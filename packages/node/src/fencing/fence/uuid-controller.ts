@@ -1,0 +1,126 @@
+/**
+ * The leader's controller that reads each node's Redfish BMCs, and records those that do not name the host's system UUID. Otherwise only a
+ * fence would find out that such a BMC proves nothing (docs/internals/fencing/fences.md).
+ */
+import { agents } from "@aether/core/internal/cluster/agent/state";
+import { RecordUuidMatch } from "@aether/core/internal/fencing/levels/commands";
+import type { UuidMatch } from "@aether/core/internal/fencing/levels/events";
+import type { PowerFenceLevel } from "@aether/core/internal/fencing/levels/levels";
+import {
+  deviceName,
+  fencings,
+  isComparedByUuid,
+  keyOf,
+  nodeOfMachine,
+  verifiesDevices,
+} from "@aether/core/internal/fencing/levels/state";
+import { powerFenceLevels } from "@aether/core/internal/fencing/power/state";
+import type { Command } from "@aether/core/internal/kernel/command";
+import { changedIds, type Wakeup } from "@aether/core/internal/kernel/controller";
+import type { World } from "@aether/core/internal/kernel/world";
+import type { ControllerContext, NodeController, Reconciler } from "../../cluster/runner/controller.ts";
+import type { FenceDevice } from "../devices/fence-device.ts";
+import { WrongHost } from "./host-check.ts";
+import type { FencePorts } from "./level-run.ts";
+
+type Ports = Pick<FencePorts, "timers" | "openSwitch">;
+
+const nodesAtOnceMax = 8;
+/** For a BMC that could not be read or did not match. It is long, because BMCs lock an account after a few wrong passwords. */
+const retryMs = 600_000;
+
+export const uuidController = (ports: Ports): NodeController => ({
+  name: "fence-uuids",
+  watches: [fencings.name, agents.name],
+  gapMs: 100,
+  start: (context) => new UuidChecks(context, ports),
+});
+
+class UuidChecks implements Reconciler {
+  readonly #context: ControllerContext;
+  readonly #ports: Ports;
+  readonly #abort = new AbortController();
+  /** For each node, the host and the levels that this leader has noticed. */
+  readonly #subjects = new Map<string, string>();
+  /** The nodes that are to be checked, and when, by the monotonic clock. */
+  readonly #dueAt = new Map<string, number>();
+  readonly #running = new Map<string, Promise<void>>();
+
+  constructor(context: ControllerContext, ports: Ports) {
+    this.#context = context;
+    this.#ports = ports;
+  }
+
+  reconcile(wakeup: Wakeup): readonly Command[] {
+    const now = this.#ports.timers.now();
+    for (const node of concernedNodes(this.#context.world, wakeup)) this.#notice(node, now);
+    for (const [node, dueAt] of this.#dueAt) {
+      if (dueAt > now) this.#context.wakeIn(dueAt - now);
+      else if (!this.#running.has(node) && this.#running.size < nodesAtOnceMax) this.#start(node);
+    }
+    return [];
+  }
+
+  async stop(): Promise<void> {
+    this.#abort.abort();
+    await Promise.all(this.#running.values());
+  }
+
+  #notice(node: string, now: number): void {
+    const { world } = this.#context;
+    const levels = comparedLevels(world, node);
+    if (levels.length === 0) return void this.#subjects.delete(node);
+    const subject = JSON.stringify([keyOf(world, node), levels]);
+    if (subject === this.#subjects.get(node)) return;
+    this.#subjects.set(node, subject);
+    this.#dueAt.set(node, now);
+  }
+
+  #start(node: string): void {
+    this.#dueAt.delete(node);
+    const done = this.#check(node).then((hasMatched) => {
+      this.#running.delete(node);
+      if (!hasMatched && !this.#dueAt.has(node)) this.#dueAt.set(node, this.#ports.timers.now() + retryMs);
+      this.#context.wake();
+    });
+    this.#running.set(node, done);
+  }
+
+  /** Whether all of the node's BMCs name its host, and the rows say so. Never rejects. */
+  async #check(node: string): Promise<boolean> {
+    const { world, submit } = this.#context;
+    const key = keyOf(world, node);
+    if (key === null) return true;
+    let hasMatched = true;
+    for (const level of comparedLevels(world, node)) {
+      const device = deviceName(world, node, level);
+      const uuid = await this.#compare(node, level);
+      const isRecorded = uuid !== "unreadable" && (await submit(RecordUuidMatch.of(node, { key, device, uuid }))).ok;
+      hasMatched &&= isRecorded && uuid === "same";
+    }
+    return hasMatched;
+  }
+
+  async #compare(node: string, level: PowerFenceLevel): Promise<UuidMatch | "unreadable"> {
+    let device: FenceDevice | undefined;
+    try {
+      device = await this.#ports.openSwitch(node, level, this.#abort.signal);
+      return (await device.read()).isUnverified === true ? "missing" : "same";
+    } catch (error) {
+      return error instanceof WrongHost ? "other" : "unreadable";
+    } finally {
+      await device?.close();
+    }
+  }
+}
+
+function concernedNodes(world: World, wakeup: Wakeup): readonly string[] {
+  const declaring = wakeup.sweep ? Array.from(world.all(fencings), ({ id }) => id) : changedIds(wakeup, fencings.name);
+  return [...declaring.map((id) => nodeOfMachine(world, id) ?? id), ...changedIds(wakeup, agents.name)];
+}
+
+/** None while the node is silent: a fence may need its BMC then, and a BMC allows few sessions. */
+function comparedLevels(world: World, node: string): readonly PowerFenceLevel[] {
+  if (!verifiesDevices(world) || world.get(agents, node)?.row.contact !== "reachable") return [];
+  return powerFenceLevels(world, node).filter((level) => isComparedByUuid(world, node, level));
+}
