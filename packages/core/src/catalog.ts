@@ -303,6 +303,7 @@ const entries = [
   ["FencingSet", { noun: "fencing", times: [] }],
   ["FencingRemoved", { noun: "fencing", times: [] }],
   ["FenceDeviceVerified", { noun: "fencing", times: [] }],
+  ["FenceDeviceCompared", { noun: "fencing", times: [] }],
   ["FenceRequested", { noun: "fence", times: ["notBefore"] }],
   ["FenceHeld", { noun: "fence", times: [] }],
   ["FenceResumed", { noun: "fence", times: ["notBefore"] }],

@@ -493,6 +493,7 @@ export const clientRoutes = {
   },
   plans: {
     make: "POST /v1/objects/plan",
+    drain: "GET /v1/nodes/{name}/drain-plan",
     apply: "PUT /v1/objects",
   },
   files: {
