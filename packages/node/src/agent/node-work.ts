@@ -143,7 +143,7 @@ export class NodeWork implements Work {
     void work.#repeat(everyMs.folders, restFactor, () => work.checkDiskUse());
     void work.#repeat(everyMs.use, 1, async () => work.pools.check());
     void work.#repeat(everyMs.folders, restFactor, () => work.pools.measureFolders());
-    void work.#repeat(everyMs.use, pressureRestFactor, () => work.relieveDiskPressure(), () => work.#pressure.pauseMs);
+    void work.#repeat(everyMs.use, pressureRestFactor, () => work.relieveDiskPressure(), work.#pressure.nextPauseMs);
     return work;
   }
 

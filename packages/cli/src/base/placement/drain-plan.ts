@@ -62,7 +62,9 @@ async function listStops(api: Api, nodes: readonly string[], pool?: string): Pro
 }
 
 const formatWarnings = (stops: readonly DrainStep[]): string =>
-  stops.map(({ instance, kind, text }) => `warning: ${kind === "vm" ? "the machine " : ""}${instance} ${printable(text)}\n`).join("");
+  stops
+    .map(({ instance, kind, text }) => `warning: ${kind === "vm" ? "the machine " : ""}${instance} ${printable(text)}\n`)
+    .join("");
 
 /** By instance. Each node is judged as if it drained alone. Members before 0.7.0 cannot tell. */
 async function readUnplaced(api: Api, nodes: readonly string[]): Promise<ReadonlyMap<string, Unplaced>> {
@@ -99,7 +101,8 @@ function planStep(instance: InstanceShown, workload: WorkloadShown, unplaced: Un
 
 function planWithoutTarget(instance: InstanceShown, { stops, reasons }: Unplaced): Outcome {
   const why = `no other node is known to fit (${reasons.join("; ")})`;
-  if (!stops || instance.migration?.holdsUpDrain === true) return { action: "wait", text: `runs on, and the drain waits: ${why}` };
+  if (!stops || instance.migration?.holdsUpDrain === true)
+    return { action: "wait", text: `runs on, and the drain waits: ${why}` };
   return { action: "stop", text: `stops and stays down, since ${why}${describeLoss(instance)}`, staysDown: true };
 }
 

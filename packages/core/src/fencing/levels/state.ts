@@ -38,7 +38,11 @@ export const fencings: Table<FencingRow, "secret" | "switch"> = {
 
 export function evolveFencing(row: FencingRow | undefined, event: FencingEvent): FencingRow | undefined {
   if (event.type === "FencingSet")
-    return { ...event.fencing, ...(row?.verified && { verified: row.verified }), ...(row?.unmatched && { unmatched: row.unmatched }) };
+    return {
+      ...event.fencing,
+      ...(row?.verified && { verified: row.verified }),
+      ...(row?.unmatched && { unmatched: row.unmatched }),
+    };
   if (event.type === "FencingRemoved" || row === undefined) return undefined;
   const { key, device } = event;
   if (event.type === "FenceDeviceVerified") return { ...row, verified: listOf(key, [...devicesIn(row.verified, key), device]) };
@@ -47,7 +51,8 @@ export function evolveFencing(row: FencingRow | undefined, event: FencingEvent):
 }
 
 const listOf = (key: string, devices: readonly string[]): DeviceList => ({ key, devices: devices.slice(-fenceLevelsMax) });
-const devicesIn = (list: DeviceList | undefined, key: string | null): readonly string[] => (list?.key === key ? list.devices : []);
+const devicesIn = (list: DeviceList | undefined, key: string | null): readonly string[] =>
+  list?.key === key ? list.devices : [];
 
 export const isNode = (world: World, node: string): boolean =>
   world.get(agents, node) !== undefined || world.get(members, node) !== undefined;

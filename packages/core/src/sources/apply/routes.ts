@@ -35,7 +35,8 @@ export const applyRoutes = routeGroup("plans", "Changing objects of all kinds at
     method: "GET",
     path: "/v1/nodes/{name}/drain-plan",
     summary: "The instances that would find no other node if this node drained",
-    description: "It asks the other nodes for bids, and changes nothing. Instances that a volume or `stay` ties to the node are left out.",
+    description:
+      "It asks the other nodes for bids, and changes nothing. Instances that a volume or `stay` ties to the node are left out.",
     params: { name: Schema.String },
     success: DrainFit,
   }),

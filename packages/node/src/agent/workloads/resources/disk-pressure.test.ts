@@ -1,20 +1,15 @@
-import { statfs } from "node:fs/promises";
-import { setTimeout as sleep } from "node:timers/promises";
-import { expect, it, vi } from "vitest";
+import { expect, it } from "vitest";
 import { repeat } from "../../repeat.ts";
-import { DiskPressure } from "./disk-pressure.ts";
+import { pauseMsWith } from "./disk-pressure.ts";
 
-vi.mock("node:fs/promises", { spy: true });
-vi.mock("node:timers/promises", () => ({ setTimeout: vi.fn(async () => undefined) }));
+it("the disk is checked more often as its free space falls", () => {
+  expect([100, 8, 0].map((freeGiB) => pauseMsWith(freeGiB * 2 ** 30))).toEqual([5_000, 2_000, 250]);
+});
 
-it("checks more often as the free space falls", async () => {
-  const freeGiB = [100, 8, 0];
-  const pressure = new DiskPressure("/data", async () => []);
-  const check = async (): Promise<void> => {
-    vi.mocked(statfs).mockResolvedValueOnce({ bavail: freeGiB.shift(), bsize: 2 ** 30 } as never);
-    await pressure.findEvictions([]);
-  };
-  const isOver = (): boolean => freeGiB.length === 0;
-  await repeat(5_000, 0, check, isOver, () => pressure.pauseMs);
-  expect(vi.mocked(sleep).mock.calls.map(([ms]) => ms)).toEqual([250, 5_000, 2_000, 250]);
+it("the shorter pause takes the place of the usual one", async () => {
+  let checks = 0;
+  const check = async (): Promise<void> => void (checks += 1);
+  const isOver = (): boolean => checks === 2;
+  await repeat(3_600_000, 0, check, isOver, () => pauseMsWith(0));
+  expect(checks).toBe(2);
 });

@@ -45,8 +45,7 @@ interface Eviction {
 export const isWatched = ({ tenant, template }: Task): boolean => tenant !== null || template.volumes.length > 0;
 
 export class DiskPressure {
-  /** How long to wait before the next `findEvictions`. */
-  pauseMs = pause.msMin;
+  #freeBytes = Infinity;
   readonly #dataDir: string;
   readonly #foldersOf: (task: Task) => Promise<readonly string[]>;
   readonly #memberFolder: string | undefined;
@@ -60,10 +59,12 @@ export class DiskPressure {
     this.#memberFolder = memberFolder;
   }
 
+  /** How long to wait before the next `findEvictions`. */
+  nextPauseMs = (): number => pauseMsWith(this.#freeBytes);
+
   async findEvictions(running: readonly Task[]): Promise<readonly Eviction[]> {
     const { bavail, bsize } = await statfs(this.#dataDir);
-    const freeGiB = (bavail * bsize) / 2 ** 30;
-    this.pauseMs = Math.min(pause.msMax, Math.max(pause.msMin, pause.msPerFreeGiB * freeGiB));
+    this.#freeBytes = bavail * bsize;
     const largest = await this.#findLargest(running);
     return [...largest, ...(await this.#findRunaway(running))];
   }
@@ -142,6 +143,9 @@ export class DiskPressure {
       .map((volume) => ({ ...volume, folders: [volumeFolder(this.#dataDir, volume.id)] }));
   }
 }
+
+export const pauseMsWith = (freeBytes: number): number =>
+  Math.min(pause.msMax, Math.max(pause.msMin, (pause.msPerFreeGiB * freeBytes) / 2 ** 30));
 
 const heldBytesOf = ({ bytes, excessBytes }: Allowance & Excess): number => bytes + excessBytes;
 
