@@ -17,6 +17,7 @@ import { connect, type Connection } from "../../base/context/connection.ts";
 import { clientOf, type NodeAnswer } from "../../base/context/api.ts";
 import { saveContext } from "../../base/context/contexts.ts";
 import { clusterFolder } from "../../base/home/home.ts";
+import { warnOfStops } from "../../base/placement/drain-plan.ts";
 import { drain } from "../node/drain.ts";
 import { followNode } from "../../base/members/row.ts";
 import { retireLocalNode, shutDown } from "../node/shutdown.ts";
@@ -179,6 +180,7 @@ async function removeNode(s: Scaling, name: string): Promise<void> {
   // A node that never joined carries nothing: it needs no drain, and no quorum counts on it.
   const joined = node !== undefined && node.duty !== "joining";
   if (joined && node.duty !== "shutting-down") {
+    s.shell.err(await warnOfStops(s.connection.api, [name]));
     s.say(`draining ${name}`);
     await drain(s.connection.api, name, { reason, detached: false, withinMs: s.withinMs, say: s.say });
   }
