@@ -13,7 +13,7 @@ export class TableMonitor {
   #child: ChildProcess | undefined;
 
   /** `nft` is the command that runs nft. */
-  constructor(nft: readonly string[] = ["nft"]) {
+  constructor(nft: readonly string[]) {
     this.#nft = nft;
   }
 

@@ -33,7 +33,7 @@ const nodes = {
 describe.skipIf(!canMakeSite)("a node's private ports", { timeout: 90_000 }, () => {
   const site = new Site();
   const dataDir = mkdtempSync(join(tmpdir(), "aether-private-"));
-  const newTable = (): PortTable => new PortTable(dataDir, site.nft, site.newMonitor());
+  const newTable = (): PortTable => new PortTable(dataDir, site.nft, site.nftCommand());
   let rig: Rig;
 
   beforeAll(async () => {
@@ -62,6 +62,15 @@ describe.skipIf(!canMakeSite)("a node's private ports", { timeout: 90_000 }, () 
     rig.ports.take({ whole: true, things: nodes, removed: [] });
     for (const task of tasks) await rig.ports.beforeStart(task);
     expect(await site.reached("stranger", targets)).toEqual([...publicTargets, ...unspecifiedTargets]);
+  });
+
+  it("are closed at the node's link-local address, and to broadcasts and multicasts", async () => {
+    const targetsAt = (port: number) => [
+      ...overBoth(`fe80::2%eth0:${port}`),
+      `udp:ff02::1%eth0:${port}`,
+      `udp:192.0.2.255:${port}`,
+    ];
+    expect(await site.reached("stranger", [...targetsAt(26_379), ...targetsAt(27_000)])).toEqual(targetsAt(27_000));
   });
 
   it("admit another node, the node itself and its containers, whose own connections go on", async () => {
@@ -155,17 +164,25 @@ describe.skipIf(!canMakeSite)("a node's private ports", { timeout: 90_000 }, () 
     rig.obey({ privatePorts: true });
     await rig.ports.check();
     await site.nft(`flush ruleset\n${saved}`);
-    await rig.ports.check();
+    await expect.poll(() => site.reached("stranger", allTargets), { timeout: 20_000 }).toEqual(publicTargets);
+  });
+
+  it("come back after each flush while the agent is stopped", async () => {
+    await rig.ports.close();
+    for (let flushes = 0; flushes < 2; flushes++) {
+      await site.nft(`flush ruleset\n${engineRules}`);
+      await expect.poll(() => site.nft("list tables"), { timeout: 10_000 }).toContain("-private");
+    }
     expect(await site.reached("stranger", allTargets)).toEqual(publicTargets);
   });
 
   it("stay closed while an agent starts, and admit the same nodes after a boot without members", async () => {
-    await rig.ports.close();
     rig = new Rig(dataDir, newTable(), tasks);
     await rig.ports.open();
     await rig.ports.check();
     expect(await site.reached("stranger", allTargets)).toEqual(publicTargets);
-    await site.nft(`flush ruleset\n${engineRules}`);
+    // A boot leaves neither the table nor its keeper.
+    await newTable().remove();
     rig.obey({ privatePorts: true });
     await rig.ports.beforeStart(database);
     const reached = [site.reached("peer", allTargets), site.reached("stranger", allTargets)];

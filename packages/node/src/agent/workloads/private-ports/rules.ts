@@ -36,7 +36,8 @@ type Family = (typeof families)[number];
 
 /** After connection tracking (-200), and before podman and Docker translate a published port to their container (-100). */
 const priority = -150;
-const isPrivatePort = "fib daddr type local meta l4proto . th dport @ports";
+/** A UDP socket that listens on all addresses also gets broadcasts and multicasts. */
+const isPrivatePort = "fib daddr type { local, broadcast, multicast, anycast } meta l4proto . th dport @ports";
 const lastingAddresses = "240.0.0.0/5";
 
 /** One transaction, so no packet meets an empty table. */

@@ -3,6 +3,7 @@ import { createHash } from "node:crypto";
 import { basename } from "node:path";
 import { ProxyFolder } from "../../delivery/ingress/proxy-folder.ts";
 import { failureMessage, nft } from "../runtime/tool.ts";
+import { startKeeper, stopKeeper } from "./keeper.ts";
 import { TableMonitor } from "./monitor.ts";
 import { renderRules, type PortFilter } from "./rules.ts";
 
@@ -16,17 +17,19 @@ export class PortTable {
   readonly #folder: ProxyFolder;
   readonly #name: string;
   readonly #nft: typeof nft;
+  readonly #nftCommand: readonly string[];
   readonly #monitor: TableMonitor;
   /** The digest of the rules that this process has loaded. */
   #loaded: string | undefined;
   #isInDoubt = false;
 
-  /** `run` runs nft. */
-  constructor(dataDir: string, run = nft, monitor = new TableMonitor()) {
+  /** `run` runs nft, and `nftCommand` is how the helpers run it. */
+  constructor(dataDir: string, run = nft, nftCommand: readonly string[] = ["nft"]) {
     this.#folder = new ProxyFolder(dataDir, "private-ports");
     this.#name = `inet ${basename(this.#folder.path)}-private`;
     this.#nft = run;
-    this.#monitor = monitor;
+    this.#nftCommand = nftCommand;
+    this.#monitor = new TableMonitor(nftCommand);
   }
 
   /** Why this node cannot filter, or null. It changes nothing. */
@@ -46,6 +49,7 @@ export class PortTable {
       this.#loaded = digest;
     }
     this.#monitor.start(this.#name, () => this.onDeleted());
+    startKeeper(this.#folder, this.#name, rulesFile, this.#nftCommand);
   }
 
   /** The next `load` asks the kernel whether it still has the rules. */
@@ -62,7 +66,7 @@ export class PortTable {
     return listed.includes(digest);
   }
 
-  /** Leaves the table in the kernel. */
+  /** Leaves the table in the kernel, and its keeper running. */
   close(): void {
     this.#monitor.stop();
   }
@@ -71,6 +75,7 @@ export class PortTable {
     this.#monitor.stop();
     this.#loaded = undefined;
     if (!this.#folder.exists) return;
+    await stopKeeper(this.#folder);
     // The table may be gone already, or was never made because nft is missing.
     await failureMessage(this.#nft(`delete table ${this.#name}`));
     await this.#folder.clear();

@@ -26,6 +26,8 @@ async function echoes(target: string): Promise<boolean> {
     answer = once(socket, "data");
   } else {
     const socket = createSocket(isIPv6(host) ? "udp6" : "udp4");
+    await once(socket.bind(), "listening");
+    socket.setBroadcast(true);
     socket.send("hello", Number(port), host);
     answer = once(socket, "message");
   }

@@ -6,7 +6,6 @@ import { spawn, spawnSync, type ChildProcessWithoutNullStreams } from "node:chil
 import { once } from "node:events";
 import { join } from "node:path";
 import { runTool, toolEnvironment } from "../../runtime/tool.ts";
-import { TableMonitor } from "../monitor.ts";
 
 const names = ["lan", "node", "peer", "stranger", "container", "tenantContainer"] as const;
 export type HostName = (typeof names)[number];
@@ -16,7 +15,7 @@ const trial = "ip link add name br0 type bridge && nft 'add table t; add chain t
 export const canMakeSite =
   process.getuid?.() === 0 && spawnSync("unshare", ["--net", "sh", "-c", trial], { env: toolEnvironment() }).status === 0;
 
-/** The last part of each host's addresses, in 192.0.2.0/24 and 2001:db8::/64. */
+/** The last part of each host's addresses, in 192.0.2.0/24, 2001:db8::/64 and fe80::/64. */
 const lanHosts = [
   ["node", 2],
   ["peer", 3],
@@ -49,7 +48,7 @@ export class Site {
     for (const [name, last] of lanHosts) {
       await this.run("lan", `ip link add name to-${name} up master br0 type veth peer name eth0 netns ${this.#pidOf(name)}`);
       await this.run(name, `ip link set eth0 up; ip address add 192.0.2.${last}/24 dev eth0`);
-      await this.run(name, `ip address add 2001:db8::${last}/64 dev eth0 nodad`);
+      await this.run(name, `ip address add 2001:db8::${last}/64 dev eth0 nodad; ip address add fe80::${last}/64 dev eth0 nodad`);
     }
     for (const [index, name] of (["container", "tenantContainer"] as const).entries()) {
       await this.run("node", `ip link add name podman${index} up type veth peer name eth0 netns ${this.#pidOf(name)}`);
@@ -66,7 +65,7 @@ export class Site {
   /** On the node. */
   nft = (...words: readonly string[]): Promise<string> => runTool("nsenter", [this.#enter("node"), "nft", ...words]);
 
-  newMonitor = (): TableMonitor => new TableMonitor(["nsenter", this.#enter("node"), "nft"]);
+  nftCommand = (): readonly string[] => ["nsenter", this.#enter("node"), "nft"];
 
   /** Starts a program that ends with the site. */
   start(name: HostName, words: readonly string[]): ChildProcessWithoutNullStreams {
