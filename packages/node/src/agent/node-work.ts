@@ -31,6 +31,7 @@ import { checkHealth, checkInstance } from "./workloads/resources/health-check.t
 import type { PortClaims } from "./workloads/resources/addresses.ts";
 import { DiskPressure, isWatched } from "./workloads/resources/disk-pressure.ts";
 import { PrivatePorts } from "./workloads/private-ports/private-ports.ts";
+import { PodmanRules } from "./workloads/runtime/container/podman-rules.ts";
 import { PortHolds } from "./workloads/resources/port-holds.ts";
 import { readRegistryLogin } from "./workloads/resources/registry-login.ts";
 import { Resources } from "./workloads/resources/resources.ts";
@@ -134,9 +135,8 @@ export class NodeWork implements Work {
     await work.ports.open();
     await work.names.open();
     await work.privatePorts.open();
-    void work.#repeat(everyMs.use, 1, () => work.privatePorts.check());
-    void work.#repeat(everyMs.use, 1, () => work.names.check());
-    void work.#repeat(everyMs.use, 1, () => work.#bridged.check());
+    const filters = [work.privatePorts, work.names, work.#bridged, new PodmanRules(o.folder.path, () => work.#supervisor.tasks)];
+    for (const filter of filters) void work.#repeat(everyMs.use, 1, () => filter.check());
     const measure = (): Promise<void> => work.meter.measure(work.#supervisor.tasks, work.#view);
     await sleep(firstSampleMs).then(measure);
     void work.#repeat(everyMs.use, 1, measure);

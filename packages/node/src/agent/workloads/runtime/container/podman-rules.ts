@@ -1,0 +1,55 @@
+/**
+ * A firewall that flushes all rules also takes podman's, and podman does not notice. Its containers then run on, but nobody reaches their
+ * ports, and they reach no other node. podman-network-reload(1) is the remedy.
+ */
+import { textIn } from "../../../monitoring/telemetry/reading.ts";
+import { isAlive, processOf } from "../processes.ts";
+import type { Task } from "../runtime.ts";
+import { runTool } from "../tool.ts";
+import { chooseEngine } from "./engine-choice.ts";
+import { containerName, pidFile, podman } from "./podman.ts";
+import { admitPublishedPorts } from "./published-ports.ts";
+
+export class PodmanRules {
+  readonly #dataDir: string;
+  readonly #tasks: () => readonly Task[];
+  /**
+   * The first processes of the containers that lacked their rules at the last check. A reload interrupts a container's network, so it is
+   * not repeated until it has helped: podman may use a firewall whose rules cannot be read here.
+   */
+  #reloaded = new Set<number>();
+
+  constructor(dataDir: string, tasks: () => readonly Task[]) {
+    this.#dataDir = dataDir;
+    this.#tasks = tasks;
+  }
+
+  /** Call it every few seconds. */
+  async check(): Promise<void> {
+    const containers = this.#tasks().filter(({ template }) => template.kind === "container");
+    // Without root each container has a network stack of its own in user space.
+    if (containers.length === 0 || process.getuid?.() !== 0 || chooseEngine(this.#dataDir)?.name !== "podman") return;
+    // A container that starts or ends has no rules for a moment. So only one counts that runs both before and after they are read.
+    const started = containers.map((task) => ({ task, pid: Number(textIn(pidFile(task))) })).filter(isRunning);
+    const rules = await readRules();
+    const lacking = started.filter(isRunning).filter(({ task }) => !hasRules(rules, task));
+    const due = lacking.filter(({ pid }) => !this.#reloaded.has(pid));
+    this.#reloaded = new Set(lacking.map(({ pid }) => pid));
+    if (due.length === 0) return;
+    await podman("network", "reload", ...due.map(({ task }) => containerName(task)));
+    await admitPublishedPorts();
+  }
+}
+
+const isRunning = ({ pid }: { readonly pid: number }): boolean => pid > 0 && isAlive(processOf(pid));
+
+/** A node has only one of netavark's two firewalls, and may lack the other's program. */
+async function readRules(): Promise<string> {
+  const listings = [runTool("iptables", ["-w", "5", "-t", "nat", "-S"]), runTool("nft", ["list table inet netavark"])];
+  return (await Promise.all(listings.map((listing) => listing.catch(() => "")))).join("\n");
+}
+
+/** A container that was started after the flush has brought back the common chains, but not the ports of the others. */
+function hasRules(rules: string, { ports }: Task): boolean {
+  return /netavark|CNI-/i.test(rules) && Object.values(ports).every((port) => new RegExp(`\\b${port}\\b`).test(rules));
+}
