@@ -20,6 +20,7 @@ export const hostCheckNames: readonly string[] = [
   "architecture",
   "systemd",
   "nftables",
+  "rsync",
   "memory",
   "disk",
   "sync time",

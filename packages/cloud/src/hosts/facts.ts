@@ -14,6 +14,8 @@ export interface HostFacts {
   readonly missing: string;
   /** Whether it has nft, with which an agent keeps ports private. */
   readonly hasNftables: boolean;
+  /** Whether it has rsync, with which volumes migrate. */
+  readonly hasRsync: boolean;
   /** As `uname -m` says it. */
   readonly processor: string;
   /** The version of systemd; NaN when systemd does not run. */
@@ -47,6 +49,7 @@ for tool in bash flock find gzip sha256sum tar timeout useradd; do command -v $t
 ldconfig -p | grep -qF libstdc++.so.6 || missing="$missing libstdc++"
 echo "missing=$missing"
 command -v nft >/dev/null && echo nftables=yes
+command -v rsync >/dev/null && echo rsync=yes
 echo "processor=$(uname -m)"
 [ -d /run/systemd/system ] && echo "systemd=$(systemctl --version | sed -n '1s/^systemd //p')"
 echo "memory=$(sed -n 's/^MemTotal: *//p' /proc/meminfo)"
@@ -74,6 +77,7 @@ export async function gatherFacts(logins: Logins, host: Host): Promise<HostFacts
     libc: text("libc"),
     missing: text("missing"),
     hasNftables: text("nftables") === "yes",
+    hasRsync: text("rsync") === "yes",
     processor: text("processor"),
     systemd: number("systemd"),
     memoryKib: number("memory"),

@@ -17,7 +17,7 @@ export interface Expected {
 }
 
 export const checkHostFacts = (facts: HostFacts, expected: Expected): readonly PreflightCheck[] =>
-  [distribution, architecture, systemd, nftables, memory, disk, syncTime, clock, leftovers].map((evaluate) =>
+  [distribution, architecture, systemd, nftables, rsync, memory, disk, syncTime, clock, leftovers].map((evaluate) =>
     evaluate(facts, expected),
   );
 
@@ -56,6 +56,13 @@ function nftables({ hasNftables }: HostFacts): PreflightCheck {
   if (hasNftables) return passed("nftables", "installed");
   const hint = "run there: sudo apt-get install nftables (or dnf install nftables)";
   return warned("nftables", "not installed, so this machine will run no workload that has a private port", hint);
+}
+
+/** Only a warning: nothing needs it until a volume is to move. */
+function rsync({ hasRsync }: HostFacts): PreflightCheck {
+  if (hasRsync) return passed("rsync", "installed");
+  const hint = "run there: sudo apt-get install rsync (or dnf install rsync)";
+  return warned("rsync", "not installed, so no volume can move to or from this machine", hint);
 }
 
 /** The limits are below the sizes that the hint names, because the kernel reserves part of a machine's nominal memory. */

@@ -18,7 +18,7 @@ import { clientOf, type NodeAnswer } from "../../base/context/api.ts";
 import { saveContext } from "../../base/context/contexts.ts";
 import { clusterFolder } from "../../base/home/home.ts";
 import { warnOfStops } from "../../base/placement/drain-plan.ts";
-import { drain } from "../node/drain.ts";
+import { drain } from "../../base/members/drain.ts";
 import { followNode } from "../../base/members/row.ts";
 import { retireLocalNode, shutDown } from "../node/shutdown.ts";
 import { counted } from "../../base/terminal/counted.ts";

@@ -19,16 +19,18 @@ import type { Invocation, Run } from "../../base/terminal/command.ts";
 import { confirmByName } from "../../base/terminal/confirm.ts";
 import { confirmedVolumes, confirmStakes } from "../../base/terminal/confirm-stakes.ts";
 import { exit, Failure } from "../../base/terminal/failure.ts";
-import { follow, type Follow } from "../../base/terminal/progress.ts";
+import { follow } from "../../base/terminal/progress.ts";
 import { printResult } from "../../base/terminal/result.ts";
 import type { Shell } from "../../base/terminal/shell.ts";
 import { waitFor } from "../../base/terminal/wait.ts";
 import { readDiskStakes, readLastBackups } from "../../storage/volume/disk-stakes.ts";
 import { confirmErasure, unconfirmedData } from "./confirm-erasure.ts";
+import { drainFirst } from "./drain-first.ts";
 import { HostsCluster } from "./hosts-cluster.ts";
 import { moveVolumes, planVolumeMoves } from "./move-volumes.ts";
 import { nodeOn } from "./placement.ts";
 import { requireQuorumWithout } from "./quorum-without.ts";
+import { requireRsync } from "./require-rsync.ts";
 
 const waitMs = 600_000;
 /** How long to wait for a leader: the machine that died may have been the leader. */
@@ -38,7 +40,7 @@ const catchUpMs = 3_000;
 interface Replacing {
   readonly call: Invocation;
   readonly shell: Shell;
-  readonly progress: Follow;
+  readonly progress: ReturnType<typeof follow>;
   readonly cluster: HostsCluster;
   readonly view: ClusterView;
   /** Reserves the cluster's disruption budget until the command ends, so that no other member is taken down meanwhile. */
@@ -105,7 +107,7 @@ async function replace(r: Replacing, connection: Connection) {
   const host = cluster.hostOf(node);
   const { attempt = 1, replaces } = node.host ?? {};
   // Only a node on duty may rejoin.
-  if (row.duty === "draining" || row.duty === "decommissioned") await askDuty(api, name, "undrain", {});
+  await undrain(api, name);
   // Each installation of a node has its own attempt number. Earlier ones on this host are removed now, to make room. Those on other
   // hosts are only marked as abandoned; the last of them is removed below, once the new member is on duty.
   await cluster.vacate(name, (record) => attemptOf(record) !== attempt && record.host === host.name, givenUp);
@@ -122,10 +124,15 @@ async function replace(r: Replacing, connection: Connection) {
   return { name, host: host.name, address: node.address, member };
 }
 
+async function undrain(api: Api, name: string): Promise<void> {
+  const { duty } = await readNode(api, name);
+  if (duty === "draining" || duty === "decommissioned") await askDuty(api, name, "undrain", {});
+}
+
 const attemptOf = ({ labels }: Installation): number => Number(labels[bookKeys.attempt]);
 
 /**
- * Chooses the host, asks the user, moves the volumes, stops the old daemon, and writes the new attempt to the journal. Returns the node
+ * Chooses the host, asks the user, moves the volumes, drains and stops the node, and writes the new attempt to the journal. Returns the node
  * as the journal has it then. If an interrupted run has got that far, and `--host` names no other host, its choice stands.
  */
 async function placeReplacement(r: Replacing, connection: Connection, row: NodeAnswer): Promise<JournalNode> {
@@ -161,6 +168,8 @@ async function placeReplacement(r: Replacing, connection: Connection, row: NodeA
   );
   progress.end();
   const { moves, stuck } = await planVolumeMoves(api, shell, row);
+  const ignoresRsync = call.texts("ignore-check").some((check) => check === "rsync" || check === "all");
+  if (!ignoresRsync) await requireRsync(api, cluster.instances, name, moves);
   await confirmLoss(r, { volumes: stuck, serving: [] });
   const first = moves.length === 0 ? "" : "moves those volumes, ";
   const question = `this ${first}gives up the disk of ${name} on ${old.name} and reinstalls ${name} on ${host.name}`;
@@ -168,24 +177,34 @@ async function placeReplacement(r: Replacing, connection: Connection, row: NodeA
   await moveVolumes(api, shell, name, moves);
   await confirmRemainingVolumes(r, api, name);
   if (host === old) await confirmReinstallation(r, api, old, node.host.attempt + 1);
-  // Check again, since the prompt may have been open for long. A last check follows the stop: only then does it show whether the others
-  // reach each other without this node.
+  // Check again, since the prompt may have been open for long.
   await requireOthersQuorum(catchUpMs);
   await takeBudget(name);
-  await cluster.service(name, "stop");
-  try {
-    await requireOthersQuorum(electionMs);
-    // The node was on duty until now, and so may have got a new volume.
-    await confirmRemainingVolumes(r, api, name);
-  } catch (error) {
-    await cluster.service(name, "start");
-    throw error;
-  }
+  await takeOutOfService(r, connection, row);
   const fresh = nodeOn(host, row, node.host.attempt + 1);
   // A node that never joined keeps its number.
   const placed = { ...fresh, host: { ...fresh.host, replaces: row.address === null ? 0 : row.member } };
   await cluster.place(placed, host);
   return placed;
+}
+
+/** Drains the node and stops its daemon. If that fails, the node gets back the duty that `row` has. */
+async function takeOutOfService(r: Replacing, connection: Connection, row: NodeAnswer): Promise<void> {
+  const { api } = connection;
+  const { name } = row;
+  try {
+    await drainFirst(api, name, r.progress);
+    await r.cluster.service(name, "stop");
+    // Only now does it show whether the others reach each other without this node.
+    await requireQuorumWithout(connection, r.shell.home, name, electionMs);
+    // The node may have got a new volume since the last question.
+    await confirmRemainingVolumes(r, api, name);
+  } catch (error) {
+    await r.cluster.service(name, "start");
+    const warn = (): void => r.progress.tell(`warning: ${name} may still be drained; to end that: aether node undrain ${name}`);
+    if (row.duty === "on-duty") await undrain(api, name).catch(warn);
+    throw error;
+  }
 }
 
 async function confirmLoss({ shell, progress, givenUp }: Replacing, stakes: Stakes): Promise<void> {

@@ -8,7 +8,7 @@ import { painter, type Shell } from "../../base/terminal/shell.ts";
 import { renderTable } from "../../base/terminal/table.ts";
 import { showAgentLog } from "./agent-logs.ts";
 import { nodeColumns } from "./columns.ts";
-import { drain } from "./drain.ts";
+import { drain } from "../../base/members/drain.ts";
 import { parseProfileFlags } from "../../base/nodes/profile.ts";
 import { confirmRevocation } from "./revoke.ts";
 import { renderSample, sortedBy, topColumns, type TopRow } from "./top-text.ts";

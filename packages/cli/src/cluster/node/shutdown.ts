@@ -15,7 +15,7 @@ import { some } from "../../fencing/fence/text.ts";
 import { warnOfStops } from "../../base/placement/drain-plan.ts";
 import { Evacuation } from "../../base/placement/evacuation.ts";
 import { confirmDiskLoss } from "../../storage/volume/disk-stakes.ts";
-import { drain } from "./drain.ts";
+import { drain } from "../../base/members/drain.ts";
 import { orNull } from "../../base/placement/read.ts";
 import { sendWithConsent } from "../../base/placement/stakes.ts";
 import { clusterFolder, type ClusterFolder } from "../../base/home/home.ts";
