@@ -3,6 +3,7 @@
  * engine. A visitor writes and reads back all the time, and a stranger scans. The steps build on each other; see docs/internals/testing.md.
  */
 import { afterAll, beforeAll, describe, expect, it } from "vitest";
+import type { ContainerEngine } from "@aether/cloud/internal/testing/hosts/container-hosts";
 import { exit } from "../base/terminal/failure.ts";
 import { keptSecondsMax, publishedPort, RentedServers, rentedObstacle, servers } from "./testing/rented/servers.ts";
 import { Stranger } from "./testing/rented/stranger.ts";
@@ -24,6 +25,9 @@ cpu = 0.1
 constraints = { nodes = ["n1"] }
 volumes = [{ name = "data", path = "data", size = "8MiB" }]
 `;
+
+/** Nothing listens at this port of a server's own loopback. */
+const missingImage = `image: 127.0.0.1:5999/notes@sha256:${"0".repeat(64)}`;
 
 let rented: RentedServers;
 let visitor: NotesVisitor;
@@ -104,6 +108,63 @@ function firstDay(): void {
   );
 }
 
+/** The database's container, which changes with each of its starts. */
+const findDatabase = (server: string, engine: ContainerEngine): Promise<string> =>
+  rented.lab.on(server, `${engine} ps --quiet --filter name=aether-db | grep .`);
+
+function withoutQuorum(): void {
+  const onServers = (names: readonly string[], script: string) => Promise.all(names.map((name) => rented.lab.on(name, script)));
+  let database = "";
+
+  step(
+    "the quorum is lost while an update waits for its image, and the agents restart",
+    async () => {
+      database = await findDatabase("alpha", "podman");
+      await rented.aether(`deploy ${rented.writeComposeWithDatabase([missingImage])} --detach`);
+      await expect
+        .poll(() => rented.aether("workload show db"), patiently)
+        .toMatch(/db\.0 runs on, because n1 cannot load revision \d+: cannot load the image/);
+      await onServers(["beta", "gamma"], "systemctl stop aetherd");
+      await onServers(["alpha", "beta", "gamma"], "systemctl restart aetherd-agent");
+      await expect.poll(() => rented.aether("workload list"), patiently).toContain("note: stale");
+      await untilVisited();
+    },
+    "long",
+  );
+
+  step(
+    "without a quorum, private ports stay closed when all rules are flushed while the agents are stopped",
+    async () => {
+      // Debian's file flushes the rules of ufw and of the engines too. `systemctl restart nftables` loads it.
+      await onServers(["alpha", "beta"], "systemctl stop aetherd-agent && nft --file /etc/nftables.conf");
+      const ofWeb = [sshPort, 80, 443, publishedPort];
+      expect(await stranger.scan()).toEqual({ alpha: [...publicPorts, agentPort], beta: ofWeb, gamma: ofWeb, delta: [sshPort] });
+      const { alpha = [], beta = [] } = await stranger.scan("IPv6");
+      const mayBeOpen = [...publicPorts, agentPort];
+      expect([...alpha, ...beta].filter((port) => port === sshPort || !mayBeOpen.includes(port))).toEqual([sshPort, sshPort]);
+
+      await onServers(["alpha", "beta", "gamma"], "ufw reload");
+      // The agent brings back podman's rules. Only Docker's daemon can bring back its own.
+      await rented.lab.on("beta", "systemctl restart docker");
+      await onServers(["alpha", "beta"], "systemctl start aetherd-agent");
+      await untilServed();
+    },
+    "long",
+  );
+
+  step(
+    "with the quorum back, the update is taken back, and the database has never restarted",
+    async () => {
+      await onServers(["beta", "gamma"], "systemctl start aetherd");
+      await expect.poll(() => rented.aether("settings set quorum back"), patiently).toBeDefined();
+      await rented.aether("app rollback db");
+      expect(await findDatabase("alpha", "podman")).toBe(database);
+      await untilServed();
+    },
+    "long",
+  );
+}
+
 function replacement(): void {
   const replaceByDelta = `node replace n1 --host ${addressOf("delta")} --yes`;
   const forgottenVolume = "/var/lib/aetherd-agent/volumes/old.0.data";
@@ -115,11 +176,22 @@ function replacement(): void {
     await untilVisited();
   });
 
-  step("the database's host is replaced, and no acknowledged write is lost", async () => {
+  step("nor is it replaced while it lacks rsync", async () => {
     await rented.aether("node label n2 database=yes");
+    await rented.lab.on("alpha", "mv /usr/bin/rsync /root/");
+    const printed = await rented.aether(replaceByDelta, exit.rejected);
+    await rented.lab.on("alpha", "mv /root/rsync /usr/bin/");
+    expect(printed).toContain("db.0.db-data cannot move, because rsync is not installed on 192.0.2.11; nothing was changed");
+    expect(printed).toContain("apt-get install rsync");
+  });
+
+  step("the database's host is replaced, and neither an acknowledged write nor an open request is lost", async () => {
     await rented.lab.on("alpha", `mkdir ${forgottenVolume} && echo precious >${forgottenVolume}/rows`);
     const before = visitor.acknowledged.length;
+    const endOfEntrance = visitor.keepRequestOpen(addressOf("alpha"));
     const printed = await rented.aether(replaceByDelta);
+    // With 7 curl says that it could not connect. A request that was cut has another number.
+    expect(await endOfEntrance).toContain("curl: (7)");
     expect(printed).toContain("db.0.db-data has moved");
     expect(printed).toContain("(it has data of volume old.0.data); later: aether cluster host clean");
     visitor.entrances = addressesOf("delta", "beta", "gamma");
@@ -137,6 +209,22 @@ function replacement(): void {
     const traces = "find /var/lib -maxdepth 1 -name 'aether*'; podman ps --quiet; nft list tables | grep private || true";
     expect(await rented.lab.on("alpha", traces)).toBe("");
   });
+}
+
+function failedUpdate(): void {
+  step(
+    "an update whose image Docker cannot get says why, and the database goes on serving",
+    async () => {
+      const database = await findDatabase("beta", "docker");
+      const file = rented.writeComposeWithDatabase([missingImage, "deployment: { healthy_within: 10s }"]);
+      expect(await rented.aether(`deploy ${file} --wait`, exit.failed)).toMatch(
+        /n2 could not load db\.0: cannot load the image: .*127\.0\.0\.1:5999/,
+      );
+      expect(await findDatabase("beta", "docker")).toBe(database);
+      await untilVisited();
+    },
+    "long",
+  );
 }
 
 function deadServer(): void {
@@ -205,7 +293,9 @@ describe.skipIf(obstacle !== null)(`on rented servers${obstacle === null ? "" : 
   );
 
   firstDay();
+  withoutQuorum();
   replacement();
+  failedUpdate();
   deadServer();
   lastScan();
 });

@@ -14,6 +14,7 @@ export interface Server {
   readonly name: string;
   readonly engine: ContainerEngine;
   readonly address: string;
+  readonly ipv6Address: string;
 }
 
 const engines = { alpha: "podman", beta: "docker", gamma: "podman", delta: "podman" } as const;
@@ -23,6 +24,7 @@ export const servers: readonly Server[] = Object.entries(engines).map(([name, en
   name,
   engine,
   address: `192.0.2.${11 + at}`,
+  ipv6Address: `2001:db8::${11 + at}`,
 }));
 
 /** The port that the project's service `web` publishes. */
@@ -87,6 +89,12 @@ export class RentedServers {
     const path = join(this.operator.folder, name);
     writeFileSync(path, text);
     return path;
+  }
+
+  /** Writes a copy of the Compose file in which the database has other keys of `x-aether` in place of its image. Returns its path. */
+  writeComposeWithDatabase(keys: readonly string[]): string {
+    const text = readFileSync(this.composeFile, "utf8").replace("image: ./notes.tar", keys.join("\n      "));
+    return this.writeFile("notes/changed.compose.yaml", text);
   }
 
   /** Runs a script as root on every server. */

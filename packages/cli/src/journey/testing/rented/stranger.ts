@@ -2,7 +2,7 @@
 import { execFile } from "node:child_process";
 import { promisify } from "node:util";
 import type { HostsLab } from "@aether/cloud/internal/testing/hosts/lab";
-import { servers } from "./servers.ts";
+import { servers, type Server } from "./servers.ts";
 
 /** The open ports of each server, by its name. */
 export type OpenPorts = Readonly<Record<string, readonly number[]>>;
@@ -14,13 +14,15 @@ const scanOptions = "-sS -p 1-65535 -n -Pn --min-rate 40000 --max-retries 0 --ma
  * On a busy computer nmap overlooks answers, and an open database could pass for closed. So nmap only asks, and the stranger's kernel notes
  * each port that accepts.
  */
-const recorder = `table ip stranger
-delete table ip stranger
-table ip stranger {
+const recorder = `table inet stranger
+delete table inet stranger
+table inet stranger {
   set accepted { type ipv4_addr . inet_service; flags dynamic; size 65535; }
+  set accepted6 { type ipv6_addr . inet_service; flags dynamic; size 65535; }
   chain answers {
     type filter hook prerouting priority raw;
     tcp flags & (syn | ack) == syn | ack add @accepted { ip saddr . tcp sport }
+    tcp flags & (syn | ack) == syn | ack add @accepted6 { ip6 saddr . tcp sport }
   }
 }`;
 
@@ -36,11 +38,13 @@ export class Stranger {
     return new Stranger(await lab.connectOutsider("stranger", 66));
   }
 
-  async scan(): Promise<OpenPorts> {
+  async scan(family: "IPv4" | "IPv6" = "IPv4"): Promise<OpenPorts> {
+    const options = family === "IPv6" ? ["-6", ...scanOptions] : scanOptions;
+    const addressOf = (server: Server): string => (family === "IPv6" ? server.ipv6Address : server.address);
     await this.#run("nft", recorder);
-    await Promise.all(servers.map(({ address }) => this.#run("nmap", ...scanOptions, address)));
-    const accepted = await this.#run("nft", "--numeric", "list set ip stranger accepted");
-    return Object.fromEntries(servers.map(({ name, address }) => [name, parsePorts(accepted, address)]));
+    await Promise.all(servers.map((server) => this.#run("nmap", ...options, addressOf(server))));
+    const accepted = await this.#run("nft", "--numeric", "list table inet stranger");
+    return Object.fromEntries(servers.map((server) => [server.name, parsePorts(accepted, addressOf(server))]));
   }
 
   async #run(...words: readonly string[]): Promise<string> {
@@ -51,6 +55,6 @@ export class Stranger {
 
 /** From the set's elements, such as "192.0.2.11 . 22". */
 function parsePorts(elements: string, address: string): readonly number[] {
-  const own = [...elements.matchAll(/([\d.]+) \. (\d+)/g)].filter(([, source]) => source === address);
+  const own = [...elements.matchAll(/([\da-f:.]+) \. (\d+)/g)].filter(([, source]) => source === address);
   return own.map(([, , port]) => Number(port)).toSorted((a, b) => a - b);
 }

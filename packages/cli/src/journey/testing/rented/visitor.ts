@@ -41,7 +41,7 @@ export class NotesVisitor {
 
   /** `place`: an address, with a port unless that is 80. */
   async readNotes(place: string): Promise<readonly number[]> {
-    const lines = (await this.#ask(place, "")).split("\n");
+    const lines = (await this.#ask(place, "notes")).split("\n");
     return lines.filter((line) => line !== "").map(Number);
   }
 
@@ -52,6 +52,16 @@ export class NotesVisitor {
     return acknowledged.filter((note) => !shown.has(note));
   }
 
+  /** Keeps a slow request open at this entrance, one after the other. Resolves with why the first one has failed. */
+  async keepRequestOpen(entrance: string): Promise<string> {
+    try {
+      while (performance.now() < this.#endsAt) await this.#ask(entrance, "slow");
+      return "the visitor has left";
+    } catch (error) {
+      return (error as Error).message;
+    }
+  }
+
   async #visitUntilTheEnd(): Promise<void> {
     for (let note = 1; performance.now() < this.#endsAt; note++) {
       await this.#visit(note).catch((error: Error) => this.failures.push(`${new Date().toISOString()} ${error.message}`));
@@ -60,7 +70,7 @@ export class NotesVisitor {
   }
 
   async #visit(note: number): Promise<void> {
-    await this.#ask(this.#entrance(note), `?${note}`);
+    await this.#ask(this.#entrance(note), `notes?${note}`);
     this.acknowledged.push(note);
     const shown = await this.readNotes(this.#entrance(note + 1));
     if (!shown.includes(note)) throw new Error(`the note ${note} was acknowledged, and is not shown`);
@@ -71,8 +81,8 @@ export class NotesVisitor {
     return this.entrances[turn % this.entrances.length] ?? "";
   }
 
-  async #ask(place: string, query: string): Promise<string> {
-    const url = `http://${place}/cgi-bin/notes${query}`;
+  async #ask(place: string, page: string): Promise<string> {
+    const url = `http://${place}/cgi-bin/${page}`;
     const options = ["--silent", "--show-error", "--fail-with-body", "--max-time", "10", "--noproxy", "*"];
     const words = [`--net=${this.#network}`, "curl", ...options, "--header", "Host: notes.example.com", url];
     const { stdout } = await promisify(execFile)("nsenter", words).catch((error: { stdout: string; stderr: string }) => {
