@@ -17,6 +17,8 @@ const sshPort = 22;
 /** Of ssh, of an entrance, and of a member. The member takes only mutual TLS, there and at `agentPort`. */
 const publicPorts = [sshPort, 80, 443, 7400];
 const agentPort = 8400;
+/** For a scan that takes a fifth of the time: the public ports, and the range from which nodes choose the others. */
+const portsInUse = [...publicPorts, publishedPort, agentPort, "20000-31999"].join(",");
 
 /** A second workload with a volume, which only n1 can run. */
 const diaryFile = `name = "diary"
@@ -138,8 +140,8 @@ function withoutQuorum(): void {
       // Debian's file flushes the rules of ufw and of the engines too. `systemctl restart nftables` loads it.
       await onServers(["alpha", "beta"], "systemctl stop aetherd-agent && nft --file /etc/nftables.conf");
       const ofWeb = [sshPort, 80, 443, publishedPort];
-      expect(await stranger.scan()).toEqual({ alpha: [...publicPorts, agentPort], beta: ofWeb, gamma: ofWeb, delta: [sshPort] });
-      const { alpha = [], beta = [] } = await stranger.scan("IPv6");
+      expect(await stranger.scan(portsInUse)).toEqual({ alpha: [...publicPorts, agentPort], beta: ofWeb, gamma: ofWeb, delta: [sshPort] });
+      const { alpha = [], beta = [] } = await stranger.scan(portsInUse, "IPv6");
       const mayBeOpen = [...publicPorts, agentPort];
       expect([...alpha, ...beta].filter((port) => port === sshPort || !mayBeOpen.includes(port))).toEqual([sshPort, sshPort]);
 

@@ -8,7 +8,7 @@ import { servers, type Server } from "./servers.ts";
 export type OpenPorts = Readonly<Record<string, readonly number[]>>;
 
 // A firewall that drops gives nmap no answers to pace itself by, so the rate is fixed.
-const scanOptions = "-sS -p 1-65535 -n -Pn --min-rate 40000 --max-retries 0 --max-rtt-timeout 200ms".split(" ");
+const scanOptions = "-sS -n -Pn --min-rate 40000 --max-retries 0 --max-rtt-timeout 200ms".split(" ");
 
 /**
  * On a busy computer nmap overlooks answers, and an open database could pass for closed. So nmap only asks, and the stranger's kernel notes
@@ -38,8 +38,9 @@ export class Stranger {
     return new Stranger(await lab.connectOutsider("stranger", 66));
   }
 
-  async scan(family: "IPv4" | "IPv6" = "IPv4"): Promise<OpenPorts> {
-    const options = family === "IPv6" ? ["-6", ...scanOptions] : scanOptions;
+  /** `ports`: as nmap takes them. */
+  async scan(ports = "1-65535", family: "IPv4" | "IPv6" = "IPv4"): Promise<OpenPorts> {
+    const options = [...scanOptions, "-p", ports, ...(family === "IPv6" ? ["-6"] : [])];
     const addressOf = (server: Server): string => (family === "IPv6" ? server.ipv6Address : server.address);
     await this.#run("nft", recorder);
     await Promise.all(servers.map((server) => this.#run("nmap", ...options, addressOf(server))));
