@@ -140,7 +140,12 @@ function withoutQuorum(): void {
       // Debian's file flushes the rules of ufw and of the engines too. `systemctl restart nftables` loads it.
       await onServers(["alpha", "beta"], "systemctl stop aetherd-agent && nft --file /etc/nftables.conf");
       const ofWeb = [sshPort, 80, 443, publishedPort];
-      expect(await stranger.scan(portsInUse)).toEqual({ alpha: [...publicPorts, agentPort], beta: ofWeb, gamma: ofWeb, delta: [sshPort] });
+      expect(await stranger.scan(portsInUse)).toEqual({
+        alpha: [...publicPorts, agentPort],
+        beta: ofWeb,
+        gamma: ofWeb,
+        delta: [sshPort],
+      });
       const { alpha = [], beta = [] } = await stranger.scan(portsInUse, "IPv6");
       const mayBeOpen = [...publicPorts, agentPort];
       expect([...alpha, ...beta].filter((port) => port === sshPort || !mayBeOpen.includes(port))).toEqual([sshPort, sshPort]);

@@ -1,5 +1,5 @@
 /** Drains a node before `aether node replace` stops it, so that its instances move first and its entrance answers its open requests. */
-import type { Api } from "../../base/context/api.ts";
+import type { Api, NodeAnswer } from "../../base/context/api.ts";
 import { readNode } from "../../base/members/row.ts";
 import { Failure } from "../../base/terminal/failure.ts";
 import type { follow } from "../../base/terminal/progress.ts";
@@ -12,14 +12,20 @@ const withinMs = deadlineMs + 180_000;
 
 /** Does nothing if the node has no agent that answers, because only an agent can confirm a drain. */
 export async function drainFirst(api: Api, name: string, progress: ReturnType<typeof follow>): Promise<void> {
-  const { duty, contact, agent } = await readNode(api, name);
-  const isServing = duty === "on-duty" || duty === "draining";
-  if (!isServing || contact !== "reachable" || agent?.contact !== "reachable" || agent.revoked) return;
+  const node = await readNode(api, name);
+  const isServing = node.duty === "on-duty" || node.duty === "draining";
+  if (!isServing || !canConfirmDrain(node)) return;
   try {
     await drain(api, name, { reason: "node replace", deadlineMs, detached: false, withinMs, say: (text) => progress.say(text) });
   } catch (error) {
+    if (!(error instanceof Failure)) throw error;
     // A drain counts only voters that are on duty. A replacement may also rely on drained ones, and has checked its quorum itself.
-    if (!(error instanceof Failure) || (error.reason !== "quorum_at_risk" && error.reason !== "feature_level")) throw error;
+    const isUnavailable = error.reason === "quorum_at_risk" || error.reason === "feature_level";
+    // A machine that has just died still counts as reachable for a moment, and must be replaced all the same.
+    if (!isUnavailable && canConfirmDrain(await readNode(api, name))) throw error;
     progress.tell(`warning: ${name} stops without a drain: ${error.message}`);
   }
 }
+
+const canConfirmDrain = ({ contact, agent }: NodeAnswer): boolean =>
+  contact === "reachable" && agent?.contact === "reachable" && !agent.revoked;
