@@ -1,5 +1,6 @@
 /** Sets the log's time back to the cluster's clock (docs/internals/cluster/time.md). */
 import { reject, type DecideContext, type Decision } from "../../kernel/command.ts";
+import { replacedKeptMs } from "../../kernel/retention.ts";
 import { spanText } from "../../kernel/text/span-text.ts";
 import type { TimeRule } from "../../kernel/time-rewind.ts";
 import type { World } from "../../kernel/world.ts";
@@ -11,9 +12,6 @@ import { aheadLeastMs } from "./times-ahead.ts";
 
 /** How far the caller's clock may be from the cluster's. */
 const witnessToleranceMs = 5 * 60_000;
-
-/** A restore keeps the data that it replaces for this long (storage/backup/replaced-data.ts). */
-const replacedKeptMs = 86_400_000;
 
 /** The keys under which rows hold cluster time. Where one of them holds an index instead, that is far too small to be touched. */
 const timeFields =

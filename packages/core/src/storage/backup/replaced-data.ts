@@ -5,6 +5,7 @@
 import { agentLevelOf } from "../../cluster/agent/state.ts";
 import { featureLevelOf } from "../../cluster/cluster/state.ts";
 import type { DomainEvent } from "../../kernel/event.ts";
+import { replacedKeptMs } from "../../kernel/retention.ts";
 import type { World } from "../../kernel/world.ts";
 import { isResponding } from "../../workloads/scheduler/volume-failover.ts";
 import { isShared } from "../../workloads/spec/storage.ts";
@@ -22,7 +23,6 @@ import { catalogOf } from "./state.ts";
 import { listSnapshots } from "./target.ts";
 
 const level = 7;
-const keptMs = 86_400_000;
 /** A removal that has failed is tried again after this time. */
 const retryMs = 3_600_000;
 
@@ -62,7 +62,7 @@ export function planRestore(world: World, id: string): RestorePlan | undefined {
 /** They go into the entry that ends the job, after its other events. A job that has failed may have replaced the data too. */
 export function listKeptData(world: World, row: VolumeJobRow, { kept, snapshots }: Outcome, at: number): readonly DomainEvent[] {
   if (kept === undefined || kept.name !== row.order?.keepAs) return [];
-  const snapshot: Snapshot = { name: kept.name, at, consistency: "stopped", scheduled: false, keptUntil: at + keptMs };
+  const snapshot: Snapshot = { name: kept.name, at, consistency: "stopped", scheduled: false, keptUntil: at + replacedKeptMs };
   return replacedBy(row).flatMap((id) => {
     const volume = world.get(volumes, id)?.row;
     if (volume === undefined || !kept.volumes.includes(id)) return [];
