@@ -12,6 +12,7 @@ import { printable } from "../../base/terminal/printable.ts";
 import type { Shell } from "../../base/terminal/shell.ts";
 import { waitFor } from "../../base/terminal/wait.ts";
 import { watchProgress } from "../../workloads/migration/follow.ts";
+import { leftBehindLines } from "../../workloads/migration/left-behind.ts";
 import { readDiskStakes } from "../../storage/volume/disk-stakes.ts";
 
 export interface VolumeMoves {
@@ -93,11 +94,12 @@ async function listOpenMigrations(api: Api, node: string): Promise<readonly stri
   });
 }
 
-function formatMove({ volumes, instance, mode }: MovePlanShown): string {
+function formatMove({ volumes, instance, mode, leftBehind }: MovePlanShown): string {
   const pause = mode === "live" ? "pauses" : "stops";
   const effect = instance === null ? "" : `; ${instance} ${pause} for the last changes`;
   const names = volumes.map(({ id, sizeBytes }) => `${id} (${bytesText(sizeBytes)})`).join(", ");
-  return `first to move to another node: ${names}${effect}\n`;
+  const warnings = leftBehindLines(leftBehind).map((line) => `warning: ${line}, and is erased with the node\n`);
+  return `first to move to another node: ${names}${effect}\n${warnings.join("")}`;
 }
 
 const tellWhyNot = (shell: Shell, volume: string, why: string): void => shell.err(`${volume} cannot move: ${printable(why)}\n`);

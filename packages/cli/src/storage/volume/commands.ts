@@ -53,6 +53,7 @@ export const volumeCommands: readonly CommandSpec[] = [
       { name: "bandwidth", kind: "text", placeholder: "SIZE", about: "the most to send each second (no cap)" },
       { name: "keep-source", kind: "text", placeholder: "TIME", about: "after the verification, 0s to 30d (24h)" },
       { name: "dry-run", kind: "switch", about: "say what would be done, and change nothing" },
+      yes,
       detach,
     ],
     outputs: tableAndJson,

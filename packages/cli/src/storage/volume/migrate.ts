@@ -14,6 +14,7 @@ import { printResult } from "../../base/terminal/result.ts";
 import type { Shell } from "../../base/terminal/shell.ts";
 import { humanDuration } from "../../base/terminal/table.ts";
 import { watchProgress } from "../../workloads/migration/follow.ts";
+import { confirmLeftBehind, leftBehindLines } from "../../workloads/migration/left-behind.ts";
 import { parseBandwidth } from "../../workloads/migration/migrate.ts";
 
 const drivers = ["folder", "zfs", "lvm", "shared", "nfs", "qcow2", "drbd"] as const;
@@ -26,7 +27,9 @@ export const run: Run = async (call, shell) => {
   const migrate = async (api: Api): Promise<void> => {
     const { volumeMigrations } = clientOf(api);
     const plan = await volumeMigrations.plan(volume, { query: { ...goal, ...storage, cold: String(cold) } });
-    if (call.switched("dry-run")) return printResult(call, shell, plan, planText(plan));
+    if (call.switched("dry-run"))
+      return printResult(call, shell, plan, [planText(plan), ...leftBehindLines(plan.leftBehind)].join("\n"));
+    await confirmLeftBehind(shell, plan.leftBehind, call.switched("yes"));
     const id = randomBytes(4).toString("hex");
     await volumeMigrations.start(id, once({ body: { volume, cold, ...goal, ...limits, ...(storage && { storage }) } }));
     if (call.switched("detach"))

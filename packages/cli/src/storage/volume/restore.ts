@@ -58,7 +58,7 @@ async function chooseKeptData({ api }: Session, id: string): Promise<Choice> {
   if (found === undefined)
     throw new Failure(
       exit.notFound,
-      `${id} has no data that a restore has replaced; that is kept for a day, on its node and while there is room`,
+      `${id} has no data that a restore has replaced; that is kept for a day while there is room, and stays behind when the volume moves`,
       `for its backups and snapshots: aether volume backup list ${id}`,
     );
   return { task: { kind: "rollback", name: found.name }, what: `what it held until ${momentText(found.at)}` };

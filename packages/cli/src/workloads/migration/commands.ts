@@ -1,5 +1,5 @@
 import type { CommandSpec } from "../../base/terminal/command.ts";
-import { detach, tableAndJson } from "../../base/terminal/flags.ts";
+import { detach, tableAndJson, yes } from "../../base/terminal/flags.ts";
 
 export const migrateCommand: CommandSpec = {
   path: ["workload", "migrate"],
@@ -19,6 +19,7 @@ export const migrateCommand: CommandSpec = {
     { name: "max-pause", kind: "text", placeholder: "TIME", about: "to send the last memory in, 10ms to 1m (100ms)" },
     { name: "bandwidth", kind: "text", placeholder: "SIZE", about: "the most to send each second (no cap)" },
     { name: "verify", kind: "switch", about: "compare checksums of the disks before the switch" },
+    yes,
     detach,
   ],
   outputs: tableAndJson,

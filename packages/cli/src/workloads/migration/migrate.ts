@@ -9,6 +9,7 @@ import { printResult } from "../../base/terminal/result.ts";
 import { humanDuration } from "../../base/terminal/table.ts";
 import { readTarget, selectPlacements, splitTarget } from "../exec/instances.ts";
 import { followMigration, startMigration } from "./follow.ts";
+import { confirmLeftBehind } from "./left-behind.ts";
 
 export const run: Run = async (call, shell) => {
   const [{ name, given }, limits, startedAt] = [splitTarget(call.arg("workload")), parseLimits(call), Date.now()];
@@ -18,6 +19,7 @@ export const run: Run = async (call, shell) => {
     shell,
     async ({ api }) => {
       const instance = chooseInstance(await readTarget(api, name, shell), given);
+      await confirmLeftBehind(shell, instance.migration?.leftBehind, call.switched("yes"));
       const id = await startMigration(api, { placement: instance.placement, to: call.text("to"), ...limits });
       if (call.switched("detach"))
         return printResult(call, shell, { id }, `${instance.name} migrates; follow it: aether operation show ${id} --watch`);

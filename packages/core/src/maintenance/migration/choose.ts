@@ -4,6 +4,7 @@ import { agents } from "../../cluster/agent/state.ts";
 import { currentGeneration, isSettled, unsettledRefusal } from "../../cluster/generation/state.ts";
 import { nothing, reject, type DecideContext, type Decision } from "../../kernel/command.ts";
 import type { DomainEvent } from "../../kernel/event.ts";
+import { replacedKeptMs } from "../../kernel/retention.ts";
 import type { World } from "../../kernel/world.ts";
 import { isUnheard, tallyText } from "../../workloads/auction/reasons.ts";
 import type { ChooseMigrationTarget, MigrateInstance } from "../../workloads/migration/commands.ts";
@@ -17,6 +18,7 @@ import { WorkloadAuction } from "../../workloads/scheduler/auction.ts";
 import { Batch } from "../../workloads/scheduler/batch.ts";
 import { findCandidate } from "../../workloads/scheduler/eligibility.ts";
 import { listInstances, type Workload } from "../../workloads/scheduler/instances.ts";
+import { listLeftBehind } from "../../workloads/scheduler/left-behind.ts";
 import {
   migrationNeeds,
   migrationsMax,
@@ -160,8 +162,16 @@ function beginMigration(world: World, id: string, lot: Lot, node: string, auctio
   );
   const [machine, { diskBytes, pooled }] = [row.report?.state.machine as Begun["machine"], volumeRoomOf(world, row)];
   const room = { volumeBytes: diskBytes, ...(pooled && { volumePools: pooled }) };
-  return MigrationBegun.of(id, { source, target, auction, placement, machine, volumes, ...room, limits: lot.spec.limits });
+  const limits = listLeftBehind(world, volumes).length === 0 ? lot.spec.limits : keepingSource(lot.spec.limits);
+  return MigrationBegun.of(id, { source, target, auction, placement, machine, volumes, ...room, limits });
 }
+
+/** The source's copy must outlast what a restore has kept in it. A kept copy counts as verified, so the checksums are compared. */
+const keepingSource = (limits: Begun["limits"]): Begun["limits"] => ({
+  ...limits,
+  verify: true,
+  keepMs: Math.max(limits.keepMs ?? 0, replacedKeptMs),
+});
 
 /** What is not under QEMU does not migrate live, but follows its volumes. */
 function sourceHint(world: World, source: PlacementRow): string {

@@ -3,6 +3,7 @@ import { whyProtected } from "../protection/state.ts";
 import { agents } from "../../cluster/agent/state.ts";
 import { nothing, reject, type DecideContext, type Decision } from "../../kernel/command.ts";
 import type { DomainEvent } from "../../kernel/event.ts";
+import { replacedKeptMs } from "../../kernel/retention.ts";
 import { sees, tenantOf } from "../../kernel/tenancy.ts";
 import type { World } from "../../kernel/world.ts";
 import { MoveRequest, type ChooseVolumeTarget, type MigrateVolume } from "../../storage/migration/commands.ts";
@@ -17,6 +18,7 @@ import { MigrateInstance } from "../../workloads/migration/commands.ts";
 import { poolRules } from "../../workloads/pool/state.ts";
 import { findCandidate } from "../../workloads/scheduler/eligibility.ts";
 import { reservationIn, Ledger, sumAccount } from "../../workloads/scheduler/ledger.ts";
+import { listLeftBehind } from "../../workloads/scheduler/left-behind.ts";
 import { noVolume } from "../../workloads/scheduler/tenant-visibility.ts";
 import { needsIn } from "../../workloads/secret/needs.ts";
 import { portKey } from "../../workloads/spec/needs.ts";
@@ -146,6 +148,6 @@ function beginMove(world: World, id: string, { plan, spec, reservation }: MoveLo
     volumes: plan.volumes,
     instance: { cpuMillis, memoryBytes, diskBytes },
     bytesPerSecond,
-    keepMs,
+    keepMs: listLeftBehind(world, plan.volumes).length === 0 ? keepMs : Math.max(keepMs, replacedKeptMs),
   });
 }

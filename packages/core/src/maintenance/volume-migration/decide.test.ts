@@ -4,6 +4,8 @@ import { agents } from "../../cluster/agent/state.ts";
 import { currentGeneration } from "../../cluster/generation/state.ts";
 import type { Command } from "../../kernel/command.ts";
 import { buildBidRequest } from "../../storage/backup/dispatch.ts";
+import { listSnapshots } from "../../storage/backup/target.ts";
+import { keptByRestore } from "../../storage/backup/testing/kept-data.ts";
 import { volumeJobs } from "../../storage/job/state.ts";
 import type { MoveRequest } from "../../storage/migration/commands.ts";
 import type { MoveRole, SideReceipt } from "../../storage/migration/protocol.ts";
@@ -12,7 +14,7 @@ import { VolumeBound, VolumeCreated, VolumeLeftoversReported } from "../../stora
 import { VolumeMoved, VolumeReleased, VolumeReplicaAssigned, VolumeUsed } from "../../storage/volume/events.ts";
 import { volumes } from "../../storage/volume/state.ts";
 import { volumeView } from "../../storage/volume/view.ts";
-import { memberOf } from "../../testing/rules-bench.ts";
+import { memberOf, operator } from "../../testing/rules-bench.ts";
 import { bidVersion, uncheckedLack } from "../../workloads/bid/protocol.ts";
 import { localVolume, machineTemplate } from "../../workloads/migration/testing/machine.ts";
 import { templateOf } from "../../workloads/placement/decide.ts";
@@ -26,6 +28,7 @@ import { workloads } from "../../workloads/workload/state.ts";
 import { MigrationBench, nodeNames } from "../migration/testing/migration-bench.ts";
 import { holderOfThing, operations } from "../operation/state.ts";
 import { findMoveLot } from "./choose.ts";
+import { volumeMigrationRoutes } from "./routes.ts";
 
 const [id, volume, leader] = ["0000aaaa", "db.0.data", memberOf("n1")];
 const [digest, other] = ["1", "2"].map((digit) => digit.repeat(64)) as [string, string];
@@ -129,6 +132,18 @@ describe("a volume's migration", () => {
     bench.say("target", { state: "sealed", digest });
     expect([bench.volume?.node, bench.plan.vacancies]).toMatchObject(["a2", [{ node: "a2" }]]);
     expect(bench.refusalOf({ type: "CancelOperation", id })).toContain("has moved already");
+  });
+
+  it("names what a restore has kept, which the source keeps for a day and the volume no longer lists", () => {
+    const bench = new Bench();
+    const request = { params: { id: volume }, query: { driver: "zfs" }, caller: operator };
+    const readPlan = () => volumeMigrationRoutes.routes.plan.read?.(bench.world, request as never);
+    expect(readPlan()).not.toHaveProperty("leftBehind");
+    bench.apply([keptByRestore(volume, "a1")]);
+    expect(readPlan()).toMatchObject({ leftBehind: [{ volume, snapshot: "before-restore-0000000a" }] });
+    bench.seal({ storage: { driver: "zfs" }, cold: true, keepMs: 0 });
+    expect(bench.move).toMatchObject({ phase: "committed", keepMs: 86_400_000 });
+    expect(listSnapshots(bench.world, volume)).toEqual([]);
   });
 
   it("aborts on different checksums, and lets go of its holds and its room", () => {

@@ -15,6 +15,8 @@ import { nothing, reject, type DecideContext, type Decision } from "../../kernel
 import type { DomainEvent } from "../../kernel/event.ts";
 import { isNewer } from "../../kernel/view.ts";
 import type { World } from "../../kernel/world.ts";
+import { listSnapshotsOn } from "../../storage/backup/blank-snapshots.ts";
+import { listSnapshots } from "../../storage/backup/target.ts";
 import * as commands from "../../storage/migration/commands.ts";
 import * as events from "../../storage/migration/events.ts";
 import { isUndecided, moveRoles, type MoveRole } from "../../storage/migration/protocol.ts";
@@ -179,6 +181,8 @@ function commit(world: World, id: string, row: VolumeMigrationRow, digest: strin
     return [
       VolumeMigrated.of(volume, { node: row.target.node, incarnation: row.target.incarnation }),
       ...(isSamePlace(from, to) ? [] : [VolumeRebound.of(volume, { storage: to })]),
+      // They stay in the source's copy. After a change of driver on one node, nothing else would take them off the list.
+      ...(listSnapshots(world, volume).length === 0 ? [] : [listSnapshotsOn(volume, null, [])]),
       ...mirrored.map((user) => PlacementVolumeRebound.of(user.id, { volume, storage: to })),
     ];
   });

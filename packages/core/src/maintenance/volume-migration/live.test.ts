@@ -1,5 +1,6 @@
 /** A running machine's volume goes to another node, by a live migration that is verified. */
 import { expect, it } from "vitest";
+import { keptByRestore } from "../../storage/backup/testing/kept-data.ts";
 import { volumeMigrations } from "../../storage/migration/state.ts";
 import { volumes } from "../../storage/volume/state.ts";
 import { memberOf, operator } from "../../testing/rules-bench.ts";
@@ -88,4 +89,14 @@ it("nothing is kept for no time", () => {
   const { bench, kept, node } = handedOver({ keepMs: 0 });
   bench.settle();
   expect([node(), kept()]).toEqual(["a2", undefined]);
+});
+
+it("a machine's own migration keeps the source's copy for a day if a restore has kept data there", () => {
+  const bench = new MigrationBench({ volumes: [localVolume] });
+  bench.apply([keptByRestore(volume, "a1")]);
+  const migration = bench.migrate("a2");
+  bench.settle("transfer");
+  bench.transfer();
+  bench.settle();
+  expect(bench.world.get(volumeMigrations, migration)?.row).toMatchObject({ phase: "verified", keepMs: 86_400_000 });
 });

@@ -7,6 +7,8 @@ import { DiscardVolumeSource, MigrateVolume, MoveRequest } from "../../storage/m
 import { Move, Progress } from "../../storage/migration/events.ts";
 import { moveModes, movePhases } from "../../storage/migration/protocol.ts";
 import { keptUntil, volumeMigrations } from "../../storage/migration/state.ts";
+import { showLeftBehind } from "../../workloads/scheduler/left-behind.ts";
+import { leftBehindFields } from "../../workloads/scheduler/shapes.ts";
 import { maySeeOperation } from "../operation/state.ts";
 import { holdRefusal } from "../operation/wave-plan.ts";
 import { tenantMoveRefusal } from "./choose.ts";
@@ -26,6 +28,7 @@ const PlanShown = named(
     volumes: Schema.Array(Move),
     /** The instance that uses them now. */
     instance: Schema.NullOr(Text),
+    ...leftBehindFields,
   }),
 );
 export type MovePlanShown = typeof PlanShown.Type;
@@ -131,5 +134,5 @@ function showPlan(world: World, request: MoveRequest): MovePlanShown | Rejection
   if ("rejected" in plan) return plan;
   const [{ mode, from, to, volumes, instance, user }, ids] = [plan, plan.volumes.map(({ id }) => id)];
   const held = holdRefusal(world, { things: [...ids.map((id) => `volume/${id}`), `instance/${instance}`] });
-  return held ?? { mode, from, to, volumes, instance: user === undefined ? null : instance };
+  return held ?? { mode, from, to, volumes, instance: user === undefined ? null : instance, ...showLeftBehind(world, volumes) };
 }

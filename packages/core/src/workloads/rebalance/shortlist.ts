@@ -10,7 +10,8 @@ import type { Bidder } from "../scheduler/bidders.ts";
 import { findCandidate } from "../scheduler/eligibility.ts";
 import { isReady, type Workload } from "../scheduler/instances.ts";
 import { sumAccount } from "../scheduler/ledger.ts";
-import { holdsUpDrain, migrationNeeds, migrationOf, whyImmovable } from "../scheduler/migratable.ts";
+import { listLeftBehind } from "../scheduler/left-behind.ts";
+import { holdsUpDrain, localVolumesOf, migrationNeeds, migrationOf, whyImmovable } from "../scheduler/migratable.ts";
 import { needsIn } from "../secret/needs.ts";
 import { workloads } from "../workload/state.ts";
 
@@ -45,6 +46,8 @@ export function shortlist(world: World, answers: Answers, now: number, liveOnly 
       if (instances.length >= instancesMax || ++rows > limits.rows) return { instances, complete: false };
       const workload = world.get(workloads, placement.row.workload);
       if (workload === undefined || migrationOf(world, placement.id) !== undefined) continue;
+      // A better balance is not worth the undo of a restore.
+      if (listLeftBehind(world, localVolumesOf(world, placement.row)).length > 0) continue;
       const { onDrain } = workload.row.spec;
       const isLive = onDrain !== "stop" && whyImmovable(world, placement) === null;
       const mayStop = !liveOnly && !holdsUpDrain(world, workload, placement.row);

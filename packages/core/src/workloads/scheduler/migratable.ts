@@ -76,6 +76,10 @@ export function whyImmovable(world: World, { row }: Placement): string | null {
   return whyVolumesStay(world, row);
 }
 
+/** Those whose snapshots stay behind when it migrates. */
+export const localVolumesOf = (world: World, row: PlacementRow): readonly Volume[] =>
+  volumesOfPlacement(world, row).filter((volume) => !isShared(volume.row.driver));
+
 export const whyVolumesStay = (world: World, row: PlacementRow): string | null =>
   volumesOfPlacement(world, row).flatMap((volume) => whyVolumeStays(world, volume) ?? [])[0] ?? null;
 

@@ -10,6 +10,12 @@ import { NicShown } from "../network/show.ts";
 const Text = Schema.String;
 const TextOrNull = Schema.NullOr(Text);
 
+const KeptData = Schema.Struct({ volume: Text, snapshot: Text, keptUntil: Count });
+export type KeptData = typeof KeptData.Type;
+
+/** `leftBehind`: the data that restores have kept, and that a migration would not take along. It is absent if there is none. */
+export const leftBehindFields = { leftBehind: Schema.optionalKey(Schema.Array(KeptData)) };
+
 export const InstanceShown = named(
   "WorkloadInstance",
   Schema.Struct({
@@ -48,6 +54,7 @@ export const InstanceShown = named(
         holdsUpDrain: Schema.Boolean,
         /** Of a root disk that is no volume, if a drain cannot migrate the machine. `kept`: the drain waits. */
         rootDisk: Schema.optionalKey(Schema.Literals(["kept", "lost"])),
+        ...leftBehindFields,
       }),
     ),
     auction: Text,

@@ -17,7 +17,8 @@ import { isRemoved } from "../workload/transitions.ts";
 import { placementPresence } from "./eligibility.ts";
 import { countDeclared, countUnlisted, isReady, type Workload } from "./instances.ts";
 import { isCurrent, peersOf } from "../../storage/drbd/state.ts";
-import { hasScratchRoot, holdsUpDrain, migrationOf, whyImmovable } from "./migratable.ts";
+import { showLeftBehind } from "./left-behind.ts";
+import { hasScratchRoot, holdsUpDrain, localVolumesOf, migrationOf, whyImmovable } from "./migratable.ts";
 import { findApplication } from "./owned.ts";
 import { planWorkload, type Plan } from "./plan.ts";
 import type { InstanceShown, Waiting, WorkloadShown, WorkloadSummary } from "./shapes.ts";
@@ -76,7 +77,9 @@ function showMigration(world: World, workload: Workload, placement: Placement): 
   const holds = holdsUpDrain(world, workload, row);
   const rootDisk = holds ? "kept" : "lost";
   const root = hasScratchRoot(workload.row.spec.template) ? ({ rootDisk } as const) : {};
-  return { migration: { operation, blocker: whyImmovable(world, placement), fault, holdsUpDrain: holds, ...root } };
+  const blocker = whyImmovable(world, placement);
+  const leftBehind = showLeftBehind(world, localVolumesOf(world, row));
+  return { migration: { operation, blocker, fault, holdsUpDrain: holds, ...root, ...leftBehind } };
 }
 
 export function summariseWorkload(

@@ -154,7 +154,7 @@ function MovePlan({ id, to }: { readonly id: string; readonly to: string }) {
   const read = useRead<MovePlanShown>(withQuery(apiPaths.volumeMigrations.plan(id), { to: to || null }));
   return (
     <Loaded read={read}>
-      {({ mode, from, volumes, instance }) => (
+      {({ mode, from, volumes, instance, leftBehind = [] }) => (
         <p>
           {volumes.map((one) => `${one.id} (${sizeText(one.sizeBytes)})`).join(", ")} {volumes.length === 1 ? "leaves" : "leave"}{" "}
           {from}.{" "}
@@ -166,6 +166,9 @@ function MovePlan({ id, to }: { readonly id: string; readonly to: string }) {
               live: `${instance} migrates live, with its memory, and pauses for the switch.`,
             }[mode]
           }
+          {leftBehind.map(
+            ({ volume, snapshot }) => ` The restore of ${volume} cannot be undone afterwards: ${snapshot} stays behind.`,
+          )}
         </p>
       )}
     </Loaded>

@@ -2,6 +2,7 @@
 import { agents } from "@aether/core/internal/cluster/agent/state";
 import { holderOf } from "@aether/core/internal/maintenance/operation/state";
 import { VolumeSnapshotsListed } from "@aether/core/internal/storage/backup/events";
+import { keptByRestore } from "@aether/core/internal/storage/backup/testing/kept-data";
 import { VmSnapshotForgotten, VmSnapshotTaken } from "@aether/core/internal/storage/vm-snapshot/events";
 import {
   VolumeMigrationBegun,
@@ -294,6 +295,17 @@ it("a switch in place replaces no machine, since it stops nothing", async () => 
   const disposable = await m.runMachine("cache", { onDrain: "stop" });
   const leaves = (id: string) => leavesBeforeSwitch(m.world, m.world.get(placements, id) as Placement);
   expect([leaves(placement), leaves(disposable)]).toEqual([false, true]);
+});
+
+it("a rebalance leaves the machines whose restore can still be undone, and they show what would stay behind", async () => {
+  const m = new MachineMarket("a1");
+  await m.runMachine("db", { replicas: 4 }, { volumes: [localVolume] });
+  m.apply([0, 1, 2, 3].map((slot) => keptByRestore(`db.${slot}.data`, "a1")));
+  m.add("a2");
+  await m.order("SetPool", "default", { pool: { ...defaultPool, rebalanceEveryMs: 600_000 } });
+  await m.pass(3_600_000);
+  expect(m.ends).toEqual([]);
+  expect(m.show("db").instances[0]?.migration?.leftBehind).toMatchObject([{ volume: "db.0.data" }]);
 });
 
 it("a pool rebalances by itself within its limits, and only by live migration", async () => {

@@ -1,0 +1,19 @@
+import { expect, it } from "vitest";
+import { confirmLeftBehind } from "./left-behind.ts";
+
+const leftBehind = [{ volume: "db.0.data", snapshot: "before-restore-0000000a", keptUntil: 0 }];
+
+it.each([
+  { inIsTerminal: true, yes: false, end: "not confirmed: nothing was changed" },
+  { inIsTerminal: true, yes: true, end: "goes on" },
+  { inIsTerminal: false, yes: false, end: "goes on" },
+])("a migration that ends an undo warns, and with %j a no has this effect", async ({ inIsTerminal, yes, end }) => {
+  const said: string[] = [];
+  const shell = { inIsTerminal, err: (text: string) => void said.push(text), ask: () => Promise.resolve("n") };
+  const ended = await confirmLeftBehind(shell, leftBehind, yes).then(
+    () => "goes on",
+    (error: Error) => error.message,
+  );
+  expect(ended).toBe(end);
+  expect(said).toEqual([expect.stringMatching(/^warning: the restore of db.0.data can be undone .*before-restore-0000000a/)]);
+});

@@ -1,0 +1,22 @@
+/** Tells that a migration ends the undo of a restore. */
+import type { KeptData } from "@aether/core/internal/workloads/scheduler/shapes";
+import { confirm } from "../../base/terminal/confirm.ts";
+import { momentText } from "../../base/terminal/moment.ts";
+import type { Shell } from "../../base/terminal/shell.ts";
+
+export const leftBehindLines = (leftBehind: readonly KeptData[] = []): readonly string[] =>
+  leftBehind.map(
+    ({ volume, snapshot, keptUntil }) =>
+      `the restore of ${volume} can be undone until ${momentText(keptUntil)}, but not after a migration: the snapshot ${snapshot} stays behind`,
+  );
+
+/** Without a terminal it only warns: the source keeps the data, and scripts that restore and then migrate must go on working. */
+export async function confirmLeftBehind(
+  shell: Pick<Shell, "ask" | "err" | "inIsTerminal">,
+  leftBehind: readonly KeptData[] | undefined,
+  yes: boolean,
+): Promise<void> {
+  if (leftBehind === undefined) return;
+  for (const line of leftBehindLines(leftBehind)) shell.err(`warning: ${line}\n`);
+  if (shell.inIsTerminal) await confirm(shell, "The source keeps it for a day, where you can only copy it by hand", yes);
+}
