@@ -3,7 +3,7 @@ import { faultCharsMax } from "@aether/core/internal/storage/job/limits";
 import type { DiskDriver } from "../../workloads/runtime/runtime.ts";
 import { runTool, ToolError } from "../../workloads/runtime/tool.ts";
 import { reasonOf } from "../../workloads/tasks/record.ts";
-import { hasSnapshot, refuseOverfill, slow, type Disk } from "../drivers/content.ts";
+import { hasSnapshot, refuseOverfill, slow } from "../drivers/content.ts";
 import { FolderContent, scratchFolder } from "../drivers/folder-content.ts";
 import { imageIn } from "../drivers/qcow2.ts";
 import { writtenBy, type Job, type JobVolume } from "./job.ts";
@@ -11,11 +11,8 @@ import { writtenBy, type Job, type JobVolume } from "./job.ts";
 /** qemu-img check's exit code for an image that only wastes room. */
 const leakedClustersCode = 3;
 
-/**
- * Call it when the instance has stopped, and before the driver commits the swap. The new data of a qcow2 image must be staged by then.
- * `stage` is that of a restore.
- */
-export async function keepReplacedData(job: Job, disk: JobVolume, stage?: Disk): Promise<void> {
+/** Call it when the instance has stopped, and before the driver commits the swap. The new data of a restore or an image must be staged. */
+export async function keepReplacedData(job: Job, disk: JobVolume): Promise<void> {
   const name = job.order.keepAs;
   if (name === undefined) return;
   const driver = await job.on(disk).driver();
@@ -25,7 +22,7 @@ export async function keepReplacedData(job: Job, disk: JobVolume, stage?: Disk):
     if (driver instanceof FolderContent) return await driver.keepAtNextSwap(disk.volume, name);
     if (disk.driver === "qcow2") await refuseDamagedImage(await job.on(disk).place());
     await driver.takeSnapshot(disk.volume, name);
-    await giveWayToSwap(job, driver, disk, stage);
+    await giveWayToSwap(job, driver, disk);
   } catch (error) {
     job.outcome.kept = { name, volumes: [], whyNot: reasonOf(error).slice(0, faultCharsMax).toWellFormed() };
   }
@@ -42,9 +39,9 @@ export async function noteKeptData(job: Job): Promise<void> {
 }
 
 /** With the snapshot the old data frees no room. It is deleted again if the swap would then not fit. */
-async function giveWayToSwap(job: Job, driver: DiskDriver, disk: JobVolume, stage: Disk | undefined): Promise<void> {
+async function giveWayToSwap(job: Job, driver: DiskDriver, disk: JobVolume): Promise<void> {
   try {
-    await refuseOverfill(driver, await measureSwap(job, driver, disk, stage), "the old data beside the new");
+    await refuseOverfill(driver, await measureSwap(job, driver, disk), "the old data beside the new");
   } catch (error) {
     await driver.deleteSnapshot(disk.volume, job.order.keepAs ?? "");
     throw error;
@@ -52,17 +49,15 @@ async function giveWayToSwap(job: Job, driver: DiskDriver, disk: JobVolume, stag
 }
 
 /** The bytes that the swap still takes of the pool. An image or a dataset that has snapshots is overwritten with a copy of its stage. */
-async function measureSwap(job: Job, driver: DiskDriver, disk: JobVolume, stage: Disk | undefined): Promise<number> {
+async function measureSwap(job: Job, driver: DiskDriver, disk: JobVolume): Promise<number> {
   const { task } = job.order;
   if (disk.driver === "qcow2") return measureFolder(scratchFolder(await job.on(disk).place()));
   if (task.kind === "rollback") return (await driver.measureRollBack?.(disk.volume, task.name)) ?? 0;
-  if (disk.driver !== "zfs") return 0;
-  // ZFS counts a file's blocks only some seconds after they are written.
-  return stage?.type === "folder" ? measureFolder(stage.path, "--apparent-size") : disk.sizeBytes;
+  return (await driver.measureSwap?.(disk.volume)) ?? 0;
 }
 
-const measureFolder = async (folder: string, ...options: readonly string[]): Promise<number> =>
-  Number.parseInt(await runTool("du", ["--summarize", "--block-size=1", ...options, "--", folder], slow), 10);
+const measureFolder = async (folder: string): Promise<number> =>
+  Number.parseInt(await runTool("du", ["--summarize", "--block-size=1", "--", folder], slow), 10);
 
 /** An image with a snapshot is overwritten in place, so its damage would outlast the restore. Without one it is made anew. */
 async function refuseDamagedImage(folder: string): Promise<void> {

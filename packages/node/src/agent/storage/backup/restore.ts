@@ -28,7 +28,7 @@ export async function restore(job: Job, from: string, backup: string): Promise<v
     // Note this node as the writer before the swap. The former holder may see the same disk, and would otherwise set this data aside.
     if (location !== undefined && !isShared(job.order.driver)) await notes.add("node", node);
     await job.awaitSwap();
-    await keepReplacedData(job, job.order, stage);
+    await keepReplacedData(job, job.order);
     await notes.set("tenant", tenant ?? "");
   });
   await notes.set("began", null);

@@ -58,6 +58,8 @@ export interface VolumeContent {
   rollBack(id: string, name: string, hold?: Hold): Promise<void>;
   /** The most that `rollBack` takes of the pool. Only a driver that cannot make its copy while the instance runs tells it. */
   measureRollBack?(id: string, name: string): Promise<number>;
+  /** Inside `replace`, when the stage is filled: what the swap still takes of the pool, given the volume's present snapshots. */
+  measureSwap?(id: string): Promise<number>;
   /**
    * No task may run with the volume, which is made if it is not there. `fill` writes the new content into an empty stage of this type;
    * a driver without devices gives a folder. After a failure or crash the volume is wholly old or wholly new. All snapshots stay.

@@ -12,6 +12,7 @@ import {
   noData,
   noSnapshot,
   oldestFirst,
+  refuseOverfill,
   reserveOf,
   slow,
   type OpenSnapshot,
@@ -198,6 +199,13 @@ export class LvmDriver implements DiskDriver {
 
   measureRollBack = async (id: string, name: string): Promise<number> => (this.#pool ? 0 : (await this.#find(id, name))[1].bytes);
 
+  /** Outside a thin pool a volume with snapshots is overwritten, so it must first grow to the draft's size. */
+  async measureSwap(id: string): Promise<number> {
+    if (this.#pool || (await this.listSnapshots(id)).length === 0) return 0;
+    const volumes = await this.#volumes();
+    return (volumes.get(temporaryName(id))?.bytes ?? 0) - (volumes.get(nameOf(id))?.bytes ?? 0);
+  }
+
   async replace(id: string, sizeBytes: number, type: Disk["type"], fill: (stage: Disk) => Promise<void>): Promise<void> {
     const found = (await this.#volumes()).get(nameOf(id));
     if (found !== undefined && found.type !== type) throw new Error(`the volume ${id} is no ${type}`);
@@ -218,6 +226,8 @@ export class LvmDriver implements DiskDriver {
       await fill(staging);
       await this.#unmount(staging);
       await runTool("sync", ["--", this.#device(staging)], slow);
+      // After the commit a full group would leave the volume unusable until somebody makes room.
+      await refuseOverfill(this, await this.measureSwap(id), "the new data beside the volume's snapshots");
       await lvm("lvrename", this.#group, staging, restoredOf(id));
     } finally {
       await this.#remove(staging);

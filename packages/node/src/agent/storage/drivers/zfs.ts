@@ -157,15 +157,21 @@ export class ZfsDriver implements DiskDriver {
     try {
       await this.#create(temporary, sizeBytes, type);
       await fill(await this.#open(temporary));
-      await flushToPool(await this.#open(temporary), temporary);
       // After the commit a full pool would leave the volume half overwritten.
-      if ((await this.snapshotsOf(dataset)).length > 0)
-        await refuseOverfill(this, await measureOverwrite(dataset, temporary), "the new data beside the volume's snapshots");
+      await refuseOverfill(this, await this.measureSwap(id), "the new data beside the volume's snapshots");
       await rename(temporary, this.datasetOf(id, "restored"));
     } finally {
       await this.destroy(temporary);
     }
     await this.#finishRestore(id);
+  }
+
+  /** It flushes the draft, because ZFS counts blocks only some seconds after they are written. */
+  async measureSwap(id: string): Promise<number> {
+    const dataset = this.datasetOf(id);
+    const draft = this.datasetOf(id, "draft");
+    await flushToPool(await this.#open(draft), draft);
+    return (await this.snapshotsOf(dataset)).length === 0 ? 0 : measureOverwrite(dataset, draft);
   }
 
   async destroy(dataset: string): Promise<void> {
@@ -234,6 +240,8 @@ export class ZfsDriver implements DiskDriver {
   async #open(dataset: string): Promise<Disk> {
     if ((await readDiskType(dataset)) === "device") return { type: "device", path: await awaitLink(this.#devices, dataset) };
     if ((await property("mounted", dataset)) !== "yes") await zfs("mount", dataset);
+    // A visible `.zfs` would count as data: copies would take it along, and a swap would try to delete the snapshots in it.
+    if ((await property("snapdir", dataset)) === "visible") await zfs("set", "snapdir=hidden", dataset);
     return { type: "folder", path: await mountPoint(dataset) };
   }
 

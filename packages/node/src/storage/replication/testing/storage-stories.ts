@@ -20,6 +20,7 @@ const { backsUpOneMomentOfFiles } = await import("../../../agent/storage/backup/
 const { keepsZvols, sendsZfsStreams } = await import("./zfs-story.ts");
 const { moveStory } = await import("../../../agent/storage/migration/testing/story.ts");
 const poolStories = await import("./pool-story.ts");
+const undoStories = await import("./undo-stories.ts");
 
 async function zfs(): Promise<void> {
   await keepsSnapshots(new ZfsDriver("tank"));
@@ -87,6 +88,7 @@ const stories = {
   zfsToLvm: () => move("zfs", "lvm"),
   lvmToFolder: () => move("lvm", "folder"),
   ...poolStories,
+  ...undoStories,
   nfs,
   zfs,
   zvols: keepsZvols,
