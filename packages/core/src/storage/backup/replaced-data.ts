@@ -33,8 +33,6 @@ function whyNotKept(world: World, disks: readonly string[], node: string): strin
     const row = world.get(volumes, volume)?.row;
     if (row?.wanted !== "kept" || !row.used) return "there is none";
     if (row.node !== node && !isShared(row.driver)) return `${row.node} sets it aside`;
-    // Its snapshots are taken while the resource is up, and the swap needs it down.
-    if (row.driver === "drbd") return "a DRBD volume cannot keep it; take a snapshot first";
     if (listSnapshots(world, volume).filter(({ scheduled }) => !scheduled).length >= ownSnapshotsMax)
       return `${volume} has ${ownSnapshotsMax} snapshots`;
   }

@@ -4,6 +4,7 @@ import { featureLevelOf } from "@aether/core/internal/cluster/cluster/state";
 import { planRestore } from "@aether/core/internal/storage/backup/replaced-data";
 import { listSnapshots } from "@aether/core/internal/storage/backup/target";
 import { volumeJobs } from "@aether/core/internal/storage/job/state";
+import { VolumeRebound } from "@aether/core/internal/storage/volume/events";
 import { templateOf } from "@aether/core/internal/workloads/spec/testing/specs";
 import { describe, expect, it } from "vitest";
 import { refuseSnapshots } from "../../agent/workloads/migration/blockers.ts";
@@ -95,6 +96,12 @@ describe("the data that a restore replaces", () => {
     m.reportAgent("a1", { level: 6 });
     expect(planRestore(m.world, id)?.whyNotKept).toBe("the agent of a1 is older than 0.7.0");
     expect(keepAsOf(m, await ask(m, restore))).toBeUndefined();
+  });
+
+  it("is kept on DRBD too", async () => {
+    const m = raiseLevel(await running({}, {}, 7));
+    m.apply([VolumeRebound.of(id, { storage: { driver: "drbd" } })]);
+    expect(planRestore(m.world, id)?.whyNotKept).toBeNull();
   });
 
   it("is not taken from what another node has left over", async () => {

@@ -13,6 +13,7 @@ import type { Follower, FollowerPorts } from "./follower.ts";
 import { Followers } from "./followers.ts";
 import { dataOf, KernelDevice } from "./kernel-device.ts";
 import { readEvents, watchEvents, type DrbdHost } from "./kernel.ts";
+import { StrandedData, sweepEveryMs } from "./stranded-data.ts";
 
 /** A start that waits keeps one of the node's few places for preparations. It is tried again. */
 const promotionMs = { max: 60_000, poll: 250 };
@@ -26,6 +27,8 @@ export class DrbdDriver implements DiskDriver {
   readonly #deviceOf: (id: string) => KernelDevice;
   readonly #stopWatching: () => void;
   readonly #log: FollowerPorts["log"];
+  readonly #stranded: StrandedData;
+  readonly #sweeps: NodeJS.Timeout;
   /** The volumes that may have a resource here. Undefined while the view cannot tell. */
   #known: ReadonlySet<string> | undefined;
   #retry: NodeJS.Timeout | undefined;
@@ -40,11 +43,16 @@ export class DrbdDriver implements DiskDriver {
     };
     this.followers = new Followers(ports, this.#deviceOf);
     this.#stopWatching = watchEvents((event) => this.#onEvent(event));
+    this.#stranded = new StrandedData(ports.node, this);
+    const warn = (volume: string, error: unknown) =>
+      this.#log.warn("drbd-failed", { volume, step: "sweep", why: reasonOf(error) });
+    this.#sweeps = setInterval(() => void this.#stranded.sweep(Date.now(), warn), sweepEveryMs).unref();
   }
 
   obey(orders: Pick<Orders, "view" | "settled">): void {
     this.followers.obey(orders);
     const { view, settled } = orders;
+    if (settled) for (const [id, order] of volumesOf(view)) this.#stranded.note(id, order);
     const onDrbd = [...volumesOf(view)].flatMap(([id, { driver }]) => (driver === "drbd" ? id : []));
     // Both ends of a volume's migration have a resource while the volume is elsewhere.
     const moving = [...volumeMigrationsInView.entries(view)].flatMap(([, { volumes }]) => volumes.map(({ id }) => id));
@@ -56,6 +64,7 @@ export class DrbdDriver implements DiskDriver {
   close(): void {
     this.#known = undefined;
     this.#stopWatching();
+    clearInterval(this.#sweeps);
     this.followers.close();
   }
 
@@ -67,6 +76,7 @@ export class DrbdDriver implements DiskDriver {
   openSnapshot = (id: string, name: string) => this.#lvm.openSnapshot(dataOf(id), name);
   deleteSnapshot = (id: string, name: string) => this.#lvm.deleteSnapshot(dataOf(id), name);
   measureRollBack = (id: string, name: string) => this.#lvm.measureRollBack(dataOf(id), name);
+  measureSwap = (id: string) => this.#lvm.measureSwap(dataOf(id));
 
   attach = async (id: string, sizeBytes: number, type: Disk["type"]): Promise<Disk> =>
     (await this.#promoted(id, { sizeBytes, type })).open(type);

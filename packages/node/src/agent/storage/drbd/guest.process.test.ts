@@ -9,6 +9,7 @@ import type { DrbdStory } from "./testing/stories.ts";
 const stories: Record<DrbdStory, string> = {
   incomplete: "an incomplete copy counts as whole only after a restore has succeeded, and can be set aside",
   strays: "a resource that the view lacks gives up its port, and keeps its data",
+  undo: "the data that a restore replaces is kept, comes back, and is removed",
   secondaries: "a secondary is cut off, diverges, changes its address, is removed and comes back, under a writer",
   failover: "after an upgrade that yields to the writer, a primary is cut off, and replaced after its fence without a lost write",
   twoPrimaries: "two nodes are primary only during a live migration, which may lose its link or its source",

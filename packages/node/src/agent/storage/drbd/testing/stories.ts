@@ -57,12 +57,18 @@ async function strays(): Promise<void> {
   assert.doesNotMatch(await sh("ss -ltn"), /:17999/);
 }
 
+async function undo(): Promise<void> {
+  const { undoesRestore } = await import("../../backup/testing/undo-story.ts");
+  await undoesRestore(newDriver(), "drbd", "folder");
+}
+
 const stories = {
   twoPrimaries: async () => (await import("./two-primaries.ts")).twoPrimaries(host),
   secondaries: async () => (await import("./faults.ts")).secondaries(host),
   failover: async () => (await import("./faults.ts")).failover(host),
   incomplete,
   strays,
+  undo,
 };
 export type DrbdStory = keyof typeof stories;
 
