@@ -47,6 +47,10 @@ export async function restore(site: EmulatedSite): Promise<void> {
   // It is refused while an emulated agent is late with its heartbeats.
   await site.until("the removal is ordered", () => site.aether("volume", "remove", id, "--copy", secondary.name, "--yes"));
   await returnTo(site, backup);
+  // With the replaced data in it, the source of the next migration would keep its copy for a day.
+  const listed = await site.aether("volume", "backup", "list", id);
+  for (const kept of listed.match(/before-restore-\w{8}/g) ?? [])
+    await site.aether("volume", "remove", id, "--snapshot", kept, "--yes");
 }
 
 export async function migrate(site: EmulatedSite): Promise<void> {
