@@ -230,7 +230,7 @@ describe("workloads", { timeout: 180_000 }, () => {
     expect((await aether(`node show ${node}`)).stdout).toMatch(/reserved +cpu 0\.6, memory 160 MiB[^]*\nhello\.0 +running/);
     await run("pinned", `command = ["sleep", "600"]\nsingleton = true\nconstraints.nodes = ["${node}"]`);
     const { stderr } = await aether(`node drain ${node}`);
-    expect(stderr).toMatch(/^warning: pinned\.0 stops and stays down, since .* \(node: 2 nodes do not match\)\n/m);
+    expect(stderr).toContain("warning: pinned.0 stops and stays down, since no other node is known to fit");
     await aether("workload remove pinned --purge");
     const moved = await show("hello");
     expect(stderr).toContain(`hello.0 moved to ${moved.node}`);
