@@ -12,8 +12,9 @@ import type { Stream } from "../../world/stream.ts";
 
 const requestsPerMs = 0.1;
 
-export const instancesOf = (routing: Routing | undefined): readonly string[] =>
-  routing?.sides.flatMap(({ instances }) => instances.map(({ id }) => id)) ?? [];
+export const instancesOf = (routing: Routing | undefined): readonly string[] => [
+  ...new Set(routing?.sides.flatMap(({ instances }) => instances.map(({ id }) => id))),
+];
 
 /** It survives its agent's process, but ends with the host's boot or at the deadline that the agent last set (`until`). */
 export class Proxy {

@@ -1,4 +1,5 @@
 /** What must hold of routings and deployments after each entry, evaluated by what the proxies really do. */
+import { withHeaderSides } from "@aether/node/internal/agent/delivery/ingress/header-sides";
 import { agents } from "@aether/core/internal/cluster/agent/state";
 import type { DeploymentEvent } from "@aether/core/internal/delivery/deployment/events";
 import { deployments } from "@aether/core/internal/delivery/deployment/state";
@@ -86,7 +87,8 @@ export class DeploymentRules {
       hold(runs, "traffic shifts only to a candidate that runs", () => id);
     }
     if (trigger !== "routing-confirmed") return;
-    const stored = rows.get(routings, service)?.row.routing.sides;
+    const routing = rows.get(routings, service)?.row.routing;
+    const stored = routing && withHeaderSides(routing).sides;
     for (const { simHost, serves, routings: own, refused } of this.#proxies.filter(this.#awaited())) {
       const listed = instancesOf(own[service]);
       // An entrance without a lease takes out the instances that fail its own checks.

@@ -14,6 +14,7 @@ import { routingsInView } from "@aether/core/internal/delivery/routing/view-key"
 import type { Orders, View, Work } from "../../ports.ts";
 import { reasonOf } from "../../workloads/tasks/record.ts";
 import { CertificateCache } from "./certificate-cache.ts";
+import { withHeaderSides } from "./header-sides.ts";
 import { InstanceChecks } from "./instance-checks.ts";
 import { forever, type Draining, type EntrancePorts, type ProxyTable } from "./ports.ts";
 import { readById } from "./things.ts";
@@ -163,9 +164,10 @@ export class Entrance implements Work {
   /** While a lasting entrance has no lease, no leader removes failing instances from its view. The entrance then checks them itself. */
   #tableOf({ view, leaseUntil }: Orders, { closing: _closing, opened: _opened, lasting, ...settings }: EntranceView): ProxyTable {
     const isStale = lasting === true && leaseUntil <= this.#p.clock.now();
+    const routings = Object.entries(this.#checks.filter(readById(view, routingsInView), isStale));
     return {
       settings,
-      routings: this.#checks.filter(readById(view, routingsInView), isStale),
+      routings: Object.fromEntries(routings.map(([id, routing]) => [id, withHeaderSides(routing)])),
       ...this.#certificates.of(view),
     };
   }

@@ -228,6 +228,21 @@ function drains(s: Stage): void {
 }
 
 function counters(s: Stage): void {
+  it("does not count against a release what a visitor aims at it by the header", async () => {
+    const stable = await s.start("stable");
+    const candidate = await s.start("candidate");
+    const rules = [{ by: "header", name: "x-aether-side", value: "candidate", side: "r2" } as const];
+    await s.rig.route("aimed", routingOf([sideOf("r1", 9_500, stable), sideOf("r2", 500, candidate)], { rules }));
+    const answers = await times(30, () => s.who("/fail", { "x-aether-side": "candidate" }));
+    expect(new Set(answers)).toEqual(new Set(["candidate"]));
+    const counted = await s.rig.entrance.traffic(["aimed"]);
+    expect(Object.fromEntries(counted.map(({ side, errors }) => [side, errors]))).toEqual({
+      r1: 0,
+      r2: 0,
+      "header.candidate": 30,
+    });
+  });
+
   it("counts requests, errors, latency, what is in flight and what waits, for each side", async () => {
     const [a, b, meter] = [await s.start("a"), await s.start("b"), new TrafficMeter("counted")];
     const rules = [{ by: "header", name: "side", value: "b", side: "b" } as const];
