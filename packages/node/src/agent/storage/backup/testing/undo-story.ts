@@ -33,9 +33,9 @@ export async function undoesRestore(driver: DiskDriver, name: JobOrder["driver"]
 
   assert.deepEqual(await run({ kind: "remove-snapshot", name: "kept" }), { snapshots: ["undone"] });
   assert.equal(readAt(await attach(), 0, 3), "old");
-  const undoneData = await driver.openSnapshot(undoVolume, "undone");
-  assert.equal(readAt(fileOf(undoneData), 0, 3), "new");
-  await undoneData.close();
+  assert.deepEqual(await run({ kind: "rollback", name: "undone" }), { snapshots: ["undone"] });
+  assert.deepEqual(await run({ kind: "remove-snapshot", name: "undone" }), { snapshots: [] });
+  assert.equal(readAt(await attach(), 0, 3), "new");
   await driver.delete(undoVolume);
   rmSync(folder, { recursive: true });
 }
