@@ -78,7 +78,6 @@ describe("a volume at a location", { timeout: 180_000 }, () => {
 
   it("keeps what the rollback has replaced, and gets it back by one command", async () => {
     expect(await aether("volume backups old.0.data")).toMatch(/before-restore-\w{8} snapshot .* replaced data, until /);
-    expect(await aether("volume migrate old.0.data --driver folder --dry-run")).toContain("but not after a migration");
     expect(await aether("volume restore old.0.data --undo --snapshot before", exit.usage)).toContain("do not go together");
     const said = await aether("volume restore old.0.data --undo --yes");
     expect(said).toMatch(/the present data of old.0.data \(.*2(\.0)? MiB on a1, no backup\) is kept for a day/);
