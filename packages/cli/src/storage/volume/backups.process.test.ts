@@ -84,6 +84,11 @@ describe("a volume at a location", { timeout: 180_000 }, () => {
     await expect.poll(starts, patiently).toBe("damaged\npg\n");
   });
 
+  it("could not be undone after a migration, whose plan says so", async () => {
+    await aether("volume remove old.0.data --snapshot before --yes");
+    expect(await aether("volume migrate old.0.data --driver folder --dry-run")).toContain("but not after a migration");
+  });
+
   it("is deleted with its last writer", async () => {
     await aether("workload remove pg --purge --volumes --yes");
     await expect.poll(() => readdirSync(join(disk, "aether-volumes")), patiently).toEqual([]);
