@@ -41,7 +41,8 @@ const requireBuiltins: Plugin = {
 
 writeStubs();
 
-const [page, consolePage] = [await bundlePage(), await bundleConsole()];
+const page = await bundlePage();
+const consolePage = await bundleConsole();
 
 /** The daemon carries the dashboard's page inside and the command the console's, so that neither needs esbuild. */
 const embedPage = (filter: RegExp, { texts }: typeof page): Plugin => ({

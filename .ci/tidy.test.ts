@@ -183,7 +183,8 @@ describe("dependencies", () => {
   });
 
   it("are the same for who installs the repository and for who installs the command's package", () => {
-    const [repository, command] = [manifestOf("package.json"), manifestOf("packages/cli/package.json")];
+    const repository = manifestOf("package.json");
+    const command = manifestOf("packages/cli/package.json");
     expect(repository.optionalDependencies).toEqual(command.optionalDependencies);
     // All else is in the bundles.
     expect([repository.dependencies, command.dependencies, command.devDependencies]).toEqual([undefined, undefined, undefined]);

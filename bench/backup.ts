@@ -121,12 +121,14 @@ async function addAndCommit(dir: string): Promise<number> {
 /** After many backups, packed as the leader packs them: its bytes, and those that git makes of a clone. */
 async function sizes(dir: string, rows: number, backups: number): Promise<BackupData["repository"]> {
   const result = await runAlone(dir, rows, backups, []);
-  const [ours, clone] = [join(dir, "backup.git"), join(dir, "clone.git")];
+  const ours = join(dir, "backup.git");
+  const clone = join(dir, "clone.git");
   const complaints = await run("git", ["-C", ours, "fsck", "--strict", "--no-dangling"]);
   if (complaints !== "") throw new Error(`git says of the repository: ${complaints.slice(0, 500)}`);
   await run("git", ["clone", "--quiet", "--bare", "--no-local", ours, clone]);
   await run("git", ["-C", clone, "gc", "--quiet", "--prune=now"]);
-  const [bytes, gcBytes] = [packBytes(ours), packBytes(clone)];
+  const bytes = packBytes(ours);
+  const gcBytes = packBytes(clone);
   report(
     `after ${backups} backups: ${bytes} bytes, ${gcBytes} after git gc; ${result.packing.count} times packed, ${result.packing.ms} ms`,
   );

@@ -13,7 +13,8 @@ if (!parsed.ok) throw new Error(parsed.why);
 const obstacle = guestObstacle();
 if (obstacle !== null) throw new Error(`this computer cannot run the guests: ${obstacle}`);
 console.log(machineLine());
-const [site, rows] = [new EmulatedSite(), [["to", "longest gap between answers, ms", `${goalMs} ms`]]];
+const site = new EmulatedSite();
+const rows = [["to", "longest gap between answers, ms", `${goalMs} ms`]];
 process.once("SIGINT", () => void site.dispose().finally(() => process.exit(130)));
 try {
   await startForFlips(site);

@@ -171,7 +171,8 @@ function drawn(series: Series, x: Scale, y: Scale): string[] {
     ),
     ...series.points.flatMap((point) => {
       if (point.note === undefined) return [];
-      const [left, top] = [x.at(point.x) + 6, y.at(point.y) - 6];
+      const left = x.at(point.x) + 6;
+      const top = y.at(point.y) - 6;
       return `<text class="faint note" x="${n(left)}" y="${n(top)}">${escape(point.note)}</text>`;
     }),
   ];

@@ -39,7 +39,9 @@ export interface Pace {
   readonly lagMs: number;
 }
 
-const [cluster, machinesMax, plenty] = ["conform", 5_000, 1e9];
+const cluster = "conform";
+const machinesMax = 5_000;
+const plenty = 1e9;
 export const hetznerToken = "hetzner-bench-token-0123456789abcdef0123456789abcdef0123456789ab";
 const home = "/home/bench";
 const gcpFile = `${home}/.config/gcloud/application_default_credentials.json`;

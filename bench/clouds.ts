@@ -54,7 +54,8 @@ async function madeBy(name: VendorName, wanted: readonly string[], isTogether: b
   const { compute } = provider;
   const began = performance.now();
   await runPromise(provider.preflight);
-  const [preflightCalls, preflightMs] = [open.calls(), performance.now() - began];
+  const preflightCalls = open.calls();
+  const preflightMs = performance.now() - began;
   let acceptedMs = 0;
   const one = async (node: string): Promise<void> => {
     const { instance } = await runPromise(compute.ensure(vendors[name].spec(node)));

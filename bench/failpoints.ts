@@ -40,7 +40,8 @@ for (let round = 0; round < rounds; round++) {
   without.push(took(bare));
   withCheck.push(took(checked));
 }
-const [before, after] = [median(without), median(withCheck)];
+const before = median(without);
+const after = median(withCheck);
 console.log(
   `without ${before.toFixed(2)} ns, with the check ${after.toFixed(2)} ns: ${(after - before).toFixed(2)} ns a passage (${sum})`,
 );

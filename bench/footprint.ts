@@ -15,7 +15,9 @@ import { pause, type Stage } from "./stage.ts";
 import { highest } from "./statistics.ts";
 
 const MiB = 2 ** 20;
-const [idleSeconds, replicas, uploadParts] = [15, 60, 200];
+const idleSeconds = 15;
+const replicas = 60;
+const uploadParts = 200;
 
 const atMost = (name: string, most: number, what: string, measured: number): Guard => ({
   name,
@@ -51,7 +53,8 @@ export async function guardNewMember(cluster: AetherCluster, inspector: Inspecto
 async function sendParts({ harness }: AetherCluster): Promise<void> {
   const tls = clientTls(await harness.material("operator", "bench"), { clusterId: harness.clusterId });
   const client = openHttpClient({ endpoints: [harness.node("n1").address], tls });
-  const [path, body] = [apiPaths.artifacts.append(`sha256:${"0".repeat(64)}`), Buffer.alloc(partBytes)];
+  const path = apiPaths.artifacts.append(`sha256:${"0".repeat(64)}`);
+  const body = Buffer.alloc(partBytes);
   try {
     for (let part = 0; part < uploadParts; part++) {
       const answer = await client.call("PUT", `${path}?offset=${part * partBytes}&bytes=${uploadParts * partBytes}`, { body });

@@ -21,7 +21,8 @@ const operator = new Operator(
   '[cluster]\nname = "{name}"\nsize = 3\n[cloud]\nprovider = "local"\n[members]\nagents = false\n',
 );
 const at = (name: string): string => join(operator.folder, name);
-const [clone, remote] = [new Upstream(at("clone")), new Upstream(at("fleet.git"), "--bare")];
+const clone = new Upstream(at("clone"));
+const remote = new Upstream(at("fleet.git"), "--bare");
 const server = await serveGit(operator.folder, { tls: true, user: "aether", token: "token" });
 /** Nothing runs, so that no agent competes with what is measured. */
 const workload = (round: number): string => `command = ["sleep", "600"]\nreplicas = 0\nenvironment = { ROUND = "${round}" }\n`;

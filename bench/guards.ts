@@ -109,7 +109,8 @@ async function independence({ stage, cluster }: Watched): Promise<Guard> {
     }
     await untilCaughtUp(cluster, third);
   }
-  const [running, stopped] = [median(p50.running), median(p50.stopped)];
+  const running = median(p50.running);
+  const stopped = median(p50.stopped);
   const ratio = stopped / running;
   const rule = `p50 at ${pausedInFlight} in flight less than 10 % worse while a follower is stopped`;
   const measured = `${stopped.toFixed(2)} ms against ${running.toFixed(2)} ms, ratio ${ratio.toFixed(2)}`;

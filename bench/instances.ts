@@ -20,13 +20,15 @@ if (!parsed.ok) throw new Error(parsed.why);
 const { options } = parsed.request;
 requireOpenFiles(options.agents);
 
-const [replicas, withinMs] = [1_000, 240_000];
+const replicas = 1_000;
+const withinMs = 240_000;
 const workloads = Math.ceil((20 * options.agents) / replicas);
 const wanted = workloads * replicas;
 
 async function measure(market: Market): Promise<void> {
   const { fleet } = market;
-  const [{ place, term }, began] = [await fleet.leader(), performance.now()];
+  const { place, term } = await fleet.leader();
+  const began = performance.now();
   const seconds = (): string => fixed((performance.now() - began) / 1_000, 1);
   const countReady = async (): Promise<number> =>
     sum((await fleet.read<typeof WorkloadsAnswer.Type>(place, "/v1/workloads")).workloads.map(({ ready }) => ready));

@@ -30,7 +30,9 @@ const { values } = parseArgs({
   },
 });
 if (values.dir === undefined) throw new Error("--dir is needed");
-const [rows, incrementals, changes] = [Number(values.rows), Number(values.incrementals), Number(values.changes)];
+const rows = Number(values.rows);
+const incrementals = Number(values.incrementals);
+const changes = Number(values.changes);
 const batch = 256;
 
 /** About 600 bytes as JSON: some words that all have, and half of it its own. */
@@ -80,7 +82,8 @@ const writer = await BackupWriter.open({
 const heldBefore = process.memoryUsage.rss();
 const delays = monitorEventLoopDelay({ resolution: 1 });
 delays.enable();
-const [began, cpuBefore] = [performance.now(), cpuMs()];
+const began = performance.now();
+const cpuBefore = cpuMs();
 const made = await writer.backup("bench");
 const first = {
   ms: Math.round(performance.now() - began),
@@ -113,11 +116,13 @@ for (let round = 0; round < incrementals; round++) {
     alone,
   );
   await new Promise((resolve) => setImmediate(resolve));
-  const [from, cpuFrom] = [performance.now(), cpuMs()];
+  const from = performance.now();
+  const cpuFrom = cpuMs();
   await writer.backup("bench");
   took.push(rounded(performance.now() - from));
   cpu.push(rounded(cpuMs() - cpuFrom));
-  const [packFrom, packCpu] = [performance.now(), cpuMs()];
+  const packFrom = performance.now();
+  const packCpu = cpuMs();
   if ((await consolidate(writer.repository, { pace: noPace })) !== null) packing.count++;
   packing.ms += Math.round(performance.now() - packFrom);
   packing.cpuMs += Math.round(cpuMs() - packCpu);

@@ -40,7 +40,8 @@ async function measureRound(runtimes: Runtimes, vm: Machine): Promise<Round> {
     { kind: "vm", vm, command, resources: { cpuMillis: 1_000, memoryBytes, diskBytes: 0 } },
     { artifacts: imageFiles },
   );
-  const [runtime, up] = [await runtimes.of(task), Promise.withResolvers<{ at: number; guestMs: number }>()];
+  const runtime = await runtimes.of(task);
+  const up = Promise.withResolvers<{ at: number; guestMs: number }>();
   const log = () => textIn(join(task.folder, logName));
   const watcher = watch(task.folder, () => {
     const [, seconds] = /up after ([\d.]+) /.exec(log()) ?? [];

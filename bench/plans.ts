@@ -50,7 +50,8 @@ function cpuMs(): number {
 }
 
 async function measure(what: string, code: number): Promise<void> {
-  const [times, costs]: [number[], number[]] = [[], []];
+  const times: number[] = [];
+  const costs: number[] = [];
   for (let round = 0; round < rounds; round++) {
     const before = cpuMs();
     times.push(await timed(code, "diff", folder, "--owner", "bench", "--prune"));

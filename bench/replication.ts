@@ -37,7 +37,8 @@ const writes = (): readonly number[] =>
   Array.from(logOf(task).matchAll(/wrote ([\d.]+)\s/g), ([, seconds]) => 1_000 * Number(seconds));
 
 async function awaitWrite(): Promise<void> {
-  const [before, giveUpAt] = [writes().length, performance.now() + 300_000];
+  const before = writes().length;
+  const giveUpAt = performance.now() + 300_000;
   for (; writes().length === before; await sleep(100))
     if (performance.now() > giveUpAt) throw new Error(`the guest does not write: ${logOf(task)}`);
 }
@@ -62,7 +63,8 @@ const pair = await startPair({ driver: "folder" }, (node) => ({
 }));
 
 async function measure(title: string, count: number, work: () => Promise<unknown>): Promise<string[]> {
-  const [gaps, sent] = [new Array<number>(), new Array<number>()];
+  const gaps = new Array<number>();
+  const sent = new Array<number>();
   for (let round = 0; round < count; round += 1) {
     await sleep(restMs);
     pair.wire.bytes = 0;

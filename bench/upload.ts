@@ -36,7 +36,8 @@ async function msOf(work: () => Promise<void> | void): Promise<number> {
 try {
   console.log(`${commitLine()}\n${machineLine()}`);
   await aether("cluster", "bootstrap", operator.file);
-  const [ours, byHand] = [new Array<number>(), new Array<number>()];
+  const ours = new Array<number>();
+  const byHand = new Array<number>();
   for (let round = 1; round <= rounds; round++) {
     shell('head -c 1G /dev/urandom >"$1"; rm -f "$1".?; sync');
     ours.push(await msOf(() => upload(String(round))));

@@ -70,7 +70,8 @@ interface ImageFacts {
 /** An image of one layer, which `fill` writes into a folder. The same files give the same bytes. */
 export function writeOciArchive(file: string, { name, config, level }: ImageFacts, fill: (folder: string) => void): void {
   const work = mkdtempSync(join(tmpdir(), "aether-image-"));
-  const [files, layout] = [join(work, "files"), join(work, "layout")];
+  const files = join(work, "files");
+  const layout = join(work, "layout");
   const add = (type: string, content: Buffer | object) => {
     const bytes = Buffer.isBuffer(content) ? content : Buffer.from(JSON.stringify(content));
     writeFileSync(join(layout, "blobs/sha256", hash("sha256", bytes)), bytes);

@@ -60,7 +60,8 @@ for (const name of wanted) {
   await makeMachineBundle(root, arch, join(out, `aether-${version}-linux-${arch}.tar.gz`), values.quick ? 0 : 6);
 }
 if (wanted.includes(imageArch)) {
-  const [file, missing] = [join(out, `aether-kubernetes-${version}-${imageArch}.oci.tar`), findMissingTool()];
+  const file = join(out, `aether-kubernetes-${version}-${imageArch}.oci.tar`);
+  const missing = findMissingTool();
   if (missing === undefined) makeImage(root, version, file, values.quick ? 0 : 6);
   else process.stderr.write(`warning: the image for Kubernetes is left out, because this computer has no ${missing}\n`);
 }

@@ -79,7 +79,8 @@ describe("the schedule", () => {
     const starts: string[] = [];
     const ratios: number[] = [];
     const running: { at: number; end: () => void }[] = [];
-    let [now, isDone] = [0, false];
+    let now = 0;
+    let isDone = false;
     void runSchedule({
       groups: groups.map((jobs, at) => ({ jobs, isRequired: at === 0 })),
       workers,

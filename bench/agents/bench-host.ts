@@ -83,7 +83,8 @@ export class BenchHost {
 
   /** Reconnects without a pause, to this member. Resolves with the view. */
   async moveTo(address: string): Promise<void> {
-    [this.#destination, this.#skipsPause] = [address, true];
+    this.#destination = address;
+    this.#skipsPause = true;
     // The agent sets its timer now. It would give way to others for up to 3 s, which is no cost of the handshake.
     this.cut();
     this.#skipsPause = false;

@@ -14,7 +14,8 @@ const detectionMsMax = 120_000;
 
 /** Kills agents now. The times are those of the log's entries, so the rows are read only once a second. */
 export async function detection(fleet: Fleet, until: Verdict): Promise<Detection> {
-  const [killed, killedAt] = [fleet.kill(victims), Date.now()];
+  const killed = fleet.kill(victims);
+  const killedAt = Date.now();
   const seen = { suspected: new Map<BenchHost, number>(), lost: new Map<BenchHost, number>() };
   while (killed.some((host) => !seen[until].has(host) && !seen.lost.has(host))) {
     if (Date.now() - killedAt > detectionMsMax)
@@ -30,7 +31,8 @@ export async function detection(fleet: Fleet, until: Verdict): Promise<Detection
 
 /** An ordinary change of leader: only its own agents lose their sessions. It stays dead. */
 export async function leaderDeath(fleet: Fleet, place: number): Promise<Move> {
-  const [address, began] = [fleet.addresses[place]!, performance.now()];
+  const address = fleet.addresses[place]!;
+  const began = performance.now();
   const agents = fleet.hosts.filter(({ member }) => member === address).length;
   await fleet.cluster.signal(place, "SIGKILL");
   await fleet.confirmed(began, address);
@@ -51,7 +53,8 @@ export async function storm(fleet: Fleet): Promise<Storm> {
   const delay = monitorEventLoopDelay();
   delay.enable();
   try {
-    const [began, killedAt] = [performance.now(), Date.now()];
+    const began = performance.now();
+    const killedAt = Date.now();
     const dying = [detection(fleet, "suspected"), cluster.signal(before.place, "SIGKILL")] as const;
     for (const host of hosts) {
       host.faults.length = 0;

@@ -37,7 +37,8 @@ async function joinAll(): Promise<readonly AgentCertificate[]> {
   };
   const state = { version: hello.version, level: agentFeatureLevel, running: 0, strays: [], refused: [], obeys: null };
   const joins = Array.from({ length: count }, async (_, n) => {
-    const [name, key] = [`box-${n}`, secretHash(`key ${n}`)];
+    const name = `box-${n}`;
+    const key = secretHash(`key ${n}`);
     lab.submit(JoinAgent.of(name, { hash, key, address: "192.0.2.7" }));
     lab.submit(ReportAgent.of(name, { stamp, state }));
     return JSON.parse(await lab.authority.certify(name, key)) as AgentCertificate;

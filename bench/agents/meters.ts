@@ -31,7 +31,8 @@ export async function spentOn<T>(
   pids: readonly number[],
   f: () => Promise<T>,
 ): Promise<{ result: T; ms: number; cpuMs: number }> {
-  const [before, began] = [sum(pids.map(cpuMsOf)), performance.now()];
+  const before = sum(pids.map(cpuMsOf));
+  const began = performance.now();
   const result = await f();
   return { result, ms: performance.now() - began, cpuMs: sum(pids.map(cpuMsOf)) - before };
 }

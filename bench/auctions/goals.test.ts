@@ -9,7 +9,8 @@ import { auctionGoals } from "./tables.ts";
 const holding = (memoryBytes: number) => assignmentOf({ resources: { cpuMillis: 100, memoryBytes, diskBytes: 0 } });
 
 it("a node counts each placement once, and notices one byte too many", () => {
-  const [bidder, things] = [new Bidder(() => undefined), { "placement/a": holding(225 * GiB) }];
+  const bidder = new Bidder(() => undefined);
+  const things = { "placement/a": holding(225 * GiB) };
   for (let views = 0; views < 2; views++) bidder.obey({ view: { ...emptyView, things } });
   expect(bidder.isOverbooked).toBe(false);
   bidder.obey({ view: { ...emptyView, things: { ...things, "placement/b": holding(1) } } });

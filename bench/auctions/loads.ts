@@ -57,9 +57,11 @@ export async function withBidders(market: Market, asked: number, count: number):
   // A change of a pool plans every workload again.
   await single(market).then(pause);
   const rounds: BiddersStep["rounds"][number][] = [];
-  let [leaderCpuMs, agentsCpuMs] = [0, 0];
+  let leaderCpuMs = 0;
+  let agentsCpuMs = 0;
   while (rounds.length < count && sum(rounds.map(({ ms }) => ms)) < withinMs.singles) {
-    const [{ place, applied }, before] = [await fleet.leader(), announcements()];
+    const { place, applied } = await fleet.leader();
+    const before = announcements();
     const agents = await spentOn([process.pid], () => spentOn([fleet.cluster.pids[place]!], () => single(market)));
     const { result: ms, cpuMs } = agents.result;
     // Late answers must not burden the next round.
@@ -76,7 +78,8 @@ export async function withBidders(market: Market, asked: number, count: number):
 
 /** Twice as many workloads as fit compete for the memory of a few nodes. The losers wait from then on. */
 export async function scarcity(market: Market): Promise<AuctionsData["scarcity"]> {
-  const [few, memoryBytes] = [[...market.bidders].slice(-30), 7 * GiB];
+  const few = [...market.bidders].slice(-30);
+  const memoryBytes = 7 * GiB;
   const room = (): number => sum(few.map(([, { free }]) => Math.floor(free.memoryBytes / memoryBytes)));
   const fit = room();
   const constraints = { ...specOf().constraints, nodes: few.map(([name]) => name) };
@@ -87,7 +90,8 @@ export async function scarcity(market: Market): Promise<AuctionsData["scarcity"]
 }
 
 export async function listAll({ fleet }: Market): Promise<AuctionsData["list"]> {
-  const [{ place }, began] = [await fleet.leader(), performance.now()];
+  const { place } = await fleet.leader();
+  const began = performance.now();
   const { workloads } = await fleet.read<typeof WorkloadsAnswer.Type>(place, "/v1/workloads");
   return { workloads: workloads.length, ms: performance.now() - began };
 }

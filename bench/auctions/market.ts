@@ -35,7 +35,9 @@ export class Market {
 
   /** Submits so many workloads at once. Resolves with the time of each placement, when there are `wanted` or the time is up. */
   async place(workloads: number, spec: WorkloadSpec, wanted: number, withinMs: number): Promise<readonly number[]> {
-    const [times, done, began] = [new Array<number>(), Promise.withResolvers<void>(), performance.now()];
+    const times = new Array<number>();
+    const done = Promise.withResolvers<void>();
+    const began = performance.now();
     const timer = setTimeout(done.resolve, withinMs);
     for (let n = 0; n < workloads; n++) {
       const name = `work-${this.#listeners.size}`;
@@ -48,7 +50,7 @@ export class Market {
 
   /** Waits a few seconds at most until the receipts have ebbed. */
   async settle(): Promise<void> {
-    for (let [polls, before] = [0, -Infinity]; polls < 20; polls++) {
+    for (let polls = 0, before = -Infinity; polls < 20; polls++) {
       const { applied } = await this.fleet.leader();
       if (applied - before < 20) return;
       before = applied;
@@ -57,7 +59,8 @@ export class Market {
   }
 
   async loggedAfter(index: number): Promise<readonly Logged[]> {
-    const [{ place, applied }, logged] = [await this.fleet.leader(), new Array<Logged>()];
+    const { place, applied } = await this.fleet.leader();
+    const logged = new Array<Logged>();
     for (let from = index + 1; from <= applied;) {
       const { to, entries } = await this.fleet.read<typeof AuditAnswer.Type>(place, `/v1/audit?from=${from}&limit=1000`);
       for (const { kind, data } of entries) {

@@ -23,7 +23,8 @@ export async function measureAuctions(stage: Stage): Promise<AuctionsData> {
 
 async function measureOn(market: Market, { agents, quick }: BenchOptions): Promise<AuctionsData> {
   const { fleet } = market;
-  const [{ term }, growUntil] = [await fleet.leader(), performance.now() + growthMsMax];
+  const { term } = await fleet.leader();
+  const growUntil = performance.now() + growthMsMax;
   const upTo = (sizes: readonly number[], last: number): number[] => [...sizes.filter((size) => size < last), last];
   const steps: FleetStep[] = [];
   for (const size of upTo([3, 100, 1_000], agents)) {

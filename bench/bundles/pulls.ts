@@ -60,11 +60,9 @@ export async function measurePulls(
   { agents = stage.options.quick ? 30 : 300, mib = 24 } = {},
 ): Promise<PullFigures> {
   const cluster = await stage.aether(undefined, undefined, true);
-  const [operator, key, stopping] = [
-    await cluster.harness.material("operator", "bench"),
-    makeKey("bench"),
-    new AbortController(),
-  ];
+  const operator = await cluster.harness.material("operator", "bench");
+  const key = makeKey("bench");
+  const stopping = new AbortController();
   const counts = { failures: 0, refusals: 0 };
   const onResponse = (message: unknown): void => {
     if ((message as { response: IncomingMessage }).response.statusCode === 429) counts.refusals++;
@@ -83,7 +81,9 @@ export async function measurePulls(
     await fleet.submit(SetSigners.of("current", { policy: { signers: [key.signer], threshold: 1 } }));
     // They wait for their role, so the push starts them all at the same moment.
     await fleet.add(agents, { [roleLabel]: bundle.index.role });
-    const [before, probe, began] = [await fleet.leader(), await cluster.probe(250), performance.now()];
+    const before = await fleet.leader();
+    const probe = await cluster.probe(250);
+    const began = performance.now();
     try {
       await push(cluster, operator, bundle);
       const own = () => spentOn([process.pid], () => awaitInstalled(fleet, agents));

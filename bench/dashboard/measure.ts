@@ -10,7 +10,9 @@ import { Operator } from "../../packages/cli/src/testing/operator.ts";
 import { highest, median, quantile, sum } from "../statistics.ts";
 import type { DashboardData } from "./tables.ts";
 
-const [nodes, changedPerFrame, framesPerSecond] = [5_000, 250, 4];
+const nodes = 5_000;
+const changedPerFrame = 250;
+const framesPerSecond = 4;
 
 export async function measureDashboard({
   options: { quick },
@@ -21,7 +23,8 @@ export async function measureDashboard({
   if (browser === undefined) throw new Error("chromium must be on the PATH: apt install chromium");
   try {
     const views = await firstViews(browser, quick ? 3 : 9);
-    const [firstViewMs, applicationsMs] = [views.map(([ms]) => ms), views.map(([, ms]) => ms)];
+    const firstViewMs = views.map(([ms]) => ms);
+    const applicationsMs = views.map(([, ms]) => ms);
     const frames = await frameTimes(browser, quick ? 2_000 : 6_000);
     const changesPerSecond = changedPerFrame * framesPerSecond;
     return { firstViewMs, applicationsMs, nodes, changesPerSecond, frames, files: await fileSizes() };

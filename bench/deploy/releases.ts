@@ -22,7 +22,9 @@ export async function measureReleases(site: Site, count: number): Promise<Releas
   const deploy = (version: number) => site.deploy("web", { version, deployment, instances: 1, checkMs: 100 });
   await site.reaches(await site.deploy("web", { version: 0, instances: 1, deployment: 'healthy_for = "0s"' }), "completed");
   const load = new Load("web", site.entrances, { perSecond: 200, longMs: 200 });
-  const [switchMs, confirmedMs, releaseMs] = [new Array<number>(), new Array<number>(), new Array<number>()];
+  const switchMs = new Array<number>();
+  const confirmedMs = new Array<number>();
+  const releaseMs = new Array<number>();
   try {
     for (let version = 1; version <= count; version++) {
       if (version % 10 === 1) report(`release ${version}`);
@@ -64,7 +66,8 @@ export async function measureShares(site: Site, requests: number): Promise<reado
   const shares = [];
   for (const entrance of site.entrances.slice(0, 2)) {
     report(`split: ${entrance.proxy}`);
-    let [asked, candidate] = [0, 0];
+    let asked = 0;
+    let candidate = 0;
     const client = async (): Promise<void> => {
       while (asked++ < requests) if ((await versionAt(entrance, "split")) === 2) candidate++;
     };

@@ -76,7 +76,8 @@ export function deployBlock({ releases, shares, comparisons }: DeployData): stri
 
 /** Each request is a new visitor, so the share is a matter of chance: three standard deviations are allowed. */
 function shareGoal({ proxy, requests, candidate }: Share): TargetRow {
-  const [percent, margin] = [(100 * candidate) / requests, 3 * Math.sqrt((splitPercent * (100 - splitPercent)) / requests)];
+  const percent = (100 * candidate) / requests;
+  const margin = 3 * Math.sqrt((splitPercent * (100 - splitPercent)) / requests);
   return {
     what: `share of ${whole(requests)} requests, ${proxy}`,
     wanted: `${splitPercent} ± ${fixed(margin, 2)} %`,

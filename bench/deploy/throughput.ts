@@ -56,7 +56,9 @@ export async function compareWithHaproxy(site: Site, options: BenchOptions): Pro
 async function compare(site: Site, service: string, { rounds, seconds }: BenchOptions): Promise<Omit<Comparison, "upstream">> {
   const { routings } = await site.call<{ routings: RoutingShown[] }>("GET", "/v1/routings");
   const instance = routings.find((each) => each.service === service)!.sides[0]!.instances[0]!;
-  const [file, port, forwardingPort] = [join(site.operator.folder, "alone.cfg"), await freePort(), await freePort()];
+  const file = join(site.operator.folder, "alone.cfg");
+  const port = await freePort();
+  const forwardingPort = await freePort();
   const listen = (on: number): string =>
     `listen at${on}\n  bind 127.0.0.1:${on}\n  server one ${instance.host}:${instance.port}\n`;
   writeFileSync(file, defaults + listen(port) + listen(forwardingPort) + forwardingRules(hostOf(service)));

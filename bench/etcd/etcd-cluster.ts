@@ -63,7 +63,8 @@ export async function startEtcd(folder: string): Promise<EtcdCluster> {
   const { files, pem } = await certificates(folder);
   const members: EtcdMember[] = [];
   for (const name of ["e1", "e2", "e3"]) {
-    const [client, peer] = [`127.0.0.1:${await freePort()}`, `127.0.0.1:${await freePort()}`];
+    const client = `127.0.0.1:${await freePort()}`;
+    const peer = `127.0.0.1:${await freePort()}`;
     members.push({
       name,
       dataDir: join(folder, name),

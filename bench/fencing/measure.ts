@@ -68,7 +68,9 @@ class Pair {
   }
 
   async fill(): Promise<void> {
-    const [{ submit }, pool, { provider, lease }] = [this.#cluster, this.#pool, this.#nodes];
+    const { submit } = this.#cluster;
+    const pool = this.#pool;
+    const { provider, lease } = this.#nodes;
     const command = ["sh", "-c", `${writeOnce}; exec sleep 900`, this.#file];
     const resources = { cpuMillis: 0, memoryBytes: 4 * MiB, diskBytes: 0 };
     const spec = specOf({ constraints: { ...specOf().constraints, pool } }, { command, resources, singleton: true });
@@ -83,7 +85,9 @@ class Pair {
   }
 
   async kill(level: Death["level"]): Promise<Death> {
-    const [node, from, diedAt] = [this.#nodes[level], this.#cluster.events.length, performance.now()];
+    const node = this.#nodes[level];
+    const from = this.#cluster.events.length;
+    const diedAt = performance.now();
     // A dead machine takes no CPU from the others, as its deadman would here. The stopped agent keeps its power on.
     const agent = this.#cluster.pidOf({ role: "agent", node })!;
     sendSignal(agent, "SIGSTOP");

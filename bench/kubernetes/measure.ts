@@ -22,7 +22,8 @@ async function msUntil(what: string, act: () => Promise<unknown>, holds: () => b
 export async function measureOperator(bench: Stage): Promise<OperatorData> {
   const { quick } = bench.options;
   if (!hasKubernetes) throw new Error("this part needs the programs of Kubernetes; run: npm run test:tools");
-  const [stage, ending] = [new KubeStage(), new AbortController()];
+  const stage = new KubeStage();
+  const ending = new AbortController();
   const running = bench.watch({ stop: () => (ending.abort(), stage.dispose()) });
   try {
     await stage.start();
@@ -60,7 +61,9 @@ export async function measureOperator(bench: Stage): Promise<OperatorData> {
       () => isAtRest(seen.events, changed, objects),
       500,
     );
-    const [idleSeconds, logged, written] = [quick ? 5 : 60, seen.events.length, stage.listWrites().length];
+    const idleSeconds = quick ? 5 : 60;
+    const logged = seen.events.length;
+    const written = stage.listWrites().length;
     await pause(idleSeconds * 1_000);
     const writes = [
       ...seen.events.slice(logged).map(({ type, actor }) => `${type} by ${actor}`),
@@ -86,7 +89,9 @@ function isAtRest(events: readonly LoggedEvent[], changed: number, objects: numb
 
 /** As another tenant, because the burst takes all 1,000 workloads that one may have. */
 async function measureLatencies(stage: KubeStage, seen: Awaited<ReturnType<typeof watchBoth>>, rounds: number) {
-  const [namespace, applyMs, statusMs] = ["lab", new Array<number>(), new Array<number>()];
+  const namespace = "lab";
+  const applyMs = new Array<number>();
+  const statusMs = new Array<number>();
   await stage.run("tenant", "set", "lab");
   await stage.run("artifact", "upload", join(stage.cli.folder, "blank.raw"), "--name", "blank@lab");
   await stage.addNamespace(namespace, await stage.addPerson("lab", "--tenant", "lab"));

@@ -49,11 +49,14 @@ export async function enrollMachines(cluster: AetherCluster, machines: number): 
   const leader = await cluster.leader();
   const pids = [...cluster.pids.slice(leader), ...cluster.pids.slice(0, leader)];
   const members = cluster.harness.nodes.map(({ address }) => agentAddressOf(address));
-  const [planMs, before, began] = [new Array<number>(), pids.map(cpuMsOf), performance.now()];
+  const planMs = new Array<number>();
+  const before = pids.map(cpuMsOf);
+  const began = performance.now();
   await inParallel(
     Array.from({ length: machines }, (_, at) => at + 1),
     async (n) => {
-      const [host, addresses] = [{ facts: anInventory(n) }, [members[n % members.length]!]];
+      const host = { facts: anInventory(n) };
+      const addresses = [members[n % members.length]!];
       planMs.push(await install(host, addresses, token));
       await report(host, addresses);
     },
@@ -70,7 +73,8 @@ export async function enrollMachines(cluster: AetherCluster, machines: number): 
 /** Gives the image's token. */
 async function declareFleet(harness: ClusterHarness, ask: Ask, uses: number): Promise<string> {
   const system = "no system";
-  const [path, bytes] = [`/v1/artifacts/sha256:${hash("sha256", system)}`, system.length];
+  const path = `/v1/artifacts/sha256:${hash("sha256", system)}`;
+  const bytes = system.length;
   const tag = { name: "debian", version: "12", file: "system.tar", temporary: false };
   await eventually("the upload", 30_000, async () => {
     const { state } = await ask<{ readonly state: string }>("POST", `${path}/upload`, { bytes, tag });
@@ -88,7 +92,8 @@ async function declareFleet(harness: ClusterHarness, ask: Ask, uses: number): Pr
 
 /** Gives the time from the sending of its facts until it had its plan. */
 async function install(host: FakeBox, addresses: readonly string[], token: string): Promise<number> {
-  let [sent, planned] = [0, 0];
+  let sent = 0;
+  let planned = 0;
   const last = await bootFakeInstaller(host, {
     addresses,
     token,
@@ -104,7 +109,8 @@ async function install(host: FakeBox, addresses: readonly string[], token: strin
 
 /** Its agent runs until its receipt is recorded. What a session costs after that is in the part `agents`. */
 async function report(host: FakeBox, addresses: readonly string[]): Promise<void> {
-  const [recorded, dial] = [Promise.withResolvers<void>(), makeDial(host.system?.key ?? "")];
+  const recorded = Promise.withResolvers<void>();
+  const dial = makeDial(host.system?.key ?? "");
   const timer = setTimeout(() => recorded.reject(new Error(`${host.facts.identity.serial} got no receipt through`)), hostMs);
   const agent = bootFakeSystem(host, addresses, undefined, {
     random: () => 0,

@@ -52,13 +52,17 @@ export class ByHand {
   }
 
   async migrate(pauseMs: number): Promise<Move> {
-    const [memoryPort, diskPort, source] = [await freePort(), await freePort(), this.#guest];
+    const memoryPort = await freePort();
+    const diskPort = await freePort();
+    const source = this.#guest;
     const began = performance.now();
     const target = await this.#start(["-S", "-incoming", "defer"], async (disk) => {
       writeFileSync(disk, "");
       truncateSync(disk, this.#diskBytes);
     });
-    const [from, to, server] = [source.monitor, target.monitor, { host: "127.0.0.1", port: `${diskPort}` }];
+    const from = source.monitor;
+    const to = target.monitor;
+    const server = { host: "127.0.0.1", port: `${diskPort}` };
     const on = (...names: readonly string[]) => ({ capabilities: names.map((capability) => ({ capability, state: true })) });
     const untilMigration = (monitor: Monitor, wanted: string) =>
       monitor.watch<{ status?: string }>("query-migrate", ({ status }) => {

@@ -13,7 +13,8 @@ import type { MigrationData, Move } from "./tables.ts";
 
 const recipe = join(import.meta.dirname, "../../fixtures/workloads/vm-image");
 const cluster = '[cluster]\nname = "{name}"\nsize = 3\n[cloud]\nprovider = "local"\n';
-const [pauseMs, readyLine] = [50, "the guest is filled"];
+const pauseMs = 50;
+const readyLine = "the guest is filled";
 
 /** QEMU skips pages and blocks of zeros, and sends all others as they are. */
 const fillMemory = (mebibytes: number): string =>
@@ -41,7 +42,8 @@ export async function measureMigration(stage: Stage): Promise<MigrationData> {
   const empty = site.agentMiB;
   await site.aether("exec", "bench", "--", "sh", "-c", fillDisk(diskMiB / memoryMiB));
   const twin = await site.bootTwin(command);
-  const [ours, byHand]: [Move[], Move[]] = [[], []];
+  const ours: Move[] = [];
+  const byHand: Move[] = [];
   for (let round = 0; round < rounds; round++) {
     report(`round ${round + 1} of ${rounds}`);
     const steps = [async () => ours.push(await site.migrate()), async () => byHand.push(await twin.migrate(pauseMs))];

@@ -33,7 +33,8 @@ export async function measureVolumeMigration(stage: Stage): Promise<VolumeMigrat
   for (let round = 0; round < 2; round++) await site.migrate();
   const small = site.agentMiB;
   await fill(site.folder, dataMiB - dataMiB / 8, "b");
-  const [ours, rsyncMs]: [VolumeCopy[], number[]] = [[], []];
+  const ours: VolumeCopy[] = [];
+  const rsyncMs: number[] = [];
   for (let round = 0; round < rounds; round++) {
     report(`round ${round + 1} of ${rounds}`);
     const steps = [async () => ours.push(await site.migrate()), async () => rsyncMs.push(await site.rsync())];
@@ -74,7 +75,8 @@ class Site {
     const sampling = setInterval(() => (this.agentMiB = Math.max(this.agentMiB, ...pids.map(residentMiB))), 100);
     const began = performance.now();
     const shown = await this.#aether(`volume migrate ${id} -o json`).finally(() => clearInterval(sampling));
-    const [totalMs, { to, begunAt, switchMs }] = [performance.now() - began, JSON.parse(shown) as MoveShown];
+    const totalMs = performance.now() - began;
+    const { to, begunAt, switchMs } = JSON.parse(shown) as MoveShown;
     this.#node = to;
     await this.#aether(`volume remove ${id} --kept-copy --yes`);
     // The target writes this note when it has synced the last pass.

@@ -37,7 +37,8 @@ async function namespace(script: string): Promise<number | undefined> {
 }
 
 // The direct client has a third node, since nftables makes the kernel track all connections of the first.
-const [server, plain] = [await namespace('nginx -e stderr -p "$PWD" -c nginx.conf'), await namespace("cat")];
+const server = await namespace('nginx -e stderr -p "$PWD" -c nginx.conf');
+const plain = await namespace("cat");
 for (const [net, client] of [process.pid, plain].entries())
   sh(`nsenter -n -t ${client} sh -ec 'ip link set lo up; ip link add eth0 type veth peer name to${net} netns ${server}
       ip address add 10.0.${net}.1/24 dev eth0; ip link set eth0 up'

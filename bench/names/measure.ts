@@ -15,7 +15,8 @@ import { pause, report, type Stage } from "../stage.ts";
 import { quantile } from "../statistics.ts";
 import type { Load, NamesData } from "./figures.ts";
 
-const [services, pace] = [50, 5_000];
+const services = 50;
+const pace = 5_000;
 const names = Array.from({ length: services }, (_, n) => `s${n}`);
 
 export async function measureNames(stage: Stage): Promise<NamesData> {
@@ -40,7 +41,8 @@ export async function measureNames(stage: Stage): Promise<NamesData> {
 }
 
 async function compare(folder: string, ours: string, quick: boolean): Promise<NamesData["sides"]> {
-  const [[port], queries] = [await freePorts(1), join(folder, "queries")];
+  const [port] = await freePorts(1);
+  const queries = join(folder, "queries");
   writeFileSync(queries, names.map((name) => `${name}.service.aether A\n`).join(""));
   const theirs = `127.0.0.1:${port}`;
   const options = [
@@ -84,7 +86,8 @@ async function compare(folder: string, ours: string, quick: boolean): Promise<Na
 
 /** dnsperf writes the latency of each query into a file, which is read afterwards. */
 async function load(server: string, queries: string, options: readonly string[]): Promise<Load> {
-  const [[host = "", port = ""], output] = [server.split(":"), `${queries}.out`];
+  const [host = "", port = ""] = server.split(":");
+  const output = `${queries}.out`;
   await promisify(execFile)("sh", [
     "-c",
     'exec dnsperf "$@" >"$0"',

@@ -12,7 +12,9 @@ import type { DayFigures, SeparateFigures } from "./tables.ts";
 const [story = "", folder = "", nomad] = process.argv.slice(2);
 const side = nomad === undefined ? aetherSide(folder) : nomadSide(folder, nomad);
 /** V8 and Go both give memory back in the first two minutes, by collections that are no cost of idling. */
-const [settleMs, idleMs, loadedMs] = [130_000, 30_000, 10_000];
+const settleMs = 130_000;
+const idleMs = 30_000;
+const loadedMs = 10_000;
 
 /** Each process says that it runs, and where, with a line in the file of its `mark`. */
 const jobOf = (name: string, replicas: number, mark = name): Job => ({

@@ -77,7 +77,8 @@ export class Leader {
   }
 
   append(events: readonly DomainEvent[], actor: Identity, cause = "Bench"): void {
-    const [{ logged }, at] = [this, this.wall()];
+    const { logged } = this;
+    const at = this.wall();
     const { length } = encodeEntry({ at, actor, cause, request: null, events });
     Object.assign(logged, {
       entries: logged.entries + 1,
@@ -99,7 +100,8 @@ export class Leader {
   /** One core serves all events in turn, so an event may begin later than it was due. */
   #charge(): void {
     const spent = cpuMs();
-    [this.#now, this.#cpuMs] = [this.timers.now() + spent - this.#cpuMs, spent];
+    this.#now = this.timers.now() + spent - this.#cpuMs;
+    this.#cpuMs = spent;
     for (const timer of this.#asked.splice(0))
       this.#queue.after(this.#now + timer.ms - this.#queue.now, null, "", () => timer.run?.());
   }

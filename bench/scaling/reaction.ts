@@ -23,9 +23,11 @@ export async function measureReactions(stage: Stage): Promise<readonly Reaction[
   await pause(settleMs);
   const reactions = [];
   for (const { service, step, begin } of steps) {
-    const [began, end] = [Date.now(), begin()];
+    const began = Date.now();
+    const end = begin();
     const { scaled } = await site.until(service, "a second instance is ready", ({ live }) => live?.ready === 2).finally(end);
-    const [readyMs, decidedMs] = [Date.now() - began, (scaled?.at ?? Number.NaN) - began];
+    const readyMs = Date.now() - began;
+    const decidedMs = (scaled?.at ?? Number.NaN) - began;
     reactions.push({ step, rule: scaled?.cause.split(":")[0] ?? "", decidedMs, readyMs });
   }
   await stage.end(site);

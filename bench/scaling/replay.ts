@@ -11,7 +11,8 @@ import { sum } from "../statistics.ts";
 import type { Replayed, TraceReplay } from "./tables.ts";
 
 /** The mean load fills so many instances, and a new one is ready after so many seconds. */
-const [meanInstances, startSeconds] = [8, 30];
+const meanInstances = 8;
+const startSeconds = 30;
 
 /** Requests in each minute. The real traces are there when AETHER_TRACES names a checkout of them (fixtures/forecaster/README.md). */
 function traces(checkout = process.env["AETHER_TRACES"]): ReadonlyMap<string, readonly number[]> {
@@ -35,7 +36,8 @@ export function replayTraces(quick: boolean): readonly TraceReplay[] {
     const requests = quick ? all.slice(0, historyMinutes + 1_440) : all;
     const mean = sum(requests) / requests.length;
     const loads = requests.map((count) => (count * meanInstances) / mean);
-    const [rules, both] = [replay(loads, false), replay(loads, true)];
+    const rules = replay(loads, false);
+    const both = replay(loads, true);
     const cpu = Math.round((100 * policyDefaults.cpu * rules.instances) / both.instances) / 100;
     return { trace, days: (loads.length - historyMinutes) / 1_440, rules, both, lowered: { ...replay(loads, false, cpu), cpu } };
   });
@@ -43,7 +45,8 @@ export function replayTraces(quick: boolean): readonly TraceReplay[] {
 
 /** `loads`: for each minute, the instances that its load would use fully. Scaling sees only their CPU, as with the defaults. */
 export function replay(loads: readonly number[], forecast: boolean, cpu: number = policyDefaults.cpu): Replayed {
-  const [autoscaler, starting] = [new Autoscaler(new History()), new Array<number>()];
+  const autoscaler = new Autoscaler(new History());
+  const starting = new Array<number>();
   if (forecast) autoscaler.use(loadForecaster(shippedModel()));
   const situation = {
     policy: { ...policyDefaults, cpu, min: 1, max: 200 },
@@ -57,7 +60,8 @@ export function replay(loads: readonly number[], forecast: boolean, cpu: number 
     const counts = minute >= historyMinutes;
     for (let second = 60 * minute; second < 60 * minute + 60; second++) {
       while ((starting[0] ?? Infinity) <= second) starting.shift();
-      const [at, { total }] = [1_000 * second, situation];
+      const at = 1_000 * second;
+      const { total } = situation;
       const ready = total - starting.length;
       const sample = {
         at,

@@ -24,7 +24,8 @@ export async function measureSecrets(stage: Stage): Promise<SecretsData> {
       });
       if (answer?.status !== 200) throw new Error(`cannot set a secret: ${JSON.stringify(answer)}`);
     }
-    const [none, ten] = [new Array<number>(), new Array<number>()];
+    const none = new Array<number>();
+    const ten = new Array<number>();
     for (let round = 0; round <= (stage.options.quick ? 3 : 25); round++) {
       none.push(await startMs(fleet, agent, `none-${round}`, digits));
       ten.push(

@@ -15,10 +15,12 @@ import type { SitesData, SitesPoint } from "./tables.ts";
 const atOnce = 32;
 
 export async function measureSites(stage: Stage): Promise<SitesData> {
-  const [cluster, { quick }] = [await stage.aether(undefined, undefined, true), stage.options];
+  const cluster = await stage.aether(undefined, undefined, true);
+  const { quick } = stage.options;
   const fleet = new Fleet(cluster, await cluster.harness.material("operator", "bench"));
   try {
-    const [points, [sizes, most]] = [new Array<SitesPoint>(), quick ? [[0, 150], 300] : [[0, 500, 1_000], 2_000]];
+    const points = new Array<SitesPoint>();
+    const [sizes, most] = quick ? [[0, 150], 300] : [[0, 500, 1_000], 2_000];
     for (const size of sizes) {
       await fleet.growTo(size);
       points.push(await measurePoint(fleet, quick));
@@ -43,7 +45,8 @@ class Fleet {
   #isStopped = false;
 
   constructor(cluster: AetherCluster, operator: ClientFiles) {
-    [this.cluster, this.#operator] = [cluster, operator];
+    this.cluster = cluster;
+    this.#operator = operator;
   }
 
   #addressOf = (place: number): string => this.cluster.harness.nodes[place % 3]?.address ?? "";
@@ -98,18 +101,23 @@ async function timed(work: () => Promise<unknown>): Promise<number> {
 }
 
 async function measurePoint(fleet: Fleet, quick: boolean): Promise<SitesPoint> {
-  const [{ cluster, sites }, windowMs] = [fleet, quick ? heartbeatMs / 3 : heartbeatMs];
+  const { cluster, sites } = fleet;
+  const windowMs = quick ? heartbeatMs / 3 : heartbeatMs;
   const applied = async (): Promise<number> => (await cluster.facts(0))?.applied ?? Number.NaN;
   // Members that have just started still compile, and the first point is taken from all others.
   await pause(quick ? 2_000 : sites.length === 0 ? 30_000 : 5_000);
-  const [from, before] = [await applied(), cluster.pids.map(cpuMsOf)];
+  const from = await applied();
+  const before = cluster.pids.map(cpuMsOf);
   await pause(windowMs);
   const cpuPercent = cluster.pids.map((pid, at) => (100 * (cpuMsOf(pid) - (before[at] ?? 0))) / windowMs);
-  const [entries, listMs, changeMs] = [(await applied()) - from, new Array<number>(), new Array<number>()];
+  const entries = (await applied()) - from;
+  const listMs = new Array<number>();
+  const changeMs = new Array<number>();
   for (let round = 0; round < (quick ? 5 : 30); round++) {
     listMs.push(await timed(() => fleet.list(round)));
     const place = (round * 37) % Math.max(1, sites.length);
-    const [site, text] = [sites[place], `round ${round} of ${sites.length}`];
+    const site = sites[place];
+    const text = `round ${round} of ${sites.length}`;
     if (site === undefined) continue;
     site.change({ health: "warning", reasons: [{ severity: "warning", text }] });
     const isListed = async () =>
@@ -120,7 +128,8 @@ async function measurePoint(fleet: Fleet, quick: boolean): Promise<SitesPoint> {
 }
 
 async function measureBurst(fleet: Fleet): Promise<SitesData["burst"]> {
-  const [before, { sites }] = [fleet.retries, fleet];
+  const before = fleet.retries;
+  const { sites } = fleet;
   for (const site of sites) site.change({ phase: "degraded" });
   const areListed = async () => (await fleet.list(0))?.every(({ summary }) => summary?.phase === "degraded") || undefined;
   // The sites share this process, which cannot make more handshakes at a time.

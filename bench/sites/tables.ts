@@ -31,7 +31,8 @@ export function sitesBlock({ points, burst, lostWithLeader }: SitesData): string
   const [idle, ...loaded] = points;
   const costOf = (point: SitesPoint | undefined): number =>
     point === undefined ? Number.NaN : (1_000 * (sum(point.cpuPercent) - sum(idle?.cpuPercent ?? []))) / point.sites;
-  const [first, last] = [loaded[0], loaded.at(-1)];
+  const first = loaded[0];
+  const last = loaded.at(-1);
   const most = whole(last?.sites ?? 0);
   return [
     targetsTable([

@@ -37,7 +37,9 @@ async function fill(agent: ShippedAgent, seconds: number): Promise<AgentFigures>
     return agent.startMs(`work-${n}`, spec);
   };
   await pause(2_000);
-  const [idleMiB, startMs, samples] = [residentMiB(agent.pid), new Array<number>(), new Array<number>()];
+  const idleMiB = residentMiB(agent.pid);
+  const startMs = new Array<number>();
+  const samples = new Array<number>();
   while (startMs.length < timed) startMs.push(await run(startMs.length));
   await Promise.all(Array.from({ length: workloads - timed }, (_, n) => run(timed + n)));
   while (samples.length < seconds) samples.push(await pause(1_000).then(() => residentMiB(agent.pid)));

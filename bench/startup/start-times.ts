@@ -56,7 +56,8 @@ export async function startTimes(trial: Trial): Promise<StartTimes> {
     sensors: () => ({ temperatures: [], wear: [] }),
     onChange: nothing,
   });
-  const [rounds, endAt] = [new Array<readonly [number, number]>(), performance.now() + trial.withinMs];
+  const rounds = new Array<readonly [number, number]>();
+  const endAt = performance.now() + trial.withinMs;
   try {
     while (rounds.length < 2 || (rounds.length <= trial.rounds && performance.now() < endAt))
       rounds.push(await round(trial, work, folder.path, `round${rounds.length}.0.00000000`));
@@ -69,7 +70,9 @@ export async function startTimes(trial: Trial): Promise<StartTimes> {
 }
 
 async function round(trial: Trial, work: NodeWork, dataDir: string, id: string): Promise<readonly [number, number]> {
-  const [thing, folder, kill] = [`placement/${id}`, join(dataDir, "tasks", id), trial.kill ?? killGroup];
+  const thing = `placement/${id}`;
+  const folder = join(dataDir, "tasks", id);
+  const kill = trial.kill ?? killGroup;
   const until = async (holds: (phase: string | undefined) => boolean): Promise<void> => {
     for (const endAt = performance.now() + stepMsMax; ; await sleep(trial.lookMs)) {
       const report = work.observe().states[thing] as PlacementReport | undefined;
@@ -91,7 +94,8 @@ async function round(trial: Trial, work: NodeWork, dataDir: string, id: string):
   await until((phase) => phase === "running" && outputAt > 0).finally(() => watcher.close());
 
   const pid = new Launcher(dataDir).locate({ id, folder }).pid!;
-  const [words, cwd] = [readFileSync(`/proc/${pid}/cmdline`, "utf8").split("\0").slice(0, -1), readlinkSync(`/proc/${pid}/cwd`)];
+  const words = readFileSync(`/proc/${pid}/cmdline`, "utf8").split("\0").slice(0, -1);
+  const cwd = readlinkSync(`/proc/${pid}/cwd`);
   kill(pid, folder);
   await until((phase) => phase === "restarting");
   return [

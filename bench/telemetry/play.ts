@@ -12,7 +12,9 @@ import { sample } from "../agents/sample.ts";
 import type { TelemetryData } from "./tables.ts";
 
 const [nodes = 0, dayCount = 0] = process.argv.slice(2).map(Number);
-const [dayMs, mebibyte, began] = [86_400_000, 1024 * 1024, Date.UTC(2026, 0, 1)];
+const dayMs = 86_400_000;
+const mebibyte = 1024 * 1024;
+const began = Date.UTC(2026, 0, 1);
 const names = Array.from({ length: nodes }, (_, at) => `box-${at}`);
 /** Rounds take turns, so that a node's mean over 5 min is its number modulo 90, plus 1.5. */
 const rounds = [0.5, 1.5, 2.5].map((more) => {
@@ -51,7 +53,8 @@ async function play(history: History): Promise<TelemetryData> {
         lastMs / stepMs,
       );
     });
-  const [hoursMs, weeksMs] = [await read(2 * 3_600_000), await read(Math.min(14, dayCount) * dayMs)];
+  const hoursMs = await read(2 * 3_600_000);
+  const weeksMs = await read(Math.min(14, dayCount) * dayMs);
   return { nodes, seconds, days, hoursMs, weeksMs, roundMs: await gatherRounds() };
 }
 

@@ -13,8 +13,10 @@ import { eventually } from "@aether/node/internal/testing/cluster-harness";
 import { report, type Stage } from "../stage.ts";
 import type { VolumesData } from "./tables.ts";
 
-const [MiB, fileMiB] = [2 ** 20, 16];
-const [volume, password] = ["bench.0.data", "bench"];
+const MiB = 2 ** 20;
+const fileMiB = 16;
+const volume = "bench.0.data";
+const password = "bench";
 const workloadFile = (repository: string): string => `name = "bench"
 command = ["sleep", "3600"]
 [[volumes]]

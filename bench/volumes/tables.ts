@@ -13,7 +13,8 @@ export interface VolumesData {
 
 export function volumesBlock(data: VolumesData): string {
   const steps = (["backup", "restore"] as const).map((step) => {
-    const [ours, byHand] = [median(data[step].ours), median(data[step].byHand)];
+    const ours = median(data[step].ours);
+    const byHand = median(data[step].byHand);
     return { name: `${step} of ${data.bytes / 2 ** 20} MiB`, ours, byHand, rounds: data[step].ours.length };
   });
   const goals = steps.map(({ name, ours, byHand }) => atMost(`${name}, beside restic by hand`, ours / byHand, 1.1, "×"));

@@ -25,7 +25,8 @@ interface Note {
 }
 
 describe.skipIf(!canRun)("docs/start/run-a-database.md", { timeout: 400_000 }, () => {
-  const [untyped, names] = [[...readPage(page)], new Bindings(page)];
+  const untyped = [...readPage(page)];
+  const names = new Bindings(page);
   /** Each line has a shell of its own, so these are typed again before it. */
   const definitions: string[] = [];
   const printedSoFar: string[] = [];
@@ -153,7 +154,8 @@ describe.skipIf(!canRun)("docs/start/run-a-database.md", { timeout: 400_000 }, (
   });
 
   it("a planted password and a deleted row would be noticed", async () => {
-    const [planted, [first]] = [inCluster("agents/n2/data/planted"), notes()];
+    const planted = inCluster("agents/n2/data/planted");
+    const [first] = notes();
     await run(`{ printf x; cat $TUTORIAL/first.password; } | base64 >${planted}`);
     expect(await filesWithSecrets()).toEqual([planted]);
     rmSync(planted);

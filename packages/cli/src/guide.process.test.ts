@@ -16,7 +16,8 @@ it.skipIf(!canRun)(
   "the operator's guide ends with its jar answering (skipped without root and javac)",
   { timeout: 500_000 },
   async () => {
-    const [stage, shell] = [await CloudStage.open("unused", 1, hetzner), new PageShell()];
+    const stage = await CloudStage.open("unused", 1, hetzner);
+    const shell = new PageShell();
     onTestFinished(async () => void (await Promise.all([stage.dispose(), shell.dispose()])), 120_000);
     // The guide is of a time when Hetzner sold cx31.
     const { types } = stage.vendor.fake.project;

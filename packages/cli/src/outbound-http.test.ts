@@ -31,7 +31,8 @@ const signal = new AbortController().signal;
 const limits = { withinMs: 20_000, bytesMax: 1_000 };
 const seen: string[] = [];
 const ports = { http: 0, https: 0, proxy: 0 };
-let [folder, ca] = ["", ""];
+let folder = "";
+let ca = "";
 
 const host = (scheme: "http" | "https" = "https") => `service.example.test:${ports[scheme]}`;
 const url = (scheme: "http" | "https" = "https") => `${scheme}://${host(scheme)}`;

@@ -276,7 +276,8 @@ describe("AWS", () => {
 
     it("drain by themselves, as long as was asked, and their members are found by name or by ARN", async () => {
       const group = world.fake.elb.addGroup("edge");
-      const [one, two] = [await made("n1"), await made("n2")];
+      const one = await made("n1");
+      const two = await made("n2");
       await run(lbs().register(group.arn, [one.id, two.id]));
       const before = world.clock.now();
       await run(lbs().deregister("edge", [one.id], seconds(45)));
@@ -299,7 +300,9 @@ describe("AWS", () => {
 
     it("show who drains, who is sick, and whom they have not judged", async () => {
       world.fake.elb.addGroup("edge");
-      const [one, two, three] = [await made("n1"), await made("n2"), await made("n3")];
+      const one = await made("n1");
+      const two = await made("n2");
+      const three = await made("n3");
       await run(lbs().register("edge", [one.id, two.id, three.id]));
       expect((await run(lbs().targets("edge"))).map(({ health }) => health)).toEqual(["unknown", "unknown", "unknown"]);
       world.clock.advance(3_000);

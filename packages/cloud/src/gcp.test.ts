@@ -212,7 +212,8 @@ describe("GCP", () => {
       if (once && request.url.pathname.endsWith("/setLabels")) {
         once = false;
         const vm = vmOf(instance);
-        [vm.labels, vm.version] = [{ ...vm.labels, team: "ops" }, vm.version + 1];
+        vm.labels = { ...vm.labels, team: "ops" };
+        vm.version = vm.version + 1;
       }
       return undefined;
     });

@@ -277,7 +277,8 @@ describe("Hetzner", () => {
 
     it("take instances in and let them go, as often as one says it", async () => {
       world.fake.addBalancer("edge");
-      const [one, two] = [await made("n1"), await made("n2")];
+      const one = await made("n1");
+      const two = await made("n2");
       await run(lbs().register("edge", [one.id, two.id]));
       await run(lbs().register("edge", [two.id, one.id, one.id]));
       expect(await members()).toEqual([one.id, two.id]);
@@ -290,7 +291,8 @@ describe("Hetzner", () => {
 
     it("show health: one bad port is bad", async () => {
       world.fake.addBalancer("edge");
-      const [one, two] = [await made("n1"), await made("n2")];
+      const one = await made("n1");
+      const two = await made("n2");
       world.fake.sick.add(Number(two.id));
       await run(lbs().register("edge", [one.id, two.id]));
       expect(await run(lbs().targets("edge"))).toEqual([
@@ -301,7 +303,9 @@ describe("Hetzner", () => {
 
     it("are made equal to what is wanted, over our own members only", async () => {
       const balancer = world.fake.addBalancer("edge", [4711]);
-      const [one, two, foreign] = [await made("n1"), await made("n2"), await made("n3")];
+      const one = await made("n1");
+      const two = await made("n2");
+      const foreign = await made("n3");
       serverOf(foreign).labels = { team: "web" };
       await run(lbs().register("edge", [one.id, foreign.id]));
       const owner = clusterLabels(cluster.name);
@@ -317,7 +321,8 @@ describe("Hetzner", () => {
     it("count those that a label selector chooses, which are not added twice and cannot be taken away one by one", async () => {
       const balancer = world.fake.addBalancer("edge");
       balancer.selector = "aether-cluster=conform";
-      const [one, two] = [await made("n1"), await made("n2")];
+      const one = await made("n1");
+      const two = await made("n2");
       world.fake.sick.add(Number(two.id));
       expect(await run(lbs().targets("edge"))).toEqual([
         { instance: one.id, health: "healthy" },

@@ -177,7 +177,8 @@ describe("the loops", () => {
 
   it("of refusals submit what was counted, and tell of what is lost", async () => {
     vi.useFakeTimers();
-    const [ledger, lost] = [makeRefusalLedger(), [] as string[]];
+    const ledger = makeRefusalLedger();
+    const lost: string[] = [];
     const settle = async ({ command }: Submission): Promise<Answer> => ({
       ok: false,
       rejection: reject("invalid", command.id),
@@ -198,7 +199,8 @@ describe("the loops", () => {
 
   it("of backups notice each change of role once", () => {
     vi.useFakeTimers();
-    const [store, changed] = [{ role: { ...leader, term: 1 } }, vi.fn<() => void>()];
+    const store = { role: { ...leader, term: 1 } };
+    const changed = vi.fn<() => void>();
     const stop = roleWatcherOf(store)(changed);
     store.role.term = 2;
     vi.advanceTimersByTime(1_000);
@@ -223,7 +225,9 @@ describe("the loops", () => {
   it("a FleetHand makes and enrols machines", async () => {
     const vendor = hetzner(1);
     const fleet = await worldOf(vendor, ["fsn1"]);
-    const [world, { compute }, { now }] = [byName(fleet.world), vendor.client(), vendor.clock];
+    const world = byName(fleet.world);
+    const { compute } = vendor.client();
+    const { now } = vendor.clock;
     const births = await makeBirths(joinsGiven(vendor.machine, String));
     const enrol = vi.fn<CallParts["enrol"]>(async () => "enrolled");
     const parts = {

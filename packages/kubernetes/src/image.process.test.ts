@@ -41,7 +41,8 @@ describe.skipIf(process.getuid?.() !== 0 || findMissingTool() !== undefined)("th
     execFileSync("tar", ["-xf", "image.tar"], { cwd: folder });
     const [entry] = parse<{ manifests: [Descriptor] }>(read("index.json")).manifests;
     const manifest = parse<{ config: Descriptor; layers: [Descriptor] }>(readBlob(entry));
-    const [whole, layer] = [parse<Config>(readBlob(manifest.config)), gunzipSync(readBlob(manifest.layers[0]))];
+    const whole = parse<Config>(readBlob(manifest.config));
+    const layer = gunzipSync(readBlob(manifest.layers[0]));
     expect(whole.rootfs.diff_ids).toEqual([digestOf(layer)]);
     config = whole.config;
     mkdirSync(join(folder, "root"));

@@ -49,7 +49,8 @@ const Logo = ({ size }: { readonly size: number }) => (
 function Frame() {
   const { view, id, at } = state.place;
   const { cluster } = state.live!;
-  const [main, isFirst] = [useRef<HTMLElement>(null), useRef(true)];
+  const main = useRef<HTMLElement>(null);
+  const isFirst = useRef(true);
   const [isMenuOpen, setMenuOpen] = useState(false);
   // A layout effect, because after the next frame the focus may already be in a field of the new view.
   useLayoutEffect(() => {

@@ -90,7 +90,8 @@ function VerdictBand() {
       {known !== null && (
         <ul aria-label="Members">
           {members.map((member) => {
-            const [{ name, voter }, down] = [member, isDown(member, shown())];
+            const { name, voter } = member;
+            const down = isDown(member, shown());
             const asVoter = status.leader ? "follows" : "is up";
             const whileUp = voter ? asVoter : "learns";
             const unlessLeading = down ? "is down" : whileUp;

@@ -51,7 +51,8 @@ async function fetchFrom(origin: string, request: Request, path: string): Promis
     throw new Error(`status ${own.status}`);
   }
   const answer = await fetch(origin + path, { signal: AbortSignal.timeout(answerMs) });
-  const [type, policy] = [answer.headers.get("content-type"), answer.headers.get(policyHeader)];
+  const type = answer.headers.get("content-type");
+  const policy = answer.headers.get(policyHeader);
   if (!answer.ok || type === null || policy === null) throw new Error(`status ${answer.status}`);
   // A new response, so that the file has the page's origin. Other origins' headers are hidden, so those that guard a page are set here.
   const guards = {

@@ -12,12 +12,14 @@ const usage = `usage: npm run jitter -- [--hours H] [--stall S] [--from SEED] [-
   --timeline    print what happened, in virtual seconds
 exit code: 0 no box was switched off, 1 one was or a rule was broken, 2 usage
 `;
-const [hourMs, runMs] = [3_600_000, 1_800_000];
+const hourMs = 3_600_000;
+const runMs = 1_800_000;
 
 function parse() {
   const text = { type: "string" } as const;
   const { values } = parseArgs({ options: { hours: text, stall: text, from: text, timeline: { type: "boolean" } } });
-  const [hours, from] = [Number(values.hours ?? 10), Number(values.from ?? 1)];
+  const hours = Number(values.hours ?? 10);
+  const from = Number(values.from ?? 1);
   const stallMs = values.stall === undefined ? undefined : 1_000 * Number(values.stall);
   if (!(hours > 0)) throw new Error("--hours takes a number above 0");
   if (stallMs !== undefined && !(stallMs > 0 && stallMs <= 120_000)) throw new Error("--stall takes seconds above 0, up to 120");
@@ -30,14 +32,15 @@ const print = (line: string): boolean => process.stdout.write(`${line}\n`);
 await runProgram(usage, parse, async ({ totalMs, from, stallMs, timeline }) => {
   let total: Readonly<Record<string, number>> = falseFencesOf({});
   print(["hours", ...Object.keys(total)].join("  "));
-  for (let [seed, doneMs] = [from, 0]; doneMs < totalMs; seed++) {
+  for (let seed = from, doneMs = 0; doneMs < totalMs; seed++) {
     const report = await simulate({ seed, plan: jitterPlan(seed, Math.min(runMs, totalMs - doneMs), stallMs) });
     if (timeline) print(report.timeline.join("\n"));
     if (report.violation !== null) {
       print(`BROKEN seed ${seed}: ${report.violation.message}`);
       return 1;
     }
-    [total, doneMs] = [sumCounts([total, falseFencesOf(report.counts)]), doneMs + report.plan.forMs];
+    total = sumCounts([total, falseFencesOf(report.counts)]);
+    doneMs = doneMs + report.plan.forMs;
     const row = Object.entries<string | number>({ hours: (doneMs / hourMs).toFixed(1), ...total });
     print(row.map(([name, count]) => String(count).padStart(name.length)).join("  "));
   }

@@ -40,7 +40,8 @@ describe("simulation runs", () => {
   });
 
   it("are the same run every time, bit for bit", async () => {
-    const [first, again] = [await simulate({ seed: 9, forMs: 2_000 }), await simulate({ seed: 9, forMs: 2_000 })];
+    const first = await simulate({ seed: 9, forMs: 2_000 });
+    const again = await simulate({ seed: 9, forMs: 2_000 });
     expect(again).toEqual(first);
     expect((await simulate({ seed: 10, forMs: 2_000 })).trace).not.toBe(first.trace);
   });

@@ -139,7 +139,8 @@ class Simulation {
   }
 
   async #form(): Promise<void> {
-    const [{ cluster }, { plan }] = [this, this.cluster];
+    const { cluster } = this;
+    const { plan } = this.cluster;
     const ids = Array.from({ length: plan.members }, (_, i): NodeId => i + 1);
     const peerAddresses = ids.map((member) => ({ name: `n${member}`, member, address: addressOf(`n${member}`) }));
     let formatted = 0;

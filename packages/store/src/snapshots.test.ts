@@ -165,7 +165,8 @@ describe("the snapshot store", () => {
 
   it("reads one again when it is asked to, and sets it aside when it is not what it was", async () => {
     const store = await openSnapshots(dir);
-    const [older, newer] = [await take(store, 10), await take(store, 20)];
+    const older = await take(store, 10);
+    const newer = await take(store, 20);
     expect([await store.check(older), await store.check(newer)]).toEqual([true, true]);
     const name = (await readdir(dir)).find((file) => file.startsWith("20-")) ?? "";
     const bytes = await readFile(join(dir, name));
@@ -189,7 +190,8 @@ describe("the snapshot store", () => {
   });
 
   it("keeps one that was received until it is restored, for its turn may come after newer ones (simulator seed 7064)", async () => {
-    const [from, to] = [await openSnapshots(dir), await openSnapshots(other)];
+    const from = await openSnapshots(dir);
+    const to = await openSnapshots(other);
     const received = await take(from, 10);
     const writer = await to.begin(received);
     await stream(from, received, writer);
@@ -202,7 +204,8 @@ describe("the snapshot store", () => {
   });
 
   it("is one snapshot however it is packed: another of the same state does not take its file from who reads it", async () => {
-    const [from, to] = [await openSnapshots(dir), await openSnapshots(other)];
+    const from = await openSnapshots(dir);
+    const to = await openSnapshots(other);
     const made = await take(to, 10);
     const sent = await from.create(at(10), members, made.digest, packedOtherwise(10));
     expect(sent.bytes).toBeGreaterThan(made.bytes);
@@ -223,7 +226,8 @@ describe("the snapshot store", () => {
   });
 
   it("makes one that was received meanwhile no second time", async () => {
-    const [from, to] = [await openSnapshots(dir), await openSnapshots(other)];
+    const from = await openSnapshots(dir);
+    const to = await openSnapshots(other);
     const sent = await from.create(at(10), members, "d1g35t-10", packedOtherwise(10));
     const writer = await to.begin(sent);
     await stream(from, sent, writer);
@@ -252,7 +256,8 @@ describe("the snapshot store", () => {
 
   it("begins a receive when what the one before was doing is done: both use one file", async () => {
     const from = await openSnapshots(dir);
-    const [one, two] = [await take(from, 10), await take(from, 20)];
+    const one = await take(from, 10);
+    const two = await take(from, 20);
     for (const during of ["write", "commit"] as const) {
       const folder = await mkdtemp(join(tmpdir(), "aether-snap-"));
       const files = await openFileFolder(folder);
@@ -289,7 +294,8 @@ describe("the snapshot store", () => {
   });
 
   it("receives what another store sends", async () => {
-    const [from, to] = [await openSnapshots(dir), await openSnapshots(other)];
+    const from = await openSnapshots(dir);
+    const to = await openSnapshots(other);
     const meta = await take(from, 10);
     const writer = await to.begin(meta);
     await stream(from, meta, writer);
@@ -320,8 +326,10 @@ describe("the snapshot store", () => {
   });
 
   it("keeps one partial: another snapshot starts anew, and the old writer is told", async () => {
-    const [from, to] = [await openSnapshots(dir), await openSnapshots(other)];
-    const [one, two] = [await take(from, 10), await take(from, 20)];
+    const from = await openSnapshots(dir);
+    const to = await openSnapshots(other);
+    const one = await take(from, 10);
+    const two = await take(from, 20);
     const old = await to.begin(one);
     await stream(from, one, old, 100_000);
     const writer = await to.begin(two);
@@ -335,7 +343,8 @@ describe("the snapshot store", () => {
   });
 
   it("refuses bytes out of place, altered, or past the end, and an early end", async () => {
-    const [from, to] = [await openSnapshots(dir), await openSnapshots(other)];
+    const from = await openSnapshots(dir);
+    const to = await openSnapshots(other);
     const meta = await take(from, 10);
     const writer = await to.begin(meta);
     const { bytes, crc } = await from.read(meta, 0, 1000);
@@ -350,7 +359,8 @@ describe("the snapshot store", () => {
   });
 
   it("does not take what arrived whole but wrong, and forgets it", async () => {
-    const [from, to] = [await openSnapshots(dir), await openSnapshots(other)];
+    const from = await openSnapshots(dir);
+    const to = await openSnapshots(other);
     const meta = await take(from, 10);
     for (const claimed of [
       { ...meta, digest: "another" },

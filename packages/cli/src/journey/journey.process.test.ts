@@ -226,7 +226,8 @@ function machines(): void {
   const updated = (): readonly string[] => [...disks].filter(([, disk]) => disk.versionOf("base") === "2").map(([node]) => node);
 
   step("all machines get new packages in turn, the database's too", async () => {
-    const [repository, fleet] = [join(journey.operator.folder, "repository"), join(journey.operator.folder, "fleet.toml")];
+    const repository = join(journey.operator.folder, "repository");
+    const fleet = join(journey.operator.folder, "fleet.toml");
     buildRepository(repository, [{ name: "base", version: "2" }]);
     for (const node of ["n1", "n2", "n3"]) disks.set(node, await journey.giveDisk(node, repository));
     const system = 'system = { driver = "packages", packages = { base = "2" } }';
@@ -265,7 +266,8 @@ function machines(): void {
 
 function site(): void {
   step("a signed profile forbids a restart, and the refusal names its gate", async () => {
-    const [signers, profile] = [join(journey.operator.folder, "allowed_signers"), join(journey.operator.folder, "shop.toml")];
+    const signers = join(journey.operator.folder, "allowed_signers");
+    const profile = join(journey.operator.folder, "shop.toml");
     const text = 'name = "shop"\nversion = 1\n[operations]\nrestart = "disabled"\n';
     writeFileSync(signers, `release ${testKey.signer.key}\n`);
     writeFileSync(profile, text);

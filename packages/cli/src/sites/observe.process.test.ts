@@ -153,7 +153,8 @@ describe("audit sinks", () => {
     writers()
       .map((node) => read(`audit/aether-audit-edge-${node}.jsonl`))
       .join("");
-  const [cert, key] = [at("server.pem"), at("server.key")];
+  const cert = at("server.pem");
+  const key = at("server.key");
   const server = createServer((request, response) => void text(request).then((body) => response.end(void posted.push(body))));
   afterAll(() => void server.close());
 
@@ -179,7 +180,8 @@ describe("audit sinks", () => {
     "rsyslog takes it with the member's certificate, and its refusal is noticed",
     { timeout: 200_000 },
     async () => {
-      const [port, libraries] = [await freePort(), join(rsyslog, "usr/lib/x86_64-linux-gnu")];
+      const port = await freePort();
+      const libraries = join(rsyslog, "usr/lib/x86_64-linux-gnu");
       const configuration = `global(processInternalMessages="on" workDirectory="${operator.folder}"
   DefaultNetstreamDriver="gtls" DefaultNetstreamDriverCAFile="${ca}"
   DefaultNetstreamDriverCertFile="${cert}" DefaultNetstreamDriverKeyFile="${key}")

@@ -9,7 +9,8 @@ const operator = new Operator(
   "files",
   '[cluster]\nname = "files"\nsize = 1\n[cloud]\nprovider = "local"\n[members]\nentrances = false\n',
 );
-const [live, exported] = [join(operator.folder, "live"), join(operator.folder, "exported")];
+const live = join(operator.folder, "live");
+const exported = join(operator.folder, "exported");
 mkdirSync(live);
 
 async function aether(line: string, code: number = exit.done): Promise<string> {

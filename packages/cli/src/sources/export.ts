@@ -19,7 +19,8 @@ import { homePath } from "../base/terminal/text-file.ts";
 import { readClusterFileText, run as exportFleet } from "../metal/fleet-file/export.ts";
 
 export const run: Run = async (call, shell) => {
-  const [id, folder] = [call.args["object"], call.text("to")];
+  const id = call.args["object"];
+  const folder = call.text("to");
   if (id === undefined && folder === undefined) {
     const code = await exportFleet(call, shell);
     if (shell.errIsTerminal && !call.switched("cluster") && !call.switched("schema"))

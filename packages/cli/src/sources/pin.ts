@@ -24,7 +24,8 @@ export class Pinner {
   readonly #known: Pins = new Map();
 
   constructor(connection: Connection, shell: Shell) {
-    [this.#connection, this.#shell] = [connection, shell];
+    this.#connection = connection;
+    this.#shell = shell;
   }
 
   /** Uploads nothing. */

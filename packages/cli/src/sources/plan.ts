@@ -39,12 +39,10 @@ const timeoutMs = 60_000;
 
 /** Throws on flags that do not fit each other, or the files. */
 export function parsePlanFlags(call: Invocation, { others, hasOnlyMachineTables }: Files): Omit<ApplyRequest, "objects"> {
-  const [owner, onDrift, prune, takeOver] = [
-    call.text("owner"),
-    call.text("drift"),
-    call.switched("prune"),
-    call.switched("take-over"),
-  ];
+  const owner = call.text("owner");
+  const onDrift = call.text("drift");
+  const prune = call.switched("prune");
+  const takeOver = call.switched("take-over");
   if (owner !== undefined && !Schema.is(OwnerName)(owner))
     throw usage("--owner must be 1 to 63 letters, digits and . _ : / -", "for example --owner ci");
   if (onDrift !== undefined && !Schema.is(OnDrift)(onDrift))

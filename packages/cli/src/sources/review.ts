@@ -51,7 +51,8 @@ export async function readForReview(call: Invocation, shell: Shell, owner?: stri
 
 /** `others`: the paths that have more than SOPS files. */
 async function findSopsFiles(paths: readonly string[]) {
-  const [found, others] = [new Map<string, string>(), [] as string[]];
+  const found = new Map<string, string>();
+  const others: string[] = [];
   for (const path of paths.map(homePath)) {
     // If it is no folder, or one that cannot be read, its reader names the cause.
     const names = await readdir(path).catch(() => null);

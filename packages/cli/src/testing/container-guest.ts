@@ -19,7 +19,8 @@ const { asUser, driver, volumes } = process.argv.includes("--rootless")
   : { asUser: "", driver: "lvm", volumes: "/run/aether-lvm/data" };
 const root = join(import.meta.dirname, "../../../..");
 const operator = new Operator("containers", '[cluster]\nname = "{name}"\nsize = 1\n[cloud]\nprovider = "local"\n');
-const [spec, folder] = [join(operator.folder, "container.toml"), join(operator.folder, "guest")];
+const spec = join(operator.folder, "container.toml");
+const folder = join(operator.folder, "guest");
 
 async function aether(...words: readonly string[]): Promise<string> {
   const { code, stdout, stderr } = await operator.run(...words);

@@ -15,9 +15,11 @@ export async function restartDaemon(
 ): Promise<void> {
   const record = operator.instances(registry).find((one) => one.name === name);
   if (!record?.process) throw new Error(`${name} does not run`);
-  const [proc, records] = [`/proc/${record.process.pid}`, join(operator.clusterFolder, registry)];
+  const proc = `/proc/${record.process.pid}`;
+  const records = join(operator.clusterFolder, registry);
   const wordsIn = (file: string): string[] => readFileSync(join(proc, file), "utf8").split("\0").filter(Boolean);
-  const [[command = "", ...args], cwd] = [wordsIn("cmdline"), readlinkSync(join(proc, "cwd"))];
+  const [command = "", ...args] = wordsIn("cmdline");
+  const cwd = readlinkSync(join(proc, "cwd"));
   const env = Object.fromEntries(wordsIn("environ").map((line) => line.split(/=(.*)/s, 2))) as Record<string, string>;
   // Otherwise a member's agent would end with it.
   await writeRecord(records, { ...record, power: "off" });

@@ -5,7 +5,8 @@ import { builtCommand } from "./built-command.ts";
 
 /** Copies the built command and its daemons into `folder`, and returns the copy's `aether.js`. */
 export function copyWithScaledTimes(folder: string, scale: number): string {
-  const [built, dist] = [dirname(builtCommand), join(folder, "dist")];
+  const built = dirname(builtCommand);
+  const dist = join(folder, "dist");
   cpSync(built, dist, { recursive: true });
   cpSync(join(built, "../package.json"), join(folder, "package.json"));
   symlinkSync(join(built, "../../../node_modules"), join(folder, "node_modules"));

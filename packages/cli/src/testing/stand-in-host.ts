@@ -30,7 +30,9 @@ export class StandInBox {
   }
 
   constructor(folder: string, identity: AgentIdentity, key: string) {
-    [this.#folder, this.#identity, this.#key] = [folder, identity, key];
+    this.#folder = folder;
+    this.#identity = identity;
+    this.#key = key;
     mkdirSync(folder, { recursive: true });
     writeFileSync(join(folder, "reboot"), '#!/bin/sh\necho "$1" >> "$0.orders"\n', { mode: 0o755 });
   }
@@ -60,7 +62,8 @@ export class StandInBox {
   restartAgent(): void {
     this.stop();
     const { signal } = (this.#stopping = new AbortController());
-    const [{ log, clock }, idle] = [idlePorts(), { obey: () => undefined, observe: () => ({ running: [], states: {} }) }];
+    const { log, clock } = idlePorts();
+    const idle = { obey: () => undefined, observe: () => ({ running: [], states: {} }) };
     const shared = {
       ...this.#booted,
       node: this.#identity.name,

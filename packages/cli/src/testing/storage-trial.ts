@@ -53,7 +53,8 @@ const until = <A>(what: string, look: () => Promise<A>): Promise<A> =>
   );
 
 async function nextCopy(): Promise<void> {
-  const [since, faults] = [Date.now(), new Set<string>()];
+  const since = Date.now();
+  const faults = new Set<string>();
   await until("a copy", async () => {
     const { asOf, bytes, lossMs, fault } = (await volume())?.replication ?? {};
     faults.add(fault ?? "");

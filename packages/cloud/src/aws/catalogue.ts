@@ -128,7 +128,9 @@ const parseInstanceType = (item: XmlNode): InstanceType => ({
 });
 
 function parseSubnet(item: XmlNode): Subnet {
-  const [id, zone, vpc] = [item.textOf("subnetId"), item.textOf("availabilityZone"), item.textOf("vpcId")];
+  const id = item.textOf("subnetId");
+  const zone = item.textOf("availabilityZone");
+  const vpc = item.textOf("vpcId");
   if (id === "" || zone === "") throw protocol("DescribeSubnets", "a subnet without id or zone");
   return { id, zone, vpc, freeAddresses: Number(item.textOf("availableIpAddressCount")) };
 }

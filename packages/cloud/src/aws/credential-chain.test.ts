@@ -171,10 +171,8 @@ describe("credentials on AWS", () => {
   });
 
   it("come over real HTTP too, from a stand-in of the metadata service on this computer", async () => {
-    const [api, metadata] = [
-      await serveFake(world.fake, "", () => undefined),
-      await serveFake(world.metadata, "", () => undefined),
-    ];
+    const api = await serveFake(world.fake, "", () => undefined);
+    const metadata = await serveFake(world.metadata, "", () => undefined);
     const transport = makeHttpTransport(defaultTransportLimits);
     const env = { HOME: home, AETHER_AWS_ENDPOINT: api.url, AETHER_AWS_METADATA_ENDPOINT: metadata.url };
     expect(await whoAmI(world.bare(env, undefined, transport))).toBe(instanceArn);

@@ -46,14 +46,16 @@ export function makeElb(client: ApiClient): Elb {
       const answer = await call("DescribeTargetGroups", nameOrArn, memberParams(param, [nameOrArn]), signal);
       const [only] = answer.members("TargetGroups");
       if (only === undefined) return null;
-      const [arn, name] = [only.textOf("TargetGroupArn"), only.textOf("TargetGroupName")];
+      const arn = only.textOf("TargetGroupArn");
+      const name = only.textOf("TargetGroupName");
       if (!arn.startsWith("arn:")) throw protocol("DescribeTargetGroups", "a target group without an ARN");
       return { arn, name, kind: only.textOf("TargetType") };
     },
     targets: async (arn, signal) => {
       const answer = await call("DescribeTargetHealth", arn, [["TargetGroupArn", arn]], signal);
       return answer.members("TargetHealthDescriptions").map((item) => {
-        const [id, state] = [item.child("Target")?.textOf("Id") ?? "", item.child("TargetHealth")?.textOf("State") ?? ""];
+        const id = item.child("Target")?.textOf("Id") ?? "";
+        const state = item.child("TargetHealth")?.textOf("State") ?? "";
         if (id === "") throw protocol("DescribeTargetHealth", "a target without an id");
         return { id, state };
       });

@@ -40,7 +40,8 @@ export function makeSts(client: ApiClient): Sts {
         theirTime = Number.isNaN(at) ? null : at;
       };
       const answer = await call("GetCallerIdentity", "", [], signal, { observe });
-      const [account, arn] = [answer.textOf("Account"), answer.textOf("Arn")];
+      const account = answer.textOf("Account");
+      const arn = answer.textOf("Arn");
       if (account === "" || arn === "") throw protocol("GetCallerIdentity", "the answer says neither account nor name");
       return { account, arn, theirTime };
     },

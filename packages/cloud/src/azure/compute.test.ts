@@ -327,7 +327,8 @@ describe("Azure", () => {
 describe("what nobody can log in with", () => {
   const prime = 2n ** 255n - 19n;
   const power = (base: bigint, exponent: bigint): bigint => {
-    let [result, square] = [1n, base % prime];
+    let result = 1n;
+    let square = base % prime;
     for (let left = exponent; left > 0n; left >>= 1n) {
       if (left & 1n) result = (result * square) % prime;
       square = (square * square) % prime;

@@ -47,7 +47,8 @@ describe("Azure's edge", () => {
   it("leaves in a pool what others have put there, and what the pool says of itself", async () => {
     const theirs = { name: "web-1", properties: { ipAddress: "10.9.0.1", virtualNetwork: { id: "/x" }, adminState: "Up" } };
     const pool = world.fake.pools.add("edge", "nodes", [theirs], { drainPeriodInSeconds: 60 });
-    const [one, two] = [await made("n1"), await made("n2")];
+    const one = await made("n1");
+    const two = await made("n2");
     await run(edge.lbs.register("edge", [one.id]));
     expect(await run(edge.lbs.reconcile("edge", mine, [two.id]))).toEqual({ added: 1, removed: 1 });
     expect(pool.addresses[0]).toEqual(theirs);

@@ -48,7 +48,8 @@ export function readClaims(tokens: Expiring<Redacted>): TokenClaims {
   const [newest] = tokens.recent();
   const claims = newest === undefined ? null : claimsIn(reveal(newest));
   const text = (key: string): string | undefined => (typeof claims?.[key] === "string" ? claims[key] : undefined);
-  const [application, tenant] = [text("appid") ?? text("oid"), text("tid")];
+  const application = text("appid") ?? text("oid");
+  const tenant = text("tid");
   return { ...(application === undefined ? {} : { application }), ...(tenant === undefined ? {} : { tenant }) };
 }
 

@@ -40,7 +40,8 @@ export function nearestNames(names: readonly string[], wanted: string): readonly
 
 /** How many of the pairs of letters of both they have in common, from 0 to 1. */
 function alike(one: string, other: string): number {
-  const [ours, theirs] = [pairsOf(one), pairsOf(other)];
+  const ours = pairsOf(one);
+  const theirs = pairsOf(other);
   const common = [...ours].filter((pair) => theirs.has(pair)).length;
   return common === 0 ? 0 : (2 * common) / (ours.size + theirs.size);
 }

@@ -10,10 +10,8 @@ const peer = (node: string, state: Peer["state"] = "running"): Peer => ({
 });
 const nodes = (polls: readonly (readonly Peer[] | null)[]): readonly string[] =>
   polls.reduce(rememberPeers, noPeers).peers.map(({ node }) => node);
-const [all, two] = [
-  [peer("n1"), peer("n2"), peer("n3")],
-  [peer("n1"), peer("n3")],
-];
+const all = [peer("n1"), peer("n2"), peer("n3")];
+const two = [peer("n1"), peer("n3")];
 
 describe("the memory of peers", () => {
   it("keeps a peer that one answer left out, and forgets it after the second", () => {

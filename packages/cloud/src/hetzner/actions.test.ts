@@ -73,7 +73,8 @@ describe("waiting for actions", () => {
   it("stops for who leaves, and goes on for the others", async () => {
     const { waiter } = waiterOf((ids, poll) => ids.map((id) => action(id, poll > 3 ? "success" : "running")));
     const caller = new AbortController();
-    const [gone, stays] = [failureOf(waiter.done("stop n1", action(1), caller.signal)), waiter.done("stop n2", action(2), never)];
+    const gone = failureOf(waiter.done("stop n1", action(1), caller.signal));
+    const stays = waiter.done("stop n2", action(2), never);
     caller.abort("left");
     expect(await gone).toBe("left");
     await stays;

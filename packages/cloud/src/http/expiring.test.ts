@@ -81,7 +81,8 @@ describe("a value that expires", () => {
   });
 
   it("is still fetched for the others when one of them leaves, and called off when all have left", async () => {
-    const [one, two] = [new AbortController(), new AbortController()];
+    const one = new AbortController();
+    const two = new AbortController();
     const asked = [values.get(one.signal), values.get(two.signal)];
     one.abort(new Error("left"));
     await expect(asked[0]).rejects.toThrow("left");

@@ -26,7 +26,8 @@ describe("the transport", () => {
     await transport?.close();
     server?.closeAllConnections();
     server?.close();
-    [server, transport] = [null, null];
+    server = null;
+    transport = null;
   });
 
   const serve = async (answer: RequestListener): Promise<URL> => {

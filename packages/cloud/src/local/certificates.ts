@@ -156,7 +156,8 @@ function pemFault({ chain, key }: SignedCertificate): string | null {
 
 function readValidity(chain: string) {
   const certificate = new X509Certificate(chain);
-  const [notBefore, notAfter] = [certificate.validFromDate.getTime(), certificate.validToDate.getTime()];
+  const notBefore = certificate.validFromDate.getTime();
+  const notAfter = certificate.validToDate.getTime();
   return { domains: domainsOf(certificate), notBefore, notAfter };
 }
 

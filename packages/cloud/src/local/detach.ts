@@ -33,7 +33,8 @@ export async function detachInstance(folders: LocalFolders, name: string, keepAs
 }
 
 async function keep(nodesDir: string, name: string, keepAs: string | null): Promise<string | null> {
-  const [from, to] = [join(nodesDir, name), join(nodesDir, keepAs ?? name)];
+  const from = join(nodesDir, name);
+  const to = join(nodesDir, keepAs ?? name);
   if (from === to) return (await isThere(to)) ? to : null;
   if (await isThere(from)) {
     await rename(from, to);

@@ -4,7 +4,8 @@ import { readRecord, type InstanceRecord } from "./registry.ts";
 
 export const memberRegistryVariable = "AETHER_LOCAL_MEMBERS";
 
-const [pollMs, pollsMin] = [500, 3];
+const pollMs = 500;
+const pollsMin = 3;
 
 /** Whether the member's process ended unasked. Restarts and upgrades keep the process, and the provider records a stop before it happens. */
 export const hasDied = async (registryDir: string, name: string): Promise<boolean> => isDead(await readRecord(registryDir, name));
@@ -14,7 +15,8 @@ const isDead = (record: InstanceRecord | null): boolean =>
 
 /** Calls `onDead` at every poll once the member has been dead for `pollsMin` polls in a row. */
 export function watchMember(registryDir: string, name: string, onDead: () => void): void {
-  let [polls, record]: [number, InstanceRecord | null] = [0, null];
+  let polls: number = 0;
+  let record: InstanceRecord | null = null;
   const poll = async (): Promise<void> => {
     // The record names another process only after this one has ended.
     if (!record?.process || !isAlive(record.process)) record = await readRecord(registryDir, name).catch(() => null);

@@ -60,7 +60,8 @@ function stories(start: () => Promise<VaultWorld>): void {
   });
 
   it("renews a token without the secret ID, and logs in again when the token is revoked", async () => {
-    let [now, logins] = [0, 0];
+    let now = 0;
+    let logins = 0;
     const read = readerOf(vault, { now: () => now, secretId: async () => (logins++, vault.secretId) });
     const readAt = async (ms: number) => ((now = ms), [await read("apps/db", { field: "tls.key" }), logins]);
     expect([await readAt(0), await readAt(45_000)]).toEqual([

@@ -41,7 +41,8 @@ it("a forbidden path causes at most one login a second", async () => {
 
 it("a refused secret ID is not tried again for an hour, so Vault does not lock the role, and a corrected one works at once", async () => {
   const vault = await vaultWithWord();
-  let [minutes, secretId] = [0, "mistyped"];
+  let minutes = 0;
+  let secretId = "mistyped";
   const read = readerOf(vault, { now: () => minutes * 60_000, secretId: async () => secretId });
   for (; minutes <= 60; minutes += 5) expect(await read(...word)).toMatch(/^Transient: .*invalid role or secret ID.*in \d+ min/);
   expect(vault.calls).toEqual(["login", "login"]);

@@ -176,7 +176,8 @@ export class VaultClient {
   }
 
   #failureOf(answer: Answer): CloudFailure {
-    const [{ status, body }, vaultErrors] = [answer, formatErrors(answer)];
+    const { status, body } = answer;
+    const vaultErrors = formatErrors(answer);
     if (status === 403)
       return this.#failure({ _tag: "Auth", kind: "forbidden", status, message: "the role's policy does not allow reading it" });
     if (status === 400) return this.#failure({ _tag: "Invalid", status, message: vaultErrors });

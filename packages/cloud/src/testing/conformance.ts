@@ -197,7 +197,8 @@ export function conformance(name: string, makeWorld: () => Promise<CloudWorld>):
     });
 
     it("shows a cluster's peers with their addresses", async () => {
-      const [one, two] = [await made("n1"), await made("n2")];
+      const one = await made("n1");
+      const two = await made("n2");
       await run(compute().power(two.id, "stop-hard"));
       expect(await run(world.provider.discovery.peers(world.cluster.name))).toEqual([
         { node: "n1", address: one.address, instance: one.id, state: "running" },

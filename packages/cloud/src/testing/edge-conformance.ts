@@ -139,7 +139,8 @@ function balancerRules(world: () => EdgeWorld): void {
 
   it("takes instances behind a load balancer and lets them go, as often as one says it", async () => {
     await world().edge.addBalancer("edge");
-    const [one, two] = [await made("n1"), await made("n2")];
+    const one = await made("n1");
+    const two = await made("n2");
     expect(await members()).toEqual([]);
     await run(lbs().register("edge", [one.id, two.id]));
     await run(lbs().register("edge", [two.id, one.id, one.id]));
@@ -153,7 +154,9 @@ function balancerRules(world: () => EdgeWorld): void {
 
   it("makes a load balancer's members equal to what is wanted, and touches no one else's", async () => {
     await world().edge.addBalancer("edge");
-    const [one, two, foreign] = [await made("n1"), await made("n2"), await made("n3")];
+    const one = await made("n1");
+    const two = await made("n2");
+    const foreign = await made("n3");
     await run(lbs().register("edge", [one.id, foreign.id]));
     await world().edge.disown(foreign);
     expect(await run(lbs().reconcile("edge", mine(), [two.id]))).toEqual({ added: 1, removed: 1 });
@@ -165,7 +168,8 @@ function balancerRules(world: () => EdgeWorld): void {
 
   it("leaves no member behind that has been deleted", async () => {
     await world().edge.addBalancer("edge");
-    const [one, two] = [await made("n1"), await made("n2")];
+    const one = await made("n1");
+    const two = await made("n2");
     await run(lbs().register("edge", [one.id, two.id]));
     await run(world().provider.compute.delete(one.id));
     await run(lbs().reconcile("edge", mine(), [two.id]));

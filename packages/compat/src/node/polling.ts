@@ -17,13 +17,13 @@ export const submitterOf =
 export class PolledControllers {
   stopped = false;
   readonly #controllers: readonly NodeController[];
-  readonly #p: { readonly store: PolledStore; readonly submit: Submit; readonly now: () => number; readonly log: Log };
+  readonly #ports: { readonly store: PolledStore; readonly submit: Submit; readonly now: () => number; readonly log: Log };
   #started: { readonly term: number; readonly reconcilers: readonly Reconciler[] } | null = null;
   #ended: Promise<unknown> = Promise.resolve();
 
   constructor(controllers: readonly NodeController[], store: PolledStore, submit: Submit, now: () => number, log: Log) {
     this.#controllers = controllers;
-    this.#p = { store, submit, now, log };
+    this.#ports = { store, submit, now, log };
   }
 
   /** Resolves when the effects of earlier leaderships have ended. */
@@ -32,14 +32,14 @@ export class PolledControllers {
   }
 
   observeRole(): void {
-    for (const controller of this.#controllers) controller.onRole?.(this.#p.store.role);
+    for (const controller of this.#controllers) controller.onRole?.(this.#ports.store.role);
     if (this.#started === null || this.#leads(this.#started.term)) return;
     this.#ended = Promise.allSettled([this.#ended, ...this.#started.reconcilers.map(async (one) => one.stop?.())]);
     this.#started = null;
   }
 
   async look(): Promise<void> {
-    const { store, submit, now, log } = this.#p;
+    const { store, submit, now, log } = this.#ports;
     const { term } = store.role;
     const isActive = (): boolean => this.#leads(term);
     this.observeRole();
@@ -62,7 +62,7 @@ export class PolledControllers {
   }
 
   #leads(term: number): boolean {
-    const { role } = this.#p.store;
+    const { role } = this.#ports.store;
     return !this.stopped && role.state === "leader" && role.term === term;
   }
 }

@@ -47,7 +47,8 @@ export function cloudFaults(tree: Tree): readonly RuleFault[] {
 }
 
 function awsFaults(cloud: Tree, aws: Tree): readonly RuleFault[] {
-  const [subnets, zones] = [countOf(aws["subnets"]), countOf(cloud["zones"])];
+  const subnets = countOf(aws["subnets"]);
+  const zones = countOf(cloud["zones"]);
   const faults: RuleFault[] = [];
   if (subnets > 0 && subnets !== Math.max(1, zones)) {
     const message = `${subnets} subnets for ${zones} zones`;

@@ -28,7 +28,8 @@ export function isSameJson(a: unknown, b: unknown): boolean {
   if (typeof a !== "object" || typeof b !== "object" || a === null || b === null) return false;
   if (Array.isArray(a) || Array.isArray(b))
     return Array.isArray(a) && Array.isArray(b) && a.length === b.length && a.every((item, at) => isSameJson(item, b[at]));
-  const [one, other] = [a, b] as [Record<string, unknown>, Record<string, unknown>];
+  const one = a as Record<string, unknown>;
+  const other = b as Record<string, unknown>;
   const keys = keysOf(one);
   const isKept = (key: string): boolean => Object.hasOwn(other, key) && other[key] !== undefined;
   return keys.length === keysOf(other).length && keys.every((key) => isKept(key) && isSameJson(one[key], other[key]));

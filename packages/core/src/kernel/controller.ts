@@ -22,7 +22,8 @@ export interface Controller {
 
 /** Ids of the noun's things that changed, sorted. */
 export function changedIds({ changed }: Wakeup, noun: string): readonly string[] {
-  const [prefix, ids] = [`${noun}/`, new Array<string>()];
+  const prefix = `${noun}/`;
+  const ids = new Array<string>();
   for (const thing of changed) if (thing.startsWith(prefix)) ids.push(thing.slice(prefix.length));
   return ids.toSorted();
 }

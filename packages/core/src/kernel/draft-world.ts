@@ -20,7 +20,8 @@ export class DraftWorld implements World {
     { actor, at }: Omit<EventContext, "index">,
     tables: readonly Table[] = registry.nouns,
   ) {
-    [this.#base, this.#registry] = [base, registry];
+    this.#base = base;
+    this.#registry = registry;
     // The entry is not known yet, only that it follows all others.
     this.#context = { actor, at, index: Number.MAX_SAFE_INTEGER };
     this.#layer = new IndexLayer(base, tables);
@@ -31,7 +32,9 @@ export class DraftWorld implements World {
     const replaced = events.map((event) => {
       const noun = this.#registry.nounOf(event.type);
       if (noun === undefined) throw new Error(`no noun has the event ${event.type}`);
-      const [{ id }, { index, at }, before] = [event, this.#context, this.get(noun, event.id)];
+      const { id } = event;
+      const { index, at } = this.#context;
+      const before = this.get(noun, event.id);
       const row = noun.evolve(before?.row, event, this.#context);
       this.#put(noun, id, row === undefined ? undefined : { id, version: (before?.version ?? 0) + 1, index, at, row });
       return () => this.#put(noun, id, before);

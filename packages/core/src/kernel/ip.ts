@@ -35,7 +35,8 @@ export function ipText({ bits, value }: Ip): string {
 /** "10.0.0.0/24". Bits of the host are cleared. */
 export function parseSubnet(text: string): Subnet | null {
   const [, address = "", length] = /^([^/]+)\/(\d{1,3})$/.exec(text) ?? [];
-  const [ip, prefix] = [parseIp(address), Number(length)];
+  const ip = parseIp(address);
+  const prefix = Number(length);
   if (ip === null || prefix > ip.bits) return null;
   const hostBits = BigInt(ip.bits - prefix);
   return { bits: ip.bits, value: (ip.value >> hostBits) << hostBits, prefix };

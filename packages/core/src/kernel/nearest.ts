@@ -6,7 +6,10 @@ export function nearest(word: string, known: Iterable<string>): string | undefin
   let least = Math.max(1, Math.floor(word.length / 3)) + 1;
   for (const candidate of known) {
     const far = editDistance(word, candidate, least);
-    if (far < least) [best, least] = [candidate, far];
+    if (far < least) {
+      best = candidate;
+      least = far;
+    }
   }
   return best;
 }

@@ -1,7 +1,8 @@
 import { expect, it } from "vitest";
 import { RecentSeries, recentTimes } from "./recent-series.ts";
 
-const [t0, hour] = [Date.UTC(2026, 0, 1), 3_600_000];
+const t0 = Date.UTC(2026, 0, 1);
+const hour = 3_600_000;
 
 it("a step has the mean of its values, and an unknown value counts for nothing", () => {
   const series = new RecentSeries(2);

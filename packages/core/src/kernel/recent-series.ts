@@ -14,7 +14,8 @@ const tierOf = (lastMs: number): 0 | 1 => (lastMs <= tiers[0].stepMs * tiers[0].
 /** The steps of the last `lastMs`, as far as they are kept. The last one holds `now`. */
 export function recentTimes(now: number, lastMs: number): { readonly stepMs: number; readonly times: readonly number[] } {
   const { stepMs, steps } = tiers[tierOf(lastMs)];
-  const [length, last] = [Math.min(steps, Math.max(1, Math.ceil(lastMs / stepMs))), Math.floor(now / stepMs)];
+  const length = Math.min(steps, Math.max(1, Math.ceil(lastMs / stepMs)));
+  const last = Math.floor(now / stepMs);
   return { stepMs, times: Array.from({ length }, (_, at) => (last - length + 1 + at) * stepMs) };
 }
 
@@ -53,7 +54,8 @@ export class RecentSeries {
       const offset = this.#offsetOf(ring.last, steps);
       for (const [column, value] of values.entries()) {
         if (value === null) continue;
-        const [count, mean] = [++ring.counts[column]!, ring.values[offset + column]!];
+        const count = ++ring.counts[column]!;
+        const mean = ring.values[offset + column]!;
         ring.values[offset + column] = count === 1 ? value : mean + (value - mean) / count;
       }
     }
@@ -61,7 +63,8 @@ export class RecentSeries {
 
   /** A column for each figure, with a mean for each of `recentTimes(now, lastMs)`. */
   read(now: number, lastMs: number): readonly Column[] {
-    const [{ values, last }, { stepMs, steps }] = [this.#rings[tierOf(lastMs)]!, tiers[tierOf(lastMs)]];
+    const { values, last } = this.#rings[tierOf(lastMs)]!;
+    const { stepMs, steps } = tiers[tierOf(lastMs)];
     const wanted = recentTimes(now, lastMs).times.map((time) => time / stepMs);
     return Array.from({ length: this.#width }, (_, column) =>
       wanted.map((step) => {

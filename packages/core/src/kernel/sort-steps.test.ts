@@ -3,7 +3,8 @@ import { sortSteps } from "./sort-steps.ts";
 
 it("sorts as toSorted does, with a bounded number of comparisons in each step", () => {
   const items = Array.from({ length: 30_001 }, (_, at) => ({ key: (at * 7_919) % 5_003, at }));
-  let [compared, most] = [0, 0];
+  let compared = 0;
+  let most = 0;
   const steps = sortSteps(items, (a, b) => {
     most = Math.max(most, ++compared);
     return a.key - b.key;

@@ -25,7 +25,8 @@ export function parseAccess(bytes: Uint8Array, source: string): Access {
   const decoded = decodeText(bytes);
   const text = "text" in decoded ? decoded.text : "";
   const certificates = parseCertificates(text);
-  const [certificate, cas] = [certificates.find(({ ca }) => !ca), certificates.filter(({ ca }) => ca)];
+  const certificate = certificates.find(({ ca }) => !ca);
+  const cas = certificates.filter(({ ca }) => ca);
   const identity = certificate && identityOf(certificate);
   if (certificate === undefined || identity === undefined) throw wrong("holds no certificate of an Aether cluster");
   if (!cas.some(({ publicKey }) => certificate.verify(publicKey))) throw wrong("lacks the certificate of the CA");

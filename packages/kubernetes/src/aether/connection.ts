@@ -19,7 +19,8 @@ export class AetherError extends Error {
   readonly hint: string;
   constructor(reason: Reason, message: string, hint: string) {
     super(message);
-    [this.reason, this.hint] = [reason, hint];
+    this.reason = reason;
+    this.hint = hint;
   }
 }
 
@@ -106,7 +107,8 @@ export class Connection {
       (issuer === undefined ||
         pins.toSorted().join() !== cas.map(pinOf).toSorted().join() ||
         !certificate.verify(issuer.publicKey));
-    const [from, to] = [certificate.validFromDate.getTime(), certificate.validToDate.getTime()];
+    const from = certificate.validFromDate.getTime();
+    const to = certificate.validToDate.getTime();
     if (!isRotated && Date.now() < to - (to - from) / 3) return;
     if (performance.now() - this.#renewedAt < renewalGapMs[isRotated ? "rotation" : "age"]) return;
     this.#renewedAt = performance.now();

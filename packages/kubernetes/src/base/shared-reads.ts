@@ -7,7 +7,8 @@ export function shareReads<T>(read: (key: string) => Promise<T>): (key: string) 
   return function ask(key: string): Promise<T> {
     const underWay = reads.get(key);
     if (underWay !== undefined) return (underWay.next ??= underWay.ended.then(() => ask(key)));
-    const [answer, forget] = [read(key), () => reads.delete(key)];
+    const answer = read(key);
+    const forget = () => reads.delete(key);
     reads.set(key, { ended: answer.then(forget, forget) });
     return answer;
   };

@@ -94,7 +94,8 @@ export async function releaseBareMetal(pass: Pass<AetherMachine>): Promise<Outco
  * the machine. The annotation keeps the name through a move and new credentials; one that was copied from another object does not count.
  */
 function claimOf({ metadata }: AetherMachine, aether: Aether): { readonly name: string; readonly userData: string } {
-  const [stem, noted] = [`${marksOf(metadata, aether.access()).name}-`, metadata.annotations?.[claimKey]];
+  const stem = `${marksOf(metadata, aether.access()).name}-`;
+  const noted = metadata.annotations?.[claimKey];
   const name = noted?.startsWith(stem) === true ? noted : stem + digestOf(aether.access().name);
   return { name, userData: `kubernetes/${name}/user-data` };
 }

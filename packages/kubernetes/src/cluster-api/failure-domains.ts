@@ -44,7 +44,8 @@ export class DomainChooser {
     domains: readonly FailureDomain[],
   ): FailureDomain | undefined {
     if (failureDomain !== "") return domains.find(({ name }) => name === failureDomain) ?? refuse(failureDomain, domains);
-    const [counts, unplaced] = [new Map<string, number>(), new Set<string>()];
+    const counts = new Map<string, number>();
+    const unplaced = new Set<string>();
     for (const other of this.#machines.all()) {
       const { uid, deletionTimestamp } = other.metadata;
       if (other.status?.failureDomain === undefined) unplaced.add(uid);

@@ -178,7 +178,8 @@ describe.skipIf(!hasKubernetes || !has("qemu-system-x86_64"))("the Cluster API p
   it("a restore that drops the deployment's owner, or keeps a former one, restarts nothing", async () => {
     const before = [await stage.startsOf("cp"), await stage.startsOf("w2")];
     for (const key of ["cp", "w2"]) {
-      const [machine, { metadata }] = [(await stage.get(aetherMachines, key))!, (await stage.get(avds, key))!];
+      const machine = (await stage.get(aetherMachines, key))!;
+      const { metadata } = (await stage.get(avds, key))!;
       const ownerOf = async () => (await stage.get(avds, key))?.metadata.ownerReferences?.[0]?.uid;
       await stage.patch(avds, key, { metadata: { ownerReferences: null } });
       await expect.poll(ownerOf, patience).toBe(machine.metadata.uid);
@@ -293,8 +294,10 @@ describe.skipIf(!hasKubernetes || !has("qemu-system-x86_64"))("the Cluster API p
 
   it("of two that want one machine one gets it; deleted while that is installed, it wipes it before the other has it", async () => {
     // The free machine of the first domain lacks the label.
-    const [blade, spec] = [await Blade.create(stage, 2), { bareMetal: { class: "worker", labels: { gpu: "yes" } } }];
-    const [writing, written] = [Promise.withResolvers<void>(), Promise.withResolvers<void>()];
+    const blade = await Blade.create(stage, 2);
+    const spec = { bareMetal: { class: "worker", labels: { gpu: "yes" } } };
+    const writing = Promise.withResolvers<void>();
+    const written = Promise.withResolvers<void>();
     const installed = blade.bootInstaller({ work: () => (writing.resolve(), written.promise) });
     const keys = ["metal/a", "metal/b"];
     await Promise.all(keys.map((key) => addMachine(stage, key, spec)));

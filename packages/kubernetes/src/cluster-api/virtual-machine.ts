@@ -22,7 +22,8 @@ import type { MachineWork, Observation } from "./machine-work.ts";
 
 export async function observeVirtualMachine(work: MachineWork, deployments: Informer<VirtualDeployment>): Promise<Observation> {
   const { pass, machine } = work;
-  const [{ kube }, { metadata, spec }] = [pass.context, pass.object];
+  const { kube } = pass.context;
+  const { metadata, spec } = pass.object;
   const deployment = pass.read(deployments, metadata.name) ?? (await kube.get<VirtualDeployment>(virtualDeployments, metadata));
   // Also for a machine that has run: the new object finds its workload, and never makes a second.
   if (deployment === undefined) return { outcome: await create(work) };
@@ -54,7 +55,8 @@ export async function deleteVirtualMachine(
   pass: Pass<AetherMachine>,
   deployments: Informer<VirtualDeployment>,
 ): Promise<Outcome | undefined> {
-  const [{ kube }, { metadata }] = [pass.context, pass.object];
+  const { kube } = pass.context;
+  const { metadata } = pass.object;
   pass.read(deployments, metadata.name);
   const deployment = await kube.get<VirtualDeployment>(virtualDeployments, metadata);
   if (deployment === undefined) return removeLeftWorkload(pass);
@@ -77,10 +79,8 @@ async function removeLeftWorkload(pass: Pass<AetherMachine>): Promise<Outcome | 
 
 /** Puts back the owner that a restore has dropped, as the contract demands. Ends the pass while the object has an earlier owner. */
 async function adopt({ object, context }: Pass<AetherMachine>, deployment: VirtualDeployment): Promise<void> {
-  const [owner, { resourceVersion, ownerReferences = [], deletionTimestamp }] = [
-    findOwner(deployment, aetherMachines),
-    deployment.metadata,
-  ];
+  const owner = findOwner(deployment, aetherMachines);
+  const { resourceVersion, ownerReferences = [], deletionTimestamp } = deployment.metadata;
   if (owner?.uid === object.metadata.uid) return;
   // The garbage collector's deletion is under way. With this machine as the owner, it would take the virtual machine along.
   if (owner !== undefined || deletionTimestamp !== undefined)

@@ -24,15 +24,15 @@ interface PodSpec {
 type Segments = Readonly<Record<string, string>>;
 
 const patience = { timeout: 900_000, interval: 2_000 };
-const [nodeName, pods, attachments] = [
-  "worker-0",
-  "/api/v1/namespaces/default/pods",
-  "/apis/storage.k8s.io/v1/volumeattachments",
-];
-const [volumeId, claim] = [`pvc-${randomUUID()}`, "/api/v1/namespaces/default/persistentvolumeclaims/data"];
+const nodeName = "worker-0";
+const pods = "/api/v1/namespaces/default/pods";
+const attachments = "/apis/storage.k8s.io/v1/volumeattachments";
+const volumeId = `pvc-${randomUUID()}`;
+const claim = "/api/v1/namespaces/default/persistentvolumeclaims/data";
 
 describe.skipIf(!canRunGuests || !hasKubernetes || !hasContainerd)("a kubelet in a machine", { timeout: 1_800_000 }, () => {
-  const [cluster, kube] = [new TenantCluster(), new KubeCluster()];
+  const cluster = new TenantCluster();
+  const kube = new KubeCluster();
   const driver = new Driver(join(cluster.operator.folder, "csi.sock"), [`--access=${cluster.accessFile}`]);
   const get = <T = object>(path: string) => kube.client.request<T>("GET", path);
   const post = (path: string, object: object) => kube.client.request("POST", path, object);
@@ -183,7 +183,8 @@ describe.skipIf(!canRunGuests || !hasKubernetes || !hasContainerd)("a kubelet in
 
   it("runs the operator's pod, which passes its probes, makes a machine, and gives up its Lease when it is deleted", async () => {
     showLogs();
-    const [pod, disk] = [`${pods}/operator`, join(cluster.operator.folder, "blank.raw")];
+    const pod = `${pods}/operator`;
+    const disk = join(cluster.operator.folder, "blank.raw");
     const objects = "/apis/aether.infra/v1alpha1/namespaces/default/aethervirtualdeployments";
     const lease = "/apis/coordination.k8s.io/v1/namespaces/default/leases/aether-operator";
     const isHealthy = { status: { containerStatuses: [{ started: true, ready: true, restartCount: 0 }] } };

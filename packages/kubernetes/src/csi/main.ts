@@ -67,7 +67,8 @@ export async function main(words: readonly string[], stop: AbortSignal): Promise
     return 2;
   }
   const connectKube = () => new KubeClient(loadKubeConfig(flags.kubeconfig), driverName);
-  const [socket, name] = [resolve(flags.socket.replace(/^unix:(?:\/\/)?/, "")), flags["node-name"]];
+  const socket = resolve(flags.socket.replace(/^unix:(?:\/\/)?/, ""));
+  const name = flags["node-name"];
   const services: Record<string, Service> = { "csi.v1.Identity": identityService };
   const secret = flags.secret === undefined ? undefined : { kube: connectKube(), name: flags.secret };
   if (flags.access !== undefined) services["csi.v1.Controller"] = controllerService(await followAccess(flags.access, secret));

@@ -32,7 +32,8 @@ describe.skipIf(!hasKubernetes)("the client of Kubernetes", { timeout: 300_000 }
   });
 
   it("an informer catches up after a restart of the server, and a leader that it cuts off gives up", async () => {
-    const [stop, seen] = [new AbortController(), new Map<string, string | undefined>()];
+    const stop = new AbortController();
+    const seen = new Map<string, string | undefined>();
     for (const name of ["kept", "deleted", "replaced"]) await cluster.client.create(secrets, { metadata: named(name) });
     const queue = new WorkQueue("test", async (name) => void seen.set(name, informer.get(named(name))?.metadata.uid));
     const informer = new Informer(cluster.client, secrets, { onChange: ({ metadata }) => queue.add(metadata.name) }, stop.signal);

@@ -43,7 +43,8 @@ interface Sending {
   readonly silenceMs: number;
 }
 
-const [answerMs, pageSize] = [30_000, 250];
+const answerMs = 30_000;
+const pageSize = 250;
 const onlyMetadata = "application/json;as=PartialObjectMetadata;g=meta.k8s.io;v=v1";
 
 export class KubeClient {
@@ -53,7 +54,8 @@ export class KubeClient {
 
   /** `manager` is the field manager of all writes. */
   constructor(config: KubeConfig, manager: string) {
-    [this.config, this.#manager] = [config, manager];
+    this.config = config;
+    this.#manager = manager;
     this.#agent = new Agent({ ...config.tls, keepAlive: true, timeout: answerMs });
   }
 
@@ -158,7 +160,8 @@ export class KubeClient {
     path: string,
     { body, type, accept = "application/json", signal, silenceMs }: Sending,
   ): Promise<IncomingMessage> {
-    const [{ server }, token] = [this.config, this.config.token()];
+    const { server } = this.config;
+    const token = this.config.token();
     const headers = {
       accept,
       "user-agent": this.#manager,

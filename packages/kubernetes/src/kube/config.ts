@@ -47,17 +47,22 @@ function readKubeconfig(path: string): KubeConfig {
     return found[kind] as Fields;
   };
   const context = find("context", file?.["current-context"]);
-  const [cluster, user] = [find("cluster", context["cluster"]), find("user", context["user"])];
+  const cluster = find("cluster", context["cluster"]);
+  const user = find("user", context["user"]);
   if ("exec" in user || "auth-provider" in user) throw wrong("uses a credential plugin; give a token or a client certificate");
   const server = URL.parse(cluster["server"] ?? "");
   if (server?.protocol !== "https:") throw wrong("names no server with https://");
   const beside = (name: string): Buffer => readFileSync(resolve(dirname(path), name));
   const pem = (fields: Fields, key: string): Buffer | undefined => {
-    const [data, name] = [fields[`${key}-data`], fields[key]];
+    const data = fields[`${key}-data`];
+    const name = fields[key];
     return data === undefined ? (name === undefined ? undefined : beside(name)) : Buffer.from(data, "base64");
   };
-  const [ca, cert, key] = [pem(cluster, "certificate-authority"), pem(user, "client-certificate"), pem(user, "client-key")];
-  const [servername, tokenFile] = [cluster["tls-server-name"], user["tokenFile"]];
+  const ca = pem(cluster, "certificate-authority");
+  const cert = pem(user, "client-certificate");
+  const key = pem(user, "client-key");
+  const servername = cluster["tls-server-name"];
+  const tokenFile = user["tokenFile"];
   return {
     server,
     tls: { ...(ca && { ca }), ...(cert && key && { cert, key }), ...(servername !== undefined && { servername }) },

@@ -21,7 +21,8 @@ export class Informer<T extends KubeObject = KubeObject> {
 
   /** Runs until the signal is aborted. */
   constructor(kube: KubeClient, resource: Resource, options: InformerOptions<T>, signal: AbortSignal) {
-    [this.resource, this.#options] = [resource, options];
+    this.resource = resource;
+    this.#options = options;
     this.synced = new Promise((onSynced) => void this.#run(kube, signal, onSynced));
   }
 
@@ -42,13 +43,15 @@ export class Informer<T extends KubeObject = KubeObject> {
 
   async #run(kube: KubeClient, signal: AbortSignal, onSynced: () => void): Promise<void> {
     const { onChange: _onChange, isOptional, ...selection } = this.#options;
-    let [version, failures] = [undefined as string | undefined, 0];
+    let version = undefined as string | undefined;
+    let failures = 0;
     while (!signal.aborted) {
       try {
         version ??= await this.#list(kube, selection);
         onSynced();
         for await (const { type, object } of kube.watch<T>(this.resource, selection, version, signal)) {
-          [version, failures] = [object.metadata.resourceVersion, 0];
+          version = object.metadata.resourceVersion;
+          failures = 0;
           if (type === "DELETED") this.#drop(object);
           else if (type !== "BOOKMARK" && !this.#isBehind(object)) this.#put(object);
         }
@@ -79,7 +82,8 @@ export class Informer<T extends KubeObject = KubeObject> {
   }
 
   #put(whole: T): void {
-    const [object, known] = [trimmed(whole), this.get(whole.metadata)];
+    const object = trimmed(whole);
+    const known = this.get(whole.metadata);
     const before = known?.metadata.uid === object.metadata.uid ? known : undefined;
     if (known !== undefined && before === undefined) this.#drop(known);
     if (before?.metadata.resourceVersion === object.metadata.resourceVersion) return;

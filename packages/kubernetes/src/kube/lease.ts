@@ -33,13 +33,15 @@ export async function whileLeading(
   lead: (signal: AbortSignal) => Promise<void>,
 ): Promise<"stopped" | "lost"> {
   // The proportions of client-go's defaults: 15, 10 and 2 s.
-  const [giveUpMs, everyMs] = [(seconds * 10_000) / 15, (seconds * 2_000) / 15];
+  const giveUpMs = (seconds * 10_000) / 15;
+  const everyMs = (seconds * 2_000) / 15;
   const claim = claimer(kube, ref, identity, seconds);
   let claimedAt: number | undefined;
   while (!stop.aborted && (claimedAt = await claim()) === undefined) await pause(everyMs, stop);
   if (claimedAt === undefined) return "stopped";
   log("info", "lease-acquired", { identity });
-  const [lost, ended] = [new AbortController(), new AbortController()];
+  const lost = new AbortController();
+  const ended = new AbortController();
   const expire = (since: number) => setTimeout(() => lost.abort(), since + giveUpMs - performance.now());
   let deadline = expire(claimedAt);
   const over = AbortSignal.any([lost.signal, ended.signal]);

@@ -20,7 +20,8 @@ export class WorkQueue {
 
   /** It collects keys, and works only after {@link start}. */
   constructor(name: string, work: Work) {
-    [this.#name, this.#work] = [name, work];
+    this.#name = name;
+    this.#work = work;
   }
 
   add(key: string): void {

@@ -43,7 +43,8 @@ export async function runControllers(
   signal: AbortSignal,
 ): Promise<void> {
   const stopped = signal.aborted ? Promise.resolve() : once(signal, "abort");
-  const [topics, recorder] = [new Topics(), new Recorder(kube, signal)];
+  const topics = new Topics();
+  const recorder = new Recorder(kube, signal);
   const selection = { namespace, ...(watchFilter !== undefined && { labelSelector: `${watchFilterLabel}=${watchFilter}` }) };
   const finalizer = `aether.infra/in-use${watchFilter === undefined ? "" : `-${watchFilter}`}`;
   const isInUse = (name: string): boolean => users.some((informer) => hasAnyIn(informer, name));

@@ -38,7 +38,8 @@ describe.skipIf(!hasKubernetes || !has("qemu-system-x86_64"))("an operator under
 
   /** Starts operators, each of which dies after its first write, until the machine is as wanted. Resolves with those writes. */
   async function withKills(readiness: RegExp, key = "m"): Promise<readonly string[]> {
-    const [writes, isDone] = [[] as string[], async () => readiness.test(await stage.readiness(aetherMachines, key))];
+    const writes: string[] = [];
+    const isDone = async () => readiness.test(await stage.readiness(aetherMachines, key));
     while (!(await isDone())) {
       expect(writes.length, writes.join("\n")).toBeLessThan(50);
       const preload = `${import.meta.resolve("../testing/die-after-write.ts")}?but=${encodeURIComponent(writes.at(-1) ?? "")}`;

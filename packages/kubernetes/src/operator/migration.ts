@@ -24,7 +24,8 @@ const pollMs = 1_000;
 export async function reconcileMigration(pass: Pass<VolumeMigration>): Promise<Outcome | undefined> {
   const { metadata, spec, status: { phase = "Pending" } = {} } = pass.object;
   if (phase !== "Pending" && phase !== "Running") return pass.isDeleted ? pass.removeFinalizer() : undefined;
-  const [aether, id] = [pass.connect(), hash("sha256", metadata.uid).slice(0, 8)];
+  const aether = pass.connect();
+  const id = hash("sha256", metadata.uid).slice(0, 8);
   pass.watch(topic.thing(id));
   let operation = await ifFound(aether.operations.get(id));
   if (pass.isDeleted) {

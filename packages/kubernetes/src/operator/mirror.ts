@@ -15,7 +15,9 @@ type Node = Answer<"nodes", "get">;
 type Site = Answer<"siteStatus", "get">;
 type Outcomes = ReadonlyMap<string, Outcome>;
 
-const [refreshMs, gapMs, alertsMax] = [15_000, 200, 20];
+const refreshMs = 15_000;
+const gapMs = 200;
+const alertsMax = 20;
 
 export function mirrorCluster(context: Context, namespace: string) {
   const mirrors = { cluster: new Mirror(context, clusterStatuses), nodes: new Mirror(context, nodeStatuses) };

@@ -62,7 +62,8 @@ describe.skipIf(!hasKubernetes || !has("qemu-system-x86_64"))("the operator", { 
   });
 
   it("new objects cost one apply each, no plan, and share their reads of the artifact", async () => {
-    const [operator, names] = [stage.operators[0]!, Array.from({ length: 40 }, (_, at) => `many-${at}`)];
+    const operator = stage.operators[0]!;
+    const names = Array.from({ length: 40 }, (_, at) => `many-${at}`);
     const from = operator.log().length;
     // Nothing is done without credentials, so that all then begin at once.
     await stage.addNamespace("many");
@@ -77,7 +78,8 @@ describe.skipIf(!hasKubernetes || !has("qemu-system-x86_64"))("the operator", { 
   });
 
   it("scaling restarts nothing, not even after a newer image was uploaded, and nobody else changes the workload", async () => {
-    const [before, disk] = [await stage.startsOf("web"), join(stage.cli.folder, "newer.raw")];
+    const before = await stage.startsOf("web");
+    const disk = join(stage.cli.folder, "newer.raw");
     writeFileSync(disk, Buffer.alloc(2 ** 21));
     await stage.run("artifact", "upload", disk, "--name", "blank@shop");
     for (const replicas of [2, 1]) {
@@ -224,7 +226,9 @@ describe.skipIf(!hasKubernetes || !has("qemu-system-x86_64"))("the operator", { 
     await expect.poll(() => eventsOf("mark"), patience).toMatch(/InvalidSpec/);
     const ofShop = () => stage.listWrites().filter((write) => write.includes("/namespaces/shop/"));
     await sleep(3_000);
-    const [before, all, events] = [ofShop(), stage.listWrites(), await stage.recordEvents()];
+    const before = ofShop();
+    const all = stage.listWrites();
+    const events = await stage.recordEvents();
     // Longer than every period of the operator. The bench waits for a whole minute.
     await sleep(20_000);
     // The members still write the backup and the checkpoint that follow the tests above. An alert of theirs is a change to show.
@@ -280,7 +284,8 @@ describe.skipIf(!hasKubernetes || !has("qemu-system-x86_64"))("the operator", { 
   });
 
   it("an object that has merely gone missing deletes nothing, and is reported", async () => {
-    const [{ spec }, before] = [(await stage.get(avds, "synced"))!, await stage.startsOf("synced")];
+    const { spec } = (await stage.get(avds, "synced"))!;
+    const before = await stage.startsOf("synced");
     await stage.operators.at(-1)?.stop();
     await stage.remove(avds, "synced");
     await stage.patch(avds, "synced", { metadata: { finalizers: [] } });
@@ -294,7 +299,8 @@ describe.skipIf(!hasKubernetes || !has("qemu-system-x86_64"))("the operator", { 
   });
 
   it("new credentials take over what the object had, and those of another tenant or cluster of Kubernetes touch nothing", async () => {
-    const [{ spec }, before] = [(await stage.get(avds, "synced"))!, await stage.startsOf("synced")];
+    const { spec } = (await stage.get(avds, "synced"))!;
+    const before = await stage.startsOf("synced");
     await stage.setCredentials("shop", stage.accessOf("root"));
     await until("synced").toMatch(/^False CredentialsChanged/);
     await stage.setCredentials("shop", Buffer.from("-----BEGIN CERTIFICATE-----\n"));

@@ -54,7 +54,9 @@ export class Controller<T extends Reconciled> {
 
   /** `isPausable`: its objects always have the condition Paused. */
   constructor(context: Context, resource: Resource, reconcile: Reconcile<T>, isPausable = false) {
-    [this.#context, this.#reconcile, this.#isPausable] = [context, reconcile, isPausable];
+    this.#context = context;
+    this.#reconcile = reconcile;
+    this.#isPausable = isPausable;
     this.queue = new WorkQueue(resource.kind, (key) =>
       this.#run(key).catch((error: unknown) => (error instanceof Interruption ? undefined : Promise.reject(error as Error))),
     );
@@ -73,7 +75,8 @@ export class Controller<T extends Reconciled> {
     // Only a deletion that a finalizer holds up deletes anything in Aether. An object that is simply gone does not.
     if (object === undefined || isMovedAway(object)) return;
     if (object.metadata.deletionTimestamp !== undefined && object.metadata.finalizers?.includes(finalizer) !== true) return;
-    const [ends, wake] = [[] as (() => void)[], () => this.queue.add(key)];
+    const ends: (() => void)[] = [];
+    const wake = () => this.queue.add(key);
     this.#subscriptions.set(key, ends);
     const pass = new Pass(this.#context, this.informer, object, (watched) =>
       ends.push(this.#context.topics.subscribe(watched, wake)),
@@ -113,7 +116,10 @@ export class Pass<T extends Reconciled> {
   readonly #informer: Informer<T>;
 
   constructor(context: Context, informer: Informer<T>, object: T, watch: (topic: string) => void) {
-    [this.context, this.#informer, this.object, this.watch] = [context, informer, object, watch];
+    this.context = context;
+    this.#informer = informer;
+    this.object = object;
+    this.watch = watch;
   }
 
   get isDeleted(): boolean {
@@ -148,7 +154,9 @@ export class Pass<T extends Reconciled> {
    * that only goes with its CRD is let go: whoever uninstalls the operator has not asked for the end of every machine and its disks.
    */
   async confirm(): Promise<void> {
-    const [{ kube, recorder }, { resource }, { metadata }] = [this.context, this.#informer, this.object];
+    const { kube, recorder } = this.context;
+    const { resource } = this.#informer;
+    const { metadata } = this.object;
     const stored = await kube.get(resource, metadata);
     if (stored?.metadata.resourceVersion !== metadata.resourceVersion) throw new Interruption();
     if (!(await kube.isTerminating(resource))) return;

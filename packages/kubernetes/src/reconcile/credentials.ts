@@ -11,7 +11,8 @@ import { Interruption, stalled, working, type Outcome } from "./outcome.ts";
 import { Session } from "./session.ts";
 import { topic, type Topics } from "./topics.ts";
 
-const [name, accessKey] = ["aether-credentials", "access.pem"];
+const name = "aether-credentials";
+const accessKey = "access.pem";
 
 export interface CredentialsOptions {
   readonly kube: KubeClient;
@@ -32,18 +33,18 @@ export class Credentials {
   /** By the digest of the access file. */
   readonly sessions = new Map<string, Session>();
   readonly #byNamespace = new Map<string, Session | Outcome>();
-  readonly #o: CredentialsOptions;
+  readonly #options: CredentialsOptions;
 
-  constructor(o: CredentialsOptions) {
-    this.#o = o;
+  constructor(options: CredentialsOptions) {
+    this.#options = options;
     this.protection = new WorkQueue("credentials", (namespace) => this.#protect(namespace));
     this.renewals = new WorkQueue("renewals", (namespace) => this.#catchUp(namespace));
-    const selection = { namespace: o.namespace, fieldSelector: `metadata.name=${name}` };
+    const selection = { namespace: options.namespace, fieldSelector: `metadata.name=${name}` };
     this.informer = new Informer(
-      o.kube,
+      options.kube,
       secrets,
       { ...selection, onChange: (secret, isGone) => this.#take(secret, isGone) },
-      o.signal,
+      options.signal,
     );
   }
 
@@ -60,7 +61,8 @@ export class Credentials {
 
   #take(secret: Secret, isGone: boolean): void {
     const { namespace = "" } = secret.metadata;
-    const [before, now] = [this.#byNamespace.get(namespace), isGone ? undefined : this.#connect(secret)];
+    const before = this.#byNamespace.get(namespace);
+    const now = isGone ? undefined : this.#connect(secret);
     this.protection.add(namespace);
     this.renewals.add(namespace);
     if (now === before) return;
@@ -70,11 +72,12 @@ export class Credentials {
     if (before instanceof Session) before.namespaces.delete(namespace);
     for (const [digest, session] of this.sessions)
       if (session.namespaces.size === 0 && this.sessions.delete(digest)) session.close();
-    this.#o.topics.publish(topic.credentials(namespace));
+    this.#options.topics.publish(topic.credentials(namespace));
   }
 
   #connect({ data = {} }: Secret): Session | Outcome {
-    const [file, renewed] = [data[accessKey], renewalIn(data)];
+    const file = data[accessKey];
+    const renewed = renewalIn(data);
     if (file === undefined)
       return stalled(
         "CredentialsInvalid",
@@ -88,7 +91,7 @@ export class Credentials {
     try {
       const given = parseAccess(Buffer.from(file, "base64"), `${accessKey} of the Secret ${name}`);
       const access = withRenewal(given, renewed);
-      const session: Session = new Session(access, this.#o.topics, (next) => this.#keep(session.namespaces, next));
+      const session: Session = new Session(access, this.#options.topics, (next) => this.#keep(session.namespaces, next));
       this.sessions.set(digest, session);
       return session;
     } catch (error) {
@@ -99,7 +102,7 @@ export class Credentials {
   /** Under a key of its own, so that Flux or Helm, which manage the access file, see no drift and undo nothing. */
   async #keep(namespaces: Iterable<string>, access: Access): Promise<void> {
     const data = { [renewedKey]: Buffer.from(formatCertificates(access)).toString("base64") };
-    await Promise.all(Array.from(namespaces, (namespace) => this.#o.kube.patch(secrets, { namespace, name }, { data })));
+    await Promise.all(Array.from(namespaces, (namespace) => this.#options.kube.patch(secrets, { namespace, name }, { data })));
   }
 
   /** A Secret that came after a renewal works through the shared session, and must go on working when it is the last one. */
@@ -112,7 +115,7 @@ export class Credentials {
   }
 
   async #protect(namespace: string): Promise<void> {
-    const { kube, finalizer, isInUse } = this.#o;
+    const { kube, finalizer, isInUse } = this.#options;
     const secret = this.secretOf(namespace);
     if (secret === undefined) return;
     const { finalizers = [], resourceVersion, deletionTimestamp } = secret.metadata;

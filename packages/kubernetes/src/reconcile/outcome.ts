@@ -18,7 +18,10 @@ const outcome =
   (state: Outcome["state"]) =>
   (reason: string, message = "", more: Pick<Outcome, "status" | "again"> = {}): Outcome => ({ state, reason, message, ...more });
 
-export const [ready, working, stalled, unknown] = [outcome("ready"), outcome("working"), outcome("stalled"), outcome("unknown")];
+export const ready = outcome("ready");
+export const working = outcome("working");
+export const stalled = outcome("stalled");
+export const unknown = outcome("unknown");
 export const paused: Outcome = outcome("paused")("Paused");
 
 /** Ends a pass from within. Without an outcome the status stays, and something that the pass watches wakes it. */
@@ -47,7 +50,8 @@ const messageCharsMax = 2_000;
 
 /** The same as before if nothing has changed, so that it need not be written. */
 export function nextStatus({ metadata, status = {} }: KubeObject<unknown, Status>, found: Outcome, isPausable: boolean): Status {
-  const [{ generation = 0 }, { conditions: before = [] }] = [metadata, status];
+  const { generation = 0 } = metadata;
+  const { conditions: before = [] } = status;
   const condition = (type: string, holds: Condition["status"], reason = found.reason, message = found.message): Condition => ({
     type,
     status: holds,

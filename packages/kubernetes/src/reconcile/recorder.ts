@@ -6,7 +6,8 @@ import { pause } from "../base/pause.ts";
 import { hasStatus, type KubeClient, type Written } from "../kube/client.ts";
 import { events, type KubeObject } from "../kube/objects.ts";
 
-const [waitingMax, gapMs] = [200, 100];
+const waitingMax = 200;
+const gapMs = 100;
 
 export class Recorder {
   readonly #waiting: Written[] = [];
@@ -14,7 +15,8 @@ export class Recorder {
   readonly #signal: AbortSignal;
 
   constructor(kube: KubeClient, signal: AbortSignal) {
-    [this.#kube, this.#signal] = [kube, signal];
+    this.#kube = kube;
+    this.#signal = signal;
   }
 
   record({ apiVersion, kind, metadata }: KubeObject, type: "Normal" | "Warning", reason: string, message: string): void {

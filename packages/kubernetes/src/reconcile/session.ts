@@ -25,7 +25,8 @@ export class Session {
   readonly #closing = new AbortController();
 
   constructor(access: Access, topics: Topics, onRenewed: (access: Access) => Promise<void>) {
-    [this.aether, this.#topics] = [connectAether(access, onRenewed), topics];
+    this.aether = connectAether(access, onRenewed);
+    this.#topics = topics;
     void this.#run(this.#closing.signal);
   }
 
@@ -35,12 +36,15 @@ export class Session {
   }
 
   async #run(signal: AbortSignal): Promise<void> {
-    let [closedAt, failures] = [performance.now(), 0];
+    let closedAt = performance.now();
+    let failures = 0;
     while (!signal.aborted) {
       try {
         await this.#probe();
         const onOpen = (): void => {
-          [this.isOpen, this.fault, failures] = [true, undefined, 0];
+          this.isOpen = true;
+          this.fault = undefined;
+          failures = 0;
           this.#wakeAll();
         };
         await this.aether.follow(onOpen, (entry) => this.#publish(entry), signal);
@@ -48,7 +52,10 @@ export class Session {
         const isFinal = isRefused(error, "unauthenticated", "feature_level");
         if (!signal.aborted && !this.isOpen && (isFinal || performance.now() - closedAt > outageMs)) this.#fail(error, isFinal);
       }
-      if (this.isOpen) [this.isOpen, closedAt] = [false, performance.now()];
+      if (this.isOpen) {
+        this.isOpen = false;
+        closedAt = performance.now();
+      }
       await pause(retryMs(failures++), signal);
     }
   }

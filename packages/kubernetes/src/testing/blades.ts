@@ -19,7 +19,8 @@ export async function declareBlades(stage: Stage): Promise<void> {
   const fleet = fleetWith(`labels = { chassis = "m1" }\n${second}`, "runs_workloads = false")
     .replace("<glob> LAB-*", "LAB-1")
     .replace('artifact = "debian:12"', '$&, contents = "cloud-init"');
-  const [{ declarations }, body] = [stage.aether, { objects: fleetIn(fleet), prune: false }];
+  const { declarations } = stage.aether;
+  const body = { objects: fleetIn(fleet), prune: false };
   await declarations.apply({ body: { ...body, revision: (await declarations.plan({ body })).revision } });
 }
 
@@ -39,7 +40,9 @@ export class Blade {
   }
 
   private constructor(number: number, addresses: readonly string[], token: string) {
-    [this.box, this.#addresses, this.#token] = [{ facts: anInventory(number) }, addresses, token];
+    this.box = { facts: anInventory(number) };
+    this.#addresses = addresses;
+    this.#token = token;
   }
 
   /** Resolves when it is told to boot its disk. */

@@ -48,7 +48,8 @@ export class KubeCluster {
   async start({ controllers = [], apiServerFlags = [] }: KubeClusterOptions = {}): Promise<void> {
     const [port = 0, ...ports] = await freePorts(3);
     const [etcd, peer] = ports.map((each) => `http://127.0.0.1:${each}`);
-    const [key, tokens] = [join(this.folder, "accounts.key"), join(this.folder, "tokens.csv")];
+    const key = join(this.folder, "accounts.key");
+    const tokens = join(this.folder, "tokens.csv");
     writeFileSync(key, generateKeyPairSync("ec", { namedCurve: "P-256" }).privateKey.export({ type: "sec1", format: "pem" }));
     writeFileSync(tokens, `${this.token},admin,1,system:masters\n`);
     this.port = port;

@@ -129,7 +129,8 @@ export class Stage {
   }
 
   async setCredentials(namespace: string, access: Buffer): Promise<void> {
-    const [metadata, data] = [{ namespace, name: "aether-credentials" }, { "access.pem": access.toString("base64") }];
+    const metadata = { namespace, name: "aether-credentials" };
+    const data = { "access.pem": access.toString("base64") };
     const { client } = this.kube;
     await ((await client.get(secrets, metadata))
       ? client.patch(secrets, metadata, { data })
@@ -140,7 +141,8 @@ export class Stage {
   async startOperator({ preload, flags = [] }: { preload?: string; flags?: readonly string[] } = {}): Promise<RunningOperator> {
     const { args, env }: Container = (await this.get(deployments, "aether-system/aether-operator"))!.spec.template.spec
       .containers[0];
-    const [[port = 0], nodeFlags] = [await freePorts(1), preload === undefined ? [] : [`--import=${preload}`]];
+    const [port = 0] = await freePorts(1);
+    const nodeFlags = preload === undefined ? [] : [`--import=${preload}`];
     const words = [...nodeFlags, builtProgram, ...args, ...flags, `--health-port=${port}`, `--kubeconfig=${this.kubeconfig}`];
     const variables = Object.fromEntries(env.map(({ name, value }) => [name, value]));
     const child = spawn(process.execPath, words, { stdio: ["ignore", "ignore", "pipe"], env: variables });

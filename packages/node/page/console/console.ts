@@ -5,7 +5,8 @@ import RFB from "@novnc/novnc";
 const closeCodes = { again: 4_000, refused: 4_001 };
 const againMs = 2_000;
 
-const [status, screen] = [document.querySelector("p")!, document.querySelector("main")!];
+const status = document.querySelector("p")!;
+const screen = document.querySelector("main")!;
 const code = new URLSearchParams(location.hash.slice(1)).get("code") ?? "";
 // The link's code works once, and makes this tab's token the key from then on.
 const token = sessionStorage.getItem("token") ?? crypto.getRandomValues(new Uint32Array(4)).join("-");
@@ -24,7 +25,8 @@ function connect(): void {
     document.title = (event as CustomEvent<{ name: string }>).detail.name.replace(/^QEMU \((.*)\)$/, "$1");
   });
   made.addEventListener("connect", () => {
-    [viewer, status.textContent] = [made, `Connected to ${document.title}`];
+    viewer = made;
+    status.textContent = `Connected to ${document.title}`;
     made.focus();
   });
   socket.addEventListener("close", ({ code: closeCode, reason }) => {

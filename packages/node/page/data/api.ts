@@ -2,7 +2,8 @@
 import type * as protocol from "@aether/core/internal/identity/dashboard-login/protocol";
 import { may, state, update, type Problem } from "./state.ts";
 
-const [tokenKey, originsKey] = ["aether-token", "aether-origins"];
+const tokenKey = "aether-token";
+const originsKey = "aether-origins";
 const socketProtocol: typeof protocol.socketProtocol = "aether";
 const answerMs = 30_000;
 const silenceMs = 6_000;

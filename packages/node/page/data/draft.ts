@@ -38,11 +38,13 @@ export interface Planned extends FilePlan {
   readonly uploads: readonly HashedFile[];
 }
 
-const [roundsMax, includedBytesMax] = [10, 2 ** 17];
+const roundsMax = 10;
+const includedBytesMax = 2 ** 17;
 
 /** The member asks for what the file names, and is told of nothing else on this computer. */
 export async function planDraft(draft: Draft, options: { check?: boolean; replace?: boolean }, work: Work): Promise<Planned> {
-  const [beside, uploads] = [new Map<string, Beside>(), new Map<string, HashedFile>()];
+  const beside = new Map<string, Beside>();
+  const uploads = new Map<string, HashedFile>();
   const request = {
     name: fileNameOf(draft),
     text: draft.text,

@@ -23,9 +23,11 @@ export function readLog(
   { workload, placement }: InstanceShown,
   { onBytes, onPosition, onEnd, ...asked }: LogReading,
 ): () => void {
-  const [socket, credits] = [openSocket(apiPaths.access.logs(workload)), new Map<number, number>()];
+  const socket = openSocket(apiPaths.access.logs(workload));
+  const credits = new Map<number, number>();
   const send = (frame: object): void => (socket.readyState === socket.OPEN ? socket.send(JSON.stringify(frame)) : undefined);
-  let [isOver, timer] = [false, 0];
+  let isOver = false;
+  let timer = 0;
   const giveCredit = (): void => {
     for (const [channel, bytes] of credits) send({ t: "credit", channel, bytes });
     credits.clear();

@@ -23,7 +23,8 @@ interface Stream {
 }
 
 export function openStream(): Stream {
-  const [end, path] = [new AbortController(), withQuery(apiPaths.overview.stream, { after: state.live?.index })];
+  const end = new AbortController();
+  const path = withQuery(apiPaths.overview.stream, { after: state.live?.index });
   return { end, response: request(path, { signal: end.signal }).catch(() => null) };
 }
 
@@ -47,7 +48,8 @@ export async function followStream(session: SessionAnswer, first: Stream | null)
 
 async function readFrames(session: SessionAnswer, { response, end }: Stream, onHeard: () => void): Promise<void> {
   let silence = setTimeout(() => end.abort(), silenceMs);
-  let [rest, freshAt] = ["", performance.now()];
+  let rest = "";
+  let freshAt = performance.now();
   try {
     const reader = (await response)?.body?.pipeThrough(new TextDecoderStream()).getReader();
     if (reader === undefined) return;

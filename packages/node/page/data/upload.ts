@@ -43,7 +43,8 @@ const patienceMs = (bytes: number): number => 120_000 + bytes / 20_000;
 
 /** Without `naming` the artifact is temporary, as a local file of `aether apply` is. Gives its NAME:VERSION. */
 export async function uploadFile(file: HashedFile, work: Work, naming?: { name?: string; version?: string }): Promise<string> {
-  const [{ blob, name, digest, proof }, own] = [file, tagOfFile(file.name)];
+  const { blob, name, digest, proof } = file;
+  const own = tagOfFile(file.name);
   const version = (naming && (naming.version || own.version)) ?? shortDigest(digest);
   const tag = { name: naming?.name || own.name, version, file: name, temporary: naming === undefined };
   for (let most = -1, since = performance.now(); performance.now() - since < patienceMs(blob.size);) {
@@ -53,7 +54,10 @@ export async function uploadFile(file: HashedFile, work: Work, naming?: { name?:
       const upload = await call<Upload>(apiPaths.artifacts.upload(digest), { method: "POST", body });
       if (upload.state === "stored") return `${tag.name}:${version}`;
       const done = upload.copies.reduce((sum, { received }) => sum + received, upload.received);
-      if (done > most) [most, since] = [done, performance.now()];
+      if (done > most) {
+        most = done;
+        since = performance.now();
+      }
       if (upload.state === "receiving") await sendParts(file, upload.received, work, () => (since = performance.now()));
       else work.report({ text: `The members verify and copy ${name}` });
     } catch (error) {

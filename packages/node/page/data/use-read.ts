@@ -46,13 +46,18 @@ export function useRead<T>(
   const isLive = !isPast();
   useEffect(() => {
     if (path === null) return;
-    let [isOver, isBusy, isWanted, askedAt] = [false, false, false, 0];
+    let isOver = false;
+    let isBusy = false;
+    let isWanted = false;
+    let askedAt = 0;
     let last: T | undefined;
     const again = (): void => void ask();
     const ask = async (): Promise<void> => {
       isWanted = true;
       if (isBusy || isOver) return;
-      [isBusy, isWanted, askedAt] = [true, false, performance.now()];
+      isBusy = true;
+      isWanted = false;
+      askedAt = performance.now();
       try {
         last = await ((last === undefined ? undefined : renew?.(last)) ??
           call<T>(path, body === undefined ? {} : { method: "POST", body }));

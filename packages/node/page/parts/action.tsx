@@ -122,7 +122,9 @@ function Question({ onClose, ...props }: ActionProps & { readonly onClose: () =>
   const { label, question, kind, wide, command, children } = props;
   const [answers, setAnswers] = useState<Answers>({});
   const [{ progress, problem, result }, setAttempt] = useState<Attempt>({});
-  const [form, closed, isDrawn] = [useRef<HTMLFormElement>(null), useRef(new AbortController()).current, useRef(true)];
+  const form = useRef<HTMLFormElement>(null);
+  const closed = useRef(new AbortController()).current;
+  const isDrawn = useRef(true);
   useLayoutEffect(() => () => void (isDrawn.current = false), []);
   const read = (): void => {
     const now = form.current === null ? answers : answersOf(form.current);

@@ -18,10 +18,8 @@ const labelsOf = ({ labels = "" }: Answers): readonly string[] => labels.match(/
 
 async function makeToken(answers: Answers) {
   const { name, pool, class: nodeClass, uses, ttl } = answers;
-  const [{ clusterId, pin, addresses }, secret] = [
-    await call<JoinParameters>(apiPaths.agentTokens.joinParameters),
-    randomHex(16),
-  ];
+  const { clusterId, pin, addresses } = await call<JoinParameters>(apiPaths.agentTokens.joinParameters);
+  const secret = randomHex(16);
   const body = {
     hash: hexOf(new Uint8Array(await crypto.subtle.digest("SHA-256", new TextEncoder().encode(secret)))),
     uses: Number(uses),
@@ -44,8 +42,10 @@ export const AddNode = () => (
     question="Add a node"
     kind="primary"
     command={(answers) => {
-      const [{ name, pool, class: kind }, labels] = [answers, labelsOf(answers)];
-      const [uses, ttl] = [answers["uses"] !== "1" && answers["uses"], answers["ttl"] !== "1h" && answers["ttl"]];
+      const { name, pool, class: kind } = answers;
+      const labels = labelsOf(answers);
+      const uses = answers["uses"] !== "1" && answers["uses"];
+      const ttl = answers["ttl"] !== "1h" && answers["ttl"];
       return aether`agent token create --name ${name} --pool ${pool} --class ${kind} --label ${labels} --uses ${uses} --ttl ${ttl}`;
     }}
     path={apiPaths.agentTokens.create}

@@ -34,7 +34,9 @@ export const ThingLink = ({ thing, children }: { readonly thing: string } & Chil
 
 /** A time, relative to now unless it is `exact`. While the page shows the past it is exact, because "ago" would mislead there. */
 export function Time({ at, exact = isPast() }: { readonly at: number; readonly exact?: boolean }) {
-  const [text, utc, { now }] = [clockText(at), momentText(at), shown()];
+  const text = clockText(at);
+  const utc = momentText(at);
+  const { now } = shown();
   const isToday = text.slice(0, 10) === clockText(Date.now()).slice(0, 10);
   const relative = at > now + 2_000 ? `in ${durationText(at - now)}` : `${durationText(now - at)} ago`;
   return (

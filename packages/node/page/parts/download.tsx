@@ -17,7 +17,8 @@ export function Download({ name, instances }: { readonly name: string; readonly 
   const command = aether`logs ${workload} --instance ${name === workload ? null : first.slice(workload.length + 1)}`;
   const download = async (): Promise<void> => {
     const parts: BlobPart[] = [];
-    let [bytes, missing] = [0, 0];
+    let bytes = 0;
+    let missing = 0;
     const onBytes = (more: Uint8Array<ArrayBuffer>): void => {
       bytes += more.length;
       if (bytes <= bytesMax) parts.push(more);

@@ -108,10 +108,14 @@ function Cells({ nodes, pitch }: { readonly nodes: readonly NodeLine[]; readonly
     [columns, nodes.length, pitch, state.isDark],
   );
   useLayoutEffect(() => {
-    const [element, { painted, colours }] = [canvas.current!, sheet];
+    const element = canvas.current!;
+    const { painted, colours } = sheet;
     if (columns === 0) return;
     const side = Math.round(pitch * devicePixelRatio);
-    if (painted.length === 0) [element.width, element.height] = [columns * side, rows * side];
+    if (painted.length === 0) {
+      element.width = columns * side;
+      element.height = rows * side;
+    }
     const pen = element.getContext("2d")!;
     nodes.forEach((node, at) => {
       const tone = toneOf(node[4]);

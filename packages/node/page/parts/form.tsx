@@ -19,9 +19,11 @@ interface DialogProps extends Children {
 
 /** Modal while it is drawn. The focus goes to its first control, and afterwards back to where it was, or else to the content. */
 export function Dialog({ title, wide = false, onClose, children }: DialogProps) {
-  const [dialog, id] = [useRef<HTMLDialogElement>(null), useId()];
+  const dialog = useRef<HTMLDialogElement>(null);
+  const id = useId();
   useLayoutEffect(() => {
-    const [element, main] = [dialog.current!, document.querySelector("main")];
+    const element = dialog.current!;
+    const main = document.querySelector("main");
     element.showModal();
     // Else a typed 2 would turn 10 instances into 210.
     element.querySelector<HTMLInputElement>("input:focus")?.select();
@@ -63,7 +65,8 @@ type Control = (attributes: {
 }) => ComponentChildren;
 
 function Labelled({ label, name, hint: advice, fault, children }: Named & { readonly children: Control }) {
-  const [id, hint] = [useId(), fault ?? advice];
+  const id = useId();
+  const hint = fault ?? advice;
   return (
     <div class="field">
       <label for={id}>{label}</label>
@@ -139,7 +142,8 @@ interface SelectProps extends Named {
 }
 
 export function Select({ options, value, ...named }: SelectProps) {
-  const [select, listed] = [useRef<HTMLSelectElement>(null), useRef<readonly Option[]>([])];
+  const select = useRef<HTMLSelectElement>(null);
+  const listed = useRef<readonly Option[]>([]);
   const chosen = select.current?.selectedOptions[0]?.value;
   const pairs = options.map((option): Option => (typeof option === "string" ? [option, option] : option));
   listed.current = keepChosen(pairs, listed.current, chosen);

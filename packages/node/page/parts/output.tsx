@@ -51,7 +51,8 @@ class Transcript {
 
   /** Takes the bytes of an instance's log, and keeps the lines that hold the phrase. */
   writer(instance: InstanceShown, phrase: string): (bytes: Uint8Array) => void {
-    const [decoder, pattern] = [new TextDecoder(), phrasePattern(phrase)];
+    const decoder = new TextDecoder();
+    const pattern = phrasePattern(phrase);
     const matching = (texts: readonly string[]): readonly string[] => texts.map(plainText).filter((text) => pattern.test(text));
     let rest = "";
     return (bytes) => {
@@ -80,8 +81,10 @@ class Transcript {
 export function Output({ name, instances }: { readonly name: string; readonly instances: readonly InstanceShown[] }) {
   const [version, setVersion] = useState(0);
   const transcript = useMemo(() => new Transcript(() => setVersion((old) => old + 1)), []);
-  const [box, isAtEnd] = [useRef<HTMLPreElement>(null), useRef(true)];
-  const [phrase, followed] = [state.place.query["q"] ?? "", instances.slice(0, followedMax)];
+  const box = useRef<HTMLPreElement>(null);
+  const isAtEnd = useRef(true);
+  const phrase = state.place.query["q"] ?? "";
+  const followed = instances.slice(0, followedMax);
   const earlier = Math.ceil(200 / instances.length);
   useLayoutEffect(() => {
     if (isAtEnd.current) box.current!.scrollTop = box.current!.scrollHeight;
@@ -177,11 +180,14 @@ function Rounds({
   phrase,
   lines,
 }: Omit<FollowerProps, "instance"> & { readonly instances: readonly InstanceShown[] }) {
-  const [latest, cursors] = [useRef(instances), useRef(new Map<string, Cursor>()).current];
+  const latest = useRef(instances);
+  const cursors = useRef(new Map<string, Cursor>()).current;
   const [, redraw] = useState({});
   latest.current = instances;
   useEffect(() => {
-    let [queue, open, restUntil] = [new Array<InstanceShown>(), 0, 0];
+    let queue = new Array<InstanceShown>();
+    let open = 0;
+    let restUntil = 0;
     const drop = (placement: string): void => {
       cursors.get(placement)!.stop?.();
       cursors.delete(placement);
@@ -207,8 +213,10 @@ function Rounds({
         onBytes: cursor.onBytes,
         onPosition: (position) => (cursor.from = position),
         onEnd: (problem) => {
-          [cursor.stop, cursor.outcome] = [undefined, problem === null ? "read" : "missing"];
-          [open, restUntil] = [open - 1, performance.now() + turns.restMs];
+          cursor.stop = undefined;
+          cursor.outcome = problem === null ? "read" : "missing";
+          open = open - 1;
+          restUntil = performance.now() + turns.restMs;
           redraw({});
         },
       });

@@ -144,7 +144,8 @@ function goTo({ hit, title, button }: Result): void {
   location.hash = href(hit.to);
   if (button === undefined) return;
   const { view = "", id = "" } = hit.to;
-  const [started, target] = [performance.now(), location.hash.split("?")[0]];
+  const started = performance.now();
+  const target = location.hash.split("?")[0];
   const timer = setInterval(() => {
     if (location.hash.split("?")[0] !== target) return clearInterval(timer);
     const found = state.place.view === view && state.place.id === id ? findButton(button, hit) : undefined;

@@ -11,7 +11,8 @@ import { Addresses, ApplicationLink, serviceNouns, ServiceState, stateToRank, ty
 import { Card, Empty, Loaded, Status } from "./basics.tsx";
 import { Slot } from "./slot.tsx";
 
-const [servicesMax, linesMax] = [300, 8];
+const servicesMax = 300;
+const linesMax = 8;
 /** The first screen stays open for days, so it reads less eagerly than other views. */
 const restFactor = 4;
 

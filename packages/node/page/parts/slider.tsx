@@ -20,7 +20,8 @@ export function Slider() {
     const timer = setTimeout(() => held !== at && adjust({ at: held }), 100);
     return () => clearTimeout(timer);
   }, [held]);
-  const [moment, zone] = [state.past === null ? "" : clockText(state.past.now), zoneText(state.past?.now ?? Date.now())];
+  const moment = state.past === null ? "" : clockText(state.past.now);
+  const zone = zoneText(state.past?.now ?? Date.now());
   return (
     <section class="past" aria-label="The past">
       <p>

@@ -19,7 +19,8 @@ interface TableProps<R> {
 
 export function Table<R>({ label, rows, columns, empty, keyOf, pageRows = 50 }: TableProps<R>) {
   const [limit, setLimit] = useState(pageRows);
-  const [box, slots] = [useRef<HTMLDivElement>(null), useRef<ReadonlyMap<string, object>>(new Map())];
+  const box = useRef<HTMLDivElement>(null);
+  const slots = useRef<ReadonlyMap<string, object>>(new Map());
   if (rows.length === 0) return <>{empty ?? <Empty>Nothing matches.</Empty>}</>;
   const page = rows.slice(0, limit);
   const keys = page.map((row, at) => keyOf?.(row) ?? String(at));

@@ -87,7 +87,8 @@ const mean = (numbers: readonly number[]): number => numbers.reduce((sum, each) 
 
 function assignRows(uses: ReadonlyMap<string, readonly string[]>): ReadonlyMap<string, number> {
   // Users before what they use. A use that would close a circle is met again on the way down, and counts for nothing.
-  const [order, seen] = [new Array<string>(), new Set<string>()];
+  const order = new Array<string>();
+  const seen = new Set<string>();
   const visit = (name: string): void => {
     if (seen.has(name)) return;
     seen.add(name);

@@ -94,11 +94,9 @@ const checkField = (label: string, path: Path, isOn: boolean, on: unknown, off?:
 });
 
 function commonFields(tree: Table, base: Path, isVm = false) {
-  const [field, command, variables] = [
-    fieldMaker(tree, base),
-    valueAt(tree, [...base, "command"]),
-    valueAt(tree, [...base, "environment"]),
-  ];
+  const field = fieldMaker(tree, base);
+  const command = valueAt(tree, [...base, "command"]);
+  const variables = valueAt(tree, [...base, "environment"]);
   return {
     image: field("Image", ["image"], { type: "program", placeholder: "docker.io/library/nginx:1.27" }),
     artifact: field("Program", ["artifact"], { type: "program", hint: "A jar, a binary or an archive." }),
@@ -155,7 +153,8 @@ function volumeFields(tree: Table, base: Path, isRoot = false): readonly FormFie
 function workloadGroups(tree: Table): readonly FieldGroup[] {
   const machineKeys = ["engine", "machine", "kernel", "cdrom", "firmware", "cloud_init", "display", "network"];
   const inferred = machineKeys.some((key) => key in tree) ? "vm" : "image" in tree || "build" in tree ? "container" : "process";
-  const [kind, field] = [tree["kind"] ?? inferred, fieldMaker(tree, [])];
+  const kind = tree["kind"] ?? inferred;
+  const field = fieldMaker(tree, []);
   const { image, artifact, command, cpu, memory, port, health, listens, variables } = commonFields(tree, [], kind === "vm");
   const count = field("Instances", ["replicas"], { parse: numberOf, placeholder: "1" });
   const size = [...(tree["type"] === "daemon" ? [] : [count]), cpu, memory];
@@ -189,7 +188,8 @@ function releaseFields(tree: Table, base: Path): readonly FormField[] {
     const usual = [5, 25, 50].map((percent) => ({ percent, observe: percent === 5 ? "5m" : "10m" }));
     return [effective(of, "steps") ?? usual].flat().filter(isTable);
   };
-  const [steps, path] = [stepsOf(tree), [...base, "deployment", "steps"]];
+  const steps = stepsOf(tree);
+  const path = [...base, "deployment", "steps"];
   const isShown = (now: Table): boolean => effective(now, "strategy") === "canary";
   const listed = (answer: string): readonly string[] => answer.split(/\s*,\s*/).filter(Boolean);
   return [
@@ -224,8 +224,10 @@ function releaseFields(tree: Table, base: Path): readonly FormField[] {
 function applicationGroups(tree: Table, isNew: boolean): readonly FieldGroup[] {
   return ["services", "jobs"].flatMap((list) =>
     tablesAt(tree, [list]).map((table, at): FieldGroup => {
-      const [base, title] = [[list, at], `${list === "jobs" ? "Job" : "Service"} ${formatValue(table["name"])}`.trim()];
-      const [field, common] = [fieldMaker(tree, base), commonFields(tree, base)];
+      const base = [list, at];
+      const title = `${list === "jobs" ? "Job" : "Service"} ${formatValue(table["name"])}`.trim();
+      const field = fieldMaker(tree, base);
+      const common = commonFields(tree, base);
       const isBlank = !["image", "artifact", "command"].some((key) => key in table);
       const hasImage = isBlank || "image" in table;
       const program = [...(hasImage ? [common.image] : []), ...("image" in table ? [] : [common.artifact]), common.command];

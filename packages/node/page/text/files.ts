@@ -92,7 +92,8 @@ function header(name: string, size: number, changedAt: number): Uint8Array<Array
 export async function unpackFile(archive: Blob): Promise<Blob | null> {
   for (let at = 0; at + block <= archive.size;) {
     const head = new TextDecoder("latin1").decode(await archive.slice(at, at + block).arrayBuffer());
-    const [size, type] = [Number.parseInt(head.slice(124, 136), 8), head[156]!];
+    const size = Number.parseInt(head.slice(124, 136), 8);
+    const type = head[156]!;
     if (!(size >= 0 && at + block + size <= archive.size)) return null;
     if (type === "0" || type === "\0") return archive.slice(at + block, at + block + size);
     // These hold a long name, or more about the entry that follows.

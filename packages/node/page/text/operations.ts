@@ -82,8 +82,10 @@ export interface Steering {
 export function steeringOf({ id, state, blocker, total, endedAt }: OperationAnswer): Steering {
   const command = blocker?.command ?? null;
   const [, verb, flag, value] = new RegExp(`^aether operation (\\w+) ${id}(?: (\\S+))?(?: (\\S+))?$`).exec(command ?? "") ?? [];
-  const [approve, retry] = [verb === "approve", flag === "--retry"];
-  const [skip, budget] = [flag === "--skip" ? value! : null, flag === "--max-unavailable" ? Number(value) : null];
+  const approve = verb === "approve";
+  const retry = flag === "--retry";
+  const skip = flag === "--skip" ? value! : null;
+  const budget = flag === "--max-unavailable" ? Number(value) : null;
   const hasButton = approve || retry || skip !== null || budget !== null || (verb !== undefined && flag === undefined);
   return {
     approve,

@@ -26,7 +26,8 @@ async function packInto(parts: Part[], files: Files, prefix: string, above: Rule
   const rules = own === undefined ? above : [{ prefix, patterns: patternsOf(own) }, ...above];
   const byName = Map.groupBy(files, ([path]) => path.slice(prefix.length).split("/")[0]!);
   for (const name of [...byName.keys()].toSorted()) {
-    const [path, file] = [prefix + name, files.get(prefix + name)];
+    const path = prefix + name;
+    const file = files.get(prefix + name);
     const verdicts = rules.map((each) => each.patterns.test(path.slice(each.prefix.length) + (file ? "" : "/")));
     if (verdicts.find(({ ignored, unignored }) => ignored || unignored)?.ignored === true) continue;
     if (file === undefined) {

@@ -41,7 +41,8 @@ const viewsOfNouns = new Map([...viewLines].flatMap(([view, { nouns = [] }]) => 
 /** Where "noun/id" is shown. What has no view of its own has its entries in the log. */
 export function placeOfThing(thing: string): Omit<Place, "at"> {
   const [noun = "", ...rest] = thing.split("/");
-  const [id, view] = [rest.join("/"), viewsOfNouns.get(noun)];
+  const id = rest.join("/");
+  const view = viewsOfNouns.get(noun);
   if (view !== undefined) return { view, id, query: {} };
   if (noun === "placement") return { view: "workloads", id: id.split(".")[0] ?? "", query: {} };
   if (noun === "backup") return { view: "backups", id: "", query: {} };

@@ -155,7 +155,8 @@ export function describeEvent(event: LogEvent): Sentence {
 
 /** "root ran ls in api.0". */
 function accessSentence({ type, id, by, kind, target, placement = id, code }: LogEvent): Sentence {
-  const [who, what] = [String(by).replace(/^\w+:/, ""), cut(String(target), 80)];
+  const who = String(by).replace(/^\w+:/, "");
+  const what = cut(String(target), 80);
   const acts = { exec: `ran ${what} in`, upload: `copied ${what} to`, download: `copied ${what} from` };
   const act = type === "AccessClosed" ? "left" : (acts[kind as keyof typeof acts] ?? "opened a shell in");
   const after = typeof code === "number" && code !== 0 ? `with exit code ${code}` : "";
@@ -167,7 +168,8 @@ export function withoutRepeats<Line extends { readonly event: LogEvent }>(lines:
   const last = new Map<string, string>();
   const isNoteworthy = ({ event }: Line): boolean => {
     if (event.type !== "PlacementReported") return true;
-    const [before, now] = [last.get(event.id), describeEvent(event).after];
+    const before = last.get(event.id);
+    const now = describeEvent(event).after;
     last.set(event.id, now);
     return before !== now;
   };

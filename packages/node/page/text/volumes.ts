@@ -20,7 +20,8 @@ export function estimateLoss(volume: VolumeShown, catalog: CatalogShown | undefi
   const copy = copies.find((each) => each.node !== node && each.state === "current" && !each.onTrial);
   if (copy !== undefined) return { tone: "good", text: "nothing", why: `${copy.node} has a synchronous copy` };
   const backup = catalog?.backups.at(-1);
-  const [backupMs, replicaMs] = [backup === undefined ? Infinity : now - backup.at, replication?.lossMs ?? Infinity];
+  const backupMs = backup === undefined ? Infinity : now - backup.at;
+  const replicaMs = replication?.lossMs ?? Infinity;
   const ms = Math.min(backupMs, replicaMs);
   if (ms === Infinity) return { tone: "warn", text: "everything", why: "it has no backup, and no replica has a copy" };
   // The cluster cannot tell where a folder is mounted from.

@@ -102,7 +102,8 @@ function OneApplication({ id }: { readonly id: string }) {
 
 function Details({ application }: { readonly application: Application }) {
   const { name, services, versions, ready, total, tenant } = application;
-  const [jobs, routed] = [services[0]?.jobs ?? [], services.filter(({ routes }) => routes.length > 0)];
+  const jobs = services[0]?.jobs ?? [];
+  const routed = services.filter(({ routes }) => routes.length > 0);
   const things = [
     ...services.flatMap((service) => [
       ...["app-service", "routing"].map((noun) => `${noun}/${service.name}`),

@@ -69,7 +69,8 @@ function Artifacts() {
 }
 
 async function upload({ name = "", version = "" }: Answers, running: Running): Promise<void> {
-  const [file, { hashFile, uploadFile }] = [new FormData(running.form!).get("file") as File, await import("../data/upload.ts")];
+  const file = new FormData(running.form!).get("file") as File;
+  const { hashFile, uploadFile } = await import("../data/upload.ts");
   await uploadFile(await hashFile(file, file.name, running), running, { name, version });
 }
 

@@ -190,7 +190,8 @@ function Sides({ deployment: { stable, candidate }, judgement }: EvaluatedDeploy
   const rows = Object.entries(figures)
     .map(([title, of]) => [title, of(stable, judgement?.stable), of(candidate, judgement?.candidate)] as const)
     .filter(([, left, right]) => (left ?? right) != null);
-  const [old, next] = [stable?.share ?? 0, candidate?.share ?? 0];
+  const old = stable?.share ?? 0;
+  const next = candidate?.share ?? 0;
   return (
     <Card title="Both versions" tools={judgement && <Status of={judgement.verdict} />}>
       {old + next > 0 && (

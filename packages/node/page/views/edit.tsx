@@ -12,10 +12,8 @@ import { sentenceCase } from "../text/words.ts";
 function Edit({ id }: { readonly id: string }) {
   const [kind = "", name = ""] = id.split("/");
   const nouns = kind === "application" ? ["app-service", "deployment"] : [kind];
-  const [read, owned] = [
-    useRead<ObjectFile>(`${apiPaths.files.ofObject(kind, name)}?consistency=stale`, { nouns }),
-    useOwner(id),
-  ];
+  const read = useRead<ObjectFile>(`${apiPaths.files.ofObject(kind, name)}?consistency=stale`, { nouns });
+  const owned = useOwner(id);
   return (
     <>
       <Heading title={`Edit ${name}`}>

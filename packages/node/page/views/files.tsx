@@ -77,7 +77,8 @@ function Folder({ target, instance, path }: { readonly target: Target; readonly 
   const [read, setRead] = useState<{ readonly value?: Listing; readonly problem?: Problem }>({});
   const [round, setRound] = useState(0);
   const [replacing, setReplacing] = useState<File | null>(null);
-  const [{ start, progress, downloadButton }, chooser] = [useCopy(), useRef<HTMLInputElement>(null)];
+  const { start, progress, downloadButton } = useCopy();
+  const chooser = useRef<HTMLInputElement>(null);
   const again = (): void => setRound((old) => old + 1);
   useEffect(() => {
     const end = new AbortController();

@@ -246,7 +246,7 @@ const pollsMax = 150;
 
 /** Until the outcome of the poll is in the log. The member holds each request for up to 2 s. */
 async function sync(name: string, { report }: Running): Promise<void> {
-  for (let [round, polls]: [string | undefined, number] = [undefined, 0]; polls < pollsMax; polls++) {
+  for (let round: string | undefined = undefined, polls: number = 0; polls < pollsMax; polls++) {
     const answer: { round: string; done: boolean } = await call(apiPaths.git.sync(name), { method: "POST", body: { round } });
     if (answer.done) return;
     ({ round } = answer);

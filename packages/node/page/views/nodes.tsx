@@ -42,14 +42,16 @@ function search(): readonly Hit[] {
 const orders = ["health", "CPU", "memory"];
 
 function Nodes() {
-  const [{ nodes }, { query }] = [shown(), state.place];
+  const { nodes } = shown();
+  const { query } = state.place;
   const { value } = useRead<{ readonly nodes: readonly NodeLoad[] }>(isPast() ? null : apiPaths.telemetry.loads, {
     maxAgeMs: 10_000,
   });
   const loads = useMemo(() => new Map(value?.nodes.map((load) => [load.name, load])), [value]);
   const order = orders.find((each) => each === query["order"]) ?? "health";
   const rows = useMemo(() => {
-    const [health, asked] = [query["health"], groupings.filter((by) => by in query)];
+    const health = query["health"];
+    const asked = groupings.filter((by) => by in query);
     const chosen = nodes.filter(
       (node) => (health ?? node[4]) === node[4] && asked.every((by) => query[by] === groupOf(node, by)),
     );

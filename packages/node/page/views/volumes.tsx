@@ -79,7 +79,8 @@ function Volumes() {
 }
 
 function VolumeTable({ volumes, catalogs }: List<VolumeShown> & { readonly catalogs: readonly CatalogShown[] }) {
-  const [byId, present] = [new Map(catalogs.map((one) => [one.volume, one])), new Set(volumes.map(({ id }) => id))];
+  const byId = new Map(catalogs.map((one) => [one.volume, one]));
+  const present = new Set(volumes.map(({ id }) => id));
   const rows: readonly { id: string; volume?: VolumeShown; catalog: CatalogShown | undefined }[] = [
     ...volumes.map((volume) => ({ id: volume.id, volume, catalog: byId.get(volume.id) })),
     // A volume that is gone can still be restored from its backups.
@@ -116,7 +117,9 @@ function Volume({ id: address }: { readonly id: string }) {
   const id = address.split(".").length % 2 === 0 ? address.replace(/\.[^.]*$/, "") : address;
   const read = useWorld<VolumeShown>(apiPaths.workloads.volume(id), nouns, lossAgeMs);
   const catalogRead = useWorld<CatalogShown>(apiPaths.volumeBackups.get(id), catalogNouns);
-  const [volume, catalog, jobs] = [read.value, catalogRead.value, useJobs((job) => job.volume === id, id)];
+  const volume = read.value;
+  const catalog = catalogRead.value;
+  const jobs = useJobs((job) => job.volume === id, id);
   const isGone = read.problem?.reason === "not_found";
   return (
     <>
@@ -144,7 +147,8 @@ function Volume({ id: address }: { readonly id: string }) {
 
 function Summary({ volume, catalog }: { readonly volume: VolumeShown; readonly catalog: CatalogShown }) {
   const { id, node, driver, sizeBytes, location, tenant, workload, standalone, rival, spareCopy, promoted, leftovers } = volume;
-  const [loss, waits] = [estimateLoss(volume, catalog, shown().now), standalone?.attachment?.why ?? standalone?.delay];
+  const loss = estimateLoss(volume, catalog, shown().now);
+  const waits = standalone?.attachment?.why ?? standalone?.delay;
   return (
     <>
       {rival !== undefined && (

@@ -46,7 +46,7 @@ const sharedWarning = { name: "name-shared", why: "another machine runs with thi
 const cutNames = (things: readonly string[]): readonly string[] => things.slice(0, 100).map((thing) => thing.slice(0, 200));
 
 export class Agent {
-  readonly #p: AgentPorts;
+  readonly #ports: AgentPorts;
   readonly #uplink: Uplink;
   readonly #receipts: Receipts;
   /** `#told` is the newest knowledge, and `#stored` is what has reached the disk. The agent acts only on `#stored`. */
@@ -75,7 +75,7 @@ export class Agent {
 
   /** `view`: the one that was saved last, if any. */
   constructor(ports: AgentPorts, identity: AgentIdentity, view: View = emptyView) {
-    this.#p = ports;
+    this.#ports = ports;
     this.#told = this.#stored = { identity, view, leaseUntil: 0 };
     this.#claimedAt = ports.clock.now();
     this.#receipts = new Receipts(ports);
@@ -96,7 +96,7 @@ export class Agent {
   get orders(): Orders {
     const { identity, view, leaseUntil } = this.#stored;
     const { boot = null, handover } = ownView(view, identity.name) ?? {};
-    const mayHaveCopy = handover === true || (boot !== null && boot !== this.#p.boot);
+    const mayHaveCopy = handover === true || (boot !== null && boot !== this.#ports.boot);
     const copy = this.#isShared() ? "seen" : mayHaveCopy ? "possible" : undefined;
     return this.#told.identity.ended === undefined
       ? { ...deriveOrders(view, identity.name, leaseUntil), ...(copy && { copy }) }
@@ -164,29 +164,29 @@ export class Agent {
       promotions = [],
       poolFaults = [],
       volumeUsage = [],
-    } = this.#p.work?.observe() ?? {};
+    } = this.#ports.work?.observe() ?? {};
     if (running.length >= manyWorkloads) this.#pauseReports(running.length / 2);
     const isInView = (thing: string): boolean => Object.hasOwn(view.things, thing);
     const ofView = Object.fromEntries(Object.entries(states).filter(([thing]) => isInView(thing)));
     const isPartial = !this.orders.settled && !this.#receipts.isComplete(view.epoch.generation, Object.keys(ofView));
-    const warnings = [...(this.#isShared() ? [sharedWarning] : []), ...(this.#p.warnings?.() ?? [])];
-    const host = this.#p.host?.();
-    const sources = this.#p.sources?.().filter((source) => source !== host) ?? [];
+    const warnings = [...(this.#isShared() ? [sharedWarning] : []), ...(this.#ports.warnings?.() ?? [])];
+    const host = this.#ports.host?.();
+    const sources = this.#ports.sources?.().filter((source) => source !== host) ?? [];
     const own: Report = {
-      version: this.#p.version,
-      level: this.#p.level,
+      version: this.#ports.version,
+      level: this.#ports.level,
       running: running.length,
       strays: cutNames(running.filter((thing) => !isInView(thing))),
       refused: cutNames(view.refused),
       obeys: this.orders.carries ? null : (ownView(view, identity.name)?.since ?? null),
       ...(isPartial ? { partial: true } : {}),
       ...(watchdog && { watchdog }),
-      ...(this.#featureLevel >= 6 && this.#p.release !== undefined && { release: this.#p.release }),
+      ...(this.#featureLevel >= 6 && this.#ports.release !== undefined && { release: this.#ports.release }),
       ...(this.#featureLevel >= 6 && hasFacts !== undefined && { hasFacts }),
       ...(this.#featureLevel >= 6 && drbd !== undefined && { drbd }),
       ...(this.#featureLevel >= 6 && host !== undefined && { host }),
       ...(this.#featureLevel >= 7 && sources.length > 0 && { sources }),
-      ...(this.#featureLevel >= 7 && this.#p.systemUuid !== undefined && { systemUuid: this.#p.systemUuid }),
+      ...(this.#featureLevel >= 7 && this.#ports.systemUuid !== undefined && { systemUuid: this.#ports.systemUuid }),
       ...(this.#featureLevel >= 6 && warnings.length > 0 && { warnings }),
       ...(this.#featureLevel >= 6 && promotions.length > 0 && { promotions }),
       ...(this.#featureLevel >= 6 && poolFaults.length > 0 && { poolFaults }),
@@ -199,7 +199,7 @@ export class Agent {
 
   #pauseReports(ms: number): void {
     const pause = (this.#pause = { isDue: false });
-    this.#p.clock.after(ms, () => {
+    this.#ports.clock.after(ms, () => {
       this.#pause = null;
       if (pause.isDue) this.report();
     });
@@ -207,14 +207,16 @@ export class Agent {
 
   #receive(frame: MemberFrame, clusterId: string): void {
     if (frame.t === "view") this.#takeView(frame);
-    else if (frame.t === "broadcast") this.#p.onBroadcast?.(frame);
+    else if (frame.t === "broadcast") this.#ports.onBroadcast?.(frame);
     else if (frame.t === "certificate") this.#takeCertificate(frame, clusterId);
     else if (frame.t === "ask") void this.#answer(frame);
     else if (frame.t === "refused" && (frame.reason === "left" || frame.reason === "revoked"))
       this.#end(frame.reason, frame.message);
     else if (frame.t === "recorded") {
-      if (!this.#hasClaimed && frame.things.includes(agentsInView.key(this.#told.identity.name)))
-        [this.#hasClaimed, this.#claimedAt] = [true, this.#p.clock.now()];
+      if (!this.#hasClaimed && frame.things.includes(agentsInView.key(this.#told.identity.name))) {
+        this.#hasClaimed = true;
+        this.#claimedAt = this.#ports.clock.now();
+      }
       this.#receipts.recorded(frame);
       this.report();
     }
@@ -228,7 +230,8 @@ export class Agent {
       );
     if (this.#uplink.member === null) {
       if (!frame.whole) return this.#uplink.drop("its first view is not whole");
-      [this.#sessionEpoch, this.#featureLevel] = [frame.epoch, frame.level];
+      this.#sessionEpoch = frame.epoch;
+      this.#featureLevel = frame.level;
       this.#receipts.restart();
     }
     const next = nextView(view, frame);
@@ -243,8 +246,8 @@ export class Agent {
 
   #noteCopy(): void {
     if (!this.#isShared())
-      this.#p.log.warn(sharedWarning.name, { why: `${sharedWarning.why}; revoke the node, and join each machine by itself` });
-    this.#sharedUntil = this.#p.clock.now() + sharedMs;
+      this.#ports.log.warn(sharedWarning.name, { why: `${sharedWarning.why}; revoke the node, and join each machine by itself` });
+    this.#sharedUntil = this.#ports.clock.now() + sharedMs;
   }
 
   #needsLease(): boolean {
@@ -252,32 +255,32 @@ export class Agent {
   }
 
   #isShared(): boolean {
-    return this.#p.clock.now() < this.#sharedUntil;
+    return this.#ports.clock.now() < this.#sharedUntil;
   }
 
   #hasName(view: View): boolean {
-    return ownView(view, this.#told.identity.name)?.boot === this.#p.boot;
+    return ownView(view, this.#told.identity.name)?.boot === this.#ports.boot;
   }
 
   /** Takes a renewed certificate. One of another cluster id is taken only if this agent's CA has signed that cluster as a later generation. */
   #takeCertificate({ certificate, ca, succession }: Frame<"certificate">, clusterId: string): void {
     const { identity, view } = this.#told;
     if (clusterId === identity.clusterId) {
-      this.#p.log.info("certificate-renewed", {});
+      this.#ports.log.info("certificate-renewed", {});
       return this.#learn({ identity: { ...identity, certificate, ca: ca ?? identity.ca } });
     }
     const isSuccessor =
       succession?.clusterId === clusterId &&
       succession.origins.includes(identity.origin) &&
       succession.generation > Math.max(identity.generation, view.epoch.generation) &&
-      this.#p.isSignedBy(identity.ca, successionStatement(succession), succession.signature);
+      this.#ports.isSignedBy(identity.ca, successionStatement(succession), succession.signature);
     if (!isSuccessor) return this.#uplink.drop(`its cluster ${clusterId} is no successor of this agent's`);
-    this.#p.log.warn("new-cluster", { from: identity.clusterId, to: clusterId, generation: succession.generation });
+    this.#ports.log.warn("new-cluster", { from: identity.clusterId, to: clusterId, generation: succession.generation });
     this.#learn({ identity: { ...identity, certificate, clusterId, generation: succession.generation } });
   }
 
   #confirmed(leaseUntil: number): void {
-    const now = this.#p.clock.now();
+    const now = this.#ports.clock.now();
     if (this.#hasName(this.#told.view) && !this.#contested) this.#claimedAt = now;
     // The name has not been this boot's for `claimMs`. Forgetting the receipts sends them all again, which claims it.
     if (now - this.#claimedAt >= claimMs) {
@@ -296,8 +299,8 @@ export class Agent {
     const session = this.#sessionEpoch;
     let answer: Frame<"answer">;
     try {
-      const respond = this.#p.topics.get(topic);
-      if (respond === undefined) throw new Error(`version ${this.#p.version} does not know the question ${topic}`);
+      const respond = this.#ports.topics.get(topic);
+      if (respond === undefined) throw new Error(`version ${this.#ports.version} does not know the question ${topic}`);
       if (topic === bidTopic && this.#isShared()) throw new Error(sharedWarning.why);
       answer = { t: "answer", id, body: await respond(body, withinMs) };
       if (Buffer.byteLength(JSON.stringify(answer)) > agentFrameBytesMax) throw new Error("the answer is too large");
@@ -309,10 +312,10 @@ export class Agent {
   }
 
   #end(ended: Ending, why: string): void {
-    this.#p.log.warn(ended, { why });
+    this.#ports.log.warn(ended, { why });
     this.#uplink.stop();
     this.#learn({ identity: { ...this.#told.identity, ended } });
-    this.#p.work?.obey(this.orders);
+    this.#ports.work?.obey(this.orders);
   }
 
   #learn(update: Partial<Knowledge>): void {
@@ -322,24 +325,26 @@ export class Agent {
 
   /** Saves `#told`, then acts on it. While the disk refuses writes, the orders stay as they are. */
   async #save(): Promise<void> {
-    this.#savingSince = this.#p.clock.now();
+    this.#savingSince = this.#ports.clock.now();
     while (this.#stored !== this.#told && !this.#stopped) {
       const next = this.#told;
       try {
-        if (next.identity !== this.#stored.identity) await this.#p.saveIdentity(next.identity);
-        if (next.view !== this.#stored.view) await this.#p.saveView(next.view);
+        if (next.identity !== this.#stored.identity) await this.#ports.saveIdentity(next.identity);
+        if (next.view !== this.#stored.view) await this.#ports.saveView(next.view);
       } catch (error) {
-        if (errorText(error) !== this.#saveFault) this.#p.log.warn("not-saved", { why: errorText(error) });
+        if (errorText(error) !== this.#saveFault) this.#ports.log.warn("not-saved", { why: errorText(error) });
         this.#saveFault = errorText(error);
         if (isOutOfRoom(error)) this.#goOnWithoutRoom(next);
         this.report();
-        await new Promise<void>((resume) => this.#p.clock.after(saveAgainMs, resume));
+        await new Promise<void>((resume) => this.#ports.clock.after(saveAgainMs, resume));
         continue;
       }
-      if (this.#saveFault !== "") this.#p.log.info("saved-again", {});
+      if (this.#saveFault !== "") this.#ports.log.info("saved-again", {});
       // A thing that was assigned again may have had another agent's receipts meanwhile.
       this.#receipts.forget(changedThings(this.#stored.view, next.view).filter((thing) => !agentsInView.owns(thing)));
-      [this.#stored, this.#saveFault, this.#savingSince] = [next, "", this.#p.clock.now()];
+      this.#stored = next;
+      this.#saveFault = "";
+      this.#savingSince = this.#ports.clock.now();
       if (!this.#stopped) this.#act();
     }
     this.#savingSince = null;
@@ -347,7 +352,7 @@ export class Agent {
 
   /** A full disk must not end the singletons. The new lease counts without its view, if the stored view says the same about them. */
   #goOnWithoutRoom({ identity, view, leaseUntil }: Knowledge): void {
-    this.#lackedRoomAt = this.#p.clock.now();
+    this.#lackedRoomAt = this.#ports.clock.now();
     if (this.#stopped || identity.ended !== undefined || leaseUntil === this.#stored.leaseUntil) return;
     if (!isSameForLease(this.#stored.view, view)) return;
     this.#stored = { ...this.#stored, leaseUntil };
@@ -356,17 +361,17 @@ export class Agent {
 
   /** With a fault the node counts as silent, and may be fenced. A disk that answers, and is known to be full, is no reason for that. */
   #storageFault(): string | undefined {
-    if (this.#hasReportedFullDisk && this.#p.clock.now() - this.#lackedRoomAt <= stuckMs) return undefined;
-    const isStuck = this.#savingSince !== null && this.#p.clock.now() - this.#savingSince > stuckMs;
+    if (this.#hasReportedFullDisk && this.#ports.clock.now() - this.#lackedRoomAt <= stuckMs) return undefined;
+    const isStuck = this.#savingSince !== null && this.#ports.clock.now() - this.#savingSince > stuckMs;
     return isStuck ? `it cannot store its view: ${this.#saveFault.slice(0, 200) || "the disk does not answer"}` : undefined;
   }
 
   #act(): void {
-    this.#p.work?.obey(this.orders);
+    this.#ports.work?.obey(this.orders);
     const { ended } = this.#stored.identity;
     if (ended === undefined) return this.report();
     this.stop();
-    this.#p.onEnd(ended);
+    this.#ports.onEnd(ended);
   }
 }
 

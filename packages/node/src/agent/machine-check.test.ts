@@ -18,7 +18,8 @@ async function others(...machines: readonly MachineIdentity[]): Promise<readonly
 }
 
 it("a copy of the disk knows that it is one at every start, and the original that it is not", async () => {
-  const [original, copy] = [machine("a", "1"), machine("b", "1")];
+  const original = machine("a", "1");
+  const copy = machine("b", "1");
   expect(await others(original, copy, copy, original)).toEqual([false, true, true, false]);
 });
 

@@ -100,7 +100,7 @@ export class NodeWork implements Work {
   readonly privatePorts: PrivatePorts;
   readonly pools: StoragePools;
   readonly runtimes: Runtimes;
-  readonly #o: NodeWorkOptions;
+  readonly #options: NodeWorkOptions;
   readonly #store: TaskStore;
   readonly #needs: Needs;
   readonly #risks: Risks;
@@ -127,7 +127,8 @@ export class NodeWork implements Work {
 
   /** The caller must hold the folder's lock. */
   static async open(o: NodeWorkOptions): Promise<NodeWork> {
-    const [store, runtimes] = [new TaskStore(o.folder), new Runtimes(o.folder.path)];
+    const store = new TaskStore(o.folder);
+    const runtimes = new Runtimes(o.folder.path);
     const stored = await store.load((id) => runtimes.launcher.remove(store.placeOf(id)));
     const work = new NodeWork(o, store, runtimes, stored);
     await work.#deadman.open(stored.leaseUntil);
@@ -147,42 +148,52 @@ export class NodeWork implements Work {
     return work;
   }
 
-  private constructor(o: NodeWorkOptions, store: TaskStore, runtimes: Runtimes, stored: StoredWork) {
-    const readSecret = secretsIn(o.folder.path);
-    [this.#o, this.#store, this.runtimes] = [o, store, runtimes];
-    this.#needs = new Needs(o.clock, (need) =>
+  private constructor(options: NodeWorkOptions, store: TaskStore, runtimes: Runtimes, stored: StoredWork) {
+    const readSecret = secretsIn(options.folder.path);
+    this.#options = options;
+    this.#store = store;
+    this.runtimes = runtimes;
+    this.#needs = new Needs(options.clock, (need) =>
       need === privatePortsNeed ? this.privatePorts.findLack() : probeNeed(need, runtimes, readSecret, this.#supervisor.tasks),
     );
-    this.#risks = new Risks({ ...o, labels: () => ownView(this.#view, o.node)?.labels ?? {}, things: () => this.#view.things });
-    this.meter = new Meter(o.folder.path, runtimes.launcher);
-    this.pools = new StoragePools({ ...o, driver: runtimes.driver, volumes: () => volumesOf(this.#view) });
+    this.#risks = new Risks({
+      ...options,
+      labels: () => ownView(this.#view, options.node)?.labels ?? {},
+      things: () => this.#view.things,
+    });
+    this.meter = new Meter(options.folder.path, runtimes.launcher);
+    this.pools = new StoragePools({ ...options, driver: runtimes.driver, volumes: () => volumesOf(this.#view) });
     const foldersOf = async (task: Task) => (await runtimes.of(task)).foldersOf?.(task).catch(() => []) ?? [];
-    this.#pressure = new DiskPressure(o.folder.path, foldersOf, o.memberFolder);
+    this.#pressure = new DiskPressure(options.folder.path, foldersOf, options.memberFolder);
     this.names = new NodeNames({
-      ...o,
+      ...options,
       checkInstance,
       launcher: runtimes.launcher,
       supervisor: () => this.#supervisor,
       allowsUnconfined: () => this.#risks.allowsUnconfined,
       setHosts: async (task) => (await (await runtimes.of(task)).setHosts?.(task)) ?? true,
     });
-    this.privatePorts = new PrivatePorts({ ...o, tasks: () => this.#supervisor.tasks, endpoints: this.names.directory.things });
-    const secrets = new TaskSecrets(o);
-    runtimes.readLogin = (path) => readRegistryLogin(o, path);
+    this.privatePorts = new PrivatePorts({
+      ...options,
+      tasks: () => this.#supervisor.tasks,
+      endpoints: this.names.directory.things,
+    });
+    const secrets = new TaskSecrets(options);
+    runtimes.readLogin = (path) => readRegistryLogin(options, path);
     runtimes.keptImages = () => keptImagesOf(this.#view);
     this.#resources = new Resources({
-      ...o,
+      ...options,
       names: this.names,
       privatePorts: this.privatePorts,
       store,
       runtimes,
       secrets,
-      holds: new PortHolds(o),
+      holds: new PortHolds(options),
       earlierPaths: () => this.#supervisor.earlierPaths,
-      dataDir: o.folder.path,
+      dataDir: options.folder.path,
       view: () => this.#view,
       copied: async (id) => this.#replicator?.idle(id),
-      fetchArtifact: (digest, signal) => o.artifacts.fetch(digest, signal),
+      fetchArtifact: (digest, signal) => options.artifacts.fetch(digest, signal),
       lackOf: (need) => this.#needs.lackOf(need),
       findRefusal: async (assignment) =>
         (await this.#risks.findRefusal(assignment, (need) => this.#needs.lackOf(need))) ??
@@ -190,26 +201,26 @@ export class NodeWork implements Work {
       evictSquatters: (template) => evictSquatters(template, this.#supervisor, runtimes.launcher),
     });
     this.#deadman = new Deadman({
-      ...o,
-      dataDir: o.folder.path,
-      setting: o.watchdog ?? "off",
+      ...options,
+      dataDir: options.folder.path,
+      setting: options.watchdog ?? "off",
       launcher: runtimes.launcher,
       supervisor: () => this.#supervisor,
     });
     runtimes.launcher.guardOf = this.#deadman.guardOf;
     this.#jobs = new LazyJobs({
-      ...o,
+      ...options,
       launcher: runtimes.launcher,
       driver: runtimes.driver,
       tasks: () => this.#supervisor.tasks,
       exec: (id, request) => this.exec(id, request),
       logFile: (id) => this.logFile(id),
     });
-    const volumes = { ...o, dataDir: o.folder.path, runtimes, launcher: runtimes.launcher, view: () => this.#view };
+    const volumes = { ...options, dataDir: options.folder.path, runtimes, launcher: runtimes.launcher, view: () => this.#view };
     this.#moves = new LazyMoves({ ...volumes, tasks: () => this.#supervisor.tasks });
-    this.#migrations = o.link && this.#openMigrations(o.link, stored);
+    this.#migrations = options.link && this.#openMigrations(options.link, stored);
     this.#bridged = new BridgedMachines({
-      ...o,
+      ...options,
       launcher: runtimes.launcher,
       supervisor: () => this.#supervisor,
       view: () => this.#view,
@@ -219,7 +230,7 @@ export class NodeWork implements Work {
 
   #buildWorkPorts(secrets: TaskSecrets): WorkPorts {
     return {
-      ...this.#o,
+      ...this.#options,
       quietStartMs: 2_000,
       deadman: this.#deadman,
       store: this.#store,
@@ -241,7 +252,7 @@ export class NodeWork implements Work {
         clearImmediate(this.#change);
         this.#change = setImmediate(() => {
           this.#bridged.sync();
-          this.#o.onChange();
+          this.#options.onChange();
         });
       },
     };
@@ -255,7 +266,7 @@ export class NodeWork implements Work {
     this.#view = orders.view;
     this.names.obey(orders);
     this.privatePorts.obey(orders.view);
-    const leaseCounts = this.#deadman.renew(orders.leaseUntil, ownView(orders.view, this.#o.node)?.watchdog);
+    const leaseCounts = this.#deadman.renew(orders.leaseUntil, ownView(orders.view, this.#options.node)?.watchdog);
     const view = this.#migrations?.take(orders) ?? orders.view;
     this.#supervisor.obey({ ...orders, view, leaseUntil: leaseCounts ? orders.leaseUntil : 0 });
     this.#migrations?.tasksChanged();
@@ -265,7 +276,7 @@ export class NodeWork implements Work {
     this.#moves.obey(orders);
     this.#bridged.sync();
     if (!orders.settled) return;
-    this.#o.artifacts.keepOnly(keptArtifactsOf(view, this.#supervisor.tasks));
+    this.#options.artifacts.keepOnly(keptArtifactsOf(view, this.#supervisor.tasks));
   }
 
   takeBroadcast(changes: Changes): void {
@@ -296,9 +307,9 @@ export class NodeWork implements Work {
     const needs = announcement.requests.flatMap((request) => request.needs);
     const [probed, pools] = await Promise.all([this.#needs.lacks(needs, withinMs / 2), this.pools.offer(needs, withinMs / 2)]);
     const lacks = await this.#risks.lacks(announcement.requests, probed);
-    const offer = { ...this.meter.supplies, ...pools, ...summariseHardwareHealth(this.#o.sensors()) };
-    const limits = ownView(this.#view, this.#o.node)?.limits ?? {};
-    return buildBidAnswer(announcement, { offer, reserved: reservedIn(this.#view, this.#o.node), limits }, lacks);
+    const offer = { ...this.meter.supplies, ...pools, ...summariseHardwareHealth(this.#options.sensors()) };
+    const limits = ownView(this.#view, this.#options.node)?.limits ?? {};
+    return buildBidAnswer(announcement, { offer, reserved: reservedIn(this.#view, this.#options.node), limits }, lacks);
   }
 
   cpuOf(workloads: readonly string[]): CpuAnswer {
@@ -332,7 +343,11 @@ export class NodeWork implements Work {
   }
 
   async execInVolume(volume: VolumeAccess, command: readonly string[]): Promise<Execution> {
-    const session = await execInVolume({ node: this.#o.node, runtimes: this.runtimes, view: () => this.#view }, volume, command);
+    const session = await execInVolume(
+      { node: this.#options.node, runtimes: this.runtimes, view: () => this.#view },
+      volume,
+      command,
+    );
     return this.#sessions.add(session, volume.writes ? [volume.id] : []);
   }
 
@@ -366,34 +381,35 @@ export class NodeWork implements Work {
   #openMigrations(link: MigrationLink, { records }: StoredWork): LazyMigrations {
     const { runtimes } = this;
     const ports = {
-      ...this.#o,
+      ...this.#options,
       inherited: new Set(records.filter(isLaunched).map(({ id }) => id)),
       tasks: () => this.#supervisor.tasks,
       recordOf: (id: string) => this.#supervisor.recordOf(id),
     };
-    const ofNode = { ...this.#o, link, dataDir: this.#o.folder.path, runtimes, launcher: runtimes.launcher };
+    const ofNode = { ...this.#options, link, dataDir: this.#options.folder.path, runtimes, launcher: runtimes.launcher };
     const ofDriver = { ...ofNode, view: () => this.#view, copied: async (id: string) => this.#replicator?.idle(id) };
     return openMigrations(ports, ofDriver, (orders) => this.obey(orders));
   }
 
   #replicate({ view, settled }: Orders): void {
-    this.#lostPromotions = settled ? {} : lostPromotions(this.#o.folder.path, volumesOf(view));
-    this.#promotions = view.epoch.generation > 1 ? notedPromotions(this.#o.folder.path, volumesOf(view)) : [];
+    this.#lostPromotions = settled ? {} : lostPromotions(this.#options.folder.path, volumesOf(view));
+    this.#promotions = view.epoch.generation > 1 ? notedPromotions(this.#options.folder.path, volumesOf(view)) : [];
     this.#volumes = settled && !this.#isClosed ? volumesOf(view) : new Map();
     this.#replicator?.obey(this.#volumes);
-    if (![...this.#volumes.values()].some((order) => needsReplicator(order, this.#o.node))) return;
+    if (![...this.#volumes.values()].some((order) => needsReplicator(order, this.#options.node))) return;
     const load = async (): Promise<void> => {
       const { Replicator } = await import("./storage/replication/replicator.ts");
       if (this.#isClosed) return;
-      const [dataDir, { launcher, driver }] = [this.#o.folder.path, this.runtimes];
-      this.#replicator = new Replicator({ ...this.#o, dataDir, launcher, driver, tasks: () => this.#supervisor.tasks });
+      const dataDir = this.#options.folder.path;
+      const { launcher, driver } = this.runtimes;
+      this.#replicator = new Replicator({ ...this.#options, dataDir, launcher, driver, tasks: () => this.#supervisor.tasks });
       this.#replicator.obey(this.#volumes);
     };
-    this.#loading ??= load().catch((error: unknown) => this.#o.log.warn("volume-stuck", { why: reasonOf(error) }));
+    this.#loading ??= load().catch((error: unknown) => this.#options.log.warn("volume-stuck", { why: reasonOf(error) }));
   }
 
   #repeat(pauseMs: number, rest: number, measure: () => Promise<void>, nextPauseMs?: () => number): Promise<void> {
-    const task = () => measure().catch((error: unknown) => this.#o.log.warn("not-measured", { why: reasonOf(error) }));
+    const task = () => measure().catch((error: unknown) => this.#options.log.warn("not-measured", { why: reasonOf(error) }));
     return repeat(pauseMs, rest, task, () => this.#isClosed, nextPauseMs);
   }
 }

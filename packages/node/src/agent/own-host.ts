@@ -1,7 +1,8 @@
 /** The IP address that an agent reports, so that the cluster notices when one passes between hosts (docs/internals/delivery/routing.md). */
 import { setTimeout as sleep } from "node:timers/promises";
 
-const [firstMs, everyMs] = [1_000, 10_000];
+const firstMs = 1_000;
+const everyMs = 10_000;
 
 export class OwnHost {
   /** Undefined for a loopback address, which no other machine can reach. While the host has no route, the last value stays. */

@@ -189,8 +189,11 @@ export class AgentProcess {
   /** None of the node's work is opened, and no stream is served. */
   async #observe(identity: AgentIdentity): Promise<Outcome> {
     const { version, log, readLog, root = "/" } = this.#host;
-    const [{ signal }, clock, node] = [this.#stopping, this.#clock, identity.name];
-    const [key, view] = [await this.#folder.keyOf(identity), await this.#storedView()];
+    const { signal } = this.#stopping;
+    const clock = this.#clock;
+    const node = identity.name;
+    const key = await this.#folder.keyOf(identity);
+    const view = await this.#storedView();
     await this.#sampler.start();
     if (signal.aborted) return "stopped";
     const ended = Promise.withResolvers<Outcome>();

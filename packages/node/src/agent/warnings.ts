@@ -53,7 +53,8 @@ export class Warnings {
         log.info(event, fields);
       },
       warn: (name, fields) => {
-        const [key, kind] = [`${name} ${fields["task"]}`, reported.get(name)];
+        const key = `${name} ${fields["task"]}`;
+        const kind = reported.get(name);
         // Keep the first text: each change of it would be an entry in the cluster's log.
         const why = this.#held.get(key)?.why ?? [fields["task"] ?? fields["volume"] ?? [], fields["why"] ?? []].flat().join(": ");
         if (kind !== undefined)

@@ -7,7 +7,8 @@ import { bundleMain } from "./bundle-main.ts";
 
 async function makeHost() {
   const host = makeFakeRoot();
-  const [file, signers] = [join(host.root, "gnb.role"), join(host.root, "signers")];
+  const file = join(host.root, "gnb.role");
+  const signers = join(host.root, "signers");
   const components = [{ kind: "files", settings: { files: [{ path: "/etc/motd" }] }, files: { "etc/motd": "hello" } }] as const;
   await writeArchive(file, signedBundle({ components }));
   host.write("/signers", formatSigner(testKey.signer));

@@ -27,7 +27,8 @@ export async function parseConfiguration(found: Text, env: NodeJS.ProcessEnv): P
   if ("errors" in found) return found;
   const parsed = parseNodeFile(found.text);
   if ("errors" in parsed) return { errors: parsed.errors.map((error) => `${found.from}: ${error}`) };
-  const [tls, token] = [await readTls(parsed.ok.tls), await readToken(parsed.ok.backup.remoteToken)];
+  const tls = await readTls(parsed.ok.tls);
+  const token = await readToken(parsed.ok.backup.remoteToken);
   if ("errors" in tls) return "errors" in token ? { errors: [...tls.errors, ...token.errors] } : tls;
   if ("errors" in token) return token;
   const { listen } = parsed.ok;

@@ -123,7 +123,8 @@ describe("when the lease ends", () => {
       makeRunFolder(task);
       const script = `${engine}; echo; until [ -e go ]; do sleep 0.05; done`;
       const child = spawn("sh", ["-c", script, pidFile(task)], { cwd: dataDir, detached: true });
-      const [leader, exited] = [processOf(child.pid ?? 0), once(child, "exit")];
+      const leader = processOf(child.pid ?? 0);
+      const exited = once(child, "exit");
       onTestFinished(() => disposeTask(task).finally(() => signalGroup(leader, "SIGKILL")));
       await once(child.stdout, "data");
       const isDocker = existsSync(join(dataDir, "cpu.stat"));
@@ -274,7 +275,8 @@ describe("a watchdog", () => {
   let fed: string;
 
   beforeEach(() => {
-    [device, fed] = [join(dataDir, "watchdog"), ""];
+    device = join(dataDir, "watchdog");
+    fed = "";
     execFileSync("mkfifo", [device]);
     const reader = new Socket({ fd: openSync(device, constants.O_RDWR), writable: false });
     reader.on("data", (bytes) => (fed += String(bytes)));

@@ -30,14 +30,14 @@ const openingMs = 5_000;
 const pollMs = 20;
 
 export class Formatter {
-  readonly #d: Parts;
+  readonly #parts: Parts;
   readonly #lifecycle: Lifecycle;
   /** Why there is no folder: "wiped", or the verdict that retired it. The cluster records it when this node rejoins. */
   #lossVerdict = "wiped";
   #formatting: Promise<unknown> = Promise.resolve();
 
-  constructor(d: Parts, lifecycle: Lifecycle) {
-    this.#d = d;
+  constructor(parts: Parts, lifecycle: Lifecycle) {
+    this.#parts = parts;
     this.#lifecycle = lifecycle;
   }
 
@@ -47,7 +47,7 @@ export class Formatter {
     isIssued: boolean,
   ): Promise<Rejection | { readonly member: number; readonly created: boolean }> {
     return this.#exclusive(async () => {
-      const { cluster, node, dataDir, advertise, seeds } = this.#d.configuration;
+      const { cluster, node, dataDir, advertise, seeds } = this.#parts.configuration;
       for (let waited = 0; this.#lifecycle.phase.p === "opening" && waited < openingMs; waited += pollMs) await sleep(pollMs);
       const phase = this.#lifecycle.phase;
       const facts = { clusterId: cluster.id, clusterName: cluster.name, node: node.name, member: node.member };
@@ -64,12 +64,12 @@ export class Formatter {
       const others = [...new Set([...request.members, ...seeds].map((m) => m.address))].filter(
         (address) => address !== advertise,
       );
-      const objection = checkWitnesses(node.member, await gatherStatuses(this.#d.http, cluster.id, others, witnessMs));
+      const objection = checkWitnesses(node.member, await gatherStatuses(this.#parts.http, cluster.id, others, witnessMs));
       if (objection !== null) return objection;
       const why = await formatAsFirst(dataDir, cluster.id, node.member, request.members).catch((error: Error) => error);
       if (why instanceof Error) return this.#cannotFormat(why);
       if (why !== null) return reject("conflict", `the data folder cannot be formatted: ${why}`, "look at what it holds");
-      this.#d.log.info("formatted", { member: node.member, as: "first voter", of: request.members.length });
+      this.#parts.log.info("formatted", { member: node.member, as: "first voter", of: request.members.length });
       this.#formatted(request.members);
       return { member: node.member, created: true };
     });
@@ -77,8 +77,8 @@ export class Formatter {
 
   /** The node has not voted or acknowledged anything yet, and formatting can be repeated. So the process goes on, and the caller is told why. */
   #cannotFormat(error: Error): Rejection {
-    const { message, next } = reportFatal(error, this.#d.configuration.dataDir);
-    this.#d.log.error("format-failed", { message, next });
+    const { message, next } = reportFatal(error, this.#parts.configuration.dataDir);
+    this.#parts.log.error("format-failed", { message, next });
     return reject("not_ready", `the data folder cannot be written: ${message}`, next);
   }
 
@@ -87,7 +87,7 @@ export class Formatter {
    * does not matter.
    */
   async #refuseOtherFirstVoters(request: BootstrapRequest, store: EventStore): Promise<Rejection | null> {
-    const { dataDir, cluster } = this.#d.configuration;
+    const { dataDir, cluster } = this.#parts.configuration;
     const began = (await readPeerAddresses(dataDir, cluster.id)).map((peer) => peer.member);
     const same = began.length === request.members.length && request.members.every((m) => began.includes(m.member));
     if (same || began.length === 0 || clusterRow(store.world) !== undefined) return null;
@@ -103,7 +103,7 @@ export class Formatter {
   }
 
   #formatted(members: readonly PeerAddress[]): void {
-    this.#d.book.seat(members);
+    this.#parts.book.seat(members);
     this.#lifecycle.phase = { p: "opening", why: "the data folder was formatted just now" };
     this.#lifecycle.wake();
   }
@@ -111,10 +111,10 @@ export class Formatter {
   /** Moves an unusable data folder aside, and remembers why for the request to join. */
   async retire(verdict: string, detail: string): Promise<void> {
     const next = "the data is moved aside and kept; this node rejoins under a new member number";
-    this.#d.log.error("verdict", { verdict, detail, next });
+    this.#parts.log.error("verdict", { verdict, detail, next });
     this.#lossVerdict = verdict;
-    const kept = await retireFolder(this.#d.configuration.dataDir, verdict);
-    this.#d.log.warn("retired", { verdict, kept });
+    const kept = await retireFolder(this.#parts.configuration.dataDir, verdict);
+    this.#parts.log.warn("retired", { verdict, kept });
   }
 
   /** Asks to join once a second, until that or a bootstrap has formatted the folder, or the daemon ends. */
@@ -124,7 +124,7 @@ export class Formatter {
     while (this.#lifecycle.phase.p === "waiting" && !this.#lifecycle.isEnding) {
       const why = await this.#exclusive(() => this.#tryToJoin());
       if (why === null) return;
-      if (why !== lastLogged) this.#d.log.info("waiting", { why });
+      if (why !== lastLogged) this.#parts.log.info("waiting", { why });
       lastLogged = why;
       if (this.#lifecycle.phase.p !== "waiting") return;
       this.#lifecycle.phase = { p: "waiting", why };
@@ -135,27 +135,27 @@ export class Formatter {
   /** Null when there is nothing more to wait for: the folder is formatted, or the daemon is ending. Otherwise what is waited for. */
   async #tryToJoin(): Promise<string | null> {
     if (this.#lifecycle.phase.p !== "waiting" || this.#lifecycle.isEnding) return null;
-    const { cluster, node, advertise, seeds, dataDir } = this.#d.configuration;
-    const ask = { http: this.#d.http, clusterId: cluster.id, name: node.name, advertise, seeds, verdict: this.#lossVerdict };
-    const restart = (why: string): void => void this.#d.end(exitCodes.restart, why);
+    const { cluster, node, advertise, seeds, dataDir } = this.#parts.configuration;
+    const ask = { http: this.#parts.http, clusterId: cluster.id, name: node.name, advertise, seeds, verdict: this.#lossVerdict };
+    const restart = (why: string): void => void this.#parts.end(exitCodes.restart, why);
     const {
       releases: { folder, running },
       dialAt,
       log,
-    } = this.#d;
+    } = this.#parts;
     // Before it joins, the node changes to the release that the cluster runs, which may restart it.
-    const follower = { folder, running, tls: clientTls(this.#d.tls, { clusterId: cluster.id }), dialAt, log, restart };
+    const follower = { folder, running, tls: clientTls(this.#parts.tls, { clusterId: cluster.id }), dialAt, log, restart };
     const taken = await askToJoin({ ...ask, prepare: (statuses) => followCluster(follower, statuses) });
     if (taken.v === "wait") return taken.why;
     if (taken.v === "out") {
-      void this.#d.end(exitCodes.done, `this node does not belong to the cluster any more: ${taken.why}`);
+      void this.#parts.end(exitCodes.done, `this node does not belong to the cluster any more: ${taken.why}`);
       return taken.why;
     }
     const self = { name: node.name, member: taken.member, address: advertise };
     const members = [...taken.members.filter((m) => m.name !== node.name), self];
     const why = await formatAsJoiner(dataDir, cluster.id, taken.member, members);
     if (why !== null) return `the data folder cannot be formatted: ${why}`;
-    this.#d.log.info("formatted", { member: taken.member, as: "learner", verdict: this.#lossVerdict });
+    this.#parts.log.info("formatted", { member: taken.member, as: "learner", verdict: this.#lossVerdict });
     this.#formatted(members);
     return null;
   }

@@ -107,7 +107,8 @@ async function checkRejoin(d: Aetherd, lifecycle: Lifecycle, store: EventStore, 
   const known = voters.length > 0 ? voters : d.book.seated;
   const question = { member, voters: known, applied: store.applied, last, term: hard.term };
   const facts = { p: "vouching", member, store, last: last.index, term: hard.term } as const;
-  const [node, aloneAt] = [d.configuration.node.name, performance.now() + aloneMs];
+  const node = d.configuration.node.name;
+  const aloneAt = performance.now() + aloneMs;
   const observation = new PeerObserver(node, store);
   let lastLogged = "";
   // Set once the check has waited for `aloneMs`: either the stale services, or why these rows must not be served.

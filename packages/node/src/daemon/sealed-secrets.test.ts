@@ -6,7 +6,8 @@ import { dataDirOf, taskOf } from "../agent/workloads/runtime/testing/task.ts";
 import { agentFolder } from "../cluster/configuration/agent-folder.ts";
 
 function box(template: Parameters<typeof taskOf>[0] = { stay: true }) {
-  const [task, warnings] = [taskOf(template), new Array<string>()];
+  const task = taskOf(template);
+  const warnings = new Array<string>();
   onTestFinished(() => rmSync(dataDirOf(task), { recursive: true }));
   const log = { info: () => undefined, warn: (event: string) => void warnings.push(event) };
   /** `value`: what the source has. */

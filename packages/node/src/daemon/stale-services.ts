@@ -86,7 +86,8 @@ export function startStaleServices(
       done({ ok: false, rejection: noQuorum, leader: 0 }),
   };
   const gateway = makeGateway({ store, link, now: () => performance.now(), random: Math.random });
-  const [tickets, standbys] = [new Tickets(), new Standbys({ clusterId: cluster.id, store })];
+  const tickets = new Tickets();
+  const standbys = new Standbys({ clusterId: cluster.id, store });
   const access = new StreamService({
     node: node.name,
     member,
@@ -122,7 +123,8 @@ interface PortParts extends Pick<WorldParts, "store" | "gateway"> {
  */
 function listen(d: Aetherd, { store, gateway, tickets, standbys, last }: PortParts): Promise<(() => void) | void> {
   const { configuration, dialAt, tls, log } = d;
-  const [clusterId, clock] = [configuration.cluster.id, d.clock.now];
+  const clusterId = configuration.cluster.id;
+  const clock = d.clock.now;
   const { secrets } = makeFenceDevices({ configuration, store, dialAt, now: clock, caKeys: () => tls.caKeys() });
   return listenForAgents({
     host: configuration.listen.host,

@@ -18,7 +18,8 @@ function box(template: Parameters<typeof taskOf>[0] = {}) {
   const task = taskOf({ environment: { A: text }, ...template }, { tenant: "shop" });
   const reboot = (): void => rmSync(runPath(task), { recursive: true, force: true });
   onTestFinished(() => (reboot(), rmSync(dataDirOf(task), { recursive: true })));
-  const [outages, warnings] = [new Array<SecretOutage | null>(), new Array<string>()];
+  const outages = new Array<SecretOutage | null>();
+  const warnings = new Array<string>();
   /** Each start is that of a new agent process. */
   async function start(cert: string | FetchedSecret, key = cert, stale: FetchedSecret = away): Promise<string> {
     const answerOf = (reference: string) => {
@@ -59,7 +60,9 @@ it("after a boot it starts with what a member without a quorum has, which never 
 });
 
 it("a removed secret fails the next start, unless the task stays; then the copy outlasts the boot too", async () => {
-  const [plain, staying, gone] = [box(), box({ stay: true }), { fault: "there is no secret", isOutage: false }];
+  const plain = box();
+  const staying = box({ stay: true });
+  const gone = { fault: "there is no secret", isOutage: false };
   for (const { start } of [plain, staying]) await start("c1", "k1");
   await expect(plain.start("c1", gone)).rejects.toThrow("there is no secret");
   expect(await plain.start(away)).toBe("waits");
@@ -76,7 +79,8 @@ it("a secret that has lost its field holds back an ordered restart, which would 
 
 it("so does one that is no text any more, unless it is a whole file", async () => {
   const files = [{ path: "key", content: "${secrets:cert}", mode: 0o600 }];
-  const [variable, file] = [box(), box({ environment: {}, files })];
+  const variable = box();
+  const file = box({ environment: {}, files });
   for (const { start } of [variable, file]) await start("0\x82\0\xff\n", "k1").catch(() => undefined);
   expect([variable.outages, file.outages]).toEqual([[{ why: expect.stringContaining("is no text"), hasCopy: true }], [null]]);
 });

@@ -64,10 +64,10 @@ function parseOptions(written: string): Options | string {
     values.set(name.toLowerCase(), value.replaceAll('\\"', '"'));
     rest = rest.slice(whole.length);
   }
-  const [namespaces, [validAfter, validBefore]] = [
-    values.get("namespaces"),
-    ["valid-after", "valid-before"].map((name) => (values.has(name) ? parseTime(values.get(name) ?? "") : undefined)),
-  ];
+  const namespaces = values.get("namespaces");
+  const [validAfter, validBefore] = ["valid-after", "valid-before"].map((name) =>
+    values.has(name) ? parseTime(values.get(name) ?? "") : undefined,
+  );
   if (validAfter === null || validBefore === null)
     return "a time is a date as YYYYMMDD or YYYYMMDDHHMM[SS], with Z behind it for UTC";
   if ((validBefore ?? Infinity) <= (validAfter ?? 0)) return "valid-before is not later than valid-after";

@@ -49,7 +49,9 @@ export function parseDrbdState(events: string, procDrbd: string): DrbdState {
   const devices = lines
     .filter(({ verb, object }) => verb === "exists" && object === "device")
     .map(({ fields }): DrbdDevice => {
-      const [resource, volume, minor] = [fields.get("name") ?? "", count(fields.get("volume")), count(fields.get("minor"))];
+      const resource = fields.get("name") ?? "";
+      const volume = count(fields.get("volume"));
+      const minor = count(fields.get("minor"));
       const all = (object: string) => byObject.get(`exists ${object} ${resource}`) ?? [];
       const peers = all("connection").map((connection): DrbdPeer => {
         const name = peerName(connection);

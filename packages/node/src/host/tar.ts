@@ -67,7 +67,8 @@ export async function* readTar(
       const next = rest.length > 0 ? { done: false, value: rest } : await chunks.next();
       if (next.done === true) throw new BadArchive("it ends too early");
       const piece = next.value.subarray(0, end - offset);
-      [rest, offset] = [next.value.subarray(piece.length), offset + piece.length];
+      rest = next.value.subarray(piece.length);
+      offset = offset + piece.length;
       yield piece;
     }
   }

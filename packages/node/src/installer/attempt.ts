@@ -32,7 +32,8 @@ export const createStepRunner =
   async (step, doing, work) => {
     await cluster.call("step", { plan, step });
     say(doing);
-    let [shownAt, isReporting] = [performance.now(), false];
+    let shownAt = performance.now();
+    let isReporting = false;
     let withdrawn: Error | undefined;
     const timer = setInterval(() => {
       if (isReporting) return;

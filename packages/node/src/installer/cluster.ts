@@ -23,7 +23,8 @@ export interface ClusterPorts {
 /** About ten minutes, when members refuse at once. */
 const triesMax = 100;
 /** Two hours for the calls of an attempt. Without them the cluster never sees the attempt end, so an installer that gives one up reboots. */
-const [attemptTriesMax, attemptCalls] = [1_200, new Set<CallName>(["begin", "step", "certify", "receipt"])];
+const attemptTriesMax = 1_200;
+const attemptCalls = new Set<CallName>(["begin", "step", "certify", "receipt"]);
 export const pauseMs = (tries: number, maxMs = 8_000): number => (0.5 + Math.random() / 2) * backoffMs(250, tries, maxMs);
 
 export class Cluster {

@@ -22,7 +22,8 @@ export function openConsole(root: string): Console {
   const names = factAt(root, "sys/class/tty/console/active").split(" ");
   const devices = names.map((name) => join(root, "dev", name === "tty0" ? "tty1" : name || "console"));
   const shells = new Map<string, ChildProcess>();
-  let [last, wanted] = ["", false];
+  let last = "";
+  let wanted = false;
   const start = (device: string): void => {
     if (!wanted || shells.has(device)) return;
     // A session's leader that opens a terminal controls it, so Ctrl-C works.

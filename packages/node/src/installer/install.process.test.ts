@@ -50,7 +50,8 @@ const holdsSecret = (host: FileBox, disk: string): boolean => readFileSync(host.
 describe.skipIf(!hasDiskTools)("an installation", () => {
   it("writes the chosen disk as the policy lays it out, plants the identity, and leaves the other disk alone", async () => {
     const host = new FileBox();
-    const [system, other] = [host.system(), (scribble(host, "vdb", 0), host.digestOf("vdb"))];
+    const system = host.system();
+    const other = (scribble(host, "vdb", 0), host.digestOf("vdb"));
     const partitions = [
       { label: "swap", sizeBytes: 2 * mib, filesystem: "swap" },
       { label: "data", filesystem: "ext4", mount: "/srv" },
@@ -103,7 +104,9 @@ describe.skipIf(!hasDiskTools)("an installation", () => {
 
   it("with signers writes nothing of a system that they have not signed, by the cluster's clock", async () => {
     const host = new FileBox();
-    const [system, before, key] = [host.system(), host.digestOf("vda"), makeKey("ada")];
+    const system = host.system();
+    const before = host.digestOf("vda");
+    const key = makeKey("ada");
     const subject = systemSubject(digestOf(system), manifestBytesOf(system));
     const install = (signed: typeof subject, now: number) =>
       host.install(system, undefined, undefined, {
@@ -119,15 +122,18 @@ describe.skipIf(!hasDiskTools)("an installation", () => {
   });
 
   it("with signers builds no flake that they have not signed", async () => {
-    const [host, key] = [new FileBox(), makeKey("ada")];
-    const [file, system] = [host.system(), { driver: "nixos", flake: "/fleet", attribute: "worker" } as const];
+    const host = new FileBox();
+    const key = makeKey("ada");
+    const file = host.system();
+    const system = { driver: "nixos", flake: "/fleet", attribute: "worker" } as const;
     const install = (attribute: string) => {
       const subject = {
         namespace: "aether-system",
         digest: declarationDigest({ ...system, ...{ attribute } }),
         version: "1",
       } as const;
-      const [policy, endorsements] = [{ signers: [key.signer], threshold: 1 }, [{ subject, signatures: [key.endorse(subject)] }]];
+      const policy = { signers: [key.signer], threshold: 1 };
+      const endorsements = [{ subject, signatures: [key.endorse(subject)] }];
       return host.install(file, { ...planFor(file), system }, undefined, { policy, endorsements, now: 0 });
     };
     await expect(install("another")).rejects.toThrow("is not signed");
@@ -136,7 +142,8 @@ describe.skipIf(!hasDiskTools)("an installation", () => {
 
   it("never has two systems or half of one to boot, and without a medium always has the installer", async () => {
     const host = new FileBox();
-    const [old, system] = [host.system("old"), host.system()];
+    const old = host.system("old");
+    const system = host.system();
     await host.install(old, planFor(old, "B"));
     expect(await moments(host, () => host.install(system))).toEqual([
       "vdb: the installer, vdb: old system",
@@ -169,7 +176,8 @@ describe.skipIf(!hasDiskTools)("an installation", () => {
     expect(host.calls.at(-1)?.request).toMatchObject({ step: "write", final: false });
     expect(host.bootable()).toEqual(["vda: the installer"]);
     // The cluster knows the disk for this plan's own, and for no other's.
-    const [plan, written] = [planFor(system), await inspect()];
+    const plan = planFor(system);
+    const written = await inspect();
     expect(findForeignDisk(plan, blank, written)).toBeUndefined();
     expect(findForeignDisk({ ...plan, digest: "e".repeat(64) }, blank, written)?.serial).toBe("A");
     expect(await bootDiskNext(host)).toBeNull();
@@ -186,7 +194,8 @@ describe.skipIf(!hasDiskTools)("an installation", () => {
 
   it("writes nothing if an earlier plan wipes a disk that its policy protects", async () => {
     const host = new FileBox();
-    const [system, before] = [host.system(), [host.digestOf("vda"), host.digestOf("vdb")]];
+    const system = host.system();
+    const before = [host.digestOf("vda"), host.digestOf("vdb")];
     const wipes = ["A", "B"].map((serial) => ({ id: `serial:${serial}`, wipe: "erase" as const }));
     const plan = withPolicy(planFor(system, "A", { wipes }), { protect: [{ name: "/dev/disk/by-id/virtio-B" }] });
     await expect(host.install(system, plan)).rejects.toThrow("the disk policy spares /dev/vdb");

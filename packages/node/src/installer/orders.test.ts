@@ -15,7 +15,8 @@ const refusal = (reason: string): object => ({ rejected: true, reason, message: 
 
 /** Each call takes the next answer; the last is repeated. Time passes only in pauses. */
 function scripted(...answers: object[]) {
-  const [log, box] = [[] as string[], new FileBox(2 ** 20)];
+  const log: string[] = [];
+  const box = new FileBox(2 ** 20);
   let now = 0;
   const sleep = async (ms: number): Promise<void> => void (now += ms);
   const answer = async (call: string): Promise<object> => (

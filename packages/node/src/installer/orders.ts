@@ -25,18 +25,23 @@ const failurePauseMsMax = 60_000;
 export async function followOrders(ports: OrderPorts): Promise<void> {
   const { cluster, say, now } = ports;
   let after: string | undefined;
-  let [failures, heardAt, isRescue] = [0, now(), false];
+  let failures = 0;
+  let heardAt = now();
+  let isRescue = false;
   while (isRescue || now() - heardAt < silenceMsMax) {
     try {
       const order = await cluster.call("order", after === undefined ? {} : { after });
       // An inspection during a rescue leaves its shells open.
-      [heardAt, isRescue, after] = [now(), order.order === "rescue" || (isRescue && order.order === "inspect"), undefined];
+      heardAt = now();
+      isRescue = order.order === "rescue" || (isRescue && order.order === "inspect");
+      after = undefined;
       if (!isRescue) ports.shells(false);
       const outcome = await carryOut(ports, order);
       if (outcome === "reboot") return;
       if (outcome === "wait") after = order.tag;
       // The silence counts from the end of the order, because an erasure can take days.
-      [heardAt, failures] = [now(), 0];
+      heardAt = now();
+      failures = 0;
     } catch (error) {
       say(`error: ${faultText(error)}`);
       await ports.sleep(pauseMs(3 + failures++, failurePauseMsMax));

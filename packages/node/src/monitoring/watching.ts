@@ -60,7 +60,8 @@ export function startWatching(
     sight: () => observer.now(),
     onError: (error) => d.log.warn("overview-failed", { why: String(error) }),
   };
-  const [overview, tenantOverviews] = [new LiveOverview(liveParts), new TenantOverviews(liveParts)];
+  const overview = new LiveOverview(liveParts);
+  const tenantOverviews = new TenantOverviews(liveParts);
   const past = new Past({
     ...shared,
     dir: join(dataDir, "past"),

@@ -17,7 +17,8 @@ import { heartbeatController, silenceController } from "./fleet/silence.ts";
 import { profileHandlers } from "./profile/handlers.ts";
 
 /** A read waits for the other members, so a dead one must not take long. The room is for all heartbeats of a full hub. */
-const [peerMs, peerLimits] = [1_000, { replyBytesMax: 8 * 1024 * 1024, connectionsMax: 2 }];
+const peerMs = 1_000;
+const peerLimits = { replyBytesMax: 8 * 1024 * 1024, connectionsMax: 2 };
 
 export const fleetModule = defineModule({
   start: (s: ClusterServices & Pick<AuctionPorts, "askAgents">) => {
@@ -37,7 +38,8 @@ export const fleetModule = defineModule({
         return reply.ok && reply.status === 200 ? (reply.body as ReturnType<Heartbeats["since"]>) : null;
       },
     });
-    const [authorities, sealer] = [announcedAuthorities(daemon.tls, store), makeSealer(s)];
+    const authorities = announcedAuthorities(daemon.tls, store);
+    const sealer = makeSealer(s);
     const intake = new Intake({
       store,
       heartbeats,

@@ -35,7 +35,7 @@ const provenMs = 3_000;
 
 export class Follower {
   readonly #name: string;
-  readonly #p: FollowerPorts;
+  readonly #ports: FollowerPorts;
   readonly #context: ControllerContext;
   readonly #stopping = new AbortController();
   readonly #backOffs = { sync: new BackOff(1_000, 60_000), report: new BackOff(2_000, 300_000) };
@@ -52,7 +52,9 @@ export class Follower {
   #healthy = { key: "", since: 0 };
 
   constructor(name: string, ports: FollowerPorts, context: ControllerContext) {
-    [this.#name, this.#p, this.#context] = [name, ports, context];
+    this.#name = name;
+    this.#ports = ports;
+    this.#context = context;
   }
 
   /** Starts what is due. `now` is cluster time. */
@@ -64,7 +66,10 @@ export class Follower {
     if (isRevised || !isOn) this.#polling?.abort();
     if (isRevised) this.#backOffs.report.done();
     if (isOn) this.#pollIfDue(source);
-    else [this.#last.key, this.#rounds.ended] = ["", this.#rounds.asked];
+    else {
+      this.#last.key = "";
+      this.#rounds.ended = this.#rounds.asked;
+    }
     if (source.row.sponsor !== null) this.#reportIfDue(source);
     this.#evaluate(source, now);
   }
@@ -87,7 +92,10 @@ export class Follower {
 
   #pollIfDue(source: GitSource): void {
     if (this.#polling !== null) return;
-    const [{ row }, { world, wake, wakeIn }, now, rounds] = [source, this.#context, this.#p.timers.now(), this.#rounds];
+    const { row } = source;
+    const { world, wake, wakeIn } = this.#context;
+    const now = this.#ports.timers.now();
+    const rounds = this.#rounds;
     const key = `${row.revision} ${row.blocked?.gate?.approvedBy ?? ""}`.trimEnd();
     const isAsked = rounds.asked > rounds.ended || key !== this.#last.key;
     const isDrifted = row.blocked === null && row.fetchFault === null && needsReapply(world, source);
@@ -97,7 +105,8 @@ export class Follower {
     const dueAt = isAsked || retryAt === -Infinity ? at : retryAt;
     if (now < dueAt) return wakeIn(dueAt - now);
     const retries = isAsked || now >= this.#last.retriedAt + retryMs;
-    const [round, abort] = [(rounds.begun = Math.max(rounds.begun, rounds.ended) + 1), new AbortController()];
+    const round = (rounds.begun = Math.max(rounds.begun, rounds.ended) + 1);
+    const abort = new AbortController();
     const signal = AbortSignal.any([abort.signal, this.#stopping.signal]);
     this.#last = { key, polledAt: now, retriedAt: retries ? now : this.#last.retriedAt };
     this.#polling = abort;
@@ -107,34 +116,37 @@ export class Follower {
         (error: unknown) => signal.aborted || this.#noteOutcome(errorText(error)),
       )
       .finally(() => {
-        [this.#polling, rounds.ended] = [null, Math.max(rounds.ended, round)];
+        this.#polling = null;
+        rounds.ended = Math.max(rounds.ended, round);
         wake();
       });
   }
 
   /** A fault of the fetch is in the row. `failure` is any other, such as a lost quorum. */
   #noteOutcome(failure: string | null): void {
-    if (failure !== null) this.#p.log.warn("git-sync-failed", { source: this.#name, why: failure });
+    if (failure !== null) this.#ports.log.warn("git-sync-failed", { source: this.#name, why: failure });
     const hasFailed = failure !== null || this.#context.world.get(gitSources, this.#name)?.row.fetchFault != null;
-    if (hasFailed) this.#backOffs.sync.failed(this.#p.timers.now());
+    if (hasFailed) this.#backOffs.sync.failed(this.#ports.timers.now());
     else this.#backOffs.sync.done();
   }
 
   #enqueue<T>(work: (repository: FollowedRepository) => Promise<T>): Promise<T> {
-    const done = this.#queue.then(async () => work(await (this.#repository ??= this.#p.openRepository(this.#name))));
+    const done = this.#queue.then(async () => work(await (this.#repository ??= this.#ports.openRepository(this.#name))));
     this.#queue = done.catch(() => undefined);
     return done;
   }
 
   #reportIfDue(source: GitSource): void {
-    const [[status], backOff, { submit, isActive, wake, wakeIn }] = [source.row.statuses, this.#backOffs.report, this.#context];
+    const [status] = source.row.statuses;
+    const backOff = this.#backOffs.report;
+    const { submit, isActive, wake, wakeIn } = this.#context;
     if (status === undefined || this.#reporting !== null) return;
-    const waitMs = backOff.until - this.#p.timers.now();
+    const waitMs = backOff.until - this.#ports.timers.now();
     if (waitMs > 0) return wakeIn(waitMs);
     const report = async (): Promise<boolean> => {
       // A leader that has been replaced must stay quiet, or its "pending" could follow the next one's "success".
-      if (!(await this.#p.barrier()) || !isActive()) return false;
-      const { isDone, fault } = await this.#p.report(source, status, this.#stopping.signal);
+      if (!(await this.#ports.barrier()) || !isActive()) return false;
+      const { isDone, fault } = await this.#ports.report(source, status, this.#stopping.signal);
       await failpoints.at?.("afterGitStatus");
       if (this.#stopping.signal.aborted) return false;
       return (
@@ -145,14 +157,16 @@ export class Follower {
       .catch(() => false)
       .then((isDone) => {
         if (isDone) backOff.done();
-        else backOff.failed(this.#p.timers.now());
+        else backOff.failed(this.#ports.timers.now());
         this.#reporting = null;
         wake();
       });
   }
 
   #evaluate(source: GitSource, clusterNow: number): void {
-    const [{ applied }, { world, submit, wakeIn }, now] = [source.row, this.#context, this.#p.timers.now()];
+    const { applied } = source.row;
+    const { world, submit, wakeIn } = this.#context;
+    const now = this.#ports.timers.now();
     if (applied === null) return;
     const { health } = evaluateCommit(world, source, applied, clusterNow);
     const key = `${health} ${applied.changedAt}`;

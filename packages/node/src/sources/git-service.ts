@@ -37,15 +37,15 @@ const noLeader = reject("no_leader", "no leader follows the git source at this m
 
 export class GitService {
   readonly controllers: readonly NodeController[];
-  readonly #s: GitServiceParts;
+  readonly #parts: GitServiceParts;
   readonly #followers = new Map<string, Follower>();
   /** Tells the rounds of one follower from those of the next. */
   readonly #ids = new WeakMap<Follower, string>();
   readonly #http: PeerHttp;
 
-  constructor(s: GitServiceParts) {
-    this.#s = s;
-    const { daemon, cluster, timers, log, gateway } = s;
+  constructor(parts: GitServiceParts) {
+    this.#parts = parts;
+    const { daemon, cluster, timers, log, gateway } = parts;
     const folder = join(daemon.configuration.dataDir, "git-sources");
     this.#http = makePeerHttp(clientTls(daemon.tls, { clusterId: cluster.id }), undefined, {
       connectionsMax: 16,
@@ -57,7 +57,7 @@ export class GitService {
         log,
         barrier: async () => typeof (await gateway.barrier(waitMs)) === "number",
         // The readers of files are loaded only where a source is followed.
-        openRepository: async (name) => (await import("./open-repository.ts")).openRepository(s, join(folder, name)),
+        openRepository: async (name) => (await import("./open-repository.ts")).openRepository(parts, join(folder, name)),
         report: ({ id, row: { spec } }, status, signal) =>
           spec.forge === undefined
             ? Promise.resolve({ isDone: true, fault: "" })
@@ -74,7 +74,7 @@ export class GitService {
     );
   }
 
-  lookUp = (reference: string): Promise<string> => this.#s.secrets.lookUp(reference, "git");
+  lookUp = (reference: string): Promise<string> => this.#parts.secrets.lookUp(reference, "git");
 
   /** Without a round, or with one of another leader, it asks for a poll and answers at once. `mayForward` is false for a member's request. */
   async sync(name: string, given: string | undefined, mayForward = true): Promise<Sync | Rejection> {
@@ -91,7 +91,8 @@ export class GitService {
 
   /** Of the drift, or of `proposed` objects. */
   async makePatch(name: string, mayForward: boolean, proposed?: readonly DeclaredObject[]): Promise<DriftPatch | Rejection> {
-    const [follower, source] = [this.#followers.get(name), this.#s.store.world.get(gitSources, name)];
+    const follower = this.#followers.get(name);
+    const source = this.#parts.store.world.get(gitSources, name);
     if (follower === undefined)
       return mayForward
         ? this.#forward(proposed ? routes.propose : routes.patch, name, 60_000, proposed && { objects: proposed })
@@ -117,7 +118,7 @@ export class GitService {
     withinMs: number,
     body?: object,
   ) {
-    const { store, addressOf } = this.#s;
+    const { store, addressOf } = this.#parts;
     const address = store.role.state === "leader" ? undefined : addressOf(store.role.leader);
     const reply =
       address === undefined

@@ -12,7 +12,8 @@ export async function pinObject(
   pinWorkload: (workload: ParsedWorkload, at: number) => Promise<WorkloadSpec>,
   pinPolicy: (scaling: ParsedScaling) => Promise<ScalingPolicy>,
 ): Promise<DeclaredObject> {
-  const [specs, policies] = [new Map<ParsedWorkload, WorkloadSpec>(), new Map<ParsedScaling, ScalingPolicy>()];
+  const specs = new Map<ParsedWorkload, WorkloadSpec>();
+  const policies = new Map<ParsedScaling, ScalingPolicy>();
   for (const [at, workload] of workloads.entries()) specs.set(workload, await pinWorkload(workload, at));
   for (const scaling of scalings) policies.set(scaling, await pinPolicy(scaling));
   const spec = build({ spec: (each) => specs.get(each) as WorkloadSpec, policy: (each) => policies.get(each) as ScalingPolicy });

@@ -120,7 +120,8 @@ it("a plan tells of a secret that is missing, and of a root disk that an update 
   const { notes } = await plan(workloadText('environment = { A = "${secrets:shop/db}" }'));
   expect(notes).toEqual([expect.stringContaining("no secret shop/db")]);
   const warningsOf = async (more: string, change: string, boots = 'image = "app:1"') => {
-    const [bench, machine] = [new ApplyBench(), `kind = "vm"\n${boots}\n${more}\n`];
+    const bench = new ApplyBench();
+    const machine = `kind = "vm"\n${boots}\n${more}\n`;
     bench.applyFiles({ "web.toml": machine });
     return (await plan(machine + change, {}, bench)).plan?.warnings;
   };

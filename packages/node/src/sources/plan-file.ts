@@ -94,7 +94,8 @@ const withoutFile = ({ line, column, message, hint }: PlacedFault) => ({ line, c
 
 function warnOfRootDisk({ kind, name, before, after }: Change): readonly string[] {
   if (kind !== "workload" || before === null || after === null) return [];
-  const [was, will] = [(before as WorkloadSpec).template, (after as WorkloadSpec).template];
+  const was = (before as WorkloadSpec).template;
+  const will = (after as WorkloadSpec).template;
   const isLost = was.kind === "vm" && hasScratchRoot(was);
   return isLost && !isSameJson(was, will)
     ? [`${name} starts again from its ${was.image === undefined ? "CD" : "image"}: its root disk is no volume, and is lost`]
@@ -111,7 +112,7 @@ function noteMissingSecrets(world: World, specs: readonly WorkloadSpec[], caller
 
 /** Reads the text into pinned objects, and records what it would have had to know of the client's files. */
 class TextReader {
-  readonly #d: FilePlanParts;
+  readonly #parts: FilePlanParts;
   readonly #request: FileRequest;
   readonly #caller: Identity;
   readonly #needs = new Map<string, Need>();
@@ -123,8 +124,10 @@ class TextReader {
   #values = 0;
   readonly #signal = AbortSignal.timeout(resolveMs);
 
-  constructor(d: FilePlanParts, request: FileRequest, caller: Identity) {
-    [this.#d, this.#request, this.#caller] = [d, request, caller];
+  constructor(parts: FilePlanParts, request: FileRequest, caller: Identity) {
+    this.#parts = parts;
+    this.#request = request;
+    this.#caller = caller;
   }
 
   async read() {
@@ -194,7 +197,8 @@ class TextReader {
   }
 
   #pin(place: FileObject): Promise<DeclaredObject> {
-    const [{ kind, document }, own] = [place, tenantOf(this.#caller)];
+    const { kind, document } = place;
+    const own = tenantOf(this.#caller);
     const tenant = own ?? document.tree["tenant"];
     const services = [document.tree["services"]].flat().length;
     const pinAt = (path: readonly (string | number)[], source: Omit<Source, "key">) =>
@@ -223,7 +227,8 @@ class TextReader {
 
   /** Throws an InputFault. */
   async #pinSource({ from, text }: Omit<Source, "key">, tenant: string | undefined): Promise<Pinned["image"]> {
-    const [{ world }, isCheck] = [this.#d.store, this.#request.check === true];
+    const { world } = this.#parts.store;
+    const isCheck = this.#request.check === true;
     // A build runs the file's own programs, which a member must not.
     if (from === "build")
       throw new InputFault("a member runs no [build]", "build and push the image, and name it with image = …");
@@ -243,12 +248,12 @@ class TextReader {
     if (isCheck) return { reference: text };
     // Services there trust whatever runs on the member's machine. A stored login declares that this one is a registry.
     const login = loginPath(host, tenant);
-    if (digest === undefined && isLocalHost(host) && (await readLogin(this.#d.secrets, login)) === null)
+    if (digest === undefined && isLocalHost(host) && (await readLogin(this.#parts.secrets, login)) === null)
       throw new InputFault(
         `a member asks its own machine or a link-local address, such as ${host}, only with a stored login`,
         `name the image by its digest, or: aether secret set ${login} -`,
       );
-    const reference = this.#images.get(text) ?? (await resolveImage(this.#d.secrets, text, tenant, this.#signal));
+    const reference = this.#images.get(text) ?? (await resolveImage(this.#parts.secrets, text, tenant, this.#signal));
     this.#images.set(text, reference);
     return { reference };
   }

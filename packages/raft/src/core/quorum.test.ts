@@ -34,7 +34,8 @@ describe("a quorum", () => {
   it("has won or lost exactly when no open ballot can change it", () => {
     fc.assert(
       fc.property(ballots, ballots, (incoming, outgoing) => {
-        const [one, other] = [slowVote(incoming), slowVote(outgoing)];
+        const one = slowVote(incoming);
+        const other = slowVote(outgoing);
         expect(majorityVote(incoming)).toBe(one);
         const both = one === "won" && other === "won" ? "won" : one === "lost" || other === "lost" ? "lost" : "pending";
         expect(jointVote(one, other)).toBe(both);

@@ -96,21 +96,21 @@ export async function runRound(o: RoundOptions): Promise<RoundReport> {
 type Outcome = Pick<RoundReport, "verdict" | "findings" | "warmPerS" | "evidence">;
 
 class Round {
-  readonly #o: RoundOptions;
+  readonly #options: RoundOptions;
   readonly #cluster: Daemons;
   readonly #faults: Faults;
   readonly #clients: RecordedClient[] = [];
   readonly #watchers: FeedWatcher[] = [];
   #mover: NodeJS.Timeout | null = null;
 
-  constructor(o: RoundOptions, cluster: Daemons, schedule: readonly Happening[]) {
-    this.#o = o;
+  constructor(options: RoundOptions, cluster: Daemons, schedule: readonly Happening[]) {
+    this.#options = options;
     this.#cluster = cluster;
-    this.#faults = new Faults(cluster, schedule, o.disasters, o.seed);
+    this.#faults = new Faults(cluster, schedule, options.disasters, options.seed);
   }
 
   async run(): Promise<Outcome> {
-    const print = this.#o.report ?? (() => undefined);
+    const print = this.#options.report ?? (() => undefined);
     try {
       await this.#cluster.form();
     } catch (error) {
@@ -120,10 +120,10 @@ class Round {
     }
     await this.#startLoad();
     const warmPerS = await this.#warmUp();
-    if (warmPerS < this.#o.floorPerS) return { verdict: "inconclusive", findings: [], warmPerS, evidence: null };
+    if (warmPerS < this.#options.floorPerS) return { verdict: "inconclusive", findings: [], warmPerS, evidence: null };
     this.#cluster.tell("round", `faults begin, ${warmPerS.toFixed(0)} operations/s`);
-    print(`${this.#o.members} members, seed ${this.#o.seed}: ${warmPerS.toFixed(0)} operations/s, faults begin`);
-    await this.#faults.run(this.#o.forMs);
+    print(`${this.#options.members} members, seed ${this.#options.seed}: ${warmPerS.toFixed(0)} operations/s, faults begin`);
+    await this.#faults.run(this.#options.forMs);
     this.#cluster.tell("round", "faults are over");
     print("faults are over, everybody comes back");
     try {
@@ -157,7 +157,7 @@ class Round {
   }
 
   async #startLoad(): Promise<void> {
-    const { seed, read } = this.#o;
+    const { seed, read } = this.#options;
     const { harness } = this.#cluster;
     const endpoints = harness.nodes.map((node) => node.address);
     for (let number = 1; number <= clients; number++) {
@@ -180,7 +180,7 @@ class Round {
   /** Operations a second in the best window so far; ends with the first that reaches the floor. */
   async #warmUp(): Promise<number> {
     let best = 0;
-    for (let window = 0; window < this.#o.warmups && best < this.#o.floorPerS; window++) {
+    for (let window = 0; window < this.#options.warmups && best < this.#options.floorPerS; window++) {
       const before = this.#acknowledged();
       await this.#cluster.pause(warmupMs);
       best = Math.max(best, ((this.#acknowledged() - before) * 1_000) / warmupMs);

@@ -51,7 +51,9 @@ describe("who asks for votes", () => {
 
 describe("who stands in a term", () => {
   it("does so in one process only: after a restart it stands in a later one", () => {
-    const [candidacies, first, second] = [new Candidacies(), {}, {}];
+    const candidacies = new Candidacies();
+    const first = {};
+    const second = {};
     const asks = (to: NodeId, term: number, process: unknown): void => {
       candidacies.sends({ from: 3, to: 1, term: term - 1, m: { t: "timeoutNow" } }, () => [five]);
       candidacies.sends({ from: 1, to, term, m: vote(true) }, () => [five], process);

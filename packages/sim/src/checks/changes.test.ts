@@ -48,7 +48,8 @@ describe("what a change makes of a membership", () => {
   });
 
   it("is not that somebody stays who was removed, or comes whom nobody named", () => {
-    const [three, removal] = [plain([1, 2, 3]), entryOf({ changes: [{ op: "remove", id: 3 }] })];
+    const three = plain([1, 2, 3]);
+    const removal = entryOf({ changes: [{ op: "remove", id: 3 }] });
     expect(wrongChange(three, removal, plain([1, 2]))).toBeNull();
     expect(wrongChange(three, removal, three)).toMatch(/entry 7 says remove of 3, which was a voter and is a voter/);
     expect(wrongChange(three, removal, plain([1, 2], [3]))).toMatch(/is a learner/);

@@ -20,7 +20,9 @@ export function wrongChange(before: Membership, entry: Entry, after: Membership)
   const ids = new Set([...asked.keys(), ...before.voters, ...before.learners, ...after.voters, ...after.learners]);
   const isVoid = before.outgoing.length > 0 ? !leave : leave || ![...ids].some((id) => wanted(id) === "voter");
   for (const id of ids) {
-    const [was, is, op] = [memberRole(before, id), memberRole(after, id), asked.get(id) ?? "nothing"];
+    const was = memberRole(before, id);
+    const is = memberRole(after, id);
+    const op = asked.get(id) ?? "nothing";
     // A voter that is demoted to learner stays in the outgoing half until the joint membership is left.
     const becomes = !isVoid && op === "addLearner" && after.learnersNext.includes(id) ? "learner" : is;
     if (becomes !== (isVoid ? was : wanted(id)))

@@ -151,7 +151,8 @@ export class History {
     let kept = this.#kept.get(id) ?? 0;
     while (kept < Math.min(this.top, commit) && terms?.get(kept + 1) === this.committed.get(kept + 1)?.term) kept += 1;
     this.#kept.set(id, kept);
-    const [term, there] = [this.committed.get(kept)?.term, view.term(kept)];
+    const term = this.committed.get(kept)?.term;
+    const there = view.term(kept);
     const whole = term === undefined || there === "compacted" || there === term;
     hold(
       whole,
@@ -185,7 +186,7 @@ export class History {
   /** The one log that ends with this entry, from entry 1 on, committed or not. */
   logTo({ index, term }: EntryId): readonly Entry[] {
     const log: Entry[] = [];
-    for (let [at, of] = [index, term]; at > 0; at--) {
+    for (let at = index, of = term; at > 0; at--) {
       const known = this.#entries.get(`${at}/${of}`);
       hold(known !== undefined, "every entry was seen to be written", () => `nobody wrote ${at}/${of}`);
       log.push(known.entry);

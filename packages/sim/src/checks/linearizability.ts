@@ -127,7 +127,8 @@ class Search {
    */
   #window(): string {
     const words = this.#done;
-    let [from, to] = [0, words.length];
+    let from = 0;
+    let to = words.length;
     while (from < to && words[from] === allPlaced) from += 1;
     while (to > from && words[to - 1] === 0) to -= 1;
     return `${from}:${words.subarray(from, to).join()}`;

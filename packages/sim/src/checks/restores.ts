@@ -135,7 +135,9 @@ export class Restores {
     for (const path of new Set([...goal.keys(), ...before.keys(), ...after.keys()])) {
       const thing = thingOf(path, goal.get(path) ?? before.get(path) ?? after.get(path) ?? "");
       const [noun, one] = splitThing(thing);
-      const [was, is, should] = [before.get(path), after.get(path), goal.get(path)];
+      const was = before.get(path);
+      const is = after.get(path);
+      const should = goal.get(path);
       if (!changes.has(thing)) hold(was === is, "a restore changes what it planned", () => `${id} at ${index} changes ${thing}`);
       if (!chosen(noun, one) || keeps.has(thing) || (isWrittenSincePlan(thing) && !changes.has(thing))) continue;
       if (differsByDesign(thing, is, should)) continue;

@@ -55,7 +55,8 @@ async function checkBackups(cluster: Cluster, must: Must): Promise<void> {
   // The second change meets controllers that are idle.
   cluster.world.after(idleMs, null, "second change", () => insist(cluster, SetSetting.of("second", { value: 1 })));
   await must("a healed quorum works again", () => world.get(settings, "second") !== undefined);
-  const [since, term] = [cluster.world.now, cluster.leader()?.store.role.term];
+  const since = cluster.world.now;
+  const term = cluster.leader()?.store.role.term;
   await must("a change is backed up and pushed", () => backupsOf(world).open !== null || isBackedUp("second"));
   const tookMs = cluster.world.now - since;
   hold(

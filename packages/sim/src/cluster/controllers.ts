@@ -93,7 +93,8 @@ const rankOf = ({ name }: { readonly name: string }): number =>
 /** Counts refusals until the faults end. */
 function refuseStrangers({ cluster, node, process }: StartParts): RefusalLedger {
   const { world, plan } = cluster;
-  const [identity, ledger] = [`viewer:stranger-${cluster.counts.starts}`, makeRefusalLedger()];
+  const identity = `viewer:stranger-${cluster.counts.starts}`;
+  const ledger = makeRefusalLedger();
   node.refused = { identity, ledger };
   const refuse = (): void => {
     if (plan.refusalsPerS === 0 || world.now >= cluster.faultsEndAt) return;

@@ -31,7 +31,8 @@ function checkLeader(status: CoreStatus, leader: Running, { nodes, answers }: Pi
     if (match === 0 || follower === undefined || running === null || isAltered(follower)) continue;
     // In a later term it may have cut what it acknowledged in this one.
     if (running.driver.status().hard.term !== term) continue;
-    const [here, there] = [leader.storage.view.term(match), running.storage.view.term(match)];
+    const here = leader.storage.view.term(match);
+    const there = running.storage.view.term(match);
     const held = there === "compacted" || (typeof here === "number" ? there === here : there !== "beyond");
     const why = (): string => `member ${leader.member} counts ${id} up to ${match} (${here}) in term ${term}, which has ${there}`;
     hold(held, "what a leader counts on is held", why);

@@ -130,7 +130,8 @@ describe("who leads no more", () => {
   });
 
   it("owes none when it is dead, and may take its time while it leads", () => {
-    const [gone, leader] = [member("follower"), member("leader")];
+    const gone = member("follower");
+    const leader = member("leader");
     const callOf = (by: Process): OpenCall => ({ by, since: 0, type: "SetSetting", direct: true });
     gone.polls(1);
     gone.process.die();

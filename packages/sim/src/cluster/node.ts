@@ -108,7 +108,8 @@ export class SimNode {
     this.build = cluster.newcomersBuild;
     this.#clock = clock;
     const speed = cluster.stream("slow nodes");
-    const [slow, { slowNodes, slowTimes }] = [speed.next(), cluster.plan];
+    const slow = speed.next();
+    const { slowNodes, slowTimes } = cluster.plan;
     this.#diskTimes = slow < slowNodes ? slowTimes : 1;
   }
 

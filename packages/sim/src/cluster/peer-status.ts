@@ -58,7 +58,8 @@ function encodePeerStatus({ name, opened, running, watermarks, build, uptimeMs, 
   if (watermarks === null) return null;
   const status = running?.driver.status() ?? null;
   const store = opened?.store ?? null;
-  const [term, last] = [status?.hard.term ?? opened?.term ?? 0, status?.last.index ?? opened?.last.index ?? 0];
+  const term = status?.hard.term ?? opened?.term ?? 0;
+  const last = status?.last.index ?? opened?.last.index ?? 0;
   const known = build.watermarksNow(watermarks, status);
   const self = { clusterId, node: name, build: build.name, ...(build.featureLevel > 1 ? { uptimeMs } : {}) };
   const fields = { ...self, ...memberClock?.status(), member: opened?.member ?? 0, term, last, leader: null, floors: known };

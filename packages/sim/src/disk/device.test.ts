@@ -13,7 +13,8 @@ it("what a dead process still asks its disk for never comes to be, not even afte
     const world = new World();
     const process = new Process("n1");
     const device = new Device(world, process, () => calm, makeStream(seed, "disk"));
-    const [log, state] = [new LogDisk(), new StateFolder()];
+    const log = new LogDisk();
+    const state = new StateFolder();
     const { keyValue, guard } = log.ports(device);
     const rows = state.open(device);
     const write = (value: string): void => {

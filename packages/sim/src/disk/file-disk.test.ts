@@ -18,7 +18,9 @@ interface Live {
 }
 
 function start(seed: number): Live {
-  const [world, disk, faults] = [new World(), new FileDisk(), {}];
+  const world = new World();
+  const disk = new FileDisk();
+  const faults = {};
   const device = new Device(world, new Process("n1"), () => ({ ...calm, ...faults }), makeStream(seed, "disk"));
   const done = async <T>(work: Promise<T>): Promise<T> => {
     let over = false;

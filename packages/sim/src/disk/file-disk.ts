@@ -41,7 +41,8 @@ export class FileDisk {
   crash(stream: Stream): { readonly torn: number; readonly forgotten: number } {
     for (const effect of this.#flying) if (stream.chance(0.5)) effect();
     this.#flying.clear();
-    const [killed, cut] = [stream.chance(0.3), stream.chance(0.5)];
+    const killed = stream.chance(0.3);
+    const cut = stream.chance(0.5);
     const end = killed ? this.#changes.length : stream.below(this.#changes.length + 1);
     const kept = this.#changes.filter((_, at) => (killed || cut ? at < end : stream.chance(0.5)));
     const forgotten = this.#changes.length - kept.length;
@@ -52,8 +53,10 @@ export class FileDisk {
     for (const [name, content] of this.#names) {
       const left = killed ? content.now : contentAfterCrash(content, stream);
       if (Buffer.compare(left, content.now) !== 0) torn += 1;
-      if (!isBeginning(left, content.now)) [content.damagedAs, content.damagedFrom] = [name, 0];
-      else if (left.length <= (content.damagedFrom ?? 0)) content.damagedAs = null;
+      if (!isBeginning(left, content.now)) {
+        content.damagedAs = name;
+        content.damagedFrom = 0;
+      } else if (left.length <= (content.damagedFrom ?? 0)) content.damagedAs = null;
       content.now = content.synced = left;
     }
     return { torn, forgotten };
@@ -201,7 +204,8 @@ const isBeginning = (some: Uint8Array, whole: Uint8Array): boolean =>
 /** What a crash leaves of a file. */
 function contentAfterCrash({ now, synced }: Content, stream: Stream): Uint8Array {
   if (now === synced) return now;
-  const [least, most] = [Math.min(now.length, synced.length), Math.max(now.length, synced.length)];
+  const least = Math.min(now.length, synced.length);
+  const most = Math.max(now.length, synced.length);
   const size = stream.pick([now.length, synced.length, least + stream.below(most - least + 1)]);
   const left = new Uint8Array(size);
   left.set(synced.subarray(0, size));

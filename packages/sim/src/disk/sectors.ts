@@ -13,7 +13,9 @@ export function tear(then: Uint8Array, now: Uint8Array, stream: Stream): void {
   for (let at = 0; at < now.length; at += sectorBytes) {
     const end = Math.min(at + sectorBytes, now.length);
     if (Buffer.compare(now.subarray(at, end), then.subarray(at, end)) === 0) continue;
-    const [fate, near, back] = [stream.below(3), stream.chance(0.5), stream.chance(0.5)];
+    const fate = stream.below(3);
+    const near = stream.chance(0.5);
+    const back = stream.chance(0.5);
     const offset = stream.below(near ? Math.min(nearBytes, end - at) : end - at);
     if (fate === 0) continue;
     const [from, to] = fate === 1 ? [at, end] : back ? [end - offset, end] : [at, at + offset];

@@ -74,7 +74,8 @@ export class MemberFaultInjector {
    */
   leave(): void {
     const chance = this.#cluster.stream("faults/leave");
-    const [node, force] = [chance.pick(this.#cluster.nodes), chance.chance(0.5)];
+    const node = chance.pick(this.#cluster.nodes);
+    const force = chance.chance(0.5);
     const staying = this.#cluster.nodes.filter(({ gone, member }) => !gone && member !== null);
     const leader = this.#cluster.leader();
     if (node.gone || leader === undefined || staying.length < 3 || !isSettled(this.#cluster)) return;

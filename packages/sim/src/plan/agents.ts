@@ -56,7 +56,8 @@ export function drawAgents(seed: number, off: Off): AgentsPlan {
   const draw = makeStream(seed, "plan/agents");
   // A quarter of the seeds are spared each fault, so that the other faults show alone.
   const some = (high: number): number => (draw.chance(0.25) ? 0 : draw.between(0, high));
-  const [boxes, calm] = [3 + draw.below(5), draw.chance(0.15)];
+  const boxes = 3 + draw.below(5);
+  const calm = draw.chance(0.15);
   return {
     boxes,
     calm,

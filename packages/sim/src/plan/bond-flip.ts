@@ -34,9 +34,11 @@ export function withFlips<P extends Base>(
   forMs: number | undefined,
   off: (kind: (typeof flipFaultKinds)[number], value: number) => number,
 ) {
-  const [{ agents, workloads }, draw] = [plan, makeStream(plan.seed, "plan/flips")];
+  const { agents, workloads } = plan;
+  const draw = makeStream(plan.seed, "plan/flips");
   const some = (high: number): number => (draw.chance(0.25) ? 0 : draw.between(0, high));
-  const [members, times] = [draw.pick([1, 3, 3]), draw.pick([4, 10, 30])];
+  const members = draw.pick([1, 3, 3]);
+  const times = draw.pick([4, 10, 30]);
   const flips: FlipsPlan = {
     badModes: off("badMode", draw.pick([0, 0.3, 0.7])),
     stepFaults: off("flipStep", some(0.2)),

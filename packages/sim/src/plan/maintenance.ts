@@ -30,9 +30,11 @@ export function withRollouts<P extends Base>(
   forMs: number | undefined,
   off: (kind: (typeof rolloutFaultKinds)[number], value: number) => number,
 ) {
-  const [{ agents, workloads, fences }, draw] = [plan, makeStream(plan.seed, "plan/rollouts")];
+  const { agents, workloads, fences } = plan;
+  const draw = makeStream(plan.seed, "plan/rollouts");
   const some = (high: number): number => (draw.chance(0.25) ? 0 : draw.between(0, high));
-  const [members, times] = [draw.pick([1, 3, 3]), draw.pick([4, 10, 30])];
+  const members = draw.pick([1, 3, 3]);
+  const times = draw.pick([4, 10, 30]);
   const hosts = { boxes: 3 + draw.below(3), onMembers: members === 1 ? 0 : draw.pick([0, 2, 3]) };
   const rollouts: RolloutsPlan = {
     badSystems: off("badSystem", draw.pick([0.2, 0.5, 0.8])),

@@ -29,8 +29,11 @@ export function withMigrations<P extends Base>(
   forMs: number | undefined,
   off: (kind: (typeof migrationFaultKinds)[number], value: number) => number,
 ) {
-  const [{ agents, workloads, fences }, draw] = [plan, makeStream(plan.seed, "plan/migrations")];
-  const [members, times, boxes] = [draw.pick([1, 3, 3]), draw.pick([2, 5, 15]), 3 + draw.below(2)];
+  const { agents, workloads, fences } = plan;
+  const draw = makeStream(plan.seed, "plan/migrations");
+  const members = draw.pick([1, 3, 3]);
+  const times = draw.pick([2, 5, 15]);
+  const boxes = 3 + draw.below(2);
   const migrations: MigrationsPlan = {
     machines: 2 + draw.below(3),
     migrationsPerS: draw.between(0.4, 1.2),

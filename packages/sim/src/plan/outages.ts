@@ -53,10 +53,8 @@ export function withOutages<P extends Base>(
   const short = options.short === true;
   const exile = off("exile", Number(plan.seed % (short ? 50 : 8) === 0)) > 0;
   const aim = short ? aims[plan.seed % 10] : undefined;
-  const [once, twice] = [
-    [{ from: draw.between(0.25, 0.4), share: draw.between(0.3, 0.6) }],
-    [0.2, 0.65].map((from) => ({ from, share: draw.between(0.05, 0.35) })),
-  ];
+  const once = [{ from: draw.between(0.25, 0.4), share: draw.between(0.3, 0.6) }];
+  const twice = [0.2, 0.65].map((from) => ({ from, share: draw.between(0.05, 0.35) }));
   // Seconds without a leader cost little.
   const longer = once.map(({ from, share }) => ({ from: from - 0.1, share: share + 0.25 }));
   const usual = short ? [longer, longer, longer, twice] : [once, once, twice];

@@ -167,7 +167,8 @@ const leaveOut =
 export function drawPlan(options: RunOptions): Plan {
   if (options.plan !== undefined) return pinned(options.plan, options.forMs);
   if (options.mixed === true) return withUpgrade(drawPlan({ ...options, mixed: false, agents: false }), options.forMs);
-  const [{ seed }, off] = [options, leaveOut(options.without ?? [])];
+  const { seed } = options;
+  const off = leaveOut(options.without ?? []);
   if (options.clocks === true) {
     const without = [...notWithClocks, ...(options.without ?? [])];
     return withClocks(drawPlan({ seed, without, agents: false }), options.forMs, off);
@@ -207,8 +208,10 @@ function withAgents(options: RunOptions, agents: AgentsPlan): Plan {
 }
 
 function withWorkloads(options: RunOptions, off: Off): Plan {
-  const [{ seed, fences = false }, profile] = [options, options.deployments === true ? "deployments" : "workloads"] as const;
-  const [agents, workloads] = [{ ...drawAgents(seed, off), copiesPerS: 0 }, drawWorkloads(seed, off)];
+  const { seed, fences = false } = options;
+  const profile = options.deployments === true ? "deployments" : "workloads";
+  const agents = { ...drawAgents(seed, off), copiesPerS: 0 };
+  const workloads = drawWorkloads(seed, off);
   const plan = withAgents({ ...options, workloads: false, fences: false, deployments: false }, agents);
   if (!fences) return { ...plan, profile, workloads, fences: drawFences(seed, off, 0.2) };
   const forMs = options.forMs ?? 0.7 * plan.forMs;
@@ -308,15 +311,18 @@ function drawCommon({ seed, forMs, defect }: RunOptions, off: Off): Common {
   const draw = makeStream(seed, "plan");
   /** Some seeds are spared a fault altogether, so that others show alone. */
   const some = (kind: FaultKind, high: number): number => {
-    const [spared, value] = [draw.chance(0.4), draw.next() * high];
+    const spared = draw.chance(0.4);
+    const value = draw.next() * high;
     return off(kind, spared ? 0 : value);
   };
   const members = draw.pick(sizes);
   const heartbeatTicks = 1 + draw.below(3);
-  const [long, lasts] = [draw.between(8_000, 20_000), makeStream(seed, "plan/length")];
+  const long = draw.between(8_000, 20_000);
+  const lasts = makeStream(seed, "plan/length");
   // Most of what goes wrong does so in the first seconds: many short runs find more than few long ones, which are had as well.
   const length = lasts.chance(0.85) ? lasts.between(1_500, 6_000) : long;
-  const [gone, late] = [makeStream(seed, "plan/gone"), makeStream(seed, "plan/later knobs")];
+  const gone = makeStream(seed, "plan/gone");
+  const late = makeStream(seed, "plan/later knobs");
   return {
     seed,
     forMs: forMs ?? length,

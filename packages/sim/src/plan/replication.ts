@@ -31,8 +31,11 @@ export function withReplication<P extends Base>(
   forMs: number | undefined,
   off: (kind: (typeof replicationFaultKinds)[number], value: number) => number,
 ) {
-  const [{ agents, workloads, fences }, draw] = [plan, makeStream(plan.seed, "plan/replication")];
-  const [members, times, copies] = [draw.pick([1, 3]), draw.pick([3, 8, 20]), draw.pick([2, 2, 3] as const)];
+  const { agents, workloads, fences } = plan;
+  const draw = makeStream(plan.seed, "plan/replication");
+  const members = draw.pick([1, 3]);
+  const times = draw.pick([3, 8, 20]);
+  const copies = draw.pick([2, 2, 3] as const);
   const replication: ReplicationPlan = {
     volumes: 1 + draw.below(2),
     copies,

@@ -18,7 +18,10 @@ export interface Stream {
 
 /** The stream of one concern in the run of one seed: sfc32 (Doty-Humphrey), seeded with a hash of both. */
 export function makeStream(seed: number, concern: string): Stream {
-  let [a, b, c, d] = [seed >>> 0, Math.floor(seed / 2 ** 32) >>> 0, hashText(concern), 1];
+  let a = seed >>> 0;
+  let b = Math.floor(seed / 2 ** 32) >>> 0;
+  let c = hashText(concern);
+  let d = 1;
   const next = (): number => {
     const mixed = (((a + b) | 0) + d) | 0;
     d = (d + 1) | 0;

@@ -24,7 +24,8 @@ describe("virtual time", () => {
 
   it("runs nothing of a dead process, and what a stopped one missed when it goes on", async () => {
     const world = new World();
-    const [dead, stopped] = [new Process("dead"), new Process("stopped")];
+    const dead = new Process("dead");
+    const stopped = new Process("stopped");
     const seen: string[] = [];
     world.after(1, dead, "x", () => seen.push("dead"));
     world.after(1, stopped, "x", () => seen.push(`stopped at ${world.now}`));

@@ -48,7 +48,8 @@ async function edited(b: BackedUp, files: Readonly<Record<string, string | null>
   const { repository } = b.writer;
   const parent = (await repository.head()) ?? "";
   const { tree, message, at } = await repository.commit(parent);
-  const [folders, writer] = [new Folders(repository, tree), new QuickPack(repository.packFolder)];
+  const folders = new Folders(repository, tree);
+  const writer = new QuickPack(repository.packFolder);
   for (const [path, text] of Object.entries(files)) await folders.put(path, text === null ? null : writer.add(blobOf(text)));
   const commit = { tree: await folders.write(writer), parents: [parent], by: "somebody <some@body>", at, message };
   const oid = writer.add(encodeCommit(commit));

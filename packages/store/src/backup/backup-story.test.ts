@@ -139,7 +139,8 @@ describe("the story of a cluster in backups", { timeout: 120_000 }, () => {
   it("restored into another cluster and backed up there is the same tree of what is wanted", async () => {
     await fc.assert(
       fc.asyncProperty(fc.array(change, { maxLength: 12 }), fc.array(change, { maxLength: 12 }), async (before, after) => {
-        const [bench, other] = [readyCluster(3), readyCluster(3)];
+        const bench = readyCluster(3);
+        const other = readyCluster(3);
         for (const command of before) bench.try(command);
         for (const command of after) other.try(command);
         const first = await backedUp(bench);

@@ -134,7 +134,8 @@ export class BackupWriter {
     const { store } = this.options;
     const moment = store.moment();
     const things = [...this.gathered.things()].map((thing) => {
-      const [noun, id] = [nounOf(thing), idOf(thing)];
+      const noun = nounOf(thing);
+      const id = idOf(thing);
       return { noun, id, stored: store.world.get(byName(noun), id) };
     });
     const builder = this.builder(head, moment, false, noPace);

@@ -18,14 +18,17 @@ export async function* changedFiles(
   below = "",
 ): AsyncIterable<FileChange> {
   if (from === to) return;
-  const [older, newer] = [await entriesIn(repository, from), await entriesIn(repository, to)];
+  const older = await entriesIn(repository, from);
+  const newer = await entriesIn(repository, to);
   const names = [...new Set([...older.keys(), ...newer.keys()])].toSorted((a, b) => (a < b ? -1 : 1));
   for (const name of names) {
     const path = `${below}${name}`;
     if (below === "" && !enter(path)) continue;
-    const [a, b] = [older.get(name), newer.get(name)];
+    const a = older.get(name);
+    const b = newer.get(name);
     if (a?.oid === b?.oid) continue;
-    const [fileA, fileB] = [oidAs("blob", a), oidAs("blob", b)];
+    const fileA = oidAs("blob", a);
+    const fileB = oidAs("blob", b);
     if (fileA !== null || fileB !== null) yield { path, from: fileA, to: fileB };
     yield* changedFiles(repository, oidAs("tree", a), oidAs("tree", b), enter, `${path}/`);
   }

@@ -151,7 +151,8 @@ class Check {
         `it says ${manifest.wanted} of all that is wanted, and that is ${hashDesiredState(root)}: files were edited`,
       );
     for (const noun of new Set([...Object.keys(manifest.counts), ...this.counts.keys()])) {
-      const [stated, found] = [manifest.counts[noun] ?? 0, this.counts.get(noun) ?? 0];
+      const stated = manifest.counts[noun] ?? 0;
+      const found = this.counts.get(noun) ?? 0;
       if (stated !== found) this.fault(manifestPath, `it says that there are ${stated} of ${noun}, and there are ${found}`);
     }
     const facts = parseMessage(message);

@@ -109,7 +109,8 @@ describe("a log position", () => {
   });
 
   it("is not made from a backup of another log whose numbers happen to fit", async () => {
-    const [b, other] = [await started(), await started()];
+    const b = await started();
+    const other = await started();
     await counted(b, 4);
     await other.set("app/x", "of the other");
     await other.writer.backup("test");

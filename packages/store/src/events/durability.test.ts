@@ -54,7 +54,8 @@ describe("the flush behind the apply", () => {
       expect([m.store.stats().flushed, m.store.world.count(byName("box"))]).toEqual([rows + 1, rows]);
       return turns - before;
     };
-    const [few, large] = [await turnsOf(20, 10), await turnsOf(20, 600_000)];
+    const few = await turnsOf(20, 10);
+    const large = await turnsOf(20, 600_000);
     // each is hashed, and written, in a step of its own
     expect(large).toBeGreaterThan(few + 30);
     expect(few).toBeLessThan(10);

@@ -158,7 +158,8 @@ describe("a watch of a thing", () => {
 
   it("is told of the entry that restores it, as it comes and when it catches up", async () => {
     const member = await started(arranged());
-    const [a, c] = [watching(member, "setting/a"), watching(member, "setting/c")];
+    const a = watching(member, "setting/a");
+    const c = watching(member, "setting/c");
     await turns();
     await staged(member, "r1", [desired("a", 1, 10)], [gone("b", 1)]);
     ok(await member.ask(apply("r1")));

@@ -25,7 +25,8 @@ describe("a frozen state", () => {
     const m = await member();
     m.fill(1_000, 300);
     m.commit();
-    const [moment, rows] = [m.store.moment(), present(m)];
+    const moment = m.store.moment();
+    const rows = present(m);
     const frozen = await m.store.freeze();
     m.fill(500, 400);
     m.commit();

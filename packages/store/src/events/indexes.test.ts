@@ -143,7 +143,8 @@ describe("a store with indexes", () => {
   });
 
   it("has them after a restart, a crash and a received snapshot", async () => {
-    const [member, other] = [await leading(), await leading()];
+    const member = await leading();
+    const other = await leading();
     await place(other, "replaced", "n1");
     await Promise.all([place(member, "a", "n1"), place(member, "b", "n1")]);
     await member.restart();
@@ -162,7 +163,8 @@ describe("a store with indexes", () => {
 });
 
 it("rows of an indexed noun are not decoded again, however many, and have the digest that they have without indexes", () => {
-  const [indexed, plain] = [new Rows(registry.nouns, null), new Rows(["job"], null)];
+  const indexed = new Rows(registry.nouns, null);
+  const plain = new Rows(["job"], null);
   const bytes = Buffer.from(encodeRow({ id: "", version: 1, index: 1, at: 0, row: { nodes: ["n1"], deadline: 1 } }));
   for (const rows of [indexed, plain]) for (let i = 0; i < 10_000; i++) rows.load("job", `j${i}`, bytes, 0, false);
   const first = indexed.by("job", "node", "n1");

@@ -30,7 +30,8 @@ export class PackList {
 
   /** The newest pack that begins at or below `at`. */
   holding(at: number): Packed | undefined {
-    let [low, high] = [0, this.firsts.length];
+    let low = 0;
+    let high = this.firsts.length;
     while (low < high) {
       const middle = (low + high) >>> 1;
       if ((this.firsts[middle] as number) <= at) low = middle + 1;

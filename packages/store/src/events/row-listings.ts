@@ -71,7 +71,8 @@ export class RowListings {
 
   private *rows(cursor: Cursor, sorted: readonly string[], added: readonly string[]): Generator<Stored> {
     for (let s = startIn(sorted, cursor), a = startIn(added, cursor); ;) {
-      const [one, other] = [sorted[s], added[a]];
+      const one = sorted[s];
+      const other = added[a];
       const id = other === undefined || (one !== undefined && one <= other) ? sorted[s++] : added[a++];
       if (id?.startsWith(cursor.prefix) !== true) return;
       if (id === cursor.after) continue;
@@ -90,7 +91,8 @@ export class RowListings {
 
 /** The place of the first id that is not before the cursor's range. */
 function startIn(ids: readonly string[], { prefix, after }: Cursor): number {
-  let [low, high] = [0, ids.length];
+  let low = 0;
+  let high = ids.length;
   while (low < high) {
     const middle = (low + high) >>> 1;
     const id = ids[middle] as string;

@@ -223,7 +223,8 @@ interface Settled {
  */
 function settleRows(table: RowTable, rowsMax: number, bytesMax: number, { count, a, b }: RowSums): Settled {
   const sums = { count, a, b };
-  let [rows, bytesSum] = [0, 0];
+  let rows = 0;
+  let bytesSum = 0;
   for (; rows < rowsMax && bytesSum < bytesMax && table.stale.length > 0; rows++) {
     const row = table.stale.pop() as number;
     table.unset(row, Flag.stale);

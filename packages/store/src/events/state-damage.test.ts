@@ -162,7 +162,8 @@ describe("a record that goes bad under a running store", () => {
       await someHistory(m);
       await m.store.flush();
       await liveOn(m);
-      const [before, read] = [picture(m), await reads[kind](m)];
+      const before = picture(m);
+      const read = await reads[kind](m);
       expect(m.fatal).toBeNull();
       const records = await recordsOf(under as StateDb, kind);
       expect(records.length).toBeGreaterThan(2);

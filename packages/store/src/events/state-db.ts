@@ -111,11 +111,13 @@ async function writeInSteps(db: Level<Uint8Array, Uint8Array>, ops: readonly Sta
   if (ops.length <= putsPerStep && all <= bytesPerStep) return db.batch(ops as StateOp[], { sync: true });
   const batch = db.batch();
   try {
-    let [puts, bytes] = [0, 0];
+    let puts = 0;
+    let bytes = 0;
     for (const op of ops) {
       if (puts === putsPerStep || bytes >= bytesPerStep) {
         await new Promise((resolve) => setImmediate(resolve));
-        [puts, bytes] = [0, 0];
+        puts = 0;
+        bytes = 0;
       }
       puts++;
       if (op.type === "put") {

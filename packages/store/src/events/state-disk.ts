@@ -185,11 +185,13 @@ export class StateDisk {
     const ops: StateOp[] = [];
     this.buffer.reset();
     for (const { first, bytes } of answers) this.pushPack(ops, "s", first, bytes);
-    let [inStep, bytesInStep] = [0, 0];
+    let inStep = 0;
+    let bytesInStep = 0;
     for (const row of rows) {
       if (inStep === stepRows || bytesInStep >= stepBytes) {
         await this.othersTurn();
-        [inStep, bytesInStep] = [0, 0];
+        inStep = 0;
+        bytesInStep = 0;
       }
       bytesInStep += this.pushRow(ops, state.rows, row);
       inStep++;

@@ -5,7 +5,8 @@
 import { deflateSync, inflateSync } from "node:zlib";
 import { ObjectDamaged } from "./object.ts";
 
-const [windowBitsMin, windowBitsMax] = [9, 15];
+const windowBitsMin = 9;
+const windowBitsMax = 15;
 /** Above that, zlib's default. */
 const smallBytes = 8 * 1024;
 const smallMemLevel = 5;

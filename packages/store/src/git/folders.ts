@@ -214,6 +214,7 @@ interface Known {
 }
 
 /** Estimated bytes of memory for an entry without its name, and for a folder without its entries. */
-const [entryBytes, folderBytes] = [28, 400];
+const entryBytes = 28;
+const folderBytes = 400;
 
 const emptyFolder = (): Folder => ({ oid: null, tree: new TreeBytes(null), folders: new Map() });

@@ -159,7 +159,8 @@ class Indexing {
 
   /** The number of the object that begins there, which comes before number `below`. */
   private numberAt(offset: number, below: number): number {
-    let [low, high] = [0, below];
+    let low = 0;
+    let high = below;
     while (low < high) {
       const middle = (low + high) >>> 1;
       if (this.offsetAt(middle) < offset) low = middle + 1;

@@ -14,7 +14,8 @@ export class PackBlocks {
 
   /** Bytes from `from` to `end` of the file, fewer where it ends before. A view on what is held: not to be changed. */
   async read(folder: FileFolder, name: string, from: number, end: number): Promise<Buffer> {
-    const [first, last] = [Math.floor(from / blockBytes), Math.floor((end - 1) / blockBytes)];
+    const first = Math.floor(from / blockBytes);
+    const last = Math.floor((end - 1) / blockBytes);
     const parts: Buffer[] = [];
     for (let at = first; at <= last; at++) parts.push(await this.block(folder, name, at));
     const bytes = parts.length === 1 ? (parts[0] as Buffer) : Buffer.concat(parts);

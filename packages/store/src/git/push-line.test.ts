@@ -55,7 +55,8 @@ describe("a history that was cut", { timeout: 60_000 }, () => {
   });
 
   it("goes on from the last commit that was pushed, though that was cut off since", async () => {
-    const [{ dir, remote }, local] = [await served(), join(folder(), "local.git")];
+    const { dir, remote } = await served();
+    const local = join(folder(), "local.git");
     const repository = await backups(4);
     const first = await push(repository, remote, soon);
     if (!first.ok) throw new Error(first.why);

@@ -175,7 +175,8 @@ describe("a push to a folder", { timeout: 60_000 }, () => {
     hook(dir, "pre-receive", "exit 0");
     hook(dir, "update", `echo "$@" > ${told}`);
     hook(dir, "post-receive", `cat >> ${told}; exit 1`);
-    const [head, nothing] = [await repository.head(), "0".repeat(40)];
+    const head = await repository.head();
+    const nothing = "0".repeat(40);
     expect(await push(repository, remote, soon)).toMatchObject({ ok: true, pushed: head });
     expect(readFileSync(told, "utf8")).toBe(`${branch} ${nothing} ${head}\n${nothing} ${head} ${branch}\n`);
     expect(fsck(dir)).toBe("");
@@ -239,7 +240,8 @@ describe("a push to a folder", { timeout: 60_000 }, () => {
 
   it("of a history that was cut goes on where the other one has the rest, and is cut there too where it has not", async () => {
     const repository = await backups(6);
-    const [dir, late] = [join(folder(), "early.git"), join(folder(), "late.git")];
+    const dir = join(folder(), "early.git");
+    const late = join(folder(), "late.git");
     await push(repository, { url: dir, credentials: null }, soon);
     await more(repository, 6, 3);
     await cutHistory(repository, 3);

@@ -79,7 +79,8 @@ interface Brought {
 /** Builds the pack in a new quarantine folder of the remote. The caller removes that folder. */
 async function packIntoQuarantine(repository: Repository, dir: string, line: Line, transfer: Transfer): Promise<Brought> {
   const from = await mkdtemp(join(dir, "objects", incoming));
-  const [packs, all] = [join(from, "pack"), join(dir, "objects/pack")];
+  const packs = join(from, "pack");
+  const all = join(dir, "objects/pack");
   try {
     await mkdir(packs);
     const builder = new PackBuilder(fileFolder(packs), "push", 0);

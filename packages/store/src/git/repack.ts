@@ -154,7 +154,8 @@ export class Repack {
     // The older object may be a base of the newer one, and so have been copied with it.
     if (this.builder.find(id) >= 0) return;
     if (this.builder.depthOf(number) + 1 + from.source.heightOf(from.place) > chainMax) return;
-    const [target, source] = [await this.content(older), await this.content(newer)];
+    const target = await this.content(older);
+    const source = await this.content(newer);
     if (target.kind !== source.kind || Math.max(target.bytes.length, source.bytes.length) > deltaBytesMax) return;
     const delta = makeDelta(source.bytes, target.bytes);
     if (delta.length >= target.bytes.length) return;

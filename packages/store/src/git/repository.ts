@@ -17,7 +17,8 @@ import { isLeftOver } from "./pack-format.ts";
 import type { Steps } from "./steps.ts";
 
 export const branch = "refs/heads/main";
-const [headsFolder, branchFile] = ["refs/heads", "main"];
+const headsFolder = "refs/heads";
+const branchFile = "main";
 const lockFile = `${branchFile}.lock`;
 const packsFolder = "objects/pack";
 const config = "[core]\n\trepositoryformatversion = 0\n\tfilemode = true\n\tbare = true\n";

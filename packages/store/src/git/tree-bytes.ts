@@ -5,7 +5,8 @@
 import { type GitObject, ObjectDamaged, type Oid, type TreeEntry } from "./object.ts";
 
 const oidBytes = 20;
-const [space, slash] = [0x20, 0x2f];
+const space = 0x20;
+const slash = 0x2f;
 const modes = { blob: Buffer.from("100644 "), tree: Buffer.from("40000 ") } as const;
 
 /** Where an entry lies: the offsets of its start, of its name, and of the NUL that ends the name. */

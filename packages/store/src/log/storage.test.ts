@@ -339,8 +339,10 @@ describe("a disk that refuses", () => {
   });
 
   it("a block that reads back as another block is fatal, though it is whole", async () => {
-    const [disk, other] = [await freshDisk(), await freshDisk()];
-    const [log, stranger] = [await open(disk, { cacheBytes: 1 }), await open(other)];
+    const disk = await freshDisk();
+    const other = await freshDisk();
+    const log = await open(disk, { cacheBytes: 1 });
+    const stranger = await open(other);
     for (let i = 0; i < 3; i++) {
       const prev = log.view.last();
       await log.append([batchOf({ prev, entries: entriesAfter(prev, [1]), hard: hardState(1) })]);

@@ -11,7 +11,8 @@ export class TermTable {
 
   /** Entries from `index` on have `term`, until the next call. Throws {@link Broken} unless indexes and terms ascend. */
   extend(index: Index, term: Term): void {
-    const [start, newest] = [this.#starts.at(-1) ?? -1, this.#terms.at(-1) ?? -1];
+    const start = this.#starts.at(-1) ?? -1;
+    const newest = this.#terms.at(-1) ?? -1;
     if (newest === term && index >= start) return;
     invariant(index > start && term > newest, `entry ${index} of term ${term} follows entry ${start} of term ${newest}`);
     this.#starts.push(index);

@@ -44,7 +44,8 @@ it("the bundle makes a node of a machine that has nothing of ours", async () => 
     expect(log).toContain("listening");
     // The agent's build holds nothing of a member. esbuild names each source in a comment.
     const readBuild = (name: string): string => readFileSync(join(machine?.root ?? "", "opt/aether", name), "utf8");
-    const [member, agent] = [readBuild("aetherd.js"), readBuild("aetherd-agent.js")];
+    const member = readBuild("aetherd.js");
+    const agent = readBuild("aetherd-agent.js");
     const ofMembers = ["packages/raft/", "packages/store/", "node_modules/effect/", "node_modules/undici/"];
     expect(ofMembers.filter((path) => member.includes(`\n// ${path}`))).toEqual(ofMembers);
     expect(ofMembers.filter((path) => agent.includes(`\n// ${path}`))).toEqual([]);

@@ -89,7 +89,8 @@ function header(path: string, size: number, mode: number): Buffer {
 function split(path: string): readonly [string, string] {
   if (Buffer.byteLength(path) < 100) return ["", path];
   for (let at = path.indexOf("/"); at >= 0; at = path.indexOf("/", at + 1)) {
-    const [prefix, name] = [path.slice(0, at), path.slice(at + 1)];
+    const prefix = path.slice(0, at);
+    const name = path.slice(at + 1);
     if (Buffer.byteLength(name) < 100 && Buffer.byteLength(prefix) < 155) return [prefix, name];
   }
   throw new RangeError(`${path} is too long a name for a tar archive`);

@@ -52,7 +52,8 @@ export function decodeAccess(bytes: Uint8Array): DecodedText {
 export function parseAccess(text: string, source: string): ParsedAccess {
   const wrong = (why: string) =>
     usage(`${source} ${why}`, "use the whole file that aether operator add wrote; send it as an attachment");
-  const [certificates, keys] = [parsePemBlocks(text, "CERTIFICATE").map(certificateOf), parsePemBlocks(text, "PRIVATE\\s+KEY")];
+  const certificates = parsePemBlocks(text, "CERTIFICATE").map(certificateOf);
+  const keys = parsePemBlocks(text, "PRIVATE\\s+KEY");
   if (certificates.length === 0) throw wrong("is no access file: it holds no certificate");
   if (certificates.includes(null)) throw wrong("is damaged: a certificate in it cannot be read");
   if (keys.length > 1) throw wrong(`holds ${keys.length} private keys, not one`);

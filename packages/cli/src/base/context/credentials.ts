@@ -24,8 +24,12 @@ export async function readCredentials(context: Context): Promise<Credentials> {
   };
   if (!existsSync(context.key) && loginIdOf((await readPerson(context.certificate))?.name ?? "") !== undefined)
     throw new NoAccess(`you are logged out of ${context.name}`, "run aether login");
-  const [ca, certificate, key] = [await read(context.ca), await read(context.certificate), await read(context.key)];
-  const [root, own, person] = [certificateOf(ca), certificateOf(certificate), parsePerson(certificate)];
+  const ca = await read(context.ca);
+  const certificate = await read(context.certificate);
+  const key = await read(context.key);
+  const root = certificateOf(ca);
+  const own = certificateOf(certificate);
+  const person = parsePerson(certificate);
   if (root === null || own === null) throw damaged(root === null ? context.ca : context.certificate, "a certificate");
   if (!isKeyOf(own, key)) throw damaged(context.key, "the key of its certificate");
   const check = (): void => (person === null ? undefined : checkDates(person, root, Date.now()));

@@ -33,7 +33,8 @@ async function follow(files: Files, credentials: Credentials, pins: readonly str
   await move(files, { clusterId, ca, certificate, key }, pins, endpoint);
   if (basename(files.certificate) !== "operator.pem" || pins.length === 1) return;
   // Bootstrap's viewer lies beside the operator, and has no context of its own.
-  const [viewer, viewerKey] = [join(dirname(files.certificate), "viewer.pem"), join(dirname(files.certificate), "viewer.key")];
+  const viewer = join(dirname(files.certificate), "viewer.pem");
+  const viewerKey = join(dirname(files.certificate), "viewer.key");
   const material = {
     clusterId,
     ca: credentials.ca,

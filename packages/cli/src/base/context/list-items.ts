@@ -61,7 +61,10 @@ export async function* listItems<T>(
       for await (const batch of readList<T>(await api.bytes(`${path}?${parameters.toString()}`, query), name)) {
         const items = batch.items.filter(isWanted).slice(0, left);
         const last = items.at(-1);
-        if (last !== undefined) [after, breaks] = [idOf(last), 0];
+        if (last !== undefined) {
+          after = idOf(last);
+          breaks = 0;
+        }
         left -= items.length;
         yield { index: batch.index, items };
       }

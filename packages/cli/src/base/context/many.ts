@@ -52,10 +52,8 @@ export async function runOnMany(pattern: string, call: Invocation, shell: Shell)
 }
 
 function refuseUnlessReading(call: Invocation): void {
-  const [{ path, flags }, hint] = [
-    call.command,
-    "name one context; a pattern takes commands such as list, show, status and health",
-  ];
+  const { path, flags } = call.command;
+  const hint = "name one context; a pattern takes commands such as list, show, status and health";
   if (!readingVerbs.has(path.at(-1) ?? "") || localCommands.test(path.join(" ")))
     throw usage(`aether ${path.join(" ")} does not run on many contexts`, hint);
   const given = flags.find(({ name, kind }) => endless.includes(name) && kind === "switch" && call.switched(name));

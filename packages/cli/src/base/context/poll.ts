@@ -17,7 +17,8 @@ export async function* poll<A>(
     try {
       const now = await read();
       yield { now, before };
-      [before, isDown] = [now, false];
+      before = now;
+      isDown = false;
     } catch (error) {
       if (!isOutage(error)) throw error;
       if (!isDown) shell.err(`note: ${error.message}; still trying\n`);
@@ -37,7 +38,8 @@ export function changeLines<A extends object>(
   const formatItem = (one: A): string => (isJson ? JSON.stringify(one) : cellsOf(one).join("  "));
   const line = (change: string, one: A): string =>
     isJson ? `${JSON.stringify({ ...one, change })}\n` : `${momentText(Date.now())}  ${change.padEnd(7)}  ${formatItem(one)}\n`;
-  const [old, ids] = [new Map(before.map((one) => [idOf(one), formatItem(one)])), new Set(now.map(idOf))];
+  const old = new Map(before.map((one) => [idOf(one), formatItem(one)]));
+  const ids = new Set(now.map(idOf));
   return [
     ...now
       .filter((one) => old.get(idOf(one)) !== formatItem(one))

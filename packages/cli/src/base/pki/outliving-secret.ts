@@ -14,7 +14,8 @@ export async function keepSecretForBackups(
   folder: ClusterFolder,
 ): Promise<{ readonly secretFile?: string }> {
   await adoptRotatedSecret(folder);
-  const [cluster, secret] = [basename(folder.root), (await readIfThere(folder.secret))?.trim() ?? ""];
+  const cluster = basename(folder.root);
+  const secret = (await readIfThere(folder.secret))?.trim() ?? "";
   if (secret === "") return {};
   const secretFile = await keepRotatedSecret(shell.home, cluster, secret);
   const reference = `\${secrets:${rotatedSecretName(cluster, await pinOfSecret(cluster, secret))}}`;

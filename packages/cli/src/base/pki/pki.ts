@@ -106,7 +106,8 @@ async function issue(
   days: number,
 ): Promise<boolean> {
   const paths = pairOf(authority.folder, role === "member" ? name : role);
-  const [certificate, key] = [await readIfThere(paths.certificate), await readIfThere(paths.key)];
+  const certificate = await readIfThere(paths.certificate);
+  const key = await readIfThere(paths.key);
   if (certificate !== null && key !== null && isOurs(certificate, key, authority)) {
     const old = new X509Certificate(certificate);
     if (checkValidity(old, Date.now()) === "sound") return false;

@@ -28,7 +28,8 @@ export async function pinOfSecret(cluster: string, secret: string): Promise<stri
  * there is one. So a rotation whose command was interrupted is completed by whatever needs the secret next.
  */
 export async function adoptRotatedSecret(folder: ClusterFolder): Promise<string | null> {
-  const [home, cluster] = [dirname(dirname(folder.root)), basename(folder.root)];
+  const home = dirname(dirname(folder.root));
+  const cluster = basename(folder.root);
   const ca = certificateOf((await readIfThere(join(folder.pki, "ca.pem"))) ?? "");
   const rotated = ca === null ? null : await readIfThere(rotatedSecretFile(home, cluster, caPin(ca)));
   const kept = rotated === null ? null : await readIfThere(folder.secret);

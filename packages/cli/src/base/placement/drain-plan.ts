@@ -25,7 +25,8 @@ type Unplaced = DrainFit["unplaced"][number];
 
 /** Of the instances on these nodes, and of the machines in the pool. */
 export async function planDrain(api: Api, nodes: readonly string[], pool?: string): Promise<readonly DrainStep[]> {
-  const [names, steps] = [new Set<string>(), new Array<DrainStep>()];
+  const names = new Set<string>();
+  const steps = new Array<DrainStep>();
   for (const node of nodes) for (const { workload } of (await readCarried(api, node)).instances) names.add(workload);
   if (pool !== undefined)
     for (const { name, kind } of (await allItems(api, workloadsRoute)).items) if (kind === "vm") names.add(name);

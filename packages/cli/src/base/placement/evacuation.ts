@@ -89,7 +89,8 @@ function describeMove({ name, placement, node }: InstanceShown, workload: Worklo
   if (workload.type === "job") return going("runs to its end");
   if (workload.ready === workload.desired && workload.volumes?.some((each) => tiesTo(node, each)))
     return resting("has to stop, since its data is here; clients on this node leave first");
-  const [down, { maxUnavailable }] = [workload.desired - workload.ready, workload.spec];
+  const down = workload.desired - workload.ready;
+  const { maxUnavailable } = workload.spec;
   return resting(
     down >= maxUnavailable
       ? `waits: ${down} of ${workload.name} not ready, and max_unavailable is ${maxUnavailable}`

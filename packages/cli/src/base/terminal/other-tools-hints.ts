@@ -99,7 +99,8 @@ export function habitHint(
   };
   if (path.length > 0) return habits.get(typed) ?? inGroup(path, word);
   const kindOf = (name: string) => kinds.find(([pattern]) => pattern.test(name.split("/", 1)[0] ?? ""))?.[1];
-  const [object, subject] = [kindOf(next), kindOf(word)];
+  const object = kindOf(next);
+  const subject = kindOf(word);
   // `get nodes` and `delete secret`, or `job stop` and `nodes ls`.
   const turned = object && inGroup([object], word === "get" ? "list" : word);
   return habits.get(`${typed} ${next}`) ?? turned ?? (subject && inGroup([subject], next)) ?? habits.get(typed);

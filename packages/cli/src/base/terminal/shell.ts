@@ -71,7 +71,9 @@ const columnsOf = (terminal: number | undefined, told: string | undefined): numb
 /** The shell of this process. A reader that goes away (`| head`) ends it quietly. */
 export function processShell(noColor: boolean): Shell {
   const { env, stdout, stderr } = process;
-  const [inIsTerminal, outIsTerminal, errIsTerminal] = [isatty(0), isatty(1), isatty(2)];
+  const inIsTerminal = isatty(0);
+  const outIsTerminal = isatty(1);
+  const errIsTerminal = isatty(2);
   stdout.on("error", (error: NodeJS.ErrnoException) => {
     process.exit(error.code === "EPIPE" ? 0 : 1);
   });

@@ -15,7 +15,8 @@ import { withBundle } from "./with-bundle.ts";
 export const run: Run = (call, shell) =>
   withBundle(call.arg("old"), (older) =>
     withBundle(call.arg("new"), async (newer) => {
-      const [before, after] = [await listFacts(older), await listFacts(newer)];
+      const before = await listFacts(older);
+      const after = await listFacts(newer);
       const changes = [...new Set([...after.keys(), ...before.keys()])]
         .map((what) => ({ what, old: before.get(what) ?? null, new: after.get(what) ?? null }))
         .filter((change) => change.old !== change.new);

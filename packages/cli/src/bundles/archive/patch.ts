@@ -21,9 +21,11 @@ import { withBundle } from "./with-bundle.ts";
 export const run: Run = (call, shell) =>
   withBundle(call.arg("file"), async (source) => {
     const { index } = source;
-    const [{ version, sequence }, replacements] = [nextVersion(call, index), readReplacements(call, index)];
+    const { version, sequence } = nextVersion(call, index);
+    const replacements = readReplacements(call, index);
     const patch = async (scratch: string) => {
-      const [blobs, replaced] = [new StagedBlobs(scratch), new Map<string, BundleFile>()];
+      const blobs = new StagedBlobs(scratch);
+      const replaced = new Map<string, BundleFile>();
       for (const [name, path] of replacements) replaced.set(name, await blobs.add(name, { path }));
       const listed = sbomComponents(parseJson(await readSbom(source))).map((one) => {
         const file = one["type"] === "file" ? replaced.get(String(one["name"]).slice(1)) : undefined;

@@ -14,7 +14,9 @@ import { signerWith } from "./save.ts";
 import { withBundle } from "./with-bundle.ts";
 
 export const run: Run = async (call, shell) => {
-  const [given, keys, files] = [call.arg("file"), call.texts("key"), call.texts("signature")];
+  const given = call.arg("file");
+  const keys = call.texts("key");
+  const files = call.texts("signature");
   if (keys.length + files.length === 0) throw usage("--key or --signature is missing", "for example --key ~/.ssh/id_ed25519");
   return withBundle(given, async (source) => {
     const { id, index, indexBytes } = source;

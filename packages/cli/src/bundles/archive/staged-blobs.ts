@@ -31,7 +31,9 @@ export class StagedBlobs {
     if (!found.isFile()) throw usage(`${printable(path)} is not a regular file`, "name a file");
     if (!mayCompress || !(await isCompressible(path, found.size)))
       return this.#keep({ name, digest: `sha256:${await hashFile(path)}`, bytes: found.size }, path);
-    const [plain, packed, target] = [new Tally(), new Tally(), join(this.#folder, randomUUID())];
+    const plain = new Tally();
+    const packed = new Tally();
+    const target = join(this.#folder, randomUUID());
     await pipeline(
       plain.count(createReadStream(path, { highWaterMark: chunkBytes })),
       createZstdCompress({ chunkSize: chunkBytes }),

@@ -17,7 +17,8 @@ export const run: Run = async (call, shell) => {
     throw usage(`--threshold is not from 1 to ${signatureLimits.threshold}`, "it counts the keys that must have signed");
   const policy = { signers: await readSigners(call.text("signers") ?? "", "add the line of a key"), threshold };
   return withBundle(call.arg("file"), async (source) => {
-    const [{ id, index }, now] = [source, Date.now()];
+    const { id, index } = source;
+    const now = Date.now();
     const untrusted = verifyIndex(source, policy, now);
     if (untrusted !== null) throw new Failure(exit.rejected, printable(untrusted), "");
     const all = [index.launcher, index.sbom, ...index.components.flatMap(({ files }) => files)];

@@ -40,7 +40,9 @@ export const run: Run = async (call, shell) => {
       "HOST is not [USER@]HOST or ssh://[USER@]HOST:PORT",
       "for example: aether node bootstrap admin@10.0.0.21 --role gnb",
     );
-  const [inputs, progress, logins] = [await readInputs(call), follow(shell), ownLogins(shell.env)];
+  const inputs = await readInputs(call);
+  const progress = follow(shell);
+  const logins = ownLogins(shell.env);
   const waiting = {
     withinMs: Math.ceil(call.duration("timeout") ?? 600_000),
     report: (text: string) => progress.say(printable(text)),
@@ -100,13 +102,15 @@ async function readInputs(call: Invocation): Promise<Inputs> {
 
 /** For a role without a version, what the host would pull: so no version that is on trial, or has failed it. */
 async function chooseBundle(api: Api, call: Invocation, facts: HostFacts): Promise<string> {
-  const [reference, [node]] = [checkReference(call.text("role") ?? ""), facts("node")];
+  const reference = checkReference(call.text("role") ?? "");
+  const [node] = facts("node");
   const body = { reference, node, ...parseProfileFlags(call, call.texts("label")) };
   return (await clientOf(api).nodeRoles.plan({ body })).id;
 }
 
 async function prepareLaunch(api: Api, source: BundleSource, push: Omit<Push, "index" | "rke2Cluster">): Promise<Launch> {
-  const [{ index }, { settings, secrets }] = [source, push];
+  const { index } = source;
+  const { settings, secrets } = push;
   const { policy } = await clientOf(api).signers.get();
   if (policy === null) throw new Failure(exit.rejected, "the cluster has no signers", "aether cluster signer set FILE");
   const fault = verifyIndex(source, policy, Date.now());
@@ -119,10 +123,8 @@ async function prepareLaunch(api: Api, source: BundleSource, push: Omit<Push, "i
 /** The launcher checks the rest, but cannot run on another processor. */
 function refuseUnfit(facts: HostFacts, { role, requires }: RoleIndex, { context }: Connection, login: string): void {
   const refuse = (why: string, hint: string) => new Failure(exit.rejected, `${login} ${why}`, hint);
-  const [has, needs] = [
-    [...facts("system"), ...facts("architecture")].join(" "),
-    `${requires.os.id} ${requires.os.codename} ${requires.architecture}`,
-  ];
+  const has = [...facts("system"), ...facts("architecture")].join(" ");
+  const needs = `${requires.os.id} ${requires.os.codename} ${requires.architecture}`;
   if (has !== needs) throw refuse(`runs ${has}, and ${role} is built for ${needs}`, "build the role for that system");
   if (facts("installed").length > 0)
     throw refuse("has a node of a cluster on hosts", "give a node its role by a host deployment: docs/guides/bundles/depot.md");

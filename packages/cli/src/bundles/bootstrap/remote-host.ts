@@ -49,7 +49,8 @@ export class RemoteHost {
 
   /** Resolves with the bytes of the blobs that the host lacked. */
   async send(source: BundleSource, facts: HostFacts, report: (text: string) => void): Promise<number> {
-    const [stored, uploaded] = [new Set(facts("stored")), new Set(facts("uploaded"))];
+    const stored = new Set(facts("stored"));
+    const uploaded = new Set(facts("uploaded"));
     const blobs = listContents(source.index)
       .filter(({ digest }) => !stored.has(digest.slice(7)))
       .map(blobOf)

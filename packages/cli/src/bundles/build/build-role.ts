@@ -31,7 +31,8 @@ export interface BuildOptions {
 
 /** Builds these roles and those that their depots name, each once. */
 export async function buildRoles(roles: readonly SpecFile[], options: BuildOptions): Promise<readonly Saved[]> {
-  const [built, names] = [new Map<string, Saved>(), new Map<string, string>()];
+  const built = new Map<string, Saved>();
+  const names = new Map<string, string>();
   const build = async (role: SpecFile, above: readonly string[]): Promise<Saved> => {
     if (above.includes(role.path))
       throw usage(printable(`the depot of ${role.path} would hold itself`), "remove it from that list");
@@ -55,7 +56,8 @@ export async function buildRoles(roles: readonly SpecFile[], options: BuildOptio
 
 async function buildRole(role: SpecFile, options: BuildOptions, buildInner: (path: string) => Promise<string>): Promise<Saved> {
   const { launcher } = options;
-  const [version, { architecture }] = [role.spec.bundle_version, role.target];
+  const version = role.spec.bundle_version;
+  const { architecture } = role.target;
   if (architecture !== launcher.architecture)
     throw usage(
       `${role.name} is for ${architecture}, and its launcher would be this Aether, which is for ${launcher.architecture}`,

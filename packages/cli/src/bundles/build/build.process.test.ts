@@ -26,7 +26,8 @@ function publish(shop: Workshop, name: string, controls: readonly string[]): voi
     const bytes = readFileSync(shop.path(`${name}/${file}`));
     return `${text}Filename: ${file}\nSize: ${bytes.length}\nSHA256: ${hash("sha256", bytes)}\n`;
   });
-  const [list, folder] = [stanzas.join("\n"), `${name}/dists/bookworm`];
+  const list = stanzas.join("\n");
+  const folder = `${name}/dists/bookworm`;
   const sums = `SHA256:\n ${hash("sha256", list)} ${list.length} main/binary-amd64/Packages\n`;
   shop.write({
     [`${folder}/main/binary-amd64/Packages`]: list,

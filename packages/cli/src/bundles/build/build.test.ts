@@ -20,10 +20,8 @@ const site = { "gnb.yaml": spec(), "site/run": "#!/bin/sh\n".repeat(40_000), "si
 
 describe("a build", () => {
   it("gives the same bytes in another folder, at another time, under another umask and with other comments", async () => {
-    const [one, other] = [
-      new Workshop(site),
-      new Workshop({ ...site, "gnb.yaml": `# ours\n${spec()}`.replaceAll("\n", "\r\n") }),
-    ];
+    const one = new Workshop(site);
+    const other = new Workshop({ ...site, "gnb.yaml": `# ours\n${spec()}`.replaceAll("\n", "\r\n") });
     chmodSync(one.path("site/run"), 0o755);
     chmodSync(other.path("site/run"), 0o700);
     utimesSync(other.path("site/run"), 1, 1);
@@ -85,7 +83,8 @@ describe("a build", () => {
   });
 
   it("warns when it replaces a bundle of the same version with other content", async () => {
-    const [shop, warnings] = [new Workshop(site), [] as string[]];
+    const shop = new Workshop(site);
+    const warnings: string[] = [];
     const build = () =>
       shop.build("gnb.yaml", { warn: (text) => void (text.includes("raise bundle_version") && warnings.push(text)) });
     for (const _ of [1, 2]) await build();
@@ -96,7 +95,8 @@ describe("a build", () => {
   });
 
   it("reads its own lock again, however long the name of a pin is", async () => {
-    const [shop, name] = [new Workshop(), `wheels ${"package ".repeat(200)}`];
+    const shop = new Workshop();
+    const name = `wheels ${"package ".repeat(200)}`;
     const first = await Lock.read(shop.path("a.lock"), "reuse");
     await first.pin(name, () => Promise.resolve(["pinned"]));
     shop.write({ "a.lock": first.finish().text });

@@ -12,7 +12,8 @@ import { packLauncher } from "./launcher.ts";
 import { readSpecFiles } from "./spec-file.ts";
 
 export const run: Run = async (call, shell) => {
-  const [isLocked, isUpdate] = [call.switched("locked"), call.switched("update")];
+  const isLocked = call.switched("locked");
+  const isUpdate = call.switched("update");
   if (isLocked && isUpdate) throw usage("--locked keeps the lock, and --update replaces it", "give one of the two");
   const roles = await readSpecFiles(call.text("spec") ?? "");
   const sign = signerWith(call.texts("key"), shell);
@@ -25,7 +26,8 @@ export const run: Run = async (call, shell) => {
     printResult(call, shell, { roles: listed }, lines.join("\n"));
     return exit.done;
   }
-  const [cache, progress] = [bundleCache(shell.env), follow(shell)];
+  const cache = bundleCache(shell.env);
+  const progress = follow(shell);
   const bundles = await untilInterrupted(shell, async () => {
     progress.say("packing the launcher");
     return buildRoles(roles, {

@@ -37,12 +37,14 @@ function breaking(later = content): RequestListener {
 }
 
 function downloader() {
-  const [cache, said] = [new Workshop().path("cache"), [] as string[]];
+  const cache = new Workshop().path("cache");
+  const said: string[] = [];
   return { said, get: (request: Download) => download(request, { cache, env: {}, report: (text) => void said.push(text) }) };
 }
 
 it("a download that breaks off asks for the rest, and shows its progress", async () => {
-  const [{ url, asked }, { get, said }] = [await serve(breaking()), downloader()];
+  const { url, asked } = await serve(breaking());
+  const { get, said } = downloader();
   expect((await get({ url: `${url}?secret` })).digest).toBe(digest);
   expect(asked).toMatchObject([{}, { range: expect.stringMatching(/^bytes=[1-9]/) as string, "if-range": '"1"' }]);
   expect(said.at(-1)).toMatch(/^downloading http:\S+\/file: 8(\.\d)? MiB of 9 MiB$/);
@@ -54,7 +56,8 @@ it("it starts again when the file has changed meanwhile", async () => {
 });
 
 it("the cache answers for a digest, unless its copy is damaged", async () => {
-  const [{ url, asked }, { get }] = [await serve((_, response) => response.end(content)), downloader()];
+  const { url, asked } = await serve((_, response) => response.end(content));
+  const { get } = downloader();
   const { path } = await get({ url, digest });
   await get({ url, digest, headers: () => Promise.reject(new Error("no login is needed")) });
   expect(asked).toHaveLength(1);

@@ -121,7 +121,7 @@ async function fetchRest(request: Download, draft: string, { env, report }: Down
 const appendAll = (path: string, chunks: AsyncIterable<Buffer>): Promise<void> => writeFile(path, chunks, { flag: "a" });
 
 async function follow(first: URL, own: RequestHeaders, range: object, env: Shell["env"]): Promise<OpenAnswer> {
-  for (let [url, redirects] = [first, 0]; ; redirects++) {
+  for (let url = first, redirects = 0; ; redirects++) {
     const headers = { "user-agent": "aether", ...(url.origin === first.origin && own), ...range };
     const answer = await open(url, { env, headers, withinMs: Infinity, silenceMs, bytesMax: indexLimits.fileBytes });
     const { location } = answer.headers;

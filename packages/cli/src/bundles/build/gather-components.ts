@@ -32,7 +32,10 @@ export interface Gathering extends Pick<
 }
 
 export async function gatherComponents(role: SpecFile, gathering: Gathering) {
-  const [sbom, placed, debs, sources] = [[] as SbomEntry[], [] as PlacedFile[], [] as string[], [] as AptSource[]];
+  const sbom: SbomEntry[] = [];
+  const placed: PlacedFile[] = [];
+  const debs: string[] = [];
+  const sources: AptSource[] = [];
   const shared: Omit<GatherContext, "addFile"> = {
     ...gathering,
     ...pinning(gathering),
@@ -51,7 +54,8 @@ export async function gatherComponents(role: SpecFile, gathering: Gathering) {
   const components = new Map<ComponentKind, Component>();
   for (const [kind, gatherer] of [...componentKinds.map((one) => [one, gatherers[one]] as const), ...last]) {
     if (gatherer === undefined) continue;
-    const [files, scratch] = [new Map<string, BundleFile>(), join(gathering.scratch, kind)];
+    const files = new Map<string, BundleFile>();
+    const scratch = join(gathering.scratch, kind);
     await mkdir(scratch);
     const addFile: GatherContext["addFile"] = async (name, content) => {
       const isLauncher = typeof content === "object" && "path" in content && content.path === gathering.launcher.path;

@@ -47,7 +47,9 @@ export class Lock {
   }
 
   constructor(path: string, mode: LockMode, before: Locked | null) {
-    [this.path, this.#mode, this.#before] = [path, mode, before];
+    this.path = path;
+    this.#mode = mode;
+    this.#before = before;
   }
 
   async pin(name: string, resolve: () => Promise<readonly string[]>): Promise<readonly string[]> {

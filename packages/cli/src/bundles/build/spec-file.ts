@@ -17,7 +17,8 @@ const hint = "the keys are in docs/reference/role-bundle-spec.md, and examples i
 
 /** `given`: a spec, or a folder whose *.yaml and *.yml are specs. */
 export async function readSpecFiles(given: string): Promise<readonly SpecFile[]> {
-  const [specs, lines] = [[] as SpecFile[], [] as string[]];
+  const specs: SpecFile[] = [];
+  const lines: string[] = [];
   for (const path of await listSpecs(homePath(given))) {
     const hasPath = (written: string): boolean => placesOf(written, path).some((place) => existsSync(place));
     const read = readSpec(await readLines(path, { what: "the spec", hint }), parse(path).name, hasPath);

@@ -33,7 +33,8 @@ async function* readFromAny(members: Api[], { digest, bytes }: BlobRef, from: nu
       let at = 0;
       for await (const chunk of await member.bytes(apiPaths.artifacts.download(digest))) {
         const fresh = chunk.subarray(Math.max(0, offset - at));
-        [at, offset] = [at + chunk.length, offset + fresh.length];
+        at = at + chunk.length;
+        offset = offset + fresh.length;
         if (fresh.length > 0) yield fresh;
       }
       return;

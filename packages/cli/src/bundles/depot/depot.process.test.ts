@@ -30,7 +30,9 @@ function bundleOf(sequence: number, options: TestBundleOptions = {}): TestBundle
 describe("the depot", { timeout: 300_000 }, () => {
   const operator = new Operator("depot", toml);
   operator.env["AETHER_SECRET_DEPOT"] = "3e9a7c1b5d2f48e6a0c4b8d2f6e1a573";
-  const [first, second, third] = [bundleOf(1), bundleOf(2), bundleOf(3)];
+  const first = bundleOf(1);
+  const second = bundleOf(2);
+  const third = bundleOf(3);
   const boxes: Record<string, StandInBox> = {};
 
   const json = <A>(line: string): Promise<A> => operator.json<A>(...line.split(" "));
@@ -81,7 +83,8 @@ describe("the depot", { timeout: 300_000 }, () => {
   });
 
   it("takes only what the cluster's signers have signed, and shows no blob as an artifact", async () => {
-    const [file, signers] = [await archive(first), join(operator.folder, "allowed_signers")];
+    const file = await archive(first);
+    const signers = join(operator.folder, "allowed_signers");
     expect(await says(`bundle push ${file}`, exit.rejected)).toContain("the cluster has no signers");
     writeFileSync(signers, `release namespaces="aether-bundle" ${testKey.signer.key}\n`);
     await says(`cluster signer set ${signers}`);
@@ -108,7 +111,8 @@ describe("the depot", { timeout: 300_000 }, () => {
   });
 
   it("gives blobs to no agent of another role, and changes no host that its agent does not own", async () => {
-    const [other, shared] = [await joinBox("other", "--label role-bundle=sdcore"), await joinBox("shared", "--class radio")];
+    const other = await joinBox("other", "--label role-bundle=sdcore");
+    const shared = await joinBox("shared", "--class radio");
     other.boot();
     shared.boot("off");
     await expect

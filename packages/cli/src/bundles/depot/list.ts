@@ -11,7 +11,8 @@ import { withDepot } from "./with-depot.ts";
 /** `aether bundle list [ROLE]`. */
 export const run: Run = (call, shell) =>
   withDepot(call, shell, async ({ api }) => {
-    const [only, { index, bundles: all }] = [call.args["role"], await clientOf(api).roleBundles.list()];
+    const only = call.args["role"];
+    const { index, bundles: all } = await clientOf(api).roleBundles.list();
     const bundles = all.filter(({ role }) => role === (only ?? role));
     if (call.output === "json") shell.out(`${JSON.stringify({ index, bundles })}\n`);
     else if (bundles.length > 0) shell.out(renderTable(columns, bundles, call.output === "wide", shell.columns));

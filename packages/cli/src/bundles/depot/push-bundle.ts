@@ -37,7 +37,8 @@ export async function pushBundle(connection: Depot, shell: Terminal, source: Bun
     const message = `the index of ${bundleText(index)} has more than the ${bytesText(depotLimits.indexBytes)} that the depot takes`;
     throw new Failure(exit.rejected, message, "pack small files into one");
   }
-  const [depot, body] = [clientOf(connection.api).roleBundles, { index: Buffer.from(indexBytes).toString(), signatures }];
+  const depot = clientOf(connection.api).roleBundles;
+  const body = { index: Buffer.from(indexBytes).toString(), signatures };
   const { missing } = await depot.plan({ body });
   // Rows do not say that members still have the bytes. So pushing a known bundle has them check, and supplies what they have lost.
   const all = [{ digest: id, bytes: indexBytes.length }, ...listBlobs(index)].filter(({ bytes }) => bytes > 0);
@@ -51,9 +52,12 @@ async function uploadBlobs(connection: Depot, shell: Terminal, source: BundleSou
   // A connection for each blob would cost a handshake each.
   const apis = new Map(connection.context.endpoints.map((endpoint) => [endpoint, connection.member(endpoint)]));
   const members = { context: connection.context, member: (endpoint: string) => apis.get(endpoint) ?? connection.api };
-  const [total, progress, sent] = [sumBytes(blobs), follow(shell), new Map<string, number>()];
+  const total = sumBytes(blobs);
+  const progress = follow(shell);
+  const sent = new Map<string, number>();
   const step = shell.errIsTerminal ? 1 : 25;
-  let [done, hasFailed] = [0, false];
+  let done = 0;
+  let hasFailed = false;
   const count = ({ digest }: BlobRef, bytes: number): void => {
     done += Math.max(0, bytes - (sent.get(digest) ?? 0));
     sent.set(digest, Math.max(bytes, sent.get(digest) ?? 0));

@@ -16,7 +16,8 @@ import { withDepot } from "./with-depot.ts";
 
 /** `aether bundle push FILE|FOLDER`. */
 export const run: Run = async (call, shell) => {
-  const [paths, bundles] = [await listBundles(homePath(call.arg("file"))), new Array<Pushed>()];
+  const paths = await listBundles(homePath(call.arg("file")));
+  const bundles = new Array<Pushed>();
   return withDepot(call, shell, async (connection) => {
     for (const path of paths) {
       const pushed = await withBundle(path, (source) => pushBundle(connection, shell, source));
@@ -29,7 +30,8 @@ export const run: Run = async (call, shell) => {
 
 /** The bundles of a depot's folder, each role's from the oldest on; or else the path itself. */
 async function listBundles(path: string): Promise<readonly string[]> {
-  const [top, found] = [join(path, "bundles"), new Array<string>()];
+  const top = join(path, "bundles");
+  const found = new Array<string>();
   if (!existsSync(top)) return [path];
   for (const role of (await listFolder(top)).filter((name) => !name.startsWith(".")).toSorted())
     for (const sequence of (await listFolder(join(top, role)).catch(() => [])).toSorted((a, b) => Number(a) - Number(b)))

@@ -9,7 +9,8 @@ import { checkReference, withDepot } from "./with-depot.ts";
 /** `aether bundle remove BUNDLE`. */
 export const run: Run = (call, shell) =>
   withDepot(call, shell, async ({ api }) => {
-    const [depot, reference] = [clientOf(api).roleBundles, checkReference(call.arg("bundle"))];
+    const depot = clientOf(api).roleBundles;
+    const reference = checkReference(call.arg("bundle"));
     await confirm(shell, `this removes ${bundleText(await depot.get(reference))} from the depot`, call.switched("yes"));
     const { index, answer } = await depot.remove(reference, once());
     printResult(

@@ -10,7 +10,8 @@ import type { GatherContext, Gatherer } from "./gatherer.ts";
 import { fetchOnramp } from "./onramp.ts";
 import { readTarball } from "./tree.ts";
 
-const [program, unit] = ["aether-ops", "aether-ops.service"];
+const program = "aether-ops";
+const unit = "aether-ops.service";
 
 export const gatherAetherOps: Gatherer = async (spec, context) => {
   const { onramp, aether_ops: daemon } = spec;

@@ -50,8 +50,10 @@ function isImageName(name: string): boolean {
 
 /** As Helm does, a parent's values under a subchart's name replace the subchart's own. */
 async function imagesOfChart(chart: Tree, overrides: Values): Promise<readonly string[]> {
-  const [about, values] = [readValues(chart, "Chart.yaml"), merge(readValues(chart, "values.yaml"), overrides)];
-  const [names, ofSubcharts] = [[] as string[], new Set<string>()];
+  const about = readValues(chart, "Chart.yaml");
+  const values = merge(readValues(chart, "values.yaml"), overrides);
+  const names: string[] = [];
+  const ofSubcharts = new Set<string>();
   for (const [path, { bytes }] of chart) {
     if (/^templates\/(?!tests\/)/.test(path))
       for (const [, name = ""] of bytes.toString().matchAll(/^[ -]*image: *["']?([\w.:/@-]+)["']? *$/gm)) names.push(name);

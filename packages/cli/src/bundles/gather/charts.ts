@@ -18,7 +18,8 @@ interface ChartTree {
 }
 
 export const gatherCharts: Gatherer = async (spec, context) => {
-  const [trees, executables] = [await fetchChartTrees(spec, context), [] as string[]];
+  const trees = await fetchChartTrees(spec, context);
+  const executables: string[] = [];
   for (const { name, commit, tree } of trees) {
     for (const [path, { bytes, mode }] of tree) {
       await context.addFile(`${name}/${path}`, bytes);

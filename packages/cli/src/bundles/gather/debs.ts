@@ -47,7 +47,8 @@ async function addDeb(line: string, context: GatherContext): Promise<string> {
   const [url = "", digest = ""] = line.split(" ");
   const path = await context.download({ url, digest });
   const control = (await runProgram(["dpkg-deb", "--field", path])).trimEnd();
-  const [name, version] = [fieldOf(control, "Package"), fieldOf(control, "Version")];
+  const name = fieldOf(control, "Package");
+  const version = fieldOf(control, "Version");
   const file = await context.addFile(`${name}.deb`, { path });
   const { id, codename } = context.target.os;
   const purl = `pkg:deb/${id}/${encodeURIComponent(name)}@${encodeURIComponent(version)}?arch=${fieldOf(control, "Architecture")}&distro=${codename}`;

@@ -23,7 +23,8 @@ interface Manifest {
 export const gatherImages: Gatherer = async (spec, context) => {
   if (spec.images === undefined) return undefined;
   const into = spec.images.into ?? (["docker", "rke2"] as const).filter((store) => spec[store] !== undefined);
-  const [images, added] = [[] as BundledImage[], new Set<string>()];
+  const images: BundledImage[] = [];
+  const added = new Set<string>();
   const add = async (digest: string, path: string): Promise<void> => {
     if (added.size < added.add(digest).size) await context.addFile(imageBlobName(digest), { path });
   };
@@ -62,7 +63,8 @@ async function listImages(
 
 /** All before the first download. Charts name many images, so all that are gone are told at once. */
 async function pinImages(names: readonly string[], context: GatherContext): Promise<ReadonlyMap<string, string>> {
-  const [pins, missing] = [new Map<string, string>(), [] as string[]];
+  const pins = new Map<string, string>();
+  const missing: string[] = [];
   for (const name of names) {
     try {
       pins.set(name, await context.pin(`image ${name}`, async () => (await pinImage(name, context.env)).split("@")[1] ?? ""));
@@ -82,7 +84,8 @@ async function gatherImage(
   context: GatherContext,
   add: (digest: string, path: string) => Promise<void>,
 ): Promise<BundledImage> {
-  const [image, { architecture }] = [parseReference(name), context.target];
+  const image = parseReference(name);
+  const { architecture } = context.target;
   const url = await findRepository(image);
   const refuse = (why: string) =>
     new Failure(exit.failed, `the image ${name} ${why}`, "name another image, or list it under exclude");

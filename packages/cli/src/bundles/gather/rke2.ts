@@ -19,7 +19,8 @@ const profile = `export PATH="$PATH:/var/lib/rancher/rke2/bin"
 
 export const gatherRke2: Gatherer = async ({ rke2, templates_dir: templates }, context) => {
   if (rke2 === undefined) return undefined;
-  const [{ version, variants, mode }, { architecture }] = [rke2, context.target];
+  const { version, variants, mode } = rke2;
+  const { architecture } = context.target;
   const template = async (name: string): Promise<string | null> => {
     if (templates === undefined) return null;
     const text = await readTextIfThere(join(context.locate(templates), name), { what: "the template" });

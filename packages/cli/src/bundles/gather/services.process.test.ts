@@ -26,7 +26,8 @@ const real =
 /** In namespaces of their own, with an empty /run and no network, so that they meet nothing of this computer. */
 async function startDocker(folder: string) {
   const env = { PATH: `${dockerFolder}/bin:${dockerFolder}/sbin:/usr/bin:/bin`, HOME: folder, CONTAINERD_SNAPSHOTTER: "native" };
-  const [socket, containerd] = [`unix://${folder}/docker.sock`, `${folder}/containerd.sock`];
+  const socket = `unix://${folder}/docker.sock`;
+  const containerd = `${folder}/containerd.sock`;
   const daemon = {
     hosts: [socket],
     containerd,
@@ -124,7 +125,8 @@ it.skipIf(!hasHelm())(
   "the installed Helm renders the installed charts with their dependencies, with no repository",
   long,
   async () => {
-    const [bench, { version, files }] = [makeGatherBench(), helmRelease()];
+    const bench = makeGatherBench();
+    const { version, files } = helmRelease();
     const chart = (name: string, more = "") => `apiVersion: v2\nname: ${name}\nversion: 1.2.0\n${more}`;
     const map = (name: string) => `apiVersion: v1\nkind: ConfigMap\nmetadata: {name: of-${name}}\n`;
     const server = await serveFiles({
@@ -156,10 +158,12 @@ it.skipIf(spawnSync(python, ["-m", "pip", "--version"]).status !== 0)(
   "pip installs from the wheelhouse what the index had for the host",
   long,
   async () => {
-    const [bench, server] = [makeGatherBench(), await serveFiles()];
+    const bench = makeGatherBench();
+    const server = await serveFiles();
     onTestFinished(server.close);
     const publish = (name: string, version: string, platform: string, needs = ""): void => {
-      const [file, about] = [`${name}-${version}-py3-none-${platform}.whl`, `${name}-${version}.dist-info`];
+      const file = `${name}-${version}-py3-none-${platform}.whl`;
+      const about = `${name}-${version}.dist-info`;
       const metadata = `Metadata-Version: 2.1\nName: ${name}\nVersion: ${version}\n${needs}`;
       writeFiles(bench.folder, {
         [`${about}/METADATA`]: metadata,

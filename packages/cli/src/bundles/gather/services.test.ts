@@ -112,7 +112,8 @@ it("all images that are gone are told at once, except those that a name or a pat
 
 it("a tag of a repository stays at its pinned commit, and a link cannot reach outside the tree", async () => {
   const bench = makeGatherBench();
-  const [repository, spec] = [join(bench.folder, "charts"), "helm_charts: [{name: core, repo: charts, ref: v1}]"];
+  const repository = join(bench.folder, "charts");
+  const spec = "helm_charts: [{name: core, repo: charts, ref: v1}]";
   commitFiles(repository, { "Chart.yaml": "name: first" });
   expect((await bench.gather("charts", spec)).files).toEqual({ "core/Chart.yaml": Buffer.from("name: first") });
   symlinkSync(join(repository, "Chart.yaml"), join(repository, "outside"));

@@ -25,7 +25,8 @@ const normalMode = (mode: number): number => ((mode & 0o100) === 0 ? 0o644 : 0o7
 
 /** Without `.git`. A link becomes a copy of its target, which must be inside: else a repository could put this computer's files into the bundle. */
 export async function readTree(folder: string, what: string): Promise<Tree> {
-  const [root, tree] = [await realpath(folder), new Map<string, TreeFile>()];
+  const root = await realpath(folder);
+  const tree = new Map<string, TreeFile>();
   const refuse = (why: string, hint: string) => new Failure(exit.failed, `${what}: ${why}`, hint);
   let bytes = 0;
   const walk = async (below: string, above: readonly string[]): Promise<void> => {

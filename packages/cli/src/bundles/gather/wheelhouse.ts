@@ -35,7 +35,8 @@ export const gatherWheelhouse: Gatherer = async ({ wheelhouse }, context) => {
     const [url = "", sum] = wheel.split("#sha256=");
     const file = decodeURIComponent(url.slice(url.lastIndexOf("/") + 1));
     const path = url.startsWith("file:") ? fileURLToPath(url) : await context.download({ url, digest: sum && `sha256:${sum}` });
-    const [{ digest }, [name = "", version = ""]] = [await context.addFile(file, { path }), file.split("-")];
+    const { digest } = await context.addFile(file, { path });
+    const [name = "", version = ""] = file.split("-");
     context.addToSbom({
       type: "library",
       name,

@@ -17,7 +17,8 @@ const help = "see: aether bundle rke2 set --help";
 
 export const set: Run = (call, shell) =>
   withDepot(call, shell, async ({ api }) => {
-    const [name, first] = [parseName(call, Name), call.text("first")];
+    const name = parseName(call, Name);
+    const first = call.text("first");
     const before = (await clientOf(api).rke2.list()).clusters.find((cluster) => cluster.name === name);
     const selection = parseSelection(call, before);
     const declare = () => clientOf(api).rke2.set(name, once({ body: { selection, ...(first !== undefined && { first }) } }));
@@ -38,7 +39,8 @@ async function makeTokens(api: Api, name: string): Promise<void> {
 }
 
 function parseSelection(call: Invocation, before: Rke2Selection | undefined): Rke2Selection {
-  const [serverRole, url] = [call.text("servers") ?? before?.serverRole, call.text("url") ?? before?.url ?? "none"];
+  const serverRole = call.text("servers") ?? before?.serverRole;
+  const url = call.text("url") ?? before?.url ?? "none";
   if (serverRole === undefined) throw usage("a new RKE2 cluster needs --servers", help);
   const listed = (flag: string) => (call.texts(flag).length === 0 ? undefined : call.texts(flag).filter((one) => one !== "none"));
   const pairs = listed("label")?.map((label): readonly [string, string] => {
@@ -80,7 +82,8 @@ export const list: Run = (call, shell) =>
 
 export const remove: Run = (call, shell) =>
   withDepot(call, shell, async ({ api }) => {
-    const [name, force] = [parseName(call, Name), `${call.switched("force")}` as const];
+    const name = parseName(call, Name);
+    const force = `${call.switched("force")}` as const;
     await confirm(shell, `this forgets the RKE2 cluster ${name}, and which server was its first`, call.switched("yes"));
     const { index } = await clientOf(api).rke2.remove(name, { query: { force }, idempotencyKey: randomUUID() });
     printResult(call, shell, { name, index }, `RKE2 cluster ${name} is removed; its secrets below rke2/${name}/ stay`);

@@ -27,7 +27,8 @@ it(
   "nodes wait for their part, one starts the RKE2 cluster, and each gets only its own tokens",
   { timeout: 300_000 },
   async () => {
-    const [operator, boxes] = [new Operator("rke", toml), new Map<string, StandInBox>()];
+    const operator = new Operator("rke", toml);
+    const boxes = new Map<string, StandInBox>();
     operator.env["AETHER_SECRET_RKE"] = "5c1e9a7b3d2f48e6a0c4b8d2f6e1a573";
     onTestFinished(async () => {
       for (const box of boxes.values()) box.stop();
@@ -85,7 +86,8 @@ it(
       "# rke2-mode: first-server token-file: /etc/rancher/rke2/token",
       '# rke2-mode: agent server: "https://127.0.0.1:9345"',
     ]);
-    const [serverToken, agentToken] = [read("core-2", "token"), read("core-2", "agent-token")];
+    const serverToken = read("core-2", "token");
+    const agentToken = read("core-2", "agent-token");
     expect([read("core-1", "token"), read("gnb-1", "token"), serverToken === agentToken]).toEqual([
       serverToken,
       agentToken,

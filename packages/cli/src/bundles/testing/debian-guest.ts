@@ -24,10 +24,8 @@ export const debianGuestObstacle = (): string | null =>
   guestObstacle() ?? labObstacle() ?? (spawnSync("qemu-img", ["--version"]).status === 0 ? null : "qemu-utils is not installed");
 
 export async function debianGuestImage(): Promise<string> {
-  const [cache, recipe] = [
-    join(process.env["XDG_CACHE_HOME"] || join(homedir(), ".cache"), "aether-guest"),
-    join(import.meta.dirname, "debian-guest.sh"),
-  ];
+  const cache = join(process.env["XDG_CACHE_HOME"] || join(homedir(), ".cache"), "aether-guest");
+  const recipe = join(import.meta.dirname, "debian-guest.sh");
   mkdirSync(cache, { recursive: true });
   const place = join(cache, `debian-${hash("sha256", readFileSync(recipe)).slice(0, 12)}`);
   await exec("flock", [`${place}.lock`, "bash", recipe, place]);
@@ -47,7 +45,10 @@ export class DebianGuest implements TestHost {
   #shell: { readonly socket: Socket; readonly lines: AsyncIterator<string> } | undefined;
 
   private constructor(lab: HostsLab, image: string, name: string, address: string) {
-    [this.#lab, this.#image, this.name, this.address] = [lab, image, name, address];
+    this.#lab = lab;
+    this.#image = image;
+    this.name = name;
+    this.address = address;
   }
 
   /** Resolves when admin can log in with the lab's key. Call {@link writeStick} first. */

@@ -19,7 +19,8 @@ export interface ThreeHosts {
   readonly image: string;
 }
 
-const [stick, signers] = ["/media/stick", "/media/stick/allowed_signers"];
+const stick = "/media/stick";
+const signers = "/media/stick/allowed_signers";
 const slowly = { withinMs: 1_200_000, everyMs: 5_000 };
 
 /** An emulated host is slower than the commands expect by default. */

@@ -33,9 +33,11 @@ const gnb = (version: number, image: string, key: string) => ({
 
 /** `key` may log in as the user field. Resolves with the name of gnb's image, whose registry is gone by then. */
 export async function buildThreeRoles(computers: Computers, key: string): Promise<string> {
-  const [{ version, files }, folder] = [helmRelease(), join(computers.folder, "registry")];
+  const { version, files } = helmRelease();
+  const folder = join(computers.folder, "registry");
   mkdirSync(folder);
-  const [registry, releases] = [await startRegistry(folder), await serveFiles(files)];
+  const registry = await startRegistry(folder);
+  const releases = await serveFiles(files);
   try {
     buildExampleImage(join(folder, "image.tar"));
     await pushArchive(registry, "gnb", join(folder, "image.tar"));

@@ -179,7 +179,8 @@ it("starts over with a new key when it was revoked while it was dead", async () 
 });
 
 it.skipIf(!canShift)("keeps its session and its lease while the date jumps by years (skipped without faketime)", async () => {
-  const [clock, folder] = [join(agentHost.folder, "clock"), `${first}-dated`];
+  const clock = join(agentHost.folder, "clock");
+  const folder = `${first}-dated`;
   writeFileSync(clock, "-20y\n");
   await joinWithNewIdentity(" --name dated", { ...fakeTime, FAKETIME_TIMESTAMP_FILE: clock, FAKETIME_NO_CACHE: "1" });
   await until(folder, { lease: true });

@@ -112,7 +112,8 @@ describe("aether cluster apply", () => {
     // While the budget is taken, no member begins.
     const body = { purpose: "replace", node: "n1", forMs: 120_000 };
     const { index } = await withApi(operator.home, (api) => api.call<Written>("POST", "/v1/disruption", { body }));
-    const [before, first] = [await members(), apply()];
+    const before = await members();
+    const first = apply();
     await first.sees("restarting members");
     const id = /operation (\w{8})/.exec(first.stderr())?.[1] ?? "";
     expect((await operator.run("operation", "pause", id)).code).toBe(exit.done);

@@ -35,7 +35,8 @@ async function applyAll(files: Files, clusterFile: Document | undefined, connect
   const made = await makePlan(files, session);
   const { plan } = made;
   // `--revision` names the plan that a person has reviewed, and stands in for their confirmation.
-  const [dryRun, reviewed] = [call.switched("dry-run"), call.text("revision")];
+  const dryRun = call.switched("dry-run");
+  const reviewed = call.text("revision");
   // As with fleet files alone, a script that does not say --yes starts no rollout of hosts.
   const rollOut = plan.rollouts !== undefined && (call.switched("yes") || shell.inIsTerminal);
   const warnings = [...plan.warnings, ...(rollOut || dryRun ? (plan.rollouts ?? []) : [])];

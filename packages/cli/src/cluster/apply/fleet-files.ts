@@ -49,7 +49,8 @@ async function apply(files: Files, connection: Connection, call: Invocation, she
   const plan = await fetchPlan(files, body, connection);
   const { revision, changes } = plan;
   // A revision identifies a plan. `--revision` names the one that a person has reviewed in a dry run, and stands in for their confirmation.
-  const [dryRun, reviewed] = [call.switched("dry-run"), call.text("revision")];
+  const dryRun = call.switched("dry-run");
+  const reviewed = call.text("revision");
   // Release 0.5.0 only stored deployments, so a script that does not say --yes neither stops nor starts a rollout.
   const rollOut = plan.rollouts !== undefined && (call.switched("yes") || shell.inIsTerminal);
   const warnings = [...plan.warnings, ...(rollOut || dryRun ? (plan.rollouts ?? []) : [])];

@@ -22,7 +22,8 @@ export async function refuseRoleChanges(a: Applying, cluster: ClusterAnswer, wan
 
 /** `before`: the cluster as it was. */
 export async function followRoleChanges(a: Applying, before: ClusterAnswer): Promise<void> {
-  const [had, has] = [memberRolesIn(before.configuration), memberRolesIn(a.plan.configuration)];
+  const had = memberRolesIn(before.configuration);
+  const has = memberRolesIn(a.plan.configuration);
   if (before.provider !== "local") {
     const how =
       before.provider === "hosts" ? "aether node replace NODE" : "add members and remove the old ones with aether cluster scale";

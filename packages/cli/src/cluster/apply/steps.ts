@@ -4,7 +4,8 @@ import { timingSteps, type RaftTiming } from "@aether/core/internal/config/raft-
 
 /** The wanted configuration, once for each Raft timing on the way to the wanted timing. Both arguments are as the cluster's row has them. */
 export function stepsTo(now: unknown, wanted: unknown): readonly unknown[] {
-  const [from, to] = [parseMemberSettings(now)?.raft, parseMemberSettings(wanted)?.raft];
+  const from = parseMemberSettings(now)?.raft;
+  const to = parseMemberSettings(wanted)?.raft;
   if (from === undefined || to === undefined) return [wanted];
   return timingSteps(from, to).map((timing) => ({ ...(wanted as object), raft: sectionOf(timing) }));
 }

@@ -228,7 +228,8 @@ async function* downloadBytes(api: Api, path: string): AsyncIterable<Uint8Array>
 /** The desired state of a commit, by noun and id. What is bound to one cluster, such as its nodes, is left out. */
 async function readDesiredState(reader: BackupReader, commit: string): Promise<ReadonlyMap<string, string>> {
   return reading(async () => {
-    const [wanted, bound] = [new Map<string, string>(), new Set<string>()];
+    const wanted = new Map<string, string>();
+    const bound = new Set<string>();
     // The things of these nouns have a node's name as their id. Members' agents and the provider's agents are "bound": they end with their
     // cluster, so these things of their nodes are not compared.
     const ofNodes = [agents.name, fencings.name, entrances.name];

@@ -13,7 +13,9 @@ export type Source = { readonly commit: string } | { readonly atIndex: number } 
 
 /** From COMMIT, --at-index or --at; at most one of them may be given, none means the newest commit. */
 export function parseSource(call: Invocation, nowMs: number): Source {
-  const [commit, index, time] = [call.args["commit"], call.integer("at-index"), call.text("at")];
+  const commit = call.args["commit"];
+  const index = call.integer("at-index");
+  const time = call.text("at");
   const given = [
     ...(commit === undefined ? [] : [`COMMIT ${commit}`]),
     ...(index === undefined ? [] : [`--at-index ${index}`]),

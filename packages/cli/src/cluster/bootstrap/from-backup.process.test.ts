@@ -226,7 +226,8 @@ describe("a cluster that is made from a backup", () => {
   });
 
   it("refuses the nodes and operators of another cluster, though it has its name and its state, and they refuse it", async () => {
-    const [first, second] = [operator("twins"), operator("twins")];
+    const first = operator("twins");
+    const second = operator("twins");
     expectExit(await from(first).ended, exit.done);
     expectExit(await from(second).ended, exit.done);
     const contextOf = async (one: Operator) => {
@@ -234,7 +235,8 @@ describe("a cluster that is made from a backup", () => {
       if (context === undefined) throw new Error("there is a context");
       return context;
     };
-    const [a, b] = [await contextOf(first), await contextOf(second)];
+    const a = await contextOf(first);
+    const b = await contextOf(second);
     expect(a.cluster.id).not.toBe(b.cluster.id);
     const strangers = [
       { ...a, endpoints: b.endpoints },

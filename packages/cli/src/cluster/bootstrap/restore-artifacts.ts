@@ -26,7 +26,8 @@ export async function restoreArtifacts(
   const missing: string[] = [];
   for (const { noun, id: digest, wanted } of things) {
     if (noun !== artifactTable.name || !isDesiredArtifact(wanted)) continue;
-    const [bytes, name] = [wanted.bytes, tagText(wanted.tags[0])];
+    const bytes = wanted.bytes;
+    const name = tagText(wanted.tags[0]);
     const send = () =>
       transferTo(api, {
         digest,

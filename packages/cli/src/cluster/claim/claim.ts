@@ -43,7 +43,8 @@ export const run: Run = async (call, shell) => {
   if (address === null)
     throw usage(`${JSON.stringify(call.arg("host"))} is no address`, "give the one that the host's console shows");
   const name = checkedName(call.text("operator") ?? ownName(shell.env), "--operator");
-  const [code, withinMs] = [await readCode(call, shell), Math.min(Math.ceil(call.duration("timeout") ?? 120_000), 3_600_000)];
+  const code = await readCode(call, shell);
+  const withinMs = Math.min(Math.ceil(call.duration("timeout") ?? 120_000), 3_600_000);
   const { publicKey, privateKey: key } = makeKeyPair();
   const outcome = await sendClaim(address, code, { name, publicKey }, AbortSignal.timeout(withinMs));
   if ("fault" in outcome) {

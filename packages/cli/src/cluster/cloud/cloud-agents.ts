@@ -27,7 +27,8 @@ export async function prepareAgents(s: Scaling, count: number): Promise<AgentPro
   return {
     removeLeft: async () => {
       await untilNone(s, "the agents' machines are gone", continuesHint, async () => {
-        const [machines, rows] = [await readMachines(s), await readAgents(s)];
+        const machines = await readMachines(s);
+        const rows = await readAgents(s);
         return [...machines.values()]
           .filter((one) => mayLive(one.state) && !rows.has(one.node))
           .map(({ node }) => `${node} to be deleted`);

@@ -74,7 +74,8 @@ describe("what a machine costs", () => {
 
 describe("what is done side by side", () => {
   it("goes on to its end when one of it fails, never more at once than are allowed, and then says the first failure", async () => {
-    let [running, most] = [0, 0];
+    let running = 0;
+    let most = 0;
     const ended: number[] = [];
     const act = async (item: number): Promise<number> => {
       running += 1;

@@ -13,7 +13,8 @@ export async function awaitAdded(s: Pick<Scaling, "connection" | "withinMs" | "s
   const { api } = s.connection;
   await waitFor({ what: `${name} is on duty`, withinMs: s.withinMs, everyMs, say: s.say, hint }, () =>
     whileReachable(async () => {
-      const [node, machine] = [await findNode(api, name), await machineOfNode(api, name)];
+      const node = await findNode(api, name);
+      const machine = await machineOfNode(api, name);
       if (node?.duty === "on-duty") return { ready: null };
       if (machine?.held === true && machine.fault !== null) throw vendorFailure(name, machine.fault);
       return { waiting: `${name}: ${machineText(machine)}` };

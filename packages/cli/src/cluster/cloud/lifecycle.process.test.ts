@@ -99,7 +99,8 @@ const grow = ["cluster", "scale", "--nodes", "4"];
 
 /** Another operator's computer: an access file that a member has signed, but no journal and no credentials for the vendor. */
 async function elsewhere({ operator }: CloudStage<Vendor>): Promise<Ended> {
-  const [file, env] = [`${operator.folder}/oncall.pem`, { AETHER_HOME: `${operator.folder}/another-home` }];
+  const file = `${operator.folder}/oncall.pem`;
+  const env = { AETHER_HOME: `${operator.folder}/another-home` };
   await operator.json("operator", "add", "oncall", "--file", file);
   await operator.begin(["context", "import", file], env).ended;
   return operator.begin(grow, env).ended;

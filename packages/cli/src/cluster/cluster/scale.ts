@@ -48,7 +48,8 @@ const isLocal = (s: Scaling): s is LocalScaling => isMadeHere(s.journal);
 const isMadeHere = (journal: Journal | null): boolean => journal?.provider === "local";
 
 export const run: Run = async (call, shell) => {
-  const [size, count] = [call.integer("members"), call.integer("agents")];
+  const size = call.integer("members");
+  const count = call.integer("agents");
   if (size === undefined && count === undefined)
     throw usage("--members or --agents is required", "for example: aether cluster scale --members 5");
   if (size !== undefined && (size < 1 || size > sizeMax)) {

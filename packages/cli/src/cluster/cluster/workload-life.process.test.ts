@@ -28,7 +28,8 @@ describe("the workloads of a local cluster", { timeout: 200_000 }, () => {
     const [id = ""] = readdirSync(join(dataDir(node), "tasks"));
     const folder = join(dataDir(node), "tasks", id);
     const { pid = 0, cgroups } = new Launcher(dataDir(node)).locate({ id, folder });
-    const [process, paths] = [processOf(pid), [...cgroups, readlinkSync(join(folder, "work", "word"))]];
+    const process = processOf(pid);
+    const paths = [...cgroups, readlinkSync(join(folder, "work", "word"))];
     expect(isAlive(process)).toBe(true);
     return { pid, remains: () => [...(isAlive(process) ? [pid] : []), ...paths.filter(existsSync)] };
   }

@@ -12,7 +12,8 @@ export interface Inventory {
 
 /** Nodes that have no host, yet or any more, are left out. */
 export function ansibleInventory(nodes: readonly NodeAnswer[], selecting: Selecting): Inventory {
-  const [groups, hostvars] = [new Map<string, Set<string>>(), new Map<string, object>()];
+  const groups = new Map<string, Set<string>>();
+  const hostvars = new Map<string, object>();
   for (const { name, member, left, address, roles, duty, contact, agent: anyAgent } of nodes) {
     const agent = anyAgent?.joined === true && !anyAgent.revoked ? anyAgent : undefined;
     if (left || (member === 0 ? agent === undefined : address === null)) continue;

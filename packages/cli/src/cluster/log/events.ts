@@ -101,7 +101,9 @@ async function readTimesAhead(api: Api): Promise<readonly TimesAhead[]> {
 }
 
 function parseQuery(call: Invocation): Query {
-  const [thing, since, from] = [call.text("for"), call.text("since"), call.integer("from-index")];
+  const thing = call.text("for");
+  const since = call.text("since");
+  const from = call.integer("from-index");
   if (thing !== undefined) parseThing(thing);
   const sinceMs = since === undefined ? undefined : parseMoment(since, Date.now(), "start");
   if (sinceMs === null)

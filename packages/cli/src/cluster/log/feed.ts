@@ -48,7 +48,8 @@ export async function heldSpan(api: Api): Promise<Span> {
 
 /** The first index at or after a time, by bisection. `stretches` are the cluster's `timesAhead`. */
 export async function startOfTime(api: Api, span: Span, timeMs: number, stretches: readonly TimesAhead[] = []): Promise<number> {
-  let [low, high] = [span.from, span.to + 1];
+  let low = span.from;
+  let high = span.to + 1;
   while (low < high) {
     const middle = Math.floor((low + high) / 2);
     const { entry } = await fetchEntry(api, middle);
@@ -62,7 +63,7 @@ export async function startOfTime(api: Api, span: Span, timeMs: number, stretche
 export async function startOfLast(api: Api, span: Span, count: number, thing: string | undefined): Promise<number | null> {
   if (thing === undefined || count === 0) return span.to + 1 - count < span.from ? null : span.to + 1 - count;
   // Each window ends just before the previous one, and is four times as wide.
-  for (let [to, width, missing] = [span.to, count, count]; to >= span.from; to -= width, width *= 4) {
+  for (let to = span.to, width = count, missing = count; to >= span.from; to -= width, width *= 4) {
     const found: number[] = [];
     await readSpan(
       api,

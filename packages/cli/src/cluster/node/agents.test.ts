@@ -126,7 +126,9 @@ it("the drain of a lost agent ends at once, with the way out", async () => {
 });
 
 it("a watch reads only the node that changed, and everything after an outage", async () => {
-  const [asked, notes, feeds] = [new Array<string>(), new Array<string>(), new Array<LinesOptions>()];
+  const asked = new Array<string>();
+  const notes = new Array<string>();
+  const feeds = new Array<LinesOptions>();
   let nodes = [{ name: "n1" }, { name: "n2" }];
   const api = {
     bytes: async () => Readable.from([Buffer.from(JSON.stringify({ index: 7, nodes }))]),

@@ -12,7 +12,8 @@ const isRemoval = (word: string): boolean => /^[^=]+-$/.test(word);
 
 /** `aether node label NODE KEY=VALUE KEY-`. */
 export const run: Run = (call, shell) => {
-  const [words, clearLimits] = [call.texts("labels"), call.switched("clear-limits")];
+  const words = call.texts("labels");
+  const clearLimits = call.switched("clear-limits");
   if (words.length === 0 && !clearLimits && profileFlags.every(({ name }) => call.text(name) === undefined))
     throw usage("nothing to change: give KEY=VALUE, KEY- or a flag", "see: aether node label --help");
   const remove = words.filter(isRemoval).map((word) => word.slice(0, -1));

@@ -49,7 +49,8 @@ const isWell = (node: NodeAnswer): boolean => dutyText(node) === "on-duty" && co
 
 /** When not all fit, those that need attention come first. */
 function renderScreen(nodes: readonly NodeAnswer[], call: Invocation, shell: Shell): string {
-  const [sorted, room] = [nodes.toSorted(membersFirst), rowsOnScreen(shell)];
+  const sorted = nodes.toSorted(membersFirst);
+  const room = rowsOnScreen(shell);
   const well = sorted.filter(isWell);
   const shown = nodes.length <= room ? sorted : [...sorted.filter((node) => !isWell(node)), ...well].slice(0, room);
   const hidden = nodes.length <= room ? "" : `; ${nodes.length - room} not shown`;

@@ -12,7 +12,8 @@ import { parseSpanFlag } from "../../base/terminal/span.ts";
 
 const bars = "▁▂▃▄▅▆▇█";
 const twoWeeksMs = 14 * 86_400_000;
-const [titleWidth, numberWidth] = [16, 8];
+const titleWidth = 16;
+const numberWidth = 8;
 
 export const showHistory: Run = async (call, shell) => {
   const given = call.args["node"];

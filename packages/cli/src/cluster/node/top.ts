@@ -73,7 +73,8 @@ async function withSamples(api: Api, nodes: readonly NodeAnswer[]): Promise<read
 function render(rows: readonly TopRow[], call: Invocation, shell: Shell): string {
   if (call.output === "json") return `${JSON.stringify({ nodes: rows })}\n`;
   const redraws = call.switched("watch") && shell.outIsTerminal;
-  const [start, [first]] = [redraws ? clearScreen : "", rows];
+  const start = redraws ? clearScreen : "";
+  const [first] = rows;
   if (first === undefined) return `${start}no agents found; to add one: aether agent token create\n`;
   if (call.args["node"] !== undefined) return start + renderSample(first, shell.paint);
   const shown = redraws ? rows.slice(0, rowsOnScreen(shell)) : rows;

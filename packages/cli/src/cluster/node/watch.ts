@@ -46,7 +46,8 @@ export class NodeWatch {
       } catch (error) {
         if (!isOutage(error)) throw error;
         if (!isDown) note(`${error.message}; still trying`);
-        [isDown, this.#needsList] = [true, true];
+        isDown = true;
+        this.#needsList = true;
       }
     }
   }

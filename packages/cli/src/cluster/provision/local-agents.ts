@@ -80,7 +80,8 @@ export class LocalAgents implements AgentProvisioner {
       .map(({ name }) => name);
     await retireAgents(this.#work, leaving, reason);
     await this.removeLeft();
-    const [kept, rows] = [(await this.#list()).map(({ name }) => name), await readAgents(this.#work)];
+    const kept = (await this.#list()).map(({ name }) => name);
+    const rows = await readAgents(this.#work);
     const down = await this.#downMembers();
     const missing = this.#members.filter((name) => !kept.includes(name) && !down.has(name));
     // An agent that the cluster knows and that has no process here has lost its key. It is revoked, so that a new one can join under its name.
@@ -111,7 +112,8 @@ export class LocalAgents implements AgentProvisioner {
    * may be joining at this moment.
    */
   async removeLeft(): Promise<void> {
-    const [instances, rows] = [await this.#list(), await readAgents(this.#work)];
+    const instances = await this.#list();
+    const rows = await readAgents(this.#work);
     const gone = instances.filter(({ name, state }) => {
       const status = rows.get(name)?.standing;
       return status === "expected" ? state !== "running" : status !== "active" || state === "deleting";

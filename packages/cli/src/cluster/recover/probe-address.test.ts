@@ -57,7 +57,9 @@ describe("an address of an old member", () => {
   });
 
   it("leaves a doubt about whoever cannot be asked, and none about who is surely not there", async () => {
-    const [gone, silent, alive] = [await nobodyAt("127.0.0.1"), await listen(createServer()), tls()];
+    const gone = await nobodyAt("127.0.0.1");
+    const silent = await listen(createServer());
+    const alive = tls();
     const members = [
       { name: "n1", member: 1, address: gone },
       { name: "n2", member: 2, address: silent },

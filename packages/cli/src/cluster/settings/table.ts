@@ -55,7 +55,8 @@ function tablePrinter(shell: Output, wide: boolean): SettingsPrinter {
     const header = table.slice(0, table.indexOf("\n") + 1);
     shell.out(chosen === null ? table : table.slice(header.length));
     chosen ??= columns.filter(({ title }) => header.includes(title)).map((column) => ({ ...column, spare: 0 }));
-    [rows, chars] = [[], 0];
+    rows = [];
+    chars = 0;
   };
   return {
     add: (setting) => {

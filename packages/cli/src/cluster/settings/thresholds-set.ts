@@ -13,7 +13,9 @@ import { suggest } from "../../base/terminal/suggest.ts";
 import { setAndShow, writeOptions } from "./setting.ts";
 
 export const run: Run = async (call, shell) => {
-  const [{ key }, scope, value] = [thresholdNamed(call), parseScope(call), shareOf(call.arg("value"))];
+  const { key } = thresholdNamed(call);
+  const scope = parseScope(call);
+  const value = shareOf(call.arg("value"));
   if (call.arg("value").trim() === "" || !(value >= 0 && value <= 1)) {
     throw usage(`${key} ${call.arg("value")}: a share from 0 to 1 is expected, or 0% to 100%`, `three quarters is 0.75 or 75%`);
   }
@@ -28,7 +30,8 @@ export const run: Run = async (call, shell) => {
 
 /** Without a scope, the threshold is reset to its default rather than removed, so that all six cluster-wide thresholds stay listed. */
 export const unset: Run = async (call, shell) => {
-  const [{ key, default: value }, scope] = [thresholdNamed(call), parseScope(call)];
+  const { key, default: value } = thresholdNamed(call);
+  const scope = parseScope(call);
   if (scope === undefined) return setForAll(call, shell, key, value);
   return withAlerts(async (api) => {
     const { index } = await clientOf(api).thresholds.unset(scope, key, writeOptions(call));

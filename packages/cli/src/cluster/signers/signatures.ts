@@ -25,7 +25,8 @@ type Listed = Answer<"signatures", "list">["subjects"][number];
 const shortIdChars = 12;
 
 export const add: Run = async (call, shell) => {
-  const [keys, readyMade] = [call.texts("key"), await Promise.all(call.texts("signature").map(readSignature))];
+  const keys = call.texts("key");
+  const readyMade = await Promise.all(call.texts("signature").map(readSignature));
   if (keys.length + readyMade.length === 0) throw usage("--key or --signature is missing", "for example --key ~/.ssh/id_ed25519");
   return changeSubject(call, shell, async ({ api }, subject) => {
     const send = (signature: string) => clientOf(api).signatures.add(once({ body: { subject, signature } }));

@@ -23,10 +23,8 @@ type Shown = Answer<"signers", "get">;
 export const withSigners: typeof withFeature = (things, call, shell, use) => withFeature(things, call, shell, use, 6);
 
 export const set: Run = async (call, shell) => {
-  const [signers, asked] = [
-    await readSigners(call.arg("file"), "to do without signers: aether cluster signer remove"),
-    call.integer("threshold"),
-  ];
+  const signers = await readSigners(call.arg("file"), "to do without signers: aether cluster signer remove");
+  const asked = call.integer("threshold");
   if (asked !== undefined && (asked < 1 || asked > signatureLimits.threshold))
     throw usage(`--threshold is not from 1 to ${signatureLimits.threshold}`, "it counts the keys that must sign");
   return withSigners("signers", call, shell, async (connection) => {

@@ -8,7 +8,8 @@ const folder = mkdtempSync(join(tmpdir(), "subjects-"));
 afterAll(() => rmSync(folder, { recursive: true }));
 
 function subjectOf(mark: string, at: number) {
-  const [file, bytes] = [join(folder, `${at}.img`), Buffer.alloc(4_096, "noise")];
+  const file = join(folder, `${at}.img`);
+  const bytes = Buffer.alloc(4_096, "noise");
   bytes.write(mark, at, "latin1");
   writeFileSync(file, bytes);
   return localSubject(file);

@@ -75,7 +75,8 @@ async function listDeclarations(connection: Connection): Promise<readonly Declar
 
 /** Of a declaration's name, of the digest by which messages name a system, or of an artifact. `tell` gets the declaration that is signed. */
 export async function clusterSubject(connection: Connection, what: string, tell: (text: string) => void): Promise<Subject> {
-  const [client, isNamed] = [clientOf(connection.api), declarationName.test(what)];
+  const client = clientOf(connection.api);
+  const isNamed = declarationName.test(what);
   const declarations = isNamed || /^[\da-f]{12,64}$/.test(what) ? await listDeclarations(connection) : [];
   const found = declarations.find(({ name, digest }) => what === name || digest.startsWith(`sha256:${what}`));
   if (found === undefined && isNamed)

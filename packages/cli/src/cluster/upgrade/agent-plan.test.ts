@@ -1,7 +1,8 @@
 import { expect, it } from "vitest";
 import { planAgents, type AgentNode } from "./agent-plan.ts";
 
-const [before, wanted] = ["0.6.0+aaaaaaaaaaaa", "0.7.0+bbbbbbbbbbbb"];
+const before = "0.6.0+aaaaaaaaaaaa";
+const wanted = "0.7.0+bbbbbbbbbbbb";
 
 function agent(name: string, id: string, changes: Partial<AgentNode["agent"]> = {}): AgentNode {
   const reported = { version: id.split("+")[0]!, level: 6, release: { id, platform: "linux-x64" } };

@@ -22,7 +22,8 @@ const next = "91.0.0";
 const cluster = '[cluster]\nname = "{name}"\nsize = 1\n[cloud]\nprovider = "local"\n[backup]\nenabled = false\n';
 const operator = new Operator("agents", `${cluster}[members]\nagents = true\nentrances = false\n`);
 const dataDir = join(operator.clusterFolder, "agents/a1/data");
-const [faultFile, slowly] = [join(operator.folder, "fault"), { timeout: 60_000, interval: 100 }];
+const faultFile = join(operator.folder, "fault");
+const slowly = { timeout: 60_000, interval: 100 };
 
 /** The new agent has the fault that the file names. */
 const agentFirst = `{
@@ -110,7 +111,8 @@ describe("aether cluster upgrade, for agents", { timeout: 300_000 }, () => {
     const running = upgrade("hangs");
     const releases = new ReleaseFolder(dataDir);
     await expect.poll(async () => (await releases.selection()).trial?.child, slowly).toBeDefined();
-    const [member, supervisor] = [processOf("instances", "n1"), processOf("agent-instances", "a1")];
+    const member = processOf("instances", "n1");
+    const supervisor = processOf("agent-instances", "a1");
     const { child } = (await releases.selection()).trial!;
     for (const one of [supervisor, child!]) if (signalProcess(one, "SIGKILL")) await awaitEnd(one, 10_000);
     process.kill(member.pid, "SIGSTOP");

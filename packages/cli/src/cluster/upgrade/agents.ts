@@ -71,7 +71,8 @@ export async function upgradeAgents(
   const { ordered } = planned.reinstalled.length === 0 ? planned : await findAgentSteps(u);
   const left = [...planned.left, ...unreached];
   if (ordered.length === 0) return { left, operation: resumed };
-  const [operation, { release, back: allowOlder, withinMs }] = [randomBytes(4).toString("hex"), u];
+  const operation = randomBytes(4).toString("hex");
+  const { release, back: allowOlder, withinMs } = u;
   const body = {
     release,
     bundles: await uploadBundles(u, ordered),

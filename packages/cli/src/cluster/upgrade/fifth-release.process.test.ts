@@ -52,7 +52,8 @@ describe(`a cluster of version ${previous.version} that serves an application`, 
   }
 
   it("obeys the present command, which names what is too new for it", async () => {
-    const [port, access] = [await freePort(), join(operator.folder, "ann.pem")];
+    const port = await freePort();
+    const access = join(operator.folder, "ann.pem");
     await before(`cluster bootstrap --config ${operator.file}`);
     await before(`entrance open n1 --address 127.0.0.1 --http-port ${port} --https-port ${await freePort()} --proxy builtin`);
     await before(deploy("shop.toml", 1));

@@ -118,7 +118,8 @@ async function ownAgents(w: OldAgentWork): Promise<ReadonlyMap<string, Omit<Rein
     const records = await onHosts(() => openHosts(hosts, folder, w.shell).records());
     return new Map(
       records.flatMap((record) => {
-        const [name, host] = [nodeOf(record), hosts.inventory.find((one) => one.name === record.host)];
+        const name = nodeOf(record);
+        const host = hosts.inventory.find((one) => one.name === record.host);
         if (record.abandoned === true || host?.login == null) return [];
         return [[name, { by: "ssh", run: () => replaceOverSsh(w, name, host) }] as const];
       }),

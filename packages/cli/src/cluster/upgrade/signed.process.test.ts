@@ -52,7 +52,8 @@ it("is healthy without signers, and says that it has none; then only an admin ch
 });
 
 it("runs nothing of a bundle until enough keys have signed: with a passphrase, from ssh-agent, and offline", slow, async () => {
-  const [add, upgrade] = [`cluster signature add ${bundle.file}`, `cluster upgrade --to ${bundle.file}`];
+  const add = `cluster signature add ${bundle.file}`;
+  const upgrade = `cluster upgrade --to ${bundle.file}`;
   const askpass = { SSH_ASKPASS: at("askpass"), SSH_ASKPASS_REQUIRE: "force" };
   expect(await oncall(`${add} --key ${at("ada")}`, askpass)).toMatchObject(done("has 1 of the 3 signatures"));
 

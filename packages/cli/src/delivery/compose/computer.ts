@@ -21,7 +21,8 @@ export const thisComputer = (env: Computer["env"]): Computer => ({
     return { isFolder, isEmpty: isEmpty === true, isExecutable: (found.mode & 0o100) !== 0 };
   },
   listFiles(top) {
-    const [folders, files] = [[top], [] as string[]];
+    const folders = [top];
+    const files: string[] = [];
     for (const folder of folders) {
       for (const entry of unlessFailing(() => readdirSync(folder, { withFileTypes: true })) ?? [])
         if (!/^(?:\.git|node_modules|vendor|\.?venv)$/.test(entry.name))

@@ -38,11 +38,9 @@ it(
       "html/index.html": "hello",
       "token.txt": "first",
     });
-    const [file, blueprint, engine] = [
-      join(folder, "compose.yaml"),
-      join(folder, "blueprint.toml"),
-      join(operator.folder, "engine"),
-    ];
+    const file = join(folder, "compose.yaml");
+    const blueprint = join(folder, "blueprint.toml");
+    const engine = join(operator.folder, "engine");
     writeFileSync(engine, '#!/bin/sh\ncase $1 in save) echo layers >"${2#--output=}";; esac\n', { mode: 0o755 });
     operator.env["AETHER_BUILD_ENGINE"] = engine;
     expectExit(await operator.bootstrap(), 0);

@@ -30,7 +30,8 @@ export function readComposeBlueprint(call: Invocation, shell: Shell, choices: Ch
   });
   const told = notes.filter(({ kind }) => kind !== "local");
   const warnings = [...told.map((note) => `${findingText(note)}; ${note.remedy}`), ...blueprint.warnings];
-  const [services, jobs] = [blueprint.services.map(located), (blueprint.jobs ?? []).map(located)];
+  const services = blueprint.services.map(located);
+  const jobs = (blueprint.jobs ?? []).map(located);
   const complete = { ...blueprint, services, jobs, warnings };
   let fitted: Promise<Blueprint> | undefined;
   return {

@@ -64,7 +64,8 @@ describe.skipIf(guestObstacle() !== null || !hasRegistry()).each(["podman", "doc
   beforeAll(async () => {
     operator = new Operator("local", '[cluster]\nname = "{name}"\nsize = 1\n[cloud]\nprovider = "local"\n');
     operator.runMs = 900_000;
-    const [archive, folder] = [join(operator.folder, "image.tar"), join(operator.folder, "guest")];
+    const archive = join(operator.folder, "image.tar");
+    const folder = join(operator.folder, "guest");
     buildExampleImage(archive);
     const open = await startRegistry(operator.folder);
     await pushArchive(open, "shop", archive);
@@ -102,7 +103,8 @@ describe.skipIf(guestObstacle() !== null || !hasRegistry()).each(["podman", "doc
         ".env": "PASSWORD=hush\n",
         "www/index.html": "the shop's page",
       });
-      const [file, login] = [join(folder, "compose.yaml"), join(operator.folder, "login")];
+      const file = join(folder, "compose.yaml");
+      const login = join(operator.folder, "login");
       expect((await operator.run("deploy", file)).stderr).toContain("aether secret set registries/127.0.0.1_");
       writeFileSync(login, `${registryLogin}\n`);
       await aether("secret", "set", `registries/${registry?.host}`, `@${login}`);

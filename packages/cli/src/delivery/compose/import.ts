@@ -18,7 +18,8 @@ interface Step {
 
 /** `aether import compose [FILE]`. */
 export const run: Run = async (call, shell) => {
-  const [to, isDry] = [call.text("to"), call.switched("dry-run")];
+  const to = call.text("to");
+  const isDry = call.switched("dry-run");
   const { name, path, text, notes, secrets } = importProject(call, shell.env, {}, to && homePath(to));
   if (!isDry)
     await writeFile(path, text, { flag: "wx" }).catch((error: unknown) => {

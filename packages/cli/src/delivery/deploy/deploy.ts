@@ -89,7 +89,8 @@ export const run: Run = async (call, shell) => {
 const blueprintPath = (call: Invocation): string => call.args["file"] ?? blueprintDefault;
 
 export async function readBlueprint(call: Invocation, shell: Shell): Promise<Blueprint | ComposeBlueprint> {
-  const [path, stage] = [blueprintPath(call), call.text("stage")];
+  const path = blueprintPath(call);
+  const stage = call.text("stage");
   const strategy = strategies.find((each) => each === call.text("strategy"));
   if (stage !== undefined && !isName(stage)) throw usage(`--stage must be ${nameValue.rule}`, "for example --stage production");
   // A bare word in place of the file may be a mistyped verb: earlier releases had `aether deploy status` and the like.

@@ -91,7 +91,8 @@ async function followDeployments(following: Following, ids: readonly string[], g
 
 /** Gives the line of one deployment. A terminal shows the one that is furthest behind; a log gets each change once. */
 export function progressLines(isTerminal: boolean): (all: readonly DeploymentSummary[], tell: (line: string) => void) => string {
-  let [told, last] = [new Set<string>(), ""];
+  let told = new Set<string>();
+  let last = "";
   const formatDeployment = (one: DeploymentSummary): string => `${one.id} ${stateText(one)}`;
   return (all, tell) => {
     const behind = all.toSorted((a, b) => states.indexOf(a.state) - states.indexOf(b.state));

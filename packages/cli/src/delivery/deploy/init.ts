@@ -49,7 +49,8 @@ require("node:http")
 `;
 
 export const run: Run = async (call, shell) => {
-  const [folder, name] = [call.args["folder"] ?? ".", call.text("name") ?? "hello"];
+  const folder = call.args["folder"] ?? ".";
+  const name = call.text("name") ?? "hello";
   if (!isName(name) || name.length > nameMax)
     throw usage(
       `--name must be 1 to ${nameMax} lower-case letters, digits and inner hyphens, a letter first`,

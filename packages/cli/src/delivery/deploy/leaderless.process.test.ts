@@ -61,7 +61,8 @@ async function answersAt(port: number): Promise<string[]> {
 
 /** Visits all entrances until `act` is done. Resolves with what went wrong. */
 async function underClient(act: () => Promise<void>): Promise<readonly string[]> {
-  const [lost, end] = [new Array<string>(), new AbortController()];
+  const lost = new Array<string>();
+  const end = new AbortController();
   const clients = site.entrances.map(async ({ node, port }) => {
     for (; !end.signal.aborted; await sleep(100)) {
       const answer = await visit(port);

@@ -14,7 +14,8 @@ const patienceMs = 600_000;
 /** `aether app remove NAME [--service NAME]`. */
 export const run: Run = (call, shell) =>
   withApplications(call, shell, async (connection) => {
-    const [{ api }, only] = [connection, call.text("service")];
+    const { api } = connection;
+    const only = call.text("service");
     const name = only ?? call.arg("name");
     const all = await readServices(api);
     const named = only === undefined ? servicesNamed(all, name) : [serviceOf(all, call.arg("name"), only)];

@@ -13,7 +13,9 @@ import { ofOneApplication, readServices, servicesNamed, withApplications } from 
 /** `aether app rollback [NAME]`. */
 export const run: Run = (call, shell) =>
   withApplications(call, shell, async (connection) => {
-    const [{ api }, following, to] = [connection, { connection, call, shell }, call.integer("to")];
+    const { api } = connection;
+    const following = { connection, call, shell };
+    const to = call.integer("to");
     const named = servicesNamed(await readServices(api), call.args["name"], to === undefined ? "application" : "service");
     const open = named.flatMap(({ deployment }) =>
       deployment === null || isFinal(deployment.state) || deployment.state === "draining" ? [] : [deployment],

@@ -36,7 +36,8 @@ export function servicesNamed(
 ): readonly ServiceShown[] {
   if (given === undefined) return all;
   const name = given.toLowerCase();
-  const [ofApplication, own] = [all.filter(({ application }) => application === name), all.filter((each) => each.name === name)];
+  const ofApplication = all.filter(({ application }) => application === name);
+  const own = all.filter((each) => each.name === name);
   const found = (prefers === "application" ? [ofApplication, own] : [own, ofApplication]).find(({ length }) => length > 0);
   if (found !== undefined) return found;
   const meant = nearest(name, namesOf(all));

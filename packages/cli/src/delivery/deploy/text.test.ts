@@ -36,7 +36,8 @@ const at = (id: string, state: string) => ({ id, state, steps: [{}], reason: "",
 it("a first release has no old instances", () => expect(stateText(at("web.1", "holding"))).toBe("has 100%"));
 
 it("progress tells each change of a service once, and a terminal the one that is behind", () => {
-  const [next, log] = [progressLines(false), new Array<string>()];
+  const next = progressLines(false);
+  const log = new Array<string>();
   const tell = (line: string) => void log.push(line);
   for (const state of ["preparing", "completed"]) tell(next([at("api.1", state), at("web.1", "queued")], tell));
   expect(log).toEqual(["api.1 is preparing", "web.1 is queued", "api.1 is complete"]);

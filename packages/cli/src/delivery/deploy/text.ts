@@ -130,10 +130,8 @@ export function planLines({ services, replaced, jobs = [] }: DeployPlan, isDry: 
   const lines = services.map(
     ({ name, action, deployment, changes, total, totalBefore, rollout: { strategy, steps, holdMs } }) => {
       const before = totalBefore === null || totalBefore === total ? "" : ` instead of ${totalBefore}`;
-      const [size, changed] = [
-        counted(total, "instance") + before,
-        changes.length === 0 ? "" : `; changed: ${changes.join(", ")}`,
-      ];
+      const size = counted(total, "instance") + before;
+      const changed = changes.length === 0 ? "" : `; changed: ${changes.join(", ")}`;
       const hold = holdMs === 0 ? "" : `, then a hold of ${timeText(holdMs)}`;
       return {
         none: `${name} needs no new release; it has ${size}`,

@@ -8,7 +8,8 @@ import { readEntrances, withEntrances } from "./entrances.ts";
 /** `aether ingress close NODE`. */
 export const run: Run = (call, shell) =>
   withEntrances(call, shell, async ({ api }) => {
-    const [node, closed] = [call.arg("node"), !call.switched("detach")];
+    const node = call.arg("node");
+    const closed = !call.switched("detach");
     const { index } = await clientOf(api).entrances.close(node, once());
     const hint = `the order stands; see: aether node show ${node}`;
     if (closed)

@@ -21,7 +21,8 @@ import { hasPebble, startPebble } from "./testing/pebble.ts";
 
 const installed = (await haproxyObstacle()) === null ? "haproxy" : "builtin";
 const operator = new Operator("entrances", '[cluster]\nname = "{name}"\nsize = 1\n[cloud]\nprovider = "local"\n');
-const [a, b] = [await startInstance("a"), await startInstance("b")];
+const a = await startInstance("a");
+const b = await startInstance("b");
 let entrances: readonly EntranceShown[] = [];
 
 afterAll(async () => {
@@ -124,7 +125,8 @@ describe("all entrances show one certificate", () => {
   });
 
   it("that the operator gave as a secret, and the next when the secret changes", async () => {
-    const [ca, file] = [await deriveCa("s".repeat(32), "own"), join(operator.folder, "own.pem")];
+    const ca = await deriveCa("s".repeat(32), "own");
+    const file = join(operator.folder, "own.pem");
     await secure("own.test", { secret: "tls/own" });
     let serial = "none";
     for (const _ of [1, 2]) {

@@ -11,7 +11,9 @@ import { withEntrances } from "./entrances.ts";
 export const run: Run = async (call, shell) => {
   if (!call.switched("agree-terms"))
     throw usage("an account needs your agreement to the server's terms of service", "read them, then add --agree-terms");
-  const [directory, email, file] = [call.arg("directory"), call.text("email") ?? null, call.text("ca")];
+  const directory = call.arg("directory");
+  const email = call.text("email") ?? null;
+  const file = call.text("ca");
   if (!directory.startsWith("https://")) throw usage("the directory must be an https URL", "see: aether ingress tls acme --help");
   const ca = file === undefined ? null : await authoritiesIn(file);
   return withEntrances(call, shell, async ({ api }) => {

@@ -1,7 +1,8 @@
 /** The instances needed in the last two hours, and the forecast beside them. */
 import { horizonMinutes } from "@aether/core/internal/delivery/scaling/history";
 
-const [rows, gutter] = [6, 6];
+const rows = 6;
+const gutter = 6;
 const eighths = " ▁▂▃▄▅▆▇█";
 
 /** Draws a bar chart; each column shows the maximum of the minutes that it covers. Returns no lines if there is no data yet. */
@@ -12,7 +13,8 @@ export function chart(past: readonly (number | null)[], forecast: readonly numbe
     forecast.length === 0
       ? []
       : Array.from({ length: horizonMinutes }, (_, at) => forecast[Math.floor((at * forecast.length) / horizonMinutes)] ?? 0);
-  const [before, after] = [inColumns(past, perColumn), inColumns(ahead, perColumn)];
+  const before = inColumns(past, perColumn);
+  const after = inColumns(ahead, perColumn);
   const top = Math.max(1, Math.ceil(Math.max(...before, ...after)));
   const lines = Array.from({ length: rows }, (_, fromTop) => {
     const floor = rows - 1 - fromTop;

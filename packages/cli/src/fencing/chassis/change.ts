@@ -92,7 +92,9 @@ function awaitCheck(api: Api, call: Invocation, shell: Shell): Promise<ChassisSh
 }
 
 function report(call: Invocation, shell: Shell, chassis: ChassisShown): number {
-  const [{ name }, faults, isDetached] = [chassis, formatFaults(chassis), call.switched("detach")];
+  const { name } = chassis;
+  const faults = formatFaults(chassis);
+  const isDetached = call.switched("detach");
   if (faults.length > 0 && !isDetached) {
     // For a certificate that it does not trust, the leader ends its fault with the fingerprint that would pin it.
     const pin = /pin (sha256:[0-9a-f]{64})$/.exec(chassis.fault ?? "")?.[1];

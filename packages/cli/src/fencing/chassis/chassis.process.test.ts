@@ -7,11 +7,9 @@ import { FakeRedfish } from "@aether/node/internal/fencing/devices/redfish/testi
 import { Operator } from "../../testing/operator.ts";
 
 const toml = readFileSync(join(import.meta.dirname, "../../../../../fixtures/clusters/start.toml"), "utf8");
-const [operator, oneView, bmc] = [
-  new Operator("local", toml.replace("size = 3", "size = 1")),
-  new FakeOneView(),
-  new FakeRedfish(),
-];
+const operator = new Operator("local", toml.replace("size = 3", "size = 1"));
+const oneView = new FakeOneView();
+const bmc = new FakeRedfish();
 
 async function aether(line: string, code = 0): Promise<string> {
   const ended = await operator.run(...line.split(" "));
@@ -49,10 +47,8 @@ it("declares a chassis, gives its slots VLANs, and reads a node's power through 
   expect(await aether("chassis show c1")).toContain("slot 1-2: VLAN 99: OneView has 0 such networks");
   expect(await aether("chassis list")).toMatch(/c1 +hpe +failed +2/);
 
-  const [file, access] = [
-    join(operator.folder, "n1.toml"),
-    Object.entries(bmc.access).map(([key, value]) => `${key} = "${value}"`),
-  ];
+  const file = join(operator.folder, "n1.toml");
+  const access = Object.entries(bmc.access).map(([key, value]) => `${key} = "${value}"`);
   writeFileSync(file, `levels = [{ type = "chassis" }, { type = "redfish", ${access.join(", ")} }]`);
   expect(await aether(`fence levels n1 ${file}`)).toMatch(/bay\s+2\s+has\s+powerState\s+On[^]*has\s+PowerState\s+On/);
   await aether("chassis remove c1 --force");

@@ -58,10 +58,8 @@ describe("fences on a local cluster", { timeout: 200_000 }, () => {
   });
 
   it("move a singleton while other terminals watch", async () => {
-    const [fences, workload] = [
-      operator.begin(["fence", "list", "--watch"]),
-      operator.begin(["workload", "show", "db", "--watch"]),
-    ];
+    const fences = operator.begin(["fence", "list", "--watch"]);
+    const workload = operator.begin(["workload", "show", "db", "--watch"]);
     await expect.poll(() => workload.stdout(), patiently).toContain("db.0");
     expect(await aether(`fence ${node} --because hangs --yes`)).toMatch(/reads off once[^]*proven by provider[^]*is fenced/);
     await expect.poll(() => fences.stdout(), patiently).toContain(`${node}  proven`);

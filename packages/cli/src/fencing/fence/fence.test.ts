@@ -174,7 +174,8 @@ it("the fence of a node that has left is listed only until its proof", async () 
 });
 
 it("a switch that reads off is doubted while its node speaks", async () => {
-  const [site, readings] = [await Site.start(), [{ power: "on" }, { power: "off" }]];
+  const site = await Site.start();
+  const readings = [{ power: "on" }, { power: "off" }];
   await site.turn("reachable", "a1");
   expect(warnOfWrongDevices(site.fence("a1"), readings)).toMatch(/^warning: level 2 reads off, but a1 speaks/);
   await site.turn("lost", "a1");

@@ -18,7 +18,8 @@ import { nextText, some } from "./text.ts";
 
 /** `aether fence start NODE`, and `aether fence start --held POOL`. */
 export const run: Run = (call, shell) => {
-  const [body, pool] = [parseReason(call), call.text("held")];
+  const body = parseReason(call);
+  const pool = call.text("held");
   if ((pool === undefined) === (call.args["node"] === undefined))
     throw usage("name either a node or --held POOL", "see: aether fence start --help");
   if (pool !== undefined) return withFences(call, shell, (api) => fenceHeld(api, pool, call, shell));

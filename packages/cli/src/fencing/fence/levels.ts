@@ -59,7 +59,8 @@ export function requireUsable(node: string, readings: readonly { readonly usable
 function render(shown: FenceLevelsShown, status: PowerStatus | null, paint: Paint): string {
   const { levels, devices, locked } = levelsFacts(shown);
   const lines = shown.levels.flatMap((level, at) => {
-    const [head, reading] = [printable(`${at + 1}. ${level.type} ${formatTarget(level)}`.trimEnd()), status?.readings[at]];
+    const head = printable(`${at + 1}. ${level.type} ${formatTarget(level)}`.trimEnd());
+    const reading = status?.readings[at];
     if (reading === undefined) return [head];
     const verdict = reading.usable
       ? paint("green", reading.power === null ? "usable" : `reads ${reading.power}`)

@@ -104,7 +104,8 @@ async function setNodePower(api: Api, node: string, { action, boot }: Order, cal
   if (call.switched("detach"))
     return printResult(call, shell, { node, action, index }, `power ${action} of ${node} is requested`);
 
-  const [progress, hint] = [follow(shell), `see: aether node power ${node} status`];
+  const progress = follow(shell);
+  const hint = `see: aether node power ${node} status`;
   const probe = async (): Promise<Probed<PowerRequest>> => {
     const request = await readRequest(api, node);
     // A node has one power request at a time, so a newer one has replaced this command's.

@@ -19,7 +19,8 @@ export async function logInByBrowser({ ask, request, shell, withinMs }: Attempt,
   let outcome = "The login failed. Your terminal says why.";
   try {
     const { port } = server.address() as AddressInfo;
-    const [verifier, state] = [randomBytes(32).toString("base64url"), randomBytes(16).toString("base64url")];
+    const verifier = randomBytes(32).toString("base64url");
+    const state = randomBytes(16).toString("base64url");
     const challenge = hash("sha256", verifier, "base64url");
     const { url, issuer } = await ask("browser", { publicKey: request.publicKey, port, challenge, state });
     shell.err(`log in with your browser; if it does not open, go to\n\n  ${printable(url)}\n\n`);

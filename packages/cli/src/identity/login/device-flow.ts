@@ -14,7 +14,8 @@ export async function logInByDevice(
 ): Promise<Issued> {
   const { url, userCode, deviceCode, expiresInMs, intervalMs } = await ask("device", {});
   shell.err(`in a browser on any device, go to\n\n  ${printable(url)}\n\nand confirm the code ${printable(userCode)}\n`);
-  let [leftMs, pauseMs] = [Math.min(withinMs, expiresInMs), intervalMs];
+  let leftMs = Math.min(withinMs, expiresInMs);
+  let pauseMs = intervalMs;
   let outage: Failure | null = null;
   while (leftMs > 0) {
     const began = performance.now();

@@ -67,7 +67,8 @@ export const run: Run = async (call, shell) => {
 };
 
 function parseChoices(call: Invocation): Choices {
-  const [role, port] = [call.text("role"), call.integer("port")];
+  const role = call.text("role");
+  const port = call.integer("port");
   if (role !== undefined && !isPersonRole(role))
     throw usage(`--role ${JSON.stringify(role)} is no role`, "use operator or viewer");
   if (port !== undefined && (port < 1 || port > 65_535)) throw usage(`--port ${port} is not from 1 to 65535`, "");
@@ -88,7 +89,8 @@ async function resolveTarget(
   call: Invocation,
   shell: Shell,
 ): Promise<{ endpoints: readonly string[]; pins: readonly string[]; again?: Context }> {
-  const [addresses, pins] = [call.texts("address"), call.texts("pin").map((pin) => pin.trim().toLowerCase())];
+  const addresses = call.texts("address");
+  const pins = call.texts("pin").map((pin) => pin.trim().toLowerCase());
   const line = "use the whole line that aether operator oidc show prints";
   const wrong = addresses.find((address) => parseAddress(address) === null);
   if (wrong !== undefined) throw usage(`${JSON.stringify(wrong)} is not the HOST:PORT of a member`, line);

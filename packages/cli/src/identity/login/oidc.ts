@@ -51,7 +51,8 @@ export const set: Run = async (call, shell) => {
 
 export const show: Run = (call, shell) =>
   withOidc(call, shell, async (connection) => {
-    const [provider, command] = [await savedProvider(connection), await loginLine(connection)];
+    const provider = await savedProvider(connection);
+    const command = await loginLine(connection);
     const facts = [
       ["issuer", provider.issuer],
       ["client id", provider.clientId],
@@ -84,7 +85,9 @@ export const remove: Run = (call, shell) =>
   });
 
 async function parseProvider(call: Invocation): Promise<OidcProvider> {
-  const [grants, ca, scopes] = [call.texts("grant").map(parseGrant), call.text("ca"), call.texts("scope")];
+  const grants = call.texts("grant").map(parseGrant);
+  const ca = call.text("ca");
+  const scopes = call.texts("scope");
   if (grants.length === 0) throw usage("--grant is missing, so nobody could log in", "for example --grant operator=platform");
   const issuer = call.text("issuer") ?? "";
   if (!isSecureUrl(issuer))

@@ -17,7 +17,8 @@ import { changeOperators } from "./record.ts";
 /** `aether operator add NAME`. The private key is made here, and goes into the file only. */
 export const run: Run = async (call, shell) => {
   const name = checkedQualifiedName(qualified(call.arg("name"), call.text("tenant")));
-  const [role, days] = [(call.text("role") ?? "operator") as "operator" | "viewer", call.integer("days")];
+  const role = (call.text("role") ?? "operator") as "operator" | "viewer";
+  const days = call.integer("days");
   if (days !== undefined && (days < 1 || days > daysMax))
     throw usage(`--days ${days} is not from 1 to ${daysMax}`, "leave it out for access that lasts until it is revoked");
   const connection = await connect(call, shell);

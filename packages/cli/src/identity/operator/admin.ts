@@ -8,7 +8,8 @@ import { printResult } from "../../base/terminal/result.ts";
 import { changeOperators } from "./record.ts";
 
 export const run: Run = async (call, shell) => {
-  const [name, admin] = [checkedQualifiedName(call.arg("name")), call.command.path.at(-1) === "promote"];
+  const name = checkedQualifiedName(call.arg("name"));
+  const admin = call.command.path.at(-1) === "promote";
   const { index, changed } = await withFeature(
     "admins",
     call,

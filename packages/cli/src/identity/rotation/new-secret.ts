@@ -55,7 +55,8 @@ export async function settleSecret(
 ): Promise<{ readonly file: string | null; readonly notes: readonly string[] }> {
   const folder = clusterFolder(home, cluster);
   await adoptRotatedSecret(folder);
-  const [file, oldFile] = [rotatedSecretFile(home, cluster, next.pin), rotatedSecretFile(home, cluster, previous.pin)];
+  const file = rotatedSecretFile(home, cluster, next.pin);
+  const oldFile = rotatedSecretFile(home, cluster, previous.pin);
   const journal = await readJournal(folder.journal);
   const { security } = (journal?.configuration ?? {}) as { readonly security?: { readonly cluster_secret?: string } };
   const isHere = existsSync(file);

@@ -35,7 +35,8 @@ const pollMs = 250;
 
 export const run: Run = async (call, shell) => {
   const [mode, other] = modes.filter((name) => call.switched(name));
-  const [file, overlap] = [call.text("secret-file"), call.text("overlap")];
+  const file = call.text("secret-file");
+  const overlap = call.text("overlap");
   if (other !== undefined) throw usage(`--${mode} and --${other} exclude each other`, "give one of them");
   const hasStartFlag = overlap !== undefined || (file !== undefined && mode !== "resume");
   if (mode !== undefined && hasStartFlag)

@@ -15,7 +15,8 @@ export const run: Run = (call, shell) => {
 };
 
 export async function changeOperation(api: Api, call: Invocation, shell: Shell): Promise<void> {
-  const [verb, id] = [call.command.path[1], await chosenOperation(api, call)];
+  const verb = call.command.path[1];
+  const id = await chosenOperation(api, call);
   await submit(api, id, call);
   const operation = await readOperation(api, id, call.output === "json" ? undefined : 0);
   // Without an approval there is nothing to follow, however long the command waits.
@@ -26,7 +27,8 @@ export async function changeOperation(api: Api, call: Invocation, shell: Shell):
 }
 
 function submit(api: Api, id: string, call: Invocation): Promise<unknown> {
-  const [{ operations }, verb] = [clientOf(api), call.command.path[1]];
+  const { operations } = clientOf(api);
+  const verb = call.command.path[1];
   if (verb === "approve") return operations.approve(id, once({ body: { digest: call.arg("digest").toLowerCase() } }));
   if (verb === "pause") return operations.pause(id, once({ body: { reason: call.text("reason") } }));
   if (verb === "cancel") return operations.cancel(id, once());

@@ -68,7 +68,8 @@ const targetColumns: readonly Column<TargetSummary>[] = [
 
 /** Each state that occurs gets at least one character, however few nodes have it. */
 function drawBar({ total, counts }: Wave, paint: Paint): string {
-  const [present, width] = [states.filter((state) => counts[state] > 0), Math.min(total, barWidth)];
+  const present = states.filter((state) => counts[state] > 0);
+  const width = Math.min(total, barWidth);
   const cells = present.map((state) => Math.max(1, Math.floor((counts[state] * width) / total)));
   // What rounding has left over, or taken too much, is settled with the widest part.
   const widest = cells.indexOf(Math.max(...cells));

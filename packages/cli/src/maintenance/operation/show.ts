@@ -8,7 +8,8 @@ import { evidenceText, stateText, statusText } from "./picture.ts";
 
 /** `aether operation show [ID]`. */
 export const run: Run = (call, shell) => {
-  const [node, watches] = [call.text("node")?.toLowerCase(), call.switched("watch")];
+  const node = call.text("node")?.toLowerCase();
+  const watches = call.switched("watch");
   if (node !== undefined && watches) throw usage("--watch follows the whole operation", "leave out --node or --watch");
   return withOperations(call, shell, async (api) => {
     const id = await chosenOperation(api, call);

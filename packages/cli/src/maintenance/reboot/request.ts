@@ -13,7 +13,9 @@ import { followReboot, withReboots } from "./follow.ts";
 
 /** `aether node reboot [NODE…] --pool P`. */
 export const run: Run = (call, shell) => {
-  const [given, pool, atOnce] = [call.texts("nodes"), call.text("pool"), call.integer("at-once") ?? 1];
+  const given = call.texts("nodes");
+  const pool = call.text("pool");
+  const atOnce = call.integer("at-once") ?? 1;
   if (given.length === 0 && pool === undefined)
     throw usage("name nodes, or a pool", "for example: aether node reboot --pool batch");
   const wrong = given.find((name) => !/^\d+$/.test(name) && !nodeName.pattern.test(name.toLowerCase()));

@@ -14,7 +14,8 @@ export interface FailedTrial {
   readonly evidence: readonly { readonly title: string; readonly text: string }[];
 }
 
-const [failuresMax, linesMax] = [3, 25];
+const failuresMax = 3;
+const linesMax = 25;
 
 export async function followRollout(api: Api, operation: string, call: Invocation, shell: Shell): Promise<void> {
   const ended = await watchOperation(api, operation, shell);

@@ -8,7 +8,8 @@ import { installByPreviousRelease, readAgentLog, replaceAgent } from "./testing/
 import { until, WatchedMachine } from "./testing/watched-machine.ts";
 
 const trialStarts = /starting Boot\w+ "Aether trial"/;
-const [installed, good] = [/^as installed/, /^release-2:/];
+const installed = /^as installed/;
+const good = /^release-2:/;
 
 // A boot takes half a minute, and several where the emulator gets a tenth of a core.
 describe.skipIf(labObstacle() !== null)("a machine that the previous release installed", { timeout: 3_000_000 }, () => {

@@ -83,7 +83,8 @@ describe.skipIf(!hasApt)("a rollout of packages", { timeout: 300_000 }, () => {
   });
 
   it("switches all members while the instances that cannot move run on, and moves the one that can", async () => {
-    const [names, marks] = [["n1", "n2", "n3"], join(operator.folder, "starts")];
+    const names = ["n1", "n2", "n3"];
+    const marks = join(operator.folder, "starts");
     const disks = names.map((name) => new DebianRoot(join(operator.folder, "disks", name), repository));
     for (const [at, name] of names.entries())
       await restartDaemon(operator, "agent-instances", name, { AETHER_ROOT: disks[at]!.path, AETHER_REBOOT: "/bin/false" });

@@ -11,7 +11,8 @@ import { withRollouts } from "./api.ts";
 export const run: Run = (call, shell) => withRollouts(call, shell, changePin);
 
 export async function changePin(api: Api, call: Invocation, shell: Shell): Promise<void> {
-  const [node, { rollouts }] = [await nodeNamed(api, call.arg("node")), clientOf(api)];
+  const node = await nodeNamed(api, call.arg("node"));
+  const { rollouts } = clientOf(api);
   if (call.command.path.at(-1) === "unpin") await rollouts.unpin(node, once());
   else await rollouts.pin(node, once({ body: { artifact: call.text("artifact"), reason: call.text("reason") } }));
   const system = await orNull(rollouts.system(node));

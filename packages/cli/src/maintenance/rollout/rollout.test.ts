@@ -71,7 +71,8 @@ const verbs: Readonly<Record<string, Verb>> = {
 
 async function aether(line: string, code = 0): Promise<string> {
   let printed = "";
-  const [print, paint] = [(text: string) => void (printed += text), (_color: string, text: string) => text];
+  const print = (text: string) => void (printed += text);
+  const paint = (_color: string, text: string) => text;
   const shell = {
     out: print,
     err: print,
@@ -194,7 +195,9 @@ function store(version: number): void {
 it("an artifact that is no system gets a warning when it is applied, blocks the plan, and does not start", async () => {
   deployed("a1");
   store(noise);
-  const [last, warnings, why] = [bench.operation, new Array<string>(), "debian:3: it is not a system that"];
+  const last = bench.operation;
+  const warnings = new Array<string>();
+  const why = "debian:3: it is not a system that";
   const after = bench.world.get(hostDeployments, "workers")?.row ?? null;
   const changes = [after, null].map((one) => ({ kind: "hostDeployments", name: "workers", before: null, after: one }) as const);
   await warnOfImages({ bytes }, changes, { err: (text) => void warnings.push(text) });

@@ -16,7 +16,8 @@ import { formatPlan } from "./text.ts";
 export const run: Run = (call, shell) => withRollouts(call, shell, startRollout);
 
 export async function startRollout(api: Api, call: Invocation, shell: Shell): Promise<void> {
-  const [options, digest] = [parsePlanFlags(call), call.text("digest")];
+  const options = parsePlanFlags(call);
+  const digest = call.text("digest");
   if (digest !== undefined && !/^[0-9a-f]{16}$/.test(digest))
     throw usage("--digest takes 16 hex digits", "aether rollout plan prints them");
   const plan = await checkImage(api, await readPlan(api, await chooseDeployment(api, call), options));
@@ -48,7 +49,8 @@ export async function startPlan(
   shell: Shell,
 ): Promise<void> {
   // An empty plan has no digest. Zeros match no plan, so the start is refused if nodes have come to need a change meanwhile.
-  const [{ deployment }, digest] = [plan, plan.digest ?? "0".repeat(16)];
+  const { deployment } = plan;
+  const digest = plan.digest ?? "0".repeat(16);
   const { answer } = await clientOf(api).rollouts.start(
     deployment,
     once({ body: { ...options, digest, reason: call.text("reason") } }),

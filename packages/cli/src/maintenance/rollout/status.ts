@@ -45,7 +45,8 @@ export async function printStatus(api: Api, call: Invocation, shell: Shell): Pro
 }
 
 async function show(api: Api, name: string, call: Invocation, shell: Shell): Promise<void> {
-  const [status, wide] = [await readRollout(api, name), call.output === "wide"];
+  const status = await readRollout(api, name);
+  const wide = call.output === "wide";
   // An operation's rows are forgotten before the history is.
   const limit = call.output === "table" ? targetsShown : undefined;
   const rollout = status.operation === null ? null : await orNull(readOperation(api, status.operation, limit));

@@ -9,7 +9,9 @@ import { exit, Failure, usage, type ExitCode } from "../../base/terminal/failure
 import { printable } from "../../base/terminal/printable.ts";
 import { homePath, readTextFile, unreadable } from "../../base/terminal/text-file.ts";
 
-const [filesMax, bytesMax, faultsShown] = [2_500, 2 * 2 ** 20, 20];
+const filesMax = 2_500;
+const bytesMax = 2 * 2 ** 20;
+const faultsShown = 20;
 
 export async function readDocuments(paths: readonly string[]): Promise<readonly (Document & { readonly text: string })[]> {
   // By its real path, so that a file that is named twice is read once.

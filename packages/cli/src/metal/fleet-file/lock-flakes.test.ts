@@ -27,7 +27,8 @@ it.skipIf(!hasNix)("a branch is stored as its newest commit", { timeout: 60_000 
   });
   writeNixPrograms(join(root, "bin"), root);
   vi.stubEnv("PATH", `${root}/bin:${process.env["PATH"]}`);
-  const [cwd, flake] = [join(root, "fleet"), `git+file://${root}/fleet`];
+  const cwd = join(root, "fleet");
+  const flake = `git+file://${root}/fleet`;
   mkdirSync(cwd);
   const git = (line: string): string => execFileSync("git", line.split(" "), { cwd, encoding: "utf8", stdio: "pipe" }).trim();
   writeFileSync(join(cwd, "flake.nix"), "{ outputs = _: {}; }");

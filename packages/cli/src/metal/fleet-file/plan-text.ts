@@ -16,10 +16,8 @@ export interface ShownChange {
 export function shownChange({ kind, name, before, after }: Change): ShownChange {
   const { noun } = kinds[kind];
   if (after === null) return { noun, name, action: "remove", keys: [] };
-  const [was, will] = [
-    before === null ? new Map<string, string>() : flattenSpec(kind, before, true),
-    flattenSpec(kind, after, before !== null),
-  ];
+  const was = before === null ? new Map<string, string>() : flattenSpec(kind, before, true);
+  const will = flattenSpec(kind, after, before !== null);
   const all = [...new Set([...will.keys(), ...was.keys()])];
   const keys = all
     .map((key) => ({ key, before: was.get(key) ?? null, after: will.get(key) ?? null }))

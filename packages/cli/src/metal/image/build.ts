@@ -20,8 +20,11 @@ import { steps } from "./steps.ts";
 import { createToken, memberAddresses, requireImageTokens, withImages } from "./tokens.ts";
 
 export const run: Run = (call, shell) => {
-  const [options, network, given] = [partOptions(call, shell), installerNetwork(call), givenAddresses(call)];
-  const [uses, ttlMs] = [integerIn(call, "uses", 1, 50_000) ?? 10, parseTtl(call.text("ttl") ?? "1d")];
+  const options = partOptions(call, shell);
+  const network = installerNetwork(call);
+  const given = givenAddresses(call);
+  const uses = integerIn(call, "uses", 1, 50_000) ?? 10;
+  const ttlMs = parseTtl(call.text("ttl") ?? "1d");
   return withImages(call, shell, async (connection) => {
     const file = resolve(call.args["file"] ?? `aether-${connection.context.cluster.name}.iso`);
     const format = detectFormat(file);

@@ -84,7 +84,8 @@ const ownSources = async (): Promise<string> =>
 /** Debian 12 at the mirrors that this computer uses, whichever release it runs. `targets`: a URI and a component in each line. */
 export function sourcesFrom(targets: string): string {
   const mirror = (archive: string) => new RegExp(`^(\\S+/${archive}(?:\\.list)?)/? main$`, "m").exec(targets)?.[1];
-  const [main, security] = [mirror("debian"), mirror("debian-security")];
+  const main = mirror("debian");
+  const security = mirror("debian-security");
   if (main === undefined || security === undefined)
     throw usage(
       "this computer's apt does not use Debian's archive and its security updates",

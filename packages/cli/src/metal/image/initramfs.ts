@@ -45,7 +45,8 @@ function encodeEntry(entry: Entry): readonly [mode: number, content: Buffer | st
 }
 
 function record(path: string, inode: number, mode: number, content: Buffer | string): readonly Buffer[] {
-  const [name, bytes] = [Buffer.from(`${path}\0`), typeof content === "string" ? Buffer.from(content) : content];
+  const name = Buffer.from(`${path}\0`);
+  const bytes = typeof content === "string" ? Buffer.from(content) : content;
   // inode, mode, user, group, links, time, size, four device numbers, the name's size, checksum
   const fields = [inode, mode, 0, 0, 1, 0, bytes.length, 0, 0, 0, 0, name.length, 0];
   const header = Buffer.from(`070701${fields.map((field) => field.toString(16).padStart(8, "0")).join("")}`);

@@ -94,7 +94,10 @@ export class Kernel {
   }
 
   private constructor(name: KernelName, folder: string, tools: Tools) {
-    [this.name, this.flavour, this.folder, this.#tools] = [name, flavours[name], folder, tools];
+    this.#tools = tools;
+    this.folder = folder;
+    this.flavour = flavours[name];
+    this.name = name;
     this.release = readdirSync(join(folder, "lib/modules")).join("");
   }
 

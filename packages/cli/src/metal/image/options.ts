@@ -41,12 +41,10 @@ export function givenAddresses(call: Invocation): readonly string[] {
 }
 
 export function installerNetwork(call: Invocation): ImageNetwork {
-  const [mode, vlan, address, gateway] = [
-    call.text("bond"),
-    integerIn(call, "vlan", 1, 4_094),
-    call.text("ip"),
-    call.text("gateway"),
-  ];
+  const mode = call.text("bond");
+  const vlan = integerIn(call, "vlan", 1, 4_094);
+  const address = call.text("ip");
+  const gateway = call.text("gateway");
   if (mode !== undefined && !bondModes.includes(mode)) throw wrongFlag("bond", mode, `one of ${bondModes.join(", ")}`);
   const [, ip = "", bits] = /^(.+)\/(\d{1,3})$/.exec(address ?? "") ?? [];
   if (address !== undefined && (isIP(ip) === 0 || Number(bits) > (isIP(ip) === 4 ? 32 : 128)))

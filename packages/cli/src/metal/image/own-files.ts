@@ -23,7 +23,8 @@ export async function listOwnFiles(folder: string): Promise<readonly OwnFile[]> 
   const refusal = (name: string, why: string, hint: string) => usage(`${printable(join(folder, name))} ${why}`, hint);
   const walk = async (below: string): Promise<void> => {
     for (const name of (await readdir(join(folder, below))).toSorted().map((one) => join(below, one))) {
-      const [from, path] = [join(folder, name), name.replace(mergedFolders, "usr/")];
+      const from = join(folder, name);
+      const path = name.replace(mergedFolders, "usr/");
       const stats = await lstat(from);
       if (stats.isDirectory()) await walk(name);
       else if (stats.isSymbolicLink()) files.push({ path, link: await readlink(from) });

@@ -16,11 +16,9 @@ import { buildSystem, systemNeeds } from "./system.ts";
 import { requireImageTokens, withImages } from "./tokens.ts";
 
 export const run: Run = async (call, shell) => {
-  const [options, name, more] = [
-    partOptions(call, shell),
-    call.text("name") ?? "debian",
-    call.texts("package").flatMap((text) => text.split(",")),
-  ];
+  const options = partOptions(call, shell);
+  const name = call.text("name") ?? "debian";
+  const more = call.texts("package").flatMap((text) => text.split(","));
   if (!tagNamePattern.test(name)) throw wrongFlag("name", name, tagWord.expected);
   const wrong = more.find((one) => !/^[a-z0-9][a-z0-9+.-]{0,99}[a-z0-9+]$/.test(one));
   if (wrong !== undefined) throw wrongFlag("package", wrong, "the name of a Debian package");

@@ -98,7 +98,9 @@ const executable = (path: string): Entry => ({ bytes: withoutSymbols(readFileSyn
 
 /** An ELF file up to the end of its last segment, and without section headers (elf(5)). That takes 18 MB off Node. */
 export function withoutSymbols(elf: Buffer): Buffer {
-  const [first, size, count] = [Number(elf.readBigUInt64LE(0x20)), elf.readUInt16LE(0x36), elf.readUInt16LE(0x38)];
+  const first = Number(elf.readBigUInt64LE(0x20));
+  const size = elf.readUInt16LE(0x36);
+  const count = elf.readUInt16LE(0x38);
   const endOf = (header: number): number => Number(elf.readBigUInt64LE(header + 8) + elf.readBigUInt64LE(header + 32));
   const end = Math.max(...Array.from({ length: count }, (_, at) => endOf(first + at * size)));
   return elf.subarray(0, end).fill(0, 0x28, 0x30).fill(0, 0x3c, 0x40);

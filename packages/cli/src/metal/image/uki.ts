@@ -24,10 +24,13 @@ export function makeUki({ stub, kernel, commandLine, initramfs }: UkiParts): Buf
   const coff = stub.readUInt32LE(0x3c) + 4;
   const optional = coff + 20;
   // Each section starts on a block boundary, so that a rollout can reuse the blocks of a kernel that has not changed.
-  const [inMemory, inFile] = [stub.readUInt32LE(optional + 32), Math.max(stub.readUInt32LE(optional + 36), blockBytes)];
+  const inMemory = stub.readUInt32LE(optional + 32);
+  const inFile = Math.max(stub.readUInt32LE(optional + 36), blockBytes);
   const head = padded(stub, inFile);
   const parts = [head];
-  let [count, address, offset] = [head.readUInt16LE(coff + 2), roundUp(head.readUInt32LE(optional + 56), inMemory), head.length];
+  let count = head.readUInt16LE(coff + 2);
+  let address = roundUp(head.readUInt32LE(optional + 56), inMemory);
+  let offset = head.length;
   for (const [name, bytes] of Object.entries(sections)) {
     const at = optional + head.readUInt16LE(coff + 16) + count * sectionHeaderBytes;
     if (at + sectionHeaderBytes > head.readUInt32LE(optional + 60)) throw new Error("the EFI stub has no room for more sections");

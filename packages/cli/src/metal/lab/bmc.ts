@@ -67,7 +67,8 @@ async function route(machines: readonly Managed[], method: string, path: string,
     }
     // Not part of Redfish: plugs or pulls the cable of a card, counted from 1.
     case "POST Actions/Oem/Aether.SetLink": {
-      const [nic, isUp] = [machine.ports.findIndex((_, index) => index + 1 === at(body, "Card")), at(body, "Up")];
+      const nic = machine.ports.findIndex((_, index) => index + 1 === at(body, "Card"));
+      const isUp = at(body, "Up");
       if (nic === -1 || typeof isUp !== "boolean") return refusal(400, "Card must be a card's number, and Up true or false");
       machine.setLink(nic, isUp);
       return [204];
@@ -78,7 +79,8 @@ async function route(machines: readonly Managed[], method: string, path: string,
 }
 
 function overrideBoot(machine: Managed, boot: unknown): Answer {
-  const [target, enabled] = [at(boot, "BootSourceOverrideTarget"), at(boot, "BootSourceOverrideEnabled") ?? "Once"];
+  const target = at(boot, "BootSourceOverrideTarget");
+  const enabled = at(boot, "BootSourceOverrideEnabled") ?? "Once";
   const isCleared = enabled === "Disabled" || target === "None";
   if (!isCleared && (!media.includes(target) || enabled !== "Once")) return refusal(400, "a boot override is Cd or Usb, Once");
   machine.bootsFromMedium = !isCleared;

@@ -6,7 +6,8 @@ import { findBox, findLab, withBmc } from "./client.ts";
 import { powerActions } from "./commands.ts";
 
 export const power: Run = async (call, shell) => {
-  const [action, isFromMedium] = [call.arg("action").toLowerCase(), call.switched("from-medium")];
+  const action = call.arg("action").toLowerCase();
+  const isFromMedium = call.switched("from-medium");
   const type = new Map(Object.entries(powerActions)).get(action);
   if (type === undefined) throw usage(`${JSON.stringify(call.arg("action"))} is no action`, "use on, off or reset");
   const { lab, files } = await findLab(call, shell);
@@ -23,7 +24,8 @@ export const power: Run = async (call, shell) => {
 };
 
 export const link: Run = async (call, shell) => {
-  const [card, state] = [Number(call.arg("card")), call.arg("state").toLowerCase()];
+  const card = Number(call.arg("card"));
+  const state = call.arg("state").toLowerCase();
   if (state !== "up" && state !== "down")
     throw usage(`${JSON.stringify(call.arg("state"))} is no state of a link`, "use up or down");
   const { lab, files } = await findLab(call, shell);

@@ -13,7 +13,8 @@ const bytesMax = 4 << 20;
 export const run: Run = async (call, shell) => {
   const { lab, files } = await findLab(call, shell);
   const file = join(files.folder, findBox(lab, call.arg("box")).name, "console.log");
-  let [offset, unfinished] = [0, ""];
+  let offset = 0;
+  let unfinished = "";
   do {
     const size = statSync(file, { throwIfNoEntry: false })?.size ?? 0;
     // The file may have shrunk: a long log is rotated when the machine boots.

@@ -56,7 +56,8 @@ describe.skipIf(labObstacle() !== null)("two machines in a lab", { timeout: 1_50
 
     boxes = await page.boxes();
     expect(boxes.map(({ phase }) => phase)).toEqual(["active", "active"]);
-    const [first, second] = [await stepsOf(0), await stepsOf(1)];
+    const first = await stepsOf(0);
+    const second = await stepsOf(1);
     const way = ["MachineDiscovered", "MachineCommissioned", "MachineInstallBegun", "MachineInstalled", "MachineActivated"];
     expect(first.filter((step) => way.includes(step))).toEqual(way);
     expect(second.filter((step) => way.includes(step))).toEqual(way.toSpliced(2, 0, "MachineInstallBegun"));

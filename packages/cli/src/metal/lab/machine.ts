@@ -82,7 +82,9 @@ export class Machine {
     if (child.pid !== undefined) setPriority(child.pid, Math.min(19, getPriority() + 5));
     const { promise: ended, resolve } = Promise.withResolvers<void>();
     const qemu = { process: child, ended, restarts: false };
-    [this.#qemu, this.bootsFromMedium, this.fault] = [qemu, false, null];
+    this.#qemu = qemu;
+    this.bootsFromMedium = false;
+    this.fault = null;
     let errors = "";
     child.on("error", (error) => (errors = error.message));
     child.stdin?.on("error", () => undefined);

@@ -21,7 +21,8 @@ export async function fetchMachines(api: Api, boxes: readonly Box[]): Promise<re
 /** Retires and forgets them, and gives their names. A node that answers gets some time to hand its work on. */
 export async function removeRows(api: Api, boxes: readonly Box[], report: (text: string) => void): Promise<readonly string[]> {
   const { machines } = clientOf(api);
-  const [removed, forceAt] = [[] as string[], performance.now() + drainMs];
+  const removed: string[] = [];
+  const forceAt = performance.now() + drainMs;
   return waitFor({ what: "the machines are retired", withinMs: 2 * drainMs, everyMs: 300, say: report }, async () => {
     const rows = (await fetchMachines(api, boxes)).filter((row) => row !== undefined);
     for (const { name, node, phase, link, request } of rows) {

@@ -23,7 +23,9 @@ import { Machine } from "./machine.ts";
 import { gatewayCommand } from "./qemu-command.ts";
 import { EthernetSwitch } from "./switch.ts";
 
-const [announceMs, pollMs, fenceLevelsMs] = [1_000, 250, 3_000];
+const announceMs = 1_000;
+const pollMs = 250;
+const fenceLevelsMs = 3_000;
 
 export const run: Run = async (call, shell) => {
   const files = labFiles(shell.home, call.arg("cluster"));
@@ -59,7 +61,8 @@ async function keepFenceLevels(
   declare: ReturnType<typeof fenceLevelDeclarer>,
   machines: readonly Machine[],
 ): Promise<never> {
-  let [connection, lastFault] = [undefined as Connection | undefined, ""];
+  let connection = undefined as Connection | undefined;
+  let lastFault = "";
   for (; ; await sleep(fenceLevelsMs)) {
     try {
       connection ??= await connectContext(chooseContext(await readContexts(shell.home), lab.context, undefined));
@@ -70,7 +73,8 @@ async function keepFenceLevels(
     } catch (error) {
       if (String(error) !== lastFault) shell.err(`fence levels are not declared: ${String(error)}\n`);
       connection?.close();
-      [connection, lastFault] = [undefined, String(error)];
+      connection = undefined;
+      lastFault = String(error);
     }
   }
 }

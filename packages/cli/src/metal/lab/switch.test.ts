@@ -5,7 +5,8 @@ import { describe, expect, it } from "vitest";
 import { EthernetSwitch, type Port } from "./switch.ts";
 
 const everyone = "ffffffffffff";
-const [a, b] = ["52540000000a", "52540000000b"];
+const a = "52540000000a";
+const b = "52540000000b";
 const frame = (to: string, from: string, tag = ""): string => `${to}${from}${tag}0800${"ab".repeat(46)}`;
 const framed = (hex: string): Buffer => Buffer.from((hex.length / 2).toString(16).padStart(8, "0") + hex, "hex");
 
@@ -23,7 +24,9 @@ function plugged(ethernet: EthernetSwitch, vlan: number | null) {
 describe("the lab's switch", () => {
   it("floods a frame until it has learnt where its receiver is", async () => {
     const ethernet = new EthernetSwitch();
-    const [one, two, three] = [plugged(ethernet, null), plugged(ethernet, null), plugged(ethernet, null)];
+    const one = plugged(ethernet, null);
+    const two = plugged(ethernet, null);
+    const three = plugged(ethernet, null);
     one.send(frame(b, a));
     const flooded = framed(frame(b, a)).toString("hex");
     expect([await one.take(), await two.take(), await three.take()]).toEqual(["", flooded, flooded]);
@@ -33,7 +36,8 @@ describe("the lab's switch", () => {
 
   it("passes only frames with the port's tag, and tags what it sends there", async () => {
     const ethernet = new EthernetSwitch();
-    const [box, gateway] = [plugged(ethernet, 100), plugged(ethernet, null)];
+    const box = plugged(ethernet, 100);
+    const gateway = plugged(ethernet, null);
     for (const tag of ["", "81000065", "8100e064"]) box.send(frame(everyone, a, tag));
     expect(await gateway.take()).toBe(framed(frame(everyone, a)).toString("hex"));
     expect(box.port).toMatchObject({ forwarded: 1, dropped: 2 });
@@ -43,7 +47,9 @@ describe("the lab's switch", () => {
 
   it("carries nothing on a port that is down, and looks for its addresses elsewhere", async () => {
     const ethernet = new EthernetSwitch();
-    const [first, second, gateway] = [plugged(ethernet, null), plugged(ethernet, null), plugged(ethernet, null)];
+    const first = plugged(ethernet, null);
+    const second = plugged(ethernet, null);
+    const gateway = plugged(ethernet, null);
     first.send(frame(everyone, a));
     await Promise.all([second.take(), gateway.take()]);
     first.port.isUp = false;
@@ -58,7 +64,8 @@ describe("the lab's switch", () => {
 
   it("keeps a machine's own LLDP from the others", async () => {
     const ethernet = new EthernetSwitch();
-    const [one, two] = [plugged(ethernet, null), plugged(ethernet, null)];
+    const one = plugged(ethernet, null);
+    const two = plugged(ethernet, null);
     one.send(frame("0180c200000e", a));
     expect(await two.take()).toBe("");
   });
@@ -67,7 +74,8 @@ describe("the lab's switch", () => {
     fc.assert(
       fc.asyncProperty(fc.integer({ min: 1, max: 99 }), fc.uint8Array({ maxLength: 17 }), async (size, runt) => {
         const ethernet = new EthernetSwitch();
-        const [one, two] = [plugged(ethernet, null), plugged(ethernet, null)];
+        const one = plugged(ethernet, null);
+        const two = plugged(ethernet, null);
         const whole = framed(frame(b, a));
         const bytes = Buffer.concat([whole, framed(Buffer.from(runt).toString("hex")), whole]);
         for (let at = 0; at < bytes.length; at += size) one.far.write(bytes.subarray(at, at + size));

@@ -13,7 +13,9 @@ export interface Port {
 
 export const switchName = "lab-switch";
 const switchMac = Buffer.from("02ae7e000001", "hex");
-const [frameBytesMax, queuedBytesMax, addressesMax] = [65_536, 4 << 20, 1_024];
+const frameBytesMax = 65_536;
+const queuedBytesMax = 4 << 20;
+const addressesMax = 1_024;
 const tagType = 0x81_00;
 
 export class EthernetSwitch {
@@ -53,7 +55,8 @@ export class EthernetSwitch {
     from.forwarded += 1;
     if (this.#learnt.size >= addressesMax) this.#learnt.clear();
     this.#learnt.set(frame.readUIntBE(6, 6), from);
-    const [addresses, rest] = [frame.subarray(0, 12), frame.subarray(vlan === null ? 12 : 16)];
+    const addresses = frame.subarray(0, 12);
+    const rest = frame.subarray(vlan === null ? 12 : 16);
     const known = this.#learnt.get(frame.readUIntBE(0, 6));
     for (const to of known?.isUp === true ? [known] : this.#cables.keys())
       if (to !== from) this.#write(to, to.vlan === null ? [addresses, rest] : [addresses, words(tagType, to.vlan), rest]);

@@ -12,7 +12,8 @@ import { findLab } from "./client.ts";
 import { consoleLines } from "./console-lines.ts";
 import { listBoxes } from "./lab-file.ts";
 
-const [bytesMax, linesMax] = [4 << 20, 200];
+const bytesMax = 4 << 20;
+const linesMax = 200;
 
 /** Null unless the node is a machine of this computer's lab, and its firmware has met a trial. */
 export async function readTrialConsole(api: Api, node: string, call: Invocation, shell: Shell): Promise<string | null> {

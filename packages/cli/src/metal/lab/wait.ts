@@ -26,9 +26,11 @@ const stuckMs = 10_000;
 
 export const run: Run = async (call, shell) => {
   const { lab, files } = await findLab(call, shell);
-  const [boxes, progress] = [listBoxes(lab), follow(shell)];
+  const boxes = listBoxes(lab);
+  const progress = follow(shell);
   const waiting = { what: "all machines are active", withinMs: call.duration("timeout") ?? 600_000, everyMs: 1_000 };
-  let [before, changed] = [[] as readonly string[], performance.now()];
+  let before = [] as readonly string[];
+  let changed = performance.now();
   const rows = await withImages(call, shell, ({ api }) =>
     withBmc(files, (bmc) =>
       waitFor({ ...waiting, hint: "see what a machine says: aether lab console BOX" }, async () => {
@@ -41,7 +43,8 @@ export const run: Run = async (call, shell) => {
         const statuses = systems.map((system, at) => boxStatus(system, found[at]));
         const fresh = statuses.filter(({ text }) => !before.includes(text));
         for (const { text } of fresh) progress.tell(text);
-        [before, changed] = [statuses.map(({ text }) => text), fresh.length > 0 ? performance.now() : changed];
+        before = statuses.map(({ text }) => text);
+        changed = fresh.length > 0 ? performance.now() : changed;
         const open = statuses.filter(({ isActive }) => isActive !== true);
         if (open[0] === undefined) return { ready: found };
         if (open.every(({ next }) => next !== undefined) && performance.now() - changed > stuckMs)

@@ -38,7 +38,8 @@ export async function followMachines(
 ): Promise<MachineDetail[]> {
   const progress = follow(shell);
   const open = new Map(asked.map(({ name, index }) => [name, new Timeline(name, index - 1)]));
-  const [seen, failures] = [new Map<string, MachineDetail>(), new Array<Failure>()];
+  const seen = new Map<string, MachineDetail>();
+  const failures = new Array<Failure>();
   const probe = async (): Promise<Probed<null>> => {
     let advanced = false;
     for (const [name, timeline] of open) {

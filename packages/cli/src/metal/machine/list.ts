@@ -32,7 +32,8 @@ const columns: readonly Column<MachineShown>[] = [
   { title: "UNTIL", cell: ({ waits }) => (waits?.until ? momentText(waits.until) : ""), wide: true },
   { title: "NEXT", cell: ({ waits }) => printable(waits?.next ?? ""), wide: true },
 ];
-const [hintsMax, waitCharsMax] = [10, 44];
+const hintsMax = 10;
+const waitCharsMax = 44;
 
 /** `aether machine list`. */
 export const run: Run = (call, shell) => {
@@ -83,9 +84,11 @@ async function watch(read: () => Promise<readonly MachineShown[]>, call: Invocat
 
 /** When not all fit, those that wait for a person come first, then those on their way. */
 function renderScreen(machines: readonly MachineShown[], call: Invocation, shell: Shell): string {
-  const [room, rank] = [rowsOnScreen(shell), ({ held, waits }: MachineShown) => (held ? 0 : waits === null ? 2 : 1)];
+  const room = rowsOnScreen(shell);
+  const rank = ({ held, waits }: MachineShown) => (held ? 0 : waits === null ? 2 : 1);
   const shown = machines.length <= room ? machines : machines.toSorted((a, b) => rank(a) - rank(b)).slice(0, room);
-  const [active, held] = [machines.filter(({ phase }) => phase === "active"), machines.filter((machine) => machine.held)];
+  const active = machines.filter(({ phase }) => phase === "active");
+  const held = machines.filter((machine) => machine.held);
   const hidden = machines.length <= room ? "" : `; ${machines.length - room} not shown`;
   return `${table(shown, call, shell)}${counted(machines.length, "machine")}, ${active.length} active, ${held.length} held${hidden}\n`;
 }

@@ -33,7 +33,9 @@ class = "worker"
 const patiently = { timeout: 60_000, interval: 100 };
 
 describe("aether machine", { timeout: 120_000 }, () => {
-  const [operator, bmc, stopping] = [new Operator("metal", toml), new FakeRedfish(), new AbortController()];
+  const operator = new Operator("metal", toml);
+  const bmc = new FakeRedfish();
+  const stopping = new AbortController();
   operator.env["AETHER_SECRET_METAL"] = "5f0c1e7a9b3d48c2a6e0f4b8d2c6a1e3";
   const used = aDisk({
     serial: "OLD-2",

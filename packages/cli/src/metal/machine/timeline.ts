@@ -19,7 +19,8 @@ export class Timeline {
 
   /** It begins after the entry `index`. */
   constructor(machine: string, index = 0) {
-    [this.#machine, this.#index] = [machine, index];
+    this.#machine = machine;
+    this.#index = index;
   }
 
   /** The entries after the last one that was passed to `tell`. */
@@ -31,7 +32,8 @@ export class Timeline {
   tell(entry: EntryAnswer, prefix = ""): { readonly entry: EntryAnswer; readonly text: string } {
     const events = entry.events.filter(({ id, type }) => id === this.#machine && eventCatalog.get(type)?.noun === machines.name);
     const took = this.#at === undefined ? "" : `+${humanDuration(entry.at - this.#at)}`;
-    [this.#index, this.#at] = [entry.index, entry.at];
+    this.#index = entry.index;
+    this.#at = entry.at;
     const lines = events.map((event, at) => {
       const { text, phase } = describeEvent(event);
       return line(momentText(entry.at), at === 0 ? took : "", phase ?? "", prefix + printable(text));

@@ -43,7 +43,9 @@ const requested = async (name: string, written: Promise<Written>): Promise<Asked
 
 export const approve: Run = (call, shell) =>
   withMachines(call, shell, async (api) => {
-    const [given, names, asked] = [call.texts("machine"), new Set<string>(), new Array<Asked>()];
+    const given = call.texts("machine");
+    const names = new Set<string>();
+    const asked = new Array<Asked>();
     if (given.length > 1 && call.text("node") !== undefined)
       throw usage("--node names one machine's node", "approve them one by one");
     // All names are resolved first: a machine may be named twice, also by its node, and a wrong name then approves nothing.
@@ -54,7 +56,8 @@ export const approve: Run = (call, shell) =>
   });
 
 function parseForceFlags(call: Invocation) {
-  const [force, reason] = [call.switched("force"), call.text("reason")];
+  const force = call.switched("force");
+  const reason = call.text("reason");
   if (force && (reason ?? "").trim() === "") throw usage("--force needs --reason", "say why: it stays in the history");
   return { force, reason };
 }
@@ -135,7 +138,8 @@ export const release: Run = (call, shell) =>
 
 export const retire: Run = (call, shell) =>
   withMachine(call, shell, async (api, machine) => {
-    const [options, keepDisks] = [parseForceFlags(call), call.switched("keep-disks")];
+    const options = parseForceFlags(call);
+    const keepDisks = call.switched("keep-disks");
     if (keepDisks && call.switched("consent-wipe"))
       throw usage("give either --keep-disks or --consent-wipe", "see: aether machine retire --help");
     const wipes = !keepDisks && hasNode(machine);

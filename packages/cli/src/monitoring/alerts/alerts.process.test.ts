@@ -13,7 +13,8 @@ import { Operator } from "../../testing/operator.ts";
 
 const operator = new Operator("told", '[cluster]\nname = "{name}"\nsize = 3\n[cloud]\nprovider = "local"\n');
 const hook = await startHook();
-const [signingKey, hiddenPath] = ["key-of-the-hook", "/hidden-path"];
+const signingKey = "key-of-the-hook";
+const hiddenPath = "/hidden-path";
 const patiently = { timeout: 90_000, interval: 200 };
 
 /** No word has a space. */

@@ -126,7 +126,8 @@ export const ack = withAlerts(async (api, call, shell) => {
 
 export const silence = withAlerts(async (api, call, shell) => {
   const forMs = parseSpanFlag("for", call.text("for") ?? "1h", 30 * 86_400_000);
-  const [pattern, body] = [parsePattern(call), { forMs, because: call.text("reason") ?? "" }];
+  const pattern = parsePattern(call);
+  const body = { forMs, because: call.text("reason") ?? "" };
   const { answer, index } = await clientOf(api).alerts.silence(pattern, once({ body }));
   const words = `${pattern} is silenced until ${momentText(answer.until)} UTC; it matches ${counted(answer.alerts.length, "alert")} now`;
   printResult(call, shell, { pattern, ...answer, index }, words);

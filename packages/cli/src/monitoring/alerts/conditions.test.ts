@@ -71,8 +71,10 @@ const sample = (type: string, changes: object = {}): DomainEvent => ({
   ...changes,
 });
 
-const [fresh, day] = [new AlertBench(), 86_400_000];
-const [{ now }, { index }] = [fresh, fresh.world];
+const fresh = new AlertBench();
+const day = 86_400_000;
+const { now } = fresh;
+const { index } = fresh.world;
 const issued = (daysLeft: number) =>
   sample(CertificateIssued.type, { notBefore: now - (90 - daysLeft) * day, notAfter: now + daysLeft * day });
 const advanced = (trigger: Trigger, state: State = "preparing") =>

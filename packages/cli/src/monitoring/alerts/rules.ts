@@ -49,7 +49,9 @@ export const list = withAlerts(async (api, call, shell) => {
 });
 
 export const set = withAlerts(async (api, call, shell) => {
-  const [name, changes, rules] = [parseName(call, RuleName), parseChanges(call), await readRules(api)];
+  const name = parseName(call, RuleName);
+  const changes = parseChanges(call);
+  const rules = await readRules(api);
   const before = rules.find((rule) => rule.name === name);
   const { kind } = changes;
   if (before === undefined && kind === undefined) {
@@ -93,7 +95,9 @@ function parseChanges(call: Invocation): Record<string, unknown> & Pick<RuleSett
   if (other !== undefined) throw usage(`--${kind} and --${other} cannot be combined`, "make two rules");
   if (call.switched("on") && call.switched("off")) throw usage("--on and --off cannot be combined", help);
   if ((call.duration("over") ?? Infinity) < 20_000) throw usage("--over is at least 20s", "nodes are measured every 10 s");
-  const [watched, scope, subjects] = [kind && call.text(kind), parseScope(call), call.text("subjects")];
+  const watched = kind && call.text(kind);
+  const scope = parseScope(call);
+  const subjects = call.text("subjects");
   const given = {
     ...Object.fromEntries(numberFlags.map((flag) => [flag, parseNumberFlag(call, flag)])),
     ...Object.fromEntries(["over", "for", "clear"].map((flag) => [`${flag}Ms`, call.duration(flag)])),

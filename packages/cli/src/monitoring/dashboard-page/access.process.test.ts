@@ -182,7 +182,8 @@ describe.skipIf(chromiumPath === undefined)("access to the dashboard", { timeout
     await tab.sees(markup, tab.page.getByRole("rowheader"));
     await tab.link("a folder/").click();
     await tab.sees("This folder is empty");
-    const [name, buffer] = [`-${"ä long name ".repeat(10)}.bin`, randomBytes(1_500_001)];
+    const name = `-${"ä long name ".repeat(10)}.bin`;
+    const buffer = randomBytes(1_500_001);
     const choose = (bytes: Buffer) =>
       tab.page.locator("input[type=file]").setInputFiles({ name, mimeType: "text/plain", buffer: bytes });
     await choose(Buffer.from("first"));
@@ -209,7 +210,9 @@ describe.skipIf(chromiumPath === undefined)("access to the dashboard", { timeout
   });
 
   it("the member refuses each action to a viewer, and to the people of another tenant", async () => {
-    const [admin, viewer, bob] = [await linkedToken(), await linkedToken("--role viewer"), await tokenOf(tab)];
+    const admin = await linkedToken();
+    const viewer = await linkedToken("--role viewer");
+    const bob = await tokenOf(tab);
     const [all, ofViewer, ofBob] = await Promise.all(
       [admin, viewer, bob].map(async (token) => (await ask<SessionAnswer>(token, "GET /session")).routes),
     );
@@ -228,7 +231,8 @@ describe.skipIf(chromiumPath === undefined)("access to the dashboard", { timeout
     await typed("aether volume create strongbox --size 16MiB --tenant rival");
     await typed("aether git add ./repo --name rivals-repo --tenant rival --detach");
     const { spec, instances, volumes } = await ask<WorkloadShown>(admin, "GET /v1/workloads/ledger");
-    const [placement, volume] = [instances[0]!.placement, volumes[0]!.id];
+    const placement = instances[0]!.placement;
+    const volume = volumes[0]!.id;
     // With one node the migration fails, but it is an operation.
     expect
       .soft(await ask(admin, "PUT /v1/volume-migrations/0123abcf", { volume }))

@@ -160,7 +160,8 @@ describe.skipIf(chromiumPath === undefined)("applications in the dashboard", { t
     await tab.goTo("#/log?q=ClusterReady");
     const shift = async (): Promise<number> => {
       const time = tab.page.locator("main time").first();
-      const [text, utc] = [await time.innerText(), await time.getAttribute("datetime")];
+      const text = await time.innerText();
+      const utc = await time.getAttribute("datetime");
       const minutes = (Date.parse(`${utc!.slice(0, 10)}T${text.slice(-8)}Z`) - Date.parse(utc!)) / 60_000;
       return (minutes + 1_440) % 1_440;
     };

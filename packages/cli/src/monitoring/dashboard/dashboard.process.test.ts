@@ -61,7 +61,9 @@ describe("the dashboard of three members", { timeout: 120_000 }, () => {
   );
   const linkOf = (home: string, body = {}) =>
     withApi(home, (api) => api.call<LinkAnswer>("POST", "/v1/dashboard/links", { body }));
-  let [origin, code, token] = ["", "", ""];
+  let origin = "";
+  let code = "";
+  let token = "";
   let origins: readonly string[] = [];
   const sessionOf = async (home: string, body = {}): Promise<string> =>
     (await signIn(origin, (await linkOf(home, body)).code)).body.token;
@@ -70,7 +72,8 @@ describe("the dashboard of three members", { timeout: 120_000 }, () => {
     (await withApi(admin.home, (api) => api.call<{ index: number }>("PUT", `/v1/settings/${key}`, { body: { value } }))).index;
 
   async function homeOf(name: string, ...more: string[]): Promise<string> {
-    const [home, file] = [join(admin.folder, name), join(admin.folder, `${name}.pem`)];
+    const home = join(admin.folder, name);
+    const file = join(admin.folder, `${name}.pem`);
     await admin.json("operator", "add", name, "--file", file, ...more);
     expect(await admin.begin(["context", "import", file], { AETHER_HOME: home }).ended).toMatchObject({ code: exit.done });
     return home;
@@ -126,7 +129,8 @@ describe("the dashboard of three members", { timeout: 120_000 }, () => {
   it("writes under the person's name, streams the change, finds it, and shows the world before it", async () => {
     const stream = await follow(origin, token);
     expect(stream.now).toMatchObject({ nodes: { length: 3 }, status: { stale: false } });
-    const [red, blue] = [await set("colour", "Red"), await set("colour", "blue")];
+    const red = await set("colour", "Red");
+    const blue = await set("colour", "blue");
     await withApi(admin.home, (api) => api.call("POST", "/v1/nodes/n2/label", { body: { labels: { rack: "r7" } } }));
     const silence = await ask<{ index: number }>(`${origin}/v1/silences/node-lost:n9`, {
       method: "PUT",

@@ -19,7 +19,8 @@ import { parseSpanFlag } from "../../base/terminal/span.ts";
 const endMs = 5_000;
 
 export const run: Run = async (call, shell) => {
-  const [body, port] = [parseLinkRequest(call), call.integer("port")];
+  const body = parseLinkRequest(call);
+  const port = call.integer("port");
   if (port !== undefined && (port < 1 || port > 65_535))
     throw usage(`--port ${port} is not from 1 to 65535`, "for example --port 8400");
   const mustForward = call.switched("forward") || port !== undefined;
@@ -74,7 +75,8 @@ function explainQuorum(error: unknown): never {
 }
 
 function parseLinkRequest(call: Invocation): LinkRequest {
-  const [role, ttl] = [personRoles.find((one) => one === call.text("role")), call.text("ttl")];
+  const role = personRoles.find((one) => one === call.text("role"));
+  const ttl = call.text("ttl");
   return {
     direct: call.switched("direct"),
     ...(role !== undefined && { role }),

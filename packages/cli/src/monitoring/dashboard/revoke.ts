@@ -9,7 +9,8 @@ import { printResult } from "../../base/terminal/result.ts";
 import { readSessions } from "./sessions.ts";
 
 export const run: Run = async (call, shell) => {
-  const [given, all] = [call.args["session"]?.trim().toLowerCase(), call.switched("all")];
+  const given = call.args["session"]?.trim().toLowerCase();
+  const all = call.switched("all");
   // A whole link may be pasted. Only the id is taken from it, so that its secret part is neither sent nor printed.
   const id = /(?:^|#code=)([0-9a-f]{12})(?:\.|$)/.exec(given ?? "")?.[1];
   if (all ? given !== undefined : id === undefined)

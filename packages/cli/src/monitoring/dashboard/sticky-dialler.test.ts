@@ -9,9 +9,11 @@ it("a browser stays with one member until that fails or knows no leader", async 
     open: async (endpoint) => (dead.includes(endpoint) ? reject("not_ready", "no answer") : { endpoint }),
     isStale: async (endpoint) => stale.includes(endpoint),
   });
-  let [dead, stale] = ["", ""];
+  let dead = "";
+  let stale = "";
   const reachedWith = async (deadNow: string, staleNow: string) => {
-    [dead, stale] = [deadNow, staleNow];
+    dead = deadNow;
+    stale = staleNow;
     vi.advanceTimersByTime(61_000);
     const hops = [...(await Promise.all([dial(), dial()])), await dial()];
     return hops.map((hop) => ("rejected" in hop ? "-" : hop.endpoint)).join("");

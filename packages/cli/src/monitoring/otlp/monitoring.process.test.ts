@@ -37,7 +37,9 @@ beforeAll(async () => {
 afterAll(() => operator.dispose());
 
 describe.skipIf(!hasPrometheus)("Prometheus", () => {
-  let [address, access, listens] = ["", "", ""];
+  let address = "";
+  let access = "";
+  let listens = "";
   let prometheus: ChildProcess | undefined;
   afterAll(() => void prometheus?.kill("SIGKILL"));
   async function valuesOf(query: string): Promise<readonly number[]> {

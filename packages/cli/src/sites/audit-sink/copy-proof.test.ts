@@ -8,7 +8,8 @@ import { encodeEntry } from "@aether/store/internal/events/entry-codec";
 import { expect, it } from "vitest";
 import { CopyProof } from "./copy-proof.ts";
 
-const [home, other] = ["a".repeat(32), "b".repeat(32)];
+const home = "a".repeat(32);
+const other = "b".repeat(32);
 const ca = await deriveCa("a secret of this test", "proof");
 const member = (clusterId: string) => ca.issue({ clusterId, hosts: [], days: 1, name: "n1", role: "member" });
 const signers: Readonly<Record<string, IssuedCertificate>> = { [home]: await member(home), [other]: await member(other) };
@@ -17,7 +18,9 @@ const signers: Readonly<Record<string, IssuedCertificate>> = { [home]: await mem
 function copyOf(length: number, clusterAt = (_index: number) => home): readonly (readonly string[])[] {
   let chain = Buffer.from(chainGenesis).toString("hex");
   return Array.from({ length }, (_, upTo) => {
-    const [index, before, clusterId] = [upTo + 1, chain, clusterAt(upTo + 1)];
+    const index = upTo + 1;
+    const before = chain;
+    const clusterId = clusterAt(upTo + 1);
     const { key, certificate } = signers[clusterId]!;
     const facts = { upTo, chain, state: "00".repeat(32), signer: "n1" };
     const signed = { ...facts, certificate, signature: sign(key, checkpointStatement({ ...facts, clusterId })) };
@@ -86,7 +89,8 @@ it("no changed character of a signed entry goes unnoticed", () => {
   for (let round = 0; round < 300; round++) {
     const at = draw(lines.length - 1);
     // Base64 has spare bits at its end.
-    const [line, place] = [lines[at]!, draw(round % 2 ? 280 : lines[at]!.length - 6)];
+    const line = lines[at]!;
+    const place = draw(round % 2 ? 280 : lines[at]!.length - 6);
     const changed = `${line.slice(0, place)}${line[place] === "1" ? "2" : "1"}${line.slice(place + 1)}`;
     expect(verdict([lines.with(at, changed)], { from: 1, to: 4 }).verified, changed).toBe(false);
   }

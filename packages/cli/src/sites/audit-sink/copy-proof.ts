@@ -64,7 +64,8 @@ export class CopyProof {
 
   /** The copy must hold all of `range`, and sign it. From 0 and to Infinity stand for its own ends. */
   constructor(caPem: string, range = { from: 0, to: Infinity }) {
-    [this.#ca, this.#range] = [caPem, range];
+    this.#ca = caPem;
+    this.#range = range;
   }
 
   /** How many entries it holds, complete or not. */
@@ -113,10 +114,12 @@ export class CopyProof {
   /** Over all clusters, because a recovered one goes on with the next index. */
   #checkCoverage(runs: readonly Run[]): void {
     const { from, to } = this.#range;
-    let [next, signed] = [from > 0 ? from : (runs[0]?.from ?? 0), 0];
+    let next = from > 0 ? from : (runs[0]?.from ?? 0);
+    let signed = 0;
     for (const run of runs) {
       if (run.from > next) this.#fault(`entries ${next} to ${run.from - 1} are missing`);
-      [next, signed] = [Math.max(next, run.to + 1), Math.max(signed, run.signedUpTo ?? 0)];
+      next = Math.max(next, run.to + 1);
+      signed = Math.max(signed, run.signedUpTo ?? 0);
     }
     if (to !== Infinity && signed < to) this.#fault(`no checkpoint covers entry ${to}`);
   }
@@ -169,7 +172,10 @@ export class CopyProof {
   }
 
   #runFrom(cluster: string, links: ReadonlyMap<number, Link>, from: number, endsInGap: boolean): Run {
-    let [index, chain, checkpoints, foreign] = [from, from === 1 ? hex(chainGenesis) : links.get(from)?.before, 0, 0];
+    let index = from;
+    let chain = from === 1 ? hex(chainGenesis) : links.get(from)?.before;
+    let checkpoints = 0;
+    let foreign = 0;
     let signedUpTo: number | null = null;
     let signedIn = "";
     for (let link = links.get(index); link !== undefined; link = links.get(++index)) {
@@ -181,9 +187,11 @@ export class CopyProof {
       // A checkpoint for an entry before the run has nothing to be compared with.
       if (typeof link.signs !== "object" || link.signs.upTo < from) continue;
       const { upTo } = link.signs;
-      if (upTo < index && links.get(upTo)?.after === link.signs.chain)
-        [signedUpTo, signedIn, checkpoints] = [upTo, link.signs.cluster, checkpoints + 1];
-      else this.#fault(`the entries up to ${upTo} are not those that a member signed in entry ${index}`);
+      if (upTo < index && links.get(upTo)?.after === link.signs.chain) {
+        signedUpTo = upTo;
+        signedIn = link.signs.cluster;
+        checkpoints = checkpoints + 1;
+      } else this.#fault(`the entries up to ${upTo} are not those that a member signed in entry ${index}`);
     }
     if (foreign > (signedUpTo ?? 0))
       this.#fault(`the checkpoint in entry ${foreign} is of another CA; after a rotation of the secret, give the newest CA`);

@@ -84,7 +84,8 @@ const columns: readonly Column<SinkAnswer>[] = [
 
 /** No message repeats the target: it may hold a password. */
 function parseTarget(call: Invocation): SinkTarget {
-  const [given, caFile] = [call.arg("target"), call.text("ca")];
+  const given = call.arg("target");
+  const caFile = call.text("ca");
   const url = URL.parse(given);
   const type = given.startsWith("/") ? "file" : url?.protocol === "tls:" ? "syslog" : url?.protocol === "https:" ? "https" : null;
   if (type === null)
@@ -92,7 +93,8 @@ function parseTarget(call: Invocation): SinkTarget {
       "the target must be the absolute path of a folder on the members, tls://HOST[:PORT] for syslog, or https://HOST/PATH",
       help,
     );
-  const [headers, clientCertificate] = [call.texts("header"), call.switched("client-certificate")];
+  const headers = call.texts("header");
+  const clientCertificate = call.switched("client-certificate");
   if (headers.length > 0 && type !== "https") throw usage("--header is only for HTTPS", help);
   if (clientCertificate && type !== "syslog") throw usage("--client-certificate is only for syslog", help);
   if (caFile !== undefined && type === "file") throw usage("--ca is only for syslog and HTTPS", help);

@@ -14,7 +14,8 @@ import { blockerLines } from "../../maintenance/operation/picture.ts";
 
 /** `aether site bond plan|flip BOND`. */
 export const run: Run = (call, shell) => {
-  const [request, isPlan] = [parseRequest(call), call.command.path[2] === "plan"];
+  const request = parseRequest(call);
+  const isPlan = call.command.path[2] === "plan";
   const given = isPlan ? undefined : call.text("digest")?.toLowerCase();
   if (given !== undefined && !/^[0-9a-f]{16}$/.test(given))
     throw usage("--digest takes 16 hex digits", "aether site bond plan prints them");
@@ -23,10 +24,8 @@ export const run: Run = (call, shell) => {
     if (isPlan) return printResult(call, shell, plan, formatPlan(plan));
     shell.err(`${formatPlan(plan)}\n`);
     await confirm(shell, `this interrupts ${plan.bond} for a moment`, call.switched("yes") || given !== undefined);
-    const [id, body] = [
-      randomBytes(4).toString("hex"),
-      { ...request, digest: given ?? plan.digest, reason: call.text("reason") },
-    ];
+    const id = randomBytes(4).toString("hex");
+    const body = { ...request, digest: given ?? plan.digest, reason: call.text("reason") };
     await clientOf(api).bondFlips.start(id, once({ body }));
     const operation = await readOperation(api, id);
     printResult(call, shell, operation, [`bond-flip ${id} is requested`, ...blockerLines(operation)].join("\n"));
@@ -40,7 +39,8 @@ function parseRequest(call: Invocation): FlipRequest {
       `--to takes the new mode${call.text("to") ? `, not ${printable(call.text("to") ?? "")}` : ""}`,
       `one of ${flipModes.join(", ")}`,
     );
-  const [nodes, primary] = [call.texts("node").map((node) => node.toLowerCase()), call.texts("primary")];
+  const nodes = call.texts("node").map((node) => node.toLowerCase());
+  const primary = call.texts("primary");
   if (nodes.length !== 0 && nodes.length !== 2) throw usage("a link has two ends", "give --node twice, or not at all");
   if (primary.length > 2) throw usage("a link has two ends", "give --primary once for both, or once for each");
   return {

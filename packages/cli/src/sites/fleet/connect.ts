@@ -17,7 +17,9 @@ import { waitFor } from "../../base/terminal/wait.ts";
 const addressesMax = 16;
 
 export const connect: Run = async (call, shell) => {
-  const [hub, caFile, given] = [call.args["hub"], call.text("ca"), call.texts("address")];
+  const hub = call.args["hub"];
+  const caFile = call.text("ca");
+  const given = call.texts("address");
   if (hub === undefined ? caFile === undefined || given.length === 0 || call.switched("replace") : caFile !== undefined)
     throw usage("name the hub's context, or else give --address and --ca", "see: aether site connect --help");
   const wrong = given.find((address) => parseAddress(address) === null);
@@ -36,7 +38,8 @@ export const connect: Run = async (call, shell) => {
 };
 
 async function addAtHub(site: Connection, hub: string, call: Invocation, shell: Shell) {
-  const [{ name }, envelope] = [site.context.cluster, await clientOf(site.api).siteHub.export()];
+  const { name } = site.context.cluster;
+  const envelope = await clientOf(site.api).siteHub.export();
   // `--context` and `--endpoint` are the site's.
   const text = (flag: string) => (flag === "context" ? hub : flag === "endpoint" ? undefined : call.text(flag));
   const add = async ({ api, context }: Connection) => {
@@ -78,7 +81,8 @@ const awaitDelivery = (api: Api, withinMs: number) =>
 
 export const disconnect: Run = async (call, shell) => {
   const use = async ({ api, context }: Connection): Promise<void> => {
-    const [{ index }, { name }] = [await clientOf(api).siteHub.disconnect(once()), context.cluster];
+    const { index } = await clientOf(api).siteHub.disconnect(once());
+    const { name } = context.cluster;
     printResult(
       call,
       shell,

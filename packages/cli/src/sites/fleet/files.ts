@@ -20,7 +20,8 @@ import { readTextFile } from "../../base/terminal/text-file.ts";
 export const exportSummary: Run = async (call, shell) => {
   const use = async ({ api, context: { cluster } }: Connection): Promise<void> => {
     const envelope = await clientOf(api).siteHub.export();
-    const [text, file] = [`${JSON.stringify(envelope)}\n`, call.text("file") ?? `${cluster.name}-summary.json`];
+    const text = `${JSON.stringify(envelope)}\n`;
+    const file = call.text("file") ?? `${cluster.name}-summary.json`;
     if (file === "-") return shell.out(text);
     if (!existsSync(dirname(file))) throw usage(`there is no folder ${dirname(file)}`, "if it is a stick, mount it");
     const { key } = openSummary(envelope);

@@ -16,14 +16,13 @@ import { Operator } from "../../testing/operator.ts";
 
 const clusterFile = (size: number, more = "") =>
   `[cluster]\nname = "{name}"\nsize = ${size}\n[cloud]\nprovider = "local"\n${more}`;
-const [hub, shop] = [
-  new Operator("central", clusterFile(3)),
-  new Operator("shop-1", clusterFile(1, "[local]\nmember_agents = true\n")),
-];
+const hub = new Operator("central", clusterFile(3));
+const shop = new Operator("shop-1", clusterFile(1, "[local]\nmember_agents = true\n"));
 const kiosk = new SimulatedSite("kiosk-9");
 const patiently = { timeout: 90_000, interval: 1_000 };
 const path = (name: string): string => join(shop.folder, name);
-let [endpoints, addresses] = [[], []] as [readonly string[], readonly string[]];
+let endpoints: readonly string[] = [];
+let addresses: readonly string[] = [];
 
 let tunnels = 0;
 const proxy = createServer().on("connect", ({ url = "" }, client) => {
@@ -44,7 +43,8 @@ const typedBy =
     expect(ended.code, `${line}\n${ended.stdout}${ended.stderr}`).toBe(code);
     return ended.stdout + ended.stderr;
   };
-const [atHub, atShop] = [typedBy(hub), typedBy(shop)];
+const atHub = typedBy(hub);
+const atShop = typedBy(shop);
 const listed = async (...more: string[]) =>
   (await hub.json<{ sites: SiteListed[] }>("site", "list", "shop-1", ...more).catch(() => null))?.sites[0];
 

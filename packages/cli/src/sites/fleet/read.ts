@@ -80,7 +80,8 @@ const columns = (now: number, paint: Paint): readonly Column<SiteListed>[] => [
 ];
 
 export const show: Run = async (call, shell) => {
-  const [name, query] = [call.args["name"], readQuery(call)];
+  const name = call.args["name"];
+  const query = readQuery(call);
   if (name !== undefined) {
     const site = await withFeature("sites", call, shell, ({ api }) => clientOf(api).sites.get(name, { query }), 6);
     printResult(call, shell, site, siteLines(site).map(printable).join("\n"));

@@ -17,14 +17,16 @@ import { deviationLines } from "./show.ts";
 const timeoutMs = 30_000;
 
 export const run: Run = async (call, shell) => {
-  const [path, given] = [call.arg("file"), call.texts("signature")];
+  const path = call.arg("file");
+  const given = call.texts("signature");
   const { text } = await loadProfile(path);
   const signatures = (await Promise.all((given.length > 0 ? given : [`${path}.sig`]).map(readSignatures))).flat();
   const adopt = async ({ api, context }: Connection): Promise<void> => {
     const { siteProfile } = clientOf(api);
     const plan = await siteProfile.plan({ body: { text, signatures }, timeoutMs });
     if (call.switched("dry-run")) return printResult(call, shell, plan, planText(plan));
-    const [what, digest] = [`version ${plan.version} of ${plan.name}`, call.text("digest")?.toLowerCase()];
+    const what = `version ${plan.version} of ${plan.name}`;
+    const digest = call.text("digest")?.toLowerCase();
     if (!plan.isAdopted) {
       shell.err(`${planText(plan)}\n`);
       await confirm(shell, `${context.cluster.name} adopts ${what}`, call.switched("yes") || digest !== undefined);

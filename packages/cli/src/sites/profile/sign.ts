@@ -14,7 +14,8 @@ import { loadProfile, splitSignatures } from "./files.ts";
 export const run: Run = async (call, shell) => {
   const path = call.arg("file");
   if (path === "-") throw usage("the signature goes beside the profile, so that must be a file", "name the file");
-  const [{ text, profile }, file] = [await loadProfile(path), `${path}.sig`];
+  const { text, profile } = await loadProfile(path);
+  const file = `${path}.sig`;
   const earlier = splitSignatures((await readTextIfThere(file, { what: "the signatures" })) ?? "");
   const added = await signWithKey(call.text("key") ?? "", profileNamespace, text, shell);
   const byKey = [...earlier, added].flatMap((block) => {
@@ -24,7 +25,8 @@ export const run: Run = async (call, shell) => {
   });
   const kept = [...new Map(byKey)].slice(-signatureLimits.signatures);
   await writeAtomically(file, kept.map(([, block]) => block).join(""));
-  const [{ name, version }, keys] = [profile, kept.map(([key]) => key)];
+  const { name, version } = profile;
+  const keys = kept.map(([key]) => key);
   printResult(call, shell, { file, name, version, keys }, `${file} signs version ${version} of ${name} with ${keys.join(", ")}`);
   return exit.done;
 };

@@ -13,11 +13,13 @@ import { parseBandwidth } from "../../workloads/migration/migrate.ts";
 
 /** `aether site replicate [VOLUME]`. */
 export const run: Run = (call, shell) => {
-  const [request, given] = [parseRequest(call), call.text("digest")?.toLowerCase()];
+  const request = parseRequest(call);
+  const given = call.text("digest")?.toLowerCase();
   if (given !== undefined && !/^[0-9a-f]{16}$/.test(given))
     throw usage("--digest takes 16 hex digits", "aether site replicate --dry-run prints them");
   return withOperations(call, shell, async (api) => {
-    const [{ replicationUpgrades }, { volumes, to, ...numbers }] = [clientOf(api), request];
+    const { replicationUpgrades } = clientOf(api);
+    const { volumes, to, ...numbers } = request;
     const query = { ...numbers, ...(volumes && { volumes: volumes.join() }), ...(to && { to: to.join() }) };
     const plan = await replicationUpgrades.plan({ query });
     if (call.switched("dry-run")) return printResult(call, shell, plan, formatPlan(plan));
@@ -31,12 +33,11 @@ export const run: Run = (call, shell) => {
 };
 
 function parseRequest(call: Invocation): UpgradeRequest {
-  const [copies, bytesPerSecond, maxLatencyMs] = [
-    call.integer("copies") ?? 2,
-    parseBandwidth(call),
-    call.duration("max-latency"),
-  ];
-  const [volumes, to] = [call.args["volume"]?.toLowerCase().split(","), call.texts("to").map((node) => node.toLowerCase())];
+  const copies = call.integer("copies") ?? 2;
+  const bytesPerSecond = parseBandwidth(call);
+  const maxLatencyMs = call.duration("max-latency");
+  const volumes = call.args["volume"]?.toLowerCase().split(",");
+  const to = call.texts("to").map((node) => node.toLowerCase());
   if (copies !== 2 && copies !== 3) throw usage("--copies takes 2 or 3", "to delete a copy: aether volume remove --help");
   if (bytesPerSecond !== undefined && (bytesPerSecond < 250 * 1_024 || bytesPerSecond > 2 ** 32))
     throw usage("DRBD copies between 250KiB and 4GiB a second", "for example --bandwidth 50MiB");

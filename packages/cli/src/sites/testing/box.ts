@@ -34,12 +34,15 @@ export class Box {
   readonly address: string;
   /** A change counts from the agent's next start. */
   readonly settings: Record<string, string>;
-  readonly #o: BoxOptions;
+  readonly #options: BoxOptions;
   #guest: Guest | undefined;
   #scripts: Promise<unknown> = Promise.resolve();
 
-  constructor(o: BoxOptions) {
-    [this.#o, this.name, this.address, this.settings] = [o, o.name, o.address, { ...o.settings }];
+  constructor(options: BoxOptions) {
+    this.settings = { ...options.settings };
+    this.address = options.address;
+    this.name = options.name;
+    this.#options = options;
   }
 
   /** Runs a script as root in /payload, after those before it. The agent's data folder is /data/agent; only /data is kept. */
@@ -51,8 +54,9 @@ export class Box {
 
   /** `bond0` has eth1 and eth2, in the mode active-backup with eth1 as its primary. The agent is not started. */
   async powerOn(): Promise<void> {
-    const { folder, cables, ports, address } = this.#o;
-    const [payload, disks] = [join(folder, "payload"), [join(folder, "data.raw"), join(folder, "lvm.raw")]];
+    const { folder, cables, ports, address } = this.#options;
+    const payload = join(folder, "payload");
+    const disks = [join(folder, "data.raw"), join(folder, "lvm.raw")];
     const isNew = !existsSync(payload);
     mkdirSync(payload, { recursive: true });
     cpSync(bundles, payload, { recursive: true });
@@ -110,7 +114,7 @@ export class Box {
   /** The link of eth1 or eth2 at this end. */
   async setLink(cable: 1 | 2, isUp: boolean): Promise<void> {
     if (this.#guest === undefined) return;
-    const monitor = connect(join(this.#o.folder, "payload/.monitor"));
+    const monitor = connect(join(this.#options.folder, "payload/.monitor"));
     let text = "";
     monitor.on("data", (bytes) => {
       text += bytes.toString();

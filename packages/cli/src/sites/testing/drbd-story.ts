@@ -50,7 +50,8 @@ export async function oneCopy(site: EmulatedSite): Promise<void> {
 
 /** The copy is slow, so that each kill meets its step. */
 export async function secondCopy(site: EmulatedSite): Promise<void> {
-  const [[primary, secondary], { starts }] = [await boxesOf(site), site.writes];
+  const [primary, secondary] = await boxesOf(site);
+  const { starts } = site.writes;
   const words = ["site", "replicate", "--bandwidth", "1MiB", "--max-latency", "10s"];
   const { digest } = await site.operator.json<{ digest: string }>(...words, "--dry-run");
   await site.addSecondPerson();
@@ -137,7 +138,8 @@ async function resync(site: EmulatedSite, secondary: Box): Promise<void> {
 
 /** The other copy is behind when the drain begins. */
 export async function drain(site: EmulatedSite): Promise<void> {
-  const [[primary, secondary], { starts }] = [await boxesOf(site), site.writes];
+  const [primary, secondary] = await boxesOf(site);
+  const { starts } = site.writes;
   await setCables(site, false);
   await untilCopy(site, secondary, "outdated");
   await site.aether("node", "drain", primary.name, "--detach");
@@ -153,7 +155,9 @@ export async function drain(site: EmulatedSite): Promise<void> {
 
 /** The primary's box dies with the leading member. The other box's member and the witness are a quorum. */
 export async function death(site: EmulatedSite): Promise<void> {
-  const [[primary, secondary], { starts }, leader] = [await boxesOf(site), site.writes, await site.leader()];
+  const [primary, secondary] = await boxesOf(site);
+  const { starts } = site.writes;
+  const leader = await site.leader();
   await Promise.all([primary.powerOff(), site.operator.killMember(leader)]);
   await site.until("the box is lost", async () => /\blost\b/.test(await site.aether("node", "show", primary.name)));
   assert.equal((await showVolume(site)).node, primary.name);

@@ -139,7 +139,8 @@ export class EmulatedSite {
   }
 
   #record(line: string): void {
-    const [[word, number], { writes }] = [line.split(" "), this];
+    const [word, number] = line.split(" ");
+    const { writes } = this;
     if (word === "acknowledged") return void (writes.acknowledged = Math.max(writes.acknowledged, Number(number)));
     writes.starts++;
     if (word !== "found" || Number(number) < writes.acknowledged) writes.losses.push(`${line} of ${writes.acknowledged}`);

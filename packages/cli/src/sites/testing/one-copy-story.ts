@@ -21,7 +21,8 @@ async function capture(site: EmulatedSite, ...command: readonly string[]): Promi
 }
 
 async function returnTo(site: EmulatedSite, [least, most]: Moment, ...flags: readonly string[]): Promise<void> {
-  const [{ writes }, { starts }] = [site, site.writes];
+  const { writes } = site;
+  const { starts } = site.writes;
   await site.aether("volume", "restore", id, "--yes", ...flags);
   await site.until("the writer starts again", () => writes.starts > starts);
   const losses = writes.losses.splice(0);
@@ -33,8 +34,10 @@ async function returnTo(site: EmulatedSite, [least, most]: Moment, ...flags: rea
 
 /** The backup is made while the volume has two copies. It stays in a folder of the primary. */
 export async function restore(site: EmulatedSite): Promise<void> {
-  const [[primary, secondary], { folder }] = [await boxesOf(site), site.operator];
-  const [file, password] = [join(folder, "writer.toml"), join(folder, "password")];
+  const [primary, secondary] = await boxesOf(site);
+  const { folder } = site.operator;
+  const file = join(folder, "writer.toml");
+  const password = join(folder, "password");
   writeFileSync(password, "of-the-backups");
   appendFileSync(file, '[backup]\nrepository = "/data/backups"\npassword = "${secrets:backup}"\n');
   await primary.run("mkdir /data/backups");

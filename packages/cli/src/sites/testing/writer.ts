@@ -10,7 +10,8 @@ import { dirname } from "node:path";
 import { setTimeout as sleep } from "node:timers/promises";
 
 const [file = "", port = ""] = process.argv.slice(2);
-const [recordBytes, pauseMs] = [512, 250];
+const recordBytes = 512;
+const pauseMs = 250;
 const recordOf = (number: number): Buffer => Buffer.alloc(recordBytes, hash("sha256", String(number)));
 
 const records = openSync(file, constants.O_RDWR | constants.O_CREAT);

@@ -15,7 +15,8 @@ import { followSource } from "./follow.ts";
 import { normaliseUrl, readSettings, withoutFlags, type Settings } from "./settings.ts";
 
 export const add: Run = async (call, shell) => {
-  const [url, tenant] = [normaliseUrl(call.arg("url")), call.text("tenant")];
+  const url = normaliseUrl(call.arg("url"));
+  const tenant = call.text("tenant");
   const last = url.replace(/(?:\/?\.git)?\/*$/, "").replace(/^.*[/:]/, "");
   const name = call.text("name") ?? last.toLowerCase().replaceAll(/[^a-z0-9]+/g, "-");
   const settings = await readSettings(call, isName(name) ? name : "source", { url, ...(tenant !== undefined && { tenant }) });

@@ -22,11 +22,9 @@ const operator = new Operator(
   '[cluster]\nname = "git"\nsize = 3\n[cloud]\nprovider = "local"\n[members]\nentrances = false\n',
 );
 const at = (name: string): string => join(operator.folder, name);
-const [upstream, forge, ageKey] = [
-  new Upstream(at("served/ops/fleet")),
-  new FakeForge("planted-token"),
-  await generateX25519Identity(),
-];
+const upstream = new Upstream(at("served/ops/fleet"));
+const forge = new FakeForge("planted-token");
+const ageKey = await generateX25519Identity();
 const server = await serveGit(at("served"), { tls: true, user: "aether", token: "planted-token", before: forge.take });
 const patiently = { timeout: 120_000, interval: 250 };
 
@@ -123,7 +121,8 @@ describe.skipIf(!hasSops)("a git source", { timeout: 600_000 }, () => {
     upstream.git("reset", "-q", "--hard", "HEAD~");
     await aether("git sync");
     await expect.poll(async () => (await status()).statusesDue, patiently).toBe(0);
-    const [before, asked] = [await history(), server.asked.length];
+    const before = await history();
+    const asked = server.asked.length;
     await expect.poll(() => server.asked.length, patiently).toBeGreaterThan(asked + 3);
     expect([await history(), before.match(/GitCommitRefused/g)?.length]).toEqual([before, 1]);
   });

@@ -106,7 +106,8 @@ async function chooseForge(
   { url = "", token, forge }: Partial<SourceSpec>,
   credential: StoreCredential,
 ): Promise<object | undefined> {
-  const [type, page] = [call.text("forge")?.toLowerCase().replace("gitea", "forgejo") ?? forge?.type, call.text("forge-url")];
+  const type = call.text("forge")?.toLowerCase().replace("gitea", "forgejo") ?? forge?.type;
+  const page = call.text("forge-url");
   if (type === undefined && (page ?? call.text("forge-token")) !== undefined)
     throw usage("--forge-url and --forge-token need --forge", "add --forge TYPE");
   if (type === undefined) return undefined;
@@ -137,7 +138,8 @@ function parseSpec(given: object): SourceSpec {
 async function readCredential(flag: string, given: string): Promise<string> {
   const hint = `write --${flag} @FILE, or - for standard input`;
   if (!/^(?:-|@.+)$/s.test(given)) throw usage(`--${flag} is not taken from the command line, where others can see it`, hint);
-  const [path, file] = [given === "-" ? given : homePath(given.slice(1)), { what: `--${flag}`, bytesMax: secretBytesMax }];
+  const path = given === "-" ? given : homePath(given.slice(1));
+  const file = { what: `--${flag}`, bytesMax: secretBytesMax };
   const bytes = await readBytes(path, file);
   if (bytes === null) throw usage(`there is no such file as the one after --${flag} @`, hint);
   const text = decodeOrFail(bytes, path, file).replaceAll("\r\n", "\n").trim();

@@ -34,7 +34,8 @@ export const list: Run = async (call, shell) => {
 
 export const status: Run = (call, shell) =>
   withGit(call, shell, async (api) => {
-    const [name, options] = [call.args["name"], { query: readQuery(call) }];
+    const name = call.args["name"];
+    const options = { query: readQuery(call) };
     const answer = await (name === undefined ? clientOf(api).git.list(options) : clientOf(api).git.get(name, options));
     printResult(call, shell, answer, ("sources" in answer ? answer.sources : [answer]).map(statusText).join("\n\n") || none);
     return exit.done;

@@ -40,7 +40,8 @@ export const approve: Run = (call, shell) =>
   });
 
 export const suspend: Run = (call, shell) => {
-  const [reason, forMs] = [call.text("reason")?.replaceAll(/\s+/g, " ").trim() ?? "", call.duration("for")];
+  const reason = call.text("reason")?.replaceAll(/\s+/g, " ").trim() ?? "";
+  const forMs = call.duration("for");
   if (reason === "" || reason.length > 300)
     throw usage("--reason must have 1 to 300 characters", "for example --reason 'incident 42'");
   if (forMs !== undefined && (forMs < 1_000 || forMs > 366 * 86_400_000))

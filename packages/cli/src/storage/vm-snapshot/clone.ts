@@ -19,7 +19,8 @@ import {
 /** `aether workload clone NAME NEW`. */
 export const run = withMachine(async (session) => {
   const { api, call, shell, connection } = session;
-  const [workload, named] = [call.arg("name"), call.text("snapshot")];
+  const workload = call.arg("name");
+  const named = call.text("snapshot");
   if (!/^[a-z](?:[a-z0-9-]{0,38}[a-z0-9])?$/.test(workload))
     throw usage(
       `${JSON.stringify(workload.slice(0, 60))} cannot name a workload`,
@@ -39,7 +40,8 @@ export const run = withMachine(async (session) => {
 });
 
 async function clone(session: MachineSession, instance: string, name: string): Promise<Written> {
-  const [{ api, call, shell }, snapshot] = [session, await findSnapshot(session, instance, name)];
+  const { api, call, shell } = session;
+  const snapshot = await findSnapshot(session, instance, name);
   const body = { workload: call.arg("name"), keepTpm: call.switched("keep-tpm"), stopped: call.switched("stopped") };
   const written = await clientOf(api).vmSnapshots.clone(`${instance}.${name}`, once({ body }));
   if (snapshot.consistency === "crash") shell.err(`note: the copy is ${captureText(snapshot)}\n`);

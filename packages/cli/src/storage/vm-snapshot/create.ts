@@ -5,7 +5,8 @@ import { captureText, chooseInstance, findSnapshot, noteAttachedVolumes, takeSna
 /** `aether workload snapshot create NAME`. */
 export const run = withMachine(async (session) => {
   const { call, shell } = session;
-  const [instance, name] = [await chooseInstance(session), call.text("name") ?? timeName()];
+  const instance = await chooseInstance(session);
+  const name = call.text("name") ?? timeName();
   await noteAttachedVolumes(session, instance, "is left out; see: aether volume snapshot --help");
   if (!(await takeSnapshot(session, instance, name))) return;
   const snapshot = await findSnapshot(session, instance, name);

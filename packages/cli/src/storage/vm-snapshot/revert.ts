@@ -21,7 +21,8 @@ export const run = withMachine(async (session) => {
   if (kept?.whyNot !== undefined) shell.err(`warning: not all replaced data is kept: ${kept.whyNot}\n`);
   for (const volume of kept?.volumes ?? [])
     shell.err(`the former data of ${volume} is kept for a day: aether volume restore ${volume} --undo\n`);
-  const [now, words] = [await readWorkload(api, workload), `${instance} is back at snapshot ${name}`];
+  const now = await readWorkload(api, workload);
+  const words = `${instance} is back at snapshot ${name}`;
   if (now.spec.type === "job" || now.state === "stopped" || now.state === "removed") return printResult(call, shell, now, words);
   shell.err(`${words}\n`);
   await followStart(connection, workload, written, call, shell);

@@ -165,7 +165,8 @@ describe.skipIf(!canRunGuests || !has("swtpm"))("a machine with three disks and 
     await aether("workload", "clone", "pc", "copy");
     await write("fourth");
     expect(await inGuest(`${notes}; ${tpmBoots}; hostname`, "copy")).toEqual(["third", "third", "third", "1", "copy-0"]);
-    const [own, other] = [await inGuest(identity), await inGuest(identity, "copy")];
+    const own = await inGuest(identity);
+    const other = await inGuest(identity, "copy");
     expect(own.filter((word) => other.includes(word))).toEqual(["instance-id:"]);
     expect((await aether("workload", "snapshot", "list", "pc")).split("\n").slice(1)).toEqual([expect.stringMatching(/^one /)]);
     await aether("workload", "remove", "copy", "--purge", "--volumes", "--yes");

@@ -37,7 +37,8 @@ disk=/dev/$(echo $found | cut -d/ -f4); echo 3 >/proc/sys/vm/drop_caches; ${scri
 
   beforeAll(async () => {
     buildImage();
-    [operator.env["AETHER_VM_NETWORK"], operator.runMs] = ["isolated", 400_000];
+    operator.env["AETHER_VM_NETWORK"] = "isolated";
+    operator.runMs = 400_000;
     await aether("cluster", "bootstrap", "--config", operator.file);
     for (const name of ["one", "two"]) {
       writeFileSync(join(operator.folder, `${name}.toml`), machineFile(name));

@@ -12,7 +12,8 @@ import { followVolume } from "./follow.ts";
 /** `aether volume attach VOLUME INSTANCE`. */
 export const run: Run = (call, shell) =>
   withWorkloads(call, shell, async ({ api }) => {
-    const [id, instance] = [checkedStandalone(call.arg("volume")), await findInstance(api, call.arg("instance"))];
+    const id = checkedStandalone(call.arg("volume"));
+    const instance = await findInstance(api, call.arg("instance"));
     const { index } = await clientOf(api).workloads.attachVolume(id, once({ body: { instance } }));
     const volume = await followVolume(api, call, shell, id, {
       what: `${instance} has ${id}`,

@@ -82,7 +82,8 @@ async function requestJob(api: Api, volume: string, task: JobTask): Promise<stri
 
 /** Polls the job until it ends, also across a change of leader. */
 export function followJob({ api, call, shell }: Session, id: string, patienceMs = 86_400_000): Promise<JobShown> {
-  const [progress, began] = [follow(shell), performance.now()];
+  const progress = follow(shell);
+  const began = performance.now();
   const waiting = {
     what: `job ${id} has ended`,
     withinMs: call.duration("timeout") ?? patienceMs,

@@ -49,7 +49,8 @@ export const warningsOf = ({ volume, problems }: CatalogShown): string =>
 /** What the deletion of the volume takes and leaves. */
 export function removalText(catalog: CatalogShown | undefined): string {
   if (catalog === undefined) return "";
-  const [last, { length }] = [catalog.backups.at(-1), catalog.snapshots];
+  const last = catalog.backups.at(-1);
+  const { length } = catalog.snapshots;
   const snapshots = length === 0 ? "" : `, with its ${length === 1 ? "snapshot" : `${length} snapshots`}`;
   return `${snapshots} (${last === undefined ? "no backup of it is known" : `its backups stay, the newest of ${momentText(last.at)}`})`;
 }

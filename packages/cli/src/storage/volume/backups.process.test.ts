@@ -35,7 +35,8 @@ beforeAll(async () => {
 afterAll(() => operator.dispose());
 
 describe("a volume at a location", { timeout: 180_000 }, () => {
-  const [disk, data] = [at("ssd"), at("ssd/aether-volumes/old.0.data")];
+  const disk = at("ssd");
+  const data = at("ssd/aether-volumes/old.0.data");
   const owner = process.getuid?.() === 0 ? 4_242 : process.getuid?.();
   const starts = () => readFileSync(join(data, "starts"), "utf8");
   const fileOf = (name: string, keys: string) =>

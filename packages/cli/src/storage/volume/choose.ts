@@ -9,7 +9,8 @@ import { withWorkloads } from "../../workloads/workload/with-workloads.ts";
 /** `aether volume choose ID NODE`. */
 export const run: Run = (call, shell) =>
   withWorkloads(call, shell, async ({ api }) => {
-    const [id, node] = [call.arg("volume"), call.arg("node")];
+    const id = call.arg("volume");
+    const node = call.arg("node");
     const { node: recorded, rival, copies } = await requireVolume(api, id);
     // After a recovery two nodes may claim the data: `recorded` and `rival`. `other` is the one that the user does not choose.
     const other = rival === undefined ? undefined : node === rival ? recorded : node === recorded ? rival : undefined;

@@ -9,7 +9,8 @@ import { followVolume } from "./follow.ts";
 /** `aether volume detach VOLUME`. */
 export const run: Run = (call, shell) =>
   withWorkloads(call, shell, async ({ api }) => {
-    const [id, force] = [checkedStandalone(call.arg("volume")), call.switched("force")];
+    const id = checkedStandalone(call.arg("volume"));
+    const force = call.switched("force");
     const { index } = await clientOf(api).workloads.detachVolume(id, once({ body: { force } }));
     const ways = force ? "restart the machine, or fence its node if that is dead" : "unmount it in the guest, or add --force";
     const volume = await followVolume(api, call, shell, id, {

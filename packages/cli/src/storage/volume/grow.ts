@@ -11,7 +11,8 @@ import { followVolume } from "./follow.ts";
 
 /** `aether volume grow VOLUME --size SIZE`. */
 export const run: Run = (call, shell) => {
-  const [id, sizeBytes] = [checkedVolume(call.arg("volume")), checkedSize(call.text("size"))];
+  const id = checkedVolume(call.arg("volume"));
+  const sizeBytes = checkedSize(call.text("size"));
   if (!isStandalone(id)) throw usage(`${id} belongs to a workload`, "raise its size in the workload's file, and run that again");
   return withWorkloads(call, shell, async ({ api }) => {
     const { index } = await clientOf(api).workloads.growVolume(id, once({ body: { sizeBytes } }));

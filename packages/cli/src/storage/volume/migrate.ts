@@ -20,8 +20,12 @@ import { parseBandwidth } from "../../workloads/migration/migrate.ts";
 const drivers = ["folder", "zfs", "lvm", "shared", "nfs", "qcow2", "drbd"] as const;
 
 export const run: Run = async (call, shell) => {
-  const [volume, storage, to, cold] = [call.arg("volume"), parseStorage(call), call.text("to"), call.switched("cold")];
-  const [bytesPerSecond, keepMs] = [parseBandwidth(call), parseKeep(call)];
+  const volume = call.arg("volume");
+  const storage = parseStorage(call);
+  const to = call.text("to");
+  const cold = call.switched("cold");
+  const bytesPerSecond = parseBandwidth(call);
+  const keepMs = parseKeep(call);
   const goal = { ...(to !== undefined && { to }) };
   const limits = { ...(bytesPerSecond !== undefined && { bytesPerSecond }), ...(keepMs !== undefined && { keepMs }) };
   const migrate = async (api: Api): Promise<void> => {
@@ -42,7 +46,9 @@ export const run: Run = async (call, shell) => {
 };
 
 function parseStorage(call: Invocation): Storage | undefined {
-  const [named, location, options] = [call.text("driver"), call.text("location"), call.text("options")];
+  const named = call.text("driver");
+  const location = call.text("location");
+  const options = call.text("options");
   if (named === undefined && (location ?? options) === undefined) return undefined;
   const driver = drivers.find((each) => each === named);
   if (driver === undefined) throw usage(`--driver takes one of ${drivers.join(", ")}`, "--location and --options need it too");
@@ -75,9 +81,13 @@ function planText({ mode, from, to, volumes, instance }: MovePlanShown): string 
 }
 
 async function follow(api: Api, id: string, volume: string, call: Invocation, shell: Shell): Promise<void> {
-  const [startedAt, ended, client] = [Date.now(), await watchProgress(api, id, shell), clientOf(api)];
-  const [move, live] = [await orNull(client.volumeMigrations.get(id)), await orNull(client.migrations.get(id))];
-  const [took, hint] = [humanDuration(Date.now() - startedAt), `see: aether volume show ${volume}`];
+  const startedAt = Date.now();
+  const ended = await watchProgress(api, id, shell);
+  const client = clientOf(api);
+  const move = await orNull(client.volumeMigrations.get(id));
+  const live = await orNull(client.migrations.get(id));
+  const took = humanDuration(Date.now() - startedAt);
+  const hint = `see: aether volume show ${volume}`;
   if (live?.phase === "committed") {
     const { instance, from, to, digest, limits } = live;
     const until = move?.keptUntil == null ? "" : ` until ${momentText(move.keptUntil)}`;

@@ -24,7 +24,8 @@ export const run: Run = (call, shell) =>
     const { index } = await clientOf(api).workloads.promoteVolume(id, options);
     const promoted = !call.switched("detach");
     if (promoted) {
-      const [progress, waiting] = [follow(shell), `${node} unpacks and verifies its copy`];
+      const progress = follow(shell);
+      const waiting = `${node} unpacks and verifies its copy`;
       progress.say(waiting);
       const withinMs = call.duration("timeout") ?? 1_800_000;
       const after = await waitFor({ what: `${id} is promoted`, withinMs, everyMs: 200, hint }, async () => {

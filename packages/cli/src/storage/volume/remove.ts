@@ -22,7 +22,9 @@ export const run: Run = (call, shell) => {
 
 const removeCopy: Run = (call, shell) =>
   withWorkloads(call, shell, async ({ api }) => {
-    const [id, node, removed] = [call.arg("volume"), call.text("copy")?.toLowerCase() ?? "", !call.switched("detach")];
+    const id = call.arg("volume");
+    const node = call.text("copy")?.toLowerCase() ?? "";
+    const removed = !call.switched("detach");
     if (node === "") throw usage("--copy takes a node", `see: aether volume show ${id}`);
     await requireVolume(api, id);
     await confirmByName(shell, `this removes the copy of ${id} on ${node} for good`, node, call.switched("yes"));
@@ -47,7 +49,8 @@ const removeCopy: Run = (call, shell) =>
 
 const removeKeptCopy: Run = (call, shell) =>
   withWorkloads(call, shell, async ({ api }) => {
-    const [id, deleted] = [call.arg("volume"), !call.switched("detach")];
+    const id = call.arg("volume");
+    const deleted = !call.switched("detach");
     const { spareCopy } = await requireVolume(api, id);
     if (spareCopy === undefined)
       throw new Failure(exit.notFound, `no node keeps a copy of ${id}`, `see: aether volume show ${id}`);
@@ -74,7 +77,8 @@ const removeKeptCopy: Run = (call, shell) =>
 
 const removeSnapshot = withBackups(async (session) => {
   const { call, shell } = session;
-  const [id, name] = [checkedVolume(call.arg("volume")), checkedSnapshot(call.text("snapshot") ?? "")];
+  const id = checkedVolume(call.arg("volume"));
+  const name = checkedSnapshot(call.text("snapshot") ?? "");
   await confirmByName(shell, `this deletes the snapshot ${name} of ${id} for good`, name, call.switched("yes"));
   await runJob(session, id, { kind: "remove-snapshot", name }, () => `snapshot ${name} of ${id} is deleted`);
 });

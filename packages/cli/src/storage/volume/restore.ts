@@ -74,12 +74,10 @@ async function chooseSnapshot({ api }: Session, id: string, name: string): Promi
 /** The job names one backup, so that a later one cannot take the place of the one that was confirmed. */
 async function chooseBackup(session: Session, id: string): Promise<Choice> {
   const { api, call } = session;
-  const [from, named, at, node] = [
-    checkedVolume(call.text("from-volume") ?? id),
-    call.text("backup")?.toLowerCase(),
-    call.text("at"),
-    call.text("node"),
-  ];
+  const from = checkedVolume(call.text("from-volume") ?? id);
+  const named = call.text("backup")?.toLowerCase();
+  const at = call.text("at");
+  const node = call.text("node");
   const until = at === undefined ? Infinity : parseMoment(at, Date.now());
   if (until === null) throw usage(`${JSON.stringify(at)} is no time`, "for example: --at '2026-11-21 12:00', or --at '2h ago'");
   if (named !== undefined && !/^[0-9a-f]{8,64}$/.test(named))

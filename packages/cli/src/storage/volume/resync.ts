@@ -9,7 +9,8 @@ import { withWorkloads } from "../../workloads/workload/with-workloads.ts";
 /** `aether volume resync ID NODE`. */
 export const run: Run = (call, shell) =>
   withWorkloads(call, shell, async ({ api }) => {
-    const [id, node] = [call.arg("volume"), call.arg("node").toLowerCase()];
+    const id = call.arg("volume");
+    const node = call.arg("node").toLowerCase();
     const { node: primary } = await requireVolume(api, id);
     await confirmByName(
       shell,

@@ -74,7 +74,8 @@ function spareCopyText(
   id: string,
   { migration, phase, why, node, driver, keptUntil }: NonNullable<VolumeShown["spareCopy"]>,
 ): string {
-  const [copy, removal] = [`${node} (${driver})`, `aether volume remove ${id} --kept-copy`];
+  const copy = `${node} (${driver})`;
+  const removal = `aether volume remove ${id} --kept-copy`;
   if (phase === "verified") return `${copy} keeps the former data until ${momentText(keptUntil ?? 0)}, or: ${removal}`;
   if (phase === "disputed") return `${why}. ${copy} keeps the former data until: ${removal}`;
   if (phase === "committed") return `${copy} keeps the former data, and the full verification has not ended`;

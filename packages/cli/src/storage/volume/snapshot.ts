@@ -3,7 +3,8 @@ import { consistencyText } from "./backup-text.ts";
 
 /** `aether volume snapshot ID`. */
 export const run = withBackups(async (session) => {
-  const [id, name] = [checkedVolume(session.call.arg("volume")), session.call.text("name")];
+  const id = checkedVolume(session.call.arg("volume"));
+  const name = session.call.text("name");
   await runJob(
     session,
     id,

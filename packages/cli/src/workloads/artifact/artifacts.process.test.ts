@@ -50,7 +50,8 @@ async function aether(line: string, code: number = exit.done, who = operator): P
 const folderOf = (node: string, who = operator): string => join(who.clusterFolder, "nodes", node, "data/artifacts");
 
 function makeFile(name: string, content: Buffer) {
-  const [path, hex] = [join(operator.folder, name), hash("sha256", content)];
+  const path = join(operator.folder, name);
+  const hex = hash("sha256", content);
   writeFileSync(path, content);
   const on = (node: string, who = operator): string => join(folderOf(node, who), hex);
   const isAt = (file: string): boolean => existsSync(file) && readFileSync(file).equals(content);

@@ -53,7 +53,8 @@ export function checkReference(reference: string): string {
 }
 
 export async function uploadFile(connection: Connection, shell: Shell, path: string, { name, version, temporary }: Naming) {
-  const [file, bytes] = [basename(path), await measureUpload(path)];
+  const file = basename(path);
+  const bytes = await measureUpload(path);
   const progress = follow(shell);
   const step = shell.errIsTerminal ? 1 : 25;
   const report = (doing: string, done: number): void => {

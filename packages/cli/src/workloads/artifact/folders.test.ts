@@ -48,7 +48,8 @@ const listed = async (folder: string) =>
 
 describe("a folder", () => {
   it("has the same bytes whatever its times, umask and order, and others after a change", async () => {
-    const [one, other] = [folderOf({ a: "1", "b/c": "2" }), folderOf({ "b/c": "2", a: "1" })];
+    const one = folderOf({ a: "1", "b/c": "2" });
+    const other = folderOf({ "b/c": "2", a: "1" });
     utimesSync(join(other, "a"), 1, 1);
     chmodSync(join(other, "b/c"), 0o600);
     expect(await packed(one)).toEqual(await packed(other));
@@ -88,7 +89,8 @@ describe("unpacking", () => {
     sh(String.raw`find . -mindepth 1 -printf '%p %y %l\n' | sort; cat big twin | cksum`, folder);
 
   it.each(["folder", "tar", "tar.gz", "tar.zst"])("a %s gives the tree back", async (kind) => {
-    const [file, folder] = [join(folderOf(), "a"), folderOf()];
+    const file = join(folderOf(), "a");
+    const folder = folderOf();
     const tar =
       kind === "folder" ? await packed(source) : execFileSync("tar", [kind === "tar.gz" ? "cz" : "c", "."], { cwd: source });
     writeFileSync(file, kind === "tar.zst" ? zstdCompressSync(tar) : tar);
@@ -97,14 +99,16 @@ describe("unpacking", () => {
   });
 
   it.skipIf(!hasPython)("a zip gives its files and modes (skipped without python3)", async () => {
-    const [file, folder] = [join(folderOf(), "a.zip"), folderOf()];
+    const file = join(folderOf(), "a.zip");
+    const folder = folderOf();
     sh(`python3 -m zipfile -c ${file} *`, source);
     await unpack(file, folder);
     expect([readFileSync(join(folder, long), "utf8"), statSync(join(folder, "bin/start")).mode & 0o777]).toEqual(["text", 0o755]);
   });
 
   it.each(["c", "cz"])("refuses an archive of tar %s that is cut short, or too large", async (mode) => {
-    const [file, whole] = [join(folderOf(), "a"), execFileSync("tar", [mode, "big"], { cwd: source })];
+    const file = join(folderOf(), "a");
+    const whole = execFileSync("tar", [mode, "big"], { cwd: source });
     writeFileSync(file, whole.subarray(0, whole.length / 2));
     await expect(unpack(file, folderOf())).rejects.toThrow("is damaged");
     await expect(readArchive(file, async () => {})).rejects.toThrow("is damaged");

@@ -46,7 +46,10 @@ export async function transferTo(api: Api, transfer: Transfer): Promise<readonly
     const { state, received, copies } = await clientOf(api).artifacts.upload(digest, call);
     if (state === "stored") return copies;
     const done = copies.reduce((sum, copy) => sum + copy.received, received);
-    if (done > most) [most, since] = [done, performance.now()];
+    if (done > most) {
+      most = done;
+      since = performance.now();
+    }
     if (performance.now() - since > patienceMs(bytes)) throw new Failure(exit.notReady, "the members make no progress", "");
     const copying = copies.filter((copy) => copy.state === "copying" && copy.received < bytes).map((copy) => copy.received);
     if (state === "receiving") await sendParts(api, transfer, received);

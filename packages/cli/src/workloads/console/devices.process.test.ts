@@ -52,7 +52,8 @@ volumes = [{ name = "root", path = "/", size = "64MiB", driver = "qcow2" }, { na
   beforeAll(async () => {
     const iso = execFileSync("sh", [join(fixtures, "workloads/vm-iso/build.sh")], { encoding: "utf8" }).trim();
     operator = new Operator("local", readFileSync(join(fixtures, "clusters/start.toml"), "utf8").replace("size = 3", "size = 1"));
-    [operator.env["AETHER_VM_NETWORK"], operator.runMs] = ["isolated", 1_200_000];
+    operator.env["AETHER_VM_NETWORK"] = "isolated";
+    operator.runMs = 1_200_000;
     writeFileSync(join(operator.folder, "more.raw"), "imported");
     await aether("cluster", "bootstrap", "--config", operator.file);
     await aether("secret", "set", "pc/tpm", `@${operator.file}`);
@@ -111,7 +112,8 @@ volumes = [{ name = "root", path = "/", size = "64MiB", driver = "qcow2" }, { na
       ["auditor", ["--role", "viewer"], /viewer/],
       ["clerk", ["--tenant", "shop"], /no workload pc/],
     ] as const) {
-      const [file, home] = [join(operator.folder, `${name}.pem`), { AETHER_HOME: join(operator.folder, name) }];
+      const file = join(operator.folder, `${name}.pem`);
+      const home = { AETHER_HOME: join(operator.folder, name) };
       await aether("operator", "add", name, ...flags, "--file", file);
       await operator.begin(["context", "import", file], home).ended;
       const { stdout, stderr } = await operator.begin(["workload", "console", "pc", "--print"], home).ended;

@@ -22,7 +22,8 @@ const policy =
 
 /** `open` is called for each connection of the page. */
 export async function serveConsole(port: number, open: () => Promise<Stream>): Promise<{ url: string; close: () => void }> {
-  const [{ texts }, link] = [await bundlePage(), new Link()];
+  const { texts } = await bundlePage();
+  const link = new Link();
   const sockets = new WebSocketServer({ noServer: true, maxPayload: 2 ** 20 });
   const server = createServer({ noDelay: true }, ({ url = "" }, response) => sendFile(texts, url, response));
   server.maxConnections = 64;

@@ -133,7 +133,8 @@ describe("access to workloads", { timeout: 120_000 }, () => {
 
   it("an interrupted cp leaves nothing, in either direction", async () => {
     await sh("mkdir into; truncate -s 2G large");
-    const [large, into] = [join(cwd, "large"), join(cwd, "into")];
+    const large = join(cwd, "large");
+    const into = join(cwd, "into");
     for (const paths of [
       [large, `web:${into}`],
       [`web:${large}`, into],

@@ -21,8 +21,10 @@ const remotePattern = /^([a-z0-9][a-z0-9.-]*):(.*)$/s;
 const messageCharsMax = 1_000;
 
 export const run: Run = async (call, shell) => {
-  const [source, target] = [call.arg("source"), call.arg("target")];
-  const [from, to] = [remotePattern.exec(source), remotePattern.exec(target)];
+  const source = call.arg("source");
+  const target = call.arg("target");
+  const from = remotePattern.exec(source);
+  const to = remotePattern.exec(target);
   if ((from === null) === (to === null))
     throw usage("exactly one of SOURCE and TARGET must be WORKLOAD:PATH", "write ./ before a local name that has a colon");
   if (source === "-" || target === "-")

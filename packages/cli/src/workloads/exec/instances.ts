@@ -13,7 +13,8 @@ import type { Shell } from "../../base/terminal/shell.ts";
 
 /** "web.1" is short for "web --instance 1". */
 export function parseTarget(call: Invocation, word = call.arg("workload")): { name: string; given: string | undefined } {
-  const [target, given] = [splitTarget(word), call.text("instance")];
+  const target = splitTarget(word);
+  const given = call.text("instance");
   if (target.given === undefined) return { ...target, given };
   if (given !== undefined) throw usage(`${word} names an instance already`, "leave out --instance");
   return target;
@@ -32,7 +33,8 @@ export async function readTarget(api: Api, name: string, shell: Shell): Promise<
   } catch (error) {
     if (!(error instanceof Failure) || error.code !== exit.notFound) throw error;
     const service = await orNull(clientOf(api).applications.get(name));
-    const [[side, other], last] = [service?.sides ?? [], service?.deployment];
+    const [side, other] = service?.sides ?? [];
+    const last = service?.deployment;
     const meant = (side ?? last)?.workload;
     const workload = meant === undefined ? null : await orNull(readWorkload(api, meant));
     if (workload === null) throw error;

@@ -54,7 +54,8 @@ export class PlacementLog {
       { ...request, ...this.#mark() },
       (position) => (this.#from = position),
     );
-    [this.#end, this.#toldFault] = [end, false];
+    this.#end = end;
+    this.#toldFault = false;
     if (this.#finished) this.finish();
     for await (const bytes of stdout) {
       this.#write(bytes as Buffer);

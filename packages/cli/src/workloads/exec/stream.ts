@@ -35,7 +35,8 @@ export async function openStream(
     throw usage("the command is longer than 256 KiB", "pass the data as its input");
   const ws = await dial(context, apiPaths.access[request.t === "logs" ? "logs" : "exec"](workload));
   const end = new StreamEnd(ws);
-  const [stdout, stderr] = [end.receive(channels.stdout), end.receive(channels.stderr)];
+  const stdout = end.receive(channels.stdout);
+  const stderr = end.receive(channels.stderr);
   const opened = Promise.withResolvers<void>();
   const hint = `aether workload show ${workload}`;
   let outcome: number | Failure = new Failure(exit.notReady, `${name}: the connection to its node ${node} broke`, hint);

@@ -64,7 +64,8 @@ const membersMax = 10_000;
 
 /** Lists the regular files of an OVA, which is a tar archive. */
 export async function listArchive(path: string): Promise<ReadonlyMap<string, Part>> {
-  const [members, archive] = [new Map<string, Part>(), extract()];
+  const members = new Map<string, Part>();
+  const archive = extract();
   const collect = async (): Promise<void> => {
     for await (const entry of archive) {
       const { name, type, size, byteOffset } = entry.header as typeof entry.header & { readonly byteOffset: number };

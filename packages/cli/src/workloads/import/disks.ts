@@ -43,7 +43,7 @@ export async function assemble({ name, isGzipped, isChunked }: ForeignFile, find
   const chunkName = (at: number): string => `${name}.${String(at).padStart(9, "0")}`;
   const first = await requirePart(isChunked === true ? chunkName(0) : name, find);
   async function* readChunks(): AsyncIterable<Buffer> {
-    for (let [part, at]: [Part | null, number] = [first, 1]; part !== null; part = await find(chunkName(at++)))
+    for (let part: Part | null = first, at: number = 1; part !== null; part = await find(chunkName(at++)))
       yield* streamPart(part);
   }
   const path = join(await mkdtemp(join(scratch, "file-")), "whole");
@@ -113,7 +113,8 @@ async function openExtents(part: Part, text: string, find: FindPart, scratch: st
       /(\d+)\s+(FLAT|VMFS|SPARSE)\s+"(.+)"(?:\s+(\d+))?\s*$/i.exec(line) ?? [];
     if (sectors === undefined) throw cannotImport(`${part.name} has an extent that cannot be imported: ${line.slice(0, 100)}`);
     const extent = await requirePart(posix.isAbsolute(name) ? name : posix.join(posix.dirname(part.name), name), find);
-    const [isSparse, link] = [type.toUpperCase() === "SPARSE", `extent${lines.length}`];
+    const isSparse = type.toUpperCase() === "SPARSE";
+    const link = `extent${lines.length}`;
     if (isSparse && extent.offset !== 0)
       throw cannotImport(`${part.name} is split into pieces`, "unpack the OVA with tar, and import its .ovf");
     if (isSparse) await checkSparseExtent(extent);

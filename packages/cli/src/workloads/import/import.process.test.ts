@@ -11,7 +11,8 @@ import { builtCommand } from "../../testing/built-command.ts";
 
 const readFixture = (name: string): string =>
   readFileSync(join(import.meta.dirname, "../../../../../fixtures/workloads/import", name), "utf8");
-let [scratch, folder] = ["", ""];
+let scratch = "";
+let folder = "";
 const at = (name: string): string => join(folder, name);
 const sh = (line: string): string => execFileSync("sh", ["-ec", line], { cwd: folder, encoding: "utf8" });
 const aether = (...words: string[]) =>

@@ -35,13 +35,16 @@ interface Plan extends Description {
 
 /** `aether workload import FILE`. Files are made in a scratch folder and renamed at the end, so a failure leaves nothing half-written. */
 export const run: Run = async (call, shell) => {
-  const [path, folder, isDry] = [call.arg("file"), homePath(call.text("to") ?? "."), call.switched("dry-run")];
+  const path = call.arg("file");
+  const folder = homePath(call.text("to") ?? ".");
+  const isDry = call.switched("dry-run");
   const progress = follow(shell);
   progress.say(`reading ${printable(path)}`);
   const { machines, find, manifest } = await readExport(path);
   const names = chooseNames(machines, call.text("name"), path);
   if (!isDry) await mkdir(folder, { recursive: true });
-  const [scratch, ending] = [await mkdtemp(join(resolve(isDry ? tmpdir() : folder), ".aether-import-")), new AbortController()];
+  const scratch = await mkdtemp(join(resolve(isDry ? tmpdir() : folder), ".aether-import-"));
+  const ending = new AbortController();
   const cleanUp = (): void => {
     ending.abort();
     rmSync(scratch, { recursive: true, force: true });
@@ -80,7 +83,8 @@ function chooseNames(machines: readonly ForeignMachine[], wanted: string | undef
 
 /** Opens every disk and checks the workload file, so that a refusal comes before the long work. */
 async function planImport(machine: ForeignMachine, name: string, find: FindPart, scratch: string): Promise<Plan> {
-  const [disks, outputs] = [[] as ImportedDisk[], [] as Output[]];
+  const disks: ImportedDisk[] = [];
+  const outputs: Output[] = [];
   for (const [at, { file, bytes }] of machine.disks.entries()) {
     if (file === undefined) {
       disks.push({ file, bytes, needsUefi: false });

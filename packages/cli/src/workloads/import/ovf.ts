@@ -76,7 +76,8 @@ function readSystem(system: Element, envelope: Envelope): ForeignMachine {
   const items = listItems(system, envelope.option);
   const typeOf = (item: Element): number => Number(field(item, "resourcetype"));
   const ofType = (types: readonly number[]) => items.filter((item) => types.includes(typeOf(item)));
-  const [[cpu], [memory]] = [ofType(resource.cpu), ofType(resource.memory)];
+  const [cpu] = ofType(resource.cpu);
+  const [memory] = ofType(resource.memory);
   const vmware = indexBy(findAll(system, "config", "extraconfig"), "key");
   const setting = (key: string): string => attribute(vmware.get(key), "value").toLowerCase();
   const [virtualBox] = findAll(system, "machine").flatMap(({ children }) => children.filter(({ name }) => name === "hardware"));
@@ -118,7 +119,8 @@ function listItems(system: Element, option: string): readonly Element[] {
   const [hardware] = findAll(system, "virtualhardwaresection");
   const merged = new Map<unknown, Element>();
   for (const item of hardware === undefined ? [] : findAll(hardware, "item", "storageitem", "ethernetportitem")) {
-    const [options, bound] = [attribute(item, "configuration"), attribute(item, "bound")];
+    const options = attribute(item, "configuration");
+    const bound = attribute(item, "bound");
     if ((options !== "" && !options.split(/\s+/).includes(option)) || bound === "min" || bound === "max") continue;
     const id = `${field(item, "resourcetype")}/${field(item, "instanceid") || merged.size}`;
     merged.set(id, { ...item, children: [...item.children, ...(merged.get(id)?.children ?? [])] });

@@ -41,7 +41,8 @@ export async function readExport(given: string): Promise<Export> {
     .then((path) => wholeFile(path, basename(given)))
     .then(async (part) => [part, (await readPart(part, 512)).toString("latin1")] as const)
     .catch((error: unknown) => Promise.reject(unreadable(given, error)));
-  const [find, extension] = [inFolder(dirname(file.path)), parse(given).ext.toLowerCase()];
+  const find = inFolder(dirname(file.path));
+  const extension = parse(given).ext.toLowerCase();
   if (head.startsWith("\u001F\u008B"))
     throw cannotImport(`${given} is compressed with gzip`, "unpack it first: gunzip -c FILE > NEW");
   if (head.startsWith("ustar", 257) || extension === ".ova") {

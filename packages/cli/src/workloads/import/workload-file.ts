@@ -20,7 +20,8 @@ export interface Description {
   readonly network: { readonly name: string; readonly vlan: number | null } | null;
 }
 
-const [MiB, GiB] = [2 ** 20, 2 ** 30];
+const MiB = 2 ** 20;
+const GiB = 2 ** 30;
 const spellSize = (bytes: number): string => (bytes % GiB === 0 ? `${bytes / GiB}GiB` : `${Math.ceil(bytes / MiB)}MiB`);
 
 const nameLengthMax = 32;
@@ -50,7 +51,8 @@ export function describeMachine(
   disks: readonly ImportedDisk[],
   cdrom?: string,
 ): Description {
-  const [[root, ...further], [nic, ...furtherNics]] = [disks, machine.nics];
+  const [root, ...further] = disks;
+  const [nic, ...furtherNics] = machine.nics;
   if (root === undefined || (root.file ?? cdrom) === undefined) throw cannotImport(`${name} has no disk or CD to boot from`);
   const { cpus = 2, memoryBytes = 2 * GiB, firmware = root.needsUefi ? "uefi" : "bios", tpm = false } = machine;
   const network = nameNetwork(nic);

@@ -12,7 +12,9 @@ import { followMigration, startMigration } from "./follow.ts";
 import { confirmLeftBehind } from "./left-behind.ts";
 
 export const run: Run = async (call, shell) => {
-  const [{ name, given }, limits, startedAt] = [splitTarget(call.arg("workload")), parseLimits(call), Date.now()];
+  const { name, given } = splitTarget(call.arg("workload"));
+  const limits = parseLimits(call);
+  const startedAt = Date.now();
   await withFeature(
     "live migrations",
     call,
@@ -24,10 +26,8 @@ export const run: Run = async (call, shell) => {
       if (call.switched("detach"))
         return printResult(call, shell, { id }, `${instance.name} migrates; follow it: aether operation show ${id} --watch`);
       const moved = await followMigration(api, id, instance.name, shell);
-      const [took, pause] = [
-        humanDuration(Date.now() - startedAt),
-        moved.pauseMs === null ? "" : `; it paused for ${moved.pauseMs} ms`,
-      ];
+      const took = humanDuration(Date.now() - startedAt);
+      const pause = moved.pauseMs === null ? "" : `; it paused for ${moved.pauseMs} ms`;
       const checksum = moved.digest === null ? "" : `\nboth sides have the checksum ${moved.digest.slice(0, 16)}`;
       printResult(
         call,

@@ -18,7 +18,8 @@ it.skipIf(!canRun)(
   "the tutorial takes an OVA to a machine that outlives its hosts' reboots",
   { timeout: 1_800_000 },
   async () => {
-    const [shell, names] = [new PageShell(), new Bindings(page)];
+    const shell = new PageShell();
+    const names = new Bindings(page);
     const cache = process.env["XDG_CACHE_HOME"] ?? join(homedir(), ".cache");
     /** Each line has a shell of its own, so these are typed again before it. */
     const definitions = [`export XDG_CACHE_HOME=${quoted(cache)} AETHER_VM_NETWORK=isolated`];

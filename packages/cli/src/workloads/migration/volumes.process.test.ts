@@ -111,7 +111,8 @@ describe.skipIf(!hasTools)("a volume that migrates (needs rsync and sqlite3)", {
     writeFileSync(`${acknowledged}.hold`, "");
     const command = operator.begin(["volume", "migrate", id]);
     await command.sees("the instance stops");
-    const [file, bytes] = [ballastOn(otherThan(from)), readFileSync(ballastOn(otherThan(from)))];
+    const file = ballastOn(otherThan(from));
+    const bytes = readFileSync(ballastOn(otherThan(from)));
     const { atime, mtime } = statSync(file);
     writeFileSync(file, bytes.fill(bytes.readUInt8(4_000_000) ^ 1, 4_000_000, 4_000_001));
     utimesSync(file, atime, mtime);

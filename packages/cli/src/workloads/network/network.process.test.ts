@@ -95,7 +95,8 @@ describe.skipIf(!canRunGuests || !canMakeLan)("bridged machines", { timeout: 500
   });
 
   it("keeps both addresses through a restart of the agent, which then answers DHCP again", async () => {
-    const [before, agent] = [await nicOf("web"), operator.instances("agent-instances")[0]?.process ?? expect.unreachable()];
+    const before = await nicOf("web");
+    const agent = operator.instances("agent-instances")[0]?.process ?? expect.unreachable();
     signalProcess(agent, "SIGKILL");
     await awaitEnd(agent, 10_000);
     expect(visit(`${before?.address}`)).toBe("hello");

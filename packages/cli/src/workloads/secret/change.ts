@@ -16,7 +16,8 @@ const namedMax = 10;
 const resealMs = 300_000;
 
 export const set: Run = async (call, shell) => {
-  const [name, value] = [parseSecretPath(call), await readValue(call, shell)];
+  const name = parseSecretPath(call);
+  const value = await readValue(call, shell);
   if (loginName.test(call.arg("name")) && parseLogin(value.toString()) === null)
     throw usage("a registry's login is USER:PASSWORD", "write the user's name, a colon, and the password or token");
   return withSecrets(call, shell, async (api) => {

@@ -75,7 +75,8 @@ export const set: Run = (call, shell) =>
 
 export const check: Run = (call, shell) =>
   withSecrets(call, shell, async (api) => {
-    const [name, reference] = [parseName(call, Name), call.args["secret"]];
+    const name = parseName(call, Name);
+    const reference = call.args["secret"];
     const checkedBy = await checkStore(api, name, reference, "");
     const words = reference === undefined ? `can use store ${name}` : `can read ${reference}`;
     printResult(call, shell, { name, checkedBy }, `member ${checkedBy} ${words}`);

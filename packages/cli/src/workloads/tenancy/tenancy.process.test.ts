@@ -22,7 +22,8 @@ const inHome =
     expect(ended.code, `${line}\n${ended.stdout}${ended.stderr}`).toBe(code);
     return ended.stdout + ended.stderr;
   };
-const [admin, shop] = [inHome(operator.home), inHome(shopHome)];
+const admin = inHome(operator.home);
+const shop = inHome(shopHome);
 function write(name: string, text: string): string {
   writeFileSync(join(operator.folder, name), text);
   return join(operator.folder, name);
@@ -97,7 +98,8 @@ describe("a shared cluster", { timeout: 180_000 }, () => {
     const other = (await operator.json<WorkloadShown>("workload", "show", "vault")).instances[0]!;
     const connection = await connectContext((await readContexts(shopHome)).contexts[0]!);
     const { workloads, artifacts, tenants, log, settings } = apiPaths;
-    const [hidden, forbidden] = [{ reason: "not_found" }, { reason: "forbidden" }];
+    const hidden = { reason: "not_found" };
+    const forbidden = { reason: "forbidden" };
     try {
       for (const api of connection.context.endpoints.map((endpoint) => connection.member(endpoint))) {
         for (const path of [workloads.list, artifacts.list, tenants.list])

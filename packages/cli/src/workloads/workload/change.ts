@@ -12,7 +12,9 @@ type Verb = "stop" | "start" | "restart" | "recover" | "remove";
 /** `aether workload stop|start|restart|recover NAME`. */
 export const run: Run = (call, shell) =>
   withWorkloads(call, shell, async (connection) => {
-    const [{ api }, given, verb] = [connection, call.arg("workload"), call.command.path[1] as Verb];
+    const { api } = connection;
+    const given = call.arg("workload");
+    const verb = call.command.path[1] as Verb;
     const name = verb === "restart" ? (await readTarget(api, given, shell)).name : given;
     const written = await askWorkload(api, name, verb);
     if (verb === "start" || verb === "restart") await followStart(connection, name, written, call, shell);

@@ -38,13 +38,18 @@ export async function followStart(
   const isTimed = call.duration("timeout") !== undefined;
   const start = { runsNow: call.command.path[1] === "restart", changed: written.changed, restartsBefore, isTimed };
   const describeChanges = narrator(api, written.index);
-  let [seen, since, mostReady] = ["", 0, 0];
+  let seen = "";
+  let since = 0;
+  let mostReady = 0;
   const last = await watch({ api, name, call, shell }, "ready", async (workload, tell) => {
     for (const line of await describeChanges(workload)) tell(line);
     const outcome = evaluateOutcome(workload, start);
     const signature = `${outcome.is} ${workload.instances.reduce((sum, { restarts }) => sum + restarts, 0)}`;
     // An outcome counts once it has lasted its `holdMs`. The timer starts over when the outcome changes or an instance restarts.
-    if (signature !== seen) [seen, since] = [signature, performance.now()];
+    if (signature !== seen) {
+      seen = signature;
+      since = performance.now();
+    }
     const heldMs = performance.now() - since;
     // With --timeout, a workload that waits for a node is followed until that time is over.
     if (heldMs >= outcome.holdMs && !(isTimed && outcome.is === "waiting")) {
@@ -99,7 +104,8 @@ interface Watched {
 type Evaluate<A> = (workload: WorkloadShown, tell: (line: string) => void) => Probed<A> | Promise<Probed<A>>;
 
 export function watch<A>({ api, name, call, shell }: Watched, goal: string, evaluate: Evaluate<A>): Promise<A> {
-  const [progress, began] = [follow(shell), performance.now()];
+  const progress = follow(shell);
+  const began = performance.now();
   const waiting = {
     what: `${name} is ${goal}`,
     withinMs: call.duration("timeout") ?? patienceMs,

@@ -47,7 +47,8 @@ export function renderHistory(entries: readonly EntryAnswer[], room: number): st
 }
 
 function formatEvent(event: Event, entry: EntryAnswer, before: WorkloadSpec | undefined): string | undefined {
-  const [actor, instance] = [entry.actor.replace(/^(?:operator|agent):/, ""), instanceOf(event.id)];
+  const actor = entry.actor.replace(/^(?:operator|agent):/, "");
+  const instance = instanceOf(event.id);
   if (isDecided(event)) return outcomeText(describeAuction(entry, event));
   if (event.type === "WorkloadDeclared")
     return before ? `updated by ${actor}: ${changedFields(before, event.spec).join(", ")}` : `declared by ${actor}`;

@@ -14,7 +14,8 @@ const ownNouns: readonly NounName[] = ["workload", "auction", "access"];
 /** `aether workload history NAME`. With `-o json`, one entry a line. */
 export const run: Run = (call, shell) =>
   withWorkloads(call, shell, async ({ api }) => {
-    const [name, count] = [call.arg("workload"), call.integer("limit") ?? 100];
+    const name = call.arg("workload");
+    const count = call.integer("limit") ?? 100;
     if (count < 1) throw usage("--limit must be at least 1", "for example --limit 20");
     const entries = await readHistory(api, name, count);
     if (entries.length === 0) {

@@ -31,7 +31,8 @@ export const run: Run = async (call, shell) => {
 
 const declare = (parsed: ParsedWorkload, call: Invocation, shell: Shell): Promise<void> =>
   withWorkloads(call, shell, async (connection) => {
-    const [{ api }, { name }] = [connection, parsed];
+    const { api } = connection;
+    const { name } = parsed;
     const spec = await pinnedSpec(parsed, connection, shell, true);
     await warnOfUnknownNames(connection, shell, [{ name, spec }], spec.tenant);
     const stakes = await readStakes(api, DeclareWorkload.unparsed(name, { spec }));

@@ -92,6 +92,7 @@ export function specFacts({ type, schedule, tenant, labels, priority, spread, co
 const fieldsOf = ({ template, ...others }: WorkloadSpec): Record<string, unknown> => ({ ...others, ...template });
 
 export function changedFields(before: WorkloadSpec, after: WorkloadSpec): readonly string[] {
-  const [old, now] = [fieldsOf(before), fieldsOf(after)];
+  const old = fieldsOf(before);
+  const now = fieldsOf(after);
   return Object.keys({ ...old, ...now }).filter((field) => !isDeepStrictEqual(old[field], now[field]));
 }

@@ -31,7 +31,8 @@ it(
   async () => {
     const operator = new Operator("local", `${start.replace("size = 3", "size = 1")}\n[raft]\ntick_ms = 25\n`);
     onTestFinished(() => operator.run("cluster", "destroy", "local", "--yes").then(() => operator.dispose()));
-    const [dataDir, starts] = [join(operator.clusterFolder, "agents/n1/data"), join(operator.folder, "starts")];
+    const dataDir = join(operator.clusterFolder, "agents/n1/data");
+    const starts = join(operator.folder, "starts");
     await operator.json("cluster", "bootstrap", "--config", operator.file);
     mkdirSync(join(dataDir, "secrets"));
     writeFileSync(join(dataDir, "secrets/word"), "sesame");
@@ -77,7 +78,9 @@ it(
 
 /** Leaves no process, cgroup, run folder or exit code, and a record of an earlier boot. */
 async function cutPower(dataDir: string, id: string): Promise<void> {
-  const [folder, files, record] = [join(dataDir, "tasks", id), agentFolder(dataDir), join("tasks", id, "task.json")];
+  const folder = join(dataDir, "tasks", id);
+  const files = agentFolder(dataDir);
+  const record = join("tasks", id, "task.json");
   await new Launcher(dataDir).remove({ id, folder });
   rmSync(join(folder, "exit"), { force: true });
   await files.save(record, { ...(await files.read<object>(record)), boot: "earlier" });

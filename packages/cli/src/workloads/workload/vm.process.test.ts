@@ -35,7 +35,9 @@ it.skipIf(!canRunGuests)(
     expect(await aether("exec", "hello-vm", "--", "sh", "-c", "echo $PORT $(uname -r)")).toMatch(/^80 .*-cloud-amd64$/);
     expect(await aether("top", "hello-vm")).toMatch(/running +\d\.\d\d +\d{3}[\d.]* MiB /);
 
-    const [bytes, sent, received] = [randomBytes(100_000), join(operator.folder, "sent"), join(operator.folder, "received")];
+    const bytes = randomBytes(100_000);
+    const sent = join(operator.folder, "sent");
+    const received = join(operator.folder, "received");
     writeFileSync(sent, bytes);
     await aether("cp", sent, "hello-vm:/tmp");
     await aether("cp", "hello-vm:/tmp/sent", received);

@@ -61,7 +61,8 @@ export class FakeElb {
   }
 
   #describe(form: Form): Xml {
-    const [names, arns] = [valuesOf(form, "Names\\.member"), valuesOf(form, "TargetGroupArns\\.member")];
+    const names = valuesOf(form, "Names\\.member");
+    const arns = valuesOf(form, "TargetGroupArns\\.member");
     const found = [...this.groups.values()].filter(
       ({ name, arn }) => names.length + arns.length === 0 || names.includes(name) || arns.includes(arn),
     );

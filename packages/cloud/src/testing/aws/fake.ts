@@ -135,7 +135,9 @@ export class FakeEc2 implements VendorFake {
   crash(id: string): void {
     const instance = this.#instance(id);
     this.#options.machines.stop(id, "hard");
-    [instance.state, instance.reason, instance.next] = ["stopped", "Client.InstanceInitiatedShutdown", []];
+    instance.state = "stopped";
+    instance.reason = "Client.InstanceInitiatedShutdown";
+    instance.next = [];
   }
 
   #answer({ service, action, of, form, body, accessKeyId }: AwsCall): unknown {
@@ -368,7 +370,8 @@ export class FakeEc2 implements VendorFake {
     for (const instance of this.instances.values()) {
       for (let [next] = instance.next; next !== undefined && next.at <= now; [next] = instance.next) {
         instance.next.shift();
-        [instance.state, instance.reason] = [next.state, next.reason];
+        instance.state = next.state;
+        instance.reason = next.reason;
       }
     }
   }

@@ -4,7 +4,8 @@ export class Refused extends Error {
   readonly code: string;
   constructor(status: number, code: string, message: string) {
     super(message);
-    [this.status, this.code] = [status, code];
+    this.status = status;
+    this.code = code;
   }
 }
 

@@ -34,7 +34,9 @@ class Denied extends Error {
   readonly status: number;
   constructor(word: string, number: number, message: string, status = 401) {
     super(message);
-    [this.word, this.number, this.status] = [word, number, status];
+    this.word = word;
+    this.number = number;
+    this.status = status;
   }
 }
 
@@ -142,7 +144,8 @@ export class FakeDirectory {
     const [head = "", body = "", signature = ""] = assertion.split(".");
     const parse = (text: string): Record<string, unknown> =>
       JSON.parse(Buffer.from(text, "base64url").toString()) as Record<string, unknown>;
-    const [header, claims] = [parse(head), parse(body)];
+    const header = parse(head);
+    const claims = parse(body);
     const { raw } = new X509Certificate(certificate);
     const key = { key: createPublicKey(certificate), padding: constants.RSA_PKCS1_PSS_PADDING, saltLength: 32 };
     const isSigned = verify("sha256", Buffer.from(`${head}.${body}`), key, Buffer.from(signature, "base64url"));
@@ -160,7 +163,8 @@ export class FakeDirectory {
     if (claims["aud"] !== `https://login.microsoftonline.com${path}`)
       throw new Denied("invalid_client", 700_023, "wrong audience");
     const seconds = this.#options.now() / 1000;
-    const [from, until] = [Number(claims["nbf"]), Number(claims["exp"])];
+    const from = Number(claims["nbf"]);
+    const until = Number(claims["exp"]);
     if (!(from - 300 <= seconds && seconds <= until + 300 && until - from <= 3600)) {
       throw new Denied("invalid_client", 700_024, "Client assertion is not within its valid time range.");
     }

@@ -131,7 +131,8 @@ export class FakeMachines {
   crash(name: string): void {
     const machine = this.#machine(name);
     this.#options.machines.stop(machine.vmId, "hard");
-    [machine.power, machine.next] = ["stopped", []];
+    machine.power = "stopped";
+    machine.next = [];
   }
 
   isRunning(name: string): boolean {
@@ -210,7 +211,8 @@ export class FakeMachines {
     this.made.push(name);
     if (!isSold(size, zone)) {
       // Refused, and something of it stands there all the same.
-      [machine.provisioning, machine.next] = ["Failed", []];
+      machine.provisioning = "Failed";
+      machine.next = [];
       this.#addParts(machine, null);
       throw new Refused(409, "SkuNotAvailable", `The requested size ${size} is not available in westeurope.`);
     }
@@ -228,10 +230,8 @@ export class FakeMachines {
     const [ip] = nic?.properties.ipConfigurations ?? [];
     if (nic === undefined || ip === undefined) throw new Refused(400, "InvalidParameter", "a machine needs a card");
     const at = `${group}/providers`;
-    const [cardId, diskId] = [
-      `${at}/Microsoft.Network/networkInterfaces/${nic.name}`,
-      `${at}/Microsoft.Compute/disks/${machine.name}_OsDisk_1`,
-    ];
+    const cardId = `${at}/Microsoft.Network/networkInterfaces/${nic.name}`;
+    const diskId = `${at}/Microsoft.Compute/disks/${machine.name}_OsDisk_1`;
     const address = ip.properties.publicIPAddressConfiguration;
     const addressId = `${at}/Microsoft.Network/publicIPAddresses/${address?.name ?? ""}`;
     const part = (id: string, json: () => object): Part => ({ id, machine, json, goneAt: Infinity });

@@ -64,7 +64,8 @@ export class FakePools {
     const wrong = addresses.find((one) => one.properties.ipAddress === undefined || one.name.length > 80);
     const isDouble = new Set(addresses.map((one) => one.name)).size !== addresses.length;
     if (wrong !== undefined || isDouble) throw new Refused(400, "InvalidRequestFormat", `address ${wrong?.name ?? "twice"}`);
-    [pool.addresses, pool.etag] = [addresses, pool.etag + 1];
+    pool.addresses = addresses;
+    pool.etag = pool.etag + 1;
     return { status: 200, body: this.#json(balancer, pool), headers: begin(writeMs) };
   }
 

@@ -32,7 +32,8 @@ export class FakeEdge {
   readonly #operationMs: number;
 
   constructor(now: () => number, operationMs: number) {
-    [this.#now, this.#operationMs] = [now, operationMs];
+    this.#now = now;
+    this.#operationMs = operationMs;
   }
 
   /** Null for what is not of these services. */

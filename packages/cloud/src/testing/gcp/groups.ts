@@ -21,7 +21,8 @@ export class FakeGroups {
   readonly #endsAt: () => number;
 
   constructor(machines: FakeMachines, endsAt: () => number) {
-    [this.#machines, this.#endsAt] = [machines, endsAt];
+    this.#machines = machines;
+    this.#endsAt = endsAt;
   }
 
   list(key: string, query: URLSearchParams) {

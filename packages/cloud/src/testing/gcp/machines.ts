@@ -136,7 +136,8 @@ export class FakeMachines {
     const vm = this.get(zone, name);
     if (vm.isBeingDeleted) throw new Refused(400, "resourceNotReady", `The resource '${name}' is not ready`);
     machines.destroy(vm.id);
-    [vm.isBeingDeleted, vm.status] = [true, "STOPPING"];
+    vm.isBeingDeleted = true;
+    vm.status = "STOPPING";
     vm.next = [{ at: now() + deleteMs, status: "gone" }];
     return { type: "delete", target: `instances/${name}`, targetId: vm.id, endsAt: now() + deleteMs, error: null };
   }
@@ -182,6 +183,7 @@ export class FakeMachines {
   crash(zone: string, name: string): void {
     const vm = this.get(zone, name);
     this.#options.machines.stop(vm.id, "hard");
-    [vm.status, vm.next] = ["TERMINATED", []];
+    vm.status = "TERMINATED";
+    vm.next = [];
   }
 }

@@ -4,7 +4,8 @@ export class Refused extends Error {
   readonly reason: string;
   constructor(status: number, reason: string, message: string) {
     super(message);
-    [this.status, this.reason] = [status, reason];
+    this.status = status;
+    this.reason = reason;
   }
 
   /** Compute Engine's has a list of errors; the other services' have a status and details. */

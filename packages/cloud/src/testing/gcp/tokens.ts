@@ -166,12 +166,14 @@ function assertionFault(form: Readonly<Record<string, string>>, now: number): st
   const isSigned = verify("RSA-SHA256", Buffer.from(`${head}.${payload}`), key, Buffer.from(signature, "base64url"));
   if (!isSigned) return "Invalid JWT Signature.";
   const read = (part: string) => JSON.parse(Buffer.from(part, "base64url").toString()) as Record<string, unknown>;
-  const [header, claims] = [read(head), read(payload)];
+  const header = read(head);
+  const claims = read(payload);
   if (header["alg"] !== "RS256" || header["kid"] !== "key-1") return "Invalid JWT Header.";
   if (claims["iss"] !== account) return "Invalid issuer.";
   if (claims["aud"] !== "https://oauth2.googleapis.com/token") return "Invalid audience.";
   if (claims["scope"] !== "https://www.googleapis.com/auth/cloud-platform") return "Invalid scope.";
-  const [iat, exp] = [Number(claims["iat"]), Number(claims["exp"])];
+  const iat = Number(claims["iat"]);
+  const exp = Number(claims["exp"]);
   if (exp - iat > 3600 || iat > now + 300 || exp < now) return "Invalid JWT: check your iat and exp values.";
   return null;
 }

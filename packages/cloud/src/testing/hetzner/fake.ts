@@ -91,7 +91,8 @@ export class FakeHetzner implements VendorFake {
   crash(id: number): void {
     const server = this.#server(id);
     this.#options.machines.stop(String(id), "hard");
-    [server.status, server.next] = ["off", []];
+    server.status = "off";
+    server.next = [];
   }
 
   isRunning(id: number): boolean {

@@ -9,7 +9,9 @@ export class Refused extends Error {
   readonly details: unknown;
   constructor(status: number, code: string, message: string, details: unknown = null) {
     super(message);
-    [this.status, this.code, this.details] = [status, code, details];
+    this.status = status;
+    this.code = code;
+    this.details = details;
   }
 }
 

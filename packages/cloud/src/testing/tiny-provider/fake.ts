@@ -6,7 +6,12 @@ import type { Machine } from "./api.ts";
 
 export const tinyToken = "tiny-token-0123456789abcdef";
 export const tinyPlaces = ["here", "there"];
-const [bootMs, haltMs, endMs, lagMs, pageMax, machinesMax] = [4_000, 1_500, 2_500, 2_000, 2, 50];
+const bootMs = 4_000;
+const haltMs = 1_500;
+const endMs = 2_500;
+const lagMs = 2_000;
+const pageMax = 2;
+const machinesMax = 50;
 
 interface FakeMachine {
   row: Machine;
@@ -19,7 +24,8 @@ class Refused extends Error {
   readonly code: string;
   constructor(status: number, code: string, message: string) {
     super(message);
-    [this.status, this.code] = [status, code];
+    this.status = status;
+    this.code = code;
   }
 }
 
@@ -101,7 +107,8 @@ export class FakeTiny implements VendorFake {
         throw new Refused(400, "wrong", `${field} is no text: ${JSON.stringify(fields)}`);
       return value;
     };
-    const [name, place] = [text("name"), text("place")];
+    const name = text("name");
+    const place = text("place");
     for (const field of ["size", "image", "user_data"]) text(field);
     if (!tinyPlaces.includes(place)) throw new Refused(400, "wrong", `there is no place ${place}`);
     if ([...this.machines.values()].some(({ row }) => row.name === name))

@@ -55,7 +55,8 @@ export class FakeVault implements VaultWorld {
   close = async () => this.#server?.close().closeAllConnections();
 
   async #reply(request: IncomingMessage): Promise<Reply> {
-    const [{ pathname, searchParams }, body] = [new URL(request.url ?? "", this.url), await text(request)];
+    const { pathname, searchParams } = new URL(request.url ?? "", this.url);
+    const body = await text(request);
     if (this.#isSealed) return refusal(503, "Vault is sealed");
     if (request.headers["x-vault-namespace"] !== this.namespace) return refusal(403, "permission denied");
     if (request.method === "POST" && pathname === "/v1/auth/approle/login") {

@@ -8,7 +8,8 @@ import type { VaultWorld } from "./fake.ts";
 export async function startRealVault(): Promise<VaultWorld> {
   const probe = createServer().listen(0, "127.0.0.1");
   await once(probe, "listening");
-  const [address, root] = [`127.0.0.1:${(probe.address() as AddressInfo).port}`, randomUUID()];
+  const address = `127.0.0.1:${(probe.address() as AddressInfo).port}`;
+  const root = randomUUID();
   await once(probe.close(), "close");
   const server = spawn("vault", ["server", "-dev", "-dev-no-store-token", `-dev-listen-address=${address}`], {
     env: { PATH: process.env["PATH"], VAULT_DEV_ROOT_TOKEN_ID: root, DBUS_SESSION_BUS_ADDRESS: "/dev/null" },

@@ -29,7 +29,8 @@ export const catalogueRules = [
         `the members lack ${plan.missing.length} of its blobs`,
         "run this again: aether bundle push FILE",
       );
-    const [uploaded, by] = [context.at, `${context.actor.role}:${context.actor.name}`];
+    const uploaded = context.at;
+    const by = `${context.actor.role}:${context.actor.name}`;
     const kept = [id, ...plan.bundle.blobs].flatMap((digest) => {
       const { tags = [], bytes = 0 } = world.get(artifacts, digest)?.row ?? {};
       const isKept = tags.some((tag) => isBlobTag(tag) && !tag.temporary);

@@ -30,7 +30,8 @@ export function planPush(world: World, text: string, given: readonly string[], n
       "see: aether cluster upgrade --help",
     );
   const indexBytes = Buffer.from(text);
-  const [id, index] = [`sha256:${hash("sha256", indexBytes)}`, parseRoleIndex(indexBytes)];
+  const id = `sha256:${hash("sha256", indexBytes)}`;
+  const index = parseRoleIndex(indexBytes);
   if (typeof index === "string")
     return reject("invalid", `this is no index of a role bundle: ${index}`, "see: aether bundle verify FILE --signers FILE");
   const signatures = chooseSignatures(
@@ -81,7 +82,8 @@ function chooseSignatures(world: World, index: RoleIndex, bytes: Uint8Array, all
       "the cluster has no signers, so no node could verify a role bundle",
       "name the keys that may sign: aether cluster signer set FILE",
     );
-  const [byKey, faults] = [new Map<string, string>(), new Set<string>()];
+  const byKey = new Map<string, string>();
+  const faults = new Set<string>();
   for (const text of all) {
     const signer = checkSignature(policy, namespace, bytes, text, now);
     if (typeof signer === "string") faults.add(signer);

@@ -40,7 +40,8 @@ export function assignRoles(world: World, nodes: readonly string[]): readonly Do
   // Made for the first node that has a role: most clusters have none.
   let choose: ReturnType<typeof deploymentChooser> | undefined;
   return [...new Set(nodes)].flatMap((node): readonly DomainEvent[] => {
-    const [row, role] = [world.get(nodeRoles, node)?.row, roleOf(world, node)];
+    const row = world.get(nodeRoles, node)?.row;
+    const role = roleOf(world, node);
     if (role === undefined) return row === undefined ? [] : [NodeRoleReleased.of(node, {})];
     const incarnation = world.get(agents, node)?.row.incarnation ?? 0;
     const isSame = row?.incarnation === incarnation && row.role === role;

@@ -25,7 +25,8 @@ import { ReportNodeRole } from "./commands.ts";
 import type { RoleReceipt } from "./events.ts";
 import { mayReadRoleBlob, nodeRoles } from "./state.ts";
 
-const [ada, bob] = [makeKey("ada"), makeKey("bob")];
+const ada = makeKey("ada");
+const bob = makeKey("bob");
 const gnb = { "role-bundle": "gnb" };
 
 class DepotBench extends RolloutBench {
@@ -52,7 +53,8 @@ class DepotBench extends RolloutBench {
     });
     const index = Buffer.from(bytes).toString();
     for (const content of [index, "launcher", "sbom", ...contents]) {
-      const [id, tag] = [digestOf(content), { temporary: true, uploaded: 1, by: "operator:ops", bytes: content.length }];
+      const id = digestOf(content);
+      const tag = { temporary: true, uploaded: 1, by: "operator:ops", bytes: content.length };
       if (this.world.get(artifacts, id) === undefined) this.apply([ArtifactTagged.of(id, { ...blobTag(id), ...tag })]);
     }
     return PushRoleBundle.of(digestOf(bytes), { index, signatures: keys.map((key) => key.sign("aether-bundle", index)) });
@@ -98,7 +100,8 @@ describe("the catalogue", () => {
 
   it("refuses a bundle that lacks a blob, a second one of a sequence, and an index that is not the signed one", () => {
     const bench = new DepotBench();
-    const [first, late] = [bench.push(1, ["shared"]), bench.upload(2, ["shared"])];
+    const first = bench.push(1, ["shared"]);
+    const late = bench.upload(2, ["shared"]);
     expect(bench.try(bench.upload(1, ["other"]))).toMatchObject({ hint: "build it with a higher sequence" });
     expect(bench.try({ ...late, index: `${late.index} ` })).toMatchObject({
       message: expect.stringContaining("signed something else"),
@@ -134,7 +137,8 @@ describe("the catalogue", () => {
   });
 
   it("is not restored without its blobs", () => {
-    const [bench, bare] = [new DepotBench(), new DepotBench()];
+    const bench = new DepotBench();
+    const bare = new DepotBench();
     const id = bench.push(1, ["one"]);
     bare.apply(catalogueBackup.restore(id, undefined, bench.world.get(roleBundles, id)?.row) as never);
     expect(catalogueBackup.check?.(bare.world, bare.world, new Set([id]))).toMatchObject({ hint: "restore the artifacts too" });

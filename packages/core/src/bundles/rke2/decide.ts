@@ -36,7 +36,8 @@ export const rke2ClusterRules = [
 export const rke2NodeRules = [ReconcileRke2Node.decidedBy((world, { id }) => ({ events: reconcileMembership(world, id) }))];
 
 function chooseFirst(world: World, id: string, selection: Rke2Selection, node: string): readonly DomainEvent[] | Rejection {
-  const [chosen, agent] = [world.get(rke2Clusters, id)?.row.first ?? null, world.get(agents, node)?.row];
+  const chosen = world.get(rke2Clusters, id)?.row.first ?? null;
+  const agent = world.get(agents, node)?.row;
   if (chosen !== null) {
     if (chosen.key === agent?.key) return [];
     const message = `the first server of ${id} is the host that joined as ${chosen.node}: a second one would start a second cluster`;

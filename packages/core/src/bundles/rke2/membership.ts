@@ -16,7 +16,8 @@ const supervisorPort = 9345;
 
 /** The events that give a node the part that it should have. None when it has it. */
 export function reconcileMembership(world: World, node: string): readonly DomainEvent[] {
-  const [row, wanted] = [world.get(rke2Nodes, node)?.row, wantedMembership(world, node)];
+  const row = world.get(rke2Nodes, node)?.row;
+  const wanted = wantedMembership(world, node);
   if (wanted === undefined) return row === undefined ? [] : [Rke2NodeDismissed.of(node, {})];
   const isChosenNow =
     (wanted.mode === "first-server" || wanted.serves !== null) && world.get(rke2Clusters, wanted.cluster)?.row.first === null;
@@ -30,13 +31,15 @@ export const hasLabels = ({ labels }: Rke2Selection, { profile }: AgentRow): boo
   Object.entries(labels).every(([key, value]) => profile.labels[key] === value);
 
 function wantedMembership(world: World, node: string): Rke2Node | undefined {
-  const [agent, role] = [world.get(agents, node)?.row, roleOf(world, node)];
+  const agent = world.get(agents, node)?.row;
+  const role = roleOf(world, node);
   if (agent === undefined || agent.key === null || role === undefined) return undefined;
   // Whoever controls a Kubernetes has root on its nodes, and a member's disk has the cluster secret. Only an admin can set this label.
   if (signerPolicyOf(world) !== null && isMemberNode(world, node) && !isOpenLabel(agent.profile.labels)) return undefined;
   const found = world.by(rke2Clusters, "role", role).find(({ row }) => hasLabels(row.selection, agent));
   if (found === undefined) return undefined;
-  const [{ id: cluster, row: declared }, key] = [found, agent.key];
+  const { id: cluster, row: declared } = found;
+  const key = agent.key;
   const server = registrationUrl(world, cluster, declared.selection, node);
   if (role !== declared.selection.serverRole) return { cluster, mode: "agent", server, key, serves: null };
   // Once another server runs, the first one joins like any other: with a wiped disk it must not start a second cluster.
@@ -65,7 +68,8 @@ function registrationUrl(world: World, cluster: string, { url }: Rke2Selection, 
 }
 
 function servingUrl(world: World, node: string, agent: AgentRow): string | null {
-  const [role, row] = [world.get(nodeRoles, node)?.row, world.get(rke2Nodes, node)?.row];
+  const role = world.get(nodeRoles, node)?.row;
+  const row = world.get(rke2Nodes, node)?.row;
   const installed = role?.incarnation === agent.incarnation ? role.report?.installed?.id : undefined;
   const hasRke2 = installed !== undefined && world.get(roleBundles, installed)?.row.components.includes("rke2") === true;
   // A server goes on serving when its role bundle leaves the catalogue.

@@ -19,7 +19,8 @@ import { rke2Cluster } from "./rke2.ts";
 import { rke2Clusters, rke2Nodes } from "./state.ts";
 
 const bundleId = `sha256:${"1".repeat(64)}`;
-const [serverToken, agentToken] = ["rke2/core/token", "rke2/core/agent-token"];
+const serverToken = "rke2/core/token";
+const agentToken = "rke2/core/agent-token";
 const selection: Rke2Selection = { serverRole: "sdcore", agentRoles: ["gnb"], labels: {} };
 
 function makeFleet() {

@@ -85,7 +85,8 @@ export const helmCharts = list(
 
 export const checkedRke2Config = refine(rke2Config, (config, fault) => {
   for (const key of Object.keys(config)) {
-    const [why, meant] = [rke2ReservedKeys.get(key), nearest(key, [...rke2ServerKeys])];
+    const why = rke2ReservedKeys.get(key);
+    const meant = nearest(key, [...rke2ServerKeys]);
     if (why !== undefined) fault([key], `is not supported: ${why}`);
     else if (!rke2ServerKeys.has(key))
       fault(

@@ -101,7 +101,8 @@ const tooLarge = Symbol("too large");
 function toTree(document: Document, faults: Fault[]): unknown {
   let room: number = limits.values;
   // In one pass: yaml's own `resolve` walks the whole document for each alias.
-  const [anchors, targets] = [new Map<string, Node>(), new Map<Node, Node | undefined>()];
+  const anchors = new Map<string, Node>();
+  const targets = new Map<Node, Node | undefined>();
   visit(document, {
     Node(_, node) {
       if (isAlias(node)) targets.set(node, anchors.get(node.source));
@@ -118,7 +119,8 @@ function toTree(document: Document, faults: Fault[]): unknown {
     }
     if (isSeq(node)) return node.items.map((item, at) => convert(item, [...path, at]));
     if (isMap(node)) {
-      const [own, merged] = [new Map<string, unknown>(), [] as unknown[]];
+      const own = new Map<string, unknown>();
+      const merged: unknown[] = [];
       for (const { key, value } of node.items) {
         const name = isScalar(key) ? String(key.value) : "?";
         const found = convert(value, [...path, name]);
@@ -147,7 +149,8 @@ function toTree(document: Document, faults: Fault[]): unknown {
 
 /** Of the key, or of the nearest one above it that is written. */
 function offsetOf(document: Document, path: Path): number {
-  let [node, offset]: [unknown, number] = [document.contents, 0];
+  let node: unknown = document.contents;
+  let offset: number = 0;
   for (const part of path) {
     const pair = isMap(node) ? node.items.findLast(({ key }) => isScalar(key) && key.value === part) : undefined;
     node = isSeq(node) ? node.items[Number(part)] : pair?.value;

@@ -57,7 +57,9 @@ const run = (controller: Controller | undefined, noun = "agent") =>
 
 describe("a token", () => {
   it("that is used, expired, revoked or unknown says which", () => {
-    const [used, revoked, expired] = [token({ uses: 2 }), token(), token()];
+    const used = token({ uses: 2 });
+    const revoked = token();
+    const expired = token();
     for (const name of ["a", "b"]) expect(join(name, used)).toMatchObject({ answer: { name } });
     bench.try({ type: "RevokeAgentToken", id: revoked.slice(0, 12) });
     expect(join("c", expired.slice(0, 12).padEnd(64, "f"))).toMatchObject(saying("unknown"));
@@ -69,7 +71,8 @@ describe("a token", () => {
   });
 
   it("serves the same box again when the answer was lost, until the box is revoked", () => {
-    const [hash, key] = [token(), draw()];
+    const hash = token();
+    const key = draw();
     join("box", hash, key);
     expect(join("box", hash, key)).toEqual({ events: [], answer: { name: "box" } });
     bench.try({ type: "RevokeAgent", id: "box" });

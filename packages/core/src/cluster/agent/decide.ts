@@ -59,7 +59,8 @@ export const agentRules = [
   commands.DrainAgent.decidedBy(withRow((row, { id, reason = "" }, world) => drain(world, id, row, reason))),
   // Drains the node's member, its agent, or both, and gives the agent's evacuation a deadline.
   commands.DrainWithin.decidedBy((world, { id, reason = "", deadlineMs }, { at }) => {
-    const [row, member] = [world.get(agents, id)?.row, world.get(members, id)?.row];
+    const row = world.get(agents, id)?.row;
+    const member = world.get(members, id)?.row;
     const hasAgent = row !== undefined && !row.left;
     const hasMember = member !== undefined && !member.left;
     // For a name that has neither, the member's rule gives the refusal.

@@ -148,7 +148,8 @@ describe("whatever is said of machines", () => {
           const done = b.try(command, actorOf(command));
           if (isRejection(done)) continue;
           for (const { type, id } of done.events.filter((event) => /^Instance(?!Condition)/.test(event.type))) {
-            const [was, is] = [before.get(id), rowOf(b, id)];
+            const was = before.get(id);
+            const is = rowOf(b, id);
             expect(cloudInstanceTransitions).toContainEqual(
               expect.objectContaining({ from: was?.state ?? null, event: type, to: is?.state }),
             );

@@ -44,7 +44,8 @@ export const nodeRowOf = (wanted: unknown, observed: unknown): NodeRow => {
  */
 export function checkNodes(before: World, after: World, changed: ReadonlySet<string>): Rejection | null {
   for (const id of [...changed].toSorted()) {
-    const [was, is] = [before.get(members, id)?.row, after.get(members, id)?.row];
+    const was = before.get(members, id)?.row;
+    const is = after.get(members, id)?.row;
     if (was?.duty !== "on-duty" || is?.duty !== "draining") continue;
     const refused = atRisk(after, is, "restore its drain");
     if (refused !== null) return refused;

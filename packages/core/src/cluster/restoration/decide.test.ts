@@ -64,7 +64,8 @@ describe("a restoration", () => {
     expect(bench.world.get(settingTable, "app/a")).toMatchObject({ version: 2, index: bench.world.index });
     expect(partsOf(bench)).toEqual([]);
     // in the order of the parts, whatever the order in which they came
-    const [second, first] = [bench.world.index - 2, bench.world.index - 1];
+    const second = bench.world.index - 2;
+    const first = bench.world.index - 1;
     expect(row(bench, "r1")).toEqual({
       state: "applied",
       source,

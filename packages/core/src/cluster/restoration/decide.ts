@@ -165,9 +165,11 @@ export function decideApply(registry: Registry, world: World, { id, overrides }:
  * come after the restore.
  */
 function overridden(registry: Registry, world: World, thing: ChangingThing, staged: readonly DomainEvent[]): ChangingThing {
-  const [stored, codec] = [world.get(byName(thing.noun), thing.id), registry.noun(thing.noun)?.backup];
+  const stored = world.get(byName(thing.noun), thing.id);
+  const codec = registry.noun(thing.noun)?.backup;
   if (codec === undefined || staleness(thing, stored) === null) return thing;
-  const [current, after] = [{ ...thing, ...positionOf(world, thing) }, new PlannedWorld(registry, world)];
+  const current = { ...thing, ...positionOf(world, thing) };
+  const after = new PlannedWorld(registry, world);
   if (staged.length === 0) return current;
   after.begin(current);
   for (const event of staged) after.add(event);

@@ -5,7 +5,8 @@ import { parseAetherRelease } from "./manifest.ts";
 import { upgradeOf } from "./state.ts";
 import { compareVersions, firstRelease, checkFeatureLevel } from "./versions.ts";
 
-const [from, to] = ["0.2.0+000000000000", "0.3.0+aaaaaaaaaaaa"];
+const from = "0.2.0+000000000000";
+const to = "0.3.0+aaaaaaaaaaaa";
 const start = { type: "StartUpgrade", id: "home", to, back: false };
 const n2 = { type: "RecordMemberUpgraded", id: "home", to, from, node: "n2" };
 const complete = { type: "CompleteUpgrade", id: "home", to };

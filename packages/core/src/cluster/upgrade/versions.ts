@@ -31,7 +31,8 @@ export const isSameRelease = (a: string, b: string): boolean => a === b || a ===
 
 /** Negative when `a` is the older one, by the precedence of Semantic Versioning 2.0.0 (section 11). Builds of one version are equal. */
 export function compareVersions(a: string, b: string): number {
-  const [one, other] = [parseVersion(a), parseVersion(b)];
+  const one = parseVersion(a);
+  const other = parseVersion(b);
   const numbers = compareParts(one.numbers, other.numbers);
   if (numbers !== 0) return numbers;
   if (one.pre.length === 0 || other.pre.length === 0) return other.pre.length - one.pre.length;
@@ -47,7 +48,8 @@ function compareParts(a: readonly string[], b: readonly string[]): number {
   for (const [at, one] of a.entries()) {
     const other = b[at];
     if (other === undefined || one === other) continue;
-    const [isNumber, isOtherNumber] = [/^\d+$/.test(one), /^\d+$/.test(other)];
+    const isNumber = /^\d+$/.test(one);
+    const isOtherNumber = /^\d+$/.test(other);
     if (isNumber && isOtherNumber) return Number(one) - Number(other);
     if (isNumber !== isOtherNumber) return isNumber ? -1 : 1;
     return one < other ? -1 : 1;

@@ -12,7 +12,8 @@ export function withoutDefaults<T extends object>(
   isKept: (key: string, parent: string) => boolean = () => false,
   usual: Table = {},
 ): T {
-  const [wanted, whole] = [build(table), withoutUndefined(table) as T & Table];
+  const wanted = build(table);
+  const whole = withoutUndefined(table) as T & Table;
   const unusual = Object.entries(whole).filter(([key, value]) => isKept(key, "") || !isSameJson(value, usual[key]));
   const copy = [Object.fromEntries(unusual) as T & Table].find((fewer) => isSameJson(build(fewer), wanted)) ?? whole;
   const thin = (inner: Table, parent: string): void => {

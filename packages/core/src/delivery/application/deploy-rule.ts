@@ -36,7 +36,8 @@ import { abort } from "./steering-rules.ts";
 
 type Deploy = typeof DeployApplication.Type;
 
-const [clusterServicesMax, tenantServicesMax] = [1_000, 100];
+const clusterServicesMax = 1_000;
+const tenantServicesMax = 100;
 /** A blueprint's events must fit one entry. */
 const blueprintBytesMax = 512 * 1024;
 
@@ -192,7 +193,8 @@ function changedFields(from: ServiceRelease, to: ServiceRelease): readonly strin
     ...spec,
     ...rest,
   });
-  const [a, b] = [flat(from), flat(to)];
+  const a = flat(from);
+  const b = flat(to);
   return Object.keys({ ...a, ...b }).filter((key) => !isSameJson(a[key] ?? null, b[key] ?? null));
 }
 

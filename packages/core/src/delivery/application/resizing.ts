@@ -44,7 +44,8 @@ export const hasSize = (row: ServiceRow, { total, floor, before }: Size): boolea
 /** The events that return a service to the stable release's size after a rollback. None while a deployment may still complete. */
 export function sizeReturned(world: World, { id, row }: Service): readonly DomainEvent[] {
   if (row.before === undefined || deploymentsOf(world, id, "open").some((each) => isForward(each.row.state))) return [];
-  const [{ application, tenant, stage }, { total, floor, settings }] = [row, stableSizing(row)];
+  const { application, tenant, stage } = row;
+  const { total, floor, settings } = stableSizing(row);
   return [
     ServiceDeclared.of(id, { application, tenant, stage, settings }),
     ServiceScaled.of(id, { total, floor, cause: "the release was taken back" }),

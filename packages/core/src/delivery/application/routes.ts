@@ -19,7 +19,8 @@ import { noDeployment } from "./steering-rules.ts";
 // `tenants: "own"` admits a tenant's people, and confines them to their tenant's things.
 const read = { method: "GET", roles: readers, tenants: "own" } as const;
 const write = { method: "POST", roles: ["operator"], tenants: "own", success: Written } as const;
-const [byName, byId] = [{ name: Schema.String }, { id: Schema.String }];
+const byName = { name: Schema.String };
+const byId = { id: Schema.String };
 const ofApplication = { ...listQuery, application: Schema.optionalKey(Schema.String) };
 
 function listedService(world: World, caller: Identity, name: string, { application }: { readonly application?: string }) {
@@ -115,7 +116,8 @@ export const deploymentRoutes = routeGroup("deployments", "Releases on their way
       name: "deployments",
       tables: [deployments],
       show: (rows, id, { caller, query }, world) => {
-        const [service, deployment] = [listedService(world, caller, serviceOf(id), query), rows.get(deployments, id)];
+        const service = listedService(world, caller, serviceOf(id), query);
+        const deployment = rows.get(deployments, id);
         return service && deployment && summarise(service, deployment);
       },
     },
@@ -128,7 +130,8 @@ export const deploymentRoutes = routeGroup("deployments", "Releases on their way
     query: consistency,
     success: DeploymentShown,
     read: (world, { params: { id }, caller, now }) => {
-      const [service, deployment] = [visibleService(world, caller, serviceOf(id)), world.get(deployments, id)];
+      const service = visibleService(world, caller, serviceOf(id));
+      const deployment = world.get(deployments, id);
       return service === undefined || deployment === undefined
         ? noDeployment(id)
         : showDeployment(world, service, deployment, now);

@@ -41,7 +41,8 @@ it("refuses numbers that contradict each other, and a model that is no artifact"
 });
 
 it("a service keeps its model from being deleted", () => {
-  const [{ bench }, digest] = [story(), `sha256:${"a".repeat(64)}`];
+  const { bench } = story();
+  const digest = `sha256:${"a".repeat(64)}`;
   const scaling = { ...policyDefaults, min: 1, max: 2, model: { digest, name: "load.onnx" } };
   const settings = { instances: 1, minAvailable: null, rollout: rolloutOf(), scaling };
   bench.world.apply([ServiceDeclared.of("web", { application: "shop", tenant: null, stage: null, settings })]);

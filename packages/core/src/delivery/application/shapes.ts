@@ -7,7 +7,8 @@ import { Count, named } from "../../kernel/route-shapes.ts";
 import { Rollout, Step, Strategy } from "../release/rollout.ts";
 import { Route } from "../routing/spec.ts";
 
-const [Text, Texts] = [Schema.String, Schema.Array(Schema.String)];
+const Text = Schema.String;
+const Texts = Schema.Array(Schema.String);
 const maybe = Schema.NullOr;
 
 /** A job has either a cron `schedule`, or the services `before` whose releases it runs. */

@@ -115,7 +115,8 @@ export function readService(reader: WorkloadReader, table: Table, path: Path, sh
  * key is reported here if it resembles one of the blueprint's, and is otherwise left to the workload's reader.
  */
 function splitKeys(reader: WorkloadReader, table: Table, path: Path): { readonly own: Table; readonly ofWorkload: Table } {
-  const [own, ofWorkload]: [Table, Table] = [{}, {}];
+  const own: Table = {};
+  const ofWorkload: Table = {};
   for (const [key, value] of Object.entries(table)) {
     const isOfWorkload = Object.hasOwn(topKeys, key) || sectionsByName.has(key);
     const guess = key === "count" || key === "scale" ? "instances" : key.toLowerCase();

@@ -92,7 +92,8 @@ function routeKeysOf(route: Route): object {
 }
 
 function deploymentKeysOf({ strategy, steps, matches, ...rollout }: Rollout): Table {
-  const [first, early] = [steps[0], steps.slice(0, -1)];
+  const first = steps[0];
+  const early = steps.slice(0, -1);
   return {
     strategy,
     hold: rollout.holdMs,

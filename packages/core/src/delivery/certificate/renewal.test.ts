@@ -2,7 +2,8 @@ import { expect, it } from "vitest";
 import type { CertificateRow } from "./state.ts";
 import { renewalAt } from "./renewal.ts";
 
-const [hourMs, dayMs] = [3_600_000, 86_400_000];
+const hourMs = 3_600_000;
+const dayMs = 86_400_000;
 const none = { issued: null, challenge: null, failure: null, orders: 0, isOrdered: false };
 const wanted: CertificateRow = { source: "acme", tenant: null, routing: "shop", secret: "s", revision: 1, ...none };
 const lasting = (days: number) => ({ ...wanted, issued: { issuer: "ca", notBefore: 0, notAfter: days * dayMs, revision: 1 } });

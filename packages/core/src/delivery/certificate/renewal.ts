@@ -1,7 +1,8 @@
 /** When a certificate is renewed, and how long a failed attempt waits. */
 import type { CertificateRow } from "./state.ts";
 
-const [hourMs, dayMs] = [3_600_000, 86_400_000];
+const hourMs = 3_600_000;
+const dayMs = 86_400_000;
 
 /**
  * When this issuer should be asked: at once, in the last third of the certificate's life, or at `advisedAt` if that is sooner; later after a

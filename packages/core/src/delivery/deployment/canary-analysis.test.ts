@@ -9,7 +9,8 @@ const stages = [
   [0.25, 600],
   [0.5, 600],
 ] as const;
-const [usual, runs] = [0.003, 200];
+const usual = 0.003;
+const runs = 200;
 
 /** Just under 5 % of a healthy side's answers are slow, so that its 95th percentile is the bucket of the others. */
 interface Behaviour {
@@ -38,7 +39,9 @@ function rollouts(perS: number, candidate: Behaviour, stable = sound) {
   function rollout(): { readonly end: string; readonly seconds: number } {
     let seconds = 0;
     for (const [share, length] of stages) {
-      let [old, fresh, before] = [noTraffic, noTraffic, ""];
+      let old = noTraffic;
+      let fresh = noTraffic;
+      let before = "";
       for (let inStage = 10; ; inStage += 10) {
         const own = binomial(perS * 10, share);
         [old, fresh] = [addTraffic(old, draw(perS * 10 - own, stable)), addTraffic(fresh, draw(own, candidate))];
@@ -114,7 +117,8 @@ it("sums the Poisson tail as the textbook's series does, and stays finite for la
     [12, 3.5],
     [40, 25],
   ] as const) {
-    let [below, term] = [0, Math.exp(-mean)];
+    let below = 0;
+    let term = Math.exp(-mean);
     for (let k = 0; k < count; term *= mean / ++k) below += term;
     expect(poissonTail(count, mean) / (1 - below)).toBeCloseTo(1, 5);
   }

@@ -136,7 +136,7 @@ export function poissonTail(count: number, mean: number): number {
   const lnFactorial =
     count * Math.log(count) - count + Math.log(2 * Math.PI * count) / 2 + 1 / (12 * count) - 1 / (360 * count ** 3);
   let sum = 0;
-  for (let [k, term] = [count, Math.exp(count * Math.log(mean) - mean - lnFactorial)]; term > sum * 1e-9; term *= mean / ++k)
+  for (let k = count, term = Math.exp(count * Math.log(mean) - mean - lnFactorial); term > sum * 1e-9; term *= mean / ++k)
     sum += term;
   return sum;
 }

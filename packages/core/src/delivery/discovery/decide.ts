@@ -54,7 +54,8 @@ export const endpointRules = [
 
 export const addressRules = [
   UpdateAddress.decidedBy((world, { id }) => {
-    const [stored, address] = [world.get(addresses, id)?.row, wantedAddress(world, id)];
+    const stored = world.get(addresses, id)?.row;
+    const address = wantedAddress(world, id);
     if (address === undefined) return { events: stored === undefined ? [] : [AddressRemoved.of(id, {})] };
     return { events: isSameJson(stored, address) ? [] : [AddressSet.of(id, { address })] };
   }),

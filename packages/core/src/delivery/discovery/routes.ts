@@ -115,7 +115,8 @@ const summariseService = (world: World, { id, row: { spec } }: Workload): Servic
 });
 
 function showInstance(world: World, { id, row }: Placement): typeof ServiceInstance.Type {
-  const [listed, reported] = [world.get(endpoints, id)?.row, reportedEndpoint(world, id)];
+  const listed = world.get(endpoints, id)?.row;
+  const reported = reportedEndpoint(world, id);
   const isOverLimit = isServing(row) && reported && !roomIn(world)(id, reported);
   const whyUnlistedIfServing = isOverLimit ? "over-limit" : "unconfirmed";
   const unlisted = isServing(row) ? whyUnlistedIfServing : "not-ready";

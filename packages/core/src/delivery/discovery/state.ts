@@ -29,7 +29,8 @@ export function reportedEndpoint(world: World, id: string): EndpointRow | undefi
   const row = world.get(placements, id)?.row;
   if (row?.report == null || (row.report.state.ports.length === 0 && row.nic === undefined)) return undefined;
   if (row.workloadType === "job" || !isActive(row) || !isServing(row)) return undefined;
-  const [{ host, ports: bound }, pool] = [row.report.state, world.get(agents, row.node)?.row.profile.pool];
+  const { host, ports: bound } = row.report.state;
+  const pool = world.get(agents, row.node)?.row.profile.pool;
   const ports = (templateOf(world, row)?.ports ?? []).flatMap(({ name, protocol }) => {
     const port = bound.find((one) => one.name === name)?.port;
     return port === undefined ? [] : { name, protocol, port };

@@ -34,7 +34,8 @@ export const entranceRules = [
     return { events: row.closing ? [] : [EntranceCloseOrdered.of(id, {})] };
   }),
   ReportEntrance.decidedBy((world, { id, stamp, state }, { actor }) => {
-    const [row, agent] = [world.get(entrances, id)?.row, world.get(agents, id)?.row];
+    const row = world.get(entrances, id)?.row;
+    const agent = world.get(agents, id)?.row;
     if (row === undefined || actor.name !== id) return reject("forbidden", `agent ${actor.name} is not the entrance ${id}`);
     if (!isNewer(stamp, row.report?.stamp)) return reject("stale", `entrance ${id} has a newer receipt`);
     if (state.phase !== "closed") return { events: [EntranceReported.of(id, { stamp, state })] };

@@ -17,7 +17,8 @@ export const ReleaseNumber = between(1, 999_999);
 export const Version = matching(/^\P{Cc}{0,64}$/u, "one line of at most 64 characters");
 
 /** The stable and the candidate release share one routing, so each gets half of its instances and routes. */
-export const [totalMax, routesMax] = [instancesMax / 2, 16];
+export const totalMax = instancesMax / 2;
+export const routesMax = 16;
 export const Total = between(0, totalMax);
 
 export const Content = Schema.Struct({

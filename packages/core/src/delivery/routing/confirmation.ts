@@ -41,7 +41,8 @@ const knowsLeases = (world: World): boolean => world.count(entrances) === 0 || c
 
 /** A receipt counts only if it is of this generation, and of the one boot that can hold the node's lease. */
 function findCurrentReport(world: World, { reports }: RoutingRow, node: string): RoutingReport | undefined {
-  const [report, agent] = [reports.find(({ entrance }) => entrance === node), world.get(agents, node)?.row];
+  const report = reports.find(({ entrance }) => entrance === node);
+  const agent = world.get(agents, node)?.row;
   if (report === undefined || agent?.handover !== null || agent.report?.stamp.boot !== report.stamp.boot) return undefined;
   return report.stamp.epoch.generation === currentGeneration(world)?.generation ? report.state : undefined;
 }

@@ -17,7 +17,8 @@ export const routingRules = [
       : { events: removeRouting(world, id) },
   ),
   ReportRouting.decidedBy((world, { id, stamp, state }, { actor }) => {
-    const [row, entrance] = [world.get(routings, id)?.row, actor.name];
+    const row = world.get(routings, id)?.row;
+    const entrance = actor.name;
     if (row === undefined || world.get(entrances, entrance) === undefined)
       return reject("forbidden", `agent ${entrance} has no routing ${id}`);
     const before = row.reports.find((report) => report.entrance === entrance);

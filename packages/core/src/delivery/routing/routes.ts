@@ -37,7 +37,8 @@ export const routingRoutes = routeGroup("routings", "How the entrances send traf
       show: (rows, service, { caller }, world): RoutingShown | undefined => {
         const row = rows.get(routings, service)?.row;
         if (row === undefined || !sees(caller, row.routing.tenant)) return undefined;
-        const [behind, addresses] = [entrancesBehind(world, service, row.revision), routeAddresses(world, row.routing.routes)];
+        const behind = entrancesBehind(world, service, row.revision);
+        const addresses = routeAddresses(world, row.routing.routes);
         return { service, revision: row.revision, behind, addresses, ...row.routing };
       },
     },

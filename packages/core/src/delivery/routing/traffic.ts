@@ -54,7 +54,8 @@ export class TrafficMeter {
   advance(readings: readonly TrafficReading[]): ReadonlyMap<string, Traffic> {
     const sums = new Map<string, Traffic>();
     for (const { entrance, sides } of readings) {
-      const [last, own] = [this.#last.get(entrance), sides.filter(({ routing }) => routing === this.#routing)];
+      const last = this.#last.get(entrance);
+      const own = sides.filter(({ routing }) => routing === this.#routing);
       for (const now of own) {
         const before = last === undefined ? now : last.find(({ side, series }) => side === now.side && series === now.series);
         const since = addTraffic(

@@ -9,7 +9,8 @@ const now = 30_000_000;
 const bursts = (minute: number): number => (minute % 10 === 0 ? 2 + (Math.floor(minute / 300) % 2) * 4 : 1);
 
 function historyOf(minutes: number, needAt: (minute: number) => number | null = bursts): History {
-  const [history, from] = [new History(), now + 1 - minutes];
+  const history = new History();
+  const from = now + 1 - minutes;
   history.merge({ from, needs: Array.from({ length: minutes }, (_, at) => needAt(from + at)) });
   return history;
 }

@@ -46,7 +46,8 @@ export function predict(model: Model, window: Float32Array): number[] | undefine
 
 /** The model's rival: exponential smoothing of the window's level and deviation. It gives one forecast for each of `margins`. */
 function smoothed(window: Float32Array): number[] {
-  let [level, deviation] = [window[0] ?? 0, 0];
+  let level = window[0] ?? 0;
+  let deviation = 0;
   for (const need of window) {
     deviation += 0.03 * (Math.abs(need - level) - deviation);
     level += 0.15 * (need - level);

@@ -1,6 +1,9 @@
 /** The instances that a service has needed, minute by minute, for a day and the window before it. */
 
-export const [minuteMs, windowMinutes, horizonMinutes, dayMinutes] = [60_000, 120, 15, 1_440];
+export const minuteMs = 60_000;
+export const windowMinutes = 120;
+export const horizonMinutes = 15;
+export const dayMinutes = 1_440;
 export const historyMinutes = windowMinutes + dayMinutes + horizonMinutes;
 
 export const minuteOf = (at: number): number => Math.floor(at / minuteMs);
@@ -50,7 +53,8 @@ export class History {
   /** The two hours that end with this minute, which must be known. A gap takes the value after it. */
   window(minute: number): Float32Array | undefined {
     const window = new Float32Array(windowMinutes);
-    let [gaps, later] = [0, this.get(minute)];
+    let gaps = 0;
+    let later = this.get(minute);
     for (let back = 0; back < windowMinutes; back++) {
       const need = this.get(minute - back);
       if (later === undefined || (need === undefined && ++gaps > gapsMax)) return undefined;

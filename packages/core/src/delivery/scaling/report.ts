@@ -19,7 +19,8 @@ export function buildLiveReport(
   { scaler, history, forecast }: Autoscaler,
   { policy, sample, decision, fault }: Observed,
 ): ScalingLive {
-  const [stable, panic] = [scaler.summary(sample.at, policy.stableMs), scaler.summary(sample.at, policy.panicMs)];
+  const stable = scaler.summary(sample.at, policy.stableMs);
+  const panic = scaler.summary(sample.at, policy.panicMs);
   const both = (text: (summary: Summary) => string) => ({ stable: text(stable), panic: text(panic) });
   const targets = targetRules.flatMap((rule) => {
     const target = rule.target(policy);

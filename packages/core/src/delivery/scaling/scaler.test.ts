@@ -30,7 +30,8 @@ class Story {
   run(seconds: number, load: Partial<Sample> | ((total: number) => Partial<Sample>)): string[] {
     const changes = [];
     for (let second = 1; second <= seconds; second++) {
-      const [{ total }, at] = [this.situation, 1_000 * ++this.second];
+      const { total } = this.situation;
+      const at = 1_000 * ++this.second;
       const idle = { at, spanMs: 1_000, ready: total, cpu: 0, open: 0, requests: 0, errors: 0, slow: 0, missing: null };
       const sample = { ...idle, ...(typeof load === "function" ? load(total) : load) };
       const decision = this.scaler.decide({ ...sample, cpu: Math.min(sample.cpu, sample.ready) }, this.situation);

@@ -69,7 +69,8 @@ export class Scaler {
   }
 
   decide(sample: Sample, situation: Situation): Decision {
-    const [{ policy, total, floor, isDeploying }, now] = [situation, sample.at];
+    const { policy, total, floor, isDeploying } = situation;
+    const now = sample.at;
     if (sample.ready !== this.#samples.at(-1)?.ready) this.#readySince = now - sample.spanMs;
     this.#samples.push(sample);
     while ((this.#samples[0]?.at ?? now) <= now - Math.max(policy.stableMs, policy.panicMs)) this.#samples.shift();
@@ -98,7 +99,8 @@ export class Scaler {
     const stepMax = Math.max(2 * panic.readyMin, panic.readyMin + 4);
     const decisions: Decision[] = [];
     for (const rule of targetRules) {
-      const [lasting, recent] = [needBy(rule, policy, stable), needBy(rule, policy, panic)];
+      const lasting = needBy(rule, policy, stable);
+      const recent = needBy(rule, policy, panic);
       const isSaturated = rule.name === "cpu" && panic.cpu >= saturated * panic.ready;
       if (isSaturated || recent >= panicFactor * panic.ready) {
         this.#panicAt = now;
@@ -141,14 +143,17 @@ export class Scaler {
    * neither the share of bad requests nor the throughput.
    */
   #mayStep(rule: LimitRule, total: number, summary: Summary): boolean {
-    const [last, share, { rate }] = [this.#steps.get(rule.name), badShare(rule, summary), summary];
+    const last = this.#steps.get(rule.name);
+    const share = badShare(rule, summary);
+    const { rate } = summary;
     if (last !== undefined && total > last.total && share > 0.8 * last.share && rate < 1.2 * last.rate) return false;
     this.#steps.set(rule.name, { total, share, rate });
     return true;
   }
 
   #down(sample: Sample, situation: Situation, stable: Summary, panic: Summary, forecast: readonly Decision[]): Decision {
-    const [{ policy, total, floor, changedAt, isDeploying }, now] = [situation, sample.at];
+    const { policy, total, floor, changedAt, isDeploying } = situation;
+    const now = sample.at;
     const keep = (rule: string, figures: () => string): Decision => ({ total, rule, figures });
     const proposal = highest([...proposeTotals(situation, stable, panic), ...forecast]) ?? keep("waiting", () => "");
     const needed = this.#neededSince(now - policy.coolDownMs, { at: now, total: Math.min(total, proposal.total) });
@@ -191,7 +196,8 @@ function proposeTotals({ policy, total }: Situation, stable: Summary, panic: Sum
     if (badShare(rule, stable) > (rule.limit(policy) ?? Infinity) / 2)
       all.push({ total, rule: rule.name, figures: () => limitFigures(rule, policy, stable) });
   for (const rule of targetRules) {
-    const [lasting, recent] = [instancesFor(needBy(rule, policy, stable)), instancesFor(needBy(rule, policy, panic))];
+    const lasting = instancesFor(needBy(rule, policy, stable));
+    const recent = instancesFor(needBy(rule, policy, panic));
     const summary = recent > lasting ? panic : stable;
     all.push({ total: Math.max(1, lasting, recent), rule: rule.name, figures: () => targetFigures(rule, policy, summary) });
   }

@@ -32,8 +32,15 @@ export interface Summary extends Pick<Sample, "ready" | "cpu" | "open" | "reques
 
 /** `samples`: oldest first. `ready`, `cpu` and `open` become means, and counts sums. */
 export function summarise(samples: readonly Sample[], now: number, windowMs: number): Summary {
-  let [ms, knownMs, ready, readyMin] = [0, 0, 0, Infinity];
-  let [cpu, open, requests, errors, slow] = [0, 0, 0, 0, 0];
+  let ms = 0;
+  let knownMs = 0;
+  let ready = 0;
+  let readyMin = Infinity;
+  let cpu = 0;
+  let open = 0;
+  let requests = 0;
+  let errors = 0;
+  let slow = 0;
   for (let at = samples.length - 1; at >= 0; at--) {
     const sample = samples[at];
     if (sample === undefined || sample.at <= now - windowMs) break;
@@ -47,7 +54,8 @@ export function summarise(samples: readonly Sample[], now: number, windowMs: num
     errors += sample.errors;
     slow += sample.slow;
   }
-  const [per, isFull] = [Math.max(1, ms), ms >= 0.95 * windowMs];
+  const per = Math.max(1, ms);
+  const isFull = ms >= 0.95 * windowMs;
   return {
     windowMs,
     ready: ready / per,

@@ -3,7 +3,9 @@ import { httpsAccess } from "../levels/levels.ts";
 import { defineEvent, type EventOf } from "../../kernel/define.ts";
 import { between, Index, listOf, matching, text } from "../../kernel/fields.ts";
 
-export const [slotsMax, vlansMax, wordsMax] = [32, 128, 500];
+export const slotsMax = 32;
+export const vlansMax = 128;
+export const wordsMax = 500;
 export const Slot = between(1, slotsMax);
 export const Vlan = between(1, 4_094);
 export const Vlans = listOf(Vlan, vlansMax);

@@ -34,7 +34,9 @@ export const QuorumDrill = named(
 export type QuorumDrill = typeof QuorumDrill.Type;
 
 export function drillQuorum(world: World): QuorumDrill {
-  const [stops, schedules, goesOn] = [new Array<Stop>(), new Array<string>(), { entrances: 0, instances: 0 }];
+  const stops = new Array<Stop>();
+  const schedules = new Array<string>();
+  const goesOn = { entrances: 0, instances: 0 };
   const needSecrets = new Set<string>();
   for (const { id: node, row } of world.all(entrances)) {
     if (row.closing) continue;
@@ -47,7 +49,8 @@ export function drillQuorum(world: World): QuorumDrill {
     const choose = cutOffChooser(world, workload);
     for (const { row } of world.by(placements, "workload", workload.id)) {
       if (!isActive(row)) continue;
-      const [name, { node }] = [`${row.workload}.${row.slot}`, row];
+      const name = `${row.workload}.${row.slot}`;
+      const { node } = row;
       if (row.stay !== true && namesMembersSecret(world, workload.row)) needSecrets.add(workload.id);
       if (!stopsWhenCutOff(row)) goesOn.instances += 1;
       else stops.push({ kind: "instance", name, node, ...explainStop(world, workload, row, choose(node) === "run") });

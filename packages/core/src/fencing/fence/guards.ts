@@ -88,7 +88,8 @@ export class Guards {
   #pool(pool: string): Held {
     const { fenceGuardNodes, fenceGuardPercent } = poolRules(this.#world, pool);
     this.#silent ??= this.#count(["suspected", "lost"].flatMap((contact) => this.#world.by(agents, "contact", contact)));
-    const [silent, silentHere] = [sum(this.#silent), this.#silent.get(pool) ?? 0];
+    const silent = sum(this.#silent);
+    const silentHere = this.#silent.get(pool) ?? 0;
     if (silent < fenceGuardNodes) return null;
     this.#all ??= this.#count(this.#world.by(agents, "standing", "active"));
     const held = (some: number, all: number, where: string): Held =>
@@ -101,7 +102,8 @@ export class Guards {
   }
 
   #count(nodes: readonly Stored<AgentRow>[]): ReadonlyMap<string, number> {
-    const [selecting, counts] = [selectingPools(this.#world), new Map<string, number>()];
+    const selecting = selectingPools(this.#world);
+    const counts = new Map<string, number>();
     for (const { id, row } of nodes) {
       if (row.duty !== "on-duty" || isProven(this.#world, id, row.incarnation)) continue;
       const pool = poolAmong(selecting, row.profile);

@@ -24,7 +24,8 @@ export const healingRules = [
     return { events: [...closed, FenceRequested.of(id, { cause: "healing", because, incarnation, notBefore: at })] };
   }),
   ReplaceFencedMachine.decidedBy((world, { id, attempt }) => {
-    const [machine, agent] = [world.get(cloudInstances, id)?.row, world.get(agents, id)?.row];
+    const machine = world.get(cloudInstances, id)?.row;
+    const agent = world.get(agents, id)?.row;
     const instance = machine?.attempt === attempt && machine.state === "enrolled" ? machine.id : null;
     if (machine === undefined || instance === null || nextHealingStep(world, new Guards(world), id) !== "replace")
       return reject("stale", `the machine of ${id} may not be replaced now`);
@@ -36,7 +37,8 @@ export const healingRules = [
 
 /** `held`: by a guard, a volume, an operator or failed levels. `wait`: for the fence, or for the node's placements to end. */
 export function nextHealingStep(world: World, guards: Guards, node: string): "fence" | "wait" | "held" | "replace" {
-  const [fence, incarnation] = [world.get(fences, node)?.row, incarnationOf(world, node)];
+  const fence = world.get(fences, node)?.row;
+  const incarnation = incarnationOf(world, node);
   const isLost = contactOf(world, node) === "lost" && (world.get(members, node)?.row.contact ?? "lost") === "lost";
   if (!isLost || fence?.state === "cancelled" || volumesOn(world, node).length > 0) return "held";
   // The fence is requested even if a guard will hold it, because the fence then shows the operator which guard that is.

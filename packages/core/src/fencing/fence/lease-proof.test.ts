@@ -32,12 +32,15 @@ type Wait = (watchdogMs: number) => number;
 /** The real time at which a clock has counted `ms` since `from`. */
 function after(rates: readonly number[], from: number, ms: number): number {
   const period = Math.floor(from / periodMs);
-  const [rate, end] = [rates[period % rates.length] ?? 1, (period + 1) * periodMs];
+  const rate = rates[period % rates.length] ?? 1;
+  const end = (period + 1) * periodMs;
   return from + ms / rate <= end ? from + ms / rate : after(rates, end, ms - (end - from) * rate);
 }
 
 function isSafe({ agent, watchdog, beats, fenceMs, deposed, leader }: History, wait: Wait, countsFromAnswer: boolean): boolean {
-  let [sentAt, renewedAt, endedAt] = [0, 0, 0];
+  let sentAt = 0;
+  let renewedAt = 0;
+  let endedAt = 0;
   for (const { thereMs, backMs, isLost } of beats) {
     renewedAt = Math.max(renewedAt, sentAt + thereMs);
     const lastFedAt = after(agent, countsFromAnswer ? sentAt + thereMs + backMs : sentAt, leaseMs + stopMs);

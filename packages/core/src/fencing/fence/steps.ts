@@ -39,7 +39,8 @@ export const stepRules = [
     // An interruption is an event that closes, holds or resumes the fence, in place of its next step.
     const instead = interruption(world, new Guards(world), id, row, at);
     if (instead !== null) return { events: [instead] };
-    const [level, step] = [effectiveFenceLevels(world, id)[row.position], row.step + 1];
+    const level = effectiveFenceLevels(world, id)[row.position];
+    const step = row.step + 1;
     if (level === undefined) return { events: [events.FenceUnproven.of(id, { notBefore: at + retryMs(row.rounds) })] };
     const started = events.FenceLevelStarted.of(id, { step, position: row.position, level: level.type });
     if (level.type !== "lease") {

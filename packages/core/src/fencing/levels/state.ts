@@ -100,11 +100,9 @@ function defaultFenceLevels(world: World, node: string): readonly FenceLevel[] {
 
 /** Whether the cluster's provider can switch off the host that does the node's work. The local switch checks the agent's key itself. */
 export function isProvided(world: World, node: string): boolean {
-  const [member, agent, machine] = [
-    world.get(members, node)?.row,
-    world.get(agents, node)?.row,
-    world.get(cloudInstances, node)?.row,
-  ];
+  const member = world.get(members, node)?.row;
+  const agent = world.get(agents, node)?.row;
+  const machine = world.get(cloudInstances, node)?.row;
   if (theCluster(world)?.row.provider === "local")
     return member !== undefined || (agent !== undefined && isMonitored(agent) && (agent.managed || isMemberName(node)));
   if (machine === undefined || machine.id === null) return false;

@@ -9,7 +9,8 @@ import { isPending, type PowerRow } from "./state.ts";
 
 const bootMs = 600_000;
 /** By then the rows show that a node is off. A large fleet gets longer to find its members. */
-const [noticedMs, noticedMsPerAgent] = [30_000, 10];
+const noticedMs = 30_000;
+const noticedMsPerAgent = 10;
 
 /** When `PowerSettled` is due, as the rows are now. */
 export function settlesAt(world: World, node: string, row: PowerRow): number {

@@ -19,9 +19,11 @@ import { withAdminGuard } from "./guard.ts";
 import { findOpenings, memberAccessRefusal } from "./openings.ts";
 import { operators } from "../operator/state.ts";
 
-const [ada, eve] = [makeKey("ada"), makeKey("eve")];
+const ada = makeKey("ada");
+const eve = makeKey("eve");
 const person = (name: string): Identity => ({ name, role: "operator" });
-const [oncall, login] = [person("oncall"), person("ada+0123456789")];
+const oncall = person("oncall");
+const login = person("ada+0123456789");
 const setSigners = (key = ada, threshold = 1) => ({
   type: "SetSigners",
   id: "current",
@@ -98,7 +100,8 @@ describe("with signers only an admin may", () => {
     ["OperatorAdded", "ops", {}, true],
     ["OperatorAdded", "new", {}, false],
   ])("cause %s of %s, by whatever command: %o %s", (type, thing, fields, isGuarded) => {
-    const [noun, events] = [registry.nounOf(type), [{ type, v: 1, id: thing, ...fields }]];
+    const noun = registry.nounOf(type);
+    const events = [{ type, v: 1, id: thing, ...fields }];
     const causing = { ...registry.command("SetSetting")!, decide: () => ({ events }) };
     const [guarded] = withAdminGuard({ ...noun!, commands: [causing] }).commands;
     const isRefused = (actor: Identity, { world } = cluster()) =>
@@ -213,7 +216,8 @@ it("installs no machine before its system is signed", () => {
 it("installs no NixOS before its flake names a commit, and that is signed", () => {
   const fleetOf = (flake: string) =>
     fleetWith().replace(/system = .*/, `system = { driver = "nixos", flake = "${flake}", attribute = "box" }`);
-  const [bench, flake] = [new MachineBench(fleetOf("github:example/fleet")), `github:example/fleet/${"c".repeat(40)}`];
+  const bench = new MachineBench(fleetOf("github:example/fleet"));
+  const flake = `github:example/fleet/${"c".repeat(40)}`;
   bench.do(setSigners());
   const box = bench.box();
   box.bootImage();

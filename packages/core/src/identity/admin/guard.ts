@@ -96,7 +96,8 @@ function adminActIn(events: readonly DomainEvent[], world: World): string | unde
 const guarded = (type: CommandType): CommandType => ({
   ...type,
   decide: (world, command, context) => {
-    const [decision, { role, name }] = [type.decide(world, command, context), context.actor];
+    const decision = type.decide(world, command, context);
+    const { role, name } = context.actor;
     if ("rejected" in decision || role !== "operator" || !isRestricted(world, name)) return decision;
     const act = adminActIn(decision.events, world);
     return act === undefined ? decision : notAdmin(world, name, act);

@@ -7,7 +7,8 @@ import { dashboardOriginOf, dashboardPortOf, linkMs } from "./protocol.ts";
 import { dashboards } from "./state.ts";
 
 const n1 = memberOf("n1");
-const [linkHash, hash] = ["aa".repeat(32), "bb".repeat(32)];
+const linkHash = "aa".repeat(32);
+const hash = "bb".repeat(32);
 const idOf = (number: number): string => String(number).padStart(12, "0");
 
 function link(bench: RulesBench, number = 1, notAfter = 1e12) {

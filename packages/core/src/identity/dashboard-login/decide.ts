@@ -74,7 +74,8 @@ export const dashboardRules = [
 
 /** A login that was made for the session ends too: it would count among the few that an account may have. */
 function endSession(world: World, { id, row }: Stored<DashboardRow>, why: "signed-out" | "revoked" | "displaced"): DomainEvent[] {
-  const [ended, account] = [DashboardSessionEnded.of(id, { name: row.name, why }), loginIdOf(row.name) ?? ""];
+  const ended = DashboardSessionEnded.of(id, { name: row.name, why });
+  const account = loginIdOf(row.name) ?? "";
   const hasLogin =
     row.ownLogin === true && world.get(logins, account)?.row.sessions.some(({ issue }) => issue === row.issue) === true;
   return hasLogin ? [ended, LoginsEnded.of(account, { issues: [row.issue], reason: "its dashboard session ended" })] : [ended];

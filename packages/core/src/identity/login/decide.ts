@@ -86,7 +86,8 @@ function forgottenIssuesMax(world: World): number {
 export const loginRules = [
   RecordLogin.decidedBy((world, command, { at }): Decision => {
     const { id, subject, account, grant, from } = command;
-    const [provider, row] = [providerOf(world), world.get(logins, id)?.row];
+    const provider = providerOf(world);
+    const row = world.get(logins, id)?.row;
     if (provider === undefined || !allows(provider, command, grant))
       return reject("conflict", "the provider's settings changed during the login", "run aether login again");
     if (row !== undefined && row.subject !== subject)

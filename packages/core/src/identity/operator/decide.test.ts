@@ -31,7 +31,8 @@ describe("a person's access", () => {
       bench.try(token(type, "c", { ttlMs: dayMs }));
     }
     bench.now += 60_000;
-    const [a, b] = ["a".repeat(12), "b".repeat(12)];
+    const a = "a".repeat(12);
+    const b = "b".repeat(12);
     expect(bench.try(revoke)).toMatchObject({ answer: { agentTokens: [a], imageTokens: [a, b] } });
     for (const type of ["CreateAgentToken", "CreateImageToken"])
       expect(bench.outcome(token(type, "d"), oncall)).toBe("unauthenticated");

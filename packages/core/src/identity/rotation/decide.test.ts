@@ -26,7 +26,8 @@ const keyId = "c".repeat(16);
 const overlapMs = 60_000;
 const start = (from: number, to: number) =>
   StartRotation.of("current", { previous: ca(from), previousKeyId: keyId, next: ca(to), overlapMs });
-const [abort, finish] = [AbortRotation.of("current", {}), EndRotationOverlap.of("current", {})];
+const abort = AbortRotation.of("current", {});
+const finish = EndRotationOverlap.of("current", {});
 const leader = memberOf("n1");
 const members = ["member:n1", "member:n2", "member:n3"];
 const sealed = SecretSet.of("db", { sealed: { keyId, data: "A".repeat(40) } });
@@ -169,7 +170,8 @@ describe("a rotation of the cluster secret", () => {
   it("lets members of neighbouring phases accept each other and what the other signs", () => {
     for (const phase of phases)
       for (const next of Object.values(rotationTransitions[phase])) {
-        const [a, b] = [phaseRoles[phase], phaseRoles[next]];
+        const a = phaseRoles[phase];
+        const b = phaseRoles[next];
         expect(a.trusts, `${phase} ${next}`).toEqual(expect.arrayContaining([b.shows, b.signs]));
         expect(b.trusts, `${phase} ${next}`).toEqual(expect.arrayContaining([a.shows, a.signs]));
       }

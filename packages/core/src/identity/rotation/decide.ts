@@ -75,7 +75,8 @@ function decideAbort(world: World, { id }: typeof commands.AbortRotation.Type): 
 
 /** Only the single member of a recovered cluster may abandon a rotation. Any other member may still be given the new key. */
 function decideAbandon(world: World, { id, number, pin }: typeof commands.AbandonRotation.Type): Decision {
-  const [row, cluster] = [runningRotation(world), theCluster(world)?.row];
+  const row = runningRotation(world);
+  const cluster = theCluster(world)?.row;
   const isAlone = cluster?.recoveries !== undefined && cluster.size === 1;
   return isAlone && row?.number === number && isBeyondReach(row, pin)
     ? { events: [events.RotationAbandoned.of(id, {})] }

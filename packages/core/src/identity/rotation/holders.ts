@@ -51,7 +51,8 @@ export function* findPendingHolders(world: World, row: RotationRow, now: number)
 
 /** A hub and its sites know each other by their CAs. A site does not confirm the hub's new one, so a hub waits for the overlap's end. */
 function* fleetHolders(world: World, { next }: RotationRow): Generator<Holder> {
-  const [hub, count] = [world.get(hubs, hubId)?.row, world.count(sites)];
+  const hub = world.get(hubs, hubId)?.row;
+  const count = world.count(sites);
   if (hub !== undefined && hub.delivery?.pins.includes(next.pin) !== true)
     yield { kind: "hub", name: hub.addresses[0] ?? "", absent: hub.delivery?.fault !== "", required: false };
   if (count > 0) yield { kind: "sites", name: String(count), absent: false, required: false };

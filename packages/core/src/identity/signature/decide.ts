@@ -15,7 +15,8 @@ import { checkSignature, countKeys, signatureLimits } from "./trust.ts";
 const noSigners = reject("conflict", "the cluster has no signers", "set them first: aether cluster signer set FILE");
 
 function decideSet(world: World, { id, policy }: typeof commands.SetSigners.Type, context: DecideContext): Decision {
-  const [before, { actor, at }] = [signerPolicyOf(world), context];
+  const before = signerPolicyOf(world);
+  const { actor, at } = context;
   if (isSameJson(before, policy)) return nothing;
   const signed = [...namespaces, "aether-bundle", "aether-profile"];
   const most = Math.max(...signed.map((namespace) => countKeys(policy, namespace, at)));
@@ -37,7 +38,8 @@ function decideAdd(world: World, { id, subject, signature }: typeof commands.Add
   const refusal = rowRefusal(world, id, subject);
   if (refusal !== null) return refusal;
   const check = (text: string) => checkSignature(policy, subject.namespace, statementOf(subject), text, at);
-  const [signer, parsed] = [check(signature), parseSignature(signature)];
+  const signer = check(signature);
+  const parsed = parseSignature(signature);
   if (typeof signer === "string" || typeof parsed === "string") {
     const hint = "compare with aether cluster signer show, and with aether cluster signature statement";
     return reject(

@@ -86,11 +86,14 @@ function readEd25519(reader: WireReader): Algorithm {
 }
 
 function readEcdsa(reader: WireReader, bits: number, digest: string): Algorithm {
-  const [curve, point, size] = [reader.text(), reader.bytes(), Math.ceil(bits / 8)];
+  const curve = reader.text();
+  const point = reader.bytes();
+  const size = Math.ceil(bits / 8);
   // An uncompressed point is the byte 4, then x and y.
   if (curve !== `nistp${bits}` || point[0] !== 4 || point.length !== 1 + 2 * size)
     throw new Malformed(`it is no point of P-${bits}`);
-  const [x, y] = [point.toString("base64url", 1, 1 + size), point.toString("base64url", 1 + size)];
+  const x = point.toString("base64url", 1, 1 + size);
+  const y = point.toString("base64url", 1 + size);
   const convert = (signature: Buffer): Buffer => {
     const numbers = new WireReader(signature);
     const pair = [padded(numbers.unsigned(), size), padded(numbers.unsigned(), size)];
@@ -101,7 +104,8 @@ function readEcdsa(reader: WireReader, bits: number, digest: string): Algorithm 
 }
 
 function readRsa(reader: WireReader): Algorithm {
-  const [exponent, modulus] = [reader.unsigned(), reader.unsigned()];
+  const exponent = reader.unsigned();
+  const modulus = reader.unsigned();
   // `clz32` counts the leading zeros of the first byte as a 32-bit number, which has 24 more than the byte.
   const bits = modulus.length * 8 + 24 - Math.clz32(modulus[0] ?? 0);
   if (bits < rsaBits.min || bits > rsaBits.max)

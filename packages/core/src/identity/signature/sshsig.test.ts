@@ -15,7 +15,8 @@ afterAll(() => rmSync(folder, { recursive: true }));
 const hasKeygen = spawnSync("ssh-keygen", ["-?"]).error === undefined;
 const keygen = (words: string, input = ""): string =>
   execFileSync("ssh-keygen", words.split(" "), { cwd: folder, input, encoding: "utf8", stdio: "pipe" });
-const [namespace, message] = ["aether-release", "a statement\n"];
+const namespace = "aether-release";
+const message = "a statement\n";
 
 function signs(text: string, wanted = namespace, signed = message): boolean {
   const signature = parseSignature(text);

@@ -26,10 +26,12 @@ export const parseSignature = (text: string): SshSignature | string =>
       throw new Malformed("it is not one block from BEGIN SSH SIGNATURE to END SSH SIGNATURE");
     const reader = new WireReader(decodeBase64(compact).subarray(magic.length));
     if (reader.uint32() !== 1) throw new Malformed("its version is not 1");
-    const [key, namespace] = [readPublicKey(reader.bytes()), reader.text()];
+    const key = readPublicKey(reader.bytes());
+    const namespace = reader.text();
     // The reserved field is not signed: OpenSSH ignores it, and signs an empty one.
     reader.bytes();
-    const [algorithm, signature] = [reader.text(), reader.bytes()];
+    const algorithm = reader.text();
+    const signature = reader.bytes();
     reader.end();
     if (algorithm !== "sha256" && algorithm !== "sha512") throw new Malformed("its hash is neither SHA-256 nor SHA-512");
     const signs = (wanted: string, message: string | Uint8Array): boolean => {

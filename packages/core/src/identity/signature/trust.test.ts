@@ -3,7 +3,9 @@ import { subjectId, systemSubject, type Subject } from "./subject.ts";
 import { makeKey } from "./testing/keys.ts";
 import { noSigners, trustInSent, verifyTrust, type Signer } from "./trust.ts";
 
-const [ada, bob, eve] = [makeKey("ada"), makeKey("bob"), makeKey("eve")];
+const ada = makeKey("ada");
+const bob = makeKey("bob");
+const eve = makeKey("eve");
 const digest = `sha256:${"a".repeat(64)}`;
 const release: Subject = { namespace: "aether-release", digest, version: "0.7.0+3f9c2a71b0de" };
 
@@ -24,8 +26,10 @@ it("counts different keys of the list, however often one signs or is listed", ()
 });
 
 it("verifies a row's signatures once, and still minds the time and the subject", () => {
-  const [signatures, signers] = [[ada.endorse(release)], [{ ...ada.signer, validBefore: 10_000 }]];
-  const [row, reads] = [{ subject: release, signatures }, vi.spyOn(signatures, "map")];
+  const signatures = [ada.endorse(release)];
+  const signers = [{ ...ada.signer, validBefore: 10_000 }];
+  const row = { subject: release, signatures };
+  const reads = vi.spyOn(signatures, "map");
   const trust = { ...noSigners, policy: { signers, threshold: 1 }, endorsementOf: () => row };
   expect([0, 5_000].map((now) => verifyTrust({ trust, subject: release, now }))).toEqual([null, null]);
   expect(verifyTrust({ trust, subject: release, now: 20_000 })).toContain("has expired");

@@ -127,7 +127,8 @@ export function checkEndorsement(
   endorsement: Endorsement,
   now: number,
 ): readonly (Signer | string)[] {
-  const [id, known] = [subjectId(subject), verified.get(endorsement)];
+  const id = subjectId(subject);
+  const known = verified.get(endorsement);
   const all =
     known?.id === id ? known.all : endorsement.signatures.map((one) => verify(subject.namespace, statementOf(subject), one));
   verified.set(endorsement, { id, all });
@@ -177,7 +178,8 @@ function matches(word: string, pattern: string): boolean {
   // `reached[n]` says whether the pattern so far matches the word's first n characters.
   let reached = Array.from({ length: word.length + 1 }, (_, at) => at === 0);
   for (const sign of pattern) {
-    const [before, first] = [reached, reached.indexOf(true)];
+    const before = reached;
+    const first = reached.indexOf(true);
     reached = before.map((_, at) =>
       sign === "*" ? first !== -1 && at >= first : before[at - 1] === true && (sign === "?" || sign === word[at - 1]),
     );

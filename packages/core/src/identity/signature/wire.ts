@@ -65,7 +65,8 @@ export class WireReader {
 export const wireStrings = (...parts: readonly (Buffer | string)[]): Buffer =>
   Buffer.concat(
     parts.flatMap((part) => {
-      const [length, bytes] = [Buffer.alloc(4), typeof part === "string" ? Buffer.from(part, "latin1") : part];
+      const length = Buffer.alloc(4);
+      const bytes = typeof part === "string" ? Buffer.from(part, "latin1") : part;
       length.writeUInt32BE(bytes.length);
       return [length, bytes];
     }),

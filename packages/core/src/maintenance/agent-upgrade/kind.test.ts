@@ -5,7 +5,8 @@ import { OperationBench, operationId } from "../operation/testing/operation-benc
 import { UpgradeAgents } from "./commands.ts";
 import { mayReadBundle } from "./kind.ts";
 
-const [release, digest] = ["0.7.0+bbbbbbbbbbbb", `sha256:${"ab".repeat(32)}`];
+const release = "0.7.0+bbbbbbbbbbbb";
+const digest = `sha256:${"ab".repeat(32)}`;
 const tag = { name: "aether", version: "1", file: "1", temporary: true, uploaded: 1, by: "operator", bytes: 9 };
 
 function fleet(nodes: readonly string[]) {
@@ -17,7 +18,8 @@ function fleet(nodes: readonly string[]) {
 
 it("agents restart in waves and stay on duty: a canary, at most 100 at once, and the members' last", () => {
   const { bench, start } = fleet([...Array.from({ length: 200 }, (_, at) => `a${at}`), "n1", "n2"]);
-  const [atOnce, seen] = [[] as number[], new Set<string>()];
+  const atOnce: number[] = [];
+  const seen = new Set<string>();
   // Trials take longer than staging.
   bench.answer = (_node, { step }) => (step === "stage" || bench.now % 10_000 === 0 ? { outcome: "done" } : null);
   start();

@@ -53,7 +53,8 @@ describe("while one operator restarts a member", () => {
 
   it("a forced shutdown is told so too, unless the quorum can spare its member, or that is silent", () => {
     const force = (id: string) => ({ type: "ShutDownNode", id, force: true, reason: "in a hurry" });
-    const [three, five] = [readyCluster(3), readyCluster(5)];
+    const three = readyCluster(3);
+    const five = readyCluster(5);
     for (const bench of [three, five]) bench.try(begin("n2"));
     expect(three.try(force("n3"), other)).toMatchObject({ reason: "quorum_at_risk", message });
     expect(five.outcome(force("n3"), other)).toEqual(["NodeShutdownStarted"]);
@@ -62,7 +63,8 @@ describe("while one operator restarts a member", () => {
   });
 
   it("the member that hangs can still be reset, or replaced once it is silent", () => {
-    const [reset, replaced] = [switchable(3), switchable(3)];
+    const reset = switchable(3);
+    const replaced = switchable(3);
     for (const bench of [reset, replaced]) bench.try(begin("n2"));
     expect(reset.outcome({ type: "RequestPower", id: "n2", action: "reset" }, other)).toContain("PowerRequested");
     contact(replaced, "n2", "lost");

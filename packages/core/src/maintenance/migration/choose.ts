@@ -85,7 +85,8 @@ export function findLot(world: World, id: string): Lot | undefined {
   const row = world.get(operations, id)?.row;
   if (row?.kind !== vmMigration.name || row.stopped !== null || row.paused !== null || !isSettled(world)) return undefined;
   const spec = row.spec as MigrationSpec;
-  const [target, source] = [world.get(targets, targetId(id, spec.from))?.row, world.get(placements, spec.placement)];
+  const target = world.get(targets, targetId(id, spec.from))?.row;
+  const source = world.get(placements, spec.placement);
   const workload = source && world.get(workloads, source.row.workload);
   if (target?.state !== "preparing" || source === undefined || workload === undefined) return undefined;
   if (sourceFault(world, spec) !== null || busyVolume(world, spec) !== null) return undefined;
@@ -93,7 +94,8 @@ export function findLot(world: World, id: string): Lot | undefined {
 }
 
 export function decideChoice(world: World, command: typeof ChooseMigrationTarget.Type, { at, bits }: DecideContext): Decision {
-  const [lot, stored] = [findLot(world, command.id), world.get(operations, command.id)];
+  const lot = findLot(world, command.id);
+  const stored = world.get(operations, command.id);
   if (lot === undefined || stored === undefined) return nothing;
   const pass: Pass = { world, operation: readOperation(world, [vmMigration], stored), now: at };
   const bars = Object.groupBy(
@@ -142,8 +144,10 @@ function beginMigration(world: World, id: string, lot: Lot, node: string, auctio
     const { incarnation = 0, key } = world.get(agents, name)?.row ?? {};
     return { node: name, incarnation, key: key ?? "", placement };
   };
-  const [source, target] = [partyOf(row.node, lot.source.id), partyOf(node, auction.placement)];
-  const [generation, whenCutOff] = [currentGeneration(world)?.generation ?? 1, cutOffChooser(world, lot.workload)(node)];
+  const source = partyOf(row.node, lot.source.id);
+  const target = partyOf(node, auction.placement);
+  const generation = currentGeneration(world)?.generation ?? 1;
+  const whenCutOff = cutOffChooser(world, lot.workload)(node);
   const siblings = world.by(placements, "workload", row.workload).filter((each) => each.row.slot === row.slot);
   const { refusals: _refusals, whenCutOff: _whenCutOff, ...same } = row;
   const placement = {
@@ -160,7 +164,8 @@ function beginMigration(world: World, id: string, lot: Lot, node: string, auctio
   const volumes = volumesOfPlacement(world, row).flatMap(({ id: volume, row: { driver, location } }) =>
     migratesInPlace(driver) ? [] : { id: volume, driver, ...(location !== undefined && { location }) },
   );
-  const [machine, { diskBytes, pooled }] = [row.report?.state.machine as Begun["machine"], volumeRoomOf(world, row)];
+  const machine = row.report?.state.machine as Begun["machine"];
+  const { diskBytes, pooled } = volumeRoomOf(world, row);
   const room = { volumeBytes: diskBytes, ...(pooled && { volumePools: pooled }) };
   const limits = listLeftBehind(world, volumes).length === 0 ? lot.spec.limits : keepingSource(lot.spec.limits);
   return MigrationBegun.of(id, { source, target, auction, placement, machine, volumes, ...room, limits });

@@ -63,7 +63,8 @@ export const migrationRules = [
 function decideReceipt(world: World, { id, stamp, state }: typeof ReportMigration.Type, { actor, at }: DecideContext): Decision {
   const migration = world.get(migrations, id);
   if (migration === undefined) return nothing;
-  const [{ row }, agent] = [migration, world.get(agents, actor.name)?.row];
+  const { row } = migration;
+  const agent = world.get(agents, actor.name)?.row;
   const role = agent !== undefined && agentLifecycle(agent) === "active" ? roleOf(world, row, actor.name) : undefined;
   if (role === undefined) return reject("forbidden", `agent ${actor.name} has no part in migration ${id}`);
   const { report, isReleased } = row[role];
@@ -85,7 +86,8 @@ function follow(
   receipt: events.Receipt,
   after: MigrationRow,
 ): readonly DomainEvent[] {
-  const [{ id, row }, roleState] = [migration, `${role} ${receipt.state}` as const];
+  const { id, row } = migration;
+  const roleState = `${role} ${receipt.state}` as const;
   const source = world.get(placements, row.source.placement)?.row;
   // The log has lost a commit that the target has acted on. No abort could have followed that.
   if (roleState === "target resumed" && isInherited(world, row.begun.index) && mayCommitAgain(world, source))
@@ -112,9 +114,12 @@ function keepCopy(world: World, { id, row }: Migration): readonly DomainEvent[] 
     const { sizeBytes = 0, tenant = null } = world.get(volumes, volume)?.row ?? {};
     return { id: volume, from: storage, to: storage, sizeBytes, tenant, isMachine: true };
   });
-  const [source, target, instance] = [partyOf(row.source), partyOf(row.target), { cpuMillis: 0, memoryBytes: 0, diskBytes: 0 }];
+  const source = partyOf(row.source);
+  const target = partyOf(row.target);
+  const instance = { cpuMillis: 0, memoryBytes: 0, diskBytes: 0 };
   // A recovery may have lost the checksums with the first commit.
-  const [digest, generation] = [agreedDigest(row) ?? "0".repeat(64), currentGeneration(world)?.generation ?? 1];
+  const digest = agreedDigest(row) ?? "0".repeat(64);
+  const generation = currentGeneration(world)?.generation ?? 1;
   return [
     moveEvents.VolumeMigrationBegun.of(id, { source, target, mode: "live", volumes: moves, instance, bytesPerSecond, keepMs }),
     moveEvents.VolumeMigrationCommitted.of(id, { digest, generation }),
@@ -157,7 +162,8 @@ function placementFault(world: World, { source, placement, target }: MigrationRo
 }
 
 function targetFault(world: World, { target, source }: MigrationRow): string | null {
-  const [node, workload] = [findCandidate(world, target.node), world.get(placements, source.placement)?.row.workload];
+  const node = findCandidate(world, target.node);
+  const workload = world.get(placements, source.placement)?.row.workload;
   const spec = world.get(workloads, workload ?? "")?.row.spec;
   if (node?.incarnation !== target.incarnation) return `${target.node} has left the cluster`;
   if (node.unavailable !== null) return `${target.node} ${node.unavailable === "duty" ? "is not on duty" : "cannot be reached"}`;
@@ -177,7 +183,8 @@ function abort(world: World, { id, row }: Migration, why: string): readonly Doma
 }
 
 function commit(world: World, { id, row }: Migration, source: PlacementRow): readonly DomainEvent[] {
-  const [{ node, incarnation }, generation] = [row.target, currentGeneration(world)?.generation ?? 1];
+  const { node, incarnation } = row.target;
+  const generation = currentGeneration(world)?.generation ?? 1;
   const moves = volumesOfPlacement(world, source).flatMap((volume): readonly DomainEvent[] => {
     if (isShared(volume.row.driver)) return [VolumeMoved.of(volume.id, { node })];
     if (copyOn(volume.row, node) !== undefined) return [promotion(world, volume.id, node)];

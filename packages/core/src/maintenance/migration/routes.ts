@@ -61,7 +61,8 @@ export const migrationRoutes = routeGroup("migrations", "Virtual machines that m
     read(world, { params: { id }, caller }) {
       const row = maySeeOperation(world, caller, id) ? world.get(migrations, id)?.row : undefined;
       if (row === undefined) return reject("not_found", `no migration ${id} has a target`, `see: aether operation show ${id}`);
-      const [{ source, target, phase, why, limits }, digest] = [row, agreedDigest(row)];
+      const { source, target, phase, why, limits } = row;
+      const digest = agreedDigest(row);
       return {
         id,
         instance: instanceOf(source.placement),

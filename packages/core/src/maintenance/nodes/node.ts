@@ -70,7 +70,8 @@ export const NodeAnswer = named(
 export type NodeAnswer = typeof NodeAnswer.Type;
 
 export function showNode(world: Pick<World, "get">, name: string): NodeAnswer | undefined {
-  const [member, agent] = [world.get(members, name), world.get(agents, name)];
+  const member = world.get(members, name);
+  const agent = world.get(agents, name);
   if (member !== undefined) {
     const node: NodeAnswer = { ...member.row, roles: ["member"], version: member.version, index: member.index, at: member.at };
     if (agent === undefined || agent.row.left) return node;

@@ -77,7 +77,8 @@ export function operationRules(catalog: Catalog) {
 
 function decideApprove(pass: Pass, { id, digest }: typeof commands.ApproveOperation.Type, { actor }: DecideContext): Decision {
   const { world, operation } = pass;
-  const [{ row }, code] = [operation, awaitedFromAdmin(world, operation)];
+  const { row } = operation;
+  const code = awaitedFromAdmin(world, operation);
   const mayBeFirst = row.policy.twoPeople === true && approversOf(world, row).length === 0;
   if (code !== null && !mayBeFirst && !isAdminOnRecord(world, actor.name))
     return notAdmin(world, actor.name, `let members run ${code}`);
@@ -116,13 +117,15 @@ function decideCancel({ world, operation }: Pass, _command: Command, { actor }: 
 }
 
 function decideResume(pass: Pass, command: typeof commands.ResumeOperation.Type, { actor }: DecideContext): Decision {
-  const [{ operation }, { id, row, kind }] = [pass, pass.operation];
+  const { operation } = pass;
+  const { id, row, kind } = pass.operation;
   const { maxUnavailable = row.policy.maxUnavailable } = command;
   if (row.stopped?.as === "cancelled") return refusal(operation, "was cancelled", "start another");
   if (row.ended?.as === "completed") return refusal(operation, "has ended");
   if (row.ended === null && operation.count("failure") > 0)
     return refusal(operation, "still has nodes under way", `wait for them: aether operation show ${id} --watch`);
-  const [failures, named] = [operation.targets("failure"), new Set(command.skip)];
+  const failures = operation.targets("failure");
+  const named = new Set(command.skip);
   const skipped = command.failed === "skip" ? failures.filter(({ node }) => !named.has(node)) : [];
   for (const node of named) {
     const target = operation.target(node);
@@ -186,7 +189,8 @@ export const targetRules = ({ kinds }: Catalog) => [
   commands.ReportTarget.decidedBy((world, { id, stamp, state }, { actor, at }) => {
     const { operation, step, attempt, ...report } = state;
     if (id !== targetId(operation, actor.name)) return reject("forbidden", `${actor.name} may not speak for target ${id}`);
-    const [target, stored] = [world.get(targets, id)?.row, world.get(operations, operation)];
+    const target = world.get(targets, id)?.row;
+    const stored = world.get(operations, operation);
     if (target === undefined || stored === undefined) return nothing;
     if (actor.role !== (kindOf(kinds, stored.row.kind).executor ?? "agent"))
       return reject("forbidden", `a ${stored.row.kind} takes no receipt from the ${actor.role} of ${actor.name}`);

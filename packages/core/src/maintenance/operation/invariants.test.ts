@@ -51,7 +51,8 @@ function watchInvariants({ world }: PatchBench, reached: Set<string>): (events: 
     state === "active" || (state !== "skipped" && !isRevoked(node) && !isUp(node));
   const isRevoked = (node: string): boolean => node === "d" && revoked;
   const isUp = (node: string): boolean => dutyOf(world, node) === "on-duty" && isInContact(world, node);
-  let [revoked, before] = [false, new Map<string, { readonly row: TargetRow; readonly isAway: boolean }>()];
+  let revoked = false;
+  let before = new Map<string, { readonly row: TargetRow; readonly isAway: boolean }>();
   return (events) => {
     revoked ||= events.some(({ type }) => type === "AgentRevoked");
     const all = Object.keys(groups).flatMap(targetsOf);
@@ -85,7 +86,8 @@ it("keeps its invariants, and leaves nothing behind, whatever happens", { timeou
   const holds = fc.property(story, ({ acts: told, ...policy }) => {
     const bench = new PatchBench();
     for (const [at, node] of nodes.entries()) bench.join(node, { rack: `r${at % 2}` });
-    const [check, neededOperator] = [watchInvariants(bench, reached), new Set<string>()];
+    const check = watchInvariants(bench, reached);
+    const neededOperator = new Set<string>();
     bench.onEntry = (events) => {
       for (const event of events) if (event["outcome"] === "needs-operator") neededOperator.add(event.id.slice(9));
       check(events);

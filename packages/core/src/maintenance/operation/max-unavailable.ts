@@ -38,9 +38,12 @@ export function admitTargets(pass: Pass, freed?: string): Admitted {
   const { maxUnavailable } = operation.row.policy;
   const activeMax = operation.row.needsCanary === true ? 1 : maxUnavailable;
   if (operation.count("active") - Number(freed !== undefined) >= activeMax) return { moves: [], blocker: null };
-  const [active, others] = [operation.targets("active").filter(({ node }) => node !== freed), operation.unavailable()];
-  const [down, underWay] = [new Set([...others, ...active.map(({ node }) => node)]), [...active]];
-  const [moves, blockers]: [Move[], Blocker[]] = [[], []];
+  const active = operation.targets("active").filter(({ node }) => node !== freed);
+  const others = operation.unavailable();
+  const down = new Set([...others, ...active.map(({ node }) => node)]);
+  const underWay = [...active];
+  const moves: Move[] = [];
+  const blockers: Blocker[] = [];
   const busy = busyNodes(world);
   // Made at the first candidate: while nodes that are down use up the budget, there is none.
   let conflicts: readonly Conflict[] | undefined;
@@ -66,7 +69,8 @@ export function admitTargets(pass: Pass, freed?: string): Admitted {
     .flatMap(({ name }) => operation.target(name) ?? [])
     .filter((one) => isQueued(pass, one));
   const hasAgents = operation.count("queued", operation.row.wave) > queuedMembers.length;
-  const [skipped, hasRoom] = [new Set(others), (): boolean => down.size < maxUnavailable];
+  const skipped = new Set(others);
+  const hasRoom = (): boolean => down.size < maxUnavailable;
   for (const target of hasAgents && hasRoom() ? operation.queue("queued") : []) {
     if (!skipped.has(target.node) && !isMember(world, target.node)) admit(target);
     if (!hasRoom() || underWay.length >= activeMax || target.domain > (underWay[0]?.domain ?? Infinity)) break;
@@ -128,7 +132,8 @@ function nextMembers({ world, operation }: Pass, queued: readonly TargetRow[]): 
 }
 
 function budgetBlocker({ operation: { id, row } }: Pass, others: readonly string[]): Blocker {
-  const [{ maxUnavailable }, more] = [row.policy, others.length > 5 ? ` and ${others.length - 5} more` : ""];
+  const { maxUnavailable } = row.policy;
+  const more = others.length > 5 ? ` and ${others.length - 5} more` : "";
   return {
     why: `at most ${maxUnavailable} may be unavailable, and these are silent or off duty: ${others.slice(0, 5).join(", ")}${more}`,
     command: `aether operation resume ${id} --max-unavailable ${others.length + maxUnavailable}`,

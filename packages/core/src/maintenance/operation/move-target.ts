@@ -73,7 +73,8 @@ export function beginTarget(pass: Pass, target: TargetRow): Move | Waiting {
 
 /** The next move of a target that is preparing or active, or what it waits for. */
 export function continueTarget(pass: Pass, target: TargetRow): Move | Waiting {
-  const [{ kind }, context] = [pass.operation, contextOf(pass, target)];
+  const { kind } = pass.operation;
+  const context = contextOf(pass, target);
   const departure = departureOf(pass.world, kind, target);
   if (departure !== null && target.state === "preparing") return endTarget(pass, target, "skipped", departure);
   if (departure !== null) return failTarget(pass, target, departure, false);
@@ -128,7 +129,9 @@ const finish = (pass: Pass, target: TargetRow): Move =>
 
 /** An unchanged target ends as failed. A changed one turns back if it can, and otherwise needs an operator. */
 function failTarget(pass: Pass, target: TargetRow, given: string, mayGoBack = true): Move {
-  const [{ kind }, { wayBack = [] }, context] = [pass.operation, pass.operation.kind, contextOf(pass, target)];
+  const { kind } = pass.operation;
+  const { wayBack = [] } = pass.operation.kind;
+  const context = contextOf(pass, target);
   // An empty `why` would mean that it has not failed.
   const why = given || "no reason was given";
   if (!target.hasChanged) return endTarget(pass, target, "failed", why);
@@ -151,7 +154,8 @@ export function beginStep<S>(pass: Pass, target: TargetRow, step: Step<S>): read
 
 /** Begins the first of these steps that applies. */
 function beginNext(pass: Pass, target: TargetRow, remaining: readonly Step[]): Move | Waiting | Failed {
-  const [{ world, now, operation }, context] = [pass, contextOf(pass, target)];
+  const { world, now, operation } = pass;
+  const context = contextOf(pass, target);
   const step = remaining.find((each) => applies(each, context));
   if (step === undefined) return finish(pass, target);
   const isPreparing = target.state === "pending" || target.state === "preparing";
@@ -179,7 +183,8 @@ function beginNext(pass: Pass, target: TargetRow, remaining: readonly Step[]): M
 
 /** The guards before a node goes down, and for a member the event that takes the budget for all of these steps in which it is down. */
 function takeDown(pass: Pass, target: TargetRow, steps: readonly Step[]): readonly DomainEvent[] | Waiting | Failed {
-  const [{ world, now, operation }, { node }] = [pass, target];
+  const { world, now, operation } = pass;
+  const { node } = target;
   const disruption = isMember(world, node) ? disruptionOf(world) : undefined;
   // The guards are asked only before the first of several `down` steps in a row.
   if (!target.isDown) {

@@ -44,7 +44,8 @@ export function silenceOf(world: World, node: string, executor: Kind["executor"]
 
 /** Why the node may not go down now. It is asked before the drain, and again before the order. */
 export function findBlocker(world: World, node: string, executor: Kind["executor"] = "agent", staysUp = false): string | null {
-  const [duty, silence] = [dutyOf(world, node), silenceOf(world, node, executor)];
+  const duty = dutyOf(world, node);
+  const silence = silenceOf(world, node, executor);
   if (duty !== "on-duty" && !isDrained(duty)) return `it is ${dutyWord(duty)}`;
   if (silence !== null) return silence;
   // An upgrade restarts members too, and neither it nor the operation would count the member that the other is about to stop.

@@ -38,7 +38,8 @@ describe.each(["a1", "n2"])("a restore, while an operation has %s drained,", (no
   it("leaves the drain and names the operation; a backup of that time does not bring the drain back", () => {
     const bench = new PatchBench(node);
     const before = backUp(bench);
-    const [during, { things, kept }] = [backUp(booting(bench)), planOf(bench, before)];
+    const during = backUp(booting(bench));
+    const { things, kept } = planOf(bench, before);
     expect([things, kept[0]?.why]).toEqual([[], `operation ${id} has it drained; afterwards: aether node undrain ${node}`]);
     expect(findOngoingWork(bench.world)).toEqual([{ what: `patch ${id} goes on`, command: `aether operation cancel ${id}` }]);
     bench.ignored.clear();

@@ -9,7 +9,8 @@ import { operationEnds } from "./events.ts";
 import { Policy, targetsMax } from "./policy.ts";
 import { targetStates } from "./state.ts";
 
-const [Text, MaybeTime] = [Schema.String, Schema.NullOr(Count)];
+const Text = Schema.String;
+const MaybeTime = Schema.NullOr(Count);
 const Counts = Schema.Record(Schema.Literals(targetStates), Count);
 
 const summary = {

@@ -12,7 +12,8 @@ it("a pass asks no step about the nodes that work on their orders and have not c
   bench.patch({ waves: [], maxUnavailable: 4 });
   bench.until(() => bench.nodes().every((line) => line.includes(" boot ")));
   const askedFor = (nodes?: readonly string[]): readonly string[] => {
-    const [asked, operation] = [new Array<string>(), findOperation(bench.world, bench.catalog, id) as Operation];
+    const asked = new Array<string>();
+    const operation = findOperation(bench.world, bench.catalog, id) as Operation;
     const steps = operation.kind.steps.map((step): typeof step => ({
       ...step,
       observe: (context) => (asked.push(context.target.node), step.observe(context)),
@@ -24,7 +25,8 @@ it("a pass asks no step about the nodes that work on their orders and have not c
 });
 
 it("the receipt of a node that was changed shares its entry with the next step", () => {
-  const [bench, entries] = [new PatchBench("a"), new Array<string>()];
+  const bench = new PatchBench("a");
+  const entries = new Array<string>();
   bench.onEntry = (events) =>
     entries.push(events.map((event) => `${event.type} ${(event["step"] as string | undefined) ?? ""}`.trim()).join(", "));
   bench.patch();
@@ -35,7 +37,8 @@ it("the receipt of a node that was changed shares its entry with the next step",
 /** The entries in which a step of `b` begins, when `a` goes before it. `meddle` runs after each entry. */
 function entriesOfSecond(meddle: (bench: OperationBench, entry: string) => void = () => undefined): readonly string[] {
   const kind = { ...patch, steps: patch.steps.filter(({ name }) => name !== "settle" && name !== "boot") };
-  const [bench, entries] = [new OperationBench(["a", "b"], [kind]), new Array<string>()];
+  const bench = new OperationBench(["a", "b"], [kind]);
+  const entries = new Array<string>();
   bench.onEntry = (events) => {
     entries.push(events.map((event) => `${event.type} ${event.id.at(-1)}`).join(", "));
     meddle(bench, entries.at(-1) ?? "");

@@ -52,7 +52,8 @@ export function advance(pass: Pass): Progress {
   }
   // After a stop all active targets are evaluated, because the entry with the failure has left the other moves to this pass.
   const affected = pass.nodes !== undefined && row.stopped === null ? operation.activeFor?.(pass.nodes) : undefined;
-  const [preparing, active] = [operation.targets("preparing"), affected ?? operation.targets("active")];
+  const preparing = operation.targets("preparing");
+  const active = affected ?? operation.targets("active");
   if (row.stopped !== null && preparing.length + active.length === 0) return end(pass, endAfterStop(operation));
   // Targets of later waves go on preparing during a soak.
   if (row.stopped === null && !isSoaking(pass) && (isWaveOver(operation) || isCanaryDone(operation))) return closeWave(pass);
@@ -95,7 +96,8 @@ const nobody: Admitted = { moves: [], blocker: null };
 
 /** Why no target may even be prepared, or null. */
 function findBar({ world, operation, now }: Pass): Progress | null {
-  const [{ id, row, kind }, code] = [operation, awaitedFromAdmin(world, operation)];
+  const { id, row, kind } = operation;
+  const code = awaitedFromAdmin(world, operation);
   const blocker = kind.blocker?.(world, row.spec, now) ?? null;
   if (blocker !== null) return { events: [], blocker };
   if (code === null) return null;
@@ -104,7 +106,8 @@ function findBar({ world, operation, now }: Pass): Progress | null {
 
 /** Why no target may be disturbed now, or null. */
 function closedGate(pass: Pass, active: readonly TargetRow[]): Progress | null {
-  const [{ operation, now }, { id, row }] = [pass, pass.operation];
+  const { operation, now } = pass;
+  const { id, row } = pass.operation;
   if (row.stopped !== null) return waitFor("the nodes that were changed go on to their end");
   if (row.paused !== null) return pausedBy(operation);
   if (isSoaking(pass)) return waitFor(`wave ${row.wave + 1} soaks`);
@@ -128,7 +131,8 @@ function withPause(barred: Progress, operation: Operation): Progress {
 
 function prepareTargets(pass: Pass, preparing: number): Admitted {
   const { operation } = pass;
-  const [room, moves] = [operation.row.policy.prepareAtOnce - preparing, new Array<Move>()];
+  const room = operation.row.policy.prepareAtOnce - preparing;
+  const moves = new Array<Move>();
   let blocker: Blocker | null = null;
   for (const target of room > 0 && operation.count("pending") > 0 ? operation.queue("pending") : []) {
     const begun = beginTarget(pass, target);
@@ -156,7 +160,8 @@ const isSoaking = ({ operation, now }: Pass): boolean => now < (operation.row.so
  * only the wave's canary is done, the same wave begins again.
  */
 function closeWave(pass: Pass): Progress {
-  const [{ operation, now }, { id, row }] = [pass, pass.operation];
+  const { operation, now } = pass;
+  const { id, row } = pass.operation;
   const isOver = isWaveOver(operation);
   if (isOver && row.wave === row.waves.length - 1) return end(pass, "completed");
   const needsCanary = (row.needsCanary ?? row.policy.waves.length > 0) && !hasProof(operation);

@@ -61,8 +61,10 @@ export const listOperations = (world: World, catalog: Catalog, kind?: string): r
 export function summariseOperation(operation: Operation): OperationSummary {
   const { id, row } = operation;
   const { kind, title, reason, requested } = row;
-  const [total, counts] = [row.waves.reduce((sum, size) => sum + size, 0), countsOf(operation)];
-  const [why, endedAt] = [row.stopped?.why ?? "", row.ended?.at ?? null];
+  const total = row.waves.reduce((sum, size) => sum + size, 0);
+  const counts = countsOf(operation);
+  const why = row.stopped?.why ?? "";
+  const endedAt = row.ended?.at ?? null;
   return { id, kind, title, state: stateOf(row), why, reason, requested, endedAt, total, counts };
 }
 

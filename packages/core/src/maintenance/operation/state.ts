@@ -50,7 +50,8 @@ export function evolveOperation(
   if (row === undefined) throw new Error(`${event.type} of operation ${event.id}, which does not exist`);
   switch (event.type) {
     case "OperationApproved": {
-      const [approval, { issue }] = [{ at, by: actor.name }, event];
+      const approval = { at, by: actor.name };
+      const { issue } = event;
       // A member that starts an operation for a file is no person.
       if (event.isFirst === true)
         return {

@@ -49,7 +49,8 @@ export const drainStep = <S, P>(deadlineMs: Duration<S, P>): Step<S, P> => ({
   },
   observe(context) {
     const { world, target, isLate } = context;
-    const [agent, ended] = [world.get(agents, target.node)?.row, drainEnded(context)];
+    const agent = world.get(agents, target.node)?.row;
+    const ended = drainEnded(context);
     if (ended !== null) return ended;
     if (agent?.contact === "lost") return failed("its agent was lost during the drain");
     // "decommissioned" means drained. On a member `dutyOf` gives the member's duty, so its agent is checked too.
@@ -73,7 +74,8 @@ export const rebootStep = <S, P>(step: Omit<Step<S, P>, "observe" | "effect">): 
     const { world, target, isLate } = context;
     const refusal = drainEnded(context) ?? observeReceipt(context);
     if (refusal.is === "failed") return refusal;
-    const [hasBooted, speaks] = [bootOf(world, target.node) !== target.boot, isInContact(world, target.node)];
+    const hasBooted = bootOf(world, target.node) !== target.boot;
+    const speaks = isInContact(world, target.node);
     if (hasBooted && speaks) return done;
     const withoutBoot = speaks ? "it has not rebooted" : "it is not back";
     const what = hasBooted ? "it has booted, but is not in contact" : withoutBoot;
@@ -112,7 +114,8 @@ export const undrainStep = <S, P>(deadlineMs: Duration<S, P>): Step<S, P> => ({
   begin: ({ world, target }) => beginning(endDrain(world, target)),
   observe(context) {
     const { world, target, isLate } = context;
-    const [duty, again] = [dutyOf(world, target.node), bootedAgain(context)];
+    const duty = dutyOf(world, target.node);
+    const again = bootedAgain(context);
     if (again !== null) return again;
     if (duty !== "on-duty") return failed(`somebody took it off duty: it is ${dutyWord(duty)}`);
     const missing = missingAmong(world, target.instances).join(", ");

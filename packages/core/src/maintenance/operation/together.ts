@@ -25,7 +25,8 @@ export function lostCompanion(context: StepContext): string | null {
 
 /** The verdict on the step of an active target that has not failed. */
 export function observeTogether(kind: Kind, step: Step, context: StepContext): Verdict {
-  const [others, at] = [companionsOf(context), placeOf(kind, step.name)];
+  const others = companionsOf(context);
+  const at = placeOf(kind, step.name);
   const lost = isPastCommit(kind, context.target) ? null : lostCompanion(context);
   if (lost !== null) return failed(lost);
   if (at === kind.steps.length - 1) return step.observe(context);

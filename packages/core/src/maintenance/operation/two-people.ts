@@ -35,10 +35,12 @@ function personOf(world: World, name: string): string | null {
 
 /** Why these two names do not count as two people for this operation, or null. */
 function whySamePerson(world: World, first: string, second: string, row: OperationRow): string | null {
-  const [one, other] = [personOf(world, first), personOf(world, second)];
+  const one = personOf(world, first);
+  const other = personOf(world, second);
   if (one === null || other === null) return `no admin stands behind the access of ${one === null ? first : second}`;
   if (one === other) return `${one}, who is no admin, has issued the access file of ${one === second ? first : second}`;
-  const [firstLogin, secondLogin] = [loginIdOf(first), loginIdOf(second)];
+  const firstLogin = loginIdOf(first);
+  const secondLogin = loginIdOf(second);
   if (firstLogin !== undefined && secondLogin !== undefined)
     return firstLogin === secondLogin ? "both are logins of one account" : null;
   if (one.split(/[+@]/, 1)[0] === other.split(/[+@]/, 1)[0]) return "both have the same user name";

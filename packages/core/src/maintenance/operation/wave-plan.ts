@@ -44,7 +44,8 @@ export interface PlannedTarget {
 
 /** Changes nothing, and does not ask whether the nodes are held. */
 export function planOperation<S, P>(world: World, kind: Kind<S, P>, request: OperationRequest<S, P>): Plan | Rejection {
-  const [policy, asked] = [policyOf(kind, request), new Map(request.targets.map((one) => [one.node, one]))];
+  const policy = policyOf(kind, request);
+  const asked = new Map(request.targets.map((one) => [one.node, one]));
   if (asked.size === 0) return reject("invalid", `the ${kind.name} has no node to work on`, "aether node list shows the nodes");
   if (asked.size > targetsMax) return reject("too_large", `an operation has at most ${targetsMax} nodes`, "take a part of them");
   const planned: PlannedTarget[] = [];
@@ -79,11 +80,13 @@ export function startOperation<S, P>(
     return reject("conflict", `operation ${id} exists`, `see: aether operation show ${id}`);
   const plan = planOperation(world, kind, request);
   if ("rejected" in plan) return plan;
-  const [{ digest }, { spec, reason = "" }] = [plan, request];
+  const { digest } = plan;
+  const { spec, reason = "" } = request;
   if (request.digest !== undefined && request.digest !== digest)
     return reject("stale", `the plan has changed: its digest is ${digest}, not ${request.digest}`, "read the plan again");
   const all = plan.waves.flatMap((wave, number) => wave.map((target) => ({ ...target, wave: number })));
-  const [holds, nodes] = [kind.holds?.(spec), all.map(({ node }) => node)];
+  const holds = kind.holds?.(spec);
+  const nodes = all.map(({ node }) => node);
   const conflict = holdRefusal(world, holds === undefined ? { nodes } : { things: holds });
   if (conflict !== null) return conflict;
   const needsTwo = plan.policy.twoPeople === true;
@@ -91,7 +94,8 @@ export function startOperation<S, P>(
   if (alone !== null) return alone;
   const domains = new Map([...new Set(all.map(({ domain }) => domain))].map((name, number) => [name, number]));
   const policy = { ...plan.policy, approval: plan.policy.approval && request.digest === undefined };
-  const [title, waves] = [kind.title(spec).slice(0, 200), plan.waves.map((wave) => wave.length)];
+  const title = kind.title(spec).slice(0, 200);
+  const waves = plan.waves.map((wave) => wave.length);
   const events = [
     OperationRequested.of(id, {
       kind: kind.name,
@@ -141,7 +145,8 @@ export function holdRefusal(
 
 /** Why the node cannot be a target of this kind. A silent one can: it is waited for. */
 export function targetRefusal(world: World, kind: Pick<Kind, "name" | "executor">, node: string): Rejection | null {
-  const [agent, member] = [world.get(agents, node)?.row, world.get(members, node)?.row];
+  const agent = world.get(agents, node)?.row;
+  const member = world.get(members, node)?.row;
   if (agent === undefined && member === undefined)
     return reject("not_found", `there is no node ${node}`, "aether node list shows the nodes");
   const refusal = (why: string, hint = `see: aether node show ${node}`) =>

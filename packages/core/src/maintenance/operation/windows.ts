@@ -3,7 +3,9 @@ import { isTimeZone, nextDueTime } from "../../workloads/spec/schedule.ts";
 
 export const windowRule = 'a window such as "22:00-04:00" or "Mon-Fri,Sun 02:00-06:00 Europe/Berlin"';
 
-const [minuteMs, hourMs, dayMs] = [60_000, 3_600_000, 86_400_000];
+const minuteMs = 60_000;
+const hourMs = 3_600_000;
+const dayMs = 86_400_000;
 const weekdays = ["sun", "mon", "tue", "wed", "thu", "fri", "sat"];
 const grammar = /^(?:([A-Za-z,-]+) )?([01]?\d|2[0-3]):([0-5]\d)-([01]?\d|2[0-3]|24(?=:00)):([0-5]\d)(?: (\S+))?$/;
 
@@ -32,13 +34,15 @@ interface Window {
 function parseWindow(text: string): Window | string {
   const match = grammar.exec(text);
   if (match === null) return "write [DAYS] HH:MM-HH:MM [TIME ZONE], with times up to 24:00 and no space inside a part";
-  const [days, timeZone] = [parseDays(match[1] ?? "sun-sat"), match[6] ?? "UTC"];
+  const days = parseDays(match[1] ?? "sun-sat");
+  const timeZone = match[6] ?? "UTC";
   const [fromHour = 0, fromMinute = 0, toHour = 0, toMinute = 0] = match.slice(2, 6).map(Number);
   const spanMs = (toHour - fromHour) * hourMs + (toMinute - fromMinute) * minuteMs;
   if (days === null) return "days are Mon, Tue, Wed, Thu, Fri, Sat and Sun, as in Mon-Fri,Sun";
   if (spanMs === 0) return "it ends when it begins; a whole day is 00:00-24:00";
   if (!isTimeZone(timeZone)) return "its time zone is not known; name one such as Europe/Berlin or UTC";
-  const [opens, closes] = [`${fromMinute} ${fromHour} * * ${days.join()}`, `${toMinute} ${toHour % 24} * * *`];
+  const opens = `${fromMinute} ${fromHour} * * ${days.join()}`;
+  const closes = `${toMinute} ${toHour % 24} * * *`;
   return { opens, closes, timeZone, lengthMs: spanMs > 0 ? spanMs : spanMs + dayMs };
 }
 

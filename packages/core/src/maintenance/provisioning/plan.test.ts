@@ -311,7 +311,8 @@ function take(cloud: ModelledCloud, one: Step): void {
     case "scale":
       return void cloud.say({ type: "ScaleCluster", id: "home", size: one.size });
     case "leader":
-      [cloud.seen, cloud.leadingSince] = [new Map(), cloud.now];
+      cloud.seen = new Map();
+      cloud.leadingSince = cloud.now;
   }
 }
 

@@ -183,7 +183,8 @@ class Planner {
 
   plan(name: string): NodePlan {
     this.#nextAt = Infinity;
-    const [node, row] = [this.#world.get(members, name), this.#world.get(cloudInstances, name)?.row];
+    const node = this.#world.get(members, name);
+    const row = this.#world.get(cloudInstances, name)?.row;
     const { healAfterMs } = this.#settings;
     // Only the side effect is wanted: plan again when this member is due to be healed.
     if (healAfterMs !== null && node?.row.contact === "lost")
@@ -228,7 +229,8 @@ class Planner {
   }
 
   #healAgent(row: CloudInstanceRow): Act | null {
-    const [agent, { healAfterMs }] = [this.#world.get(agents, row.node), this.#settings];
+    const agent = this.#world.get(agents, row.node);
+    const { healAfterMs } = this.#settings;
     if (healAfterMs === null || agent?.row.contact !== "lost" || !isStaying(agent.row)) return null;
     return this.#reached(lostSince(agent, row, this.#steadySince) + healAfterMs) ? this.#heal(row) : null;
   }
@@ -343,7 +345,8 @@ class Planner {
 
   #firstPlace(): { readonly zone: string; readonly size: string } {
     const { zones, sizes } = this.#settings;
-    const [zone, size] = [zones[0], sizes[0]];
+    const zone = zones[0];
+    const size = sizes[0];
     if (zone === undefined || size === undefined) throw new Error("there is neither a zone nor a size to make machines of");
     return { zone, size };
   }

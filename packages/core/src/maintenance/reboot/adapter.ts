@@ -113,7 +113,8 @@ function asOperationRow(world: World, id: string, row: RebootRow): OperationRow 
 
 function asTarget({ id, row }: Part): TargetRow {
   // `oldBoot` is set when the node gets its order to reboot.
-  const [[state, step], hasChanged] = [stateAndStep[row.state], row.oldBoot !== null];
+  const [state, step] = stateAndStep[row.state];
+  const hasChanged = row.oldBoot !== null;
   const { incarnation, until, undrains, instances = [], why } = row;
   return {
     ...newTarget(row.reboot, id, row.since),
@@ -132,7 +133,8 @@ function asTarget({ id, row }: Part): TargetRow {
 
 /** The reboot's events for one event of the runner. Events of other nouns stay as they are, but a disruption gets the purpose "reboot". */
 export function translate(world: World, id: string, made: DomainEvent): Events {
-  const [event, node] = [made as OperationEvent | TargetEvent | DisruptionEvent, made.id.slice(id.length + 1)];
+  const event = made as OperationEvent | TargetEvent | DisruptionEvent;
+  const node = made.id.slice(id.length + 1);
   if (event.type === "OperationStopped") return stop(world, id, event.as, event.why);
   if (event.type === "OperationEnded") return [events.RebootEnded.of(id, countsOf(world, id))];
   if (event.type === "OperationPaused") return [events.RebootPaused.of(id, { reason: event.reason })];

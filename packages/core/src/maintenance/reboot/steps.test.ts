@@ -21,7 +21,8 @@ import { reboot } from "./nouns.ts";
 import { nodeReboots, reboots } from "./state.ts";
 import { nodeRebootView } from "./view.ts";
 
-const [id, n1] = ["0000abcd", memberOf("n1")];
+const id = "0000abcd";
+const n1 = memberOf("n1");
 const constraints = { ...specOf().constraints, pool: "batch" };
 
 /** Three members, and agents that do what their views say. */
@@ -52,7 +53,8 @@ class Fleet {
 
   /** The workload's instance on the node begins again, and reports that. */
   runs(workload: string, node: string, state: Partial<PlacementReport> = {}): void {
-    const [{ world }, placement] = [this.bench, `${workload}.${node}.5f3a9c1e`];
+    const { world } = this.bench;
+    const placement = `${workload}.${node}.5f3a9c1e`;
     const made = {
       ...placementSamples[0]!,
       node,
@@ -99,7 +101,9 @@ class Fleet {
   }
 
   #act(name: string): void {
-    const [{ world }, { duty, since, contact }, actor] = [this.bench, this.agent(name), { name, role: "agent" } as const];
+    const { world } = this.bench;
+    const { duty, since, contact } = this.agent(name);
+    const actor = { name, role: "agent" } as const;
     if (contact === "lost") return;
     if (/^n\d/.test(name) && this.bench.node(name).duty === "draining") this.#must({ type: "CompleteDrain", id: name }, n1);
     const part = world.get(nodeReboots, name)?.row;
@@ -137,7 +141,8 @@ describe("a rolling reboot", () => {
   });
 
   it("drains nothing when one agent refuses, or does not answer", () => {
-    const [refusing, silent] = [new Fleet("a", "b"), new Fleet("a", "b")];
+    const refusing = new Fleet("a", "b");
+    const silent = new Fleet("a", "b");
     refusing.refusals.set("b", "it does not own the box");
     for (const fleet of [refusing, silent]) fleet.request();
     silent.contact("b", "lost");
@@ -187,7 +192,8 @@ describe("a rolling reboot", () => {
   });
 
   it("and an upgrade do not take members down together", () => {
-    const [first, second] = [new Fleet("n2"), new Fleet("n2")];
+    const first = new Fleet("n2");
+    const second = new Fleet("n2");
     const upgrade = StartUpgrade.of("home", { to: "0.6.0", back: false });
     first.request();
     first.until(() => first.nodes[0]?.startsWith("rebooting") === true);
@@ -228,7 +234,8 @@ describe("a rolling reboot", () => {
   });
 
   it("takes members one by one, and none that the quorum needs", () => {
-    const [well, weak] = [new Fleet("n1", "n2", "n3"), new Fleet("n1", "n2")];
+    const well = new Fleet("n1", "n2", "n3");
+    const weak = new Fleet("n1", "n2");
     for (const fleet of [well, weak]) fleet.request({ atOnce: 3 });
     well.until();
     well.round();

@@ -48,7 +48,8 @@ export function findUnassigned(world: World, nodes?: Iterable<string>): readonly
 function assign(world: World, nodes: ReadonlySet<string>): readonly DomainEvent[] {
   const choose = deploymentChooser(world);
   return [...nodes].flatMap((node): readonly DomainEvent[] => {
-    const [row, deployment] = [world.get(nodeSystems, node)?.row, choose(node)];
+    const row = world.get(nodeSystems, node)?.row;
+    const deployment = choose(node);
     const incarnation = world.get(agents, node)?.row.incarnation ?? 0;
     // A trial goes on to its end, and needs the row.
     if (row?.incarnation === incarnation && (row.deployment === deployment || row.trialUntil !== null)) return [];

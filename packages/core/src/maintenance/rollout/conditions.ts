@@ -22,7 +22,8 @@ export const rolloutBlocked: Condition<RolloutRow> = {
   wokenBy: ofDeployment,
   check(row, name, world, now) {
     if (row.state !== "requested" || !isCovered(world, name)) return null;
-    const [due, next] = [advance(world, name, now, "00000000"), { when: "to see why", command: `aether rollout status ${name}` }];
+    const due = advance(world, name, now, "00000000");
+    const next = { when: "to see why", command: `aether rollout status ${name}` };
     // Its row does not change when its wait for the nodes' reports ends, so it is asked again.
     return "rejected" in due ? { summary: `the rollout of ${name} cannot start: ${due.message}`, next } : "unknown";
   },
@@ -39,7 +40,8 @@ export const systemDrift: Condition<RolloutRow> = {
     const deployment = world.get(hostDeployments, name)?.row;
     if (deployment === undefined || row.state === "rolling" || row.state === "requested") return null;
     const { nodes, system } = showRollout(world, name, deployment, now);
-    const [other, changed] = [nodes.find((node) => !isCurrent(node)), nodes.find(hasDrifted)];
+    const other = nodes.find((node) => !isCurrent(node));
+    const changed = nodes.find(hasDrifted);
     const next = { when: "to see the nodes, and what differs", command: `aether rollout status ${name}` };
     if (other !== undefined) return { summary: `not all nodes of ${name} run ${system.label}, for example ${other.node}`, next };
     return changed === undefined ? null : { summary: `nodes of ${name} have local changes, for example ${changed.node}`, next };

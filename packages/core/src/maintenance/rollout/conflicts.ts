@@ -43,7 +43,8 @@ export function daemonConflict(world: World): Conflict {
 
 /** Gives those of `unavailable` and of the busy nodes that count. In a pass nodes only become busy, so each is asked about once. */
 function collectDown(unavailable: Iterable<string>, counts: (node: string) => boolean) {
-  const [asked, down] = [new Set<string>(), new Set([...unavailable].filter(counts))];
+  const asked = new Set<string>();
+  const down = new Set([...unavailable].filter(counts));
   return (busy: ReadonlySet<string>): ReadonlySet<string> => {
     for (const node of asked.size === busy.size ? [] : busy) {
       if (!asked.has(node) && counts(node)) down.add(node);
@@ -67,7 +68,8 @@ function runsOn(world: World, { row }: Workload, node: string): boolean {
 
 /** A budget is for all nodes that the deployment selects, also for those that a deployment with more conditions has. */
 export function countsFor(world: World, name: string, node: string): boolean {
-  const [owner, deployment] = [world.get(nodeSystems, node)?.row.deployment, world.get(hostDeployments, name)?.row];
+  const owner = world.get(nodeSystems, node)?.row.deployment;
+  const deployment = world.get(hostDeployments, name)?.row;
   const profile = owner === undefined || owner === name ? undefined : world.get(agents, node)?.row.profile;
   return deployment === undefined || profile === undefined
     ? owner === name

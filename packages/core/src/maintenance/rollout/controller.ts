@@ -30,7 +30,8 @@ export const rolloutController: Controller = {
   reconcile(world, wakeup, now) {
     if (featureLevelOf(world) < RolloutStarted.level) return [];
     const changedIn = (tables: readonly { readonly name: string }[]) => tables.flatMap(({ name }) => changedIds(wakeup, name));
-    const [nodes, isAll] = [changedIn(ofNodes), wakeup.sweep || changedIn(ofSelection).length > 0];
+    const nodes = changedIn(ofNodes);
+    const isAll = wakeup.sweep || changedIn(ofSelection).length > 0;
     const unassigned = findUnassigned(world, isAll ? undefined : nodes);
     const batches = Array.from({ length: Math.ceil(unassigned.length / assignedAtOnce) }, (_, at) =>
       AssignNodeSystems.of("all", { nodes: unassigned.slice(at * assignedAtOnce, (at + 1) * assignedAtOnce) }),
@@ -50,7 +51,8 @@ function touchedBy(world: World, { due, changed }: Wakeup, nodes: readonly strin
   const ofNode = (node: string): readonly string[] => {
     const stored = world.get(nodeSystems, node);
     const name = stored?.row.deployment ?? "";
-    const [state, deployment] = [world.get(rollouts, name)?.row.state, world.get(hostDeployments, name)?.row];
+    const state = world.get(rollouts, name)?.row.state;
+    const deployment = world.get(hostDeployments, name)?.row;
     if (stored === undefined || deployment === undefined) return [];
     const isTouched =
       (state === "requested" && changed.has(`${nodeSystems.name}/${node}`)) ||

@@ -65,7 +65,8 @@ describe("a person's word", () => {
   });
 
   it("nor does one that a client of 0.5.0 applies, and no new warning stops that client", () => {
-    const [bench, objects] = [deployed("a1"), fleetIn(`[host_deployments.workers]\n${image(2)}`)];
+    const bench = deployed("a1");
+    const objects = fleetIn(`[host_deployments.workers]\n${image(2)}`);
     const { revision, warnings } = planFleet(bench.world, objects, false);
     bench.must(ApplyFleet.of("fleet", { objects, prune: false, revision }));
     bench.rounds(60);
@@ -276,7 +277,8 @@ describe("pins", () => {
   });
 
   it("let their node, and no other, take an older image", () => {
-    const [bench, allowed] = [deployed("a1", "a2"), new Set<string>()];
+    const bench = deployed("a1", "a2");
+    const allowed = new Set<string>();
     const { answer } = bench;
     bench.answer = (node, view) => (allowed.add(`${node} ${(view.order as RolloutOrder).allowOlder}`), answer(node, view));
     bench.must(PinNode.of("a1", { artifact: "debian:2" }));

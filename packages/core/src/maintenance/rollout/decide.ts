@@ -60,9 +60,12 @@ export function openRefusal(world: World, name: string): Rejection | null {
 
 /** What the rows call for without a person, or why a rollout that is due cannot start. `operation` is the id that it would get. */
 export function advance(world: World, name: string, now: number, operation: string): Events | Rejection {
-  const [stored, deployment] = [world.get(rollouts, name), world.get(hostDeployments, name)?.row];
+  const stored = world.get(rollouts, name);
+  const deployment = world.get(hostDeployments, name)?.row;
   if (stored === undefined) return [];
-  const [{ row }, recorded, open] = [stored, recordEnds(world, name), findOpenOperation(world, name)];
+  const { row } = stored;
+  const recorded = recordEnds(world, name);
+  const open = findOpenOperation(world, name);
   if (recorded.length > 0) return recorded;
   const revision = deployment && revisionOf(deployment);
   if (open !== undefined) {
@@ -88,7 +91,8 @@ export function advance(world: World, name: string, now: number, operation: stri
  * recovery may have lost a later one, such as a rollback.
  */
 export function isCovered(world: World, name: string): boolean {
-  const [stored, deployment] = [world.get(rollouts, name), world.get(hostDeployments, name)?.row];
+  const stored = world.get(rollouts, name);
+  const deployment = world.get(hostDeployments, name)?.row;
   if (stored === undefined || deployment === undefined) return false;
   return revisionOf(deployment) === stored.row.revision && !isInherited(world, stored.row.index);
 }
@@ -103,7 +107,8 @@ function isReadyToPlan(world: World, name: string, deployed: System, isLate: boo
 }
 
 function start(world: World, operation: string, { system, request }: RolloutPlan, by: string): Events | Rejection {
-  const [{ deployment, revision, direction, label }, total] = [request.spec, request.targets.length];
+  const { deployment, revision, direction, label } = request.spec;
+  const total = request.targets.length;
   const replaced = cancelEarlier(world, deployment, `${by} has replaced it`);
   if (total === 0) return [...replaced, RolloutSatisfied.of(deployment, { revision })];
   const started = startOperation(world, rolloutKind, operation, request);

@@ -26,7 +26,8 @@ function breaking(fault: SystemFault, ...lines: string[]): RolloutBench {
 const stepOf = (bench: RolloutBench) => bench.world.get(targets, targetId(bench.operation, "a1"))?.row;
 
 it("takes a node through its steps, and puts it back on duty", () => {
-  const [bench, steps] = [new RolloutBench("a1"), new Set<string | null | undefined>()];
+  const bench = new RolloutBench("a1");
+  const steps = new Set<string | null | undefined>();
   bench.deploy(image(2));
   bench.until(() => steps.add(stepOf(bench)?.step).size > 0 && bench.status().state === "following");
   expect([...steps].filter(Boolean)).toEqual(["check", "stage", "drain", "trial", "gate", "confirm"]);
@@ -119,7 +120,8 @@ it("does not reset a switched node before its timer has gone back, since its ins
 });
 
 it("leaves the gate out for a node that has passed it with its boot", () => {
-  const [bench, steps] = [new RolloutBench("a1"), new Set<string>()];
+  const bench = new RolloutBench("a1");
+  const steps = new Set<string>();
   const { answer } = bench;
   bench.answer = (node, order) => {
     const given = answer(node, order);
@@ -195,8 +197,10 @@ it("a node's attempts at a system are capped, over retries and new rollouts", ()
 function withDaemon(...lines: string[]) {
   const bench = new RolloutBench("a1");
   bench.must(DeclareWorkload.unparsed("logs", { spec: specOf({ type: "daemon" }) }));
-  const [made, reported] = [placementSamples[0]!, placementSamples[1] as typeof PlacementReported.Type];
-  const [id, { incarnation }] = ["logs.a1.5f3a9c1e", bench.agent("a1")];
+  const made = placementSamples[0]!;
+  const reported = placementSamples[1] as typeof PlacementReported.Type;
+  const id = "logs.a1.5f3a9c1e";
+  const { incarnation } = bench.agent("a1");
   const start = () =>
     bench.apply([
       { ...made, id, node: "a1", incarnation, workloadType: "daemon", exclusive: true },
@@ -222,7 +226,8 @@ it("confirms only when the node's own instances are ready again, and keeps other
 });
 
 it("a node whose instances do not start is drained again, and goes back before its watchdog fires", () => {
-  const [{ bench }, steps] = [withDaemon(image(2)), new Set<string | null | undefined>()];
+  const { bench } = withDaemon(image(2));
+  const steps = new Set<string | null | undefined>();
   bench.until(() => steps.add(stepOf(bench)?.step).size > 0 && bench.status().state === "halted");
   expect([...steps]).toEqual(["instances", "drain-again", "revert"]);
   expect([bench.nodes(bench.operation), bench.show(bench.operation).why]).toEqual([

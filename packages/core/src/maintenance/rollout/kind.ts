@@ -60,7 +60,8 @@ function systemOf({ spec, target }: Pick<Context, "spec" | "target">): System {
 }
 
 function order(context: Pick<Context, "world" | "spec" | "target">): RolloutOrder {
-  const [{ activation, confirmWithinMs, rollback, probes }, system] = [context.spec, systemOf(context)];
+  const { activation, confirmWithinMs, rollback, probes } = context.spec;
+  const system = systemOf(context);
   // A person who pins a node to an image has also allowed that image to be older.
   const allowOlder = context.spec.allowOlder || context.world.get(pins, context.target.node)?.row.artifact === system.id;
   return { system, activation, confirmWithinMs, rollback, probes, allowOlder, ...(beginsInPlace(context) && { inPlace: true }) };
@@ -343,7 +344,8 @@ export const rolloutKind: Kind<RolloutSpec, Params> = {
   },
   onOutcome(context, outcome) {
     const { world, target } = context;
-    const [{ node, operation }, row] = [target, rowOf(context)];
+    const { node, operation } = target;
+    const row = rowOf(context);
     // One that was left out while it was silent or pinned gets the system later.
     const isStillOwed = outcome === "skipped" && (!isInContact(world, node) || exclusion(context) !== null);
     if (row?.incarnation !== target.incarnation || isStillOwed) return [];

@@ -93,7 +93,8 @@ it.each([
 });
 
 it("entrances go one at a time, whatever the budgets of their deployments", () => {
-  const [bench, edges] = [new RolloutBench("a1", "edge1", "edge2"), ["edge1", "edge2", "edge3"]];
+  const bench = new RolloutBench("a1", "edge1", "edge2");
+  const edges = ["edge1", "edge2", "edge3"];
   bench.install("edge3", { gpu: "yes" });
   bench.apply(edges.map((node) => EntranceOpened.of(node, { settings: defaultSettings })));
   bench.deploy(image(2), "waves = []", "max_unavailable = 3", "[host_deployments.gpu]", image(2), 'labels.gpu = "yes"');

@@ -39,7 +39,8 @@ export interface RolloutPlan {
   readonly leftOut: readonly { readonly node: string; readonly why: string }[];
 }
 
-const [defaultSoakMs, defaultAttempts] = [60_000, 3];
+const defaultSoakMs = 60_000;
+const defaultAttempts = 3;
 
 const trialTermsOf = (world: World, { attempts = defaultAttempts, confirmWithinMs, rollback }: HostDeployment) =>
   withBootPolicy(world, { attempts, confirmWithinMs, rollback });
@@ -64,10 +65,12 @@ export function findDeployment(world: World, name: string): HostDeployment | Rej
 export function planRollout(world: World, name: string, options: PlanOptions): RolloutPlan | Rejection {
   const deployment = findDeployment(world, name);
   if ("rejected" in deployment) return deployment;
-  const [deployed, { direction = "forward" }] = [resolveSystem(world, deployment.system), options];
+  const deployed = resolveSystem(world, deployment.system);
+  const { direction = "forward" } = options;
   const subject = direction === "back" ? subjectOfRollback(world, name, deployed) : subjectOfRollout(name, deployment, deployed);
   if ("rejected" in subject) return subject;
-  const [systems, leftOut] = [new Map<string, { system: System; at: number }>(), new Array<{ node: string; why: string }>()];
+  const systems = new Map<string, { system: System; at: number }>();
+  const leftOut = new Array<{ node: string; why: string }>();
   const targets: { node: string; params?: number }[] = [];
   let current = 0;
   for (const node of world.by(nodeSystems, "deployment", name)) {
@@ -163,7 +166,8 @@ export function stepForward(
 
 /** Why a rollout of this role leaves the node out. A bare host that has the role pulls it by itself, outside of the waves. */
 function findRoleFault(world: World, node: string, role: string | undefined): string | null {
-  const [given, row] = [roleOf(world, node), world.get(nodeRoles, node)?.row];
+  const given = roleOf(world, node);
+  const row = world.get(nodeRoles, node)?.row;
   if (given === undefined) return null;
   if (given !== (role ?? given)) return `it has the role ${given}`;
   return row?.bundle === null || row?.report?.installed
@@ -180,7 +184,8 @@ function stepBack(
 ): System | string | null {
   if (runningSystem(world, node, row, deployed)?.id !== from) return null;
   if (world.get(pins, node) !== undefined) return "it is pinned";
-  const [{ driver }, previous] = [deployed, reportOf(row, deployed)?.previous ?? null];
+  const { driver } = deployed;
+  const previous = reportOf(row, deployed)?.previous ?? null;
   if (previous === null || driver === "packages") return "it keeps no earlier system";
   return agentRefusal(world, node) ?? { driver, id: previous.id };
 }
@@ -198,7 +203,8 @@ function agentRefusal(world: World, node: string): string | null {
 export function isOwed(world: World, node: Stored<NodeSystemRow>, deployment: HostDeployment, deployed: System): boolean {
   const agent = world.get(agents, node.id)?.row;
   if (agent?.contact !== "reachable" || agent.duty !== "on-duty" || agent.incarnation !== node.row.incarnation) return false;
-  const [running, next] = [runningSystem(world, node.id, node.row, deployed), stepForward(world, node, deployment, deployed)];
+  const running = runningSystem(world, node.id, node.row, deployed);
+  const next = stepForward(world, node, deployment, deployed);
   if (running === null || next === null || typeof next === "string") return false;
   // A node tells of its first role bundle before it tells of its system again.
   if (world.get(nodeRoles, node.id)?.row.report?.installed?.id === next.id) return false;

@@ -179,10 +179,12 @@ export const isCurrent = ({ desired, running }: NodeSystemAnswer): boolean => de
 export const hasDrifted = ({ desired, driftCount }: NodeSystemAnswer): boolean => desired !== null && driftCount > 0;
 
 export function showRollout(world: World, name: string, deployment: HostDeployment, now: number): RolloutAnswer {
-  const [deployed, stored] = [resolveSystem(world, deployment.system), world.get(rollouts, name)];
+  const deployed = resolveSystem(world, deployment.system);
+  const stored = world.get(rollouts, name);
   const nodes = world.by(nodeSystems, "deployment", name).map((node) => describeNode(world, node, deployed));
   // `advance` is asked only for its refusal, so the operation's id is a placeholder.
-  const [history, due] = [stored?.row.history ?? [], advance(world, name, now, "00000000")];
+  const history = stored?.row.history ?? [];
+  const due = advance(world, name, now, "00000000");
   return {
     name,
     driver: deployed.driver,
@@ -203,7 +205,8 @@ export function showRollout(world: World, name: string, deployment: HostDeployme
 export function showPlan(world: World, name: string, options: PlanOptions): RolloutPlanAnswer | Rejection {
   const plan = planRollout(world, name, options);
   if ("rejected" in plan) return plan;
-  const [{ request, current, leftOut }, { spec }] = [plan, plan.request];
+  const { request, current, leftOut } = plan;
+  const { spec } = plan.request;
   const planned = request.targets.length === 0 ? { digest: null, waves: [] } : planOperation(world, rolloutKind, request);
   if ("rejected" in planned) return planned;
   const waves = planned.waves.map((wave) =>

@@ -10,7 +10,8 @@ import type { RolloutOrder } from "./protocol.ts";
 import { digestToSign } from "./signed-system.ts";
 import { digestOf, image, RolloutBench } from "./testing/rollout-bench.ts";
 
-const [ada, oncall] = [makeKey("ada"), { name: "oncall", role: "operator" } as const];
+const ada = makeKey("ada");
+const oncall = { name: "oncall", role: "operator" } as const;
 const subject: Subject = { namespace: "aether-system", digest: digestOf(2) };
 const sign = { type: "AddSignature", id: subjectId(subject), subject, signature: ada.endorse(subject) };
 const packages = 'system = { driver = "packages", packages = { nginx = "1.22" } }';
@@ -78,7 +79,8 @@ it("runs the commands of probes on a member only once an admin has approved", ()
 });
 
 it("lets a node take an older image if it is pinned to it", () => {
-  const [bench, allowed] = [new RolloutBench("a1", "a2"), new Map<string, boolean>()];
+  const bench = new RolloutBench("a1", "a2");
+  const allowed = new Map<string, boolean>();
   const { answer } = bench;
   bench.answer = (node, view) => (allowed.set(node, (view.order as RolloutOrder).allowOlder), answer(node, view));
   bench.apply([NodePinned.of("a1", { pin: { artifact: digestOf(1), by: "ops", reason: "" } })]);

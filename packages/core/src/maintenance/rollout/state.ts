@@ -54,7 +54,8 @@ export const rollouts: Table<RolloutRow, "artifact"> = {
 export const revisionOf = (deployment: HostDeployment): string => hash("sha256", canonicalJson(deployment)).slice(0, 16);
 
 export function evolveRollout(row: RolloutRow | undefined, event: RolloutEvent, context: EventContext): RolloutRow | undefined {
-  const [history, request] = [row?.history ?? [], { by: context.actor.name, since: context.at, index: context.index }];
+  const history = row?.history ?? [];
+  const request = { by: context.actor.name, since: context.at, index: context.index };
   switch (event.type) {
     case "RolloutRequested":
       return { ...request, revision: event.revision, state: "requested", history };
@@ -174,8 +175,10 @@ export function installedIdOf(installed: string): string {
  * host deployment selects the node, and it has said what it runs.
  */
 export function runsDesiredSystem(world: World, node: string, installed: string): boolean | undefined {
-  const [row, pin] = [world.get(nodeSystems, node)?.row, world.get(pins, node)?.row];
-  const [system, running] = [world.get(hostDeployments, row?.deployment ?? "")?.row.system, row?.report?.running?.id];
+  const row = world.get(nodeSystems, node)?.row;
+  const pin = world.get(pins, node)?.row;
+  const system = world.get(hostDeployments, row?.deployment ?? "")?.row.system;
+  const running = row?.report?.running?.id;
   if (system === undefined || running === undefined) return undefined;
   const id = running === "installed" ? installedIdOf(installed) : running;
   return id === (pin === undefined ? systemIdOf(system) : (pin.artifact ?? id));

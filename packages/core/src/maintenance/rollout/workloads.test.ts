@@ -29,8 +29,10 @@ const declare = (bench: RolloutBench, name: string, spec: Partial<WorkloadSpec> 
 
 /** Makes the instance ready on the node, and gives its placement's id. */
 function place(bench: RolloutBench, instance: string, node: string, more: object = {}): string {
-  const [made, reported] = [placementSamples[0]!, placementSamples[1] as typeof PlacementReported.Type];
-  const [id, { incarnation }] = [`${instance}.5f3a9c1e`, bench.agent(node)];
+  const made = placementSamples[0]!;
+  const reported = placementSamples[1] as typeof PlacementReported.Type;
+  const id = `${instance}.5f3a9c1e`;
+  const { incarnation } = bench.agent(node);
   const { revision, run, spec } = bench.world.get(workloads, instance.split(".")[0]!)!.row;
   const { exclusive: _exclusive, tenant: _tenant, ...plain } = made as typeof made & { exclusive?: true; tenant?: string };
   bench.apply([
@@ -59,7 +61,8 @@ describe("a switch", () => {
   });
 
   it("goes back if that instance is not ready on the new system, and drains nothing for that", () => {
-    const [{ bench, db }, duties] = [withDatabase(), new Set<string>()];
+    const { bench, db } = withDatabase();
+    const duties = new Set<string>();
     bench.deploy(...switching);
     reaches(bench, "a1 trial");
     bench.apply([PlacementForgotten.of(db, {})]);
@@ -102,7 +105,8 @@ describe("a switch", () => {
 
 describe("packages", () => {
   function install(reboot: ModelledHost["packagesReboot"]) {
-    const [{ bench, db }, seen] = [withDatabase(), new Set<string | undefined>()];
+    const { bench, db } = withDatabase();
+    const seen = new Set<string | undefined>();
     bench.host("a1").packagesReboot = reboot;
     bench.deploy('system = { driver = "packages", packages = { curl = "8.0-1" } }', ...quick);
     reaches(bench, "a1 stage");
@@ -140,7 +144,8 @@ describe("packages", () => {
   }
 
   it("reboot a member that late only if the quorum can still spare it", () => {
-    const [spared, needed] = [onMember(), onMember()];
+    const spared = onMember();
+    const needed = onMember();
     needed.must({ type: "RecordContact", id: "n3", contact: "lost" }, memberOf("n1"));
     for (const bench of [spared, needed]) bench.until(() => bench.show(bench.operation).state !== "running");
     expect([spared.nodes(spared.operation), spared.host("n2").boots]).toEqual([["n2 done on-duty"], 1]);
@@ -190,7 +195,8 @@ describe("a daemon", () => {
 
   /** It is ready wherever a node is on duty, except on `broken`. Gives the most nodes that lacked it. */
   function rollOver(spec: Partial<WorkloadSpec>, broken = "") {
-    const [bench, lacking] = [new RolloutBench(...names), [0]];
+    const bench = new RolloutBench(...names);
+    const lacking = [0];
     declare(bench, "logs", { type: "daemon", ...spec });
     const keepRunning = (): void => {
       const absent = names.filter((node) => bench.world.countBy(placements, "node", node) === 0);
@@ -230,7 +236,8 @@ it.each([
   ["reboots", [image(2), ...quick]],
   ["switches", switching],
 ])("a budget holds for all nodes that its deployment selects, also while another deployment %s some of them", (_, lines) => {
-  const [bench, together] = [new RolloutBench("a1", "a2", "a3"), new Set<number>()];
+  const bench = new RolloutBench("a1", "a2", "a3");
+  const together = new Set<number>();
   for (const name of ["g1", "g2"]) bench.install(name, { gpu: "yes" });
   bench.deploy(...lines, "[host_deployments.gpu]", ...lines, 'labels.gpu = "yes"');
   bench.until(() => {

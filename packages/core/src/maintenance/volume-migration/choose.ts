@@ -98,14 +98,18 @@ const copierNeeds = ({ volumes: moves, spec }: MovePlan): readonly string[] =>
     : ["program:rsync"];
 
 export function decideTarget(world: World, command: typeof ChooseVolumeTarget.Type, { at }: DecideContext): Decision {
-  const [{ id, answers, selection }, lot, stored] = [command, findMoveLot(world, command.id), world.get(operations, command.id)];
+  const { id, answers, selection } = command;
+  const lot = findMoveLot(world, command.id);
+  const stored = world.get(operations, command.id);
   // A bid says nothing about a need that its request did not name.
   if (lot === undefined || stored === undefined || lot.needs.some((need) => !command.needs.includes(need))) return nothing;
-  const [{ plan }, pass] = [lot, { world, operation: readOperation(world, [volumeMigration], stored), now: at } satisfies Pass];
+  const { plan } = lot;
+  const pass = { world, operation: readOperation(world, [volumeMigration], stored), now: at } satisfies Pass;
   const nodes = plan.to === null ? selection.nodes.filter((node) => node !== plan.from) : [plan.to];
   const scored = nodes.map((node) => ({ node, score: scoreOrLack(world, lot, node, answers[node]) }));
   const able = scored.flatMap(({ node, score }) => (typeof score === "number" ? { node, score } : []));
-  const [[best], sourceLack] = [able.toSorted((a, b) => b.score - a.score), lackIn(answers[plan.from], copierNeeds(plan))];
+  const [best] = able.toSorted((a, b) => b.score - a.score);
+  const sourceLack = lackIn(answers[plan.from], copierNeeds(plan));
   if (best !== undefined && sourceLack === null)
     return { events: [beginMove(world, id, lot, best.node), ...beginStep(pass, lot.target, copy)] };
   if ([plan.from, ...nodes].some((node) => isLate(answers[node])) && at < lot.target.since + patienceMs) return nothing;
@@ -120,10 +124,8 @@ const lackIn = (answer: unknown, needs: readonly string[]): string | null =>
   isBidAnswer(answer) ? (needs.flatMap((need) => answer.lacks[need] ?? [])[0] ?? null) : "it does not answer";
 
 function scoreOrLack(world: World, { plan, needs, reservation }: MoveLot, node: string, answer: unknown): number | string {
-  const [candidate, lack] = [
-    findCandidate(world, node),
-    whyNotTarget(world, plan, node) ?? whyProtected(world, node) ?? lackIn(answer, needs),
-  ];
+  const candidate = findCandidate(world, node);
+  const lack = whyNotTarget(world, plan, node) ?? whyProtected(world, node) ?? lackIn(answer, needs);
   if (lack !== null || candidate === undefined || !isBidAnswer(answer)) return lack ?? "it has left the cluster";
   if (plan.volumes.some(({ id }) => spareCopyHolders(world, id).includes(node))) return "it has not yet deleted an earlier copy";
   const ports = node === plan.from ? [] : (plan.spec?.template.ports ?? []);
@@ -140,7 +142,8 @@ function beginMove(world: World, id: string, { plan, spec, reservation }: MoveLo
     const { incarnation = 0, key } = world.get(agents, name)?.row ?? {};
     return { node: name, incarnation, key: key ?? "" };
   };
-  const [{ cpuMillis, memoryBytes, diskBytes }, { bytesPerSecond = null, keepMs = defaultKeepMs }] = [reservation, spec.request];
+  const { cpuMillis, memoryBytes, diskBytes } = reservation;
+  const { bytesPerSecond = null, keepMs = defaultKeepMs } = spec.request;
   return VolumeMigrationBegun.of(id, {
     source: partyOf(plan.from),
     target: partyOf(node),

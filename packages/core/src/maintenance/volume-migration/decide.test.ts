@@ -30,7 +30,9 @@ import { holderOfThing, operations } from "../operation/state.ts";
 import { findMoveLot } from "./choose.ts";
 import { volumeMigrationRoutes } from "./routes.ts";
 
-const [id, volume, leader] = ["0000aaaa", "db.0.data", memberOf("n1")];
+const id = "0000aaaa";
+const volume = "db.0.data";
+const leader = memberOf("n1");
 const [digest, other] = ["1", "2"].map((digit) => digit.repeat(64)) as [string, string];
 const supply = { total: 100 * GiB, outside: 0 };
 const offer = { cpuMillis: supply, memoryBytes: supply, diskBytes: supply, thermalMargin: "unknown", wear: "unknown" };
@@ -75,7 +77,8 @@ class Bench extends MigrationBench {
     const refusal = this.refusalOf({ type: "MigrateVolume", id, volume, ...fields });
     this.step();
     const answers = Object.fromEntries(nodeNames.map((name) => [name, { v: bidVersion, offer, bids: [], lacks }]));
-    const [selection, needs] = [{ nodes: nodeNames, others: [] }, findMoveLot(this.world, id)?.needs ?? []];
+    const selection = { nodes: nodeNames, others: [] };
+    const needs = findMoveLot(this.world, id)?.needs ?? [];
     this.try({ type: "ChooseVolumeTarget", id, selection, needs, answers }, leader);
     return refusal;
   }

@@ -61,13 +61,15 @@ function decideReceipt(
   command: typeof commands.ReportVolumeMigration.Type,
   { actor, at }: DecideContext,
 ): Decision {
-  const [{ id, stamp, state: reported }, agent] = [command, world.get(agents, actor.name)?.row];
+  const { id, stamp, state: reported } = command;
+  const agent = world.get(agents, actor.name)?.row;
   const before = world.get(volumeMigrations, id)?.row;
   if (before === undefined) return nothing;
   const own = agent !== undefined && agentLifecycle(agent) === "active" ? rolesOf(world, before, actor.name) : [];
   if (own.length === 0) return reject("forbidden", `agent ${actor.name} has no part in migration ${id}`);
   const reports = own.flatMap((role) => {
-    const [{ report, isReleased }, state] = [before[role], reported[role]];
+    const { report, isReleased } = before[role];
+    const state = reported[role];
     if (state === undefined || isReleased || !isNewer(stamp, report?.stamp)) return [];
     // After a recovery a side may have released what the rows still have undecided. It must see the decision again.
     if (state.state === "released" && (isUndecided(before.phase) || before.phase === "committed")) return [];
@@ -108,7 +110,9 @@ const stopOrders = (users: readonly Placement[]): readonly DomainEvent[] =>
   users.flatMap(({ id, row }) => (isActive(row) ? PlacementStopOrdered.of(id, { reason: "moved" }) : []));
 
 function proceed(world: World, id: string, row: VolumeMigrationRow): readonly DomainEvent[] {
-  const [{ source, target, phase, mode }, users, why] = [row, findUsers(world, row.volumes), findObstacle(world, id, row)];
+  const { source, target, phase, mode } = row;
+  const users = findUsers(world, row.volumes);
+  const why = findObstacle(world, id, row);
   if (why !== null) return abort(world, id, row, why);
   if (phase === "copying" && source.report?.state !== "copied") return [];
   if (phase !== "sealing" && (mode === "mirror" || users.length === 0)) return [events.VolumeMigrationSealOrdered.of(id, {})];

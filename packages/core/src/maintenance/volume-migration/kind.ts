@@ -56,7 +56,8 @@ const choose: Step<MoveSpec> = {
   effect: "none",
   deadlineMs: minutes(10),
   begin({ world, spec, target, now }) {
-    const [fault, wait] = [planFault(world, spec) ?? windowFault(world, target.operation, now), whyWait(world, spec)];
+    const fault = planFault(world, spec) ?? windowFault(world, target.operation, now);
+    const wait = whyWait(world, spec);
     return fault !== null ? failed(fault) : wait === null ? beginning() : waiting(wait);
   },
   observe({ world, spec }) {

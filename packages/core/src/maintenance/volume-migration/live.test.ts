@@ -13,7 +13,8 @@ import { migrationRoutes } from "../migration/routes.ts";
 import { MigrationBench } from "../migration/testing/migration-bench.ts";
 import { operations } from "../operation/state.ts";
 
-const [id, volume] = ["0000aaaa", "db.0.data"];
+const id = "0000aaaa";
+const volume = "db.0.data";
 
 /** a2 has everything, and neither node has reported its checksum. */
 function handedOver({ keepMs = 1_000, targetsDigest = "1".repeat(64) } = {}) {
@@ -22,7 +23,8 @@ function handedOver({ keepMs = 1_000, targetsDigest = "1".repeat(64) } = {}) {
   bench.try({ type: "MigrateVolume", id, volume, to: "a2", keepMs });
   bench.settle("transfer");
   bench.transfer();
-  const [live, kept] = [() => bench.world.get(migrations, id)?.row, () => bench.world.get(volumeMigrations, id)?.row];
+  const live = () => bench.world.get(migrations, id)?.row;
+  const kept = () => bench.world.get(volumeMigrations, id)?.row;
   return { bench, live, kept, node: () => bench.world.get(volumes, volume)?.row.node };
 }
 

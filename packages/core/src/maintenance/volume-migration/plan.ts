@@ -60,7 +60,8 @@ export interface MovePlan extends Owner {
 export function planMove(world: World, request: MoveRequest): MovePlan | Rejection {
   const volume = world.get(volumes, request.volume);
   if (volume === undefined) return reject("not_found", `there is no volume ${request.volume}`, "see: aether volume list");
-  const [{ id, row }, owner] = [volume, findOwner(world, volume)];
+  const { id, row } = volume;
+  const owner = findOwner(world, volume);
   const { workload, slot, spec } = owner;
   const storage = request.storage ?? storageOf(row);
   const isRebound = !isSamePlace(storage, row);
@@ -75,10 +76,12 @@ export function planMove(world: World, request: MoveRequest): MovePlan | Rejecti
   // Without an owner only the data can tell, and a device can only be a machine's.
   const isMachine = spec === undefined || spec.template.kind === "vm";
   const moves = all.map((each, at) => {
-    const [from, { sizeBytes, tenant }] = [storageOf(each.row), each.row];
+    const from = storageOf(each.row);
+    const { sizeBytes, tenant } = each.row;
     return { id: each.id, from, to: at === 0 && isRebound ? storage : from, sizeBytes, tenant, isMachine };
   });
-  const [instance, [user]] = [spec === undefined ? null : `${workload}.${slot}`, findUsers(world, moves)];
+  const instance = spec === undefined ? null : `${workload}.${slot}`;
+  const [user] = findUsers(world, moves);
   if (user !== undefined && spec === undefined)
     return reject("conflict", `${user.id} has not yet let go of ${id}`, `see: aether volume show ${id}`);
   const plan = { ...owner, from: row.node, to, volumes: moves, instance, user };
@@ -89,11 +92,10 @@ export function planMove(world: World, request: MoveRequest): MovePlan | Rejecti
 }
 
 export function findOwner(world: World, volume: Volume): Owner {
-  const [workload, { attachedTo }] = [writerOf(volume), volume.row];
-  const [slot, declared] = [
-    attachedTo?.slice(workload.length + 1) ?? slotOf(volume.id),
-    world.get(workloads, workload)?.row.spec,
-  ];
+  const workload = writerOf(volume);
+  const { attachedTo } = volume.row;
+  const slot = attachedTo?.slice(workload.length + 1) ?? slotOf(volume.id);
+  const declared = world.get(workloads, workload)?.row.spec;
   const isWanted =
     declared !== undefined && (attachedTo ?? entryFor(workload, declared.template.volumes, volume.id)) !== undefined;
   return { workload, slot, spec: isWanted ? specWithDisks(world, `${workload}.${slot}`, declared) : undefined };
@@ -151,7 +153,9 @@ function requestRefusal(
 }
 
 function storageRefusal(world: World, volume: Volume, storage: Storage): Rejection | null {
-  const [{ id, row }, { spec }, [fault]] = [volume, findOwner(world, volume), locationFaults(storage)];
+  const { id, row } = volume;
+  const { spec } = findOwner(world, volume);
+  const [fault] = locationFaults(storage);
   if (fault !== undefined) return reject("invalid", fault[1], "see: aether volume migrate --help");
   if ((row.driver === "qcow2") !== (storage.driver === "qcow2"))
     return reject("conflict", "a migration converts no disk from or to qcow2", "restore its backup into a volume of that driver");
@@ -183,7 +187,8 @@ function storageRefusal(world: World, volume: Volume, storage: Storage): Rejecti
 
 /** Why the volume cannot leave its place for this storage now. It is asked again until the commit. */
 export function volumeRefusal(world: World, volume: Volume, storage: Storage): Rejection | null {
-  const [{ id, row }, rival] = [volume, findRival(world, volume)];
+  const { id, row } = volume;
+  const rival = findRival(world, volume);
   const refusal = (why: string, hint = `see: aether volume show ${id}`): Rejection => reject("conflict", why, hint);
   if (row.wanted !== "kept") return refusal(`${id} is being deleted`);
   if (row.drbd !== undefined)
@@ -245,7 +250,8 @@ export function whyNotTarget(world: World, plan: Owner & Pick<MovePlan, "from" |
 
 /** A machine that is placed is stopped only if the request says so: that loses its memory, and a root disk which is no volume. */
 function chooseMode(world: World, plan: Omit<MovePlan, "mode">, isRebound: boolean): MoveMode | Rejection {
-  const [{ user }, [move]] = [plan, plan.volumes];
+  const { user } = plan;
+  const [move] = plan.volumes;
   if (user === undefined || !isActive(user.row) || move === undefined) return "cold";
   if (!move.isMachine) return "precopy";
   const unopened = findUser(world, move.id) === undefined ? "it has not opened that volume yet" : null;

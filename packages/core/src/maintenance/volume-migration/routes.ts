@@ -132,7 +132,8 @@ export const volumeMigrationRoutes = routeGroup("volumeMigrations", "Volumes tha
 function showPlan(world: World, request: MoveRequest): MovePlanShown | Rejection {
   const plan = planMove(world, request);
   if ("rejected" in plan) return plan;
-  const [{ mode, from, to, volumes, instance, user }, ids] = [plan, plan.volumes.map(({ id }) => id)];
+  const { mode, from, to, volumes, instance, user } = plan;
+  const ids = plan.volumes.map(({ id }) => id);
   const held = holdRefusal(world, { things: [...ids.map((id) => `volume/${id}`), `instance/${instance}`] });
   return held ?? { mode, from, to, volumes, instance: user === undefined ? null : instance, ...showLeftBehind(world, volumes) };
 }

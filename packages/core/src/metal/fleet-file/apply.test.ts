@@ -59,7 +59,8 @@ describe("applying", () => {
 
   it("is refused when a node has joined since the review that would have to give up its work", () => {
     const idle = "[classes.default]\nruns_workloads = false";
-    const [{ revision }, hash] = [plan(idle), "1".repeat(64)];
+    const { revision } = plan(idle);
+    const hash = "1".repeat(64);
     bench.try({ type: "CreateAgentToken", id: hash.slice(0, 12), hash, name: "a" });
     bench.try({ type: "JoinAgent", id: "a", hash, key: hash, address: "192.0.2.7" }, memberOf("n1"));
     expect(plan(idle).warnings).toEqual(["workloads must leave nodes whose class runs none: a"]);
@@ -148,7 +149,8 @@ describe("applying", () => {
   });
 
   it("records the consent of whoever changes what an automatic rule wipes", () => {
-    const [ada, wider] = [{ name: "ada", role: "operator" } as const, '[disk_policies.ssd]\nwipe.others = "erase"'];
+    const ada = { name: "ada", role: "operator" } as const;
+    const wider = '[disk_policies.ssd]\nwipe.others = "erase"';
     applyText(bench, example.replace("vlan = 100", "vlan = 101"), false, ada);
     expect(bench.world.get(enrollmentRules, "lab")?.row.appliedBy).toBe("operator:ops");
     expect(plan(wider).warnings).toEqual([expect.stringMatching(/^you consent .* empty disks that match enrollment-rule lab$/)]);
@@ -164,10 +166,8 @@ describe("applying", () => {
 });
 
 it("an image is pinned to the newest version's digest, and its artifact stays", () => {
-  const [newer, text] = [
-    addArtifact(bench, "debian", "13", "b", 2),
-    '[profiles.p]\nsystem = { driver = "image", artifact = "debian" }',
-  ];
+  const newer = addArtifact(bench, "debian", "13", "b", 2);
+  const text = '[profiles.p]\nsystem = { driver = "image", artifact = "debian" }';
   applyText(bench, text);
   expect(["debian", "p"].map((name) => bench.world.get(installProfiles, name)?.row.system)).toMatchObject([
     { digest },
@@ -179,7 +179,8 @@ it("an image is pinned to the newest version's digest, and its artifact stays", 
 });
 
 it("a backup holds who consented, and a restore leaves no reference dangling", () => {
-  const [rules, row] = [registry.noun("enrollment-rule")!.backup!, bench.world.get(enrollmentRules, "lab")!.row];
+  const rules = registry.noun("enrollment-rule")!.backup!;
+  const row = bench.world.get(enrollmentRules, "lab")!.row;
   expect(rules.row(rules.wanted(row), rules.observed?.(row))).toEqual(row);
   expect(rules.restore("lab", undefined, rules.wanted(row))).toMatchObject([{ type: "EnrollmentRuleDeclared", by: "restore" }]);
   expect(rules.restore("lab", undefined, { spec: { class: 5 } })).toMatch(/cannot read it/);

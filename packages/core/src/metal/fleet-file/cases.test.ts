@@ -28,7 +28,8 @@ const policyText = (policy: object) => JSON.stringify({ disk_policies: { p: poli
 const policyOf = (policy: object) => fleetIn(policyText(policy)).diskPolicies!["p"]!;
 
 function outcomeOf(match: object | null, inventory: MachineInventory): string {
-  const [bench, text] = [readyCluster(1), JSON.stringify({ classes: { c: {} }, rules: match && { r: { class: "c", match } } })];
+  const bench = readyCluster(1);
+  const text = JSON.stringify({ classes: { c: {} }, rules: match && { r: { class: "c", match } } });
   if (faultsIn(text).length > 0) return "refused";
   applyText(bench, text);
   return matchRules(bench.world, inventory).outcome;

@@ -29,7 +29,8 @@ function benchWith(text: string): RulesBench {
 
 /** Brings one object from the backup's world into the bench's. */
 function restore({ world }: RulesBench, backup: RulesBench, noun: string, id: string): void {
-  const [codec, row] = [registry.noun(noun)!.backup!, backup.world.get(byName(noun), id)?.row];
+  const codec = registry.noun(noun)!.backup!;
+  const row = backup.world.get(byName(noun), id)?.row;
   world.apply(codec.restore(id, world.get(byName(noun), id)?.row, row && codec.wanted(row)) as never);
 }
 
@@ -60,7 +61,8 @@ it.each([
   ["fixed-node", "keep", base],
 ])("a restore of a %s is refused when a standing consent would wipe other data", (noun, id, then) => {
   const refusal = (rules: string) => {
-    const [before, after] = [benchWith(base + rules + fixed()), benchWith(base + rules + fixed())];
+    const before = benchWith(base + rules + fixed());
+    const after = benchWith(base + rules + fixed());
     restore(after, benchWith(then + rules), noun, id);
     return registry.noun(noun)!.backup!.check!(before.world, after.world, new Set([id]));
   };

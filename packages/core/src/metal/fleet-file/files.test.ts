@@ -204,10 +204,8 @@ describe("the reference", () => {
   });
 
   it("is what the Schema says (rewrite it with AETHER_WRITE_DOCS=1)", () => {
-    const [path, mark] = [
-      join(root, "docs/reference/fleet-toml.md"),
-      "<!-- The rest is generated from packages/core/src/metal/objects. -->",
-    ];
+    const path = join(root, "docs/reference/fleet-toml.md");
+    const mark = "<!-- The rest is generated from packages/core/src/metal/objects. -->";
     const page = `${readFileSync(path, "utf8").split(mark)[0]}${mark}\n\n${renderReference()}`;
     if (process.env["AETHER_WRITE_DOCS"] === "1") writeFileSync(path, page);
     expect(readFileSync(path, "utf8")).toBe(page);

@@ -99,7 +99,10 @@ class Parser {
   /** Passes over white space. */
   #next(): string | undefined {
     for (; " \t\r\n".includes(this.#text[this.#at] ?? "."); this.#at++)
-      if (this.#text[this.#at] === "\n") [this.#line, this.#lineStart] = [this.#line + 1, this.#at + 1];
+      if (this.#text[this.#at] === "\n") {
+        this.#line = this.#line + 1;
+        this.#lineStart = this.#at + 1;
+      }
     return this.#text[this.#at];
   }
 }

@@ -98,8 +98,10 @@ describe("rules", () => {
 
 describe("disks", () => {
   const data = { state: "unknown", table: null, signatures: [] } as const;
-  const [ssd, hdd] = [aDisk({ serial: "S" }), aDisk({ name: "/dev/sdb", serial: "H", rotational: true, content: data })];
-  const [stick, medium] = [aDisk({ serial: "U", removable: true }), aDisk({ serial: "B", bootMedium: true })];
+  const ssd = aDisk({ serial: "S" });
+  const hdd = aDisk({ name: "/dev/sdb", serial: "H", rotational: true, content: data });
+  const stick = aDisk({ serial: "U", removable: true });
+  const medium = aDisk({ serial: "B", bootMedium: true });
   const paths = ["pci-1", "pci-2"].map((byPath) => aDisk({ wwn: "0x5", byPath, rotational: true }));
   const root = "root.rotational = false\n";
 
@@ -173,7 +175,8 @@ describe("networks", () => {
   const nics = [1_000, 100, 1_000].map((speedMbps, at) => aNic({ mac: `52:54:00:00:00:0${at}`, speedMbps, carrier: at === 1 }));
 
   it("give each address once, and none that is the gateway's, a name server's or a fixed node's", () => {
-    const [world, taken] = [worldOf(text), new Array<string | null>()];
+    const world = worldOf(text);
+    const taken = new Array<string | null>();
     for (let count = 0; count < 3; count++) taken.push(allocateAddress(world, network, (address) => taken.includes(address), 3));
     expect(taken).toEqual(["10.0.0.4", "10.0.0.2", null]);
   });

@@ -75,10 +75,8 @@ function buildBackupCodec(kind: OwnKind): BackupCodec {
     }),
     check: (before, after, changed) => {
       if (changed.size === 0) return null;
-      const [fleet, removed] = [
-        readFleetSpec(after),
-        [...changed].filter((id) => after.get(kinds[kind].table, id) === undefined),
-      ];
+      const fleet = readFleetSpec(after);
+      const removed = [...changed].filter((id) => after.get(kinds[kind].table, id) === undefined);
       const [fault] = [
         ...removed.flatMap((id) => inUseFault(after, fleet, kind, id)),
         ...newFaults(readFleetSpec(before), fleet),

@@ -57,7 +57,8 @@ export interface FleetPlan {
  * The limit for all objects together as JSON, counting `eventBytes` for each one's event. So they always fit into one request and one
  * entry.
  */
-const [fleetBytesMax, eventBytes] = [900_000, 128];
+const fleetBytesMax = 900_000;
+const eventBytes = 128;
 /** Each condition is tested on every disk or NIC of a machine, so their number bounds the time of a match. */
 const deviceConditionsMax = 1_000;
 
@@ -182,7 +183,9 @@ function nodeWarnings(world: World, before: FleetSpec, after: FleetSpec): readon
     specsIn(fleet, "pools")
       .flatMap(([id, row]) => (Object.keys(row.selector).length > 0 ? [{ id, row }] : []))
       .toSorted((a, b) => (a.id < b.id ? -1 : 1));
-  const [nodes, was, will] = [world.by(agents, "standing", "active"), selecting(before), selecting(after)];
+  const nodes = world.by(agents, "standing", "active");
+  const was = selecting(before);
+  const will = selecting(after);
   const runs = (fleet: FleetSpec, name: string) => specIn(fleet, "classes", name)?.runsWorkloads !== false;
   const moved = nodes.filter(({ row }) => poolAmong(was, row.profile) !== poolAmong(will, row.profile));
   const idled = nodes.filter(({ row }) => runs(before, row.profile.class) && !runs(after, row.profile.class));

@@ -53,9 +53,11 @@ type Found = Map<string, { readonly spec: object; readonly document: Document }>
 export function readTables(documents: readonly Document[], tables: Tables) {
   const found = new Map(Object.keys(tables).map((kind): [string, Found] => [kind, new Map()]));
   const faults: readonly PlacedFault[] = documents.flatMap((document) => {
-    const [{ file, tree, positions }, reader] = [document, new FleetReader()];
+    const { file, tree, positions } = document;
+    const reader = new FleetReader();
     for (const [kind, { max, noun, value }, name, written] of reader.objects(tree, tables)) {
-      const [path, objects] = [[fileKeyOf(kind), name], found.get(kind) ?? new Map<string, never>()];
+      const path = [fileKeyOf(kind), name];
+      const objects = found.get(kind) ?? new Map<string, never>();
       const earlier = objects.get(name);
       if (objects.size === max && earlier === undefined) {
         reader.fault(path, `there are more than ${max} ${path[0]}`, "declare fewer");

@@ -92,7 +92,8 @@ export function flattenKeys(keys: Keys, prefix: string, isListed: (key: Key) => 
   const rows = Object.entries(keys)
     .filter(([, key]) => isListed(key))
     .flatMap(([name, key]) => {
-      const [path, inner] = [prefix + fileKeyOf(name), (key.item ?? key).keys ?? {}];
+      const path = prefix + fileKeyOf(name);
+      const inner = (key.item ?? key).keys ?? {};
       const parts = [inner, ...Object.values(key.forms?.tables ?? {}).map((form) => form.keys ?? {})].flatMap((each) =>
         Object.values(each),
       );

@@ -79,7 +79,8 @@ function fixedNodeFaults(fleet: FleetSpec): readonly Fault[] {
   return specsIn(fleet, "nodes").flatMap(([name, node]) => {
     const { address } = node;
     const shared = [...fixedNodeKeys(node), ...(address === undefined ? [] : [`address:${address}`])].flatMap((claim) => {
-      const [key, owner] = [claim.slice(0, claim.indexOf(":")), owners.get(claim)];
+      const key = claim.slice(0, claim.indexOf(":"));
+      const owner = owners.get(claim);
       owners.set(claim, name);
       // Blades of one chassis may share a serial number.
       const isToldApart =

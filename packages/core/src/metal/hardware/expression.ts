@@ -83,7 +83,8 @@ function rangeTest(range: string): Expression["test"] | string {
   const [, open, low = "", high = "", close] = /^([[(]) ?([\d.]+) ([\d.]+) ?([\])])$/.exec(range) ?? [];
   if (!isNumber(low) || !isNumber(high) || Number(low) > Number(high)) return "expected a range such as <range-in> [ 100 200 )";
   return (fact) => {
-    const [above, below] = [Number(fact) - Number(low), Number(high) - Number(fact)];
+    const above = Number(fact) - Number(low);
+    const below = Number(high) - Number(fact);
     return (open === "[" ? above >= 0 : above > 0) && (close === "]" ? below >= 0 : below > 0);
   };
 }

@@ -18,7 +18,9 @@ const globCharsMax = 64;
 export function parseGlob(pattern: string): Glob | string {
   if (pattern.length > globCharsMax) return `a pattern has at most ${globCharsMax} characters`;
   const accepting = new Map<string, bigint>();
-  let [any, stars, last] = [0n, 0n, 1n];
+  let any = 0n;
+  let stars = 0n;
+  let last = 1n;
   for (const [piece] of pattern.matchAll(/\[[^\]]+\]|[^]/gu)) {
     if (piece === "*") {
       stars |= last;

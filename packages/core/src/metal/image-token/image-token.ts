@@ -14,7 +14,8 @@ const tokensMax = 100_000;
 
 const rules = [
   CreateImageToken.decidedBy((world, { id, hash, ttlMs = 86_400_000, uses = 10 }, context) => {
-    const [refused, { at }] = [actorRefusal(world, context), context];
+    const refused = actorRefusal(world, context);
+    const { at } = context;
     if (refused !== null) return refused;
     if (id !== tokenIdOf(hash))
       return reject("invalid", `${id} is not the id of this token`, "the id is the first 12 digits of the hash");

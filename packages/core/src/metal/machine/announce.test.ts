@@ -18,7 +18,8 @@ const tokenId = tokenIdOf(sha("image"));
 
 it("a box that a rule matches goes from discovered to active, with its name, address and disk", () => {
   const bench = new MachineBench();
-  const [first, second] = [bench.box(1).activate(), bench.box(2).activate()];
+  const first = bench.box(1).activate();
+  const second = bench.box(2).activate();
   const timeline = bench.log.filter(({ event }) => event.id === first.name).map(({ event }) => describeEvent(event));
   expect(timeline.flatMap(({ phase }) => phase ?? []).join()).toBe(
     "discovered,inspected,commissioned,install-pending,installing,installed,active",
@@ -134,7 +135,8 @@ describe("holds", () => {
 
   it("a plan is withdrawn when its rule turns manual, or its empty disk has got data", () => {
     const bench = new MachineBench();
-    const [one, two] = [bench.box(1), bench.box(2)];
+    const one = bench.box(1);
+    const two = bench.box(2);
     for (const box of [one, two]) box.bootImage();
     two.facts = withRootDisk(two.facts, someData);
     two.bootImage();
@@ -174,7 +176,8 @@ describe("duplicates", () => {
 
   it("two live installers with one identity both get nothing, until an operator has switched one off", () => {
     const bench = new MachineBench();
-    const [one, two] = [bench.box(), bench.box()];
+    const one = bench.box();
+    const two = bench.box();
     for (const box of [one, two]) box.bootImage();
     expect([one.takeToken(), one.announce(), two.takeToken()]).toEqual(["unauthenticated", "conflict", "stale"]);
     expect(two.shown).toMatchObject({ held: true, waits: { for: expect.stringContaining("two installers") } });
@@ -213,7 +216,8 @@ describe("changed hardware", () => {
 
   it("fails an installation, and only flags an active machine", () => {
     const bench = new MachineBench();
-    const [active, installing] = [bench.box(1).activate(), bench.box(2)];
+    const active = bench.box(1).activate();
+    const installing = bench.box(2);
     installing.bootImage();
     installing.start();
     for (const box of [active, installing]) box.facts = { ...box.facts, memoryBytes: 2 ** 32 };

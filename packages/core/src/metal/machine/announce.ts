@@ -60,8 +60,10 @@ export function tokenRefusal(world: World, hash: string): Rejection | null {
 
 export const enrollmentRules = [
   AnnounceMachine.decidedBy((world, { hash, key, identity: given, boot, address }, context) => {
-    const [tokenId, identity] = [tokenIdOf(hash), normaliseIdentity(given)];
-    const [token, refusal] = [world.get(imageTokens, tokenId)?.row, tokenRefusal(world, hash)];
+    const tokenId = tokenIdOf(hash);
+    const identity = normaliseIdentity(given);
+    const token = world.get(imageTokens, tokenId)?.row;
+    const refusal = tokenRefusal(world, hash);
     if (token === undefined || refusal !== null) return refusal ?? announceAgain;
     // A repeated announcement of the same boot changes nothing.
     const [speaking] = world.by(machines, "boot", key);

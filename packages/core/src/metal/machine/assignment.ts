@@ -59,10 +59,8 @@ export function ownLabels(
 ): NodeAssignment["labels"] {
   const { source, rule } = row.assignment ?? {};
   const declared = source === "rule" ? world.get(enrollmentRules, rule ?? "") : world.get(fixedNodes, rule ?? "");
-  const [ofClass, own] = [
-    world.get(nodeClasses, has?.class ?? "")?.row.labels ?? {},
-    { ...declared?.row.labels, ...row.choice?.labels },
-  ];
+  const ofClass = world.get(nodeClasses, has?.class ?? "")?.row.labels ?? {};
+  const own = { ...declared?.row.labels, ...row.choice?.labels };
   return Object.fromEntries(
     Object.entries(has?.labels ?? {}).filter(([key]) => Object.hasOwn(own, key) || !Object.hasOwn(ofClass, key)),
   );

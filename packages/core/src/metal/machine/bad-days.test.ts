@@ -9,7 +9,8 @@ import { fleetWith, MachineBench, sha, someData, withRootDisk } from "./testing/
 
 it("a revocation ends the boots that the token has admitted, and frees their slots", () => {
   const bench = new MachineBench();
-  const [waiting, running] = [bench.box(1), bench.box(2)];
+  const waiting = bench.box(1);
+  const running = bench.box(2);
   for (const box of [waiting, running]) box.bootImage();
   running.start();
   bench.do(RevokeImageToken.of(tokenIdOf(sha("image")), {}));
@@ -70,7 +71,8 @@ it("a failed machine that has become a duplicate can be approved, as its refusal
 
 it("a planned machine loses its plan, and says why, when its approved duplicate begins to install", () => {
   const bench = new MachineBench();
-  const [first, facts] = [bench.box(1), anInventory(2)];
+  const first = bench.box(1);
+  const facts = anInventory(2);
   first.bootImage();
   const second = bench.box({ ...facts, identity: { ...facts.identity, uuid: first.facts.identity.uuid } });
   second.bootImage();

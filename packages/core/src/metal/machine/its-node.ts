@@ -109,7 +109,8 @@ const forced = (tx: MachineTx, verb: Verb): string => `${command(tx, verb)} --fo
 
 /** The old key is refused from now on. */
 export function dismissAgent(tx: MachineTx, reason: string): void {
-  const [node, agent] = [nodeOf(tx), agentOf(tx)];
+  const node = nodeOf(tx);
+  const agent = agentOf(tx);
   if (agent === undefined) return;
   const confirmed = agent.duty === "decommissioned" || agent.report === null;
   if (agent.duty !== "shutting-down") tx.addForAgent(AgentShutdownStarted.of(node, { forced: !confirmed, reason }));

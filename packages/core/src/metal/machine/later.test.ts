@@ -152,7 +152,8 @@ it("of two cards with addresses, the system gets the one that the installer has 
 
 it("a box with data does not go on with the installation that its empty clone has begun", () => {
   const bench = new MachineBench(fleetWith(""));
-  const [full, clone] = [bench.box(withRootDisk(anInventory(1), someData)), bench.box(1)];
+  const full = bench.box(withRootDisk(anInventory(1), someData));
+  const clone = bench.box(1);
   full.bootImage();
   clone.bootImage();
   clone.ask(verbs.ApproveMachine);

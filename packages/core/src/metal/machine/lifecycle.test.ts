@@ -140,7 +140,8 @@ it(
   "no sequence of commands takes an illegal step, uses a plan twice, or leaves a machine without a reason to wait",
   { timeout: 600_000 },
   () => {
-    const [taken, types] = [new Set<string>(), new Set<string>()];
+    const taken = new Set<string>();
+    const types = new Set<string>();
     const property = fc.property(fc.constantFrom(...openings), stepsOf(acts), (opening, steps) => {
       const { log } = play([...opening, ...steps], (bench, { name, row, shown }) => {
         const tx = MachineTx.toRead(bench.world, name, bench.now);
@@ -152,7 +153,8 @@ it(
           throw new Error(`${row.phase} with the failure ${row.failure?.reason}`);
         if (bench.world.count(machines) !== 1) throw new Error("one box has two rows");
       });
-      let [phase, plan] = ["none", ""];
+      let phase = "none";
+      let plan = "";
       for (const { event } of log) {
         const to = transitionOf(event.type)?.to;
         if (to !== undefined) taken.add(`${phase} > ${(phase = to ?? "none")}`);

@@ -14,7 +14,8 @@ import type { Plan } from "../install-protocol/objects.ts";
  */
 export function findForeignDisk({ digest, wipes }: Plan, before: MachineInventory, now: MachineInventory): Disk | undefined {
   for (const { id } of wipes) {
-    const [disk, earlier] = [findPinned(id, now.disks), findPinned(id, before.disks)];
+    const disk = findPinned(id, now.disks);
+    const earlier = findPinned(id, before.disks);
     if (disk === null || !holdsData(disk)) continue;
     const isOwn = disk.content.signatures.some((each) => isTableSignature(each) && each.label === plannedTableUuid(digest));
     if (!isOwn && (earlier === null || !isLeftOf(disk.content, earlier.content))) return disk;

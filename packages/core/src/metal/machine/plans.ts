@@ -70,7 +70,8 @@ function signatureWait({ world, now }: MachineTx, profile: string, system: Syste
   if (system.driver === "nixos" && !isFlakeLocked(system.flake))
     return { for: `a commit in the flake of profile ${profile}, since signers cannot sign a branch`, next: "aether apply FILE" };
   const digest = signedDigest(system);
-  const [why, next] = [unsignedSystem(world, digest, now), signCommand({ namespace: "aether-system", digest })];
+  const why = unsignedSystem(world, digest, now);
+  const next = signCommand({ namespace: "aether-system", digest });
   return why === null ? null : { for: `signatures for profile ${profile}: ${why}`, next };
 }
 

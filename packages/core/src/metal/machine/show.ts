@@ -34,7 +34,8 @@ export function describeWait(world: World, id: string, now: number): MachineShow
 export function showMachine(world: World, { id, row, version }: Stored<MachineRow>, now: number): MachineShown {
   const tx = MachineTx.toRead(world, id, now);
   const { phase, since, identity, assignment, boot, request, failure, attempt, disks, inventory, system, report } = row;
-  const [agent, waits] = [agentOf(tx), describeWait(world, id, now)];
+  const agent = agentOf(tx);
+  const waits = describeWait(world, id, now);
   const hasFault = report !== null && report.fault !== null;
   const runsOtherSystem = report !== null && system !== null && report.system !== system.digest;
   const isDegraded = row.hardwareChanged || hasFault || runsOtherSystem;
@@ -128,7 +129,8 @@ export function showInventory(
     .by(inventories, "machine", machine)
     .map(({ id, row }) => ({ ...row, version: Number(id.slice(machine.length + 1)), digest: inventoryDigest(row.facts) }))
     .toSorted((a, b) => a.version - b.version);
-  const [oldest, newest] = [all[0]?.version, all.at(-1)?.version];
+  const oldest = all[0]?.version;
+  const newest = all.at(-1)?.version;
   if (newest === undefined) return noFacts(machine);
   const version = asked.version ?? newest;
   const [shown, before] = [version, asked.against ?? version - 1].map((wanted) => all.find((each) => each.version === wanted));

@@ -236,7 +236,8 @@ describe("backups", () => {
       fresh.record(machineBackup.restore(name, undefined, wanted) as never);
       expect(machineBackup.restore(name, row, wanted)).toEqual([]);
     }
-    const [served, spare] = [fresh.box(box.facts), fresh.box(2)];
+    const served = fresh.box(box.facts);
+    const spare = fresh.box(2);
     for (const each of [served, spare]) each.bootImage();
     expect([served.row, served.order.order]).toMatchObject([{ phase: "active", consent: null, request: null }, "boot-disk"]);
     expect(spare.row).toMatchObject({ phase: "commissioned", plan: null });
@@ -255,7 +256,8 @@ describe("backups", () => {
 
   it("a recovery, which may have lost the log's end, voids every plan and consent", () => {
     const { bench, box } = active();
-    const [pending, installing] = [bench.box(2), bench.box(3)];
+    const pending = bench.box(2);
+    const installing = bench.box(3);
     for (const each of [pending, installing]) each.bootImage();
     installing.start();
     box.ask(verbs.ReinstallMachine);

@@ -59,7 +59,8 @@ const fitness = ({ carrier, addresses }: Nic, calledFrom: string): number =>
  * The search starts after the first `inUse` and wraps around, so that filling a range takes linear time.
  */
 export function allocateAddress(world: World, network: Network, isTaken: (address: string) => boolean, inUse = 0): string | null {
-  const [first, last] = [parseIp(network.static?.first ?? ""), parseIp(network.static?.last ?? "")];
+  const first = parseIp(network.static?.first ?? "");
+  const last = parseIp(network.static?.last ?? "");
   if (first === null || last === null) return null;
   const count = last.value - first.value + 1n;
   for (let tried = 0n; tried < count; tried++) {

@@ -116,7 +116,8 @@ const hexOf = (wwn: string): string =>
  * `text`.
  */
 function measureOverlap(model: string, text: string): number {
-  const [shown, wanted] = [udevText(model), udevText(text)];
+  const shown = udevText(model);
+  const wanted = udevText(text);
   if (model.length < cutModelChars) return shown === wanted ? shown.length : -1;
   return Array.from({ length: shown.length }, (_, at) => shown.slice(at)).find((end) => wanted.startsWith(end))?.length ?? -1;
 }

@@ -109,7 +109,8 @@ const keptOf = (policy: DiskPolicy, disks: readonly Disk[]): ReadonlySet<string 
 
 /** The hints that would spare the disk if they matched it: `protect`, and the `keep` entries before the first entry that matches. */
 function applicableGuards(policy: DiskPolicy, disk: Disk): readonly DiskHints[] {
-  const [entries, first] = [policy.wipe.disks, entryFor(policy, disk)];
+  const entries = policy.wipe.disks;
+  const first = entryFor(policy, disk);
   const earlier = first === undefined ? entries : entries.slice(0, entries.indexOf(first));
   return [...policy.protect, ...earlier.filter(({ wipe }) => wipe === "keep").map(({ match }) => match)];
 }

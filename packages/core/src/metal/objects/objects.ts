@@ -265,14 +265,16 @@ export type NodeClass = typeof nodeClass.schema.Type;
 
 /** Whether a machine may have the address. In IPv4 the first and the last are the network and broadcast addresses, up to /30. */
 export function isHostAddress(address: string, subnetText: string): boolean {
-  const [ip, net] = [parseIp(address), parseSubnet(subnetText)];
+  const ip = parseIp(address);
+  const net = parseSubnet(subnetText);
   if (ip === null || net === null || !isInSubnet(ip, net)) return false;
   return net.bits === 128 || net.prefix > 30 || (ip.value !== net.value && ip.value !== lastOf(net));
 }
 
 function networkFaults({ static: range, mtu = 1_500 }: Network): readonly Fault[] {
   if (range === undefined) return [];
-  const [first, last] = [parseIp(range.first), parseIp(range.last)];
+  const first = parseIp(range.first);
+  const last = parseIp(range.last);
   const outside = (["first", "last", "gateway"] as const).flatMap((key) => {
     const address = range[key];
     const isLinkLocalGateway = key === "gateway" && first?.bits === 128 && address?.startsWith("fe80:") === true;
@@ -301,7 +303,8 @@ function layoutFaults({ layout: { rootBytes, partitions } }: DiskPolicy): readon
       'add to layout: root = "40GiB"',
     ),
     ...partitions.flatMap(({ label, sizeBytes, filesystem, mount }, at) => {
-      const [earlier, path] = [partitions.slice(0, at), ["layout", "partitions", at]];
+      const earlier = partitions.slice(0, at);
+      const path = ["layout", "partitions", at];
       return [
         ...faultIf(
           sizeBytes === undefined && at < partitions.length - 1,

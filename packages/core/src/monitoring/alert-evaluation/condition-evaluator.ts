@@ -35,7 +35,9 @@ export class ConditionEvaluator extends RuleEvaluator {
 
   constructor(rule: Rule, world: World, now: number, condition: KnownCondition, reports: ReadonlyMap<string, MemberFaults>) {
     super(rule, world, now);
-    [this.noun, this.#condition, this.#reports] = [condition.noun, condition, reports];
+    this.noun = condition.noun;
+    this.#condition = condition;
+    this.#reports = reports;
     this.#nouns = subjectNouns(condition);
   }
 
@@ -127,7 +129,8 @@ export class ConditionEvaluator extends RuleEvaluator {
   }
 
   #find(subject: string, clusterNow: number): Finding | "unknown" | null {
-    const [condition, row] = [this.#condition, this.#rowOf(subject)];
+    const condition = this.#condition;
+    const row = this.#rowOf(subject);
     if (row === undefined) return null;
     if ("check" in condition) return condition.check(row, subject, this.world, clusterNow);
     const faults = this.#reports.get(subject);

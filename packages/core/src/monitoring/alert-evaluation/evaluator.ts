@@ -52,7 +52,8 @@ export class AlertEvaluator {
   #mayHaveOrphans = false;
 
   constructor(world: World, conditions: Conditions) {
-    [this.#world, this.#conditions] = [world, conditions];
+    this.#world = world;
+    this.#conditions = conditions;
   }
 
   /** Takes in the rows that changed. With `sweep`, all rows count as changed. The first call must be a sweep. */

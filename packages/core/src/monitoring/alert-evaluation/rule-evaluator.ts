@@ -51,7 +51,8 @@ export abstract class RuleEvaluator {
   protected abstract isGone(subject: string): boolean;
 
   constructor(rule: Rule, world: World, now: number) {
-    [this.rule, this.world] = [rule, world];
+    this.rule = rule;
+    this.world = world;
     this.readAlerts(now);
   }
 
@@ -117,7 +118,8 @@ export abstract class RuleEvaluator {
 
   #reviewSubject(subject: string, findings: Findings, now: number): void {
     const logged = this.#alertOf(subject);
-    const [current, isShared] = [rankSeverity(logged?.row.severity), this.#shared.has(subject)];
+    const current = rankSeverity(logged?.row.severity);
+    const isShared = this.#shared.has(subject);
     const isGone = !this.covers(subject) || this.isGone(subject);
     if (isGone) this.streaks.delete(subject);
     const streaks = this.isUnchecked(subject) ? undefined : this.streaks.get(subject);

@@ -67,7 +67,8 @@ export class SampleEvaluator extends RuleEvaluator {
   }
 
   protected isGone(node: string): boolean {
-    const [scopes, { scope }] = [this.#activeAgents.get(node)?.scopes, this.rule];
+    const scopes = this.#activeAgents.get(node)?.scopes;
+    const { scope } = this.rule;
     return scopes === undefined || (scope !== undefined && !scopes.includes(scope));
   }
 
@@ -96,7 +97,8 @@ export class SampleEvaluator extends RuleEvaluator {
   /** Hysteresis: an alert that fires holds until the value is back past its limit by `band`. */
   #breach(node: string, value: number | null, limits: Limits): Breach | "unknown" | null {
     if (value === null) return "unknown";
-    const [{ kind, band = 0 }, logged] = [this.rule, this.loggedLevel(node)];
+    const { kind, band = 0 } = this.rule;
+    const logged = this.loggedLevel(node);
     // A band as wide as the limit would clear the alert only below zero, so half the limit is used then.
     const bandOf = (limit: number): number => (kind !== "below" && limit > 0 && band >= limit ? limit / 2 : band);
     const reaches = (limit: number | null, level: number): boolean =>

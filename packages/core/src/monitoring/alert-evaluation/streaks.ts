@@ -29,7 +29,8 @@ export class Streaks {
 
   see(breach: Breach | null, now: number): void {
     const level = breach?.level ?? 0;
-    [this.breach, this.seenAt] = [breach, now];
+    this.breach = breach;
+    this.seenAt = now;
     this.#atLeast = this.#atLeast.map((since, at) => (level > at ? Math.min(since, now) : Infinity));
     this.#atMost = this.#atMost.map((since, at) => (level <= at ? Math.min(since, now) : Infinity));
   }

@@ -25,7 +25,8 @@ const amount = (measure: Measure, value: number): string => `${Number(value.toFi
 
 /** The summary of an alert whose measure has crossed a rule's warning or critical level. */
 export function breachText({ kind, measure = "cpu", overMs = 0 }: Rule, node: string, value: number, limit: number): string {
-  const [subject, facts] = [`${words[measure][0]} of ${node}`, amount(measure, value)];
+  const subject = `${words[measure][0]} of ${node}`;
+  const facts = amount(measure, value);
   if (kind === "rises" || kind === "falls")
     return `${subject} has ${kind === "rises" ? "risen" : "fallen"} by ${facts} in ${spanText(overMs)} (limit ${amount(measure, limit)})`;
   return `${subject} has ${kind === "above" ? "reached" : "fallen to"} ${facts} (limit ${amount(measure, limit)})`;

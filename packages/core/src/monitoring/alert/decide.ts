@@ -43,7 +43,9 @@ export const alertRules = [
 const matching = (world: World, pattern: string) => firingAlerts(world).filter(({ id }) => matches(pattern, id));
 
 function makeFiring(world: World, id: string, wanted: Firing, noun: string, patterns: readonly string[]): readonly DomainEvent[] {
-  const [row, statement, { subjects }] = [firingRow(world, id), statementOf(wanted), wanted];
+  const row = firingRow(world, id);
+  const statement = statementOf(wanted);
+  const { subjects } = wanted;
   if (row === undefined)
     return [
       events.AlertRaised.of(id, {
@@ -53,8 +55,10 @@ function makeFiring(world: World, id: string, wanted: Firing, noun: string, patt
         ...(subjects && { subjects: subjects.toSorted() }),
       }),
     ];
-  const [before, after] = [new Set(row.subjects), new Set(subjects)];
-  const [added, removed] = [[...after].filter((one) => !before.has(one)), row.subjects.filter((one) => !after.has(one))];
+  const before = new Set(row.subjects);
+  const after = new Set(subjects);
+  const added = [...after].filter((one) => !before.has(one));
+  const removed = row.subjects.filter((one) => !after.has(one));
   if (added.length + removed.length > 0) return [events.AlertChanged.of(id, { ...statement, added, removed })];
   return isSameJson(statementOf(row), statement) ? [] : [events.AlertChanged.of(id, statement)];
 }
@@ -67,7 +71,8 @@ export const silenceRules = [
         `a cluster has at most ${silencesMax} silences`,
         "use * for many; see: aether alert silence list",
       );
-    const [found, until] = [matching(world, pattern), at + forMs];
+    const found = matching(world, pattern);
+    const until = at + forMs;
     return {
       events: [
         events.SilenceSet.of(pattern, { until, because }),

@@ -4,7 +4,8 @@ import { defineEvent, type EventOf } from "../../kernel/define.ts";
 import { listOf, matching, text, Timestamp } from "../../kernel/fields.ts";
 import { alertsFeatureLevel } from "./names.ts";
 
-export const [summaryCharsMax, subjectsMax] = [400, 20_000];
+export const summaryCharsMax = 400;
+export const subjectsMax = 20_000;
 
 export const Severity = Schema.Literals(severities).annotate({ expected: "warning or critical" });
 export const RuleName = matching(

@@ -2,7 +2,8 @@
 import { backoffMs } from "../../kernel/backoff.ts";
 import type { AlertRow } from "./state.ts";
 
-const [windowMs, risesFree] = [6 * 3_600_000, 3];
+const windowMs = 6 * 3_600_000;
+const risesFree = 3;
 
 /**
  * How long a subject must stay better before its alert is lowered or resolved: 2 minutes at the fourth rise in six hours, doubling to 32.

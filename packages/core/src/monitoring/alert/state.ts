@@ -46,7 +46,9 @@ export interface AlertRow extends Statement, Episode {
 }
 export type Alert = Stored<AlertRow>;
 
-const [episodesKept, risesKept, movesKept] = [10, 8, 1_000];
+const episodesKept = 10;
+const risesKept = 8;
+const movesKept = 1_000;
 export const resolvedKeptMs = 7 * 86_400_000;
 
 export const alerts: Table<AlertRow, "state" | "firing"> = {

@@ -50,7 +50,8 @@ it("brings a member back as its kind of cluster does", () => {
 });
 
 it("makes one reason of a rack, and none of what is silenced", () => {
-  const [bench, rack] = [new AlertBench(), Array.from({ length: 40 }, (_, at) => `r${at + 10}`)];
+  const bench = new AlertBench();
+  const rack = Array.from({ length: 40 }, (_, at) => `r${at + 10}`);
   bench.join(rack);
   bench.lose(...rack);
   bench.pass();

@@ -52,7 +52,8 @@ export function evaluateHealth(world: World, index: number, observation?: Member
     .map((row) => row.name);
   const voters = votersOf(world).map((row) => row.name);
   const silent = voters.filter((voter) => down.includes(voter));
-  const [needed, answering] = [Math.floor(voters.length / 2) + 1, voters.length - silent.length];
+  const needed = Math.floor(voters.length / 2) + 1;
+  const answering = voters.length - silent.length;
   const quorum = { voters: voters.length, needed, answering, holds: leader !== null || observation === undefined };
   // If there is a leader it has a quorum, even when this member hears too few voters. No margin is reported then.
   const margin = quorum.holds && answering >= needed ? marginFinding(voters.length, silent) : null;

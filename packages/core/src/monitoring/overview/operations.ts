@@ -105,7 +105,8 @@ export const operationSources: ReadonlyMap<string, Source> = new Map([
   }),
   source("reboot", reboots, ({ id, row }, world) => {
     if (row.ended !== null) return null;
-    const [done, total] = [world.countBy(nodeReboots, "state", `${id}/done`), world.countBy(nodeReboots, "reboot", id)];
+    const done = world.countBy(nodeReboots, "state", `${id}/done`);
+    const total = world.countBy(nodeReboots, "reboot", id);
     return {
       state: row.stopped?.as ?? "running",
       text: `reboot ${id} has rebooted ${done} of ${total} nodes${row.stopped === null ? "" : `, and is ending: ${row.stopped.why}`}`,
@@ -115,8 +116,10 @@ export const operationSources: ReadonlyMap<string, Source> = new Map([
   }),
   source("operation", operations, ({ id, row }, world) => {
     if (row.ended !== null) return null;
-    const [done, total] = [world.countBy(targets, "state", `${id}/done`), row.waves.reduce((sum, size) => sum + size, 0)];
-    const [state, why] = [stateOf(row), row.stopped === null ? "" : `: ${row.stopped.why}`];
+    const done = world.countBy(targets, "state", `${id}/done`);
+    const total = row.waves.reduce((sum, size) => sum + size, 0);
+    const state = stateOf(row);
+    const why = row.stopped === null ? "" : `: ${row.stopped.why}`;
     return {
       state,
       text: `${row.kind} ${id} (${row.title}) is ${state}, in wave ${row.wave + 1} of ${row.waves.length}${why}`,

@@ -51,7 +51,8 @@ export class OverviewBuilder {
     const world = this.#world;
     // `names` collects the nodes whose lines are made again. Members are always among them, because `unheard` changes without any row.
     const names = new Set([...world.all(members)].map(({ id }) => id));
-    const [things, nouns] = [new Set<string>(), new Set<string>()];
+    const things = new Set<string>();
+    const nouns = new Set<string>();
     for (const thing of changed ?? (yield* this.#allThings())) {
       const [noun, id] = splitThing(thing);
       if (nodeNouns.has(noun)) names.add(id);
@@ -63,7 +64,8 @@ export class OverviewBuilder {
       if (changed === null || operationInputs[splitThing(thing)[0]]?.some(hasChanged) === true) things.add(thing);
     if (hasChanged(pools.name)) for (const name of this.#nodes.keys()) names.add(name);
     if (hasChanged("alert")) {
-      const [before, after] = [this.#severities, (this.#severities = severitiesOfNodes(world))];
+      const before = this.#severities;
+      const after = (this.#severities = severitiesOfNodes(world));
       for (const name of [...before.keys(), ...after.keys()]) if (before.get(name) !== after.get(name)) names.add(name);
     }
     for (const thing of things) {

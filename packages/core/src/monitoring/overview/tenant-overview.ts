@@ -87,7 +87,8 @@ export class TenantOverviewBuilder {
   }
 
   #owns(noun: string, id: string): boolean {
-    const [world, reader] = [this.#world, this.#reader];
+    const world = this.#world;
+    const reader = this.#reader;
     if (noun === "deployment") return visibleService(world, reader, serviceOf(id)) !== undefined;
     if (noun === "operation") return maySeeOperation(world, reader, id);
     if (noun === gitSources.name) return world.get(gitSources, id)?.row.spec.tenant === tenantOf(reader);

@@ -34,7 +34,8 @@ export const eventsToSet = (id: string, row: ReceiverRow | undefined, spec: Rece
 
 export const receiverRules = [
   commands.SetReceiver.decidedBy((world, { id, spec }) => {
-    const [row, { target }] = [world.get(receivers, id)?.row, spec];
+    const row = world.get(receivers, id)?.row;
+    const { target } = spec;
     if (isSameJson(row?.spec, spec)) return { events: [] };
     if (row === undefined && world.count(receivers) >= receiversMax)
       return reject(

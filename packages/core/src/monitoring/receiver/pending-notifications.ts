@@ -15,7 +15,8 @@ export type DeliveryStatus =
 /** Of an overflow, a receiver wants the subjects that its patterns name; it is resolved when the last has left. Null: it wants none of it. */
 function wantedPart({ spec: { only } }: ReceiverRow, alert: Alert): Alert | null {
   if (only.length === 0 || isCovered(only, alert.id)) return alert;
-  const [rule, { row }] = [ruleOf(alert.id), alert];
+  const rule = ruleOf(alert.id);
+  const { row } = alert;
   const wanted = (all: readonly string[]) => all.filter((subject) => isCovered(only, alertId(rule, subject)));
   const moves = row.moves.map((move) => ({ ...move, added: wanted(move.added), removed: wanted(move.removed) }));
   const staying = wanted(row.subjects);
@@ -54,7 +55,9 @@ function partDeliveryStatus({ spec, created, delivered }: ReceiverRow, { row }: 
  * How many subjects and alerts each part of a group lists. A message with more than `groupsInFull` groups lists one alert a part, which
  * bounds its size.
  */
-const [subjectsListed, alertsListed, groupsInFull] = [20, 3, 8];
+const subjectsListed = 20;
+const alertsListed = 3;
+const groupsInFull = 8;
 
 /** The groups of its next message, the critical ones first. None while it has no news, unless a reminder is due. */
 export function groupsFor(world: World, receiver: ReceiverRow, isReminderDue: boolean): readonly Group[] {

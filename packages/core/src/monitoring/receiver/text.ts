@@ -16,7 +16,8 @@ export interface Notification {
 
 export const keyOf = ({ cluster }: Message, index: number): string => `aether-${cluster.id.slice(0, 12)}-${index}`;
 
-const [titleCharsMax, textCharsMax] = [200, 12_000];
+const titleCharsMax = 200;
+const textCharsMax = 12_000;
 
 export const cut = (text: string, max: number): string =>
   text.length > max ? `${text.slice(0, max - 1).toWellFormed()}…` : text;

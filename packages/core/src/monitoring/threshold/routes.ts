@@ -55,7 +55,8 @@ export const thresholdRoutes = routeGroup(
         const profile = world.get(agents, name)?.row.profile;
         if (profile === undefined)
           return reject("not_found", `there is no agent ${name}, and only agents measure`, "see: aether node list");
-        const [byScope, scopes] = [sharesByScope(world), scopesOf({ ...profile, name, pool: poolOf(world, profile) })];
+        const byScope = sharesByScope(world);
+        const scopes = scopesOf({ ...profile, name, pool: poolOf(world, profile) });
         return {
           index,
           thresholds: thresholds.map(({ key }) => {

@@ -52,7 +52,8 @@ const conditions: readonly Condition<SinkRow>[] = [
     check(row, name, _world, now) {
       // Only an unknown condition is checked again as time passes.
       if (!isLagging(row, now)) return row.behindSince === null ? null : "unknown";
-      const [cause, effect] = [row.fault === null ? "" : `: ${row.fault}`, row.spec.gate ? "; risky operations wait" : ""];
+      const cause = row.fault === null ? "" : `: ${row.fault}`;
+      const effect = row.spec.gate ? "; risky operations wait" : "";
       return { summary: `the audit sink ${name} lags${cause}${effect}`, next };
     },
   },

@@ -17,7 +17,8 @@ export const SinkAnswer = named(
 );
 export type SinkAnswer = typeof SinkAnswer.Type;
 
-const [path, params] = ["/v1/audit-sinks", { name: Schema.String }] as const;
+const path = "/v1/audit-sinks";
+const params = { name: Schema.String } as const;
 
 export const auditSinkRoutes = routeGroup("auditSinks", "Sinks that get a copy of the audit chain.", {
   list: route({

@@ -180,7 +180,8 @@ it("a profile that forbids flips refuses a request, and the approval of one that
   // The bench's own nouns of operations have no gates.
   const outcome = ({ world, now }: Site, command: Command) =>
     registry.command(command.type)!.decide(world, command, { actor: { name: "ann", role: "operator" }, at: now, bits: "" });
-  const [before, after] = [new Site().request(), new Site()];
+  const before = new Site().request();
+  const after = new Site();
   const approval = { type: "ApproveOperation", id, digest: before.show(id).digest };
   expect(outcome(before, approval)).toMatchObject({ events: [{ type: "OperationApproved" }] });
   for (const site of [before, after]) site.apply([adopted('operations.bond_flip = "disabled"')]);

@@ -38,7 +38,8 @@ function order(context: Rows): FlipOrder {
 
 /** The first two addresses that share a subnet. Both ends must get the same pair, so the coordinator's order decides. */
 function findPath(context: Rows): FlipOrder["path"] {
-  const [own, peer] = [addressesOf(context.target), companionsOf(context).flatMap(addressesOf)];
+  const own = addressesOf(context.target);
+  const peer = companionsOf(context).flatMap(addressesOf);
   const [first, second] = isCoordinator(context) ? [own, peer] : [peer, own];
   const hostOf = (address: string): string => address.replace(/\/.*/, "");
   for (const one of first) {

@@ -30,7 +30,8 @@ export function planFlip(world: World, asked: FlipRequest, now: number): FlipPla
 
 export const flipRules = [
   FlipBond.decidedBy((world, command) => {
-    const [request, { id, digest, reason = "" }] = [buildRequest(world, command), command];
+    const request = buildRequest(world, command);
+    const { id, digest, reason = "" } = command;
     return "rejected" in request ? request : startOperation(world, bondFlip, id, { ...request, digest, reason });
   }),
 ];
@@ -47,7 +48,8 @@ function buildRequest(world: World, asked: FlipRequest): OperationRequest<FlipSp
       "name them: --node A --node B; see: aether site status",
     );
   }
-  const [ends, modes]: [FlipSpec["ends"][number][], string[]] = [[], []];
+  const ends: FlipSpec["ends"][number][] = [];
+  const modes: string[] = [];
   for (const [at, node] of nodes.entries()) {
     const found = targetRefusal(world, bondFlip, node) ?? findBond(world, node, bond);
     if ("rejected" in found) return found;

@@ -121,7 +121,8 @@ it("a site begins as bootstrap, and has a single node then", () => {
 it("a node that only observes is no candidate, is refused by name, and stays so in a restore", () => {
   join("a", { observeOnly: true });
   join("b");
-  const [{ world }, refused] = [bench, { message: expect.stringContaining("node a only observes") }];
+  const { world } = bench;
+  const refused = { message: expect.stringContaining("node a only observes") };
   expect([findCandidate(world, "a"), findCandidate(world, "b")?.name]).toEqual([undefined, "b"]);
   expect([targetRefusal(world, { name: "rollout" }, "a"), validateOrder(world, "a", "off")]).toMatchObject([refused, refused]);
   expect(bench.try({ type: "RequestFence", id: "a", because: "test" })).toMatchObject(refused);

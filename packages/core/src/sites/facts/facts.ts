@@ -14,7 +14,8 @@ import { factsInView, isReplicating, isUnknown, peerKey } from "./protocol.ts";
 import { evolveFacts, nodeFacts } from "./state.ts";
 
 function review(world: World, node: string): readonly DomainEvent[] {
-  const [agent, row] = [world.get(agents, node)?.row, world.get(nodeFacts, node)?.row];
+  const agent = world.get(agents, node)?.row;
+  const row = world.get(nodeFacts, node)?.row;
   const drop = row === undefined ? [] : [NodeFactsDropped.of(node, {})];
   if (agent === undefined || agentLifecycle(agent) !== "active") return drop;
   // After a reboot the agent may run before DRBD is loaded.
@@ -48,7 +49,8 @@ const reportRule = ReportNodeFacts.decidedBy((world, { id, stamp, state: { conta
   if (actor.name !== id) return reject("forbidden", `agent ${actor.name} may not speak for node ${id}`);
   const row = world.get(nodeFacts, id)?.row;
   if (row?.contact !== contact) return nothing;
-  const [{ report }, facts] = [row, withSplitBrains(reported, row.splitBrains)];
+  const { report } = row;
+  const facts = withSplitBrains(reported, row.splitBrains);
   if (!isNewer(stamp, report?.stamp)) return reject("stale", `node ${id} has sent newer facts`);
   const isKnown = report?.contact === contact && report.stamp.boot === stamp.boot && isSameJson(report.facts, facts);
   return isKnown ? nothing : { events: [NodeFactsReported.of(id, { stamp, contact, facts })] };

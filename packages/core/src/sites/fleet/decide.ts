@@ -29,7 +29,8 @@ function openEnvelope(id: string, envelope: Envelope, via: "network" | "file"): 
 function reportEvents(world: World, statement: Statement, now: number): readonly DomainEvent[] {
   const { site, position, summary, hubTime } = statement;
   const known = world.get(sites, site)?.row;
-  const [identity, via] = [identityAfter(known, statement), hubTime === null ? "file" : "network"] as const;
+  const identity = identityAfter(known, statement);
+  const via = hubTime === null ? "file" : "network";
   return [
     ...(isSameJson(identity, known) ? [] : [events.SiteTrusted.of(site, identity)]),
     events.SiteReported.of(site, { position, summary, via, asOf: asOfStatement(statement, now) }),
@@ -37,7 +38,8 @@ function reportEvents(world: World, statement: Statement, now: number): readonly
 }
 
 function decideReport(world: World, id: string, envelope: Envelope, via: "network" | "file", now: number): Decision {
-  const [statement, site] = [openEnvelope(id, envelope, via), world.get(sites, id)?.row];
+  const statement = openEnvelope(id, envelope, via);
+  const site = world.get(sites, id)?.row;
   if ("rejected" in statement) return statement;
   if (site === undefined) return reject("not_found", `there is no site ${id}`, "to trust it: aether site add FILE");
   if (!isFromSite(envelope, site))
@@ -50,7 +52,8 @@ function decideReport(world: World, id: string, envelope: Envelope, via: "networ
 }
 
 function decideAdd(world: World, { id, envelope, replace }: typeof commands.AddSite.Type, context: DecideContext): Decision {
-  const [statement, isKnown] = [actorRefusal(world, context) ?? openEnvelope(id, envelope, "file"), world.get(sites, id)];
+  const statement = actorRefusal(world, context) ?? openEnvelope(id, envelope, "file");
+  const isKnown = world.get(sites, id);
   if ("rejected" in statement) return statement;
   if (!isSignedBy(envelope, statement.keys)) return altered;
   if (statement.clusterId === theCluster(world)?.row.clusterId)

@@ -43,7 +43,8 @@ export const isFromSite = (envelope: Envelope, known: SiteIdentity | undefined):
 export type Order = { readonly is: "newer" | "old" } | { readonly is: "conflict"; readonly why: string };
 
 export function orderOf({ clusterId }: SiteIdentity, latest: Latest | undefined, statement: Statement): Order {
-  const [{ position, hubTime }, conflict] = [statement, (why: string): Order => ({ is: "conflict", why })];
+  const { position, hubTime } = statement;
+  const conflict = (why: string): Order => ({ is: "conflict", why });
   // A recovery may lose entries, so its index says nothing.
   if (statement.ancestors.includes(clusterId)) return { is: "newer" };
   if (statement.clusterId !== clusterId)

@@ -6,7 +6,8 @@ import type { SiteListed, SiteShown } from "./routes.ts";
 import { siteReports, sites, type ReportRow } from "./state.ts";
 
 export function listedSite(world: World, name: string, heartbeat: Heartbeat | undefined, now: number): SiteListed {
-  const [row, latest] = [world.get(siteReports, name)?.row, latestOf(world, name, heartbeat)];
+  const row = world.get(siteReports, name)?.row;
+  const latest = latestOf(world, name, heartbeat);
   // Only a hub that was restored from a backup has a site without a report.
   if (row === undefined || latest === undefined)
     return { name, contact: "silent", health: "unknown", asOf: null, clockOffsetMs: null, conflict: null, summary: null };
@@ -31,7 +32,8 @@ function contactOf({ conflict, via }: ReportRow, isCurrent: boolean): SiteListed
 }
 
 export function showSite(world: World, name: string, heartbeat: Heartbeat | undefined, now: number): SiteShown | undefined {
-  const [site, listed] = [world.get(sites, name)?.row, listedSite(world, name, heartbeat, now)];
+  const site = world.get(sites, name)?.row;
+  const listed = listedSite(world, name, heartbeat, now);
   const head = latestOf(world, name, heartbeat)?.position;
   const auditHead = head === undefined ? null : { index: head.index, chain: head.chain };
   return site && { ...listed, now, clusterId: site.clusterId, auditHead, actions: actionsOf(listed) };

@@ -16,7 +16,8 @@ const awaitsPerson = ({ state }: OperationSummary): boolean => state === "needs-
 
 /** `version` is that of the member which asks: it may have no agent. */
 export function summariseSite(world: World, catalog: Catalog, version: string, now: number): Summary {
-  const [{ status, reasons }, adoption] = [evaluateHealth(world, 0), world.get(siteProfiles, profileId)?.row];
+  const { status, reasons } = evaluateHealth(world, 0);
+  const adoption = world.get(siteProfiles, profileId)?.row;
   const versions = [...new Set([version, ...nodesByVersion(world).keys()])].toSorted(compareVersions);
   const open = listOperations(world, catalog).filter(({ endedAt, state }) => endedAt === null || state === "needs-operator");
   return {

@@ -42,7 +42,8 @@ const deviationOf = (names: readonly string[], key: string, text: string): reado
 
 function topologyDeviations(world: World, { topology }: EdgeProfile): readonly Deviation[] {
   const { minNodes = 0, maxNodes = Infinity, minMembers = 0 } = topology;
-  const [nodes, voters] = [world.countBy(agents, "standing", "active"), joinedMembers(world).filter(mayVote).length];
+  const nodes = world.countBy(agents, "standing", "active");
+  const voters = joinedMembers(world).filter(mayVote).length;
   return [
     ...deviationIf(nodes < minNodes, "topology.min_nodes", `the site has ${nodes} of ${minNodes} nodes`),
     ...deviationIf(nodes > maxNodes, "topology.max_nodes", `the site has ${nodes} nodes, more than ${maxNodes}`),
@@ -75,8 +76,10 @@ const bondDeviationsMax = 16;
 function bondDeviations(world: World, profile: EdgeProfile): readonly Deviation[] {
   const all = findBonds(world, profile).flatMap((found) => {
     if (typeof found === "string") return { key: "network.bonds", text: found };
-    const [{ modes, minPorts = 0, mtu }, { name, mode, ports, mtu: actual }] = [found.declared, found.bond];
-    const [which, linked] = [`${name} of ${found.node}`, ports.filter(({ up }) => up).length];
+    const { modes, minPorts = 0, mtu } = found.declared;
+    const { name, mode, ports, mtu: actual } = found.bond;
+    const which = `${name} of ${found.node}`;
+    const linked = ports.filter(({ up }) => up).length;
     return [
       ...deviationIf(modes?.some((each) => each === mode) === false, "network.bonds.modes", `${which} is ${mode}`),
       ...deviationIf(linked < minPorts, "network.bonds.min_ports", `${which} has ${linked} of ${minPorts} ports with a link`),

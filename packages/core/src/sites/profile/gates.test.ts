@@ -25,7 +25,9 @@ const [deploy, stranger] = ["deploy@shop", "deploy@bank"].map((name): Identity =
   Identity,
   Identity,
 ];
-const [id, hourMs, night] = ["0000000a", 3_600_000, 'windows = ["02:00-04:00"]'];
+const id = "0000000a";
+const hourMs = 3_600_000;
+const night = 'windows = ["02:00-04:00"]';
 
 /** The machine `db` of the tenant `shop` runs on a1. It is one second past midnight. */
 class Shop extends MigrationBench {
@@ -181,7 +183,8 @@ describe("whichever command leads to it", () => {
   });
 
   it("the leader starts no rollout that was disabled since its request, and a rollback is never held", () => {
-    const [classes, leader] = ['rollout = "disabled"', { name: "n1", role: "member" } as const];
+    const classes = 'rollout = "disabled"';
+    const leader = { name: "n1", role: "member" } as const;
     expect(outcomeOf(classes, requested("rollout"), leader, "AdvanceRollout")).toBe("nothing");
     expect(outcomeOf(classes, requested("rollout", { direction: "back" }))).toBe("ok");
   });

@@ -41,7 +41,8 @@ const isOnRequest = ({ type }: CommandType): boolean => type === AdvanceRollout.
 const gated = (type: CommandType): CommandType => ({
   ...type,
   decide: (world, command, context) => {
-    const [decision, isPerson] = [type.decide(world, command, context), context.actor.role === "operator"];
+    const decision = type.decide(world, command, context);
+    const isPerson = context.actor.role === "operator";
     if ("rejected" in decision || !(isPerson || isOnRequest(type))) return decision;
     const events: DomainEvent[] = [];
     for (const event of decision.events) {
@@ -95,8 +96,10 @@ const gatesHint = "see the classes and windows: aether site gate list";
 
 /** The event as it may be written. */
 function passGate(world: World, operation: GatedOperation, event: DomainEvent, context: DecideContext): DomainEvent | Rejection {
-  const [riskClass, { title }] = [riskClassOf(world, operation), gatedOperations[operation]];
-  const [profile, isTenant] = [profileOf(world), tenantOf(context.actor) !== undefined];
+  const riskClass = riskClassOf(world, operation);
+  const { title } = gatedOperations[operation];
+  const profile = profileOf(world);
+  const isTenant = tenantOf(context.actor) !== undefined;
   if (riskClass === "disabled") return gateRefusal("disabled", `the site's profile ${profile?.name} forbids ${title}`, gatesHint);
   if (isTenant && (riskClass === "operator" || riskClass === "two-people"))
     return gateRefusal(riskClass, `only the site's operators may start ${title}`, `ask an operator; ${gatesHint}`);

@@ -23,7 +23,8 @@ export function planAdoption(
   lacks: readonly string[],
   now: number,
 ): { readonly profile: EdgeProfile; readonly plan: ProfilePlan } | Rejection {
-  const [profile, before] = [readProfile("the profile", signed.text), world.get(siteProfiles, profileId)?.row];
+  const profile = readProfile("the profile", signed.text);
+  const before = world.get(siteProfiles, profileId)?.row;
   if ("faults" in profile) {
     const [fault] = profile.faults;
     return reject("invalid", `line ${fault?.line} of the profile: ${fault?.message}`, fault?.hint);
@@ -34,7 +35,8 @@ export function planAdoption(
   const refusal = isAdopted ? null : siteRefusal(world, profile, before?.profile, lacks);
   if (refusal !== null) return refusal;
   const digest = hash("sha256", `${digestOfProfile(before?.text ?? "")} ${digestOfProfile(signed.text)}`).slice(0, 16);
-  const [changes, deviations] = [compareProfiles(before?.profile, profile), findDeviations(world, profile)];
+  const changes = compareProfiles(before?.profile, profile);
+  const deviations = findDeviations(world, profile);
   return { profile, plan: { name: profile.name, version: profile.version, digest, signedBy, isAdopted, changes, deviations } };
 }
 
@@ -44,7 +46,8 @@ function siteRefusal(
   before: EdgeProfile | undefined,
   lacks: readonly string[],
 ): Rejection | null {
-  const [site, { name, version, sites }] = [theCluster(world)?.row.name ?? "", profile];
+  const site = theCluster(world)?.row.name ?? "";
+  const { name, version, sites } = profile;
   if (sites !== undefined && !matchesList(site, sites.join(",")))
     return reject("conflict", `profile ${name} is not for ${site}, but for ${sites.join(", ")}`, "check --context");
   // An old file keeps its signatures for ever. The name does not count, or another profile's old version would be a way back.
@@ -68,7 +71,8 @@ export const needsOf = ({ topology, storage }: EdgeProfile): readonly string[] =
 function compareProfiles(before: EdgeProfile | undefined, after: EdgeProfile): ProfilePlan["changes"] {
   const flatten = (profile: EdgeProfile | undefined) =>
     new Map([...flattenTable(profile === undefined ? {} : writeTable(profileFile, profile, true))].filter(([, v]) => v !== "{}"));
-  const [from, to] = [flatten(before), flatten(after)];
+  const from = flatten(before);
+  const to = flatten(after);
   return [...new Set([...to.keys(), ...from.keys()])].flatMap((key) =>
     from.get(key) === to.get(key) ? [] : { key, from: from.get(key) ?? null, to: to.get(key) ?? null },
   );
@@ -78,7 +82,8 @@ export const profileRules = [
   AdoptSiteProfile.decidedBy((world, { text, signatures, digest }, { actor: { name: by }, at }) => {
     const planned = planAdoption(world, { text, signatures }, [], at);
     if ("rejected" in planned) return planned;
-    const [{ profile, plan }, before] = [planned, world.get(siteProfiles, profileId)?.row];
+    const { profile, plan } = planned;
+    const before = world.get(siteProfiles, profileId)?.row;
     // Signers also sign profiles for other kinds of site, which may have no gates.
     if (before !== undefined && before.profile.name !== profile.name && isRestricted(world, by))
       return notAdmin(world, by, `replace profile ${before.profile.name} with ${profile.name}`);

@@ -25,7 +25,9 @@ import { profileId, profileOf, siteProfiles } from "./state.ts";
 import { adopted, profileText } from "./testing/profiles.ts";
 
 const root = join(import.meta.dirname, "../../../../..");
-const [ada, bob, eve] = [makeKey("ada"), makeKey("bob"), makeKey("eve")];
+const ada = makeKey("ada");
+const bob = makeKey("bob");
+const eve = makeKey("eve");
 const read = (body: string) => readProfile("p.toml", profileText(body)) as EdgeProfile;
 
 class Site extends OperationBench {
@@ -74,7 +76,8 @@ describe("a site adopts a profile", () => {
   const text = profileText("[boot]\nattempts = 2", 5);
 
   it("only with enough signatures of its signers, over this text, in this namespace", () => {
-    const [site, sign] = [new Site(2), (key: TestKey, signed = text) => key.sign(profileNamespace, signed)];
+    const site = new Site(2);
+    const sign = (key: TestKey, signed = text) => key.sign(profileNamespace, signed);
     expect(site.adopt(text, [sign(ada), sign(ada)])).toMatch(/has 1 of the 2 valid/);
     expect(site.adopt(text, [sign(ada), sign(eve)])).toMatch(/not among the signers/);
     expect(site.adopt(text, [sign(ada), sign(bob, `${text} `)])).toMatch(/bob signed something else/);
@@ -97,13 +100,15 @@ describe("a site adopts a profile", () => {
     for (const replayed of [profileText("", 5), profileText("", 4), profileText("", 4).replace("boxes", "other")])
       expect(site.adopt(replayed)).toMatch(/takes only a higher one/);
     expect([site.adopt(profileText("", 6)), site.adopt(text)]).toEqual(["adopted", expect.stringMatching(/higher one/)]);
-    const [{ restore }, now] = [siteProfile.backup!, site.world.get(siteProfiles, profileId)!.row];
+    const { restore } = siteProfile.backup!;
+    const now = site.world.get(siteProfiles, profileId)!.row;
     expect([restore(profileId, now, row), restore(profileId, now, undefined)]).toEqual([expect.any(String), expect.any(String)]);
     expect(restore(profileId, undefined, row)).toMatchObject([{ adoption: row, isRestored: true }]);
   });
 
   it("of another name only from an admin, since one for another kind of site may have no gates", () => {
-    const [site, lab] = [new Site(), profileText("", 9).replace("boxes", "lab")];
+    const site = new Site();
+    const lab = profileText("", 9).replace("boxes", "lab");
     site.must({ type: "AddOperator", id: "oncall", role: "operator" });
     const byOncall = (signed: string) => site.adopt(signed, undefined, { by: "oncall" });
     expect([text, profileText('operations.rollout = "two-people"', 7)].map(byOncall)).toEqual(["adopted", "adopted"]);
@@ -113,7 +118,8 @@ describe("a site adopts a profile", () => {
   });
 
   it("only by the plan that was shown, which lists the difference", () => {
-    const [site, next] = [new Site(), profileText('[boot]\nconfirm_within = "5m"', 9)];
+    const site = new Site();
+    const next = profileText('[boot]\nconfirm_within = "5m"', 9);
     const planOf = () => planAdoption(site.world, { text: next, signatures: [ada.sign(profileNamespace, next)] }, [], 0);
     const { digest } = (planOf() as { plan: { digest: string } }).plan;
     site.adopt(text);
@@ -130,7 +136,8 @@ describe("a site adopts a profile", () => {
   });
 
   it("unless it is for other sites, or a node lacks a capability or does not tell", () => {
-    const [site, bonded] = [new Site(), profileText('network.bonds = [{ name = "bond0" }]')];
+    const site = new Site();
+    const bonded = profileText('network.bonds = [{ name = "bond0" }]');
     expect(site.adopt(profileText('sites = ["h*", "!home"]'))).toMatch(/not for home/);
     expect(needsOf(read('topology.runtimes = ["qemu"]\nstorage.drivers = ["lvm", "nfs"]'))).toEqual(["qemu", "driver:lvm"]);
     expect(site.adopt(text, undefined, { lacks: ["a lacks qemu"] })).toMatch(/lacks what profile boxes needs: a lacks qemu/);
@@ -260,10 +267,8 @@ describe("the file", () => {
   });
 
   it("has a reference with every key", () => {
-    const [path, mark] = [
-      join(root, "docs/reference/profile-toml.md"),
-      "<!-- The rest is generated from packages/core/src/sites/profile/file.ts. -->",
-    ];
+    const path = join(root, "docs/reference/profile-toml.md");
+    const mark = "<!-- The rest is generated from packages/core/src/sites/profile/file.ts. -->";
     const all = Object.entries(profileFile.keys ?? {});
     const top = Object.fromEntries(all.filter(([, { keys }]) => keys === undefined));
     const tables = [

@@ -58,8 +58,10 @@ it.for([
   ["outdated", "differs", "failed"],
   ["outdated", "lost", "waiting"],
 ] as const)("waits for an adopted copy only if it needs no person: %s and %s is %s", ([state, link, verdict]) => {
-  const [{ bench, add, context }, id] = [planned(), "till.0.data"];
-  const [begun, node] = [add(), context.spec.volumes[0]?.to[0] ?? ""];
+  const { bench, add, context } = planned();
+  const id = "till.0.data";
+  const begun = add();
+  const node = context.spec.volumes[0]?.to[0] ?? "";
   if (begun?.is === "beginning") bench.apply(begun.events);
   bench.apply([DrbdCopyAdopted.of(id, { node }), DrbdCopyMarked.of(id, { node, state })]);
   const stamp = { epoch: { generation: 1, index: 1 }, boot: "boot", sequence: 6_000 };
@@ -70,8 +72,10 @@ it.for([
 });
 
 it("does not return to a volume that has got its new copy and lost another", () => {
-  const [{ bench, add, context }, id] = [planned(), "till.0.data"];
-  const [begun, node] = [add(), context.spec.volumes[0]?.to[0] ?? ""];
+  const { bench, add, context } = planned();
+  const id = "till.0.data";
+  const begun = add();
+  const node = context.spec.volumes[0]?.to[0] ?? "";
   if (begun?.is === "beginning") bench.apply(begun.events);
   bench.apply([DrbdCopyAdopted.of(id, { node })]);
   // As if the plan had counted on a further copy, whose node has left since.

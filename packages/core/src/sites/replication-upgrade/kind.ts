@@ -48,8 +48,10 @@ function findNext(context: Context): PlannedVolume | undefined {
 
 /** The turn, or why it cannot go on. */
 function findTurn(context: Context): Turn | string {
-  const [{ world, target }, planned] = [context, findNext(context)];
-  const [volume, stop] = [planned && world.get(volumes, planned.id), world.get(operations, target.operation)?.row.stopped];
+  const { world, target } = context;
+  const planned = findNext(context);
+  const volume = planned && world.get(volumes, planned.id);
+  const stop = world.get(operations, target.operation)?.row.stopped;
   if (stop != null) return stop.why || `it was ${stop.as}`;
   if (planned === undefined) return "its volumes have their copies already";
   if (volume?.row.wanted !== "kept" || volume.row.driver !== "drbd") return `${planned.id} was deleted`;
@@ -179,7 +181,9 @@ const add = stepOf({
 
 /** The primary's word counts only while it answers. A link that breaks is waited for: DRBD goes on where it was. */
 function observeLink({ world, volume }: Turn, node: string): Verdict {
-  const [{ row }, link, unsure] = [volume, linkTo(world, volume.row, node), whyPrimaryUnsure(world, volume)];
+  const { row } = volume;
+  const link = linkTo(world, volume.row, node);
+  const unsure = whyPrimaryUnsure(world, volume);
   if (unsure !== null) return waiting(unsure);
   if (link?.state === "in-sync") return done;
   if (link?.state === "differs")
@@ -197,7 +201,8 @@ const verify = stepOf({
   passes: 20,
   begin: ({ planned }) => planned.to.map((node) => events.DrbdVerificationOrdered.of(planned.id, { node })),
   observe: forEachCopy((turn, { node, verification }) => {
-    const [verdict, link] = [observeLink(turn, node), linkTo(turn.world, turn.volume.row, node)];
+    const verdict = observeLink(turn, node);
+    const link = linkTo(turn.world, turn.volume.row, node);
     const isVerified = verification !== undefined && link?.verified === verification;
     return verdict.is !== "done" || isVerified ? verdict : waiting(`all blocks are compared with ${node}`);
   }),
@@ -225,7 +230,8 @@ const switchOver: Step<UpgradeSpec> = {
   }),
   deadlineMs: () => 7 * 24 * 60 * minuteMs,
   observe(context) {
-    const [{ world, target }, next] = [context, findNext(context)];
+    const { world, target } = context;
+    const next = findNext(context);
     const { paused = null, stopped = null } = world.get(operations, target.operation)?.row ?? {};
     const rows = plannedFor(context).flatMap(({ id }) => world.get(volumes, id) ?? []);
     const late = rows.find(({ row }) => peersOf(row).some((copy) => copy.trial === undefined && !isCurrent(world, copy)));

@@ -41,7 +41,8 @@ export function planUpgrade(world: World, request: UpgradeRequest): UpgradePlan 
       `no DRBD volume has fewer than ${copies} copies`,
       'write driver = "drbd" in [[volumes]]; see: aether volume list',
     );
-  const [planned, added]: [PlannedVolume[], Map<string, number>] = [[], new Map()];
+  const planned: PlannedVolume[] = [];
+  const added: Map<string, number> = new Map();
   for (const id of ids.slice(0, volumesMax)) {
     const volume = world.get(volumes, id);
     if (volume === undefined) return noVolume(id);
@@ -115,7 +116,8 @@ function volumeRefusal(world: World, volume: Volume, copies: number): Rejection 
 }
 
 function whyNoDrbd(world: World, node: string, primary: string, copies: number): string | null {
-  const [version, other] = [drbdOfNode(world, node)?.version, drbdOfNode(world, primary)?.version];
+  const version = drbdOfNode(world, node)?.version;
+  const other = drbdOfNode(world, primary)?.version;
   if (version === undefined) return `${node} has no DRBD: its agent needs AETHER_DRBD, AETHER_DRBD_SECRET and AETHER_LVM`;
   if (copies > 2 && parseInt(version) < 9) return `${node} has DRBD ${version}, which keeps only two; three copies need DRBD 9`;
   return parseInt(version) === parseInt(other ?? version) ? null : `${node} has DRBD ${version}, and ${primary} has ${other}`;

@@ -14,7 +14,8 @@ const PlanShown = named(
 );
 export type UpgradePlanShown = typeof PlanShown.Type;
 
-const [names, count] = [Schema.optionalKey(Text), Schema.optionalKey(Count)];
+const names = Schema.optionalKey(Text);
+const count = Schema.optionalKey(Count);
 
 export const replicationUpgradeRoutes = routeGroup("replicationUpgrades", "More synchronous copies for DRBD volumes.", {
   plan: route({

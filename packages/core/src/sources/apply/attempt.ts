@@ -26,7 +26,8 @@ export class Attempt {
   readonly #registry: Registry;
 
   constructor(registry: Registry, world: World, context: DecideContext) {
-    [this.#registry, this.context] = [registry, context];
+    this.#registry = registry;
+    this.context = context;
     this.draft = new DraftWorld(world, registry, context);
   }
 
@@ -65,7 +66,9 @@ export class Attempt {
    */
   change(kind: ObjectKind, name: string, commands: readonly Command[]): readonly unknown[] | Rejection {
     const before = kind.read(this.draft, name) ?? null;
-    const [events, answers, undos]: [DomainEvent[], unknown[], (() => void)[]] = [[], [], []];
+    const events: DomainEvent[] = [];
+    const answers: unknown[] = [];
+    const undos: (() => void)[] = [];
     const undo = (): void => undos.toReversed().forEach((each) => each());
     for (const command of commands) {
       const decision = this.decide(command);

@@ -34,7 +34,8 @@ export interface Demand {
   readonly needs: readonly string[];
 }
 
-const [nodesMax, needsMax] = [5_000, 1_000];
+const nodesMax = 5_000;
+const needsMax = 1_000;
 /** The most bids that are scored, because the member does nothing else meanwhile. */
 const effortMax = 300_000;
 
@@ -81,9 +82,11 @@ export function listBidders(world: World, demands: readonly Demand[]): { names: 
 /** `answers`: by node; null for one that was asked and did not answer. */
 export function estimateFit(world: World, demands: readonly Demand[], answers: Readonly<Record<string, unknown>>): Fit {
   const ledger = new Ledger(world);
-  const [bidders, nodes] = [new Bidders(world, ledger, answers), Object.keys(answers)];
+  const bidders = new Bidders(world, ledger, answers);
+  const nodes = Object.keys(answers);
   const waiting: Fit["waiting"][number][] = [];
-  let [instances, effort] = [0, 0];
+  let instances = 0;
+  let effort = 0;
   for (const demand of demands.toSorted((a, b) => b.spec.priority - a.spec.priority)) {
     effort += Math.max(1, nodes.length) * (demand.spec.type === "daemon" ? 2 : 1 + demand.spec.replicas);
     if (effort > effortMax) return { instances, complete: false, waiting };
@@ -149,7 +152,11 @@ class Trial {
   readonly #ports: readonly string[];
 
   constructor(world: World, ledger: Ledger, bidders: Bidders, demand: Demand, nodes: readonly string[]) {
-    [this.#world, this.#ledger, this.#bidders, this.#demand, this.#nodes] = [world, ledger, bidders, demand, nodes];
+    this.#world = world;
+    this.#ledger = ledger;
+    this.#bidders = bidders;
+    this.#demand = demand;
+    this.#nodes = nodes;
     const { type, replicas, constraints, spread, template } = demand.spec;
     const running = world.by(placements, "workload", demand.workload).filter(({ row }) => isActive(row));
     this.#running = new Map(running.map((each) => [each.row.slot, each]));

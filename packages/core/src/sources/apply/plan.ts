@@ -56,7 +56,8 @@ export interface Planned {
 
 /** Events are counted as JSON, which is no smaller than their encoding in the log. The rest is for what an entry has around them. */
 const changesBytesMax = entryBytesMax - 16 * 1024;
-const [faultsMax, passesMax] = [100, 3];
+const faultsMax = 100;
+const passesMax = 3;
 
 export function planObjects(registry: Registry, world: World, request: PlanRequest, context: DecideContext): Planned | Rejection {
   const refusal = actorRefusal(world, context) ?? validateRequest(world, request);

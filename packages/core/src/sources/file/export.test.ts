@@ -129,7 +129,8 @@ describe("an export", () => {
   it("changes nothing when it is applied, and makes the same of an empty cluster", { timeout: 120_000 }, () => {
     fc.assert(
       fc.property(files, (texts) => {
-        const [bench, copy] = [newBench(), newBench()];
+        const bench = newBench();
+        const copy = newBench();
         bench.applyFiles(texts);
         const exported = exportTexts(bench.world, operator);
         expect(bench.planned(exported)).toMatchObject({ events: [], plan: { changes: [], faults: [] } });
@@ -153,7 +154,8 @@ describe("an export", () => {
   });
 
   it("gives a tenant's people their own, which they can apply although an operator has declared it", () => {
-    const [bench, ann]: [ApplyBench, Identity] = [newBench(), { name: "ann@shop", role: "operator" }];
+    const bench: ApplyBench = newBench();
+    const ann: Identity = { name: "ann@shop", role: "operator" };
     bench.applyFiles({ "t.toml": "[tenants.shop]", "web.toml": workloadText('tenant = "shop"'), "db.toml": workloadText() });
     const exported = exportTexts(bench.world, ann);
     expect([Object.keys(exported), bench.plan(exported, { as: ann })]).toEqual([["workload-web.toml"], []]);

@@ -112,10 +112,8 @@ describe("the JSON Schemas", () => {
 });
 
 it("docs/reference/fleet-toml-services.md is what the tables say (rewrite it with AETHER_WRITE_DOCS=1)", () => {
-  const [path, mark] = [
-    join(root, "docs/reference/fleet-toml-services.md"),
-    "<!-- The rest is generated from packages/core/src/sources/file/tables.ts. -->",
-  ];
+  const path = join(root, "docs/reference/fleet-toml-services.md");
+  const mark = "<!-- The rest is generated from packages/core/src/sources/file/tables.ts. -->";
   const [head = ""] = readFileSync(path, "utf8").split(mark);
   const page = `${head}${mark}\n\n${renderReference()}`;
   if (process.env["AETHER_WRITE_DOCS"] === "1") writeFileSync(path, page);

@@ -161,7 +161,8 @@ function readApplication(document: TextDocument, { around, stage: chosen }: Read
     };
   };
   const parts = [...services, ...jobs];
-  const [workloads, scalings] = [parts.map(({ workload }) => workload), services.flatMap(({ scaling }) => scaling ?? [])];
+  const workloads = parts.map(({ workload }) => workload);
+  const scalings = services.flatMap(({ scaling }) => scaling ?? []);
   return {
     objects: [{ kind: "application", name, document, path: ["name"], workloads, scalings, build }],
     faults: [],

@@ -64,7 +64,8 @@ export function formsOf(
     return oneFormOf("type", Object.fromEntries(schema.members.map((member) => [typeOf(member), formsOf(member, words, more)])));
   }
   const keys = Object.entries(schema.fields).map(([name, field]): [string, Key] => {
-    const [given, isOptional] = [words[name], field.ast.context?.isOptional === true];
+    const given = words[name];
+    const isOptional = field.ast.context?.isOptional === true;
     if (given === undefined) throw new Error(`the field ${name} has no key`);
     if ("schema" in given) return [name, given];
     const inner = (isOptional ? (field as Schema.optionalKey<Schema.Top>).schema : field) as Schema.Codec<unknown>;

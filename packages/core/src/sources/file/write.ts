@@ -48,7 +48,8 @@ function fileNameOf({ kind, name }: DeclaredObject): string {
 function objectFileText(object: ObjectShown, envFiles: Map<string, string> | undefined): string {
   const nameOf: WriteOptions["nameOf"] = ({ digest, name }) =>
     object.artifacts.find((each) => each.digest === digest && each.name === name)?.reference ?? digest;
-  const [key, all] = [findTable(object.kind)?.[0], writeObject(object, { nameOf })];
+  const key = findTable(object.kind)?.[0];
+  const all = writeObject(object, { nameOf });
   const keys = key === undefined && envFiles ? withPasswordsApart(all, `${object.kind}-${object.name}`, envFiles) : all;
   const head =
     object.stopped === true
@@ -116,7 +117,8 @@ export function changedKeys(change: { kind: string; name: string; before: unknow
     const keys = spec === null ? {} : writeObject({ ...change, spec }, options);
     return flattenTable(fleetKindOf(change.kind) === undefined ? withNamedEntries(keys) : keys);
   };
-  const [was, will] = [flatten(change.before), flatten(change.after)];
+  const was = flatten(change.before);
+  const will = flatten(change.after);
   const all = [...new Set([...will.keys(), ...was.keys()])];
   return (
     all

@@ -71,7 +71,8 @@ export function movedTokenRefusal(before: SourceSpec, after: SourceSpec): Reject
 }
 
 function decideSet(world: World, id: string, spec: SourceSpec, context: DecideContext): Decision {
-  const [fault, row] = [settingsFault(world, spec), world.get(gitSources, id)?.row];
+  const fault = settingsFault(world, spec);
+  const row = world.get(gitSources, id)?.row;
   const refusal =
     actorRefusal(world, context) ??
     loginActorRefusal(context, "set up a git source, which would outlast the login") ??
@@ -147,7 +148,8 @@ function unnamedVolumesRefusal(volumes: readonly string[] = [], confirmed: reado
 /** Each writes only what is new, so a source that is idle, or fails in the same way, writes nothing. */
 const ofLeader = [
   commands.RefuseGitCommit.decidedBy((world, command, { at }) => {
-    const [source, { id, commit, faults }] = [findUnchanged(world, command, at), command];
+    const source = findUnchanged(world, command, at);
+    const { id, commit, faults } = command;
     if ("rejected" in source) return source;
     const { blocked } = source.row;
     if (blocked?.commit.id === commit.id && isSameJson(blocked.faults, faults)) return nothing;

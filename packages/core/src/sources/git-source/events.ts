@@ -8,7 +8,9 @@ import { SourceSpec } from "./spec.ts";
 const first = { v: 1, level: 6 } as const;
 
 /** How many changes, faults and notes an event lists, and how long each text may be. The entry's other events are complete. */
-export const [listedMax, faultsMax, lineCharsMax] = [100, 20, 600];
+export const listedMax = 100;
+export const faultsMax = 20;
+export const lineCharsMax = 600;
 export const pinsMax = 1_000;
 /** Of the workloads whose health counts for a commit. */
 export const watchedMax = 5_000;

@@ -18,10 +18,8 @@ import { gitSource } from "./git-source.ts";
 import { needsReapply } from "./progress.ts";
 import { commitCommand, plainSpec, SourceBench, sourceIn } from "./testing/source-bench.ts";
 
-const [ann, ops] = [
-  { name: "ann", role: "operator" },
-  { name: "ops", role: "operator" },
-] as const;
+const ann = { name: "ann", role: "operator" } as const;
+const ops = { name: "ops", role: "operator" } as const;
 const tina: Identity = { name: "tina@shop", role: "operator" };
 const forge = { type: "github", url: "https://github.com/ops/fleet", token: "${secrets:aether-git/token}" } as const;
 const sealed = { keyId: "0".repeat(16), data: "A".repeat(40) };
@@ -43,7 +41,8 @@ function following(settings: Parameters<SourceBench["set"]>[0] = {}, count = 3):
 describe("a commit", () => {
   it("is one entry with its secrets, and nothing if one object is refused", () => {
     const bench = following();
-    const [secrets, entries] = [[{ path: "db/password", sealed }], bench.entries];
+    const secrets = [{ path: "db/password", sealed }];
+    const entries = bench.entries;
     expect(bench.commit("broken", { ...files(4), "x.toml": "[entrances.a9]" }, { secrets })).toContain("there is no node a9");
     expect([bench.entries, sealedAt(bench.world, "db/password")]).toEqual([entries, undefined]);
     expect(bench.commit("good", files(4), { secrets })).toBe("GitCommitApplied");
@@ -233,8 +232,10 @@ describe("access", () => {
   });
 
   it("to a token ends where the server changes, for the repository and for the forge", () => {
-    const [bench, other] = [new SourceBench(), "https://other.example.org/ops/fleet"];
-    const [{ token }, second] = [forge, "${secrets:aether-git/second}"];
+    const bench = new SourceBench();
+    const other = "https://other.example.org/ops/fleet";
+    const { token } = forge;
+    const second = "${secrets:aether-git/second}";
     const refusal = { reason: "invalid", message: expect.stringContaining("would get the old token") };
     bench.set({ token, forge });
     for (const url of [other, "https://git.example.org:8443/ops/fleet.git"])

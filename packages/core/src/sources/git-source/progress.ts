@@ -57,7 +57,8 @@ function findRollback(world: World, id: string): Deployment | undefined {
 export function findHeld(world: World, source: Pick<GitSource, "id" | "row">): ReadonlyMap<string, string> {
   const held = new Map<string, string>();
   for (const id of source.row.applied?.deployments ?? []) {
-    const [rollback, application] = [findRollback(world, id), world.get(services, serviceOf(id))?.row.application];
+    const rollback = findRollback(world, id);
+    const application = world.get(services, serviceOf(id))?.row.application;
     if (rollback === undefined || application === undefined || held.has(`application/${application}`)) continue;
     const how = rollback.id === id ? `: ${rollback.row.reason}` : ` by ${rollback.row.by}`;
     held.set(`application/${application}`, `${id} was rolled back${how}`);

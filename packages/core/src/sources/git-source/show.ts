@@ -73,7 +73,8 @@ export type GitSourceShown = typeof GitSourceShown.Type;
 export function showSource(world: World, source: GitSource, now: number): GitSourceShown {
   const { id: name, row, version } = source;
   const { spec, suspended, fetchFault, blocked, statusFault } = row;
-  const [owner, drift] = [actorOf(name, spec).name, driftOf(world, source)];
+  const owner = actorOf(name, spec).name;
+  const drift = driftOf(world, source);
   const applied = showApplied(world, source, now);
   const [state, reason] = findState(row, whyStopped(world, row, now), applied);
   const { pins: _pins, ...gate } = blocked?.gate ?? { pins: [] };

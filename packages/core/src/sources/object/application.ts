@@ -59,7 +59,8 @@ function readApplication(world: World, name: string): DeclaredApplication | unde
   });
   const row = rows[0]?.row;
   if (row === undefined || declared.length === 0) return undefined;
-  const [{ tenant, stage }, jobs] = [row, readJobs(world, row)];
+  const { tenant, stage } = row;
+  const jobs = readJobs(world, row);
   return {
     ...(tenant !== null && { tenant }),
     ...(stage !== null && { stage }),

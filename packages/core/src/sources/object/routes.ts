@@ -34,7 +34,8 @@ const ObjectShown = named(
 );
 export type ObjectShown = typeof ObjectShown.Type;
 
-const [pageMax, pageBytesMax] = [1_000, 4 * 2 ** 20];
+const pageMax = 1_000;
+const pageBytesMax = 4 * 2 ** 20;
 const read = { method: "GET", roles: readers, tenants: "own" } as const;
 
 export const objectRoutes = routeGroup("objects", "All that files declare, in its stored form.", {

@@ -41,7 +41,8 @@ export function decideDrift(
   spec: unknown,
   { command, isUrgent = false }: { readonly command: string; readonly isUrgent?: boolean },
 ): readonly DomainEvent[] | Rejection {
-  const [id, row] = [idOf(object), findOwnership(world, object, spec)];
+  const id = idOf(object);
+  const row = findOwnership(world, object, spec);
   if (row === undefined) return world.get(ownerships, id) === undefined ? [] : [OwnerRemoved.of(id, {})];
   // A git source is suspended so that people can act.
   const isSuspended = findSourceOf(world, row.owner)?.row.suspended != null;

@@ -70,7 +70,8 @@ export function changedObjects(registry: Registry, world: World, all: readonly D
       );
     return [...new Set(names)].flatMap((name) => {
       if (world.get(ownerships, idOf({ kind: each.kind, name })) === undefined) return [];
-      const [before, after] = [each.read(world, name), each.read(draft, name)];
+      const before = each.read(world, name);
+      const after = each.read(draft, name);
       return isSameJson(before, after) ? [] : { kind: each.kind, name, spec: after ?? before };
     });
   });

@@ -26,7 +26,8 @@ export const listSnapshotsOn = (volume: string, node: string | null, snapshots: 
 
 /** Ends a job that takes or removes a blank snapshot, in the entry that requests it. Nothing for any other job. */
 export function endBlankJob(world: World, volume: string, job: string, task: JobTask, at: number): readonly DomainEvent[] {
-  const [known, sizeBytes] = [listSnapshots(world, volume), world.get(volumes, volume)?.row.sizeBytes ?? 0];
+  const known = listSnapshots(world, volume);
+  const sizeBytes = world.get(volumes, volume)?.row.sizeBytes ?? 0;
   if (task.kind === "snapshot" && isBlankVolume(world, volume)) {
     const snapshot = { name: task.name ?? `blank-${job.slice(-8)}`, consistency: "stopped" } as const;
     return [

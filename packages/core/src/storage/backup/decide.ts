@@ -183,15 +183,14 @@ export function taskRefusal(world: World, workload: Workload | undefined, id: st
 }
 
 function dataRefusal(world: World, id: string, task: JobTask): Rejection | null {
-  const [row, user] = [
-    world.get(volumes, id)?.row,
-    isStandalone(id) ? `volume show ${id}` : `workload show ${workloadOfVolume(world, id)}`,
-  ];
+  const row = world.get(volumes, id)?.row;
+  const user = isStandalone(id) ? `volume show ${id}` : `workload show ${workloadOfVolume(world, id)}`;
   if (row?.wanted !== "kept") return reject("conflict", `volume ${id} is being deleted`);
   const needsNoData = task.kind === "snapshot" ? isBlankVolume(world, id) : task.kind === "remove-snapshot" && isStandalone(id);
   if (!row.used && !needsNoData) return reject("conflict", `volume ${id} has no data yet`, `see: aether ${user}`);
   if (task.kind === "backup") return null;
-  const [snapshots, hint] = [listSnapshots(world, id), `see: aether volume backup list ${id}`];
+  const snapshots = listSnapshots(world, id);
+  const hint = `see: aether volume backup list ${id}`;
   const exists = snapshots.some(({ name }) => "name" in task && name === task.name);
   if (task.kind === "rollback" && snapshots.some(({ name, blank }) => blank && name === task.name))
     return reject("conflict", `${id} had no data when ${task.name} was taken`, "make a new volume instead");
@@ -231,7 +230,8 @@ function restoreRefusal(
   id: string,
   node: string | undefined,
 ): Rejection | null {
-  const [declared, row] = [declarationOf(world, id), world.get(volumes, id)?.row];
+  const declared = declarationOf(world, id);
+  const row = world.get(volumes, id)?.row;
   if (declared === undefined) return reject("conflict", `workload ${name} no longer has this volume`, "add it to [[volumes]]");
   if (spec.type === "daemon") {
     // A daemon's slot is the name of its node.
@@ -261,7 +261,8 @@ function restoreRefusal(
 function endingEvents(world: World, ended: VolumeJob, outcome: Outcome, bits: string): readonly DomainEvent[] {
   const { row } = ended;
   const { volume, task, order, dueAt } = row;
-  const [{ backup, backups, snapshot, snapshots, verifiedPercent, fault }, at] = [outcome, row.startedAt ?? 0];
+  const { backup, backups, snapshot, snapshots, verifiedPercent, fault } = outcome;
+  const at = row.startedAt ?? 0;
   const location = order?.policy.repository?.location;
   const state = fault === undefined ? "succeeded" : row.cancelling ? "cancelled" : "failed";
   const { backups: _backups, snapshots: _snapshots, ...short } = outcome;

@@ -154,9 +154,11 @@ export function buildBidRequest(
       needs: [...new Set(disks.map((disk) => `driver:${storageKey(disk)}`))],
     };
   }
-  const [spec, { repository }] = [specOfVolume(world, volume), resolveBackupPolicy(world, volume, task)];
+  const spec = specOfVolume(world, volume);
+  const { repository } = resolveBackupPolicy(world, volume, task);
   const declared = task.kind === "restore" ? declarationOf(world, volume) : undefined;
-  const [backend, workload] = [repository && backendOf(repository), workloadOfVolume(world, volume)];
+  const backend = repository && backendOf(repository);
+  const workload = workloadOfVolume(world, volume);
   const template = spec && { ...spec.template, volumes: migratedEntries(world, { workload, slot: slotOf(volume), spec }) };
   return {
     reservation: declared === undefined ? noReservation : plus(noReservation, roomFor(declared, declared.sizeBytes)),
@@ -181,7 +183,8 @@ export function award(world: World, job: VolumeJob, bids: Readonly<Record<string
 }
 
 function scoreOrLack(world: World, job: VolumeJob, node: string, bid: unknown): number | string {
-  const [candidate, constraints] = [findCandidate(world, node), specOfVolume(world, job.row.volume)?.constraints];
+  const candidate = findCandidate(world, node);
+  const constraints = specOfVolume(world, job.row.volume)?.constraints;
   if (candidate === undefined || constraints === undefined || !isBidAnswer(bid)) return "it does not answer";
   const why = ineligibility(candidate, constraints);
   if (why !== null) return `it cannot run the workload (${why})`;

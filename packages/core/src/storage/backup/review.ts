@@ -105,7 +105,8 @@ function nodeFault(world: World, { row: { order, state } }: VolumeJob): string |
 
 function volumeFault(world: World, job: VolumeJob): string | null {
   const { volume, task, requested, order } = job.row;
-  const [row, workload] = [world.get(volumes, volume)?.row, world.get(workloads, workloadOfVolume(world, volume))?.row];
+  const row = world.get(volumes, volume)?.row;
+  const workload = world.get(workloads, workloadOfVolume(world, volume))?.row;
   if (!isOfWorkload(world, volume, requested.index) || workload?.wanted === "purged") return "its workload is purged";
   // The restore may have completed in the entries that the recovery lost. Running it again would replace what has been written since.
   if (replacedBy(job.row).length > 0 && requested.index < (world.get(generations, generationId)?.index ?? 0))
@@ -136,7 +137,8 @@ export function swapObstacle(world: World, { row }: VolumeJob): string | null {
 }
 
 function explainVolumeInUse(world: World, volume: string): string | null {
-  const [row, writer] = [world.get(volumes, volume)?.row, userOfVolume(world, volume)?.row.node];
+  const row = world.get(volumes, volume)?.row;
+  const writer = userOfVolume(world, volume)?.row.node;
   if (writer !== undefined)
     return isResponding(world, writer)
       ? `its instance on ${writer} is stopping`
@@ -165,7 +167,8 @@ function swap(world: World, { id, row }: VolumeJob): Events {
 type Place = Pick<jobEvents.Terms, "node" | "driver" | "sizeBytes" | "location" | "options">;
 
 function makePrimary(world: World, volume: string, tenant: string | null, place: Place): Events {
-  const [row, { node, driver, sizeBytes, location, options }] = [world.get(volumes, volume)?.row, place];
+  const row = world.get(volumes, volume)?.row;
+  const { node, driver, sizeBytes, location, options } = place;
   return [
     ...(row === undefined ? [VolumeBound.of(volume, { node, driver, sizeBytes, tenant })] : []),
     ...(row === undefined && location !== undefined ? [VolumeLocated.of(volume, { location, ...(options && { options }) })] : []),
@@ -210,7 +213,8 @@ function expireKeptData(world: World, volume: string, jobs: readonly VolumeJob[]
 
 /** One entry requests the job of a due time and names the next, so no leader can skip or repeat one. */
 function advanceSchedule(world: World, volume: string, kind: "backup" | "snapshot", now: number, bits: string): Events {
-  const [schedule, known] = [findSchedule(world, volume, kind), catalogOf(world, volume).next[kind]];
+  const schedule = findSchedule(world, volume, kind);
+  const known = catalogOf(world, volume).next[kind];
   const advance = (after: number): DomainEvent => {
     const at = schedule && nextDueTime(schedule, after);
     return VolumeScheduleAdvanced.of(volume, { kind, next: schedule && at != null ? { schedule, at } : null });
@@ -222,8 +226,10 @@ function advanceSchedule(world: World, volume: string, kind: "backup" | "snapsho
 }
 
 function findSchedule(world: World, volume: string, kind: "backup" | "snapshot") {
-  const [row, workload] = [world.get(volumes, volume)?.row, world.get(workloads, workloadOfVolume(world, volume))?.row];
-  const [policy, name] = [workload?.spec.backup, declarationOf(world, volume)?.name];
+  const row = world.get(volumes, volume)?.row;
+  const workload = world.get(workloads, workloadOfVolume(world, volume))?.row;
+  const policy = workload?.spec.backup;
+  const name = declarationOf(world, volume)?.name;
   if (workload === undefined || isRemoved(workload.wanted) || row?.wanted !== "kept" || !row.used) return undefined;
   if (row.attachedTo === undefined && entryOfVolume(world, volume) === undefined) return undefined;
   if (name === undefined) return undefined;

@@ -4,7 +4,8 @@ import { Count, named } from "../../kernel/route-shapes.ts";
 import { Backup, JobTask, Outcome, Progress, Snapshot } from "../job/shapes.ts";
 import { jobStates } from "../job/state.ts";
 
-const [Text, Time] = [Schema.String, Schema.NullOr(Count)];
+const Text = Schema.String;
+const Time = Schema.NullOr(Count);
 
 export const JobShown = named(
   "VolumeJob",

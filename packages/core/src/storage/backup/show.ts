@@ -12,7 +12,8 @@ import { resolveBackupPolicy, listSnapshots } from "./target.ts";
 
 export function showJob(world: World, job: VolumeJob): JobShown {
   const { volume, task, state, cancelling, node, report, outcome, dueAt, requested, startedAt, endedAt } = job.row;
-  const [waiting, progress] = [explainWait(world, job), report?.progress ?? null];
+  const waiting = explainWait(world, job);
+  const progress = report?.progress ?? null;
   const times = { dueAt, requestedAt: requested.at, startedAt, endedAt };
   return { id: job.id, volume, task, state, cancelling, node, waiting, progress, outcome, ...times };
 }

@@ -14,7 +14,8 @@ import { catalogOf } from "./state.ts";
 
 /** With the storage that migrations have given it. A standalone volume that no file names has only its row. */
 export function declarationOf(world: World, id: string): ReturnType<typeof entryOfVolume> {
-  const [entry, row] = [entryOfVolume(world, id), world.get(volumes, id)?.row];
+  const entry = entryOfVolume(world, id);
+  const row = world.get(volumes, id)?.row;
   if (entry !== undefined) return asMigrated(entry, row);
   return row !== undefined && isStandalone(id) ? { name: id, path: "", sizeBytes: row.sizeBytes, ...storageOf(row) } : undefined;
 }
@@ -40,7 +41,8 @@ export function resolveBackupPolicy(world: World, volume: string, task?: JobTask
 
 /** The snapshots that the volume can use. Snapshots stay on their node when the volume moves to another. */
 export function listSnapshots(world: World, volume: string): readonly Snapshot[] {
-  const [{ snapshots, snapshotsOn }, row] = [catalogOf(world, volume), world.get(volumes, volume)?.row];
+  const { snapshots, snapshotsOn } = catalogOf(world, volume);
+  const row = world.get(volumes, volume)?.row;
   return row?.wanted === "kept" && (snapshotsOn === null || snapshotsOn === row.node) ? snapshots : [];
 }
 

@@ -34,7 +34,8 @@ export const disksWith = (world: World, { id, row }: VmSnapshot): readonly strin
 
 /** Why the snapshot can be neither reverted to nor cloned, or null. */
 export function explainUnusable(world: World, snapshot: VmSnapshot): string | null {
-  const [kept, workload] = [disksWith(world, snapshot), snapshot.id.split(".", 1).join()];
+  const kept = disksWith(world, snapshot);
+  const workload = snapshot.id.split(".", 1).join();
   for (const disk of snapshot.row.disks) {
     const volume = world.get(volumes, disk);
     if (volume === undefined || !kept.includes(disk)) return `${disk} no longer has it`;
@@ -99,7 +100,8 @@ function findSubject(world: World, { vm, requested }: VmJob) {
 
 /** Undefined if the revert leaves the spec as it is. */
 function revertedSpec(world: World, job: VmJob): WorkloadSpec | undefined {
-  const [spec, snapshot] = [findSubject(world, job)?.row.spec, world.get(vmSnapshots, snapshotIdOf(job))];
+  const spec = findSubject(world, job)?.row.spec;
+  const snapshot = world.get(vmSnapshots, snapshotIdOf(job));
   if (spec === undefined || snapshot === undefined || job.vm.keepsDefinition === true) return undefined;
   const template = templateOfSnapshot(world, snapshot);
   return isSameJson(template, spec.template) ? undefined : { ...spec, template };
@@ -139,7 +141,8 @@ export function vmEndEvents(world: World, job: VmJob, outcome: Outcome, hasSucce
 
 /** A snapshot can be made although its job fails, as when the `after` hook does. */
 function takenEvents(world: World, job: VmJob, { snapshot, capture }: Outcome): readonly DomainEvent[] {
-  const [template, takenAt] = [findSubject(world, job)?.row.spec.template, job.startedAt ?? 0];
+  const template = findSubject(world, job)?.row.spec.template;
+  const takenAt = job.startedAt ?? 0;
   if (snapshot === undefined || capture === undefined) return [];
   const listed = listingEvents(world, job, {
     name: nameOf(job),

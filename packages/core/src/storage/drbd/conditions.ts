@@ -16,7 +16,8 @@ export const volumeDegraded: Condition<VolumeRow> = {
   check(row, id, world) {
     const why = whyDegraded(world, { row });
     if (why === null) return findLoss(id, row);
-    const [summary, peers] = [`volume ${id}: ${why}`, peersOf(row)];
+    const summary = `volume ${id}: ${why}`;
+    const peers = peersOf(row);
     const urgent = { severity: "critical", needsPerson: true } as const;
     if (isPrimaryOff(world, row) && !peers.some((copy) => isCurrent(world, copy)))
       return {

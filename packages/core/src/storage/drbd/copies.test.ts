@@ -146,7 +146,8 @@ describe("a copy that is lost with its node", () => {
 describe("a rolling reboot", () => {
   /** The nodes that are off duty after a pass. */
   function reboot(site: Site, nodes: readonly NodeName[]): readonly string[] {
-    const [request, stamp] = ["0000abcd", { epoch: { generation: 1, index: 1 }, boot: "boot", sequence: 5_000 }];
+    const request = "0000abcd";
+    const stamp = { epoch: { generation: 1, index: 1 }, boot: "boot", sequence: 5_000 };
     site.ask("RequestReboot", request, { nodes, atOnce: 2 });
     for (const name of nodes)
       site.try({ type: "ReportNodeReboot", id: name, stamp, state: { reboot: request, refusal: null } }, { name, role: "agent" });

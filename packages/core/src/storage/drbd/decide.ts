@@ -42,7 +42,8 @@ export function recordDrbdReport(world: World, { id, row }: Volume, node: string
 
 /** Why another copy's data must not be discarded now, as a clause, or null. */
 export function whyPrimaryUnsure(world: World, volume: Volume): string | null {
-  const [{ row }, own] = [volume, copyOn(volume.row, volume.row.node)];
+  const { row } = volume;
+  const own = copyOn(volume.row, volume.row.node);
   if (!isSettled(world) || findRival(world, volume) !== undefined) return "a recovery has left its newest data in doubt";
   if (!isResponding(world, row.node, own?.incarnation)) return `its primary ${row.node} does not answer`;
   if (row.drbd?.handover != null) return `it is moving to ${row.drbd.handover.to}`;
@@ -70,7 +71,8 @@ function findCopy({ id, row }: Volume, node: string): DrbdCopy | Rejection {
 }
 
 function orderResync(world: World, volume: Volume, { node, state, trial }: DrbdCopy): Decision {
-  const [{ id }, why] = [volume, whyPrimaryUnsure(world, volume)];
+  const { id } = volume;
+  const why = whyPrimaryUnsure(world, volume);
   if (state === "preparing") return nothing;
   if (trial !== undefined || (state !== "outdated" && state !== "diverged"))
     return reject("conflict", `the copy of ${id} on ${node} is ${trial === undefined ? state : "not adopted"}`, showHint(id));
@@ -83,7 +85,9 @@ function orderResync(world: World, volume: Volume, { node, state, trial }: DrbdC
  * to it, so that needs a good primary too, unless the node has left.
  */
 function orderRemoval(world: World, volume: Volume, copy: DrbdCopy): Decision {
-  const [{ id }, { node }, why] = [volume, copy, whyPrimaryUnsure(world, volume)];
+  const { id } = volume;
+  const { node } = copy;
+  const why = whyPrimaryUnsure(world, volume);
   const isSilent = !isPresent(world, copy);
   if (isSilent && (why === null || copy.state === "leaving" || hasLeft(world, copy)))
     return { events: [events.DrbdCopyRemoved.of(id, { node })] };
@@ -94,7 +98,9 @@ function orderRemoval(world: World, volume: Volume, copy: DrbdCopy): Decision {
 
 /** A person makes the node the primary. If its copy is not current, the others count as diverged, and keep their data. */
 export function chooseCopy(world: World, volume: Volume, node: string): Decision {
-  const [{ id, row }, copy, user] = [volume, findCopy(volume, node), userOfVolume(world, volume.id)];
+  const { id, row } = volume;
+  const copy = findCopy(volume, node);
+  const user = userOfVolume(world, volume.id);
   if ("rejected" in copy) return copy;
   if (!isSettled(world)) return unsettledRefusal();
   if (node === row.node && isCurrent(world, copy) && copy.report?.state.disk === "usable")

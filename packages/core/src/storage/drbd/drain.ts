@@ -7,7 +7,8 @@ import { findSuccessor } from "./review.ts";
 /** As a clause, or null. Nothing waits for a copy that is silent or has diverged: time would not help. */
 export function whyDrainWaits(world: World, node: string): string | null {
   for (const volume of world.by(volumes, "is", `drbd/on/${node}`)) {
-    const [{ id, row }, behind] = [volume, findCopyBehind(world, volume, node)];
+    const { id, row } = volume;
+    const behind = findCopyBehind(world, volume, node);
     if (behind !== undefined) return `it has the only current copy of ${id}, until the one on ${behind} has caught up`;
     // Once the primary is off, only a fence could prove that it has let go.
     const next = row.node === node && row.wanted === "kept" ? findSuccessor(world, volume) : undefined;

@@ -73,7 +73,8 @@ function reviewCopy(world: World, { id, row }: Volume, copy: DrbdCopy): DomainEv
 
 /** A primary whose own disk has failed goes on through its peers. The last current copy is never outdated. */
 function nextOfPrimary(world: World, row: VolumeRow, copy: DrbdCopy): CopyState | null {
-  const [disk, current] = [reportOf(world, row, copy.node)?.disk, peersOf(row).filter((peer) => isCurrent(world, peer))];
+  const disk = reportOf(world, row, copy.node)?.disk;
+  const current = peersOf(row).filter((peer) => isCurrent(world, peer));
   if (disk === undefined) return null;
   if (copy.state === "current" && disk !== "usable") return current.length > 0 ? "outdated" : null;
   if (copy.state === "current") return isCurrent(world, copy) ? null : "current";
@@ -81,7 +82,8 @@ function nextOfPrimary(world: World, row: VolumeRow, copy: DrbdCopy): CopyState 
 }
 
 function nextOfPeer(world: World, row: VolumeRow, copy: DrbdCopy): CopyState | null {
-  const [own, told] = [reportOf(world, row, copy.node), linkTo(world, row, copy.node)?.state];
+  const own = reportOf(world, row, copy.node);
+  const told = linkTo(world, row, copy.node)?.state;
   // DRBD goes on without all its peers or none. So of three copies, the one that is still in sync is outdated for a moment too.
   const link = told === "in-sync" && reportOf(world, row, row.node)?.needsToBeAlone === true ? "lost" : told;
   if (copy.state === "diverged") return null;
@@ -105,7 +107,8 @@ const isMigratingTo = (world: World, volume: Volume, node: string): boolean =>
 
 /** The current copy that its instance should go on with, because it cannot run on the primary. */
 export function findSuccessor(world: World, volume: Volume): DrbdCopy | undefined {
-  const [{ row }, workload] = [volume, world.get(workloads, writerOf(volume))?.row];
+  const { row } = volume;
+  const workload = world.get(workloads, writerOf(volume))?.row;
   if (workload === undefined || !wantsInstances(workload)) return undefined;
   const canRun = (copy: DrbdCopy | undefined): boolean => {
     const host = copy?.state === "current" && isPresent(world, copy) ? findCandidate(world, copy.node) : undefined;
@@ -115,7 +118,9 @@ export function findSuccessor(world: World, volume: Volume): DrbdCopy | undefine
 }
 
 function orderHandover(world: World, volume: Volume): Events {
-  const [{ id, row }, successor, user] = [volume, findSuccessor(world, volume), userOfVolume(world, volume.id)];
+  const { id, row } = volume;
+  const successor = findSuccessor(world, volume);
+  const user = userOfVolume(world, volume.id);
   if (successor === undefined) return [];
   if (user !== undefined) {
     const own = reportOf(world, row, row.node);
@@ -128,8 +133,10 @@ function orderHandover(world: World, volume: Volume): Events {
 }
 
 function reviewHandover(world: World, volume: Volume, { to, isChosen }: NonNullable<DrbdSet["handover"]>): Events {
-  const [{ id, row }, abandonment] = [volume, [events.DrbdHandoverAbandoned.of(volume.id, {})]];
-  const [copy, disk] = [copyOn(row, to), reportOf(world, row, to)?.disk];
+  const { id, row } = volume;
+  const abandonment = [events.DrbdHandoverAbandoned.of(volume.id, {})];
+  const copy = copyOn(row, to);
+  const disk = reportOf(world, row, to)?.disk;
   const stands = isChosen ? copy?.state !== "leaving" : findSuccessor(world, volume)?.node === to;
   if (copy === undefined || !isPresent(world, copy) || !stands || userOfVolume(world, id) !== undefined) return abandonment;
   if (disk === undefined) return [];

@@ -89,7 +89,8 @@ export function evolveDrbd(row: VolumeRow, event: DrbdEvent, { index, at }: Even
 
 /** Only the primary's copy stays. */
 export function withOneCopy(row: VolumeRow): VolumeRow {
-  const [{ drbd: _drbd, ...rest }, drbdSlot] = [row, copyOn(row, row.node)?.slot ?? 0];
+  const { drbd: _drbd, ...rest } = row;
+  const drbdSlot = copyOn(row, row.node)?.slot ?? 0;
   return drbdSlot === 0 ? rest : { ...rest, drbdSlot };
 }
 

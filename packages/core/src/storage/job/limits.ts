@@ -2,7 +2,10 @@
 
 export const volumeIdPattern = /^(?=.{5,128}$)[a-z][a-z0-9-]*\.[\w-]+\.[a-z][a-z0-9-]*$/;
 export const snapshotNamePattern = /^[a-z0-9](?:[a-z0-9-]{0,30}[a-z0-9])?$/;
-export const [backupsListedMax, snapshotsMax, othersMax, faultCharsMax] = [200, 100, 20, 600];
+export const backupsListedMax = 200;
+export const snapshotsMax = 100;
+export const othersMax = 20;
+export const faultCharsMax = 600;
 /** The most snapshots that people may take of a volume. The other half is reserved for scheduled ones. */
 export const ownSnapshotsMax = snapshotsMax / 2;
 /** Also a standalone volume's. */

@@ -130,7 +130,8 @@ function unusableRefusal({ world, instance, name }: Subject, snapshot: VmSnapsho
 
 /** Whoever brings a definition back must be allowed to declare it. */
 function definitionRefusal({ world, context, workload: { id, row } }: Subject, snapshot: VmSnapshot): Rejection | null {
-  const [{ spec }, template] = [row, templateOfSnapshot(world, snapshot)];
+  const { spec } = row;
+  const template = templateOfSnapshot(world, snapshot);
   if (isSameJson(template, spec.template)) return null;
   const hint = "to revert only the disks, add --keep-definition";
   if (spec.replicas > 1 || spec.type === "daemon" || (spec.service ?? spec.application) !== undefined)
@@ -158,7 +159,8 @@ function request(
   // A revert passes the queue, and so could use a snapshot that is then removed while its disks are of two moments.
   const removal = world.by(volumeJobs, "instance", instance).find(({ row }) => row.vm && row.task.kind === "remove-snapshot");
   if (removal !== undefined && task.kind === "rollback") return comesFirst(removal.id);
-  const [job, { revision, spec }] = [jobId(vm.disks[0] ?? "", context.bits), workload.row];
+  const job = jobId(vm.disks[0] ?? "", context.bits);
+  const { revision, spec } = workload.row;
   const requested = VolumeJobRequested.of(job, {
     task,
     tenant: spec.tenant ?? null,
@@ -189,7 +191,8 @@ function withSubject<C extends Command>(rule: (subject: Subject, command: C) => 
 
 function withSnapshot<C extends Command>(rule: (subject: Subject, snapshot: VmSnapshot, command: C) => Decision): Decide<C> {
   return withSubject((subject, command) => {
-    const [snapshot, { instance, name, workload }] = [subject.world.get(vmSnapshots, command.id), subject];
+    const snapshot = subject.world.get(vmSnapshots, command.id);
+    const { instance, name, workload } = subject;
     return snapshot === undefined
       ? reject("not_found", `${instance} has no snapshot ${name}`, `see: aether workload snapshot list ${workload.id}`)
       : rule(subject, snapshot, command);

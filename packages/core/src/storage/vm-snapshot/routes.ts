@@ -12,7 +12,8 @@ import { keysNotCloned } from "./clone-spec.ts";
 import { cloneFields, CloneVm, RemoveVmSnapshot, revertFields, RevertVm, TakeVmSnapshot } from "./commands.ts";
 import { snapshotNameOf, vmSnapshots, type VmSnapshot } from "./state.ts";
 
-const [Text, Texts] = [Schema.String, Schema.Array(Schema.String)];
+const Text = Schema.String;
+const Texts = Schema.Array(Schema.String);
 
 export const VmSnapshotShown = named(
   "VmSnapshot",
@@ -91,7 +92,8 @@ export const vmSnapshotRoutes = routeGroup("vmSnapshots", "Snapshots of whole vi
 });
 
 export function showSnapshot(world: World, snapshot: VmSnapshot, present: Template): VmSnapshotShown {
-  const [{ id, row }, template] = [snapshot, templateOfSnapshot(world, snapshot)];
+  const { id, row } = snapshot;
+  const template = templateOfSnapshot(world, snapshot);
   const fields = Object.keys({ ...present, ...template }) as (keyof Template)[];
   return {
     instance: parentOf(id),

@@ -73,10 +73,8 @@ describe("a standalone volume", () => {
 
   it("counts for its tenant, who alone sees it", () => {
     const bench = AttachmentBench.of();
-    const [shop, blog] = [
-      { name: "ann@shop", role: "operator" },
-      { name: "bob@blog", role: "operator" },
-    ] as const;
+    const shop = { name: "ann@shop", role: "operator" } as const;
+    const blog = { name: "bob@blog", role: "operator" } as const;
     for (const id of ["shop", "blog"]) bench.ask("SetTenant", id, { tenant: { quota: { diskBytes: 15 * GiB }, vlan: null } });
     expect(bench.ask("CreateVolume", "disk", { sizeBytes }, shop)).toBe("ok");
     expect(bench.ask("CreateVolume", "more", { sizeBytes }, shop)).toMatch(/tenant shop would hold 20 GiB of 15 GiB/);

@@ -28,7 +28,8 @@ import { lacksOrigin, unbound, volumes, volumesOf, writerOf, type Volume } from 
 
 export const attachmentRules = [
   AttachVolume.decidedBy((world, { id, instance }, context) => {
-    const [volume, workload] = [findVolume(world, id, context), visibleWorkload(world, context.actor, workloadOf(instance))];
+    const volume = findVolume(world, id, context);
+    const workload = visibleWorkload(world, context.actor, workloadOf(instance));
     if ("rejected" in volume) return volume;
     if (workload === undefined) return noWorkload(workloadOf(instance));
     if (volume.row.attachedTo === instance) return nothing;
@@ -72,7 +73,8 @@ export function findVolume(world: World, id: string, context: DecideContext): Vo
 }
 
 function machineRefusal(world: World, { id, row }: Volume, workload: Workload, instance: string): Rejection | null {
-  const [{ spec, wanted }, show] = [workload.row, `see: aether workload show ${workload.id}`];
+  const { spec, wanted } = workload.row;
+  const show = `see: aether workload show ${workload.id}`;
   if (row.wanted === "deleted") return reject("conflict", `volume ${id} is being deleted`, "see: aether volume list");
   if (lacksOrigin(row)) return reject("conflict", `${id} does not hold its snapshot's data`, `see: aether volume show ${id}`);
   const slot = instance.slice(workload.id.length + 1);
@@ -88,14 +90,16 @@ function machineRefusal(world: World, { id, row }: Volume, workload: Workload, i
 }
 
 function userRefusal(world: World, volume: Volume, workload: Workload, instance: string): Rejection | null {
-  const [{ id, row }, writer] = [volume, world.get(workloads, writerOf(volume))];
+  const { id, row } = volume;
+  const writer = world.get(workloads, writerOf(volume));
   if (row.attachedTo !== undefined)
     return reject("conflict", `${id} is attached to ${row.attachedTo}`, `first: aether volume detach ${id}`);
   for (const each of [workload, ...(writer !== undefined && wantsInstances(writer.row) ? [writer] : [])])
     if (entryFor(each.id, each.row.spec.template.volumes, id) !== undefined)
       return reject("conflict", `the file of ${each.id} names ${id}`, "remove it from [[volumes]] there");
   // A machine that has not let go of the disk may get it back.
-  const [holders, user] = [world.by(placements, "disk", id), userOfVolume(world, id)];
+  const holders = world.by(placements, "disk", id);
+  const user = userOfVolume(world, id);
   const other = holders.length === 0 ? user : holders.find((each) => instanceOf(each.id) !== instance);
   return other === undefined
     ? null

@@ -39,7 +39,8 @@ export const createRule = CreateVolume.decidedBy((world, command, context) => {
   if (driver === "drbd")
     return reject("invalid", "a standalone volume cannot be on DRBD", "declare it in its workload's [[volumes]]");
   for (const [, message, hint] of locationFaults(asked)) return reject("invalid", message, hint);
-  const [known, host] = [world.get(volumes, id), node === undefined ? undefined : findCandidate(world, node)];
+  const known = world.get(volumes, id);
+  const host = node === undefined ? undefined : findCandidate(world, node);
   const refusal =
     actorRefusal(world, context) ??
     storageRefusal(world, actor, asked, host && poolOf(world, host.profile)) ??

@@ -72,7 +72,8 @@ export const volumeRules = [
     return event === null ? nothing : { events: [event] };
   }),
   commands.AssignReplica.decidedBy((world, { id, bids }) => {
-    const [volume, spec] = [world.get(volumes, id), specOfVolume(world, id)];
+    const volume = world.get(volumes, id);
+    const spec = specOfVolume(world, id);
     if (volume?.row.wanted !== "kept" || volume.row.replica !== null || spec === undefined) return nothing;
     return replicationOf(world, id) === undefined || findRival(world, volume) !== undefined
       ? nothing
@@ -154,7 +155,8 @@ function recordLostPromotion(world: World, { id, row }: Volume, node: string, ep
 
 /** A person decides between the recorded primary and a rival, a node that claims a later promotion. The other one sets its data aside. */
 function choosePrimary(world: World, volume: Volume, node: string): Decision {
-  const [{ id, row }, rival] = [volume, findRival(world, volume)];
+  const { id, row } = volume;
+  const rival = findRival(world, volume);
   const hint = `see: aether volume show ${id}`;
   if (rival === undefined && row.drbd !== undefined) return chooseCopy(world, volume, node);
   if (rival === undefined) return node === row.node ? nothing : reject("conflict", `only ${row.node} has volume ${id}`, hint);
@@ -187,7 +189,8 @@ function assignReplica(
     const excess = quotaExcess(world, tenant, { reserved: plus(reserved, demand), instances });
     if (excess !== null) return recordFault(volume, `with a replica, ${excess.detail}`);
   }
-  const [rules, labels] = [poolRules(world, constraints.pool), findCandidate(world, primary)?.profile.labels];
+  const rules = poolRules(world, constraints.pool);
+  const labels = findCandidate(world, primary)?.profile.labels;
   // The replica of a logical volume lies in the data folder. Its room in the volume group is for the promotion.
   const room = plus(plus(noReservation, roomFor(volume.row, sizeBytes)), volume.row.driver === "lvm" ? demand : {});
   let fullPool = "";

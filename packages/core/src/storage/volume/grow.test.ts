@@ -17,7 +17,8 @@ const orderIn = ({ world }: AttachmentBench) => world.by(placements, "disk", "di
 describe("a standalone volume grows", () => {
   it("under its machine, which gets a new order for the same slot", () => {
     const bench = attached();
-    const [before, reserved] = [orderIn(bench)!, sumAccount(bench.world, "node", "a1").reserved.diskBytes];
+    const before = orderIn(bench)!;
+    const reserved = sumAccount(bench.world, "node", "a1").reserved.diskBytes;
     expect([grow(bench, 3), grow(bench, 3)]).toEqual(["ok", "unchanged"]);
     bench.review();
     expect(bench.show()).toMatchObject({ sizeBytes: 3 * GiB, standalone: { attachment: { state: "attaching" } } });

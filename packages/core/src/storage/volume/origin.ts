@@ -16,7 +16,8 @@ import { lacksOrigin, unbound, volumes, type Volume } from "./state.ts";
 
 /** The snapshot and its volume, if this tenant has them. */
 export function findSnapshot(world: World, { volume, snapshot }: Origin, tenant: string | null) {
-  const [source, { snapshots, snapshotsOn }] = [world.get(volumes, volume)?.row, catalogOf(world, volume)];
+  const source = world.get(volumes, volume)?.row;
+  const { snapshots, snapshotsOn } = catalogOf(world, volume);
   if (source?.wanted !== "kept" || source.tenant !== tenant || (snapshotsOn ?? source.node) !== source.node) return undefined;
   const found = snapshots.find(({ name }) => name === snapshot);
   return found && { source, sizeBytes: found.sizeBytes ?? source.sizeBytes, isBlank: found.blank === true };
@@ -33,7 +34,8 @@ export function planCopy(world: World, volume: Volume): readonly DomainEvent[] |
 }
 
 export function showOrigin(world: World, volume: Volume, origin: Origin): OriginShown {
-  const [job, from] = [world.get(volumeJobs, copyJobId(volume, origin)), { volume: origin.volume, snapshot: origin.snapshot }];
+  const job = world.get(volumeJobs, copyJobId(volume, origin));
+  const from = { volume: origin.volume, snapshot: origin.snapshot };
   if (job === undefined ? !lacksOrigin(volume.row) : job.row.state === "succeeded")
     return { ...from, state: "copied", why: null };
   if (job === undefined ? volume.row.node === unbound : isOpen(job.row)) return { ...from, state: "copying", why: null };

@@ -52,7 +52,8 @@ export const placeRule = PlaceVolume.decidedBy((world, { id, needs, bids }) => {
 
 /** Null when there is nothing to do or to wait for. A machine that is not placed gets its disks in its auction. */
 export function planVolumeStep(world: World, volume: Volume): VolumeStep | null {
-  const [{ id, row }, idle] = [volume, volume.row.delay === undefined ? null : { events: [] }];
+  const { id, row } = volume;
+  const idle = volume.row.delay === undefined ? null : { events: [] };
   if (!isSettled(world)) return null;
   if (row.wanted === "deleted")
     return findCandidate(world, row.node) === undefined ? { events: [VolumeReleased.of(id, {})] } : null;
@@ -75,9 +76,11 @@ export function planVolumeStep(world: World, volume: Volume): VolumeStep | null 
 
 /** A new order for a disk makes its agent check the size. Without a machine, the data grows when it is next opened. */
 function planGrowth(world: World, volume: Volume): VolumeStep | null {
-  const [{ id, row }, sizeBytes] = [volume, volume.row.growingTo];
+  const { id, row } = volume;
+  const sizeBytes = volume.row.growingTo;
   if (sizeBytes === undefined) return null;
-  const [user, job] = [userOfVolume(world, id), world.by(volumeJobs, "volume", id).find((each) => each.row.order !== null)];
+  const user = userOfVolume(world, id);
+  const job = world.by(volumeJobs, "volume", id).find((each) => each.row.order !== null);
   const disk = user?.row.disks?.find((each) => each.volume === id && each.unplug === undefined);
   const waits =
     (user !== undefined && disk === undefined ? `${user.id} may still have it open` : null) ??
@@ -100,7 +103,9 @@ export const recordDelay = ({ id, row }: Volume, why: string | null): readonly D
 };
 
 function plugObstacle(world: World, volume: Volume, machine: Placement): string | null {
-  const [{ id, row }, instance, template] = [volume, instanceOf(machine.id), templateOf(world, machine.row)];
+  const { id, row } = volume;
+  const instance = instanceOf(machine.id);
+  const template = templateOf(world, machine.row);
   const other = world.by(placements, "disk", id).find((each) => each.id !== machine.id);
   if (other !== undefined) return `${other.id} on ${other.row.node} may still have it open`;
   if ((machine.row.tenant ?? null) !== row.tenant) return `${instance} has another tenant`;
@@ -111,7 +116,8 @@ function plugObstacle(world: World, volume: Volume, machine: Placement): string 
     return `${instance} is being updated`;
   if (!isShared(row.driver) && row.node !== unbound && row.node !== machine.row.node)
     return `it is on ${row.node}, and ${instance} on ${machine.row.node}`;
-  const [job, rival] = [world.by(volumeJobs, "volume", id).find((each) => each.row.order !== null), findRival(world, volume)];
+  const job = world.by(volumeJobs, "volume", id).find((each) => each.row.order !== null);
+  const rival = findRival(world, volume);
   if (job !== undefined) return `the ${job.row.task.kind} ${job.id} comes first`;
   return rival === undefined ? (busyRefusal(world, id, instance)?.message ?? null) : rivalText(volume, rival);
 }

@@ -44,7 +44,9 @@ export function reviewReplica(world: World, volume: Volume, now: number): Domain
   const { node, replica, promotion, wanted } = volume.row;
   const workload = world.get(workloads, writerOf(volume))?.row;
   if (replica === null || workload === undefined || wanted === "deleted") return null;
-  const [holder, replication, { constraints }] = [findCandidate(world, replica.node), replicationOf(world, id), workload.spec];
+  const holder = findCandidate(world, replica.node);
+  const replication = replicationOf(world, id);
+  const { constraints } = workload.spec;
   const hasLeft = holder?.incarnation !== replica.incarnation;
   if (promotion !== null)
     return hasLeft || isResponding(world, node, replica.copy?.source) ? VolumePromotionAbandoned.of(id, { fault: null }) : null;

@@ -66,7 +66,8 @@ const showStandalone = (world: World, volume: Volume): NonNullable<VolumeShown["
 });
 
 function showAttachment(world: World, { id, row }: Volume): AttachmentShown | null {
-  const [{ attachedTo }, delay] = [row, row.delay ?? null];
+  const { attachedTo } = row;
+  const delay = row.delay ?? null;
   const [holder] = world.by(placements, "disk", id);
   if (holder === undefined) {
     if (attachedTo === undefined) return null;
@@ -74,11 +75,13 @@ function showAttachment(world: World, { id, row }: Volume): AttachmentShown | nu
     return { instance: attachedTo, state, epoch: null, why: delay };
   }
   const { node, disks, report, generation = 1, placed } = holder.row;
-  const [instance, disk] = [instanceOf(holder.id), disks?.find(({ volume }) => volume === id)];
+  const instance = instanceOf(holder.id);
+  const disk = disks?.find(({ volume }) => volume === id);
   const answer = disk === undefined ? report?.state.disks?.find(({ volume }) => volume === id) : answerTo(holder.row, disk);
   const epoch =
     disk !== undefined && disk.index > placed.index ? `${disk.generation}.${disk.index}` : `${generation}.${placed.index}`;
-  const [isWanted, phase] = [attachedTo === instance, report?.state.phase ?? "starting"];
+  const isWanted = attachedTo === instance;
+  const phase = report?.state.phase ?? "starting";
   if (isWanted && answer?.state === "plugged" && phase === "running") return { instance, state: "attached", epoch, why: null };
   const silence = isResponding(world, node) ? undefined : `${node} does not answer`;
   const why = silence ?? answer?.why ?? (phase === "running" ? delay : `the machine is ${phase}`);
@@ -103,7 +106,9 @@ function showSpareCopy(world: World, volume: string): Pick<VolumeShown, "spareCo
   const [newest] = world.by(volumeMigrations, "volume", volume).toSorted((a, b) => b.row.begun.index - a.row.begun.index);
   const move = newest?.row.volumes.find(({ id }) => id === volume);
   if (newest === undefined || move === undefined) return {};
-  const [{ id, row }, role] = [newest, spareRole(newest.row)];
-  const [{ phase, why }, { driver }] = [row, role === "source" ? move.from : move.to];
+  const { id, row } = newest;
+  const role = spareRole(newest.row);
+  const { phase, why } = row;
+  const { driver } = role === "source" ? move.from : move.to;
   return { spareCopy: { migration: id, phase, why, node: row[role].node, driver, keptUntil: keptUntil(row) } };
 }

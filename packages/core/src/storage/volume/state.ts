@@ -191,7 +191,8 @@ export function evolveVolume(row: VolumeRow | undefined, event: VolumeEvent, con
     case "VolumeReopened":
       return { ...row, reopened: [...(row.reopened ?? []), event.migration].slice(-reopenedMax) };
     case "VolumeLocated": {
-      const [{ options: _before, ...rest }, { location, options }] = [row, event];
+      const { options: _before, ...rest } = row;
+      const { location, options } = event;
       return { ...rest, location, ...(options !== undefined && { options }) };
     }
     case "VolumeGrown":
@@ -247,7 +248,8 @@ const copiedFrom = (replica: VolumeRow["replica"], source: number | undefined): 
   replica?.copy && source !== undefined ? { ...replica, copy: { ...replica.copy, source } } : replica;
 
 function evolveHolders(row: VolumeRow, event: HolderEvent, context: EventContext): VolumeRow {
-  const [{ replica }, { index, at }] = [row, context];
+  const { replica } = row;
+  const { index, at } = context;
   switch (event.type) {
     case "VolumeReplicaAssigned":
       return {

@@ -6,7 +6,8 @@ import { shortDigest, tagOfFile } from "./names.ts";
 import { artifactBackup } from "./restore.ts";
 import { artifacts } from "./state.ts";
 
-const [a, b] = [`sha256:${"a".repeat(64)}`, `sha256:${"b".repeat(64)}`];
+const a = `sha256:${"a".repeat(64)}`;
+const b = `sha256:${"b".repeat(64)}`;
 const n1 = memberOf("n1");
 
 function upload(bench: RulesBench, digest: string, version: string, { temporary = false, tookMs = 1 } = {}) {
@@ -73,7 +74,8 @@ describe("artifacts", () => {
   });
 
   it("are not restored over a version that has other content by now", () => {
-    const [then, now] = [readyCluster(1), readyCluster(1)];
+    const then = readyCluster(1);
+    const now = readyCluster(1);
     upload(then, a, "1");
     upload(now, b, "1");
     expect(artifactBackup.check?.(now.world, then.world, new Set([a]))?.hint).toBe("first: aether artifact delete web:1");

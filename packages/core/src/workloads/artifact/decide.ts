@@ -90,7 +90,8 @@ export function tagRefusal(world: World, digest: string, tag: NewTag, bytes = 0)
       `${tagText(tag)} exists with other content (${shortDigest(owner.id)}), and a version never changes`,
       "choose another one with --version",
     );
-  const [row, tenant] = [world.get(artifacts, digest)?.row, tenantOf(tag)];
+  const row = world.get(artifacts, digest)?.row;
+  const tenant = tenantOf(tag);
   if (tenant !== undefined) {
     if (world.get(tenants, tenant) === undefined)
       return reject("not_found", `there is no tenant ${tenant}`, "see: aether tenant list");

@@ -39,7 +39,8 @@ export const artifacts: Table<ArtifactRow, "name" | "tag" | "short" | "tenant"> 
 
 /** A tenant's people see only its tags, and those without the @TENANT. Nobody sees those of the depot's blobs. */
 export function tagsFor(caller: Identity, row: Pick<ArtifactRow, "tags"> | undefined): readonly Tag[] {
-  const [tenant, tags] = [tenantOf(caller), (row?.tags ?? []).filter((tag) => !isBlobTag(tag))];
+  const tenant = tenantOf(caller);
+  const tags = (row?.tags ?? []).filter((tag) => !isBlobTag(tag));
   if (tenant === undefined) return tags;
   return tags.flatMap((tag) => (tenantOf(tag) === tenant ? { ...tag, name: tag.name.slice(0, -tenant.length - 1) } : []));
 }

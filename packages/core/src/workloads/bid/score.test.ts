@@ -63,7 +63,8 @@ describe("a bid", () => {
   });
 
   it("counts what is reserved and not yet used, and overcommits only memory that has a balloon", () => {
-    const [plain, ballooned] = [{ memoryBytes: 6 * GiB }, { memoryBytes: 6 * GiB, balloonBytes: 6 * GiB }];
+    const plain = { memoryBytes: 6 * GiB };
+    const ballooned = { memoryBytes: 6 * GiB, balloonBytes: 6 * GiB };
     expect([bid(plain, {}, plain), bid(plain, {}, ballooned), bid(ballooned, {}, ballooned)]).toEqual(["memory", "memory", 580]);
     expect([bid({ cpuMillis: 800 }, {}, { cpuMillis: 10_000 }), bid({ cpuMillis: 801 }, {}, { cpuMillis: 10_000 })]).toEqual([
       540,
@@ -79,7 +80,8 @@ describe("a bid", () => {
       diskBytes: fc.nat(60).map((n) => n * GiB),
     });
     const holds = fc.property(amounts, amounts, (asked, reserved) => {
-      const [empty, used] = [bid(asked), bid(asked, {}, reserved)];
+      const empty = bid(asked);
+      const used = bid(asked, {}, reserved);
       return typeof used === "string" || (used >= 1 && used <= Number(empty) && Number(empty) <= 1_000);
     });
     expect(fc.check(holds, { seed: 14 }).counterexample).toBeNull();

@@ -124,8 +124,10 @@ export class EnvFiles {
       const [[wholeReference, inner] = [], [head, bare, braced, colon, operator] = []] = [reference, variable].map(
         (pattern) => matchAt(pattern, text, at) ?? [],
       );
-      if (wholeReference !== undefined) [done, at] = [`${done}${referenceMark}${inner}}`, at + wholeReference.length];
-      else if (head === undefined && !text.startsWith("${", at))
+      if (wholeReference !== undefined) {
+        done = `${done}${referenceMark}${inner}}`;
+        at = at + wholeReference.length;
+      } else if (head === undefined && !text.startsWith("${", at))
         [done, at] = [done + text.charAt(at), at + (text.startsWith("$$", at) ? 2 : 1)];
       else {
         const from = at + (head?.length ?? 0);
@@ -152,7 +154,7 @@ export class EnvFiles {
 }
 
 function closingBrace(text: string, from: number): number {
-  for (let [at, open] = [from, 1]; at < text.length; at++) {
+  for (let at = from, open = 1; at < text.length; at++) {
     open += text[at] === "{" ? 1 : text[at] === "}" ? -1 : 0;
     if (open === 0) return at;
   }

@@ -16,10 +16,12 @@ export function interpolate(
   keepsSecrets: boolean,
   references?: ReadonlySet<string>,
 ) {
-  const [faults, candidates]: [ReferenceFault[], string[]] = [[], []];
+  const faults: ReferenceFault[] = [];
+  const candidates: string[] = [];
   const escaped = (text: string): string =>
     keepsSecrets ? text.split("${").join("$${") : references === undefined ? text : escapeInCommand(text);
-  let [done, plain] = ["", ""];
+  let done = "";
+  let plain = "";
   for (const [at, piece] of written.split(pieces).entries()) {
     const inner = at % 2 === 0 ? undefined : candidate.exec(piece)?.[1];
     const what = inner === undefined ? "secret" : "reference";
@@ -36,7 +38,10 @@ export function interpolate(
       });
     } else if (plain.endsWith("$")) {
       faults.push({ message: `a $ before a ${what} would escape it`, expected: `the $ as part of the ${what}` });
-    } else [done, plain] = [done + escaped(plain) + piece, ""];
+    } else {
+      done = done + escaped(plain) + piece;
+      plain = "";
+    }
   }
   return { text: done + escaped(plain), faults, candidates };
 }

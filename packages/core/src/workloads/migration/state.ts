@@ -107,7 +107,8 @@ export function evolveMigration(
   if (row === undefined) throw new Error(`${event.type} of migration ${event.id}, which does not exist`);
   switch (event.type) {
     case "MigrationReported": {
-      const [{ role, stamp, state }, party] = [event, row[event.role]];
+      const { role, stamp, state } = event;
+      const party = row[event.role];
       const report = { ...party.report, why: "", ...state, stamp };
       // A node that releases an open migration has given it up. It must still be told the decision.
       return { ...row, [role]: { ...party, report, isReleased: state.state === "released" && !isOpen(row) } };

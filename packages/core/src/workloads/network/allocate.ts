@@ -29,7 +29,10 @@ export class NicAllocator {
   readonly #cursors = new Map<string, bigint>();
 
   constructor(world: World, bits: string, now: number, isUnsure: boolean) {
-    [this.#world, this.#bits, this.#now, this.#isUnsure] = [world, bits, now, isUnsure];
+    this.#world = world;
+    this.#bits = bits;
+    this.#now = now;
+    this.#isUnsure = isUnsure;
   }
 
   /** It takes nothing yet, because the auction may still fail. */
@@ -80,7 +83,8 @@ export class NicAllocator {
     if (wanted.address !== undefined) return wanted.address === "dhcp" ? undefined : checked(wanted.address);
     if (network.range === undefined) return undefined;
     if (kept !== undefined && isInRange(network, kept)) return checked(kept);
-    const [last, cursor] = [numberOf(network.range.to), `${wanted.name} ${tenant ?? ""}`];
+    const last = numberOf(network.range.to);
+    const cursor = `${wanted.name} ${tenant ?? ""}`;
     for (let value = this.#cursors.get(cursor) ?? numberOf(network.range.from); value <= last; value++) {
       this.#cursors.set(cursor, value);
       const address = checked(ipText({ bits: 32, value }));

@@ -89,7 +89,8 @@ function findConflict(world: World, id: string, network: VmNetwork): Rejection |
 export function nicRefusal(world: World, actor: Identity, id: string, spec: WorkloadSpec): Rejection | null {
   const wanted = spec.template.vm?.network;
   if (wanted === undefined) return null;
-  const [network, before] = [world.get(vmNetworks, wanted.name)?.row, world.get(workloads, id)?.row.spec.template.vm?.network];
+  const network = world.get(vmNetworks, wanted.name)?.row;
+  const before = world.get(workloads, id)?.row.spec.template.vm?.network;
   if (network === undefined) return noNetwork(wanted.name);
   const [mac, choice] = (["mac", "address"] as const).map((key) =>
     before?.name === wanted.name && before[key] === wanted[key] ? undefined : wanted[key],

@@ -93,7 +93,8 @@ function keepsNic(world: World, { wanted, spec }: WorkloadRow, slot: string): bo
  * can make its node find any: by its guest agent, or by asking the site's server under another's client id.
  */
 export function explainRefusedClaim(world: World, { workload, slot, tenant, nic, report }: PlacementRow): string | undefined {
-  const [claim, network] = [report?.state.found, nic && world.get(vmNetworks, nic.network)?.row];
+  const claim = report?.state.found;
+  const network = nic && world.get(vmNetworks, nic.network)?.row;
   if (claim === undefined || nic === undefined) return undefined;
   if (nic.address !== undefined) return `it was given ${nic.address}`;
   if (tenant !== undefined && claim.by === "guest") return "a tenant's machine needs a lease from the site's DHCP server";

@@ -94,7 +94,8 @@ function pathEvents(world: World, row: PlacementRow, paths: readonly VolumePaths
 /** Only the answer to its newest order releases a disk. */
 const diskEvents = (world: World, id: string, row: PlacementRow): readonly DomainEvent[] =>
   (row.disks ?? []).flatMap((disk): readonly DomainEvent[] => {
-    const [{ volume }, state] = [disk, answerTo(row, disk)?.state];
+    const { volume } = disk;
+    const state = answerTo(row, disk)?.state;
     if (disk.unplug !== undefined) return state === "unplugged" ? [PlacementDiskReleased.of(id, { volume })] : [];
     return state === "plugged" && world.get(volumes, volume)?.row.used === false ? [VolumeUsed.of(volume, {})] : [];
   });

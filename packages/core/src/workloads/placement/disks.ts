@@ -13,7 +13,8 @@ import type { PlacementRow } from "./state.ts";
 
 export function withDisks(world: World, template: Template, disks: readonly PluggedDisk[] = []): Template {
   const entries = disks.flatMap(({ volume, slot, generation, index }) => {
-    const [row, plug] = [world.get(volumes, volume)?.row, { slot, generation, index } satisfies Plug];
+    const row = world.get(volumes, volume)?.row;
+    const plug = { slot, generation, index } satisfies Plug;
     // No entry of a spec can have such a name.
     return row === undefined ? [] : { name: `+${volume}`, path: "", sizeBytes: row.sizeBytes, ...storageOf(row), volume, plug };
   });
@@ -57,7 +58,8 @@ export const answerTo = ({ report }: Pick<PlacementRow, "report">, { volume, ind
 
 /** A volume that is on its way in or out. A migration must wait for it, since both machines need the same devices. */
 export function findUnsettledDisk(row: PlacementRow): string | undefined {
-  const [disks, drives] = [row.disks ?? [], row.report?.state.machine?.disks ?? []];
+  const disks = row.disks ?? [];
+  const drives = row.report?.state.machine?.disks ?? [];
   const isSettled = (disk: PluggedDisk): boolean =>
     answerTo(row, disk)?.state === "plugged" && drives.some(({ id }) => id === pluggedDrive(disk.slot));
   return (disks.find((disk) => !isSettled(disk)) ?? row.report?.state.disks?.find(({ state }) => state === "waiting"))?.volume;

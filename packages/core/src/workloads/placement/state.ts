@@ -196,7 +196,8 @@ export function evolvePlacement(
       return { ...row, ...(row.exclusive !== true && { exclusive: true, exclusiveForDisks: true }), level: 6, disks };
     }
     case "PlacementDiskReleased": {
-      const [{ exclusive: _exclusive, exclusiveForDisks, ...shared }, disks] = [row, disksWithout(row, event.volume)];
+      const { exclusive: _exclusive, exclusiveForDisks, ...shared } = row;
+      const disks = disksWithout(row, event.volume);
       return { ...(exclusiveForDisks === true && disks.length === 0 ? shared : row), disks };
     }
     case "PlacementVolumeRebound": {

@@ -52,7 +52,8 @@ class Simulation {
   }
 
   tryMove(instance: Movable, source: Bidder, gainMin: number): Move | null {
-    const [{ node, ports = [] }, reservation] = [instance.placement.row, this.#loadOf(instance)];
+    const { node, ports = [] } = instance.placement.row;
+    const reservation = this.#loadOf(instance);
     const spread = this.#spreadOf(instance);
     // The instance must not count as its own sibling. It is counted again below, where it ends up.
     spread.add(node, -1);
@@ -68,8 +69,11 @@ class Simulation {
 
   /** The move to the best other node. Null if there is none, or if more of the workload's instances (siblings) are there than here. */
   #moveOf(instance: Movable, source: Bidder, spread: Spread): Move | null {
-    const [{ id }, { workload, slot }, reservation] = [instance.placement, instance.placement.row, this.#loadOf(instance)];
-    const [bid, winner] = [ownBid(this.#world, source, reservation), this.#winner(instance, spread)];
+    const { id } = instance.placement;
+    const { workload, slot } = instance.placement.row;
+    const reservation = this.#loadOf(instance);
+    const bid = ownBid(this.#world, source, reservation);
+    const winner = this.#winner(instance, spread);
     if (bid === null || winner === undefined) return null;
     const [to, score, siblings] = winner;
     if (siblings > spread.countAt(source)) return null;
@@ -93,8 +97,11 @@ class Simulation {
 
   #winner(instance: Movable, spread: Spread): Bid | undefined {
     const { placement, workload, needs, isLive } = instance;
-    const [{ node, ports = [] }, { spec }, reservation] = [placement.row, workload.row, this.#loadOf(instance)];
-    const [rules, order] = [poolRules(this.#world, spec.constraints.pool), bidOrder(workload.id)];
+    const { node, ports = [] } = placement.row;
+    const { spec } = workload.row;
+    const reservation = this.#loadOf(instance);
+    const rules = poolRules(this.#world, spec.constraints.pool);
+    const order = bidOrder(workload.id);
     let best: Bid | undefined;
     for (const name of this.#nodes) {
       const bidder = this.bidders.admit(name, spec.constraints, needs);

@@ -39,8 +39,11 @@ export const restMs = 600_000;
 export function shortlist(world: World, answers: Answers, now: number, liveOnly = false): Shortlist {
   const nodes = fullestFirst(world, answers);
   const instancesMax = Math.min(limits.instances, limits.pairs / nodes.length);
-  const [instances, settled] = [new Array<Movable>(), new Map<string, ReadonlySet<string>>()];
-  let [announced, rows, complete] = [new Set<string>(), 0, true];
+  const instances = new Array<Movable>();
+  const settled = new Map<string, ReadonlySet<string>>();
+  let announced = new Set<string>();
+  let rows = 0;
+  let complete = true;
   for (const node of nodes) {
     for (const placement of world.by(placements, "node", node)) {
       if (instances.length >= instancesMax || ++rows > limits.rows) return { instances, complete: false };

@@ -16,7 +16,8 @@ import { claimedIds } from "./volume-claims.ts";
 export const auctionRules = [
   DecideAuctions.decidedBy((world, command, { at, bits }) => {
     const batch = new Batch(world, command, bits, at);
-    const [seen, undecided] = [new Set<string>(), new Array<number>()];
+    const seen = new Set<string>();
+    const undecided = new Array<number>();
     for (const lot of command.lots) {
       const selection = command.selections[lot.selection];
       if (batch.isFull || selection === undefined || seen.has(lot.workload)) break;
@@ -38,7 +39,9 @@ function decideLot(batch: Batch, lot: Lot, selection: Selection, now: number): "
   const wanted = vacancies.flatMap(({ slot }) => claimedIds({ workload: workload.id, slot, spec: workload.row.spec }));
   if (wanted.some((volume) => batch.claimed.has(volume))) return "undecided";
   const auction = new WorkloadAuction(batch, workload, instances, selection);
-  const [tallies, counted, hopeless] = [new Tallies(), new Set<string | undefined>(), new Set<string>()];
+  const tallies = new Tallies();
+  const counted = new Set<string | undefined>();
+  const hopeless = new Set<string>();
   const firstAuction = batch.n;
   let asked = 0;
   const listed = new Set(vacancies);
@@ -67,7 +70,8 @@ function decideLot(batch: Batch, lot: Lot, selection: Selection, now: number): "
     asked += failure.asked;
     for (const tally of failure.others) tallies.add(tally, tally.nodes);
   }
-  const [before, reasons] = [batch.world.get(auctions, workload.id)?.row, tallies.list()];
+  const before = batch.world.get(auctions, workload.id)?.row;
+  const reasons = tallies.list();
   if (lot.patient && reasons.some(isUnheard)) return "undecided";
   if (counted.size === 0 && before !== undefined) batch.add(AuctionClosed.of(workload.id, {}));
   // A drain waits while the record says that a node is late, so it must learn when all have answered.

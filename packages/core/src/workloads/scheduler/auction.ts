@@ -63,7 +63,9 @@ export class WorkloadAuction {
 
   constructor(batch: Batch, workload: Workload, instances: readonly Instance[], selection: Selection) {
     const { spec } = workload.row;
-    [this.#batch, this.#workload, this.#spec] = [batch, workload, spec];
+    this.#batch = batch;
+    this.#workload = workload;
+    this.#spec = spec;
     this.#rules = poolRules(batch.world, spec.constraints.pool);
     this.#reservation = reservationIn(batch.world, spec.template);
     this.#needs = needsIn(batch.world, spec, workload.id);
@@ -207,7 +209,8 @@ export class WorkloadAuction {
   }
 
   #fieldOf({ nodes, others }: Selection, needs: readonly string[]): Field {
-    const [bidders, tallies] = [new Array<Bidder>(), new Tallies(others)];
+    const bidders = new Array<Bidder>();
+    const tallies = new Tallies(others);
     // A bid says nothing about a need that its request did not name.
     const wasAnnounced = needs.every((need) => this.#batch.announced.has(need));
     for (const name of nodes) {
@@ -220,7 +223,9 @@ export class WorkloadAuction {
   }
 
   #score({ bidders, others }: Field, pending: Contender, demand: Reservation, keptNode?: string) {
-    const [bids, short, tallies] = [new Array<Bid>(), new Array<Bidder>(), new Tallies(others)];
+    const bids = new Array<Bid>();
+    const short = new Array<Bidder>();
+    const tallies = new Tallies(others);
     let valid = 0;
     for (const bidder of bidders) {
       const { name, offer, account, profile } = bidder;
@@ -280,7 +285,8 @@ export class WorkloadAuction {
   #quotaExcess(pending: PendingInstance, demand: Reservation): Reason | null {
     const { tenant } = this.#spec;
     if (tenant === undefined) return null;
-    const [held, lost] = [charged(this.#batch.ledger.account("tenant", tenant), demand), this.#lostOf(pending)];
+    const held = charged(this.#batch.ledger.account("tenant", tenant), demand);
+    const lost = this.#lostOf(pending);
     return quotaExcess(this.#batch.world, tenant, lost === undefined ? held : charged(held, lost.row.reservation, -1));
   }
 
@@ -296,13 +302,16 @@ export class WorkloadAuction {
   }
 
   #award(id: string, n: number, pending: PendingInstance, { name: node, incarnation }: Bidder, offer?: NicOffer): void {
-    const [{ revision, run, dueAt }, { serial, refusals }, { tenant, type }] = [this.#workload.row, pending, this.#spec];
+    const { revision, run, dueAt } = this.#workload.row;
+    const { serial, refusals } = pending;
+    const { tenant, type } = this.#spec;
     const vlan = tenant === undefined ? null : (this.#batch.world.get(tenants, tenant)?.row.vlan ?? null);
     const generation = currentGeneration(this.#batch.world)?.generation ?? 1;
     // An older member would not tell the node that the job needs its lease.
     const singleton =
       (theCluster(this.#batch.world)?.row.featureLevel ?? 1) < 6 ? this.#spec.template.singleton : isSingleton(this.#spec);
-    const [lost, whenCutOff] = [this.#lostOf(pending), this.#whenCutOff(node)];
+    const lost = this.#lostOf(pending);
+    const whenCutOff = this.#whenCutOff(node);
     const disks = attachedDisks(this.#batch.world, `${this.#workload.id}.${pending.slot}`);
     const rebound = reboundOf(this.#batch.world, this.#claimantOf(pending));
     if (lost !== undefined) this.#batch.stop(lost, { reason: "replaced" });

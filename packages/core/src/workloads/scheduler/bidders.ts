@@ -66,7 +66,8 @@ function parseBidder(world: World, ledger: Ledger, name: string, answer: unknown
 
 /** Slots count from 1, in rows of `chassis-columns`. Without that label there is one row. */
 function baysAround({ profile: { labels } }: Candidate): readonly string[] {
-  const [slot, columns] = [Number(labels["slot"]), Number(labels["chassis-columns"]) || Infinity];
+  const slot = Number(labels["slot"]);
+  const columns = Number(labels["chassis-columns"]) || Infinity;
   if (labels["chassis"] === undefined || !Number.isInteger(slot)) return [];
   const rowOf = (of: number): number => Math.floor((of - 1) / columns);
   const beside = [slot - 1, slot + 1].filter((other) => rowOf(other) === rowOf(slot));

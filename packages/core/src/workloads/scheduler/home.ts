@@ -11,7 +11,8 @@ export const homePlacement = ({ template }: WorkloadSpec, placements: readonly P
 
 /** Undefined when any node may take it: it has never run, or an operator has given its node up or named others. */
 export function findHomeNode(world: World, spec: WorkloadSpec, placements: readonly Placement[]): string | undefined {
-  const [row, { nodes }] = [homePlacement(spec, placements)?.row, spec.constraints];
+  const row = homePlacement(spec, placements)?.row;
+  const { nodes } = spec.constraints;
   if (row === undefined || row.ended === "fenced" || (nodes.length > 0 && !nodes.includes(row.node))) return undefined;
   return findCandidate(world, row.node) === undefined && placementPresence(world, row) === "gone" ? undefined : row.node;
 }

@@ -100,7 +100,8 @@ export class Ledger {
   }
 
   isPortTaken(node: string, port: string): boolean {
-    const [world, key] = [this.#world, `${node}:${port}`];
+    const world = this.#world;
+    const key = `${node}:${port}`;
     const holders =
       world.countBy(placements, "port", key) + world.countBy(migrations, "port", key) + world.countBy(successors, "port", key);
     return this.#ports.has(key) || holders > 0;
@@ -108,7 +109,8 @@ export class Ledger {
 
   /** The proxy of an entrance would lose it to the instance at its next start. */
   isEntrancePort(node: string, port: string): boolean {
-    const [settings, [number = "", protocol]] = [this.#world.get(entrances, node)?.row.settings, port.split("/")];
+    const settings = this.#world.get(entrances, node)?.row.settings;
+    const [number = "", protocol] = port.split("/");
     if (settings === undefined || protocol !== "tcp") return false;
     return [settings.httpPort, settings.httpsPort].includes(Number(number)) || this.#world.countBy(routings, "port", number) > 0;
   }

@@ -40,7 +40,9 @@ export const migrationsMax = { inCluster: 5, ofNode: 2 } as const;
 
 /** After so many failed migrations a drain stops the machine, unless it {@link holdsUpDrain}. */
 const failuresMax = 2;
-const [retryMs, patientRetryMs, turnPollMs] = [5_000, 60_000, 1_000];
+const retryMs = 5_000;
+const patientRetryMs = 60_000;
+const turnPollMs = 1_000;
 
 /** What a migration's operation holds. */
 export const holdOf = (placement: string): string => `instance/${instanceOf(placement)}`;
@@ -58,7 +60,8 @@ export const volumesOfPlacement = (world: World, row: PlacementRow): readonly Vo
 
 /** Why it cannot migrate to any node, as a clause about the instance, or null. */
 export function whyImmovable(world: World, { row }: Placement): string | null {
-  const [template, owner] = [templateOf(world, row), world.get(workloads, row.workload)?.row];
+  const template = templateOf(world, row);
+  const owner = world.get(workloads, row.workload)?.row;
   if (template?.vm?.engine !== "qemu") return "only machines under QEMU migrate";
   if (row.workloadType !== "service") return `it is a ${row.workloadType}, and only services migrate`;
   if (row.stay === true) return "it has stay = true";
@@ -84,7 +87,8 @@ export const whyVolumesStay = (world: World, row: PlacementRow): string | null =
   volumesOfPlacement(world, row).flatMap((volume) => whyVolumeStays(world, volume) ?? [])[0] ?? null;
 
 function whyVolumeStays(world: World, volume: Volume): string | null {
-  const [{ id, row }, catalog] = [volume, world.get(catalogs, volume.id)?.row];
+  const { id, row } = volume;
+  const catalog = world.get(catalogs, volume.id)?.row;
   if (isShared(row.driver)) return null;
   const reader = readersOf(world, volume).find((each) => each.row.workload !== writerOf(volume));
   if (reader !== undefined) return `${instanceOf(reader.id)} reads its volume ${id}`;
@@ -204,7 +208,8 @@ export function planDeparture(
   placement: Placement,
   now: number,
 ): "migrate" | "cold" | "explain" | number {
-  const [{ id, row }, { template, onDrain }] = [placement, workload.row.spec];
+  const { id, row } = placement;
+  const { template, onDrain } = workload.row.spec;
   // Stopped now, it would be down until the other copy has caught up.
   if (volumesOfPlacement(world, row).some((volume) => findCopyBehind(world, volume, row.node))) return now + retryMs;
   if (template.vm === undefined) return "cold";
@@ -236,7 +241,8 @@ export function explainColdMove(world: World, { row: { spec } }: Workload, place
   const { id, row } = placement;
   if (spec.template.vm === undefined || spec.onDrain === "stop" || featureLevelOf(world) < 6) return [];
   const hasGuest = row.report === null ? row.arrival !== undefined : row.report.state.phase === "running";
-  const [why, fault] = [hasGuest ? whyImmovable(world, placement) : null, currentFault(world, row)];
+  const why = hasGuest ? whyImmovable(world, placement) : null;
+  const fault = currentFault(world, row);
   return why === null || why === fault?.why ? [] : [PlacementMigrationFailed.of(id, { why, failures: fault?.failures ?? 0 })];
 }
 

@@ -54,7 +54,8 @@ export type Obstacle = Reason & { readonly until?: number };
 const avoidedMs = 30_000;
 const foreignVolumeRetryMs = 2_000;
 const refusalsBeforeBackoff = 3;
-const [refusedMs, refusedMsMax] = [5_000, 900_000];
+const refusedMs = 5_000;
+const refusedMsMax = 900_000;
 /** An agent's report lists at most so many strays: placements that it runs, and of which the cluster has no row. */
 const straysMax = 100;
 
@@ -180,7 +181,8 @@ function volumeObstacle(
   const rival = findRival(world, volume);
   if (rival !== undefined) return `${rivalText(volume, rival)}; to go on there: ${choiceCommand(id, rival)}`;
   if (promotion !== null) return `the replica of ${id} is being promoted on ${replica?.node}`;
-  const [candidate, own] = [findCandidate(world, node), copyOn(volume.row, node)];
+  const candidate = findCandidate(world, node);
+  const own = copyOn(volume.row, node);
   if (own !== undefined && own.state !== "current") return `the copy of ${id} on its primary ${node} is behind`;
   const why =
     candidate === undefined || candidate.incarnation !== (own ?? candidate).incarnation

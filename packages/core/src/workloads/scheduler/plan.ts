@@ -135,7 +135,9 @@ class Planner {
   #whenCutOff: ReturnType<typeof cutOffChooser> | undefined;
 
   constructor(world: World, workload: Workload, instances: readonly Instance[], now: number) {
-    [this.#world, this.#workload, this.#now] = [world, workload, now];
+    this.#world = world;
+    this.#workload = workload;
+    this.#now = now;
     const { type, maxUnavailable } = workload.row.spec;
     this.#down = type === "job" ? [] : instances.filter((each) => this.#isDown(each));
     this.#budget = type === "job" ? Infinity : maxUnavailable - this.#down.length;
@@ -151,7 +153,8 @@ class Planner {
 
   /** A recovery can bring back a placement from before its volume went elsewhere. */
   #mayHaveStaleData({ row }: Placement, slot: string): boolean {
-    const [world, { id, row: workload }] = [this.#world, this.#workload];
+    const world = this.#world;
+    const { id, row: workload } = this.#workload;
     const data = isInherited(world, row.placed.index) ? volumesOf(world, id, slot, workload.spec.template.volumes) : [];
     return data.some((volume) => findRival(world, volume) !== undefined);
   }
@@ -264,7 +267,8 @@ class Planner {
   }
 
   #moveAway(instance: Instance, current: Placement): void {
-    const [departure, isAlone] = [planDeparture(this.#world, this.#workload, current, this.#now), instance.active.length === 1];
+    const departure = planDeparture(this.#world, this.#workload, current, this.#now);
+    const isAlone = instance.active.length === 1;
     if (departure === "cold" || departure === "explain")
       this.events.push(...explainColdMove(this.#world, this.#workload, current));
     if (departure === "explain") return;
@@ -313,7 +317,8 @@ class Planner {
    * do not count, so none waits for another that waits.
    */
   #outstaysClients(placement: Placement): boolean {
-    const [world, { node, slot }] = [this.#world, placement.row];
+    const world = this.#world;
+    const { node, slot } = placement.row;
     if (!this.#isDraining(placement) || !isReady(world, placement) || !this.#hasDataOn(node, slot)) return false;
     if (world.countBy(workloads, "uses", this.#workload.row.spec.service ?? this.#workload.id) === 0) return false;
     return world.by(placements, "node", node).some(({ row }) => {

@@ -19,7 +19,8 @@ export function awaitPreload(
   { id: name, row: workload }: Workload,
   { id, row }: Placement,
 ): { readonly order?: typeof PlacementPreloadOrdered.Type; readonly obstacle?: Obstacle } | null {
-  const [{ revision, spec }, report] = [workload, row.report?.state];
+  const { revision, spec } = workload;
+  const report = row.report?.state;
   // One that has never started has nothing to lose, and may be stuck in a download of its own.
   if (spec.template.stay !== true || report === undefined || report.phase === "starting") return null;
   const level = Math.min(featureLevelOf(world), world.get(agents, row.node)?.row.report?.state.level ?? 0);

@@ -32,7 +32,8 @@ export const retryMs = 15_000;
 
 export function showWorkload(world: World, workload: Workload, now: number): WorkloadShown {
   const plan = planWorkload(world, workload, now);
-  const [current, choose] = [new Set(currentOf(plan)), cutOffChooser(world, workload)];
+  const current = new Set(currentOf(plan));
+  const choose = cutOffChooser(world, workload);
   const earlier = plan.instances.flatMap(({ placements }) => placements.filter((each) => !current.has(each)));
   const attachedVolumes = world
     .by(volumes, "user", workload.id)
@@ -73,7 +74,8 @@ function showCutOff(row: PlacementRow, choose: ReturnType<typeof cutOffChooser>)
 function showMigration(world: World, workload: Workload, placement: Placement): Partial<InstanceShown> {
   const { id, row } = placement;
   if (workload.row.spec.template.kind !== "vm" || row.ended !== null) return {};
-  const [operation, fault] = [migrationOf(world, id) ?? null, row.migrationFault?.why ?? null];
+  const operation = migrationOf(world, id) ?? null;
+  const fault = row.migrationFault?.why ?? null;
   const holds = holdsUpDrain(world, workload, row);
   const rootDisk = holds ? "kept" : "lost";
   const root = hasScratchRoot(workload.row.spec.template) ? ({ rootDisk } as const) : {};
@@ -162,7 +164,8 @@ export function showInstance(world: World, placement: Placement): InstanceShown 
   const { id, row } = placement;
   const { workload, node, revision, run, placed, since } = row;
   const { health = "unknown", restarts = 0, exit = null, message = "", unenforced = [] } = row.report?.state ?? {};
-  const [state, addresses] = [derivePhase(world, row), listAddresses(world, row)];
+  const state = derivePhase(world, row);
+  const addresses = listAddresses(world, row);
   const bridged = showNic(world, row);
   return {
     name: `${workload}.${row.slot}`,

@@ -55,7 +55,8 @@ export function volumesRefusal(world: World, workload: string, spec: WorkloadSpe
     workload,
     ...template.volumes.map(({ from = workload, volume }) => volume ?? from.split(".", 1).join()),
   ])) {
-    const [other, named] = [world.get(workloads, name)?.row.spec, world.by(volumes, "name", name)];
+    const other = world.get(workloads, name)?.row.spec;
+    const named = world.by(volumes, "name", name);
     if ((other !== undefined && other.tenant !== tenant) || named.some(({ row }) => row.tenant !== (tenant ?? null)))
       return reject("conflict", `the name ${name} is taken`, "choose another");
     for (const volume of named) {
@@ -68,7 +69,8 @@ export function volumesRefusal(world: World, workload: string, spec: WorkloadSpe
 }
 
 function changeRefusal(world: World, volume: Volume, entry: Entry): Rejection | null {
-  const [{ id, row }, mismatch] = [volume, storageMismatch(volume, entry)];
+  const { id, row } = volume;
+  const mismatch = storageMismatch(volume, entry);
   const place = entry.location === undefined ? "" : ` --location ${entry.location}`;
   const move = `first: aether volume migrate ${id} --driver ${entry.driver}${place}`;
   if (mismatch !== null) return reject("conflict", mismatch, isReader(entry) ? "name the same driver and location" : move);

@@ -66,7 +66,9 @@ export function findCopyBehind(world: World, { row }: Volume, node: string): str
  * instance must have ended. Silence proves neither.
  */
 export function promotionRefusal(world: World, volume: Volume): Rejection | null {
-  const [{ id }, { node, replica, wanted }, rival] = [volume, volume.row, findRival(world, volume)];
+  const { id } = volume;
+  const { node, replica, wanted } = volume.row;
+  const rival = findRival(world, volume);
   const show = `see: aether volume show ${id}`;
   if (rival !== undefined) return reject("conflict", rivalText(volume, rival), `first: ${choiceCommand(id, rival)}`);
   if (wanted === "deleted") return reject("conflict", `volume ${id} is being deleted`, show);
@@ -91,7 +93,8 @@ export function promotionRefusal(world: World, volume: Volume): Rejection | null
 
 /** The text about the replica that is appended to the reason why an instance waits for the volume's node. */
 export function replicaAdvice(world: World, volume: Volume, now: number): string {
-  const [{ id, row }, lossMs] = [volume, estimateLossMs(world, volume, now)];
+  const { id, row } = volume;
+  const lossMs = estimateLossMs(world, volume, now);
   const peers = peersOf(row);
   const current = peers.find((copy) => isCurrent(world, copy));
   if (current !== undefined)

@@ -25,7 +25,8 @@ export function findRival(world: World, volume: Volume): Rival | undefined {
   const { id, row } = volume;
   const claimants = world.by(agents, "promoted", id);
   if (claimants.length === 0 || row.wanted !== "kept" || isShared(row.driver)) return undefined;
-  const [generation, spec] = [currentGeneration(world)?.generation ?? 1, world.get(workloads, writerOf(volume))?.row.spec];
+  const generation = currentGeneration(world)?.generation ?? 1;
+  const spec = world.get(workloads, writerOf(volume))?.row.spec;
   const couldRun = (node: string): boolean => {
     const candidate = findCandidate(world, node);
     return candidate !== undefined && (spec === undefined || mismatch(candidate, spec.constraints) === null);

@@ -26,7 +26,8 @@ export const secretRules = (grants: readonly SecretGrant[]): readonly CommandTyp
   SetSecret.decidedBy((world, { id, sealed }, context) => {
     const refusal = callerRefusal(world, id, context);
     if (refusal !== null) return refusal;
-    const [tenant, row] = [owningTenant(id), world.get(secrets, id)?.row];
+    const tenant = owningTenant(id);
+    const row = world.get(secrets, id)?.row;
     if (tenant !== undefined && world.get(tenants, tenant) === undefined)
       return reject("not_found", `there is no tenant ${tenant}`, `to create it: aether tenant set ${tenant}`);
     if (isSameJson(row?.sealed, sealed)) return { events: [] };

@@ -38,7 +38,8 @@ export function toRemoteCheck(template: Template): RemoteCheck | undefined {
   const check = template.readiness ?? template.health;
   const declared = check === undefined || check.type === "exec" ? undefined : portOfCheck(template, check);
   if (check === undefined || declared === undefined) return undefined;
-  const [{ timeoutMs, path = "/", headers = {} }, port] = [check, declared.name];
+  const { timeoutMs, path = "/", headers = {} } = check;
+  const port = declared.name;
   if (check.type === "tcp" || Object.values(headers).some((text) => text.includes("${"))) return { port, timeoutMs };
   // Other nodes get the checks of many workloads in one frame, which no tenant must be able to overfill.
   if (JSON.stringify([path, headers]).length > remoteBytesMax) return { port, timeoutMs };

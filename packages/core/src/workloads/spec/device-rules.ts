@@ -17,7 +17,8 @@ export const deviceKeys = {
 
 export function* deviceFaults(template: Template): Iterable<Fault> {
   const { vm, volumes } = template;
-  const [root, kept] = [rootWithoutFiles(template), volumes.find(({ path }) => path === firmwarePath)];
+  const root = rootWithoutFiles(template);
+  const kept = volumes.find(({ path }) => path === firmwarePath);
   if (root !== undefined && kept === undefined)
     yield {
       path: ["volumes", volumes.indexOf(root), "driver"],

@@ -20,7 +20,8 @@ type Faults = Iterable<SpecFault>;
 /** A node that loses its lease has 10 s to end its singletons. */
 const singletonGraceMsMax = 8_000;
 /** A need is a capability that a node must have. A bid names those that its node lacks, of a whole batch, and must fit into one frame. */
-const [needsMax, needBytesMax] = [200, 1_100];
+const needsMax = 200;
+const needBytesMax = 1_100;
 
 export const jsonBytes = (value: unknown): number => Buffer.byteLength(JSON.stringify(value));
 

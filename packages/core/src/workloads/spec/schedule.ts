@@ -8,7 +8,8 @@ import type { WorkloadSpec } from "./spec.ts";
 
 type Schedule = NonNullable<WorkloadSpec["schedule"]>;
 
-const [hourMs, dayMs] = [3_600_000, 86_400_000];
+const hourMs = 3_600_000;
+const dayMs = 86_400_000;
 /** The rarest day, a fifth weekday in February, can be 40 years away. */
 const monthsMax = 41 * 12;
 
@@ -51,14 +52,18 @@ function nextPlain(cron: string, timeZone: string, after: number): number | null
 
 /** Within one month, special days are a plain list of days. */
 function nextByMonth(fields: readonly string[], timeZone: string, after: number): number | null {
-  const [time, [days = "", months = "", weekdays = ""]] = [fields.slice(0, -3).join(" "), fields.slice(-3)];
-  const [isDue, dueMonths] = [dayRule(days, weekdays), Cron.parseUnsafe(`0 0 * ${months} *`).months];
+  const time = fields.slice(0, -3).join(" ");
+  const [days = "", months = "", weekdays = ""] = fields.slice(-3);
+  const isDue = dayRule(days, weekdays);
+  const dueMonths = Cron.parseUnsafe(`0 0 * ${months} *`).months;
   // A zone's month begins and ends within a day of UTC's.
   const from = DateTime.startOf(DateTime.makeUnsafe(after - dayMs), "month");
   for (let ahead = 0; ahead < monthsMax; ahead++) {
     const first = DateTime.add(from, { months: ahead });
-    const [start, end] = [DateTime.toEpochMillis(first), DateTime.toEpochMillis(DateTime.add(first, { months: 1 }))];
-    const [{ month, weekDay }, last] = [DateTime.toPartsUtc(first), (end - start) / dayMs];
+    const start = DateTime.toEpochMillis(first);
+    const end = DateTime.toEpochMillis(DateTime.add(first, { months: 1 }));
+    const { month, weekDay } = DateTime.toPartsUtc(first);
+    const last = (end - start) / dayMs;
     if (dueMonths.size > 0 && !dueMonths.has(month)) continue;
     const all = Array.from({ length: last }, (_, at): Day => ({ day: at + 1, weekday: (weekDay + at) % 7, last }));
     const due = all.filter(isDue).map(({ day }) => day);

@@ -47,7 +47,8 @@ export const tenantRules = [
       OperatorRevoked.of(name, { reason: "the tenant was removed" }),
     );
     for (const { id: digest, row } of world.by(artifacts, "tenant", id)) {
-      const [own, [user]] = [row.tags.filter((tag) => tenantOf(tag) === id), findUsers(world, digest)];
+      const own = row.tags.filter((tag) => tenantOf(tag) === id);
+      const [user] = findUsers(world, digest);
       if (user !== undefined && own.length === row.tags.length)
         return reject(
           "conflict",

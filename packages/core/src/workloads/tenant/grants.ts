@@ -33,7 +33,8 @@ export const hasGrants = ({ policy }: Tenant): boolean => grantKeys.some((key) =
  * there were grants or from an operator.
  */
 export function specGrantRefusal(world: World, caller: Identity, id: string, spec: WorkloadSpec): Rejection | null {
-  const [tenant, before] = [tenantOf(caller), world.get(workloads, id)?.row.spec];
+  const tenant = tenantOf(caller);
+  const before = world.get(workloads, id)?.row.spec;
   if (tenant === undefined) return null;
   const held = before === undefined ? [] : fixedPortsOf(before.template).map(({ port, protocol }) => portKey(port, protocol));
   const taken = fixedPortsOf(spec.template).find(
@@ -88,7 +89,8 @@ export function grantsRefusal(world: World, id: string, tenant: Tenant): Rejecti
 }
 
 function refusal(world: World, tenant: string, claims: readonly Claim[], held: readonly Claim[]): Rejection | null {
-  const [grants, kept] = [world.get(tenants, tenant)?.row.policy ?? {}, new Set(held.map(({ text }) => text))];
+  const grants = world.get(tenants, tenant)?.row.policy ?? {};
+  const kept = new Set(held.map(({ text }) => text));
   const lacking = claims.filter(({ text, isGranted }) => !kept.has(text) && !isGranted(grants));
   if (lacking[0] === undefined || !isInForce(world)) return null;
   return reject(

@@ -37,7 +37,8 @@ const isAway = (world: World, { row }: Placement, { spec }: WorkloadRow): boolea
   isActive(row) && (spec.type === "daemon" || row.stay === true) && placementPresence(world, row) === "lost";
 
 function isFailing(world: World, placement: Placement, workload: WorkloadRow, now: number): boolean {
-  const [{ row }, { run, spec }] = [placement, workload];
+  const { row } = placement;
+  const { run, spec } = workload;
   const report = row.report?.state;
   if (row.ended === "failed") return row.stop === null && !row.retired && report?.run === run;
   if (!isActive(row) || isAway(world, placement, workload)) return false;

@@ -128,7 +128,8 @@ export const declareRefusal = (
 
 /** What holds only for a tenant's people. */
 function tenantRefusal(world: World, actor: Identity, id: string, spec: WorkloadSpec): Rejection | null {
-  const [tenant, row] = [tenantOf(actor), world.get(workloads, id)?.row];
+  const tenant = tenantOf(actor);
+  const row = world.get(workloads, id)?.row;
   if (tenant === undefined) return null;
   if (spec.tenant !== tenant)
     return reject("forbidden", `you may run workloads only for tenant ${tenant}`, "leave the tenant out of the file");

@@ -30,10 +30,8 @@ function under(policy: RowOf<typeof servicePolicies>, spec: WorkloadSpec): Workl
       ? policy.classes
       : own.classes.filter((name) => policy.classes.length === 0 || policy.classes.includes(name));
   if (classes.length === 0 && own.classes.length > 0) return `allows only the classes ${policy.classes.join(", ")}`;
-  const [labels, notLabels] = [
-    { ...own.labels, ...policy.labels },
-    { ...own.notLabels, ...policy.notLabels },
-  ];
+  const labels = { ...own.labels, ...policy.labels };
+  const notLabels = { ...own.notLabels, ...policy.notLabels };
   const clash = [
     ...Object.keys(own.labels).filter((key) => labels[key] !== own.labels[key]),
     ...Object.keys(own.notLabels).filter((key) => notLabels[key] !== own.notLabels[key]),

@@ -36,14 +36,16 @@ const defaultDriver = "qcow2";
 const placesTriedMax = 16;
 
 export async function createVolume(aether: Aether, request: CreateVolumeRequest, signal: AbortSignal): Promise<object> {
-  const [id, asked] = [volumeIdOf(request.name), parseRequest(request)];
+  const id = volumeIdOf(request.name);
+  const asked = parseRequest(request);
   const places = await listPlaces(aether, request.accessibilityRequirements);
   const known = await readUnlessDeleting(aether, id, signal);
   if (known !== undefined) refuseIncompatible(known, asked, request.capacityRange, places);
   const resumed = known && (await awaitReady(aether, id, signal));
   if (typeof resumed === "object") return { volume: describe(resumed, places) };
   const { sizeBytes, nodes } = await plan(aether, asked, request.capacityRange, places);
-  const [lacks, tried] = [[resumed ?? []].flat(), nodes.findIndex((node) => known && node === known.standalone?.requestedNode)];
+  const lacks = [resumed ?? []].flat();
+  const tried = nodes.findIndex((node) => known && node === known.standalone?.requestedNode);
   // On another node than the scheduler's choice, the pod may never run, or its other volumes may be apart. Refused, it chooses again.
   const isChosen = (request.accessibilityRequirements?.preferred.length ?? 0) > 0;
   for (const node of nodes.slice(tried + 1, isChosen ? 1 : placesTriedMax)) {
@@ -110,7 +112,8 @@ function refuseIncompatible(
   range: CapacityRange | null,
   places: readonly Place[] | undefined,
 ) {
-  const [{ driver, location, node, sizeBytes }, origin] = [volume, volume.standalone?.origin];
+  const { driver, location, node, sizeBytes } = volume;
+  const origin = volume.standalone?.origin;
   const differences = {
     size: !isInRange(sizeBytes, range),
     driver: (asked.driver ?? driver) !== driver,
@@ -158,7 +161,8 @@ async function awaitReady(aether: Aether, id: string, signal: AbortSignal): Prom
 }
 
 function describe(volume: VolumeShown, places: readonly Place[] = []): object {
-  const [topology, origin] = [topologyOf(volume), volume.standalone?.origin];
+  const topology = topologyOf(volume);
+  const origin = volume.standalone?.origin;
   const instance = topology.length === 0 ? undefined : places.find(({ node }) => node === volume.node)?.instance;
   return {
     volumeId: volume.id,

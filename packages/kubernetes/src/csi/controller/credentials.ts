@@ -14,7 +14,8 @@ export async function followAccess(path: string, secret?: { kube: KubeClient; na
   }
   let current: { readonly file: Buffer; readonly aether: Aether } | undefined;
   async function connect(): Promise<Aether> {
-    const [file, renewed] = [await readFile(path), await readFile(join(dirname(path), renewedKey), "utf8").catch(() => "")];
+    const file = await readFile(path);
+    const renewed = await readFile(join(dirname(path), renewedKey), "utf8").catch(() => "");
     if (current?.file.equals(file) === true) return current.aether;
     current = { file, aether: connectAether(withRenewal(parseAccess(file, path), renewed), keep) };
     return current.aether;

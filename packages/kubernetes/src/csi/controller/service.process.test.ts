@@ -114,7 +114,8 @@ describe.skipIf(!canRunGuests)("the controller", { timeout: 500_000 }, () => {
   });
 
   it("makes one volume for a name of any length, and lists it until it is deleted", async () => {
-    const [claim, long] = [`pvc-${randomUUID()}`, `Long name ${"é".repeat(59)}`];
+    const claim = `pvc-${randomUUID()}`;
+    const long = `Long name ${"é".repeat(59)}`;
     const made = [await create(claim, { capacityRange: undefined }), await create(long), await create("foreign")];
     const [first = "", second = "", third = ""] = made.map(({ volumeId }) => volumeId).toSorted();
     expect([made[0], await create(long), made[2]?.volumeId]).toEqual([
@@ -156,7 +157,8 @@ describe.skipIf(!canRunGuests)("the controller", { timeout: 500_000 }, () => {
   });
 
   it("takes snapshots of a volume that was never used, lists them, and keeps the volume for them", async () => {
-    const [one, other] = [(await create("unused")).volumeId, (await create("unused too")).volumeId];
+    const one = (await create("unused")).volumeId;
+    const other = (await create("unused too")).volumeId;
     const long = await snap("S".repeat(128), one);
     expect(long).toMatchObject({
       sourceVolumeId: one,

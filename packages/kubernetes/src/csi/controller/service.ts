@@ -66,7 +66,8 @@ const listCalls = (locks: Locks): Readonly<Record<string, Call>> => ({
   DeleteVolume: async (aether, { volumeId: id }: Request) =>
     locks.hold([required(id, "a volume id"), snapshotsOf(id)], () => deleteVolume(aether, id)),
   async ControllerPublishVolume(aether, request: Request, signal) {
-    const [id, instance] = [required(request.volumeId, "a volume id"), required(request.nodeId, "a node id")];
+    const id = required(request.volumeId, "a volume id");
+    const instance = required(request.nodeId, "a node id");
     checkCapability(request.volumeCapability);
     await locks.hold([id], () => publish(aether, id, instance, signal));
     return {};
@@ -76,7 +77,8 @@ const listCalls = (locks: Locks): Readonly<Record<string, Call>> => ({
     return {};
   },
   async ControllerExpandVolume(aether, request: Request, signal) {
-    const [id, range] = [required(request.volumeId, "a volume id"), required(request.capacityRange, "a capacity range")];
+    const id = required(request.volumeId, "a volume id");
+    const range = required(request.capacityRange, "a capacity range");
     const isBlock = request.volumeCapability !== null && checkCapability(request.volumeCapability).block !== null;
     return { capacityBytes: await locks.hold([id], () => expand(aether, id, range, signal)), nodeExpansionRequired: !isBlock };
   },

@@ -9,7 +9,8 @@ import { CsiError } from "../protocol/messages.ts";
 import { findDisk, type Disk } from "./disks.ts";
 import { runProgram } from "./program.ts";
 
-const [blockBytes, MiB] = [4_096, 2 ** 20];
+const blockBytes = 4_096;
+const MiB = 2 ** 20;
 /** In the disk's last block while it is being formatted, since an interrupted mke2fs leaves a disk that is neither blank nor ext4. */
 const mark = Buffer.from("csi.aether.infra: this disk was blank, and is being formatted\n".padEnd(blockBytes, "\0"));
 
@@ -20,7 +21,8 @@ export async function prepareFileSystem(disk: Disk, isReadOnly: boolean): Promis
     // While it is open, no other disk can get its name.
     if ((await findDisk(disk.volume))?.name !== disk.name)
       throw new CsiError("ABORTED", `${disk.volume} was unplugged meanwhile`);
-    const [superblock, markAt] = [await readSuperblock(handle), (Math.floor(disk.bytes / blockBytes) - 1) * blockBytes];
+    const superblock = await readSuperblock(handle);
+    const markAt = (Math.floor(disk.bytes / blockBytes) - 1) * blockBytes;
     // Once it has been mounted, the last block may be part of a file.
     const isUnfinished = superblock?.wasMounted !== true && (await read(handle, markAt, blockBytes)).equals(mark);
     // Exit code 4: errors are left. One above 4 is no finding, such as a feature that e2fsck does not know.

@@ -198,7 +198,8 @@ describe.skipIf(!canMount)("the node plugin", { timeout: 120_000 }, () => {
 
   it("gives a raw disk as it is", async () => {
     const { stage, publish } = plug("raw", "printf mine >$disk");
-    const [volumeCapability, where] = [rawBlock, { volumeId: "raw", volumePath: publish.targetPath }];
+    const volumeCapability = rawBlock;
+    const where = { volumeId: "raw", volumePath: publish.targetPath };
     await driver.call("NodeStageVolume", { ...stage, volumeCapability });
     for (let times = 0; times < 2; times++) await driver.call("NodePublishVolume", { ...publish, volumeCapability });
     expect(inside(`head -c 4 '${publish.targetPath}'`)).toBe("mine");

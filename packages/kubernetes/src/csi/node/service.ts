@@ -56,7 +56,8 @@ function checkPath(path: string, field: string): string {
 async function stage(request: Request, signal: AbortSignal): Promise<void> {
   const path = checkPath(request.stagingTargetPath, "a staging path");
   const { mount: asked, accessMode } = checkCapability(request.volumeCapability);
-  const [disk, found] = [await awaitDisk(request.volumeId, signal), await findMount(path)];
+  const disk = await awaitDisk(request.volumeId, signal);
+  const found = await findMount(path);
   if (found !== undefined && (asked === null || !isFileSystemOf(found, disk)))
     throw new CsiError("ALREADY_EXISTS", `something else is mounted at ${path}`);
   if (asked === null) return;
@@ -76,7 +77,9 @@ async function publish(request: Request, signal: AbortSignal): Promise<void> {
   const { mount: asked, accessMode } = checkCapability(request.volumeCapability);
   const staging = request.stagingTargetPath;
   if (staging === "") throw new CsiError("FAILED_PRECONDITION", "the request lacks a staging path");
-  const [disk, staged, found] = [await awaitDisk(request.volumeId, signal), await findMount(staging), await findMount(path)];
+  const disk = await awaitDisk(request.volumeId, signal);
+  const staged = await findMount(staging);
+  const found = await findMount(path);
   const isOwn = (each: Mount): boolean => (asked === null ? isDeviceOf : isFileSystemOf)(each, disk);
   // A pod that got the empty folder would write to the machine's root disk.
   if (asked !== null && (staged === undefined || !isOwn(staged)))
@@ -119,7 +122,8 @@ async function measure(request: Request): Promise<object> {
 }
 
 async function locate({ volumeId, volumePath }: Request): Promise<{ readonly disk: Disk; readonly isBlock: boolean }> {
-  const [id, path] = [required(volumeId, "a volume id"), required(volumePath, "a volume path")];
+  const id = required(volumeId, "a volume id");
+  const path = required(volumePath, "a volume path");
   const [disk, found] = await Promise.all([findDisk(id), findMount(path)]);
   if (disk === undefined || found === undefined || !(isFileSystemOf(found, disk) || isDeviceOf(found, disk)))
     throw new CsiError("NOT_FOUND", `volume ${id} is not at ${path}`);

@@ -13,7 +13,8 @@ import { defineService } from "./wire.ts";
 export type Handler<Request = never> = (request: Request, signal: AbortSignal) => object | Promise<object>;
 export type Service = Readonly<Record<string, Handler>>;
 
-const [callMsMax, graceMs] = [300_000, 20_000];
+const callMsMax = 300_000;
+const graceMs = 20_000;
 
 /** `services` by their full names. Resolves with the function that stops it, which lets calls finish for a while. */
 export async function serve(socket: string, services: Readonly<Record<string, Service>>): Promise<() => Promise<void>> {
@@ -32,7 +33,8 @@ export async function serve(socket: string, services: Readonly<Record<string, Se
 const answerWith =
   (name: string, handler: Handler): handleUnaryCall<never, object> =>
   (call, answer) => {
-    const [over, leftMs] = [new AbortController(), Math.min(callMsMax, Number(call.getDeadline()) - Date.now())];
+    const over = new AbortController();
+    const leftMs = Math.min(callMsMax, Number(call.getDeadline()) - Date.now());
     // The caller should learn what the call waits for, and not only that its time is up.
     const timer = setTimeout(() => over.abort(), Math.max(0, leftMs - Math.min(1_000, leftMs / 10)));
     call.on("cancelled", () => over.abort());
@@ -40,7 +42,8 @@ const answerWith =
       try {
         answer(null, await handler(call.request, over.signal));
       } catch (error) {
-        const [code, details] = [error instanceof CsiError ? error.code : status.INTERNAL, errorText(error)];
+        const code = error instanceof CsiError ? error.code : status.INTERNAL;
+        const details = errorText(error);
         log("warn", "call-failed", { call: name, code: status[code], error: details });
         answer({ code, details });
       } finally {

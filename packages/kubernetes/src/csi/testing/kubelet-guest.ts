@@ -27,7 +27,8 @@ cp "$kept" overlay.ko`;
 
 /** Returns the path of the disk. */
 export function buildNodeDisk(folder: string, kube: KubeCluster): string {
-  const [root, disk] = [join(folder, "node-root"), join(folder, "node.raw")];
+  const root = join(folder, "node-root");
+  const disk = join(folder, "node.raw");
   mkdirSync(join(root, "images"), { recursive: true });
   execFileSync("sh", ["-ec", unpack, "sh", imageFiles["initrd"] ?? "", cache], { cwd: root, stdio: "pipe" });
   const config = { Cmd: ["/bin/sleep", "86400"], Env: ["PATH=/bin"] };

@@ -51,7 +51,8 @@ async function run(): Promise<number> {
 
 /** The example guest, the image's files, csi-sanity and the tenant's credentials. Returns its path. */
 function buildDisk(): string {
-  const [root, disk] = [join(cluster.operator.folder, "root"), join(cluster.operator.folder, "root.raw")];
+  const root = join(cluster.operator.folder, "root");
+  const disk = join(cluster.operator.folder, "root.raw");
   mkdirSync(root);
   execFileSync("sh", ["-ec", 'busybox cpio -id <"$1"', "sh", imageFiles["initrd"] ?? ""], { cwd: root, stdio: "pipe" });
   fillImage(join(import.meta.dirname, "../../../../.."), root);

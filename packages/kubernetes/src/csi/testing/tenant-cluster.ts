@@ -29,7 +29,8 @@ export class TenantCluster {
 
   /** `settings`: more lines of its file. */
   async runMachine(name: string, settings: string): Promise<void> {
-    const [path, { vmlinuz, initrd }] = [join(this.operator.folder, `${name}.toml`), imageFiles];
+    const path = join(this.operator.folder, `${name}.toml`);
+    const { vmlinuz, initrd } = imageFiles;
     writeFileSync(path, `name = "${name}"\ntenant = "shop"\nkernel = "${vmlinuz}"\ninitrd = "${initrd}"\n${settings}\n`);
     await this.aether("run", path);
   }

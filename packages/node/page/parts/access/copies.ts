@@ -33,7 +33,8 @@ export async function listFolder({ workload, placement }: Target, path: string, 
 /** A folder is saved as a tar archive. */
 export async function download({ workload, ...where }: Target, path: string, watch: Watch): Promise<void> {
   const archive = await exchange(workload, { t: "download", ...where, path }, new Blob(), copyBytesMax, watch);
-  const [file, name] = [await unpackFile(archive), path.split("/").findLast((part) => /[^.]/.test(part)) ?? workload];
+  const file = await unpackFile(archive);
+  const name = path.split("/").findLast((part) => /[^.]/.test(part)) ?? workload;
   // Without this type a browser might show the file as a page of the dashboard's origin.
   const href = URL.createObjectURL(new Blob([file ?? archive], { type: "application/octet-stream" }));
   Object.assign(document.createElement("a"), { href, download: file === null ? `${name}.tar` : name }).click();
@@ -60,7 +61,8 @@ async function exchange(
   { signal, onBytes }: Watch,
 ): Promise<Blob> {
   const output: Blob[] = [];
-  let [bytes, errors] = [0, ""];
+  let bytes = 0;
+  let errors = "";
   const stream = new InstanceStream(workload, request, (piece, channel) => {
     if (channel === 2) errors = (errors + new TextDecoder().decode(piece)).slice(0, 500);
     else if ((bytes += piece.length) > bytesMax) stream.close();

@@ -11,7 +11,8 @@ HTMLSpanElement.prototype.setAttribute = function (this: HTMLElement, name: stri
 
 /** Each `<style>` that `open` makes becomes a style sheet of the document. Returns what removes those again. */
 export function withAdoptedStyles(open: () => void): () => void {
-  const [sheets, create] = [new Array<CSSStyleSheet>(), document.createElement.bind(document)];
+  const sheets = new Array<CSSStyleSheet>();
+  const create = document.createElement.bind(document);
   const createElement = (tag: string): HTMLElement => {
     if (tag !== "style") return create(tag);
     const sheet = new CSSStyleSheet();

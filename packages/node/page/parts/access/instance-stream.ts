@@ -30,8 +30,10 @@ export class InstanceStream {
 
   constructor(workload: string, request: AccessRequest | ConsoleRequest, consume: Consumer) {
     const socket = (this.#socket = openSocket(apiPaths.access.exec(workload)));
-    const [opened, exited] = [Promise.withResolvers<void>(), Promise.withResolvers<number>()];
-    [this.opened, this.exited] = [opened.promise, exited.promise];
+    const opened = Promise.withResolvers<void>();
+    const exited = Promise.withResolvers<number>();
+    this.opened = opened.promise;
+    this.exited = exited.promise;
     socket.binaryType = "arraybuffer";
     socket.addEventListener("open", () => this.tell({ ...request, ...(state.live?.status.stale === true && { stale: true }) }));
     socket.addEventListener("close", () => {
@@ -40,7 +42,8 @@ export class InstanceStream {
     });
     socket.addEventListener("message", ({ data }: MessageEvent<string | ArrayBuffer>) => {
       if (typeof data !== "string") {
-        const [channel, bytes] = [new Uint8Array(data)[0]!, new Uint8Array(data, 1)];
+        const channel = new Uint8Array(data)[0]!;
+        const bytes = new Uint8Array(data, 1);
         if (bytes.length > 0)
           void Promise.resolve(consume(bytes, channel)).then(() => this.tell({ t: "credit", channel, bytes: bytes.length }));
         return;

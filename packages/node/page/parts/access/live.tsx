@@ -34,12 +34,14 @@ type Phase<Controls> = { readonly tone: Tone; readonly text: string; readonly co
 const connecting = { tone: "busy", text: "Connecting…" } as const;
 
 export function Live<Controls>({ label, instance, load, exitText, follows = false, tools }: LiveProps<Controls>) {
-  const [box, bar] = [useRef<HTMLDivElement>(null), useRef<HTMLDivElement>(null)];
+  const box = useRef<HTMLDivElement>(null);
+  const bar = useRef<HTMLDivElement>(null);
   const [phase, setPhase] = useState<Phase<Controls>>(connecting);
   const [attempt, setAttempt] = useState(0);
   const { placement, node, run, restarts, state } = instance;
   useEffect(() => {
-    let [isOver, connection] = [false, undefined as Connection<Controls> | undefined];
+    let isOver = false;
+    let connection = undefined as Connection<Controls> | undefined;
     const show = (next: Phase<Controls>): void => (isOver ? undefined : setPhase(next));
     const hold = async (): Promise<void> => {
       const { connect } = await load();

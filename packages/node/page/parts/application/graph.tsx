@@ -9,10 +9,13 @@ import { Card, Mark } from "../basics.tsx";
 /** No service has a capital letter in its name. */
 const visitors = "Visitors";
 /** In CSS pixels. */
-const [boxHeight, rowHeight, boxWidthMin] = [48, 80, 100];
+const boxHeight = 48;
+const rowHeight = 80;
+const boxWidthMin = 100;
 
 export function Graph({ application: { services } }: { readonly application: Application }) {
-  const [jobs, routed] = [services[0]?.jobs ?? [], services.filter(({ routes }) => routes.length > 0).map(({ name }) => name)];
+  const jobs = services[0]?.jobs ?? [];
+  const routed = services.filter(({ routes }) => routes.length > 0).map(({ name }) => name);
   const uses = new Map([
     ...(routed.length > 0 ? [[visitors, routed] as const] : []),
     ...[...services, ...jobs].map((one) => [one.name, one.uses ?? []] as const),
@@ -22,7 +25,8 @@ export function Graph({ application: { services } }: { readonly application: App
   const widest = Math.max(...rows.flat().map(({ isGap, width }) => (isGap ? 1 : 1 / width)));
   const used = new Set(lines.map(([, to]) => to));
   const content = (name: string): ComponentChildren => {
-    const [service, job] = [services.find((one) => one.name === name), jobs.find((one) => one.name === name)];
+    const service = services.find((one) => one.name === name);
+    const job = jobs.find((one) => one.name === name);
     const told = uses.get(name)?.length ? <span class="unseen">, uses {uses.get(name)!.join(", ")}</span> : null;
     if (service === undefined && job === undefined)
       return (
@@ -77,6 +81,9 @@ export function Graph({ application: { services } }: { readonly application: App
 
 /** From the bottom of a cell to the top of another, and on through it if that is a gap. */
 function pathOf(from: Cell, to: Cell): string {
-  const [x0, y0, x1, y1] = [100 * from.x, from.row * rowHeight + boxHeight, 100 * to.x, to.row * rowHeight];
+  const x0 = 100 * from.x;
+  const y0 = from.row * rowHeight + boxHeight;
+  const x1 = 100 * to.x;
+  const y1 = to.row * rowHeight;
   return `M${x0} ${y0}C${x0} ${y0 + 18} ${x1} ${y1 - 24} ${x1} ${y1 - 5}v${to.isGap ? boxHeight + 5 : 0}`;
 }

@@ -25,7 +25,9 @@ interface Props {
 }
 
 export function FileEditor({ text, faults, onChange }: Props) {
-  const [host, listener, lastFaults] = [useRef<HTMLDivElement>(null), useRef(onChange), useRef(faults)];
+  const host = useRef<HTMLDivElement>(null);
+  const listener = useRef(onChange);
+  const lastFaults = useRef(faults);
   const [editor, setEditor] = useState<Editor | "failed" | null>(null);
   [listener.current, lastFaults.current] = [onChange, faults ?? lastFaults.current];
   useEffect(() => {

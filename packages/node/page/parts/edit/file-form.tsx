@@ -33,10 +33,12 @@ export function treeOf(text: string): Table | null {
 export function FileForm({ draft, isNew, faults, onChange, onRestart }: Props) {
   const [first] = useState(() => ({ text: draft.text, tree: treeOf(draft.text) }));
   const [groups] = useState(() => (first.tree === null ? [] : formOf(first.tree, isNew)));
-  const [form, placed] = [useRef<HTMLFormElement>(null), useRef<readonly (readonly [FileFault, FormField | undefined])[]>([])];
+  const form = useRef<HTMLFormElement>(null);
+  const placed = useRef<readonly (readonly [FileFault, FormField | undefined])[]>([]);
   const names = namesOf(useWorld<{ artifacts: ArtifactSummary[] }>(apiPaths.artifacts.list, ["artifact"]).value?.artifacts ?? []);
   if (groups.length === 0) return <Empty>This file has no form{first.tree === null && " until its syntax is right"}.</Empty>;
-  const [fields, tree] = [groups.flatMap((group) => group.fields), treeOf(draft.text) ?? {}];
+  const fields = groups.flatMap((group) => group.fields);
+  const tree = treeOf(draft.text) ?? {};
   if (faults !== undefined) placed.current = faults.map((fault) => [fault, findField(fields, draft.text, fault)]);
   const read = (change: Partial<Draft> = {}): void => {
     const text = stringify(withAnswers(first.tree!, fields, answersOf(form.current!)));

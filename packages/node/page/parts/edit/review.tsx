@@ -54,7 +54,8 @@ export function Review({ draft, object, onClose, onApplied }: Props) {
     );
   useEffect(makePlan, [replace]);
   useEffect(() => () => closed.abort(), []);
-  const [plan, faults] = [planned?.plan ?? null, planned?.faults ?? []];
+  const plan = planned?.plan ?? null;
+  const faults = planned?.faults ?? [];
   const isReady = plan !== null && plan.changes.length > 0 && faults.length === 0 && problem?.reason !== "stale";
   const barred = isReady ? plan.objects.find(({ kind }) => sendingKinds.some((each) => each === kind)) : undefined;
   const canApply = isReady && barred === undefined;

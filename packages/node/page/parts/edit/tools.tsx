@@ -29,7 +29,8 @@ const isDeclaredAlone = ({ spec }: WorkloadShown): boolean => (spec.service ?? s
 const isStopped = (workload: WorkloadShown): boolean => ["stopping", "stopped", "removed"].includes(workload.state);
 
 export function WorkloadTools({ workload }: Slots["workload.tools"]) {
-  const [{ name, type }, isOwn] = [workload, isDeclaredAlone(workload)];
+  const { name, type } = workload;
+  const isOwn = isDeclaredAlone(workload);
   const owned = useOwner(isOwn && workload.owner !== undefined ? `workload/${name}` : null);
   if (workload.state === "removed" && isOwn)
     return (
@@ -119,7 +120,8 @@ function Migrate({ workload: { name, instances } }: { readonly workload: Workloa
     return chosen ? aether`workload migrate ${chosen.name} --to ${answers["to"]} --verify?${"verify" in answers}` : "";
   };
   const run = async (answers: Answers): Promise<void> => {
-    const [id, chosen] = [randomHex(4), chosenBy(answers)];
+    const id = randomHex(4);
+    const chosen = chosenBy(answers);
     if (chosen === undefined) throw failure("the chosen instance no longer runs there", "choose an instance again");
     const body = {
       placement: chosen.placement,
@@ -168,7 +170,8 @@ function Migrate({ workload: { name, instances } }: { readonly workload: Workloa
 }
 
 export function ApplicationTools({ name, services }: Slots["application.tools"]) {
-  const [id, owned] = [`application/${name}`, useOwner(`application/${name}`)];
+  const id = `application/${name}`;
+  const owned = useOwner(`application/${name}`);
   const live = services.filter((service) => service.state !== "removing");
   if (live.length === 0) return null;
   const meant = ({ service }: Answers) => live.filter((each) => !service || each.name === service);

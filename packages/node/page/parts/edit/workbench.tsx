@@ -114,7 +114,8 @@ const OpenButtons = ({ onChoose }: { readonly onChoose: (files: readonly File[])
 );
 
 function useDraft(id: string, file: Props["file"]) {
-  const [key, fresh] = [`${state.session!.name} ${id}`, { ...file, original: file.text, files: new Map(), env: {} }];
+  const key = `${state.session!.name} ${id}`;
+  const fresh = { ...file, original: file.text, files: new Map(), env: {} };
   const [draft, setDraft] = useState<Draft>(drafts.get(key) ?? fresh);
   /** Counts the times that the text was replaced. The form and the editor begin again then. */
   const [generation, setGeneration] = useState(0);
@@ -162,7 +163,8 @@ async function withFiles(draft: Draft, chosen: readonly File[]): Promise<Draft> 
 
 /** What `aether apply` takes from its shell and its flags. */
 function Choices({ draft, onChange }: { readonly draft: Draft; readonly onChange: (change: Partial<Draft>) => void }) {
-  const [variables, stages] = [variablesOf(draft), Object.keys(treeOf(draft.text)?.["stages"] ?? {})];
+  const variables = variablesOf(draft);
+  const stages = Object.keys(treeOf(draft.text)?.["stages"] ?? {});
   if (variables.length + stages.length === 0) return null;
   const read = ({ currentTarget }: Event): void => {
     const { "-stage": stage, ...env } = answersOf(currentTarget as HTMLFormElement);

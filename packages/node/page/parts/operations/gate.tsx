@@ -79,7 +79,8 @@ function Approve({ operation }: Props) {
 }
 
 function Resumptions({ operation }: Props) {
-  const [{ id }, { resume, retry, skip, budget }] = [operation, steeringOf(operation)];
+  const { id } = operation;
+  const { resume, retry, skip, budget } = steeringOf(operation);
   const path = apiPaths.operations.resume(id);
   return (
     <>
@@ -139,7 +140,8 @@ function Resumptions({ operation }: Props) {
 }
 
 export function OperationTools({ operation }: Props) {
-  const [{ id, title }, { pause, cancel }] = [operation, steeringOf(operation)];
+  const { id, title } = operation;
+  const { pause, cancel } = steeringOf(operation);
   return (
     <>
       {pause && (

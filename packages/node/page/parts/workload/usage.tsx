@@ -30,10 +30,12 @@ export function Usage({ workload: { name, spec }, instances }: UsageProps) {
         {(series) => {
           const lines = (column: "cpuMillis" | "memoryBytes", divisor: number) =>
             series.instances.map((one) => ({ name: one.name, values: one[column].map((value) => value && value / divisor) }));
-          const [cpu, memory] = [lines("cpuMillis", 10), lines("memoryBytes", unitBytes)];
+          const cpu = lines("cpuMillis", 10);
+          const memory = lines("memoryBytes", unitBytes);
           if (!memory.some(hasValues))
             return <Empty>No samples in this range. An agent of 0.6.0 or later measures what runs, and keeps a day of it.</Empty>;
-          const [cpuTop, memoryTop] = [cpuMillis / 10, memoryBytes / unitBytes];
+          const cpuTop = cpuMillis / 10;
+          const memoryTop = memoryBytes / unitBytes;
           return (
             <div class="charts wide">
               <Chart

@@ -6,7 +6,7 @@ import type { AgentPorts } from "../ports.ts";
 const statesBytesMax = agentFrameBytesMax - 1024;
 
 export class Receipts {
-  readonly #p: Pick<AgentPorts, "boot" | "clock">;
+  readonly #ports: Pick<AgentPorts, "boot" | "clock">;
   /** States as JSON, by thing. */
   readonly #recorded = new Map<string, string>();
   #sent: ReadonlyMap<string, string> | null = null;
@@ -20,8 +20,8 @@ export class Receipts {
   /** The generation in which {@link isComplete} has become true. */
   #completeIn = 0;
 
-  constructor(p: Pick<AgentPorts, "boot" | "clock">) {
-    this.#p = p;
+  constructor(ports: Pick<AgentPorts, "boot" | "clock">) {
+    this.#ports = ports;
   }
 
   /** The frame to send now, if any. */
@@ -45,8 +45,8 @@ export class Receipts {
     if (sent.size === 0) return null;
     this.#sent = sent;
     // The clock carries the sequence over a restart of the process.
-    this.#sequence = Math.max(this.#sequence + 1, Math.floor(this.#p.clock.now()));
-    const stamp = { epoch, boot: this.#p.boot, sequence: this.#sequence };
+    this.#sequence = Math.max(this.#sequence + 1, Math.floor(this.#ports.clock.now()));
+    const stamp = { epoch, boot: this.#ports.boot, sequence: this.#sequence };
     return { t: "receipts", stamp, states: Object.fromEntries([...sent.keys()].map((thing) => [thing, states[thing]])) };
   }
 

@@ -6,7 +6,8 @@ import { idlePorts } from "../../testing/test-agent.ts";
 import type { AgentIdentity, AgentPorts, DialEvents } from "../ports.ts";
 import { Uplink } from "./uplink.ts";
 
-const [fleet, electionMs] = [5_000, 2_000];
+const fleet = 5_000;
+const electionMs = 2_000;
 const clock = { now: () => Date.now(), after: (ms: number, f: () => void) => clearTimeout.bind(null, setTimeout(f, ms)) };
 
 class Member {

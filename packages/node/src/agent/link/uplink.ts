@@ -44,7 +44,7 @@ export class Uplink {
   fault = "";
   /** When the newest heartbeat that a leader has confirmed was sent. */
   heardAt = 0;
-  readonly #p: AgentPorts;
+  readonly #ports: AgentPorts;
   readonly #owner: UplinkOwner;
   /** The session's connection, or the attempts that race for it: the first that opens closes the others. */
   #links: readonly Link[] = [];
@@ -61,8 +61,8 @@ export class Uplink {
   /** Cancels the timer. There is only one: each `#after` replaces the one before. */
   #cancel: () => void = () => undefined;
 
-  constructor(p: AgentPorts, owner: UplinkOwner) {
-    this.#p = p;
+  constructor(ports: AgentPorts, owner: UplinkOwner) {
+    this.#ports = ports;
     this.#owner = owner;
   }
 
@@ -73,7 +73,8 @@ export class Uplink {
   stop(): void {
     this.#cancel();
     for (const link of this.#links) link.close();
-    [this.#links, this.member] = [[], null];
+    this.#links = [];
+    this.member = null;
   }
 
   /** Ends the session, which has not failed, and opens another at once. */
@@ -94,14 +95,14 @@ export class Uplink {
     if (this.#links.length === 0) return;
     // Log every failure of the first two rounds. After that, log only in every 32nd round, and only a new cause.
     if (this.#rounds < 2 || (this.#rounds % 32 === 0 && why !== this.fault))
-      this.#p.log.warn("no-session", { member: this.#address, why });
+      this.#ports.log.warn("no-session", { member: this.#address, why });
     const waitMs = this.member === null ? 0 : this.#waitForOthersMs();
     this.stop();
     this.fault = why;
     this.#tried.add(this.#address);
     // Another address may lead to another answer: a wait that was asked for begins when all have been tried.
     const askedMs = this.#rounds > 1 ? Math.min(retryMs, retryMsMax) : 0;
-    this.#after(waitMs + this.#p.random() * Math.max(askedMs, backoffMs(pauseMs.first, this.#rounds, pauseMs.max)), () =>
+    this.#after(waitMs + this.#ports.random() * Math.max(askedMs, backoffMs(pauseMs.first, this.#rounds, pauseMs.max)), () =>
       this.#dial(),
     );
   }
@@ -113,7 +114,7 @@ export class Uplink {
    */
   #waitForOthersMs(): number {
     if (this.#owner.needsLease?.() !== false) return 0;
-    const freshness = 1 - (this.#p.clock.now() - this.#leasedAt) / usualBeatMs;
+    const freshness = 1 - (this.#ports.clock.now() - this.#leasedAt) / usualBeatMs;
     return Math.max(0, freshness) * this.#giveWayMs;
   }
 
@@ -133,18 +134,20 @@ export class Uplink {
    */
   #attempt(): void {
     const left = this.#owner.addresses().filter((address) => !this.#tried.has(address));
-    const address = (this.#address = left[Math.floor(this.#p.random() * left.length)] ?? "");
+    const address = (this.#address = left[Math.floor(this.#ports.random() * left.length)] ?? "");
     this.#tried.add(address);
-    const leaseLeftMs = this.#leaseUntil - this.#p.clock.now();
+    const leaseLeftMs = this.#leaseUntil - this.#ports.clock.now();
     if (left.length > 1 && leaseLeftMs > 0)
       this.#after(Math.min(connectMs, Math.max(hedgeMs, leaseLeftMs - connectMs)), () => this.#attempt());
     else this.#expect(connectMs * Math.min(3, Math.max(1, this.#rounds)), "no connection");
-    const { level, version, boot } = this.#p;
+    const { level, version, boot } = this.#ports;
     let clusterId = "";
-    const link = this.#p.dial(address, this.#owner.identity(), {
+    const link = this.#ports.dial(address, this.#owner.identity(), {
       onOpen: (id) => {
         for (const other of this.#links) if (other !== link) other.close();
-        [clusterId, this.#address, this.#links] = [id, address, [link]];
+        clusterId = id;
+        this.#address = address;
+        this.#links = [link];
         this.#expect(confirmMs, "no view");
         const scale = timeScale === 1 ? {} : { timeScale };
         link.send(JSON.stringify({ t: "hello", level, version, boot, ...scale } satisfies AgentFrame));
@@ -171,7 +174,7 @@ export class Uplink {
     if (!isOwn || this.#links.length === 0) return;
     if (frame.t === "view" && this.member === null) {
       this.member = this.#address;
-      this.#p.log.info("session", { member: this.#address, ...frame.epoch });
+      this.#ports.log.info("session", { member: this.#address, ...frame.epoch });
       this.#sendBeat();
     }
     if (frame.t === "confirmed" && this.member !== null && frame.n === this.#beat.n) this.#confirmed(frame);
@@ -179,20 +182,25 @@ export class Uplink {
 
   #sendBeat(): void {
     const n = this.#beat.n + 1;
-    this.#beat = { n, sentAt: this.#p.clock.now() };
+    this.#beat = { n, sentAt: this.#ports.clock.now() };
     this.#expect(confirmMs, "no confirmation by the leader");
     // Every second heartbeat carries telemetry.
-    this.send({ t: "beat", n, telemetry: n % 2 === 1 ? this.#p.telemetry() : undefined, fault: this.#owner.fault() });
+    this.send({ t: "beat", n, telemetry: n % 2 === 1 ? this.#ports.telemetry() : undefined, fault: this.#owner.fault() });
   }
 
   #confirmed({ lease, leaseMs, beatMs, giveWayMs = 0, horizon }: Frame<"confirmed">): void {
     const { n, sentAt } = this.#beat;
     this.#tried.clear();
-    [this.#rounds, this.#giveWayMs, this.heardAt] = [0, giveWayMs, sentAt];
+    this.#rounds = 0;
+    this.#giveWayMs = giveWayMs;
+    this.heardAt = sentAt;
     // The first pause is random, so that agents which connected at the same time do not stay in step.
-    const nextAt = sentAt + (n === 1 ? this.#p.random() : 1) * beatMs;
-    this.#after(Math.max(0, nextAt - this.#p.clock.now()), () => this.#sendBeat());
-    if (lease) [this.#leasedAt, this.#leaseUntil] = [sentAt, sentAt + leaseMs];
+    const nextAt = sentAt + (n === 1 ? this.#ports.random() : 1) * beatMs;
+    this.#after(Math.max(0, nextAt - this.#ports.clock.now()), () => this.#sendBeat());
+    if (lease) {
+      this.#leasedAt = sentAt;
+      this.#leaseUntil = sentAt + leaseMs;
+    }
     this.#owner.onConfirmed(this.#leaseUntil, horizon);
   }
 
@@ -203,6 +211,6 @@ export class Uplink {
 
   #after(ms: number, f: () => void): void {
     this.#cancel();
-    this.#cancel = this.#p.clock.after(ms, f);
+    this.#cancel = this.#ports.clock.after(ms, f);
   }
 }

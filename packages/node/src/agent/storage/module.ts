@@ -10,7 +10,8 @@ const retryMs = 30_000;
 export const storageModule: AgentModule = ({ options, work, signal }, inner) => {
   if (!process.env["AETHER_DRBD"]) return {};
   let opened: { readonly driver: DrbdDriver; readonly drbd: NonNullable<Report["drbd"]> } | undefined;
-  let [orders, fault]: [Orders | undefined, string] = [undefined, ""];
+  let orders: Orders | undefined = undefined;
+  let fault: string = "";
   const open = async (): Promise<DrbdDriver> => {
     const host = await (await import("./drbd/kernel.ts")).openDrbd();
     const { DrbdDriver: Driver } = await import("./drbd/driver.ts");

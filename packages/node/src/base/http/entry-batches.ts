@@ -21,7 +21,7 @@ const batchBytes = 256 * 1024;
 export async function* entryBatches(store: EventStore, { from, to, limit, thing }: EntryRange): Batches {
   if (thing === null) return yield* consecutive(store, from, Math.min(to, from + limit - 1));
   const slash = thing.indexOf("/");
-  for (let [next, left] = [from, limit]; left > 0 && next <= to;) {
+  for (let next = from, left = limit; left > 0 && next <= to;) {
     await readTurns.next();
     if (next < store.stats().historyFirst) throw overtaken(next);
     const found = await store.history(thing.slice(0, slash), thing.slice(slash + 1), next, left);

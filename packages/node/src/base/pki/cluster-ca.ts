@@ -159,7 +159,8 @@ export function deriveCaKey(secret: string, clusterName: string): string {
   const ecdh = createECDH("prime256v1");
   ecdh.setPrivateKey(scalar);
   const point = ecdh.getPublicKey();
-  const [x, y] = [point.toString("base64url", 1, 33), point.toString("base64url", 33)];
+  const x = point.toString("base64url", 1, 33);
+  const y = point.toString("base64url", 33);
   const key = createPrivateKey({ format: "jwk", key: { kty: "EC", crv: "P-256", x, y, d: scalar.toString("base64url") } });
   return key.export({ type: "pkcs8", format: "pem" }).toString();
 }

@@ -10,7 +10,8 @@ import { deriveCa, deriveCaKey } from "./cluster-ca.ts";
 import { MemberCertificate } from "./member-certificate.ts";
 
 const cluster = { id: "ab".repeat(16), name: "prod" };
-const [oldCa, newCa] = [await deriveCa("old", "prod"), await deriveCa("new", "prod")];
+const oldCa = await deriveCa("old", "prod");
+const newCa = await deriveCa("new", "prod");
 const names = new Map([oldCa, newCa].map(({ certificate }, at) => [caPin(certificate), at === 0 ? "old" : "new"]));
 const record = ({ certificate }: typeof oldCa) => ({ pin: caPin(certificate), certificate });
 const rowIn = (phase: Phase, more: Partial<RotationRow> = {}) =>
@@ -24,10 +25,8 @@ async function member(kind: "enrolled" | "local") {
   const signer = kind === "local" ? { "ca.key": deriveCaKey("old", "prod") } : { secret: "old\n" };
   for (const [name, text] of Object.entries({ "ca.pem": oldCa.certificate, "n1.pem": issued.certificate, ...signer }))
     writeFileSync(join(folder, name), text);
-  const [file, read] = [
-    (name: string) => `file:${join(folder, name)}`,
-    (name: string) => readFileSync(join(folder, name), "utf8"),
-  ];
+  const file = (name: string) => `file:${join(folder, name)}`;
+  const read = (name: string) => readFileSync(join(folder, name), "utf8");
   const fleet = kind === "local" ? null : { clusterSecret: file("secret"), providerEnv: null };
   const tls = { ca: file("ca.pem"), certificate: file("n1.pem"), key: issued.key };
   const start = async () => {

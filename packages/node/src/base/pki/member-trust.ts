@@ -145,7 +145,8 @@ export class MemberTrust {
   async #enter(kept: RotationFile): Promise<void> {
     const { shows, trusts } = phaseRoles[kept.phase];
     const { tls, fleet } = this.#configuration;
-    [this.#kept, this.#written] = [kept, null];
+    this.#kept = kept;
+    this.#written = null;
     this.ca = trusts.map((side) => kept[side].certificate).join("");
     if (shows === "next") {
       const secret = fleet === null ? kept.next.key : `${kept.secret}\n`;

@@ -8,7 +8,8 @@ const dayMs = 86_400_000;
 
 /** `now`: Unix milliseconds. */
 export function checkValidity(certificate: X509Certificate, now: number): Validity {
-  const [from, until] = [certificate.validFromDate.getTime(), certificate.validToDate.getTime()];
+  const from = certificate.validFromDate.getTime();
+  const until = certificate.validToDate.getTime();
   if (now < from) return "notYet";
   if (now >= until) return "expired";
   return now >= until - (until - from) / 3 ? "due" : "sound";

@@ -7,6 +7,7 @@ export class InputFault extends Error {
 
   constructor(message: string, hint: string, kind: InputFault["kind"] = "usage") {
     super(message);
-    [this.hint, this.kind] = [hint, kind];
+    this.hint = hint;
+    this.kind = kind;
   }
 }

@@ -12,7 +12,8 @@ const code = drawCode();
 const granted = { certificate: "certificate", ca: "ca" };
 
 async function waitingHost(grant: ClaimOptions["grant"] = async () => granted) {
-  const [asked, onVoid] = [vi.fn<ClaimOptions["grant"]>(grant), vi.fn<ClaimOptions["onVoid"]>()];
+  const asked = vi.fn<ClaimOptions["grant"]>(grant);
+  const onVoid = vi.fn<ClaimOptions["onVoid"]>();
   const listener = await listenForClaim({ host: "127.0.0.1", port: 0, code, grant: asked, onVoid, onWrongCode: () => {} });
   onTestFinished(() => listener.close());
   return { ...listener, asked, onVoid };
@@ -62,7 +63,8 @@ describe("a claim", () => {
   });
 
   it("is worth nothing through a proxy that opens TLS, which never sees the code", async () => {
-    const [host, own] = [await waitingHost(), await makeOwnKey("proxy")];
+    const host = await waitingHost();
+    const own = await makeOwnKey("proxy");
     let seen = "";
     const proxy = createServer({ key: own.key, cert: own.certificate }, (near) => {
       const far = connect({ host: "127.0.0.1", port: host.port, rejectUnauthorized: false });

@@ -75,7 +75,7 @@ export async function listenForClaim(o: ClaimOptions): Promise<ClaimListener> {
 }
 
 class Claim {
-  readonly #o: ClaimOptions;
+  readonly #options: ClaimOptions;
   readonly #tlsKey: string;
   #triesLeft: number = claimLimits.tries;
   /** Why the code is worth nothing any more. */
@@ -83,14 +83,15 @@ class Claim {
   /** Set while a claim is being granted, and for good once one is. */
   #isTaken = false;
 
-  constructor(o: ClaimOptions, tlsKey: string) {
-    [this.#o, this.#tlsKey] = [o, tlsKey];
+  constructor(options: ClaimOptions, tlsKey: string) {
+    this.#options = options;
+    this.#tlsKey = tlsKey;
   }
 
   cancel(why: string): void {
     if (this.#void !== null) return;
     this.#void = why;
-    this.#o.onVoid(why);
+    this.#options.onVoid(why);
   }
 
   async answer(req: IncomingMessage): Promise<Answer> {
@@ -102,11 +103,15 @@ class Claim {
     if (this.#isTaken) return refusal(409, "somebody else has given the code");
     if (this.#void !== null) return refusal(410, this.#void);
     const claimant = { name, publicKey };
-    if (!isSameProof(claimantProof(this.#o.code, this.#tlsKey, claimant), proof)) return this.#refuseCode(req);
+    if (!isSameProof(claimantProof(this.#options.code, this.#tlsKey, claimant), proof)) return this.#refuseCode(req);
     this.#isTaken = true;
     try {
-      const grant = await this.#o.grant(claimant);
-      return { status: 201, body: { ...grant, proof: hostProof(this.#o.code, this.#tlsKey, claimant, grant) }, operator: name };
+      const grant = await this.#options.grant(claimant);
+      return {
+        status: 201,
+        body: { ...grant, proof: hostProof(this.#options.code, this.#tlsKey, claimant, grant) },
+        operator: name,
+      };
     } catch (error) {
       this.#isTaken = false;
       return refusal(503, errorText(error));
@@ -115,7 +120,7 @@ class Claim {
 
   #refuseCode(req: IncomingMessage): Answer {
     this.#triesLeft -= 1;
-    this.#o.onWrongCode(req.socket.remoteAddress ?? "");
+    this.#options.onWrongCode(req.socket.remoteAddress ?? "");
     if (this.#triesLeft > 0) return refusal(403, `the code is wrong; tries left: ${this.#triesLeft}`);
     const why = `a wrong code was given ${claimLimits.tries} times`;
     this.cancel(why);

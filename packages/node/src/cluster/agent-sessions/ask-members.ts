@@ -10,7 +10,8 @@ const remoteShare = 0.8;
 /** It does not wait for a silent member once every agent has answered. */
 export function askMembers(question: Question, own: AskMember, others: readonly AskMember[]): Promise<readonly Reply[]> {
   const passed = { ...question, withinMs: Math.floor(question.withinMs * remoteShare) };
-  const [heard, waiting] = [new Map<string, Reply>(), new Set(question.names)];
+  const heard = new Map<string, Reply>();
+  const waiting = new Set(question.names);
   let membersLeft = 1 + others.length;
   return new Promise((resolve, reject) => {
     const take = (replies: readonly Reply[]): void => {

@@ -19,7 +19,8 @@ interface Rendered {
 /** The first feature level whose agents know the frame `broadcast`. */
 const broadcastFeatureLevel = 4;
 /** A rate limit for frames with all things. When thousands of agents dial at once, their views, heartbeats and Raft come first. */
-const [bytesPerMs, burstMs] = [32_000, 20];
+const bytesPerMs = 32_000;
+const burstMs = 20;
 
 export class Broadcast {
   readonly #world: World;
@@ -68,7 +69,8 @@ export class Broadcast {
 
   #sendChanges(changed: readonly string[]): void {
     for (const [level, known] of this.#byFeatureLevel) {
-      const [things, removed] = [new Array<string>(), new Array<string>()];
+      const things = new Array<string>();
+      const removed = new Array<string>();
       for (const thing of changed) {
         const text = this.#render(thing, level);
         if (text === known.texts.get(thing)) continue;

@@ -57,7 +57,7 @@ const violation = (message: string): Refusal => ({ reason: "invalid", message, h
 
 export class Hub {
   readonly questions: Questions;
-  readonly #p: SessionPorts;
+  readonly #ports: SessionPorts;
   readonly #connections = new Set<Connection>();
   readonly #sessions = new Map<string, Session>();
   readonly #views: Views;
@@ -77,15 +77,15 @@ export class Hub {
   #horizon: Horizon | undefined;
 
   /** Starts at once. */
-  constructor(p: SessionPorts) {
-    this.#p = p;
-    this.#views = new Views(p.store.world, p.registry.nouns, this.#sessions);
-    this.#broadcast = new Broadcast(p.store.world, p.registry.nouns, p.timers);
-    this.#recorder = new Recorder(p, this.#views, this.#sessions);
-    this.#relay = new Relay(p, (session, n, granted) => this.#confirm(session, n, granted));
-    this.questions = new Questions(p.timers, this.#sessions);
-    this.#unsubscribe = p.store.onApplied((changed, applied) => this.#applied(changed, applied));
-    this.#cancelTick = p.timers.after(relayMs, () => this.#onTick());
+  constructor(ports: SessionPorts) {
+    this.#ports = ports;
+    this.#views = new Views(ports.store.world, ports.registry.nouns, this.#sessions);
+    this.#broadcast = new Broadcast(ports.store.world, ports.registry.nouns, ports.timers);
+    this.#recorder = new Recorder(ports, this.#views, this.#sessions);
+    this.#relay = new Relay(ports, (session, n, granted) => this.#confirm(session, n, granted));
+    this.questions = new Questions(ports.timers, this.#sessions);
+    this.#unsubscribe = ports.store.onApplied((changed, applied) => this.#applied(changed, applied));
+    this.#cancelTick = ports.timers.after(relayMs, () => this.#onTick());
   }
 
   get sessions(): number {
@@ -128,31 +128,31 @@ export class Hub {
       return refuse(link, violation("a frame is malformed, too large or out of turn"));
     if (session !== "silent") return this.#serve(session, frame, text);
     connection.session = "greeted";
-    if (frame.t === "join") this.#guard(link, join(this.#p, link, frame, connection.address));
+    if (frame.t === "join") this.#guard(link, join(this.#ports, link, frame, connection.address));
     else if (frame.t === "hello") this.#guard(link, this.#greet(connection, frame));
     else refuse(link, violation("the first frame is neither join nor hello"));
   }
 
   /** Opens a session for `hello`, or refuses it. */
   async #greet(connection: Connection, hello: Frame<"hello">): Promise<void> {
-    const p = this.#p;
+    const ports = this.#ports;
     const { link, certificate, address } = connection;
     if (certificate === null)
       return refuse(link, { reason: "unauthenticated", message: "a session needs an agent's certificate", hint: "" });
     // After the barrier this member has applied all that was committed before, so it knows of revocations, and the first view is current.
-    const barrier = await p.gateway.barrier(deadlineMs);
+    const barrier = await ports.gateway.barrier(deadlineMs);
     if (typeof barrier !== "number") return refuse(link, { ...barrier, hint: "" });
     if (!this.#connections.has(connection)) return;
     const refusal =
-      rowRefusal(p.store.world.get(agents, certificate.name)?.row, certificate) ??
+      rowRefusal(ports.store.world.get(agents, certificate.name)?.row, certificate) ??
       checkFeatureLevel(hello) ??
       timeScaleRefusal(hello);
     if (refusal !== null && refusal.reason !== "left")
-      p.onRefused(`connect: ${refusal.reason}`, `agent:${certificate.name}`, address);
+      ports.onRefused(`connect: ${refusal.reason}`, `agent:${certificate.name}`, address);
     if (refusal !== null) return refuse(link, refusal);
     if (!this.#followCluster()) return refuse(link, noGeneration);
-    if (isOutdated(p, certificate)) {
-      await renew(p, link, certificate);
+    if (isOutdated(ports, certificate)) {
+      await renew(ports, link, certificate);
       return refuse(link, { reason: "renewed", message: "the certificate was outdated, and is replaced", hint: "" });
     }
     const { name, until } = certificate;
@@ -164,7 +164,7 @@ export class Hub {
       link,
       certificate,
       boot: hello.boot,
-      observeOnly: isObserveOnly(p.store.world, name),
+      observeOnly: isObserveOnly(ports.store.world, name),
       level: Math.min(hello.level, this.#featureLevel),
       sent: new Map(),
       renewAt: until - thirdOfLifeMs,
@@ -187,7 +187,7 @@ export class Hub {
     const { link } = session;
     switch (frame.t) {
       case "beat":
-        if (frame.telemetry !== undefined) session.telemetry = { beat: text, at: this.#p.timers.now() };
+        if (frame.telemetry !== undefined) session.telemetry = { beat: text, at: this.#ports.timers.now() };
         session.fault = frame.fault;
         return this.#relay.heard(session, frame.n);
       case "receipts":
@@ -215,25 +215,25 @@ export class Hub {
 
   /** Confirms heartbeat `n`. `granted` says that the leader allows a lease. */
   #confirm(session: Session, n: number, granted: boolean): void {
-    const now = this.#p.clock.now();
-    const { applied, world } = this.#p.store;
+    const now = this.#ports.clock.now();
+    const { applied, world } = this.#ports.store;
     if (this.#horizon?.index !== applied) this.#horizon = { index: applied, lost: firstLost(world) };
     const horizon = this.#relay.isUnsure ? { ...this.#horizon, unsure: true } : this.#horizon;
     const terms = { leaseMs, beatMs, giveWayMs: giveWayMs(this.#sessions.size), horizon };
     send(session.link, { t: "confirmed", n, lease: granted && session.holdsName, ...terms });
     if (now >= session.renewAt) void this.#renew(session, now);
-    this.#p.onConfirmed?.(session, () => this.#renew(session, now));
+    this.#ports.onConfirmed?.(session, () => this.#renew(session, now));
   }
 
   /** Sends the agent a new certificate. A failure is tried again after `renewAgainMs`. */
   async #renew(session: Session, now: number): Promise<boolean> {
     session.renewAt = now + renewAgainMs;
     try {
-      await renew(this.#p, session.link, session.certificate);
+      await renew(this.#ports, session.link, session.certificate);
       session.renewAt = now + 2 * thirdOfLifeMs;
       return true;
     } catch (error) {
-      this.#p.log.warn("agent-not-renewed", { agent: session.name, why: errorText(error) });
+      this.#ports.log.warn("agent-not-renewed", { agent: session.name, why: errorText(error) });
       return false;
     }
   }
@@ -258,13 +258,14 @@ export class Hub {
 
   /** Ends all sessions when the generation changes, or the feature level at which their views are rendered. Returns whether a generation exists. */
   #followCluster(): boolean {
-    const { world, applied } = this.#p.store;
+    const { world, applied } = this.#ports.store;
     const generation = currentGeneration(world)?.generation ?? 0;
     if (generation !== this.#epoch.generation) for (const { link } of this.#sessions.values()) refuse(link, noGeneration);
     const cluster = theCluster(world);
     if (cluster?.row.featureLevel !== this.#featureLevel)
       for (const { link } of this.#sessions.values()) refuse(link, featureLevelChanged);
-    [this.#clusterThing, this.#featureLevel] = [`cluster/${cluster?.id}`, cluster?.row.featureLevel ?? 0];
+    this.#clusterThing = `cluster/${cluster?.id}`;
+    this.#featureLevel = cluster?.row.featureLevel ?? 0;
     this.#epoch = { generation, index: applied };
     return generation > 0;
   }
@@ -274,7 +275,7 @@ export class Hub {
    * names this boot as the node's, and no handover from another boot is under way.
    */
   #followRow(session: Session): boolean {
-    const row = this.#p.store.world.get(agents, session.name)?.row;
+    const row = this.#ports.store.world.get(agents, session.name)?.row;
     const refusal = rowRefusal(row, session.certificate);
     if (refusal !== null) refuse(session.link, refusal);
     session.holdsName = row?.report?.stamp.boot === session.boot && row.handover === null;
@@ -283,13 +284,13 @@ export class Hub {
 
   /** Silence is counted in ticks, so that a pause of this process is held against nobody. */
   #onTick(): void {
-    this.#cancelTick = this.#p.timers.after(relayMs, () => this.#onTick());
+    this.#cancelTick = this.#ports.timers.after(relayMs, () => this.#onTick());
     this.#tick += 1;
     this.#recorder.prune();
     for (const { link, session, tick } of this.#connections) {
       if (this.#tick - tick > (session === "silent" ? firstFrameTicks : silentTicks)) link.close();
     }
-    if (this.#p.store.world.countBy(agents, "standing", "active") > 0) void this.#relay.tell();
+    if (this.#ports.store.world.countBy(agents, "standing", "active") > 0) void this.#relay.tell();
   }
 
   #forget(connection: Connection): boolean {
@@ -307,11 +308,11 @@ export class Hub {
   /** What fails for one agent ends its connection, never the member. */
   #guard(link: Link, work: Promise<unknown>): void {
     work.catch((error: Error) => {
-      this.#p.log.error("agent-not-served", { why: error.message });
+      this.#ports.log.error("agent-not-served", { why: error.message });
       refuse(link, {
         reason: "not_ready",
-        message: `member ${this.#p.node} cannot serve agents`,
-        hint: `see why: aether node logs ${this.#p.node}`,
+        message: `member ${this.#ports.node} cannot serve agents`,
+        hint: `see why: aether node logs ${this.#ports.node}`,
       });
     });
   }

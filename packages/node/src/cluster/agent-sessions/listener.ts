@@ -128,7 +128,8 @@ function makeUpgrader(o: ListenerOptions): (socket: TLSSocket) => void {
   http.on("upgrade", (request, socket, head) => {
     const accept = awaited.get(socket);
     awaited.delete(socket);
-    const [agent, serve] = [known.get(socket), websocketServiceAt(o, request.url)];
+    const agent = known.get(socket);
+    const serve = websocketServiceAt(o, request.url);
     const takeStream = o.tickets?.redeem(request.url ?? "", agent?.certificate ?? null);
     if (takeStream !== undefined) {
       clearTimeout(agent?.timer);

@@ -60,7 +60,8 @@ it("hundreds of heartbeats are confirmed over several turns of the event loop", 
 describe("heartbeats", () => {
   it("write nothing, and cost the leader one message a second for each member", async () => {
     for (const name of ["b", "c", "d"]) await joinBox(lab, name);
-    const [entries, told] = [lab.entries.length, lab.told.length];
+    const entries = lab.entries.length;
+    const told = lab.told.length;
     expect(await timeUntil(() => !box.hasLease, 59_750)).toBe(Infinity);
     expect([lab.entries.length - entries, lab.told.length - told]).toEqual([0, 120]);
   });

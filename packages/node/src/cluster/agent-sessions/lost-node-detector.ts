@@ -39,26 +39,26 @@ export class Liveness implements NodeController {
   readonly name = "agent-contact";
   readonly watches = [agents.name];
   readonly gapMs = 100;
-  readonly #p: LivenessPorts;
+  readonly #ports: LivenessPorts;
   readonly #outage: Outage;
   #term: Term | null = null;
 
-  constructor(p: LivenessPorts) {
-    this.#p = p;
-    this.#outage = new Outage(() => p.timers.now());
+  constructor(ports: LivenessPorts) {
+    this.#ports = ports;
+    this.#outage = new Outage(() => ports.timers.now());
   }
 
   /** Answers a relay's report of who was heard. Null unless this member led from before a quorum round until after it. */
   async confirm(heard: Heard): Promise<Confirmation | null> {
     const term = this.#term;
     if (term === null) return null;
-    if (heard.names.length > 0 && typeof (await this.#p.gateway.barrier(barrierMs)) !== "number") return null;
+    if (heard.names.length > 0 && typeof (await this.#ports.gateway.barrier(barrierMs)) !== "number") return null;
     return term === this.#term ? term.renew(heard) : null;
   }
 
   /** A node may route by an old view though its row says `reachable`: it is silent, or has not had the time to catch up. */
   get isUnsure(): boolean {
-    return this.#term === null || this.#term.hasSilentNode || this.#p.timers.now() < this.#term.settledAt;
+    return this.#term === null || this.#term.hasSilentNode || this.#ports.timers.now() < this.#term.settledAt;
   }
 
   onRole(role: Role): void {
@@ -66,7 +66,7 @@ export class Liveness implements NodeController {
   }
 
   start(context: ControllerContext): Reconciler {
-    const term = (this.#term = new Term(this.#p, context, this.#outage.end()));
+    const term = (this.#term = new Term(this.#ports, context, this.#outage.end()));
     return { reconcile: (wakeup) => term.judge(wakeup), stop: () => void (this.#term = null) };
   }
 }
@@ -87,7 +87,7 @@ interface HeardRecord {
 class Term {
   /** By then the nodes that this leader has heard have a current view, however long they were away before. */
   settledAt: number;
-  readonly #p: LivenessPorts;
+  readonly #ports: LivenessPorts;
   readonly #context: ControllerContext;
   /** Agents that are not lost, the longest silent first: a pass reads only those that are overdue. */
   readonly #heard = new Map<string, HeardRecord>();
@@ -106,16 +106,16 @@ class Term {
   #grantedAt = 0;
   #evaluatedAt: number | null = null;
 
-  constructor(p: LivenessPorts, context: ControllerContext, outageMs: number) {
-    this.#p = p;
+  constructor(ports: LivenessPorts, context: ControllerContext, outageMs: number) {
+    this.#ports = ports;
     this.#context = context;
-    this.settledAt = p.timers.now() + settleMs;
+    this.settledAt = ports.timers.now() + settleMs;
     this.#grantGrace(outageMs);
   }
 
   /** Records the heartbeats that a relay reports. `withheld` in the answer lists the agents that get no lease. */
   renew({ relay: relayName, names }: Heard): Confirmation {
-    const now = this.#p.timers.now();
+    const now = this.#ports.timers.now();
     const relay = this.#relays.get(relayName) ?? { at: now, agents: 0 };
     this.#relays.set(relayName, relay);
     // Estimates the relay's agents: each report holds about a fifth of them, since they beat five times less often than it reports.
@@ -139,18 +139,18 @@ class Term {
       return isLost || isFencedOff(this.#context.world, name);
     });
     if (this.#returned.size > 0) this.#context.wake();
-    return { index: this.#p.store.applied, withheld, ...(this.hasSilentNode && { unsure: true }) };
+    return { index: this.#ports.store.applied, withheld, ...(this.hasSilentNode && { unsure: true }) };
   }
 
   /** {@link Confirmation.unsure} */
   get hasSilentNode(): boolean {
     const [longest] = this.#heard.values();
-    return longest !== undefined && (longest.relay === null || this.#p.timers.now() - longest.at > longSilenceMs);
+    return longest !== undefined && (longest.relay === null || this.#ports.timers.now() - longest.at > longSilenceMs);
   }
 
   /** One pass of the controller: returns the commands that record changes of contact and complete handovers. */
   judge(wakeup: Wakeup): readonly Command[] {
-    const now = this.#p.timers.now();
+    const now = this.#ports.timers.now();
     // A leader whose process stalled could hear nobody, so that time does not count as silence.
     if (now - (this.#evaluatedAt ?? now) > confirmMs) this.#grantGrace(now - (this.#evaluatedAt ?? now));
     const known = this.#heard.size;
@@ -175,7 +175,7 @@ class Term {
   /** Starts a grace time in which silence does not count: the leader's own outage, and the time that the fleet needs to redial. */
   #grantGrace(outageMs: number): void {
     const active = this.#context.world.countBy(agents, "standing", "active");
-    this.#grantedAt = this.#p.timers.now();
+    this.#grantedAt = this.#ports.timers.now();
     this.#countsFrom = Math.max(this.#countsFrom, this.#grantedAt + Math.min(graceMsMax, outageMs + active * redialMs));
   }
 
@@ -227,7 +227,7 @@ class Term {
   /** One log entry for each pass, so that a whole fleet falling silent does not stall the members. That entry wakes the next pass. */
   #commands(contact: Exclude<Contact, "unknown">, all: readonly string[]): readonly Command[] {
     const names = all.slice(0, contactsMax);
-    return names[0] === undefined ? [] : [RecordAgentContact.of(names[0], { contact, names, asOf: this.#p.store.applied })];
+    return names[0] === undefined ? [] : [RecordAgentContact.of(names[0], { contact, names, asOf: this.#ports.store.applied })];
   }
 }
 

@@ -4,7 +4,8 @@ import { Questions } from "./questions.ts";
 import type { Session } from "./session.ts";
 
 it("asks many agents in turns, with the time that is left, and none after the deadline", async () => {
-  const [clock, told] = [makeManualClock(0), new Array<number>()];
+  const clock = makeManualClock(0);
+  const told = new Array<number>();
   const link = { send: (text: string): void => void told.push((JSON.parse(text) as { withinMs: number }).withinMs) };
   const names = Array.from({ length: 1_000 }, (_, n) => `box-${n}`);
   // Each frame takes a millisecond.

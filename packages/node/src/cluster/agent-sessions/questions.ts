@@ -76,7 +76,8 @@ export class Questions {
     if (asked.length === 0 || this.#open.size >= openMax)
       return asked.map(({ name }) => ({ name, fault: "its member has too many open questions" }));
     const id = ++this.#lastId;
-    const [waiting, replies] = [new Set(asked), new Array<Reply>()];
+    const waiting = new Set(asked);
+    const replies = new Array<Reply>();
     return new Promise((resolve) => {
       const finish = (): void => {
         cancel();

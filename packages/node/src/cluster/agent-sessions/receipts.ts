@@ -28,24 +28,26 @@ const inFlightMax = 256;
 const sessionEnded: Answer = { ok: false, rejection: reject("not_ready", "the session has ended"), leader: 0 };
 
 export class Recorder {
-  readonly #p: SessionPorts;
+  readonly #ports: SessionPorts;
   readonly #views: Views;
   /** When each agent's rate will have covered all that it has sent. The key is its name, so that a new session starts no new budget. */
   readonly #paidAt = new Map<string, number>();
   readonly #window: CommandWindow<readonly [Session, Command]>;
 
-  constructor(p: SessionPorts, views: Views, sessions: ReadonlyMap<string, Session>) {
-    this.#p = p;
+  constructor(ports: SessionPorts, views: Views, sessions: ReadonlyMap<string, Session>) {
+    this.#ports = ports;
     this.#views = views;
     this.#window = new CommandWindow(([session, command], answer) => {
       if (sessions.get(session.name) !== session) return answer(sessionEnded);
-      void p.gateway.settle({ command, actor: { name: session.name, role: "agent" }, request: null }, deadlineMs).then(answer);
+      void ports.gateway
+        .settle({ command, actor: { name: session.name, role: "agent" }, request: null }, deadlineMs)
+        .then(answer);
     }, inFlightMax);
   }
 
   /** Resolves with the things whose states are in the log now; with null if the agent is over its budget, and none was tried. */
   async record(session: Session, frame: Frame<"receipts">): Promise<readonly string[] | null> {
-    const { timers, registry, log } = this.#p;
+    const { timers, registry, log } = this.#ports;
     const waitMs = (this.#paidAt.get(session.name) ?? -Infinity) - burstMs - timers.now();
     // The frame is not kept meanwhile: the agent sends the newest states again.
     if (waitMs > 0) return new Promise((resolve) => timers.after(Math.min(waitMs, deadlineMs), () => resolve(null)));
@@ -75,7 +77,7 @@ export class Recorder {
   }
 
   prune(): void {
-    const now = this.#p.timers.now();
+    const now = this.#ports.timers.now();
     for (const [name, at] of this.#paidAt) if (at <= now) this.#paidAt.delete(name);
   }
 

@@ -55,7 +55,7 @@ export class AgentService {
   readonly liveness: Liveness;
   /** Why the port is not open although it is needed, or null. */
   fault: string | null = null;
-  readonly #p: AgentServiceParts;
+  readonly #parts: AgentServiceParts;
   /** Two connection pools, so that slow questions cannot hold up heartbeats. */
   readonly #http: Readonly<Record<"heard" | "ask", PeerHttp>>;
   /** Ends the present stage: waiting for the first token, an OIDC provider, a webhook or a site, waiting for the port, or listening. */
@@ -64,34 +64,34 @@ export class AgentService {
   #stopped = false;
   #toldAt = -Infinity;
 
-  constructor(p: AgentServiceParts) {
-    this.#p = p;
-    const tls = clientTls(p.tls, { clusterId: p.clusterId });
+  constructor(parts: AgentServiceParts) {
+    this.#parts = parts;
+    const tls = clientTls(parts.tls, { clusterId: parts.clusterId });
     this.#http = {
       heard: makePeerHttp(tls),
       ask: makePeerHttp(tls, undefined, { connectionsMax: 32, replyBytesMax: repliesBytesMax }),
     };
-    this.standbys = new Standbys(p);
-    this.liveness = new Liveness(p);
+    this.standbys = new Standbys(parts);
+    this.liveness = new Liveness(parts);
     const keep = (duty?: "shows") =>
       keepAuthority(
-        p.clusterId,
-        () => p.tls.authority(duty),
-        () => p.tls.authorityVersion,
+        parts.clusterId,
+        () => parts.tls.authority(duty),
+        () => parts.tls.authorityVersion,
       );
     const authorities = { signs: keep(), shows: keep("shows") };
-    const gateway = { ...p.gateway, barrier: sharedBarrier(p.timers, (ms) => p.gateway.barrier(ms)) };
+    const gateway = { ...parts.gateway, barrier: sharedBarrier(parts.timers, (ms) => parts.gateway.barrier(ms)) };
     const ports: SessionPorts = {
-      ...p,
+      ...parts,
       gateway,
-      relay: `${p.member}/${Date.now()}`,
+      relay: `${parts.member}/${Date.now()}`,
       tellLeader: (heard) => this.#tellLeader(heard),
       authority: (duty) => authorities[duty ?? "signs"](),
     };
     this.hub = new Hub(ports);
-    this.#installs = p.installs?.(ports);
+    this.#installs = parts.installs?.(ports);
     const listenIfNeeded = (): void => {
-      const { world } = p.store;
+      const { world } = parts.store;
       if (
         (world.get(generations, generationId) ?? providerOf(world)) === undefined &&
         world.countBy(gitSources, "webhook", "") + world.count(sites) === 0
@@ -101,10 +101,10 @@ export class AgentService {
       void this.#listen();
     };
     const openers = [`${generations.name}/${generationId}`, `${oidcProviders.name}/${providerId}`];
-    this.#close = p.store.onApplied((changed) => {
+    this.#close = parts.store.onApplied((changed) => {
       if (
         openers.some((thing) => changed?.has(thing) !== false) ||
-        p.store.world.count(gitSources) + p.store.world.count(sites) > 0
+        parts.store.world.count(gitSources) + parts.store.world.count(sites) > 0
       )
         listenIfNeeded();
     });
@@ -113,7 +113,7 @@ export class AgentService {
 
   /** Asks through all members. An agent that has no session, or is late, has no reply. */
   async ask(question: Question): Promise<readonly Reply[]> {
-    const { store, member, addressOf } = this.#p;
+    const { store, member, addressOf } = this.#parts;
     const { voters, learners } = store.membership;
     const others = [...voters, ...learners].flatMap((id) => (id === member ? [] : (addressOf(id) ?? [])));
     const remote = others.map((address) => async (passed: Question) => {
@@ -132,9 +132,9 @@ export class AgentService {
   }
 
   async #tellLeader(heard: Heard): Promise<Confirmation | null> {
-    const { state, leader } = this.#p.store.role;
+    const { state, leader } = this.#parts.store.role;
     if (state === "leader") return this.liveness.confirm(heard);
-    const address = this.#p.addressOf(leader);
+    const address = this.#parts.addressOf(leader);
     if (address === undefined) return null;
     const reply = await this.#http.heard.ask("POST", address, agentRoutes.routes.heard.path, tellMs, heard);
     return reply.ok && reply.status === 200 ? (reply.body as Confirmation) : null;
@@ -142,7 +142,7 @@ export class AgentService {
 
   /** A member whose port is taken goes on, and its agents go to the others. */
   async #listen(): Promise<void> {
-    const { listen, tls, log, timers, onRefused } = this.#p;
+    const { listen, tls, log, timers, onRefused } = this.#parts;
     const port = agentPortOf(listen.port);
     const max = Math.min(connectionsMax, Math.floor((readOpenFilesMax() ?? Infinity) / 2));
     const onFull = (): void => {
@@ -163,12 +163,12 @@ export class AgentService {
         standbys: this.standbys,
         connectionsMax: max,
         onFull,
-        serveArtifact: this.#p.serveArtifact,
-        serveSecrets: this.#p.serveSecrets,
-        serveMigration: this.#p.serveMigration,
-        serveLogin: this.#p.serveLogin,
-        serveWebhook: this.#p.serveWebhook,
-        serveSite: this.#p.serveSite,
+        serveArtifact: this.#parts.serveArtifact,
+        serveSecrets: this.#parts.serveSecrets,
+        serveMigration: this.#parts.serveMigration,
+        serveLogin: this.#parts.serveLogin,
+        serveWebhook: this.#parts.serveWebhook,
+        serveSite: this.#parts.serveSite,
         serveInstall: this.#installs?.serve,
         onRefused,
       });

@@ -10,11 +10,11 @@ import type { Question, Reply } from "./questions.ts";
 type StandbyPorts = Pick<SessionPorts, "clusterId"> & { readonly store: Pick<SessionPorts["store"], "world"> };
 
 export class Standbys {
-  readonly #p: StandbyPorts;
+  readonly #ports: StandbyPorts;
   readonly #waiting = new Map<string, WebSocket>();
 
-  constructor(p: StandbyPorts) {
-    this.#p = p;
+  constructor(ports: StandbyPorts) {
+    this.#ports = ports;
   }
 
   /**
@@ -23,8 +23,8 @@ export class Standbys {
    */
   accept(certificate: AgentCertificate, ws: WebSocket): void {
     const { name, clusterId } = certificate;
-    const refusal = rowRefusal(this.#p.store.world.get(agents, name)?.row, certificate);
-    if (refusal !== null || clusterId !== this.#p.clusterId) return ws.on("error", () => undefined).terminate();
+    const refusal = rowRefusal(this.#ports.store.world.get(agents, name)?.row, certificate);
+    if (refusal !== null || clusterId !== this.#ports.clusterId) return ws.on("error", () => undefined).terminate();
     this.#waiting.get(name)?.terminate();
     this.#waiting.set(name, keepAlive(ws).setMaxListeners(0));
     ws.once("close", () => this.#waiting.get(name) === ws && this.#waiting.delete(name));
@@ -32,7 +32,8 @@ export class Standbys {
 
   /** Sends one agent the ticket for a stream (tickets.ts). The agent echoes the frame once it has dialled. */
   async ask({ names: [name = ""], body, withinMs }: Question): Promise<readonly Reply[]> {
-    const [ws, text] = [this.#waiting.get(name), JSON.stringify(body)];
+    const ws = this.#waiting.get(name);
+    const text = JSON.stringify(body);
     if (ws === undefined) return [];
     const frames = on(ws, "message", { signal: AbortSignal.timeout(withinMs), close: ["close"] });
     ws.send(text);

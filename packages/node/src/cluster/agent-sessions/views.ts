@@ -88,7 +88,8 @@ export class Views {
 
   /** Adds all things of each noun that depends on a changed noun, through its view's `follows` or `agentsIn`: they are rendered again. */
   #withDependants(changed: Iterable<string>): readonly string[] {
-    const [things, dependants] = [[...changed], new Array<string>()];
+    const things = [...changed];
+    const dependants = new Array<string>();
     for (const noun of this.#nouns.values()) {
       const { to, follows = typeof to === "object" && "agentsIn" in to ? to.agentsIn : undefined } = noun.view;
       if (follows !== undefined && things.some((thing) => thing.startsWith(`${follows}/`)))
@@ -119,7 +120,9 @@ export class Views {
 
   /** The frame is put together from texts that are JSON already. */
   #send(session: Session, epoch: Epoch, changes: Changes, whole: boolean): void {
-    const [things, removed, refused]: [string[], string[], string[]] = [[], [], []];
+    const things: string[] = [];
+    const removed: string[] = [];
+    const refused: string[] = [];
     for (const [thing, rendered] of changes) {
       if (session.observeOnly === true && !ofObservers.test(thing)) continue;
       this.#record(session, thing, rendered);

@@ -44,14 +44,14 @@ const roundMs = 250;
 const againMs = 5_000;
 
 export class CatchUp {
-  readonly #o: CatchUpOptions;
+  readonly #options: CatchUpOptions;
   #running: Promise<Behind | null> | null = null;
   /** The result of a catch-up that failed. It is given again, without a new try, until `until`. */
   #lastFailure: { readonly behind: Behind; readonly until: number } | null = null;
   #stopped = false;
 
-  constructor(o: CatchUpOptions) {
-    this.#o = o;
+  constructor(options: CatchUpOptions) {
+    this.#options = options;
   }
 
   /**
@@ -59,7 +59,7 @@ export class CatchUp {
    * is still lacking; the fetch goes on in the background. Rejects with the disk's errors.
    */
   async newest(withinMs: number): Promise<Behind | null> {
-    const { now, patience } = this.#o;
+    const { now, patience } = this.#options;
     const commit = await this.#missingCommit();
     if (commit === null) return null;
     const failure = this.#lastFailure;
@@ -78,7 +78,7 @@ export class CatchUp {
 
   /** The last recorded commit, if this repository's history lacks it. */
   async #missingCommit(): Promise<string | null> {
-    const { home, store, writes } = this.#o;
+    const { home, store, writes } = this.#options;
     const last = backupsOf(store.world).last;
     if (last === null || writes()) return null;
     // If the head is that commit but is damaged, the reader of the repository reports it.
@@ -87,7 +87,7 @@ export class CatchUp {
   }
 
   async #run(): Promise<Behind | null> {
-    const { now, pause } = this.#o;
+    const { now, pause } = this.#options;
     for (const until = now() + roundsMs; ; await pause(roundMs)) {
       const behind = await this.#round();
       if (behind === null || this.#stopped || now() + roundMs >= until) {
@@ -100,7 +100,7 @@ export class CatchUp {
   async #round(): Promise<Behind | null> {
     const commit = await this.#missingCommit();
     if (commit === null) return null;
-    const seen = await listCopies(this.#o.peers());
+    const seen = await listCopies(this.#options.peers());
     // The writer's repository may be ahead already, but its history contains the commit.
     const writers = seen.filter(({ listing }) => listing?.writes === true);
     const holders = seen.filter(({ listing }) => listing?.head === commit);
@@ -118,7 +118,7 @@ export class CatchUp {
 
   /** Mirrors that peer's repository, and returns whether the recorded commit is then here. */
   async #fetch({ source }: PeerCopy): Promise<boolean> {
-    const { home, stopTidying } = this.#o;
+    const { home, stopTidying } = this.#options;
     await stopTidying();
     return home.exclusive(async () => {
       if (this.#stopped) return false;
@@ -133,8 +133,8 @@ export class CatchUp {
   }
 
   #behind(commit: string, seen: readonly string[], why: string): Behind {
-    const recorded = backupsOf(this.#o.store.world).last?.holders ?? [];
-    const holders = seen.length > 0 ? seen : recorded.filter((name) => name !== this.#o.node);
+    const recorded = backupsOf(this.#options.store.world).last?.holders ?? [];
+    const holders = seen.length > 0 ? seen : recorded.filter((name) => name !== this.#options.node);
     return { commit, holders: holders.toSorted(), why };
   }
 }

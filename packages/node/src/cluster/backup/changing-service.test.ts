@@ -31,7 +31,8 @@ describe("backups whose settings change while a member runs", () => {
 
   it("go on with the same repository in another folder, and never over one that is there", async () => {
     const folder = mkdtempSync(join(tmpdir(), "aether-move-"));
-    const [from, to] = [join(folder, "backup.git"), join(folder, "other/n1.git")];
+    const from = join(folder, "backup.git");
+    const to = join(folder, "other/n1.git");
     expect(await moveRepository(from, to)).toBe(false);
     mkdirSync(from);
     writeFileSync(join(from, "HEAD"), "one");

@@ -229,7 +229,10 @@ describe("the leader", () => {
     const first = fleet.row.last;
     fleet.now = Math.max(fleet.now, first?.at ?? 0);
     for (let at = 0; at < seconds; at += 10) {
-      if (at % 60 === 0) [fleet.leader, fleet.term] = [(fleet.leader % 3) + 1, fleet.term + 1];
+      if (at % 60 === 0) {
+        fleet.leader = (fleet.leader % 3) + 1;
+        fleet.term = fleet.term + 1;
+      }
       if (isWritten) fleet.set(at);
       await fleet.pass(600);
       fleet.now += 9_400;
@@ -240,7 +243,8 @@ describe("the leader", () => {
   it("writes nothing while nothing is wanted, and every hour all the same", async () => {
     const fleet = new Fleet();
     await fleet.pass(40_000);
-    const [{ index }, first] = [fleet.bench.world, fleet.row.last?.commit];
+    const { index } = fleet.bench.world;
+    const first = fleet.row.last?.commit;
     await fleet.pass(3_000_000);
     expect(fleet.bench.world.index).toBe(index);
     await fleet.pass(700_000);
@@ -417,7 +421,10 @@ describe("a new leader", () => {
     trigger(fleet);
     await fleet.pass(10_000);
     const { commit } = fleet.row.last!;
-    [fleet.leader, fleet.term, fleet.dirty, fleet.behind] = [2, 2, true, seen];
+    fleet.leader = 2;
+    fleet.term = 2;
+    fleet.dirty = true;
+    fleet.behind = seen;
     fleet.members[1]!.answers = true;
     trigger(fleet);
     await fleet.members[1]!.controller.look();
@@ -433,12 +440,16 @@ describe("a new leader", () => {
     await fleet.pass(10_000);
     const n1 = fleet.members[0]!;
     n1.answers = false;
-    [fleet.leader, fleet.term, fleet.dirty] = [2, 2, true];
+    fleet.leader = 2;
+    fleet.term = 2;
+    fleet.dirty = true;
     trigger(fleet);
     await fleet.pass(10_000);
     const { commit } = fleet.row.last!;
     n1.answers = true;
-    [fleet.leader, fleet.term, fleet.dirty] = [1, 3, true];
+    fleet.leader = 1;
+    fleet.term = 3;
+    fleet.dirty = true;
     trigger(fleet);
     await fleet.pass(10_000);
     const repository = await n1.home.repository();

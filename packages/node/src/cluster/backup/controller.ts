@@ -91,7 +91,7 @@ type Facts = Omit<BackupReceipt, "index" | "at" | "holders" | "note">;
 export class BackupController {
   /** Set when nothing more may be begun. */
   stopped = false;
-  readonly #o: BackupControllerOptions;
+  readonly #options: BackupControllerOptions;
   readonly #failed = new BackOff(...failedMs);
   readonly #mirrorFailed = new BackOff(...mirrorFailedMs);
   #leading: Leading | null = null;
@@ -112,8 +112,8 @@ export class BackupController {
   #appliedAt: number | null = null;
   #wakeIn: (ms: number) => void = () => undefined;
 
-  constructor(o: BackupControllerOptions) {
-    this.#o = o;
+  constructor(options: BackupControllerOptions) {
+    this.#options = options;
   }
 
   /** Whether this member's repository is the one that all others are to be like. */
@@ -123,27 +123,27 @@ export class BackupController {
 
   /** Whether something is asked for and not done: it is to be looked at more often. */
   get busy(): boolean {
-    return !this.stopped && backupsOf(this.#o.store.world).open !== null;
+    return !this.stopped && backupsOf(this.#options.store.world).open !== null;
   }
 
   #leads({ term }: Leading): boolean {
-    const { role } = this.#o.store;
+    const { role } = this.#options.store;
     return role.state === "leader" && role.term === term;
   }
 
   /** Does at most one thing that is due, and asks for the next pass. Never rejects for what a disk or another member does. */
   async look(wakeIn = this.#wakeIn): Promise<void> {
     this.#wakeIn = wakeIn;
-    if (this.stopped || theCluster(this.#o.store.world) === undefined) return;
-    const { state, term } = this.#o.store.role;
+    if (this.stopped || theCluster(this.#options.store.world) === undefined) return;
+    const { state, term } = this.#options.store.role;
     if (state !== "leader" || this.#leading?.term !== term) await this.#endLeading();
     await (state === "leader" ? this.#lead() : this.#follow());
     const at = this.#leading === null ? this.#nextFollowAt() : this.#nextLeadAt(this.#leading);
-    wakeIn(Math.max(this.busy ? pollsMs[0] : passMs, at - this.#o.now()));
+    wakeIn(Math.max(this.busy ? pollsMs[0] : passMs, at - this.#options.now()));
   }
 
   #nextLeadAt({ settled, writer, schedule }: Leading): number {
-    const { store, now, wallClock } = this.#o;
+    const { store, now, wallClock } = this.#options;
     const { open, failed } = backupsOf(store.world);
     if (restoreUnderWay(store.world, wallClock())) return now() + restoreCheckMs;
     if (!settled || open !== null) return this.#failed.until;
@@ -152,13 +152,13 @@ export class BackupController {
   }
 
   #nextFollowAt(): number {
-    const { open, last } = backupsOf(this.#o.store.world);
+    const { open, last } = backupsOf(this.#options.store.world);
     const isCurrent = open === null && (last === null || last.commit === this.#head);
     return isCurrent ? Infinity : Math.max(this.#nextMirror, this.#mirrorFailed.until);
   }
 
   #isAutomatic(): boolean {
-    return this.#o.settings.enabled && theCluster(this.#o.store.world)?.row.state === "ready";
+    return this.#options.settings.enabled && theCluster(this.#options.store.world)?.row.state === "ready";
   }
 
   async stop(): Promise<void> {
@@ -172,38 +172,38 @@ export class BackupController {
     this.#leading = null;
     this.#written = this.#appliedAt = null;
     leading.unsubscribe();
-    await this.#o.stopTidying();
+    await this.#options.stopTidying();
     leading.writer?.close();
   }
 
   /** Writes the requested backup (`open` in the row), or else requests one if it is due or the last one failed. */
   async #lead(): Promise<void> {
     const leading = (this.#leading ??= this.#begin());
-    const { store, submit, now } = this.#o;
+    const { store, submit, now } = this.#options;
     const row = backupsOf(store.world);
     const hasNewRequest = row.open !== null && row.open.index > this.#tried;
     const isBackingOff = !this.#failed.over(now()) && !hasNewRequest;
-    if (isBackingOff || restoreUnderWay(store.world, this.#o.wallClock())) return;
+    if (isBackingOff || restoreUnderWay(store.world, this.#options.wallClock())) return;
     this.#tried = row.open?.index ?? this.#tried;
     try {
       if (!leading.settled && !(await this.#settle(leading))) return;
       if (row.open === null && !this.#isAutomatic()) return;
-      leading.writer ??= await this.#o.home.exclusive(() => this.#o.openWriter());
+      leading.writer ??= await this.#options.home.exclusive(() => this.#options.openWriter());
       if (row.open !== null) return await this.#backUp(leading, leading.writer, row.open);
       if (this.#appliedAt !== null && (leading.writer.takeNews?.() ?? true)) leading.schedule.changed(this.#appliedAt);
       this.#appliedAt = null;
       const due = leading.schedule.due(now(), leading.writer.dirty);
       const cause = row.failed === null ? due : causes.again;
-      if (cause !== null) await submit(RequestBackup.of(this.#o.cluster.name, { cause }));
+      if (cause !== null) await submit(RequestBackup.of(this.#options.cluster.name, { cause }));
     } catch (error) {
       await this.#fail(error);
     }
   }
 
   #begin(): Leading {
-    const { settings, store, now } = this.#o;
+    const { settings, store, now } = this.#options;
     const schedule = new BackupSchedule(settings, now());
-    const ours = `backup/${this.#o.cluster.name}`;
+    const ours = `backup/${this.#options.cluster.name}`;
     const unsubscribe = store.onApplied((changed) => {
       // A backup's own request and receipt are no change to back up.
       if (changed?.size === 1 && changed.has(ours)) return;
@@ -218,7 +218,7 @@ export class BackupController {
    * looks.
    */
   async #settle(leading: Leading): Promise<boolean> {
-    const { home, store, peers, now, caughtUp } = this.#o;
+    const { home, store, peers, now, caughtUp } = this.#options;
     // Until the barrier has passed, the log may have a receipt that the rows do not show yet.
     if (!(await caughtUp())) return false;
     const last = backupsOf(store.world).last?.commit ?? null;
@@ -226,25 +226,25 @@ export class BackupController {
     // Null: keep looking. Otherwise a note on what could not be found, which is empty if the history is whole.
     const settled = await home.exclusive(() => settleLine(home, last, peers(), patient));
     if (settled === null) {
-      await this.#o.pause(settlePollMs);
+      await this.#options.pause(settlePollMs);
       return false;
     }
-    if (settled !== "") this.#o.log.warn("backup-line", { why: settled });
+    if (settled !== "") this.#options.log.warn("backup-line", { why: settled });
     leading.note = settled;
     leading.settled = true;
-    leading.schedule = new BackupSchedule(this.#o.settings, now(), this.#backupAgeMs());
+    leading.schedule = new BackupSchedule(this.#options.settings, now(), this.#backupAgeMs());
     return true;
   }
 
   /** Before the first backup, the age of the oldest member's row: the cluster is at least as old. */
   #backupAgeMs(): number {
-    const { store, wallClock } = this.#o;
+    const { store, wallClock } = this.#options;
     const at = backupsOf(store.world).last?.at ?? Math.min(...[...store.world.all(members)].map((member) => member.at));
     return Math.max(0, wallClock() - at);
   }
 
   async #backUp(leading: Leading, writer: CommitWriter, open: BackupRequest): Promise<void> {
-    const { home, store, submit, cluster, now } = this.#o;
+    const { home, store, submit, cluster, now } = this.#options;
     const began = now();
     const upTo = store.applied;
     // A commit whose receipt was not recorded is used again, if it covers this request.
@@ -260,25 +260,25 @@ export class BackupController {
     const answer = await submit(RecordBackup.of(cluster.name, { ...facts, holders, note: leading.note }));
     if (!answer.ok) {
       if (answer.rejection.reason === "conflict") this.#written = null;
-      return this.#o.log.warn("backup-unrecorded", { reason: answer.rejection.reason, message: answer.rejection.message });
+      return this.#options.log.warn("backup-unrecorded", { reason: answer.rejection.reason, message: answer.rejection.message });
     }
     this.#written = null;
     this.#failed.done();
     leading.note = "";
     leading.schedule.done(now(), began);
-    this.#o.log.info("backup", {
+    this.#options.log.info("backup", {
       commit: facts.commit,
       upTo: facts.upTo,
       changed: facts.changed,
       ms: facts.tookMs,
       holders: holders.join(" "),
     });
-    this.#o.onRecorded();
+    this.#options.onRecorded();
   }
 
   /** The receipt's facts when the desired state has not changed since the newest commit. */
   async #unchanged(upTo: number, began: number): Promise<Facts> {
-    const { home, now, thingsIn } = this.#o;
+    const { home, now, thingsIn } = this.#options;
     const commit = await home.head();
     if (commit === null) throw new Error("the first backup wrote no commit");
     const things = await thingsIn(commit);
@@ -287,7 +287,7 @@ export class BackupController {
 
   /** Names of the nodes that hold the commit: a quorum of the voters, or those that do after a while. */
   async #awaitHolders(commit: string): Promise<readonly string[]> {
-    const { store, peers, now, pause } = this.#o;
+    const { store, peers, now, pause } = this.#options;
     const until = now() + holdersMs;
     for (let ms: number = pollsMs[0]; ; ms = Math.min(2 * ms, pollsMs[1])) {
       const { holders, quorum } = await findHolders(store, commit, peers());
@@ -297,7 +297,7 @@ export class BackupController {
   }
 
   async #fail(error: unknown): Promise<void> {
-    const { home, submit, cluster, log, now } = this.#o;
+    const { home, submit, cluster, log, now } = this.#options;
     const { why, hint } = backupFault(error, home.dir);
     this.#failed.failed(now());
     this.#head = undefined;
@@ -307,7 +307,7 @@ export class BackupController {
 
   /** Follows the leader's repository: closely while a backup is asked for, and until it has what was recorded. */
   async #follow(): Promise<void> {
-    const { home, store, peers, now, log } = this.#o;
+    const { home, store, peers, now, log } = this.#options;
     const { open, last } = backupsOf(store.world);
     if (now() < this.#nextMirror || !this.#mirrorFailed.over(now())) return;
     try {
@@ -332,7 +332,7 @@ export class BackupController {
   /** The pause after a poll in which the leader had nothing newer. */
   #untilNextPoll(open: BackupRequest | null, last: BackupReceipt | null): number {
     const [least, most] = open === null ? idlePollsMs : pollsMs;
-    const { leader, term } = this.#o.store.role;
+    const { leader, term } = this.#options.store.role;
     const at = [open?.index, last?.index, leader, term].join();
     this.#pollInterval = { at, ms: this.#pollInterval.at === at ? Math.min(2 * this.#pollInterval.ms, most) : least };
     return this.#pollInterval.ms;
@@ -341,7 +341,7 @@ export class BackupController {
   /** Null as well for a repository that cannot be read: the mirror sees to it. */
   async #ownHead(): Promise<string | null> {
     try {
-      const repository = await this.#o.home.repository();
+      const repository = await this.#options.home.repository();
       const head = await repository.head();
       if (head !== null) await repository.commit(head);
       return head;
@@ -352,7 +352,7 @@ export class BackupController {
   }
 
   async #mirrorFrom(source: MirrorSource): Promise<boolean> {
-    const { home, log, now } = this.#o;
+    const { home, log, now } = this.#options;
     const began = now();
     const mirrored = await home.exclusive(async () => {
       // List under the lock: an older listing would roll back a repository that has caught up meanwhile.

@@ -35,7 +35,8 @@ const run = async (to: RepositoryHome, source: MirrorSource) => mirror(to, sourc
 
 describe("a mirror", () => {
   it("becomes what the writer has, and fetches what is new, once", async () => {
-    const [writer, member] = [newHome(), newHome()];
+    const writer = newHome();
+    const member = newHome();
     const source = sourceOf(writer);
     expect(await run(member, source)).toEqual({ head: null, bytes: 0, aside: null });
     await commitOn(writer, "one");
@@ -51,7 +52,8 @@ describe("a mirror", () => {
   });
 
   it("drops packs that the writer has no longer, and follows where the history is cut off", async () => {
-    const [writer, member] = [newHome(), newHome()];
+    const writer = newHome();
+    const member = newHome();
     await commitOn(writer, "one");
     const [pack = "", index = ""] = packsOf(writer);
     await run(member, sourceOf(writer));
@@ -67,7 +69,8 @@ describe("a mirror", () => {
   });
 
   it("takes nothing that did not come as it was written, and keeps what it had", async () => {
-    const [writer, member] = [newHome(), newHome()];
+    const writer = newHome();
+    const member = newHome();
     const head = await commitOn(writer, "one");
     await run(member, sourceOf(writer));
     const next = await commitOn(writer, "two");
@@ -108,7 +111,8 @@ describe("a mirror", () => {
   });
 
   it("of a writer that was deposed loses only the commit that nobody else has", async () => {
-    const [writer, member] = [newHome(), newHome()];
+    const writer = newHome();
+    const member = newHome();
     await commitOn(writer, "one");
     await run(member, sourceOf(writer));
     const lost = await commitOn(member, "of the old leader");
@@ -131,7 +135,8 @@ describe("a mirror", () => {
   });
 
   it("that cannot be read is kept beside a new one", async () => {
-    const [writer, member] = [newHome(), newHome()];
+    const writer = newHome();
+    const member = newHome();
     const head = await commitOn(writer, "one");
     await run(member, sourceOf(writer));
     for (const name of packsOf(member)) writeFileSync(join(member.dir, "objects/pack", name), "torn");

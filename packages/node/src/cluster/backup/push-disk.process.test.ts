@@ -12,10 +12,12 @@ import { commitOn } from "./testing/commit-on.ts";
 
 it.skipIf(whyNoSmallDisk("tmpfs") !== null)("a push that a full disk here stops is not the remote's fault", async () => {
   const root = mkdtempSync(join(tmpdir(), "aether-push-"));
-  const [path, served] = [join(root, "disk"), join(root, "served")];
+  const path = join(root, "disk");
+  const served = join(root, "served");
   mkdirSync(path);
   execFileSync("git", ["init", "--quiet", "--bare", "--initial-branch=main", join(served, "a.git")]);
-  const [disk, server] = [mountSmallDisk(path, 4, "tmpfs"), await serveGit(served)];
+  const disk = mountSmallDisk(path, 4, "tmpfs");
+  const server = await serveGit(served);
   try {
     const home = new RepositoryHome(join(path, "n1.git"));
     await commitOn(home, "one");

@@ -40,7 +40,7 @@ const hints = {
 type NotPushed = Exclude<Pushed, { readonly ok: true }>;
 
 export class Pusher {
-  readonly #o: PusherOptions;
+  readonly #options: PusherOptions;
   readonly #failed = new BackOff(...failedMs);
   /** The recorded commit that is at the remote as far as this leader knows. */
   #done: string | null = null;
@@ -49,13 +49,13 @@ export class Pusher {
   /** The push under way, and the log's index that its backup covers. There is one at a time: a large one may take hours. */
   #running: { readonly force: boolean; readonly upTo: number; readonly result: Promise<Pushed> } | null = null;
 
-  constructor(o: PusherOptions) {
-    this.#o = o;
+  constructor(options: PusherOptions) {
+    this.#options = options;
   }
 
   /** One pass of the controller. On the leader, it pushes the newest recorded commit if that is not at the remote. */
   async look(wakeIn?: (ms: number) => void): Promise<void> {
-    const { remote, store, now } = this.#o;
+    const { remote, store, now } = this.#options;
     if (store.role.state !== "leader") {
       this.#done = null;
       this.#failed.done();
@@ -83,7 +83,7 @@ export class Pusher {
 
   /** Pushes now, or joins a running push of the same backup, and records what came of it. Any member may: all have the same repository. */
   async push(force: boolean): Promise<Pushed> {
-    const upTo = backupsOf(this.#o.store.world).last?.upTo ?? 0;
+    const upTo = backupsOf(this.#options.store.world).last?.upTo ?? 0;
     while (this.#running !== null) {
       const { result } = this.#running;
       if (this.#running.upTo >= upTo && (this.#running.force || !force)) return result;
@@ -95,10 +95,10 @@ export class Pusher {
   }
 
   async #push(force: boolean): Promise<Pushed> {
-    const { cluster, remote, dir, push, submit, log } = this.#o;
+    const { cluster, remote, dir, push, submit, log } = this.#options;
     if (remote === null) throw new Error("there is no remote to push to");
     const result = await push({ force, ...this.#before(remote) });
-    const { last } = backupsOf(this.#o.store.world);
+    const { last } = backupsOf(this.#options.store.world);
     if (result.ok) {
       // `as` is the commit's id at the remote. It differs where the history was cut off here, since copies of the commits are pushed then.
       const { pushed: commit, as, bytes } = result;
@@ -114,7 +114,7 @@ export class Pusher {
 
   /** The last recorded push to this remote. Left out until the feature level can record that a commit has another id at the remote. */
   #before(remote: string): Pick<PushOptions, "before"> {
-    const { world } = this.#o.store;
+    const { world } = this.#options.store;
     if ((theCluster(world)?.row.featureLevel ?? 1) < BackupPushedAs.level) return {};
     const { pushed } = backupsOf(world);
     return { before: pushed?.remote === remote ? { commit: pushed.commit, as: pushed.as ?? pushed.commit } : null };

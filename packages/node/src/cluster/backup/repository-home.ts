@@ -85,7 +85,8 @@ export class RepositoryHome {
    * Call it in {@link exclusive}.
    */
   async moveAside(): Promise<string> {
-    const [folder, name] = [dirname(this.dir), basename(this.dir)];
+    const folder = dirname(this.dir);
+    const name = basename(this.dir);
     const retiredName = new RegExp(`^${name.replaceAll(".", "\\.")}\\.aside-(\\d+)$`);
     const numbers = (await readdir(folder)).flatMap((each) => retiredName.exec(each)?.[1] ?? []).map(Number);
     const kept = numbers.toSorted((a, b) => b - a);

@@ -71,7 +71,8 @@ const succeeded = (result: Restored | Rejection): Restored => {
 function changedSince(count: number, text = ""): { bench: RulesBench; files: Map<string, string>; things: WantedThing[] } {
   const bench = readyCluster(3);
   for (let i = 0; i < count; i++) bench.try(set(`app/${i}`, `${text}${i}`));
-  const [files, things] = [filesIn(bench.world), backedUp(bench.world)];
+  const files = filesIn(bench.world);
+  const things = backedUp(bench.world);
   for (let i = 0; i < count; i++) bench.try(i % 2 === 0 ? set(`app/${i}`, "changed") : { type: "RemoveSetting", id: `app/${i}` });
   bench.try(set("app/new", 1));
   return { bench, files, things };
@@ -80,7 +81,8 @@ function changedSince(count: number, text = ""): { bench: RulesBench; files: Map
 describe("a restore beside a script that writes before each of its steps", () => {
   async function race(overrides: boolean, write: (bench: RulesBench, count: number) => unknown) {
     const { bench, files, things } = changedSince(40);
-    const [remote, run] = [new Remote(bench), new RestoreRunner({ registry, overrides, partBytes: 2_000 })];
+    const remote = new Remote(bench);
+    const run = new RestoreRunner({ registry, overrides, partBytes: 2_000 });
     let count = 0;
     remote.before = () => void write(bench, ++count);
     const done = await run.run(await run.plan(bench.world, things, everything), source, remote.submit);

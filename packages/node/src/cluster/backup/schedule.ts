@@ -21,7 +21,10 @@ export class BackupSchedule {
   constructor(settings: Pick<BackupSettings, "intervalMs" | "debounceMs">, now: number, ageMs = 0) {
     this.#settings = settings;
     this.#lastBackup = now - ageMs;
-    if (ageMs > 0) [this.#firstChange, this.#lastChange] = [now - ageMs, now];
+    if (ageMs > 0) {
+      this.#firstChange = now - ageMs;
+      this.#lastChange = now;
+    }
   }
 
   /** Something changed. */

@@ -72,7 +72,8 @@ const feed: Handler = (req, res) => {
 
 describe("the HTTP client", () => {
   it("asks the next member when one is not there, and goes on with the one that answered", async () => {
-    const [one, two] = [await start(json), await start(json)];
+    const one = await start(json);
+    const two = await start(json);
     const client = open([nobody, one.endpoint, two.endpoint]);
     const answer = await client.call("PUT", "/v1/settings/a", { body: { value: 1 }, idempotencyKey: "r1", ifVersion: 4 });
     expect(answer).toMatchObject({ ok: true, status: 200, body: { index: 7 }, endpoint: one.endpoint });
@@ -101,7 +102,8 @@ describe("the HTTP client", () => {
       start((_req, res) => void res.writeHead(503).end(JSON.stringify({ reason, message })));
     const starting = await refusing("not_ready", notRunning({ phase: { p: "opening", why: "" } }).message);
     const ending = await refusing("no_leader", "the read was not confirmed: stopped");
-    const [leaderless, sound] = [await refusing("no_leader", "nobody leads"), await start(json)];
+    const leaderless = await refusing("no_leader", "nobody leads");
+    const sound = await start(json);
     const write = (...members: Member[]) =>
       open(members.map(({ endpoint }) => endpoint)).call("POST", "/v1/commands", { body: {} });
     expect(await write(starting, ending, sound)).toMatchObject({ ok: true, endpoint: sound.endpoint });
@@ -110,7 +112,8 @@ describe("the HTTP client", () => {
   });
 
   it("never sends a write twice that nobody would recognise as the same", async () => {
-    const [broken, other] = [await start(hangUp), await start(json)];
+    const broken = await start(hangUp);
+    const other = await start(json);
     const write = await open([broken.endpoint, other.endpoint]).call("POST", "/v1/commands", { body: {} });
     expect(write).toMatchObject({ ok: false, rejection: { reason: "ambiguous" } });
     expect(other.asked).toEqual([]);
@@ -189,7 +192,8 @@ describe("the HTTP client", () => {
   });
 
   it("reads a feed across broken connections and members, each line once", async () => {
-    const [one, two] = [await start(feed), await start(feed)];
+    const one = await start(feed);
+    const two = await start(feed);
     const seen: number[] = [];
     const ended = await open([one.endpoint, two.endpoint]).lines({
       path: (from) => `/v1/events?from=${from}`,

@@ -16,7 +16,8 @@ export async function* readList<T>(body: AsyncIterable<Uint8Array>, name: string
     for (const line of lines) {
       if (index === null) {
         const head = parsed(line.endsWith("[") ? `${line}]}` : line) as Readonly<Record<string, unknown>>;
-        [index, items] = [head["index"] as number, head[name] as T[]];
+        index = head["index"] as number;
+        items = head[name] as T[];
       } else if (!line.startsWith("]")) items.push(parsed(line.endsWith(",") ? line.slice(0, -1) : line) as T);
     }
     if (index !== null) yield { index, items };

@@ -308,7 +308,8 @@ describe("the stream client", () => {
     const ledger = newLedger();
     const dying = await start({ name: "n1", ledger, meddle: () => "doneButSilent" });
     const client = open({ endpoints: [dying.address] });
-    const [answer, read] = [submit(client, "k", "r1"), get(client, "k")];
+    const answer = submit(client, "k", "r1");
+    const read = get(client, "k");
     while (ledger.done === 0) await new Promise((resolve) => setTimeout(resolve, 5));
     await dying.kill();
     while (client.server !== null) await new Promise((resolve) => setTimeout(resolve, 5));

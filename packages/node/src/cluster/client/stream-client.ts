@@ -90,7 +90,7 @@ export function openStreamClient(o: StreamClientOptions): StreamClient {
 
 class Client implements StreamClient {
   connects = 0;
-  readonly #o: StreamClientOptions;
+  readonly #options: StreamClientOptions;
   readonly #deadlineMs: number;
   readonly #inFlightMax: number;
   /** In the order they were asked, which is also the order of their deadlines. */
@@ -116,10 +116,10 @@ class Client implements StreamClient {
   #forbidden: Rejection | null = null;
   #closed = false;
 
-  constructor(o: StreamClientOptions) {
-    this.#o = o;
-    this.#deadlineMs = o.deadlineMs ?? 10_000;
-    this.#inFlightMax = o.inFlightMax ?? inFlightDefault;
+  constructor(options: StreamClientOptions) {
+    this.#options = options;
+    this.#deadlineMs = options.deadlineMs ?? 10_000;
+    this.#inFlightMax = options.inFlightMax ?? inFlightDefault;
     this.#sweeper = setInterval(() => this.#expire(), sweepMs);
     this.#dial();
   }
@@ -191,7 +191,7 @@ class Client implements StreamClient {
 
   #dial(): void {
     this.#timer = null;
-    const { endpoints, tls } = this.#o;
+    const { endpoints, tls } = this.#options;
     const endpoint = this.#detour ?? endpoints[this.#turn % endpoints.length]!;
     const detour = this.#detour !== null;
     this.#detour = null;
@@ -215,7 +215,7 @@ class Client implements StreamClient {
   #opened(hello: ServerHello, detour: boolean): void {
     const { leader } = hello;
     // Follow the leader only one hop, so that members which name each other do not send the client in a circle.
-    const mayFollow = !detour && (this.#o.followLeader ?? true) && performance.now() > this.#stayUntil;
+    const mayFollow = !detour && (this.#options.followLeader ?? true) && performance.now() > this.#stayUntil;
     if (mayFollow && leader !== null && leader.node !== hello.node && isEndpoint(leader.address)) {
       this.#detour = leader.address;
       return this.#move("the leader is elsewhere");
@@ -258,7 +258,7 @@ class Client implements StreamClient {
     const again = this.#retries;
     this.#retries = [];
     this.#failedRounds += 1;
-    if (this.#failedRounds > failedRoundsMax && this.#o.endpoints.length > 1) {
+    if (this.#failedRounds > failedRoundsMax && this.#options.endpoints.length > 1) {
       this.#failedRounds = 0;
       return this.#move(`no progress at this member: ${this.#lastFailure}`);
     }
@@ -296,7 +296,7 @@ class Client implements StreamClient {
       return;
     }
     // The first round over all endpoints has no pauses; later dials wait a random time.
-    const wait = this.#turn < this.#o.endpoints.length ? 0 : redialMinMs + Math.random() * (redialMaxMs - redialMinMs);
+    const wait = this.#turn < this.#options.endpoints.length ? 0 : redialMinMs + Math.random() * (redialMaxMs - redialMinMs);
     this.#timer = setTimeout(() => this.#dial(), wait);
   }
 

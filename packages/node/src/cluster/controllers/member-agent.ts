@@ -55,7 +55,9 @@ const againMs = 5_000;
 
 /** The next step, or null when the node is as the cluster's configuration says, or has to wait. */
 export function memberAgentStep(world: World, node: string, file: MemberAgentFile | null, now: number): MemberAgentStep | null {
-  const [cluster, member, agent] = [theCluster(world)?.row, world.get(members, node)?.row, world.get(agents, node)?.row];
+  const cluster = theCluster(world)?.row;
+  const member = world.get(members, node)?.row;
+  const agent = world.get(agents, node)?.row;
   if (cluster === undefined || cluster.featureLevel < memberRolesFeatureLevel) return null;
   if (member === undefined || member.left || member.duty === "joining" || member.duty === "shutting-down") return null;
   const wanted = memberRolesIn(cluster.configuration);

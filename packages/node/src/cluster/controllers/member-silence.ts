@@ -25,7 +25,10 @@ export function makeContactClock(now: () => number): ContactClock {
     onRole: (role) => {
       outage.onRole(role);
       if (role.state === "leader") countsFrom ??= now() + outage.end();
-      else [countsFrom, known] = [null, new Map()];
+      else {
+        countsFrom = null;
+        known = new Map();
+      }
     },
     ages: (members, heardAt) => {
       if (countsFrom === null) return null;

@@ -8,7 +8,9 @@ const says = (member: number, ...digests: readonly (readonly [number, string])[]
 
 describe("comparing digests", () => {
   it("finds the one member that differs from a quorum, and not those it differs from", () => {
-    const [a, b, c] = [says(1, [100, "aa"]), says(2, [100, "aa"]), says(3, [100, "xx"])];
+    const a = says(1, [100, "aa"]);
+    const b = says(2, [100, "aa"]);
+    const c = says(3, [100, "xx"]);
     expect(compareDigests(c, [a, b], [1, 2, 3])).toEqual({ v: "alone", index: 100, own: "xx", theirs: "aa", members: [1, 2] });
     expect(compareDigests(a, [b, c], [1, 2, 3])).toEqual({ v: "agreed" });
   });

@@ -11,7 +11,9 @@ import { awaitJoin } from "./await-join.ts";
 import { joinFileText } from "./join-file.ts";
 
 describe("aetherd --join", () => {
-  let [folder, file, state] = ["", "", ""];
+  let folder = "";
+  let file = "";
+  let state = "";
   beforeEach(() => {
     folder = mkdtempSync(join(tmpdir(), "aether-join-"));
     [file, state] = [join(folder, "join.json"), join(folder, "state")];
@@ -45,7 +47,8 @@ describe("aetherd --join", () => {
   });
 
   it("ends when somebody else has its port, and says so", async () => {
-    const [port, host] = [await freePort(), randomLoopback()];
+    const port = await freePort();
+    const host = randomLoopback();
     write(port);
     const other = createServer().listen({ host, port });
     await new Promise((resolve) => other.once("listening", resolve));
@@ -55,7 +58,8 @@ describe("aetherd --join", () => {
   });
 
   it("obeys SIGTERM while it waits", async () => {
-    const [port, host] = [await freePort(), randomLoopback()];
+    const port = await freePort();
+    const host = randomLoopback();
     write(port);
     const before = process.listeners("SIGTERM");
     const joined = awaitJoin(file, { STATE_DIRECTORY: state, AETHER_BIND: host });

@@ -198,7 +198,9 @@ describe("a machine does not believe", () => {
   it("what was recorded from another encounter, nor a join bundle without a hello, nor two join bundles after one hello", async () => {
     const joinFile = joins.joinFileOf(n1);
     const joined = room(joinFile);
-    const [first, second, third] = [await visit(), await visit(), await visit()];
+    const first = await visit();
+    const second = await visit();
+    const third = await visit();
     const { encounter } = await first.hello();
     const body = await joinBundleBody(identity(), first.publicKey);
     const proof = provisionerProof(joinFile, encounter, body);
@@ -274,7 +276,8 @@ describe("a machine does not believe", () => {
 describe("a machine", () => {
   it("takes one provisioner at a time, and the later one finds its work done", async () => {
     const joinFile = joins.joinFileOf(n1);
-    const [asked, answered] = [Promise.withResolvers<void>(), Promise.withResolvers<void>()];
+    const asked = Promise.withResolvers<void>();
+    const answered = Promise.withResolvers<void>();
     const write = async (path: string, text: string): Promise<void> => {
       asked.resolve();
       await answered.promise;

@@ -140,7 +140,8 @@ function parse(body: Uint8Array): typeof Given.Type | null {
 
 function certificateFault(joinFile: Omit<JoinFile, "token">, caPem: string, certificatePem: string, key: string): string | null {
   try {
-    const [ca, certificate] = [new X509Certificate(caPem), new X509Certificate(certificatePem)];
+    const ca = new X509Certificate(caPem);
+    const certificate = new X509Certificate(certificatePem);
     if (certificateFingerprint(caPem) !== joinFile.caFingerprint) return "the CA is not the one of this machine's join file";
     if (!certificate.checkIssued(ca) || !certificate.verify(ca.publicKey)) return "the certificate is not of that CA";
     if (!certificate.checkPrivateKey(createPrivateKey(key))) return "the certificate is for another key";

@@ -67,7 +67,7 @@ interface Answer {
 }
 
 class EnrollmentListener {
-  readonly #o: ListenerOptions;
+  readonly #options: ListenerOptions;
   readonly #own: OwnKey;
   readonly #tlsKey: string;
   readonly #server: Server;
@@ -81,8 +81,8 @@ class EnrollmentListener {
   #refusals = 0;
   #finish: (how: WaitEnded) => void = () => undefined;
 
-  constructor(o: ListenerOptions, own: OwnKey) {
-    this.#o = o;
+  constructor(options: ListenerOptions, own: OwnKey) {
+    this.#options = options;
     this.#own = own;
     this.#tlsKey = keyFingerprint(new X509Certificate(own.certificate).publicKey);
     this.#server = createAnonymousServer(own, this.#sockets);
@@ -90,7 +90,7 @@ class EnrollmentListener {
   }
 
   async open(): Promise<WaitEnded> {
-    const { joinFile, host, log, waitMs, signal } = this.#o;
+    const { joinFile, host, log, waitMs, signal } = this.#options;
     const ended = new Promise<WaitEnded>((resolve) => (this.#finish = resolve));
     await new Promise<void>((resolve, fail) => {
       this.#server.once("error", fail);
@@ -149,7 +149,7 @@ class EnrollmentListener {
     this.#greeted.add(req.socket);
     const encounter: Encounter = { provisionerNonce, nodeNonce: freshNonce(), tlsKey: this.#tlsKey };
     this.#encounters.set(req.socket, encounter);
-    const proof = nodeProof(this.#o.joinFile, encounter);
+    const proof = nodeProof(this.#options.joinFile, encounter);
     return { status: 200, body: { version: 2, nonce: encounter.nodeNonce, publicKey: this.#own.publicKey, proof } };
   }
 
@@ -158,7 +158,7 @@ class EnrollmentListener {
     this.#encounters.delete(req.socket);
     const body = await readBody(req, joinBundleBytesMax);
     if (body === null) return refusal(413, `a join bundle has at most ${joinBundleBytesMax} bytes`);
-    const { joinFile } = this.#o;
+    const { joinFile } = this.#options;
     if (encounter === undefined || !isSameProof(provisionerProof(joinFile, encounter, body), req.headers[proofHeader])) {
       return this.#refuse(req, 403, "the proof is not that of this machine's provisioner");
     }
@@ -166,7 +166,7 @@ class EnrollmentListener {
     this.#isTakingBundle = true;
     const taken = await this.#take(body).catch((error: Error) => error);
     if (taken === null) {
-      this.#o.log.info("joined", {
+      this.#options.log.info("joined", {
         cluster: joinFile.cluster.name,
         attempt: joinFile.attempt,
         provisioner: req.socket.remoteAddress,
@@ -176,13 +176,13 @@ class EnrollmentListener {
     this.#isTakingBundle = false;
     if (typeof taken === "string") return this.#refuse(req, 422, taken);
     const next = "nothing has happened yet; the provisioner may come again";
-    this.#o.log.error("not-written", { message: taken.message, next });
+    this.#options.log.error("not-written", { message: taken.message, next });
     return refusal(503, `the machine cannot write: ${taken.message}`);
   }
 
   /** Writes the node's files. Returns null when all are on the disk, or else what is wrong with the bundle. Rejects when a write fails. */
   async #take(body: Buffer): Promise<string | null> {
-    const { joinFile, folder, write = writePrivateFile } = this.#o;
+    const { joinFile, folder, write = writePrivateFile } = this.#options;
     const built = buildNodeFiles(body, joinFile, this.#own.key, folder);
     if ("fault" in built) return built.fault;
     for (const file of built.files) await write(join(folder, file.name), file.text);
@@ -192,7 +192,7 @@ class EnrollmentListener {
   /** Logs the refusal, and delays its answer. */
   async #refuse(req: IncomingMessage, status: number, why: string): Promise<Answer> {
     this.#refusals += 1;
-    const { log, refusalMs = refusalDefaultMs } = this.#o;
+    const { log, refusalMs = refusalDefaultMs } = this.#options;
     const count = this.#refusals;
     if (count <= refusalLinesMax || count % 1_000 === 0) log.warn("refused", { why, from: req.socket.remoteAddress, count });
     await sleep(refusalMs);

@@ -34,6 +34,7 @@ function prove(joinFile: JoinFile, { provisionerNonce, nodeNonce, tlsKey }: Enco
 /** Compares in constant time. */
 export function isSameProof(expected: string, given: unknown): boolean {
   if (typeof given !== "string") return false;
-  const [a, b] = [Buffer.from(expected), Buffer.from(given)];
+  const a = Buffer.from(expected);
+  const b = Buffer.from(given);
   return a.length === b.length && timingSafeEqual(a, b);
 }

@@ -110,7 +110,8 @@ describe("the line for a bundle", () => {
 
 describe("the start script", () => {
   let root = "";
-  let [answers, asked]: [(Buffer | null)[], number] = [[], 0];
+  let answers: (Buffer | null)[] = [];
+  let asked: number = 0;
   const server = createServer((_req, res) => {
     const next = answers[Math.min(asked, answers.length - 1)];
     asked += 1;
@@ -121,7 +122,8 @@ describe("the start script", () => {
 
   beforeEach(async () => {
     root = mkdtempSync(join(tmpdir(), "aether-start-"));
-    [answers, asked] = [[], 0];
+    answers = [];
+    asked = 0;
     if (!server.listening) await new Promise<void>((resolve) => server.listen(0, "127.0.0.1", () => resolve()));
     url = `http://127.0.0.1:${(server.address() as AddressInfo).port}/aether.tar.gz`;
   });
@@ -204,7 +206,8 @@ describe("the start script", () => {
   });
 
   it("replaces another bundle, and goes on where it was killed between any two steps", async () => {
-    const [one, two] = [tarball("one"), tarball("two")];
+    const one = tarball("one");
+    const two = tarball("two");
     answers = [one.bytes];
     await run(startScript({ url, sha256: one.sha256 }));
     mkdirSync(join(root, "opt/aether.new/bin"), { recursive: true });

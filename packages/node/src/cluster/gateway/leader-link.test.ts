@@ -82,7 +82,8 @@ describe("a follower's link to the leader", () => {
 
   it("hands on command, caller and request id, and brings back each its answer", async () => {
     const t = await leader();
-    const [a, b] = [ask(t.link, submission("a")), ask(t.link, submission("b"))];
+    const a = ask(t.link, submission("a"));
+    const b = ask(t.link, submission("b"));
     await until(() => t.held.length === 2);
     expect(t.held[0]?.s).toEqual(submission("a"));
     t.held[1]?.done({ ok: false, rejection: { rejected: true, reason: "stale", message: "m", hint: "h" }, leader: 1 });

@@ -53,7 +53,8 @@ describe("a data folder that is recovered", () => {
     const old = await oldData();
     await old.set("app/a", 1);
     const upTo = await old.commit();
-    const [digest, chain] = [old.digest(), old.chain()];
+    const digest = old.digest();
+    const chain = old.chain();
     await old.close();
     const report = await recovered(old.dir);
     expect(report).toMatchObject({ upTo, committed: upTo, tail: [], state: digest, chain });

@@ -29,6 +29,7 @@ export class Alarm {
 
   clear(): void {
     this.#cancel?.();
-    [this.#at, this.#cancel] = [Infinity, null];
+    this.#at = Infinity;
+    this.#cancel = null;
   }
 }

@@ -3,7 +3,8 @@ import { expect, it } from "vitest";
 import { watchSteadiness } from "./outage.ts";
 
 it("an election does not end a member's steady time, and its start or an outage does", () => {
-  let [now, changed] = [0, (): void => undefined];
+  let now = 0;
+  let changed = (): void => undefined;
   const store = { role: { leader: 0 } as Role, onRoleChanged: (f: () => void) => ((changed = f), () => undefined) };
   const steadyMs = watchSteadiness(store, () => now);
   function steadyAfter(leader: number, ms: number): number {

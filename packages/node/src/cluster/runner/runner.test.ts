@@ -121,7 +121,8 @@ describe("a controller is woken", () => {
 describe("a pass", () => {
   it("that is slow holds up no other controller, and misses no change", async () => {
     const gate = Promise.withResolvers<Command[]>();
-    const [slow, quick] = [spy(() => gate.promise), spy()];
+    const slow = spy(() => gate.promise);
+    const quick = spy();
     const { timers, put } = await leading(slow, quick);
     await put("lease", "a");
     await put("lease", "b");

@@ -18,7 +18,7 @@ export const sweepEveryMs = 600_000;
 const dueCheckMsMax = 1_000;
 
 export class Runner {
-  readonly #p: RunnerParts;
+  readonly #parts: RunnerParts;
   readonly #controllers: readonly NodeController[];
   readonly #unsubscribe: readonly (() => void)[];
   readonly #dueAlarm: Alarm;
@@ -33,12 +33,15 @@ export class Runner {
   #dueUpTo = 0;
 
   /** Starts at once. */
-  constructor(controllers: readonly NodeController[], p: RunnerParts) {
-    this.#p = p;
+  constructor(controllers: readonly NodeController[], parts: RunnerParts) {
+    this.#parts = parts;
     this.#controllers = controllers;
-    this.#dueAlarm = new Alarm(p.timers, () => this.#wakeDue());
-    this.#sweepAlarm = new Alarm(p.timers, () => this.#sweep());
-    this.#unsubscribe = [p.store.onApplied((changed) => this.#onApplied(changed)), p.store.onRoleChanged(() => this.#onRole())];
+    this.#dueAlarm = new Alarm(parts.timers, () => this.#wakeDue());
+    this.#sweepAlarm = new Alarm(parts.timers, () => this.#sweep());
+    this.#unsubscribe = [
+      parts.store.onApplied((changed) => this.#onApplied(changed)),
+      parts.store.onRoleChanged(() => this.#onRole()),
+    ];
     this.#start("member");
     this.#onRole();
     this.#sweepAlarm.within(sweepEveryMs);
@@ -54,7 +57,7 @@ export class Runner {
   }
 
   #onRole(): void {
-    const { role } = this.#p.store;
+    const { role } = this.#parts.store;
     if (role.state !== "leader" || role.term !== this.#term) this.#endLeadership();
     for (const controller of this.#controllers) controller.onRole?.(role);
     for (const worker of this.#workers) worker.sweep();
@@ -63,7 +66,7 @@ export class Runner {
 
   /** Waits for an applied entry of the leader's own term: until then the rows may lack what earlier leaders committed. */
   #beginLeadership(): void {
-    const { store, clock } = this.#p;
+    const { store, clock } = this.#parts;
     if (this.#term !== null || store.role.state !== "leader" || store.moment().term !== store.role.term) return;
     this.#term = store.role.term;
     this.#dueUpTo = clock.now();
@@ -105,8 +108,8 @@ export class Runner {
    */
   #wakeDue(): void {
     if (this.#term === null) return;
-    const { world } = this.#p.store;
-    const now = this.#p.clock.now();
+    const { world } = this.#parts.store;
+    const now = this.#parts.clock.now();
     if ((world.nextDue(this.#dueUpTo) ?? Infinity) <= now) {
       for (const { noun, at } of world.due(now)) {
         if (at > this.#dueUpTo) for (const worker of this.#byNoun.get(noun) ?? []) worker.wake();
@@ -118,7 +121,7 @@ export class Runner {
   }
 
   #start(scope: Scope): void {
-    const started = this.#controllers.filter((each) => scopeOf(each) === scope).map((each) => new Worker(each, this.#p));
+    const started = this.#controllers.filter((each) => scopeOf(each) === scope).map((each) => new Worker(each, this.#parts));
     this.#setWorkers([...this.#workers, ...started]);
   }
 

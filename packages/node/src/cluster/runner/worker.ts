@@ -47,7 +47,7 @@ class Backlog {
 export class Worker {
   readonly controller: NodeController;
   readonly nouns: readonly string[];
-  readonly #p: WorkerParts;
+  readonly #parts: WorkerParts;
   readonly #reconciler: Reconciler;
   /** Submits the controller's commands in order, with a limit on how many are in flight. */
   readonly #window: CommandWindow;
@@ -65,19 +65,19 @@ export class Worker {
   #notBefore = -Infinity;
   #active = true;
 
-  constructor(controller: NodeController, p: WorkerParts) {
+  constructor(controller: NodeController, parts: WorkerParts) {
     this.controller = controller;
     this.nouns = controller.watches === "log" ? [] : controller.watches;
-    this.#p = p;
-    const actor = { name: p.node, role: "member" } as const;
-    this.#window = new CommandWindow((command, done) => p.store.submit({ command, actor, request: null }, done));
+    this.#parts = parts;
+    const actor = { name: parts.node, role: "member" } as const;
+    this.#window = new CommandWindow((command, done) => parts.store.submit({ command, actor, request: null }, done));
     this.#alarms = {
-      asked: new Alarm(p.timers, () => this.wake()),
-      pass: new Alarm(p.timers, () => void this.#pass()),
-      retry: new Alarm(p.timers, () => this.#retry()),
+      asked: new Alarm(parts.timers, () => this.wake()),
+      pass: new Alarm(parts.timers, () => void this.#pass()),
+      retry: new Alarm(parts.timers, () => this.#retry()),
     };
     this.#reconciler = controller.start({
-      world: p.store.world,
+      world: parts.store.world,
       isActive: () => this.#active,
       wake: () => this.wake(),
       wakeIn: (ms) => this.#alarms.asked.within(this.#active ? ms : Infinity),
@@ -100,9 +100,9 @@ export class Worker {
     this.#woken = true;
     if (this.#busy || !this.#active) return;
     this.#busy = true;
-    const waitMs = this.#notBefore - this.#p.timers.now();
+    const waitMs = this.#notBefore - this.#parts.timers.now();
     if (waitMs > 0) this.#alarms.pass.within(waitMs);
-    else this.#p.timers.immediate(() => void this.#pass());
+    else this.#parts.timers.immediate(() => void this.#pass());
   }
 
   /** Takes effect at once; resolves when the controller's effects have ended. Never rejects. */
@@ -119,9 +119,10 @@ export class Worker {
 
   async #pass(): Promise<void> {
     if (!this.#active) return;
-    const { store, timers, clock } = this.#p;
+    const { store, timers, clock } = this.#parts;
     const backlog = this.#backlog;
-    [this.#backlog, this.#woken] = [new Backlog(), false];
+    this.#backlog = new Backlog();
+    this.#woken = false;
     this.#notBefore = timers.now() + (this.controller.gapMs ?? 0);
     try {
       const now = clock.now();
@@ -146,14 +147,14 @@ export class Worker {
     if (refused[0] === undefined) return true;
     const { command, reason, message } = refused[0];
     const fields = { command: command?.type, id: command?.id, reason, message, refused: refused.length };
-    if (this.#active) this.#p.log.warn("command-refused", { ...fields, controller: this.controller.name });
+    if (this.#active) this.#parts.log.warn("command-refused", { ...fields, controller: this.controller.name });
     return false;
   }
 
   #keepForRetry(backlog: Backlog): void {
     if (!this.#active) return;
     if (this.#failed !== null) return this.#failed.merge(backlog);
-    const now = this.#p.timers.now();
+    const now = this.#parts.timers.now();
     this.#failed = backlog;
     this.#backOff.failed(now);
     this.#alarms.retry.within(this.#backOff.until - now);
@@ -167,7 +168,7 @@ export class Worker {
 
   #report(error: unknown): void {
     const message = errorText(error);
-    this.#p.log.error("controller-failed", { controller: this.controller.name, message });
-    this.#p.onError?.(error);
+    this.#parts.log.error("controller-failed", { controller: this.controller.name, message });
+    this.#parts.onError?.(error);
   }
 }

@@ -17,7 +17,8 @@ export async function receiveBundle(
   req: IncomingMessage,
   res: ServerResponse,
 ): Promise<void> {
-  const [sha256, offset] = [query.get("sha256") ?? "", query.get("offset") ?? ""];
+  const sha256 = query.get("sha256") ?? "";
+  const offset = query.get("offset") ?? "";
   if (
     !/^[0-9a-f]{64}$/.test(sha256) ||
     !/^\d{1,12}$/.test(offset) ||

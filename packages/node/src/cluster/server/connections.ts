@@ -40,7 +40,7 @@ interface Client {
 }
 
 export class Connections {
-  readonly #o: ConnectionsOptions;
+  readonly #options: ConnectionsOptions;
   /** Connections whose TLS handshake is not finished, oldest first. */
   readonly #handshaking = new Set<Socket>();
   readonly #members = new Set<TLSSocket>();
@@ -52,8 +52,8 @@ export class Connections {
   #arrivals = 0;
   #toldAt = Number.NEGATIVE_INFINITY;
 
-  constructor(o: ConnectionsOptions) {
-    this.#o = o;
+  constructor(options: ConnectionsOptions) {
+    this.#options = options;
   }
 
   /** Clients that there is room for. */
@@ -89,7 +89,7 @@ export class Connections {
       socket.once("close", () => this.#members.delete(socket));
       return;
     }
-    this.#clients.set(socket, { busy: 0, since: this.#o.now() });
+    this.#clients.set(socket, { busy: 0, since: this.#options.now() });
     socket.once("close", () => this.#clients.delete(socket));
     if (this.#clients.size <= this.clientsMax) return;
     this.#reportFull();
@@ -110,7 +110,7 @@ export class Connections {
     client.busy += 1;
     return () => {
       client.busy -= 1;
-      client.since = this.#o.now();
+      client.since = this.#options.now();
     };
   }
 
@@ -127,19 +127,19 @@ export class Connections {
   }
 
   #recount(): void {
-    const { openFiles, now } = this.#o;
+    const { openFiles, now } = this.#options;
     this.#arrivals += 1;
     if (this.#arrivals < countedEvery && now() - this.#countedAt < countedMs) return;
     this.#arrivals = 0;
     this.#countedAt = now();
-    const openFilesMax = this.#o.openFilesMax();
+    const openFilesMax = this.#options.openFilesMax();
     if (openFilesMax === null) return;
     const others = openFiles() - this.#handshaking.size - this.#members.size - this.#clients.size;
     this.#max = Math.min(connectionsMax, Math.max(membersMin + clientsMin, openFilesMax - others - spareOf(openFilesMax)));
   }
 
   #reportFull(): void {
-    const { now, onFull, openFilesMax } = this.#o;
+    const { now, onFull, openFilesMax } = this.#options;
     if (now() - this.#toldAt < toldMs) return;
     this.#toldAt = now();
     onFull({ clients: this.#clients.size, clients_max: this.clientsMax, open_files_max: openFilesMax() ?? 0 });

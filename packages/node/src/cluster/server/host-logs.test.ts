@@ -40,9 +40,7 @@ it.each([
 });
 
 it("a search neither shows it nor finds words in it", async () => {
-  const [all, found] = [
-    await searchLog(store as never, registry, {}),
-    await searchLog(store as never, registry, { q: "hunter" }),
-  ];
+  const all = await searchLog(store as never, registry, {});
+  const found = await searchLog(store as never, registry, { q: "hunter" });
   expect([all.entries.length, JSON.stringify(all).includes("hunter2"), found.entries]).toEqual([1, false, []]);
 });

@@ -52,7 +52,8 @@ export async function listTables<R extends { readonly query: Page & IdRange }>(
   if ("rejected" in listings) return listings;
   let next: string | undefined;
   function* page(all: readonly Listing[]): Generator {
-    let [count, last] = [0, ""];
+    let count = 0;
+    let last = "";
     for (const [id, rows] of byId(all)) {
       // `show` reads this id's rows through `get`. They come from the listings, because the live rows may change while the client reads.
       const get = ((table, wanted) => (wanted === id ? rows[nouns.indexOf(tableName(table))] : undefined)) as World["get"];
@@ -126,7 +127,8 @@ export async function listHistory(
   // A tenant's person sees only the tenant's volumes and things of its workloads, and only since they were created.
   const since = caller === undefined || tenantOf(caller) === undefined ? 1 : ownedSince(d.store.world, caller, noun, id);
   if (since === undefined) return reject("not_found", `your tenant has no ${noun} ${id}`, "see: aether workload list");
-  const [index, first] = [d.store.applied, d.store.stats().historyFirst];
+  const index = d.store.applied;
+  const first = d.store.stats().historyFirst;
   const range = {
     from: Math.max(first, since, query.from ?? 1),
     to: index,

@@ -39,7 +39,8 @@ it("lets others run between items that take long to make", async () => {
 });
 
 it("makes no more than the sockets hold for a reader that stops, and gives it up in the end", async () => {
-  let [made, closed] = [0, false];
+  let made = 0;
+  let closed = false;
   function* large(): Generator<string> {
     while (made++ < 2_000) yield "x".repeat(100_000);
   }

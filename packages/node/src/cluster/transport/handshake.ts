@@ -117,20 +117,20 @@ export function validateHello(j: HelloContext, hello: Hello, name: string, expec
  */
 export class Incarnations {
   readonly #current = new Map<NodeId, number>();
-  readonly #o: IncarnationsOptions;
+  readonly #options: IncarnationsOptions;
 
-  constructor(o: IncarnationsOptions) {
-    this.#o = o;
+  constructor(options: IncarnationsOptions) {
+    this.#options = options;
   }
 
   /** False for an incarnation that a later one has replaced. */
   admit(id: NodeId, incarnation: number): boolean {
     const current = this.#current.get(id);
     if (incarnation === current) return true;
-    const silentMs = this.#o.silentMs(id) ?? Number.POSITIVE_INFINITY;
-    if (current !== undefined && incarnation < current && silentMs < this.#o.forgetMs) return false;
+    const silentMs = this.#options.silentMs(id) ?? Number.POSITIVE_INFINITY;
+    if (current !== undefined && incarnation < current && silentMs < this.#options.forgetMs) return false;
     this.#current.set(id, incarnation);
-    if (current !== undefined) this.#o.onOutlived(id, incarnation);
+    if (current !== undefined) this.#options.onOutlived(id, incarnation);
     return true;
   }
 }

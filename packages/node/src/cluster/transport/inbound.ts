@@ -62,18 +62,18 @@ const replyBytesMax = 1024 * 1024;
 const binary = { binary: true, compress: false, fin: true } as const;
 
 export class Inbound {
-  readonly #o: InboundOptions;
+  readonly #options: InboundOptions;
   readonly #all = new Set<Entry>();
   /** The connections that have greeted, by channel and member. */
   readonly #greeted = new Map<string, Entry>();
 
-  constructor(o: InboundOptions) {
-    this.#o = o;
+  constructor(options: InboundOptions) {
+    this.#options = options;
   }
 
   accept(channel: Channel, ws: WebSocket, identity: PeerIdentity, socket?: Duplex): void {
-    const { limits, sockets } = this.#o;
-    const now = this.#o.now();
+    const { limits, sockets } = this.#options;
+    const now = this.#options.now();
     const entry: Entry = {
       channel,
       ws,
@@ -97,9 +97,10 @@ export class Inbound {
       sockets.delete(ws);
       this.#all.delete(entry);
       if (this.#greeted.get(keyOf(entry)) === entry) this.#greeted.delete(keyOf(entry));
-      if (entry.from !== 0) this.#o.onClosed(entry);
+      if (entry.from !== 0) this.#options.onClosed(entry);
     });
-    if (identity.role !== "member" || identity.clusterId !== this.#o.judge.cluster) return this.#refuse(entry, "impostor", 0);
+    if (identity.role !== "member" || identity.clusterId !== this.#options.judge.cluster)
+      return this.#refuse(entry, "impostor", 0);
     if (this.#all.size >= limits.inboundSockets) return this.#refuse(entry, "tooMany", 0);
     this.#all.add(entry);
     // On a slow link a ping may wait behind large messages, so arriving bytes count as a sign of life, and are answered with pongs. The
@@ -110,7 +111,7 @@ export class Inbound {
       this.#heard(entry);
       if (ws.readyState !== ws.OPEN) return;
       if (entry.from === 0) this.#greet(entry, data as Buffer, isBinary);
-      else this.#o.onMessage(entry, data as Buffer, isBinary);
+      else this.#options.onMessage(entry, data as Buffer, isBinary);
     });
   }
 
@@ -129,7 +130,7 @@ export class Inbound {
 
   /** Ends what has been silent too long, or never greeted. */
   sweep(now: number): void {
-    const { silentMs, greetingMs } = this.#o.limits;
+    const { silentMs, greetingMs } = this.#options.limits;
     for (const e of this.#all) {
       if (now - e.heardAt > silentMs || (e.from === 0 && now - e.since > greetingMs)) e.ws.terminate();
     }
@@ -141,15 +142,15 @@ export class Inbound {
   }
 
   #heard(entry: Entry): void {
-    entry.heardAt = this.#o.now();
-    if (entry.from !== 0) this.#o.onHeard(entry.from);
+    entry.heardAt = this.#options.now();
+    if (entry.from !== 0) this.#options.onHeard(entry.from);
   }
 
   #greet(entry: Entry, data: Buffer, isBinary: boolean): void {
     const hello = isBinary ? null : parseHello(data);
     if (hello === null) return this.#refuse(entry, "badHello", 0);
-    const fault = validateHello(this.#o.judge, hello, entry.name, null);
-    if (fault === "removed") entry.send(this.#o.removedFrame(hello.from));
+    const fault = validateHello(this.#options.judge, hello, entry.name, null);
+    if (fault === "removed") entry.send(this.#options.removedFrame(hello.from));
     if (fault !== null) return this.#refuse(entry, fault, hello.from);
     entry.from = hello.from;
     entry.incarnation = hello.incarnation;
@@ -158,13 +159,13 @@ export class Inbound {
     const older = this.#greeted.get(key);
     this.#greeted.set(key, entry);
     older?.close("replaced");
-    entry.send(encodeHello({ ...this.#o.hello, to: hello.from }));
-    this.#o.onHeard(hello.from);
-    if (hello.address !== undefined) this.#o.onAddress(hello.from, hello.address);
+    entry.send(encodeHello({ ...this.#options.hello, to: hello.from }));
+    this.#options.onHeard(hello.from);
+    if (hello.address !== undefined) this.#options.onAddress(hello.from, hello.address);
   }
 
   #refuse(entry: Entry, why: CloseReason, from: NodeId): void {
-    this.#o.onRefused(entry.channel, entry.name, why, from);
+    this.#options.onRefused(entry.channel, entry.name, why, from);
     entry.close(why);
   }
 }

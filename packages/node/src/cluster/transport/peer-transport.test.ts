@@ -45,7 +45,8 @@ async function makeSnapshot(at: Member, bytes: number): Promise<SnapMeta> {
 
 describe("messages between members", () => {
   it("arrive in order, ten thousand each way at once, and carry what was sent", async () => {
-    const [one, two] = [await start({ id: 1 }), await start({ id: 2 })];
+    const one = await start({ id: 1 });
+    const two = await start({ id: 2 });
     await meet(one, two);
     const total = 10_000;
     for (let at = 0; at < total; at += 100) {
@@ -69,7 +70,8 @@ describe("messages between members", () => {
   });
 
   it("that do not fit are dropped from the newest on, and reported once until there is room again", async () => {
-    const [one, two] = [await start({ id: 1, limits: { queueMessages: 50 } }), await start({ id: 2 })];
+    const one = await start({ id: 1, limits: { queueMessages: 50 } });
+    const two = await start({ id: 2 });
     await meet(one, two);
     one.transport.send(Array.from({ length: 80 }, (_, i) => append(1, 2, i)));
     one.transport.send([append(1, 2, 80)]);
@@ -84,7 +86,8 @@ describe("messages between members", () => {
   });
 
   it("that are too many bytes are dropped as well, while heartbeats still pass", async () => {
-    const [one, two] = [await start({ id: 1, limits: { queueBytes: 3_000_000 } }), await start({ id: 2 })];
+    const one = await start({ id: 1, limits: { queueBytes: 3_000_000 } });
+    const two = await start({ id: 2 });
     await meet(one, two);
     one.transport.send([
       ...Array.from({ length: 10 }, (_, i) => append(1, 2, i, 1_000_000)),
@@ -97,7 +100,8 @@ describe("messages between members", () => {
   });
 
   it("wait while the connection is being made; of heartbeats and votes only the newest does", async () => {
-    const [one, two] = [await start({ id: 1 }), await start({ id: 2 })];
+    const one = await start({ id: 1 });
+    const two = await start({ id: 2 });
     introduce(one, two);
     for (let readPos = 1; readPos <= 5; readPos++)
       one.transport.send([{ from: 1, to: 2, term: 1, m: { t: "hb", commit: 0, readPos } }]);
@@ -112,7 +116,8 @@ describe("messages between members", () => {
   });
 
   it("to a member that was killed are lost and reported once; after its restart they flow again", async () => {
-    const [one, two] = [await start({ id: 1 }), await start({ id: 2 })];
+    const one = await start({ id: 1 });
+    const two = await start({ id: 2 });
     await meet(one, two);
     await two.kill();
     await until("noticed", () => one.unreachable.length > 0);
@@ -128,7 +133,9 @@ describe("messages between members", () => {
   });
 
   it("show that a member's process is over when nobody listens at its address any more", async () => {
-    const [one, two, three] = [await start({ id: 1 }), await start({ id: 2 }), await start({ id: 3 })];
+    const one = await start({ id: 1 });
+    const two = await start({ id: 2 });
+    const three = await start({ id: 3 });
     await meet(one, two, three);
     expect(one.gone).toEqual([]);
     await two.kill();
@@ -137,7 +144,8 @@ describe("messages between members", () => {
   });
 
   it("do not call a member gone that still speaks, though nobody listens where we believe it to be", async () => {
-    const [one, two] = [await start({ id: 1 }), await start({ id: 2 })];
+    const one = await start({ id: 1 });
+    const two = await start({ id: 2 });
     const elsewhere = await start({ id: 9 });
     await elsewhere.kill();
     two.transport.setPeers([{ id: 1, address: one.address }]);
@@ -151,7 +159,8 @@ describe("messages between members", () => {
   });
 
   it("to a member that stopped answering without hanging up are reported, once it has been silent too long", async () => {
-    const [one, two] = [await start({ id: 1, limits: { pingMs: 50, silentMs: 200 } }), await start({ id: 2 })];
+    const one = await start({ id: 1, limits: { pingMs: 50, silentMs: 200 } });
+    const two = await start({ id: 2 });
     const relay = await startRelay(two.port);
     one.transport.setPeers([{ id: 2, address: relay.address }]);
     await until("connected", () => isOpen(one, 2));
@@ -175,7 +184,8 @@ describe("messages between members", () => {
   });
 
   it("reach a newer member that has dialled us though we do not know its address", async () => {
-    const [one, two] = [await start({ id: 1 }), await start({ id: 2 })];
+    const one = await start({ id: 1 });
+    const two = await start({ id: 2 });
     two.transport.setPeers([{ id: 1, address: one.address }]);
     await until("dialled", () => isOpen(two, 1));
     const last = { term: 3, index: 9 };
@@ -288,7 +298,8 @@ describe("the handshake between members", () => {
 describe("a snapshot", () => {
   it("of 20 MiB whose connection is cut midway goes on where it stopped and arrives whole", async () => {
     const limits = { snapshotBytesPerSecond: 200_000_000 };
-    const [one, two] = [await start({ id: 1, limits }), await start({ id: 2 })];
+    const one = await start({ id: 1, limits });
+    const two = await start({ id: 2 });
     const relay = await startRelay(two.port);
     const meta = await makeSnapshot(one, 20 * 1024 * 1024);
     one.transport.setPeers([{ id: 2, address: relay.address }]);
@@ -306,7 +317,8 @@ describe("a snapshot", () => {
   });
 
   it("keeps to its rate", async () => {
-    const [one, two] = [await start({ id: 1, limits: { snapshotBytesPerSecond: 8 * 1024 * 1024 } }), await start({ id: 2 })];
+    const one = await start({ id: 1, limits: { snapshotBytesPerSecond: 8 * 1024 * 1024 } });
+    const two = await start({ id: 2 });
     await meet(one, two);
     const meta = await makeSnapshot(one, 4 * 1024 * 1024);
     const before = performance.now();
@@ -317,7 +329,8 @@ describe("a snapshot", () => {
   });
 
   it("that arrives altered is refused, and leaves nothing behind", async () => {
-    const [one, two] = [await start({ id: 1 }), await start({ id: 2 })];
+    const one = await start({ id: 1 });
+    const two = await start({ id: 2 });
     await meet(one, two);
     const meta = await makeSnapshot(one, 1024 * 1024);
     const lying = { ...meta, digest: meta.digest.replace(/^./, (c) => (c === "0" ? "1" : "0")) };
@@ -333,11 +346,9 @@ describe("a snapshot", () => {
 
   it("from a second leader of the same term is refused while one is on its way in, and one of a later term takes over", async () => {
     const slow = { snapshotBytesPerSecond: 2_000_000, snapshotTries: 1 };
-    const [one, two, three] = [
-      await start({ id: 1, limits: slow }),
-      await start({ id: 2 }),
-      await start({ id: 3, limits: slow }),
-    ];
+    const one = await start({ id: 1, limits: slow });
+    const two = await start({ id: 2 });
+    const three = await start({ id: 3, limits: slow });
     await meet(one, two, three);
     const meta = await makeSnapshot(one, 3 * 1024 * 1024);
     const other = await makeSnapshot(three, 2 * 1024 * 1024);
@@ -352,7 +363,8 @@ describe("a snapshot", () => {
 
   it("is broken off when its peer is not wanted any more, when the transport closes, and when nobody listens", async () => {
     const limits = { snapshotBytesPerSecond: 1_000_000, snapshotPatienceMs: 300 };
-    const [one, two] = [await start({ id: 1, limits }), await start({ id: 2 })];
+    const one = await start({ id: 1, limits });
+    const two = await start({ id: 2 });
     await meet(one, two);
     const meta = await makeSnapshot(one, 4 * 1024 * 1024);
     const unwanted = one.transport.sendSnapshot(2, meta, one.snapshots, 5);

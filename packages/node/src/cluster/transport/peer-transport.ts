@@ -89,7 +89,7 @@ class MutualTlsTransport implements PeerTransport {
   onUnreachable: Transport["onUnreachable"] = () => undefined;
   onGone: Transport["onGone"] = () => undefined;
   onSnapshot: Transport["onSnapshot"] = () => undefined;
-  readonly #o: PeerTransportOptions;
+  readonly #options: PeerTransportOptions;
   readonly #limits: TransportLimits;
   readonly #context: LinkContext;
   readonly #inbound: Inbound;
@@ -110,10 +110,10 @@ class MutualTlsTransport implements PeerTransport {
   #sweptAt: number;
   #closed: Promise<void> | null = null;
 
-  constructor(o: PeerTransportOptions) {
-    this.#o = o;
-    this.#limits = { ...defaultTransportLimits, ...o.limits };
-    this.#cluster = clusterMark(o.clusterId);
+  constructor(options: PeerTransportOptions) {
+    this.#options = options;
+    this.#limits = { ...defaultTransportLimits, ...options.limits };
+    this.#cluster = clusterMark(options.clusterId);
     const incarnations = new Incarnations({
       silentMs: (id) => this.heardAgoMs(id),
       forgetMs: this.#limits.incarnationForgetMs,
@@ -123,26 +123,26 @@ class MutualTlsTransport implements PeerTransport {
       },
     });
     const helloContext: HelloContext = {
-      cluster: o.clusterId,
-      self: o.self.id,
-      standing: o.standing,
-      level: o.level,
+      cluster: options.clusterId,
+      self: options.self.id,
+      standing: options.standing,
+      level: options.level,
       incarnations,
     };
-    const { id: from, ...self } = o.self;
-    const hello = { cluster: o.clusterId, from, ...self };
-    const isRevoked = o.isRevoked ?? (() => false);
+    const { id: from, ...self } = options.self;
+    const hello = { cluster: options.clusterId, from, ...self };
+    const isRevoked = options.isRevoked ?? (() => false);
     const sockets = new Set<WebSocket>();
     const limits = this.#limits;
-    const tls = clientTls(o.tls, { clusterId: o.clusterId, isRevoked });
+    const tls = clientTls(options.tls, { clusterId: options.clusterId, isRevoked });
     const slots = new DialSlots(limits.dialsAtOnce);
     const now = monotonic;
     this.#context = { judge: helloContext, hello, tls, isRevoked, limits, slots, now, random: Math.random, sockets };
     this.#receiver = new SnapshotReceiver({
-      store: o.snapshots,
+      store: options.snapshots,
       backlogMax: limits.snapshotWindow + 2,
       onInstalled: (sender, term, meta) => this.onSnapshot(sender, term, meta),
-      onFailed: (peer, meta, why) => o.onEvent?.({ e: "snapshotFailed", peer, index: meta.id.index, why }),
+      onFailed: (peer, meta, why) => options.onEvent?.({ e: "snapshotFailed", peer, index: meta.id.index, why }),
     });
     this.#inbound = new Inbound({
       judge: helloContext,
@@ -156,8 +156,8 @@ class MutualTlsTransport implements PeerTransport {
         if (socket.channel === "snapshot") this.#receiver.socketClosed(socket);
       },
       onHeard: (id) => this.#heardFrom(id),
-      onAddress: (id, address) => queueMicrotask(() => this.#closed === null && o.onAddress?.(id, address)),
-      onRefused: (channel, name, why, peer) => o.onEvent?.({ e: "refused", peer, channel, name, why }),
+      onAddress: (id, address) => queueMicrotask(() => this.#closed === null && options.onAddress?.(id, address)),
+      onRefused: (channel, name, why, peer) => options.onEvent?.({ e: "refused", peer, channel, name, why }),
     });
     this.#server = new WebSocketServer({
       noServer: true,
@@ -181,7 +181,7 @@ class MutualTlsTransport implements PeerTransport {
       this.#senders.get(id)?.stop();
     }
     for (const peer of peers) {
-      if (peer.id !== this.#o.self.id && !this.#lines.has(peer.id)) this.#lines.set(peer.id, this.#line(peer));
+      if (peer.id !== this.#options.self.id && !this.#lines.has(peer.id)) this.#lines.set(peer.id, this.#line(peer));
     }
   }
 
@@ -269,7 +269,7 @@ class MutualTlsTransport implements PeerTransport {
 
   #line(peer: Peer): PeerLine {
     const { id } = peer;
-    return new PeerLine(this.#context, { cluster: this.#cluster, from: this.#o.self.id }, peer, {
+    return new PeerLine(this.#context, { cluster: this.#cluster, from: this.#options.self.id }, peer, {
       received: (data) => this.#receiveFrame(id, data),
       parting: (data) => this.#parting(id, data),
       heard: () => this.#heardFrom(id),
@@ -282,7 +282,7 @@ class MutualTlsTransport implements PeerTransport {
         if (this.#closed === null && this.#lines.has(id) && inbound === null) this.onGone(id);
       },
       changed: (channel, up, why) =>
-        this.#o.onEvent?.(up ? { e: "up", peer: id, channel } : { e: "down", peer: id, channel, why }),
+        this.#options.onEvent?.(up ? { e: "up", peer: id, channel } : { e: "down", peer: id, channel, why }),
       snapshotWord: (data) => {
         const word = parseWord(data);
         if (word !== null) this.#senders.get(id)?.word(word);
@@ -301,7 +301,7 @@ class MutualTlsTransport implements PeerTransport {
   #receiveFrame(from: NodeId, data: Buffer): boolean {
     if (this.#closed !== null) return true;
     const decoded = decodeFrame(data, this.#cluster);
-    if (!decoded.ok || decoded.from !== from || decoded.to !== this.#o.self.id) return false;
+    if (!decoded.ok || decoded.from !== from || decoded.to !== this.#options.self.id) return false;
     this.onRecv(decoded.envelopes);
     return true;
   }
@@ -317,7 +317,7 @@ class MutualTlsTransport implements PeerTransport {
   #answerGuest(e: Envelope): void {
     const socket = this.#inbound.reach(e.to, isAppend(e) ? "append" : "control");
     if (socket === null) return;
-    for (const frame of encodeFrames({ cluster: this.#cluster, from: this.#o.self.id, to: e.to }, [e])) socket.send(frame);
+    for (const frame of encodeFrames({ cluster: this.#cluster, from: this.#options.self.id, to: e.to }, [e])) socket.send(frame);
   }
 
   #heardFrom(id: NodeId): void {

@@ -30,7 +30,7 @@ interface Stream {
 }
 
 export class SnapshotReceiver {
-  readonly #o: ReceiverOptions;
+  readonly #options: ReceiverOptions;
   #fileWork: Promise<void> = Promise.resolve();
   readonly #backlog = new Map<InboundSocket, number>();
   /** The stream whose chunks are accepted now. */
@@ -39,13 +39,13 @@ export class SnapshotReceiver {
   #writer: SnapshotWriter | null = null;
   #closed = false;
 
-  constructor(o: ReceiverOptions) {
-    this.#o = o;
+  constructor(options: ReceiverOptions) {
+    this.#options = options;
   }
 
   message(socket: InboundSocket, data: Buffer, isBinary: boolean): void {
     const waiting = (this.#backlog.get(socket) ?? 0) + 1;
-    if (waiting > this.#o.backlogMax) return socket.close("junk");
+    if (waiting > this.#options.backlogMax) return socket.close("junk");
     this.#backlog.set(socket, waiting);
     this.#enqueue(async () => {
       const left = (this.#backlog.get(socket) ?? 1) - 1;
@@ -85,9 +85,9 @@ export class SnapshotReceiver {
       return reply({ t: "refuse", stream: id, why: `a snapshot from member ${active.socket.from} is on its way in` });
     }
     this.#stream = null;
-    if (this.#o.store.has(meta)) return this.#installed(socket, id, term, meta);
+    if (this.#options.store.has(meta)) return this.#installed(socket, id, term, meta);
     try {
-      const writer = await this.#o.store.begin(meta);
+      const writer = await this.#options.store.begin(meta);
       this.#writer = writer;
       this.#stream = { socket, id, term, meta, writer, offset: writer.offset };
       reply({ t: "accept", stream: id, resumeAt: writer.offset });
@@ -119,7 +119,7 @@ export class SnapshotReceiver {
   }
 
   #installed(socket: InboundSocket, stream: number, term: Term, meta: SnapMeta): void {
-    this.#o.onInstalled(socket.from, term, meta);
+    this.#options.onInstalled(socket.from, term, meta);
     socket.send(encodeWord({ t: "done", stream }));
   }
 
@@ -127,7 +127,7 @@ export class SnapshotReceiver {
     const why = errorText(error);
     this.#stream = null;
     await this.#discardPartial();
-    this.#o.onFailed(socket.from, meta, why);
+    this.#options.onFailed(socket.from, meta, why);
     socket.send(encodeWord({ t: "refuse", stream, why: why.slice(0, 200) }));
   }
 

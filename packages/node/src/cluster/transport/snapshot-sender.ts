@@ -26,13 +26,13 @@ export interface SenderOptions {
 }
 
 export class SnapshotSender {
-  readonly #o: SenderOptions;
+  readonly #options: SenderOptions;
   #inbox: Happening[] = [];
   #wake: ((h: Happening) => void) | null = null;
   #stopped = false;
 
-  constructor(o: SenderOptions) {
-    this.#o = o;
+  constructor(options: SenderOptions) {
+    this.#options = options;
   }
 
   /** What the receiver says. Words of an earlier attempt are dropped where they are read. */
@@ -56,7 +56,7 @@ export class SnapshotSender {
    */
   async run(): Promise<SnapshotOutcome> {
     let furthest = -1;
-    for (let failedAttempts = 0; failedAttempts < this.#o.limits.snapshotTries;) {
+    for (let failedAttempts = 0; failedAttempts < this.#options.limits.snapshotTries;) {
       if (!(await this.#linkUp())) return "broken";
       const { outcome, reached } = await this.#attempt();
       if (outcome !== "cut") return outcome;
@@ -68,7 +68,7 @@ export class SnapshotSender {
 
   /** Waits for the link to open, and forgets what happened before that. False when it stays closed, or the sender is stopped. */
   async #linkUp(): Promise<boolean> {
-    const { link, limits } = this.#o;
+    const { link, limits } = this.#options;
     const until = performance.now() + limits.snapshotPatienceMs;
     while (!link.open) {
       const happening = await this.#next(until - performance.now());
@@ -83,8 +83,8 @@ export class SnapshotSender {
    * has the snapshot, or -1 if it has not said.
    */
   async #attempt(): Promise<{ readonly outcome: SnapshotOutcome | "cut"; readonly reached: number }> {
-    const { link, limits, meta, term, source, pacer } = this.#o;
-    const stream = this.#o.nextStream();
+    const { link, limits, meta, term, source, pacer } = this.#options;
+    const stream = this.#options.nextStream();
     let reached = -1;
     const ended = (why: "cut" | "broken") => ({ outcome: why, reached }) as const;
     if (!link.sendText(encodeWord({ t: "offer", stream, term, meta }))) return ended("cut");

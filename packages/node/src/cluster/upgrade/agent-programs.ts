@@ -31,7 +31,9 @@ export class AgentPrograms {
   }
 
   constructor(folder: ReleaseFolder, running: string, installed: InstalledProgram) {
-    [this.folder, this.running, this.installed] = [folder, running, installed];
+    this.folder = folder;
+    this.running = running;
+    this.installed = installed;
   }
 
   /** What starts the release with this process's arguments. Null when the node does not hold it. */

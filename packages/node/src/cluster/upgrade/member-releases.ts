@@ -134,7 +134,8 @@ export class MemberReleases {
    * bundle, so `admit` may refuse it. What runs, and the way back, are never replaced.
    */
   async #findUsable(id: string, admit?: AdmitRelease): Promise<AetherRelease | null> {
-    const [held, { current, previous }] = [await this.folder.find(id), this.#selection];
+    const held = await this.folder.find(id);
+    const { current, previous } = this.#selection;
     if (held === null || admit === undefined || [this.running.id, current, previous].includes(id)) return held;
     return admit(this.folder.folderOf(id), id).then(
       () => held,

@@ -22,7 +22,9 @@ const release = { id, version: "0.7.0", node: "24", platform: ownPlatform, level
 function agent(running = "0.6.0") {
   const root = mkdtempSync(join(tmpdir(), "aether-trust-"));
   onTestFinished(() => rmSync(root, { recursive: true }));
-  const [files, archive, ran] = [join(root, "aether"), join(root, "bundle.tar.gz"), join(root, "ran")];
+  const files = join(root, "aether");
+  const archive = join(root, "bundle.tar.gz");
+  const ran = join(root, "ran");
   mkdirSync(join(files, "bin"), { recursive: true });
   writeFileSync(join(files, "bin/node"), `#!/bin/sh\n: > ${ran}; echo '${JSON.stringify(release)}'\n`, { mode: 0o4755 });
   writeFileSync(join(files, "aetherd.js"), "program");

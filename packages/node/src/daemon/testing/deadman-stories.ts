@@ -18,7 +18,8 @@ assert.equal(hostname(), "guest", "this arms a watchdog; use npm run deadman-gue
 const [story, watchdog] = process.argv.slice(2);
 const dataDir = mkdtempSync("/var/tmp/agent-");
 const folder = join(dataDir, "tasks/db");
-const [work, deadman] = [await openWork(dataDir, watchdog), new DeadmanProcess(dataDir)];
+const work = await openWork(dataDir, watchdog);
+const deadman = new DeadmanProcess(dataDir);
 const state = (): string => textIn("/sys/class/watchdog/watchdog0/state").trim();
 // Not in its log: a daemon that hangs copies no output.
 const asked = mkdtempSync("/var/tmp/asked-");
@@ -62,7 +63,9 @@ else {
   const daemon = daemonCgroup === undefined ? 0 : Number(textIn("/var/run/docker.pid"));
   sendSignal(daemon, "SIGSTOP");
   process.once("exit", () => sendSignal(daemon, "SIGCONT"));
-  const [first, guard, leaseUntil] = [processOf(pid), deadman.id, clock.now()];
+  const first = processOf(pid);
+  const guard = deadman.id;
+  const leaseUntil = clock.now();
   assert.ok(isAlive(first));
   if (story === "ended") await endBeforeEngine(first, daemon || (leaderOf({ id: "db", folder })?.pid ?? 0));
   deadman.write("lease", `${leaseUntil} 0\n`);

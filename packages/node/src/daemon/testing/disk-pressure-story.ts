@@ -10,7 +10,8 @@ import { assignmentOf } from "../../agent/workloads/runtime/testing/task.ts";
 import { agentFolder } from "../../cluster/configuration/agent-folder.ts";
 import { openWork, order } from "./open-work.ts";
 
-const [MiB, dataDir] = [2 ** 20, process.argv[2] ?? ""];
+const MiB = 2 ** 20;
+const dataDir = process.argv[2] ?? "";
 execFileSync("sh", ["-ec", 'ip link set lo up; mount -t tmpfs -o size=200m,mode=755 disk "$0"', dataDir]);
 // A member comes to this disk near the end.
 const memberFolder = join(dataDir, "member");

@@ -29,7 +29,8 @@ export class AcmeRefused extends Error {
     super(message);
     const asked = status === 429 || status === 503 ? (headers["retry-after"] ?? "") : "";
     const ms = /^\d+$/.test(asked) ? 1_000 * Number(asked) : Date.parse(asked) - Date.now();
-    [this.status, this.retryAfterMs] = [status, ms > 0 ? Math.min(ms, retryAfterMsMax) : 0];
+    this.status = status;
+    this.retryAfterMs = ms > 0 ? Math.min(ms, retryAfterMsMax) : 0;
   }
 }
 
@@ -68,7 +69,8 @@ export async function obtainCertificate(order: AcmeOrder): Promise<string> {
   const { server, host } = order;
   const session = new Session(order);
   const { newOrder, renewalInfo } = await session.open();
-  const [identifiers, replaces] = [[{ type: "dns", value: host }], renewalInfo === undefined ? undefined : order.replaces];
+  const identifiers = [{ type: "dns", value: host }];
+  const replaces = renewalInfo === undefined ? undefined : order.replaces;
   const placed = await session.post(newOrder, { identifiers, replaces }).catch((error: unknown) => {
     // The server may refuse `replaces`: an interrupted order has replaced that certificate already, or it belongs to another account.
     if (replaces === undefined || !(error instanceof AcmeRefused) || error.status === 429 || error.status === 503) throw error;

@@ -15,7 +15,9 @@ import { deriveCa, deriveCaKey } from "../../base/pki/cluster-ca.ts";
 import { seal, deriveSealingKey } from "../../workloads/secrets/seal.ts";
 import { certificateIssuer } from "./controller.ts";
 
-const [host, hourMs, dayMs] = ["shop.test", 3_600_000, 86_400_000];
+const host = "shop.test";
+const hourMs = 3_600_000;
+const dayMs = 86_400_000;
 const ca = await deriveCa("s".repeat(32), "acme");
 const key = deriveSealingKey(deriveCaKey("s".repeat(32), "acme"));
 /** The example of RFC 9773, 4.1. */
@@ -62,7 +64,8 @@ async function start() {
   });
   await once(server.listen(0, "127.0.0.1"), "listening");
   const base = `https://127.0.0.1:${(server.address() as AddressInfo).port}`;
-  const [bench, leader] = [readyCluster(1), memberOf("n1")];
+  const bench = readyCluster(1);
+  const leader = memberOf("n1");
   bench.try(SetAcmeServer.of(acmeId, { server: { directory: `${base}/directory`, email: null, ca: ca.certificate } }));
   bench.try(SetRouting.of("shop", { routing: routingOf([], { routes: [{ host, path: "/", tls: "acme" }] }) }));
   bench.try(SyncCertificate.of(host, {}), leader);

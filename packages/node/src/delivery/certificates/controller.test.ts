@@ -12,12 +12,15 @@ import type { Reconciler } from "../../cluster/runner/controller.ts";
 import { deriveSealingKey, unseal } from "../../workloads/secrets/seal.ts";
 import { certificateIssuer } from "./controller.ts";
 
-const [host, path, dayMs] = ["shop.test", "entrances/issued/shop.test", 86_400_000];
+const host = "shop.test";
+const path = "entrances/issued/shop.test";
+const dayMs = 86_400_000;
 let issuer: Reconciler | undefined;
 afterEach(async () => issuer?.stop?.());
 
 it("the cluster renews a certificate in the last third of its life, and at once when its secret has changed", async () => {
-  const [bench, leader] = [readyCluster(1), memberOf("n1")];
+  const bench = readyCluster(1);
+  const leader = memberOf("n1");
   bench.try(SetRouting.of("shop", { routing: routingOf([], { routes: [{ host, path: "/", tls: "cluster" }] }) }));
   bench.try(SyncCertificate.of(host, {}), leader);
   let secret = "a".repeat(32);

@@ -40,7 +40,9 @@ export interface CertificatePorts {
 
 const atOnce = 4;
 const clusterDays = 90;
-const [orderMs, publishMs, pollMs] = [180_000, 20_000, 3_600_000];
+const orderMs = 180_000;
+const publishMs = 20_000;
+const pollMs = 3_600_000;
 /** After any attempt, so that an issuer of very short certificates is not asked without pause. */
 const restMs = 1_000;
 /** Between two questions for the time of a renewal: what Let's Encrypt's Retry-After says. */
@@ -61,7 +63,7 @@ export const certificateIssuer = (p: CertificatePorts): NodeController => ({
 });
 
 class Issuer implements Reconciler {
-  readonly #p: CertificatePorts;
+  readonly #ports: CertificatePorts;
   readonly #context: ControllerContext;
   readonly #stopping = new AbortController();
   /** By host. */
@@ -69,8 +71,8 @@ class Issuer implements Reconciler {
   /** By host. A new leader asks again. */
   readonly #advice = new Map<string, Advice>();
 
-  constructor(p: CertificatePorts, context: ControllerContext) {
-    this.#p = p;
+  constructor(ports: CertificatePorts, context: ControllerContext) {
+    this.#ports = ports;
     this.#context = context;
   }
 
@@ -78,7 +80,7 @@ class Issuer implements Reconciler {
     const { world, wake, wakeIn } = this.#context;
     for (const host of this.#advice.keys()) if (world.get(certificates, host) === undefined) this.#advice.delete(host);
     if (world.count(certificates) === 0) return [];
-    const keyId = (await this.#p.keyring())[0].id;
+    const keyId = (await this.#ports.keyring())[0].id;
     // The name of each source's present issuer. `renewalAt` compares it with the one that issued the certificate.
     const issuers = { cluster: `cluster ${keyId}`, acme: world.get(acmeServers, acmeId)?.row.directory ?? "" };
     for (const { id: host, row } of world.all(certificates)) {
@@ -113,7 +115,8 @@ class Issuer implements Reconciler {
   /** Asks the ACME server when to renew. A failure is not recorded: the last advice stays, and without any `renewalAt` goes by the lifetime. */
   async #askAdvice(host: string, row: CertificateRow, now: number): Promise<void> {
     const ask = async () => {
-      const [server, id] = [this.#context.world.get(acmeServers, acmeId)?.row, await this.#certificateId(row.secret)];
+      const server = this.#context.world.get(acmeServers, acmeId)?.row;
+      const id = await this.#certificateId(row.secret);
       const { fetchRenewalTime } = await import("./renewal-advice.ts");
       return server === undefined || id === undefined ? undefined : fetchRenewalTime(server, id, this.#stopping.signal);
     };
@@ -138,8 +141,9 @@ class Issuer implements Reconciler {
       const replaces = source === "acme" && issued?.issuer === issuer ? await this.#certificateId(secret) : undefined;
       const pem = normalPem(source === "acme" ? await this.#fromAcme(host, replaces, signal) : await this.#fromCluster(host));
       if ("fault" in pem) throw new Error(`what was issued is unusable: ${pem.fault}`);
-      const [notBefore, notAfter] = [Date.parse(pem.leaf.validFrom), Date.parse(pem.leaf.validTo)];
-      const sealed = seal((await this.#p.keyring())[0], secret, Buffer.from(pem.chain + pem.key));
+      const notBefore = Date.parse(pem.leaf.validFrom);
+      const notAfter = Date.parse(pem.leaf.validTo);
+      const sealed = seal((await this.#ports.keyring())[0], secret, Buffer.from(pem.chain + pem.key));
       await this.#submit(RecordCertificate.of(host, { source, issuer, notBefore, notAfter, sealed }));
     } catch (error) {
       const message = signal.aborted ? "the issuer has not finished in time" : errorText(error);
@@ -150,7 +154,7 @@ class Issuer implements Reconciler {
   }
 
   async #fromCluster(host: string): Promise<string> {
-    const { certificate, key } = await (await this.#p.authority()).issueEdge([host], clusterDays);
+    const { certificate, key } = await (await this.#ports.authority()).issueEdge([host], clusterDays);
     return `${certificate}\n${key}`;
   }
 
@@ -170,7 +174,7 @@ class Issuer implements Reconciler {
     for (const end = performance.now() + publishMs; ; await sleep(200, undefined, { signal })) {
       const names = shownEntrances(this.#context.world).flatMap(({ node, state }) => (state === "serving" ? [node] : []));
       const replies =
-        names.length === 0 ? [] : await this.#p.askAgents({ names, topic: challengeTopic, body: token, withinMs: 2_000 });
+        names.length === 0 ? [] : await this.#ports.askAgents({ names, topic: challengeTopic, body: token, withinMs: 2_000 });
       const late = names.filter((node) => !replies.some(({ name, body }) => name === node && body === true));
       if (names.length > 0 && late.length === 0) return;
       if (performance.now() >= end)
@@ -180,7 +184,8 @@ class Issuer implements Reconciler {
 
   /** The key of the ACME account. It is made at the first use, and kept as a sealed secret. */
   async #accountKey(): Promise<string> {
-    const [{ world }, keys] = [this.#context, await this.#p.keyring()];
+    const { world } = this.#context;
+    const keys = await this.#ports.keyring();
     if (sealedAt(world, acmeAccountPath) === undefined) {
       await this.#submit(RecordAcmeAccount.of(acmeId, { sealed: seal(keys[0], acmeAccountPath, Buffer.from(makeKey())) }));
     }
@@ -190,7 +195,8 @@ class Issuer implements Reconciler {
   }
 
   async #readSecret(path: string): Promise<string | undefined> {
-    const [keys, sealed] = [await this.#p.keyring(), sealedAt(this.#context.world, path)];
+    const keys = await this.#ports.keyring();
+    const sealed = sealedAt(this.#context.world, path);
     const key = keys.find(({ id }) => id === sealed?.keyId);
     return (sealed && key && unseal(key, path, sealed))?.toString();
   }

@@ -31,7 +31,8 @@ export async function fetchRenewalTime(
   const { renewalInfo } = await read(server.directory);
   if (renewalInfo?.startsWith("https://") !== true) return undefined;
   const { suggestedWindow } = await read(`${renewalInfo.replace(/\/$/, "")}/${certificateId}`);
-  const [start, end] = [Date.parse(suggestedWindow?.start ?? ""), Date.parse(suggestedWindow?.end ?? "")];
+  const start = Date.parse(suggestedWindow?.start ?? "");
+  const end = Date.parse(suggestedWindow?.end ?? "");
   // Spread over the window, and the same for each leader.
   const share = hash("sha256", certificateId, "buffer").readUInt16BE() / 2 ** 16;
   return start < end ? Math.floor(start + share * (end - start)) : undefined;

@@ -84,7 +84,8 @@ describe("a job before a release", () => {
   });
 
   it("keeps the artifact of the release that waits for it in use", async () => {
-    const [site, digest] = [await runningShop(), `sha256:${"a".repeat(64)}`];
+    const site = await runningShop();
+    const digest = `sha256:${"a".repeat(64)}`;
     const spec = specOf({}, { artifact: { digest, name: "web.jar" } });
     site.apply([
       DeploymentRequested.of("web.2", {
@@ -187,7 +188,8 @@ describe("a scheduled job", () => {
 
 it("a restore brings both kinds back, and runs no migration", async () => {
   const isOurs = (noun: string): boolean => noun === "workload" || noun === services.name;
-  const [site, fresh] = [await runningShop(), new Site()];
+  const site = await runningShop();
+  const fresh = new Site();
   await site.deploy(shop(2));
   const backup = registry.nouns.flatMap(({ name, backup: codec }) =>
     isOurs(name)

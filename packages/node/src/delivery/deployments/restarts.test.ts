@@ -87,7 +87,8 @@ describe("a release's last ready instance", () => {
     ["a move", (site: Site) => site.order("MovePlacement", listed(site)[0] ?? "")],
   ])("serves through %s, until its successor is ready and it is drained", async (_what, order) => {
     const site = await servingSite(single());
-    const [old, down] = [listed(site), watch(site)];
+    const old = listed(site);
+    const down = watch(site);
     await order(site);
     await site.pass(5_000);
     expect([down, site.split(), site.running()]).toEqual([[], "web-r1 100% ×1", "web-r1 ×2"]);

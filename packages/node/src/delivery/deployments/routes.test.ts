@@ -74,7 +74,8 @@ it("an entrance is told a service's check once, and only to connect where that i
     const { world } = await servingSite(serviceText(1, check));
     return (routing.view?.render(world.get(routings, "web")?.row, 6, world) as RoutingView | undefined)?.checks;
   };
-  const [small, large] = [await viewOf(100), await viewOf(4_000)];
+  const small = await viewOf(100);
+  const large = await viewOf(4_000);
   expect(small).toMatchObject([{ path: "/up", headers: { Host: "web.example.com", "X-Probe": "x".repeat(100) } }]);
   expect(Object.keys(small?.[0]?.ports ?? {})).toHaveLength(4);
   expect(large).toEqual([{ timeoutMs: small?.[0]?.timeoutMs, ports: small?.[0]?.ports }]);

@@ -202,10 +202,8 @@ describe("a service's workloads", () => {
 
 it("an application's name gives the figures of all its services, and elsewhere their names", async () => {
   const { world } = await servingSite(serviceText(1) + serviceText(1, "", "0", "api"));
-  const [admin, stranger] = [
-    { name: "admin", role: "operator" },
-    { name: "bob@blog", role: "operator" },
-  ] as const;
+  const admin = { name: "admin", role: "operator" } as const;
+  const stranger = { name: "bob@blog", role: "operator" } as const;
   expect(instancesToMeasure(world, admin, { workload: "shop" })).toHaveLength(8);
   expect(JSON.stringify(serviceHint(world, admin, "shop"))).toMatch(/shop is an application.*name one of its services: api, web/);
   expect(JSON.stringify(instancesToMeasure(world, stranger, { workload: "shop" }))).toContain("there is no workload");
@@ -223,10 +221,8 @@ it("a late receipt for a removed routing confirms nothing of the next one under 
 });
 
 describe("a tenant's people", () => {
-  const [ann, bob] = [
-    { name: "ann@shop", role: "operator" },
-    { name: "bob@blog", role: "operator" },
-  ] as const;
+  const ann = { name: "ann@shop", role: "operator" } as const;
+  const bob = { name: "bob@blog", role: "operator" } as const;
 
   it("deploy within their policy, and find nothing of others", async () => {
     const site = new Site();
@@ -327,7 +323,8 @@ describe("a restore", () => {
   });
 
   it("gives a new cluster the stable release and its routes, without the candidate", async () => {
-    const [site, fresh] = [await servingSite(), new Site()];
+    const site = await servingSite();
+    const fresh = new Site();
     await site.deploy(serviceText(2), "canary");
     await restore(fresh, backupOf(site));
     expect([fresh.split(), fresh.running()]).toEqual(["web-r1 100% ×4", "web-r1 ×4"]);

@@ -41,7 +41,8 @@ export class StageMeter {
    */
   constructor(world: World, { id, row }: Deployment) {
     const service = serviceOf(id);
-    const [stable, candidate] = [world.get(services, service)?.row.stable, workloadName(service, row.release)];
+    const stable = world.get(services, service)?.row.stable;
+    const candidate = workloadName(service, row.release);
     this.#names = {
       stable: stable == null || workloadName(service, stable) === candidate ? "" : workloadName(service, stable),
       candidate,

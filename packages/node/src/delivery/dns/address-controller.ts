@@ -27,7 +27,8 @@ export const addressController: NodeController = {
       reconcile(wakeup) {
         if ((theCluster(world)?.row.featureLevel ?? 0) < addressFeatureLevel) return [];
         unsettled = [...new Set([...unsettled, ...concerned(world, wakeup)])].filter((name) => {
-          const [stored, wanted] = [world.get(addresses, name)?.row, wantedAddress(world, name)];
+          const stored = world.get(addresses, name)?.row;
+          const wanted = wantedAddress(world, name);
           return stored !== wanted && !isSameJson(stored, wanted);
         });
         if (unsettled.length > 0) wakeIn(recheckMs);

@@ -17,7 +17,8 @@ const listed = (...slots: readonly number[]) => slots.map((slot) => EndpointList
 const slotsIn = (directory: Directory) => directory.instancesOf("db", null).map(({ slot }) => Number(slot));
 
 async function started() {
-  const [lab, directory] = [new Lab(), new Directory(() => undefined)];
+  const lab = new Lab();
+  const directory = new Directory(() => undefined);
   const box = await joinBox(lab, "a1");
   lab.append(listed(10, 2));
   const restart = async (level = 4): Promise<void> => {
@@ -58,7 +59,8 @@ it("a new session drops what went meanwhile, and an agent of 0.3.0 gets nothing"
 it("in a storm of sessions the whole waits its turn, but changes do not", async () => {
   const lab = new Lab();
   lab.append(listed(...Array.from({ length: 2_000 }, (_, slot) => slot)));
-  const [broadcast, sent] = [new Broadcast(lab.leader.world, [endpoint], lab.clock), { whole: 0, changes: 0 }];
+  const broadcast = new Broadcast(lab.leader.world, [endpoint], lab.clock);
+  const sent = { whole: 0, changes: 0 };
   lab.leader.onApplied((changed) => broadcast.applied(changed));
   const link = { send: (text: string) => void sent[text.length > 1_000 ? "whole" : "changes"]++, close: () => undefined };
   for (let n = 0; n < 500; n++) broadcast.add({ level: 4, link });
@@ -85,12 +87,15 @@ it("a cluster that does not know yet what runs takes no endpoint away", async ()
 });
 
 it("the file is written seldom under churn, and is current after a stop", async () => {
-  const [clock, saved, log] = [makeManualClock(), new Array<unknown>(), { info: () => undefined, warn: () => undefined }];
+  const clock = makeManualClock();
+  const saved = new Array<unknown>();
+  const log = { info: () => undefined, warn: () => undefined };
   const folder = {
     read: async <T>() => saved.at(-1) as T,
     save: async (_file: string, content: unknown) => void saved.push(content),
   };
-  const [before, after] = [new Directory(() => undefined), new Directory(() => undefined)];
+  const before = new Directory(() => undefined);
+  const after = new Directory(() => undefined);
   const file = new EndpointsFile({ folder, clock, log }, before);
   for (let slot = 0; slot < 100; slot++) {
     before.take({ whole: false, things: { [`endpoint/${idOf(slot)}`]: rowOf(slot) }, removed: [] });

@@ -29,7 +29,7 @@ const connections = new Pool(requestsAtOnce);
 
 export class ConsulSink implements Sink {
   readonly #url: string;
-  readonly #o: SinkOptions;
+  readonly #options: SinkOptions;
   readonly #node: string;
   /** What this feed has registered, by service id. It is read from Consul at the first `sync`, and remembered after that. */
   #registered: Map<string, Registration> | undefined;
@@ -38,7 +38,7 @@ export class ConsulSink implements Sink {
     if (!/^[!-~]*$/.test(options.secret?.trim() ?? ""))
       throw new Error(`${secret} is no token: it has spaces or special characters`);
     this.#url = url;
-    this.#o = options;
+    this.#options = options;
     this.#node = `aether-${options.owner.replace("/", "-")}`;
   }
 
@@ -49,7 +49,11 @@ export class ConsulSink implements Sink {
     const wanted = new Map(endpoints.map((endpoint) => [endpoint.id, this.#registration(endpoint)]));
     const gone = [...held.keys()].filter((id) => !wanted.has(id));
     // The node is no machine: each service has its own address. 192.0.2.0/24 is routed nowhere (RFC 5737).
-    const node = { Node: this.#node, Address: "192.0.2.1", NodeMeta: { "external-node": "true", [markKey]: this.#o.owner } };
+    const node = {
+      Node: this.#node,
+      Address: "192.0.2.1",
+      NodeMeta: { "external-node": "true", [markKey]: this.#options.owner },
+    };
     const requests = [
       ...gone.map((id) => ["deregister", { Node: this.#node, ServiceID: id }] as const),
       ...[...wanted.values()]
@@ -70,7 +74,7 @@ export class ConsulSink implements Sink {
   #registration({ id, service, slot, node, pool, tenant, host, ports }: Endpoint): Registration {
     const named = Object.fromEntries(ports.map(({ name, port }) => [`port-${name}`, String(port)]));
     const Meta = {
-      [markKey]: this.#o.owner,
+      [markKey]: this.#options.owner,
       instance: `${service}.${slot}`,
       node,
       pool,
@@ -81,25 +85,25 @@ export class ConsulSink implements Sink {
   }
 
   #ownRegistrations(node: CatalogNode | null): Map<string, Registration> {
-    const own = Object.values(node?.Services ?? {}).filter(({ Meta }) => Meta?.[markKey] === this.#o.owner);
+    const own = Object.values(node?.Services ?? {}).filter(({ Meta }) => Meta?.[markKey] === this.#options.owner);
     return new Map(own.map(({ ID, Service, Address, Port, Meta }) => [ID, { ID, Service, Address, Port, Meta }]));
   }
 
   async #readNode(): Promise<CatalogNode | null> {
     const node = (await this.#call(`node/${this.#node}?consistent`)) as CatalogNode | null;
-    if (node !== null && node.Node?.Meta?.[markKey] !== this.#o.owner)
+    if (node !== null && node.Node?.Meta?.[markKey] !== this.#options.owner)
       throw new Error(`Consul at ${this.#url} has a node ${this.#node} that this feed has not made; give the feed another name`);
     return node;
   }
 
   async #call(path: string, body?: object): Promise<unknown> {
-    const [token = "", what] = [this.#o.secret?.trim(), `Consul at ${this.#url}`];
+    const [token = "", what] = [this.#options.secret?.trim(), `Consul at ${this.#url}`];
     const { status, body: answer } = await exchange(`${this.#url}/v1/catalog/${path}`, {
       ...(body && { method: "PUT", body: JSON.stringify(body) }),
       headers: token === "" ? {} : { "x-consul-token": token },
       withinMs: requestMs,
       bytesMax: answerBytesMax,
-      signal: this.#o.signal,
+      signal: this.#options.signal,
       pool: connections,
     }).catch((error: NodeJS.ErrnoException) => {
       throw new Error(`cannot reach ${what}: ${error.syscall === undefined ? error.message || error.code : error.code}`, {

@@ -45,7 +45,7 @@ export const endpointController = (ports: EndpointPorts): NodeController => ({
 
 /** The controller's state during one leadership. */
 class EndpointReconciler {
-  readonly #p: EndpointPorts;
+  readonly #ports: EndpointPorts;
   readonly #context: ControllerContext;
   readonly #reachability: Reachability;
   /** An id stays here until its row is what it should be, so a command that is lost is made again. */
@@ -57,7 +57,7 @@ class EndpointReconciler {
   #nextWriteAt = 0;
 
   constructor(ports: EndpointPorts, context: ControllerContext) {
-    this.#p = ports;
+    this.#ports = ports;
     this.#context = context;
     this.#reachability = new Reachability(ports.askAgents, (id) => {
       this.#unsettled.add(id);
@@ -66,14 +66,15 @@ class EndpointReconciler {
   }
 
   pass(wakeup: Wakeup): readonly Command[] {
-    const [{ world, wakeIn }, now] = [this.#context, this.#p.timers.now()];
+    const { world, wakeIn } = this.#context;
+    const now = this.#ports.timers.now();
     if ((theCluster(world)?.row.featureLevel ?? 0) < namesFeatureLevel) return [];
     if (wakeup.sweep || !this.#hasSwept) this.#sweep();
     else this.#follow(wakeup);
     if (!this.#reachability.isIdle) {
       if (now >= this.#nextRoundAt) {
         this.#nextRoundAt = now + roundMs;
-        this.#reachability.round().catch((error: Error) => this.#p.log.warn("endpoints-not-probed", { why: error.message }));
+        this.#reachability.round().catch((error: Error) => this.#ports.log.warn("endpoints-not-probed", { why: error.message }));
       }
       wakeIn(this.#nextRoundAt - now);
     }
@@ -127,9 +128,12 @@ class EndpointReconciler {
 
   #commands(): readonly Command[] {
     const { world } = this.#context;
-    const [list, unlist, fits] = [new Array<string>(), new Array<string>(), roomIn(world)];
+    const list = new Array<string>();
+    const unlist = new Array<string>();
+    const fits = roomIn(world);
     for (const id of this.#unsettled) {
-      const [listed, reported] = [world.get(endpoints, id)?.row, reportedEndpoint(world, id)];
+      const listed = world.get(endpoints, id)?.row;
+      const reported = reportedEndpoint(world, id);
       // When nothing says whether the instance is alive, it stays listed or unlisted as it is, until its node is lost.
       const isWanted =
         reported !== undefined && (this.#reachability.isAlive(id) ?? (listed !== undefined && !this.#isLost(reported.node)));

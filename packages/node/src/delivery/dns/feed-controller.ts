@@ -38,7 +38,9 @@ export const feedController = (ports: FeedPorts): NodeController => ({
   watches: [feeds.name, endpoints.name],
   gapMs: 250,
   start(context) {
-    const [abort, running, known] = [new AbortController(), new Map<string, Promise<void>>(), new Map<string, Progress>()];
+    const abort = new AbortController();
+    const running = new Map<string, Promise<void>>();
+    const known = new Map<string, Progress>();
     const { world, wake, wakeIn } = context;
     return {
       reconcile({ changed, sweep }) {

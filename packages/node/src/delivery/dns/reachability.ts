@@ -20,7 +20,9 @@ const pingMs = 1_000;
 /** The deadline of a probe. Agents of other members get 80 % of it. */
 const probeMs = 1.4 * connectMs;
 /** The witnesses for one batch of suspects, the nodes without endpoints that are pinged in each pool, and the batches in a round. */
-const [witnessesAsked, idleWitnessesOfPool, questionsMax] = [2, 3, 16];
+const witnessesAsked = 2;
+const idleWitnessesOfPool = 3;
+const questionsMax = 16;
 /** More silent nodes of a pool than both of these point to a fault of the network or of a member. */
 const silentMax = { count: 2, share: 0.2 };
 
@@ -110,7 +112,8 @@ export class Reachability {
     const witnesses = replies.flatMap(({ name, fault }) => (fault === undefined ? name : []));
     const suspects: Suspect[] = [];
     for (const [name, node] of asked) {
-      const [isHeard, wasHeard] = [heard.has(name), node.isHeard];
+      const isHeard = heard.has(name);
+      const wasHeard = node.isHeard;
       node.isHeard = isHeard;
       if (isHeard) node.probed.clear();
       if (isHeard && wasHeard === true) continue;
@@ -197,7 +200,8 @@ export class Reachability {
 /** Splits the suspects into batches of one pool each. Those that do not fit come first in the next round. */
 function planBatches(suspects: readonly Suspect[]): readonly (readonly Suspect[])[] {
   const lastRound = ({ id, node }: Suspect): number => node.probed.get(id)?.round ?? 0;
-  const [batches, filling] = [new Array<Suspect[]>(), new Map<string, Suspect[]>()];
+  const batches = new Array<Suspect[]>();
+  const filling = new Map<string, Suspect[]>();
   for (const suspect of suspects.toSorted((a, b) => lastRound(a) - lastRound(b))) {
     let batch = filling.get(suspect.pool);
     if (batch === undefined || batch.length === probeTargetsMax) {

@@ -55,7 +55,8 @@ describe.skipIf(namedProgram === undefined || !hasDig)("a feed of a zone", () =>
   });
 
   it("is resumed from the zone alone, and not by another feed", async () => {
-    const [before, serial] = [await bind.transfer(), () => digShort(bind.server, "example.test", "SOA")];
+    const before = await bind.transfer();
+    const serial = () => digShort(bind.server, "example.test", "SOA");
     const serialBefore = await serial();
     await sink().sync([at("db.0", "10.0.0.2")]);
     await sink({}, bind.secret, "away/lan").sync([]);
@@ -65,7 +66,8 @@ describe.skipIf(namedProgram === undefined || !hasDig)("a feed of a zone", () =>
   });
 
   it("does not take a name that somebody has made since it read the zone", async () => {
-    const [early, other] = [sink(), sink({}, bind.secret, "away/lan")];
+    const early = sink();
+    const other = sink({}, bind.secret, "away/lan");
     await early.sync([]);
     await other.sync([at("db.0", "10.9.9.9")]);
     await expect(early.sync([at("db.0", "10.0.0.1")])).rejects.toThrow("YXDOMAIN");

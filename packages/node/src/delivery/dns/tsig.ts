@@ -48,11 +48,15 @@ export async function exchange(
   isLast: (answer: Answer) => boolean,
   signal: AbortSignal,
 ): Promise<readonly Answer[]> {
-  const [signed, limit, answers] = [sign(request, key), AbortSignal.timeout(requestMs), new Array<Answer>()];
+  const signed = sign(request, key);
+  const limit = AbortSignal.timeout(requestMs);
+  const answers = new Array<Answer>();
   const socket = connect({ port: 0, ...parseAddress(server), signal: AbortSignal.any([signal, limit]) });
   socket.write(framed(signed.bytes));
   // In an answer of several messages only the first and the last must be signed. The next signature covers the `unsigned` ones before it.
-  let [mac, unsigned, size] = [signed.mac, new Array<Buffer>(), 0];
+  let mac = signed.mac;
+  let unsigned = new Array<Buffer>();
+  let size = 0;
   try {
     for await (const bytes of readMessages(socket)) {
       const message = parseMessage(bytes);
@@ -60,9 +64,10 @@ export async function exchange(
       if ((size += bytes.length) > answerBytesMax) throw new Error("its answer has more than 64 MiB");
       const answer = { ...message, bytes };
       const isEnd = rcodeOf(answer) !== "NOERROR" || isLast(answer);
-      if (answer.additionals.at(-1)?.type === types.TSIG)
-        [mac, unsigned] = [verify(answer, key, mac, unsigned, answers.length === 0), []];
-      else if (isEnd || answers.length === 0) throw new Error(`it answers ${rcodeOf(answer)} without a signature`);
+      if (answer.additionals.at(-1)?.type === types.TSIG) {
+        mac = verify(answer, key, mac, unsigned, answers.length === 0);
+        unsigned = [];
+      } else if (isEnd || answers.length === 0) throw new Error(`it answers ${rcodeOf(answer)} without a signature`);
       else unsigned.push(bytes);
       answers.push(answer);
       if (isEnd) return answers;
@@ -100,11 +105,9 @@ function verify(
   // The record's data: algorithm name, timers (8 bytes), the MAC's length (2), the MAC, original id (2), error (2), and other data.
   const timersAt = readName(bytes, dataAt).end;
   const macEnd = timersAt + 10 + bytes.readUInt16BE(timersAt + 8);
-  const [timers, mac, error] = [
-    bytes.subarray(timersAt, timersAt + 8),
-    bytes.subarray(timersAt + 10, macEnd),
-    bytes.readUInt16BE(macEnd + 2),
-  ];
+  const timers = bytes.subarray(timersAt, timersAt + 8);
+  const mac = bytes.subarray(timersAt + 10, macEnd);
+  const error = bytes.readUInt16BE(macEnd + 2);
   if (error !== 0) throw new Error(keyErrors.get(error) ?? `it refuses the key with error ${error}`);
   // The message as it was signed: with its original id, and without the TSIG record.
   const message = [

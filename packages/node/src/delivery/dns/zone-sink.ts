@@ -51,18 +51,22 @@ export class ZoneSink implements Sink {
 
   /** Makes the zone match the endpoints. Resolves with a note on the names that it had to leave out, or "". */
   async sync(endpoints: readonly Endpoint[]): Promise<string> {
-    const [held, wanted] = [(this.#held ??= await this.#transfer()), buildRecords(endpoints, this.#target.domain)];
+    const held = (this.#held ??= await this.#transfer());
+    const wanted = buildRecords(endpoints, this.#target.domain);
     const taken = [...wanted.keys()].filter((name) => this.#foreign.has(name));
     for (const name of taken) wanted.delete(name);
-    let [batch, size] = [new Array<Change>(), 0];
+    let batch = new Array<Change>();
+    let size = 0;
     for (const name of new Set([...wanted.keys(), ...held.keys()])) {
-      const [before, after] = [held.get(name), wanted.get(name)];
+      const before = held.get(name);
+      const after = wanted.get(name);
       if (isDeepStrictEqual(before, after)) continue;
       const change = this.#change(name, before === undefined, after);
       const bytes = [...change.prerequisites, ...change.updates].reduce((sum, { length }) => sum + length, 0);
       if (size > 0 && size + bytes > updateBytesMax) {
         await this.#update(batch);
-        [batch, size] = [[], 0];
+        batch = [];
+        size = 0;
       }
       batch.push(change);
       size += bytes;
@@ -96,7 +100,8 @@ export class ZoneSink implements Sink {
   }
 
   async #update(changes: readonly Change[]): Promise<void> {
-    const [prerequisites, updates] = [changes.flatMap((one) => one.prerequisites), changes.flatMap((one) => one.updates)];
+    const prerequisites = changes.flatMap((one) => one.prerequisites);
+    const updates = changes.flatMap((one) => one.updates);
     // The header: id, flags, and the counts of zones, prerequisites, updates and additional records.
     const head = [words(randomInt(2 ** 16), updateOpcode, 1, prerequisites.length, updates.length, 0), this.#question(types.SOA)];
     await this.#ask("update", Buffer.concat([...head, ...prerequisites, ...updates]), () => true);
@@ -111,7 +116,8 @@ export class ZoneSink implements Sink {
       request,
       ({ answers }) => (soas += answers.filter(({ type }) => type === types.SOA).length) >= 2,
     );
-    const [names, marked]: [Names, Set<string>] = [new Map(), new Set()];
+    const names: Names = new Map();
+    const marked: Set<string> = new Set();
     for (const { bytes, answers } of messages)
       for (const { name, type, dataAt, end } of answers) {
         if (!name.endsWith(`.${this.#target.domain}`)) continue;
@@ -156,7 +162,8 @@ function buildRecords(endpoints: readonly Endpoint[], domain: string): Names {
   const names: Names = new Map();
   for (const [service, instances] of Map.groupBy(endpoints, (endpoint) => endpoint.service))
     for (const [at, endpoint] of instances.entries()) {
-      const [own, shared] = [`${instanceName(endpoint)}.${domain}`, `${serviceName(service)}.${domain}`];
+      const own = `${instanceName(endpoint)}.${domain}`;
+      const shared = `${serviceName(service)}.${domain}`;
       const srv = ({ port }: { readonly port: number }) => ({ type: types.SRV, data: srvData(port, own) });
       const plain = [addressData(endpoint.host), ...endpoint.ports.slice(0, 1).map(srv)];
       add(names, own, plain);

@@ -52,7 +52,8 @@ export function scalingController(ports: ScalingPorts): ScalingController {
       return watch?.last === undefined ? null : buildLiveReport(watch.autoscaler, watch.last);
     },
     start({ world, wake }) {
-      const [watches, models] = [new Map<string, Watch>(), new Models(ports.readModel)];
+      const watches = new Map<string, Watch>();
+      const models = new Models(ports.readModel);
       current = watches;
       return {
         async reconcile(_wakeup, now) {
@@ -66,7 +67,8 @@ export function scalingController(ports: ScalingPorts): ScalingController {
           const readings = await readLoad(world, ports.ask, subjects);
           const commands = subjects.flatMap((subject, at) => {
             // The row may have changed while the agents were asked.
-            const [service, read] = [world.get(services, subject.name), readings[at]];
+            const service = world.get(services, subject.name);
+            const read = readings[at];
             const watch = service && watches.get(historyKey(service));
             return service && watch && read ? decide({ world, models, now }, service, watch, subject, read) : [];
           });
@@ -95,7 +97,8 @@ function decide(
   subject: Subject,
   readings: Readings,
 ): readonly Command[] {
-  const [policy, { total, floor, scaled }] = [row.settings.scaling, row];
+  const policy = row.settings.scaling;
+  const { total, floor, scaled } = row;
   const sample = policy && watch.meter.advance(subject, readings, now, policy.latencyMs);
   if (policy === undefined || sample === undefined || row.removing) return [];
   const { model, fault = null } = models.of(policy, now);
@@ -113,7 +116,7 @@ function decide(
  */
 function forecast(watches: Map<string, Watch>, minute: number): void {
   const waiting = [...watches];
-  for (let [at, spent] = [0, 0]; spent < forecastBudget; at++) {
+  for (let at = 0, spent = 0; spent < forecastBudget; at++) {
     const entry = waiting[at];
     if (entry === undefined) return;
     const [key, watch] = entry;

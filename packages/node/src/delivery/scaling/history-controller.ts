@@ -24,13 +24,16 @@ export const historyController = (
   runsOn: "member",
   gapMs: 1_000,
   start({ world, wakeIn }) {
-    let [copiedAt, pass, kept] = [-Infinity, Promise.resolve(), ""];
+    let copiedAt = -Infinity;
+    let pass = Promise.resolve();
+    let kept = "";
 
     async function keep(now: number): Promise<void> {
       const keys = scalingServices(world).map(historyKey);
       if (keys.join() !== kept) {
         await store.keepOnly(new Set(keys));
-        [kept, copiedAt] = [keys.join(), -Infinity];
+        kept = keys.join();
+        copiedAt = -Infinity;
       }
       if (keys.length === 0) return;
       if (now - copiedAt >= minuteMs) {

@@ -33,7 +33,8 @@ export class HistoryStore {
   async save(minutes: number): Promise<void> {
     for (const [key, opening] of this.#open) {
       const history = await opening;
-      const [{ newest }, file] = [history, join(this.#folder, `${key}.json`)];
+      const { newest } = history;
+      const file = join(this.#folder, `${key}.json`);
       if (newest - (this.#savedTo.get(history) ?? 0) < minutes) continue;
       await mkdir(this.#folder, { recursive: true, mode: 0o700 });
       await writeAtomically(file, JSON.stringify(history.series(0, newest)));

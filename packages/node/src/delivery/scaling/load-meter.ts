@@ -29,7 +29,8 @@ export interface Readings {
   readonly entrances: readonly string[];
 }
 
-const [withinMs, servicesPerQuestion] = [800, 50];
+const withinMs = 800;
+const servicesPerQuestion = 50;
 /** After a longer pause, one reading says too little of each second. */
 const spanMaxMs = 5_000;
 const isCpuAnswer = Schema.is(Schema.Struct({ atMs: Schema.Finite, cpuMs: Schema.Record(Schema.String, Schema.Finite) }));
@@ -85,7 +86,8 @@ export class LoadMeter {
   advance(subject: Subject, readings: Readings, now: number, latencyMs: number | null): Sample | undefined {
     const spanMs = now - (this.#at ?? now);
     this.#at = now;
-    const [cpu, traffic] = [this.#cpuOf(subject, readings), this.#trafficOf(subject, readings)];
+    const cpu = this.#cpuOf(subject, readings);
+    const traffic = this.#trafficOf(subject, readings);
     if (spanMs <= 0) return undefined;
     const { requests, errors, inFlight, queued, latency } = traffic.sum;
     // `latency` is a histogram. A request counts as slow if its bucket begins at `latencyMs` or above.
@@ -106,11 +108,13 @@ export class LoadMeter {
    */
   #cpuOf({ sides }: Subject, readings: Readings) {
     const before = this.#cpu;
-    let [sum, missing]: [number, string | null] = [0, null];
+    let sum: number = 0;
+    let missing: string | null = null;
     this.#cpu = new Map();
     for (const { release, ready } of sides)
       for (const { id, row } of ready) {
-        const [answer, last] = [readings.cpu.get(row.node), before.get(id)];
+        const answer = readings.cpu.get(row.node);
+        const last = before.get(id);
         const [atMs = 0, cpuMs] = [answer?.atMs, answer?.cpuMs[id]];
         if (cpuMs !== undefined) this.#cpu.set(id, { atMs, cpuMs });
         if (cpuMs === undefined || last === undefined || cpuMs < last.cpuMs || atMs <= last.atMs)

@@ -60,7 +60,8 @@ it("histories outlast a restart, a damaged one counts as none, and those of remo
 });
 
 it("the meter turns counters into a second's load, and names whose are missing", () => {
-  const [release, meter] = [releaseOf(1), new LoadMeter()];
+  const release = releaseOf(1);
+  const meter = new LoadMeter();
   const side = { release, ready: [{ id: "p", row: { node: "n1", workload: "web-r1", slot: "0" } }] } as unknown as Side;
   const advance = (second: number, usedSeconds: number | null, requests: number | null) => {
     const latency = noTraffic.latency.map((_, at) => ([100, 101].map(latencyBucket).includes(at) ? (requests ?? 0) / 2 : 0));

@@ -32,7 +32,9 @@ export interface Reply {
   readonly body: unknown;
 }
 
-const [connectMs, bodyBytesMax, redirectsMax] = [8_000, 8 * 1024 * 1024, 3];
+const connectMs = 8_000;
+const bodyBytesMax = 8 * 1024 * 1024;
+const redirectsMax = 3;
 
 export class Connection {
   readonly origin: string;
@@ -42,7 +44,8 @@ export class Connection {
   constructor(endpoint: Endpoint, exchangeMs: number) {
     const url = URL.parse(endpoint.url);
     if (url?.protocol !== "https:") throw new Error(`${endpoint.url} is no https URL`);
-    [this.origin, this.#exchangeMs] = [url.origin, exchangeMs];
+    this.origin = url.origin;
+    this.#exchangeMs = exchangeMs;
     this.#client = new undici.Client(url.origin, { connect: connectorFor(endpoint), maxResponseSize: bodyBytesMax });
   }
 

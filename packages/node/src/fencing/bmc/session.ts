@@ -51,7 +51,9 @@ export const basicLogin = ({ user, password }: Credentials): Login => ({
   headers: { Authorization: `Basic ${Buffer.from(`${user}:${password}`).toString("base64")}` },
 });
 
-const [busyPausesMs, retryAfterMsMax, logOutMs] = [[500, 1_000, 2_000, 4_000], 5_000, 10_000];
+const busyPausesMs = [500, 1_000, 2_000, 4_000];
+const retryAfterMsMax = 5_000;
+const logOutMs = 10_000;
 
 export class Session {
   readonly origin: string;
@@ -66,7 +68,10 @@ export class Session {
   constructor(access: Endpoint & Credentials, dialect: Dialect, signal: AbortSignal, pace: Pace) {
     this.#connection = new Connection(access, pace.exchangeMs);
     this.origin = this.#connection.origin;
-    [this.#credentials, this.#dialect, this.#signal, this.#pace] = [access, dialect, signal, pace];
+    this.#credentials = access;
+    this.#dialect = dialect;
+    this.#signal = signal;
+    this.#pace = pace;
   }
 
   async get(link: string): Promise<unknown> {

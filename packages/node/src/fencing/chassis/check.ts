@@ -35,26 +35,31 @@ interface Change {
   readonly obstacles: readonly string[];
 }
 
-const [barrierMs, staleMax] = [5_000, 5];
+const barrierMs = 5_000;
+const staleMax = 5;
 
 /** Ends the check: an operator has changed the chassis since (its `order` is newer), or another member leads. */
 class Overtaken extends Error {}
 
 export class ChassisCheck {
-  readonly #p: Parts;
+  readonly #parts: Parts;
   readonly #name: string;
   readonly #order: number;
   readonly #signal: AbortSignal;
 
-  constructor(p: Parts, name: string, order: number, signal: AbortSignal) {
-    [this.#p, this.#name, this.#order, this.#signal] = [p, name, order, signal];
+  constructor(parts: Parts, name: string, order: number, signal: AbortSignal) {
+    this.#parts = parts;
+    this.#name = name;
+    this.#order = order;
+    this.#signal = signal;
   }
 
   /** Whether all is as wanted. Never fails. */
   async run(): Promise<boolean> {
     try {
       const seen = { order: this.#order, ...(await this.#observe()) };
-      if (!isSameJson(seen, this.#row.seen) && !(await this.#p.submit(RecordChassis.of(this.#name, { seen }))).ok) return false;
+      if (!isSameJson(seen, this.#row.seen) && !(await this.#parts.submit(RecordChassis.of(this.#name, { seen }))).ok)
+        return false;
       return [seen, ...seen.slots].every(({ fault }) => fault === null);
     } catch {
       return false;
@@ -63,7 +68,7 @@ export class ChassisCheck {
 
   /** The chassis's row as it is now. Throws `Overtaken` if the check must end. */
   get #row(): ChassisRow {
-    const row = this.#p.world.get(chassisTable, this.#name)?.row;
+    const row = this.#parts.world.get(chassisTable, this.#name)?.row;
     if (row?.order !== this.#order || this.#signal.aborted) throw new Overtaken();
     return row;
   }
@@ -71,8 +76,9 @@ export class ChassisCheck {
   async #observe() {
     let enclosure: Enclosure | undefined;
     try {
-      enclosure = await this.#p.openEnclosure(this.#row.manager, this.#signal);
-      const [blades, slots] = [await enclosure.blades(), new Array<SlotSeen>()];
+      enclosure = await this.#parts.openEnclosure(this.#row.manager, this.#signal);
+      const blades = await enclosure.blades();
+      const slots = new Array<SlotSeen>();
       for (const slot of range(1, slotsMax)) {
         const isManaged = managedSlots(this.#row).includes(slot);
         if (!isManaged && !blades.some((blade) => blade.slot === slot)) continue;
@@ -109,7 +115,8 @@ export class ChassisCheck {
    * remain.
    */
   async #converge(blade: Blade): Promise<readonly Change[]> {
-    const [{ slot }, written] = [blade, new Set<string>()];
+    const { slot } = blade;
+    const written = new Set<string>();
     for (let stale = 0; stale < staleMax;) {
       const trunks = await blade.trunks();
       for (const { trunk, vlans } of this.#row.claims.filter((claim) => claim.slot === slot)) {
@@ -134,10 +141,10 @@ export class ChassisCheck {
    */
   async #write(slot: number, { trunk, add, remove }: Change): Promise<boolean> {
     const fresh = without(add, claimedOn(this.#row, slot, trunk.id));
-    const intent = await this.#p.submit(
+    const intent = await this.#parts.submit(
       OrderChassisChange.of(this.#name, { order: this.#order, slot, trunk: trunk.id, add, remove }),
     );
-    if (!intent.ok || intent.answer !== true || typeof (await this.#p.gateway.barrier(barrierMs)) !== "number")
+    if (!intent.ok || intent.answer !== true || typeof (await this.#parts.gateway.barrier(barrierMs)) !== "number")
       throw new Overtaken();
     if ((await trunk.write(add, remove)) === "written") return true;
     // Nothing was written. The other writer may have added the same VLAN, so the new claims are released.
@@ -146,14 +153,15 @@ export class ChassisCheck {
   }
 
   async #release(slot: number, trunk: string, vlans: readonly number[]): Promise<void> {
-    if (vlans.length > 0 && !(await this.#p.submit(ReleaseChassisVlans.of(this.#name, { slot, trunk, vlans }))).ok)
+    if (vlans.length > 0 && !(await this.#parts.submit(ReleaseChassisVlans.of(this.#name, { slot, trunk, vlans }))).ok)
       throw new Overtaken();
   }
 }
 
 /** An obstacle to one VLAN does not hold up the others. */
 function planChange(row: ChassisRow, slot: number, trunk: Trunk): Change {
-  const [add, remove] = [without(wantedIn(row, slot), trunk.vlans), without(claimedOn(row, slot, trunk.id), wantedIn(row, slot))];
+  const add = without(wantedIn(row, slot), trunk.vlans);
+  const remove = without(claimedOn(row, slot, trunk.id), wantedIn(row, slot));
   const isFree = (vlan: number) => trunk.obstacle(vlan) === null;
   const obstacles = [...Map.groupBy(sorted([...add, ...remove]), (vlan) => trunk.obstacle(vlan))].flatMap(([why, vlans]) =>
     why === null ? [] : `VLAN ${rangesText(vlans)}: ${why}`,

@@ -155,7 +155,8 @@ it("endless conflicts and an endless task end as faults", async () => {
   const s = await start(new FakeOneView());
   s.fake.intercept = ({ method }) => (method === "PUT" ? { status: 412 } : undefined);
   expect([(await s.change([20]))?.fault, s.row().claims]).toEqual([expect.stringContaining("each of 5 attempts"), []]);
-  [s.fake.intercept, s.fake.tasksEnd] = [() => undefined, "never"];
+  s.fake.intercept = () => undefined;
+  s.fake.tasksEnd = "never";
   expect((await s.change([20]))?.fault).toContain("has not ended within 5 minutes");
 });
 

@@ -6,7 +6,9 @@ import type { NodeController } from "../../cluster/runner/controller.ts";
 import { ChassisCheck, type CheckPorts } from "./check.ts";
 
 /** Retries are slow, because managers lock an account after a few wrong passwords. */
-const [checksMax, retryMs, recheckMs] = [8, 30_000, 600_000];
+const checksMax = 8;
+const retryMs = 30_000;
+const recheckMs = 600_000;
 
 interface Checked {
   readonly order: number;
@@ -18,7 +20,9 @@ export const chassisController = (ports: CheckPorts & { readonly timers: Pick<Cl
   name: "chassis",
   watches: [chassisTable.name],
   start({ world, submit, wake, wakeIn }) {
-    const [abort, running, checked] = [new AbortController(), new Map<string, Promise<void>>(), new Map<string, Checked>()];
+    const abort = new AbortController();
+    const running = new Map<string, Promise<void>>();
+    const checked = new Map<string, Checked>();
     const check = async (name: string, order: number, failures: number) => {
       const isWell = await new ChassisCheck({ ...ports, world, submit }, name, order, abort.signal).run();
       const pauseMs = isWell ? recheckMs : backoffMs(retryMs, failures, recheckMs);

@@ -50,7 +50,8 @@ class Appliance {
   readonly #lists = new Map<string, readonly unknown[]>();
 
   constructor(session: Session, ports: readonly string[]) {
-    [this.#session, this.#ports] = [session, ports];
+    this.#session = session;
+    this.#ports = ports;
   }
 
   /** Read once in a session. */
@@ -109,7 +110,8 @@ class Appliance {
       .map((network) => ({ uri: at(network, "uri"), vlan: Number(at(network, "vlanId")) }));
     const urisOf = (wanted: number) => networks.filter(({ vlan }) => vlan === wanted).map(({ uri }) => uri);
     const set = objectAt(await this.#session.get(link));
-    const [members, native] = [requiredList(set, "networkUris"), set["nativeNetworkUri"]];
+    const members = requiredList(set, "networkUris");
+    const native = set["nativeNetworkUri"];
     const vlans = networks.filter(({ uri }) => members.includes(uri) && uri !== native).map(({ vlan }) => vlan);
     return {
       id: link,

@@ -2,7 +2,9 @@
 import { at, textAt } from "../bmc/json.ts";
 import type { Session } from "../bmc/session.ts";
 
-const [pagesMax, pollMs, pollsMax] = [200, 1_000, 300];
+const pagesMax = 200;
+const pollMs = 1_000;
+const pollsMax = 300;
 
 /** For a list that is written back: taking a missing one for empty would delete its entries. */
 export function requiredList(resource: unknown, key: string): readonly unknown[] {

@@ -56,7 +56,8 @@ describe("a boot by Redfish", () => {
 
   it("finds the drives at the manager, and patches one that has no actions", async () => {
     const { bmc, boot } = await serve();
-    const [system, manager] = [bmc.resource(systemPath), "/redfish/v1/Managers/1"];
+    const system = bmc.resource(systemPath);
+    const manager = "/redfish/v1/Managers/1";
     bmc.resource(manager)["VirtualMedia"] = system["VirtualMedia"];
     Object.assign(system, { VirtualMedia: undefined, Links: { ManagedBy: [{ "@odata.id": manager }] } });
     bmc.resource(cd)["Actions"] = undefined;

@@ -28,7 +28,8 @@ const apply = ({ world, vendor }: FleetWorld, ...events: DomainEvent[]) =>
 
 /** The leader's two controllers take turns, 16 s apart. */
 async function lead(world: FleetWorld, turns = 30): Promise<void> {
-  const [leader, { clock }] = [world.executor(1), world.vendor];
+  const leader = world.executor(1);
+  const { clock } = world.vendor;
   const after = (ms: number, wake: () => void) => {
     void clock.sleep(ms, never).then(wake);
     return () => {};

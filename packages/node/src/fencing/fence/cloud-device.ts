@@ -27,7 +27,7 @@ export interface CloudFenceDeviceParts {
 const consistentAfterMs = 300_000;
 
 export class CloudFenceDevice implements FenceDevice {
-  readonly #p: CloudFenceDeviceParts;
+  readonly #parts: CloudFenceDeviceParts;
   readonly #node: string;
   readonly #signal: AbortSignal;
   /** The node's machine when the device was opened, so that no order can reach a later machine of the node. */
@@ -36,8 +36,8 @@ export class CloudFenceDevice implements FenceDevice {
   /** Whether the provider has confirmed the deletion. The machine's absence then needs no further proof. */
   #isDeleted: boolean;
 
-  constructor(p: CloudFenceDeviceParts, node: string, signal: AbortSignal) {
-    [this.#p, this.#node, this.#signal, this.#row] = [p, node, signal, p.world.get(cloudInstances, node)?.row];
+  constructor(parts: CloudFenceDeviceParts, node: string, signal: AbortSignal) {
+    [this.#parts, this.#node, this.#signal, this.#row] = [parts, node, signal, parts.world.get(cloudInstances, node)?.row];
     this.#isDeleted = this.#row?.state === "gone" && this.#row.why === "deleted";
   }
 
@@ -59,17 +59,17 @@ export class CloudFenceDevice implements FenceDevice {
     if (instance === null) throw new Error(`${provider} has no machine ${id} any more`);
     // The vendors' reboots may ask the guest first.
     const reset: readonly PowerAction[] = instance.canStop === false ? ["reboot"] : ["stop-hard", "start"];
-    for (const step of action === "on" ? ["start" as const] : reset) await this.#call(this.#p.compute.power(id, step));
+    for (const step of action === "on" ? ["start" as const] : reset) await this.#call(this.#parts.compute.power(id, step));
   }
 
-  close = (): Promise<void> => this.#p.close();
+  close = (): Promise<void> => this.#parts.close();
 
   /**
    * Stops the machine. One that cannot be stopped, such as a spot instance, is deleted instead, but only for a fence, and not if it has the
    * only copy of a volume.
    */
   async #powerOff({ id, address, power, canStop }: Instance): Promise<void> {
-    const { world, compute, isAwake } = this.#p;
+    const { world, compute, isAwake } = this.#parts;
     const fence = world.get(fences, this.#node)?.row;
     const cause = fence?.state === "acting" ? fence.cause : null;
     if (power === "suspended") throw new Error(`machine ${id} is suspended and can resume; stop or delete it at the vendor`);
@@ -90,7 +90,7 @@ export class CloudFenceDevice implements FenceDevice {
    * must last for `windowMs`.
    */
   async #absent(): Promise<PowerReading> {
-    const { world, own, now, pace } = this.#p;
+    const { world, own, now, pace } = this.#parts;
     const { id, provider, state, since } = this.#machine();
     if (this.#isDeleted) return { power: "off", evidence: `${provider} has deleted machine ${id}` };
     const witness = world.get(cloudInstances, own)?.row;
@@ -111,7 +111,7 @@ export class CloudFenceDevice implements FenceDevice {
 
   /** Null when the provider does not find the machine. A "not found" that the provider itself calls uncertain (`eventual`) is thrown. */
   async #get(id: InstanceId): Promise<Instance | null> {
-    const asked = await ask(this.#p.compute.get(id), this.#signal);
+    const asked = await ask(this.#parts.compute.get(id), this.#signal);
     if (asked.ok) return asked.value;
     if (asked.error._tag === "NotFound" && !asked.error.eventual) return null;
     throw toError(asked.error);

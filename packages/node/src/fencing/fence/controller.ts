@@ -50,7 +50,7 @@ interface Running {
 
 class Fencer implements Reconciler {
   readonly #context: ControllerContext;
-  readonly #p: FencePorts;
+  readonly #ports: FencePorts;
   readonly #mayStartAt: number;
   readonly #running = new Map<string, Running>();
   /** Nodes whose level is due, the longest waiting first, and whether it uses a switch. */
@@ -58,12 +58,13 @@ class Fencer implements Reconciler {
   #reviewAllAt = -Infinity;
 
   constructor(context: ControllerContext, ports: FencePorts) {
-    [this.#context, this.#p, this.#mayStartAt] = [context, ports, ports.timers.now() + newLeaderMs];
+    [this.#context, this.#ports, this.#mayStartAt] = [context, ports, ports.timers.now() + newLeaderMs];
   }
 
   reconcile(wakeup: Wakeup, now: number): readonly Command[] {
     const { world } = this.#context;
-    const [guards, toReview] = [new Guards(world), new Array<string>()];
+    const guards = new Guards(world);
+    const toReview = new Array<string>();
     for (const node of this.#concerned(wakeup)) {
       if (review(world, guards, node, now) === null) this.#act(node, now);
       else toReview.push(node);
@@ -91,7 +92,7 @@ class Fencer implements Reconciler {
         ...["suspected", "lost"].flatMap((contact) => world.by(agents, "silent", contact)),
       ])
         nodes.add(id);
-    const time = this.#p.timers.now();
+    const time = this.#ports.timers.now();
     if (time < this.#reviewAllAt) wakeIn(this.#reviewAllAt - time);
     else {
       const open = fenceStates.flatMap((state) => (state === "closed" ? [] : world.by(fences, "state", state)));
@@ -106,13 +107,14 @@ class Fencer implements Reconciler {
    */
   #act(node: string, now: number): void {
     const { world, wakeIn } = this.#context;
-    const [row, running] = [world.get(fences, node)?.row, this.#running.get(node)];
+    const row = world.get(fences, node)?.row;
+    const running = this.#running.get(node);
     const isOvertaken = running?.step !== undefined && (row?.step !== running.step.step || row.trying === null);
     if (isOvertaken) running.abort.abort();
     if (running !== undefined || row === undefined) return;
     // A new leader's wait does not apply to a fence that an operator asked for, or that an earlier leader has begun.
     const isUrgent = row.cause === "operator" || row.state === "acting";
-    const waitMs = Math.max(nextStartTime(world, node, row) - now, isUrgent ? 0 : this.#mayStartAt - this.#p.timers.now());
+    const waitMs = Math.max(nextStartTime(world, node, row) - now, isUrgent ? 0 : this.#mayStartAt - this.#ports.timers.now());
     if (waitMs <= 0)
       return void this.#due.set(node, (effectiveFenceLevels(world, node)[row.position]?.type ?? "lease") !== "lease");
     this.#due.delete(node);
@@ -120,7 +122,8 @@ class Fencer implements Reconciler {
   }
 
   #startDue(): void {
-    let [starts, switches] = [0, [...this.#running.values()].filter(({ usesSwitch }) => usesSwitch).length];
+    let starts = 0;
+    let switches = [...this.#running.values()].filter(({ usesSwitch }) => usesSwitch).length;
     for (const [node, usesSwitch] of this.#due) {
       if (usesSwitch && switches++ >= devicesMax) continue;
       if (starts++ === startsMax) return this.#context.wake();
@@ -137,7 +140,7 @@ class Fencer implements Reconciler {
     const answer = await submit(StartFenceLevel.of(node, {}));
     running.step = answer.ok ? ((answer.answer ?? undefined) as Step | undefined) : undefined;
     if (running.step !== undefined)
-      await new FenceLevelRun({ ...this.#p, submit }, node, running.step, running.abort.signal).run();
+      await new FenceLevelRun({ ...this.#ports, submit }, node, running.step, running.abort.signal).run();
     this.#running.delete(node);
     wake();
   }

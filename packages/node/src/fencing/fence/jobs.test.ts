@@ -47,7 +47,8 @@ describe("a scheduled run on a node that is cut off", () => {
 describe("a drain's deadline", () => {
   /** As a leader that knows only the rows. */
   function carriesWork(): unknown {
-    const [now, wakeup] = [r.clock.now(), { changed: new Set<string>(), sweep: true }];
+    const now = r.clock.now();
+    const wakeup = { changed: new Set<string>(), sweep: true };
     for (const command of agentController.reconcile(r.world, { ...wakeup, due: r.world.due(now) }, now))
       r.try(command, memberOf("n1"));
     return (agentView.render(r.world.get(agents, "a1")!.row, 6, r.world) as { carries: boolean }).carries;

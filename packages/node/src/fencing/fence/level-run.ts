@@ -27,7 +27,8 @@ export interface FencePorts {
 
 const barrierMs = 2_000;
 /** How long a device may still show "on" after the order, and how long the leader may still hear a node that is off. */
-const [obeyMs, silenceMs] = [20_000, 45_000];
+const obeyMs = 20_000;
+const silenceMs = 45_000;
 
 /** Confirms leadership by a read barrier. A late answer does not count: a stalled process may read it before it learns of a new leader. */
 export async function passesBarrier({ timers, gateway }: Pick<FencePorts, "timers" | "gateway">): Promise<boolean> {
@@ -39,13 +40,16 @@ export async function passesBarrier({ timers, gateway }: Pick<FencePorts, "timer
 class Overtaken extends Error {}
 
 export class FenceLevelRun {
-  readonly #p: FencePorts & Pick<ControllerContext, "submit">;
+  readonly #ports: FencePorts & Pick<ControllerContext, "submit">;
   readonly #node: string;
   readonly #step: Step;
   readonly #signal: AbortSignal;
 
-  constructor(p: FencePorts & Pick<ControllerContext, "submit">, node: string, step: Step, signal: AbortSignal) {
-    [this.#p, this.#node, this.#step, this.#signal] = [p, node, step, signal];
+  constructor(ports: FencePorts & Pick<ControllerContext, "submit">, node: string, step: Step, signal: AbortSignal) {
+    this.#ports = ports;
+    this.#node = node;
+    this.#step = step;
+    this.#signal = signal;
   }
 
   /** Never rejects: an error is submitted as the failure of the level. */
@@ -54,13 +58,13 @@ export class FenceLevelRun {
     try {
       await failpoints.at?.("afterFenceLevel");
       if ("waitMs" in this.#step) return await this.#waitOutLease(this.#step.waitMs);
-      power = await this.#p.openSwitch(this.#node, this.#step.power, this.#signal);
+      power = await this.#ports.openSwitch(this.#node, this.#step.power, this.#signal);
       await this.#prove(power, await this.#powerOff(power));
       await failpoints.at?.("afterFenceProof");
     } catch (error) {
       if (error instanceof Overtaken || this.#signal.aborted) return;
       const evidence = errorText(error);
-      await this.#p.submit(FailFenceLevel.of(this.#node, { step: this.#step.step, evidence }));
+      await this.#ports.submit(FailFenceLevel.of(this.#node, { step: this.#step.step, evidence }));
     } finally {
       await power?.close();
     }
@@ -68,11 +72,11 @@ export class FenceLevelRun {
 
   /** The level's start is applied, so this leader renews no lease any more, and no earlier one can. */
   async #waitOutLease(waitMs: number): Promise<void> {
-    const since = this.#p.timers.now();
+    const since = this.#ports.timers.now();
     await this.#sleep(waitMs);
     await failpoints.at?.("beforeFenceExpiry");
     await this.#submit(
-      RecordLeaseExpiry.of(this.#node, { step: this.#step.step, waitedMs: Math.round(this.#p.timers.now() - since) }),
+      RecordLeaseExpiry.of(this.#node, { step: this.#step.step, waitedMs: Math.round(this.#ports.timers.now() - since) }),
     );
   }
 
@@ -81,11 +85,11 @@ export class FenceLevelRun {
     const before = await power.read();
     if (before.power === "off") return before;
     const isOrdered = await this.#submit(OrderFencePowerOff.of(this.#node, { step: this.#step.step, evidence: before.evidence }));
-    if (!isOrdered || !(await passesBarrier(this.#p)) || this.#signal.aborted) throw new Overtaken();
+    if (!isOrdered || !(await passesBarrier(this.#ports)) || this.#signal.aborted) throw new Overtaken();
     await failpoints.at?.("beforeFencePowerOff");
     await power.set("off");
     await failpoints.at?.("afterFencePowerOff");
-    return awaitPower(power, "off", { timers: this.#p.timers, signal: this.#signal, obeyMs });
+    return awaitPower(power, "off", { timers: this.#ports.timers, signal: this.#signal, obeyMs });
   }
 
   /** Proves the power off: two readings of "off", `readingsApartMs` apart, after which the node is silent. */
@@ -97,16 +101,16 @@ export class FenceLevelRun {
     await record(first);
     await failpoints.at?.("afterFenceReadOff");
     await this.#sleep(readingsApartMs);
-    for (const since = this.#p.timers.now(); ; await this.#sleep(pollMs)) {
+    for (const since = this.#ports.timers.now(); ; await this.#sleep(pollMs)) {
       const reading = await tryReading(power, this.#signal);
       if (reading.power === "failed") {
-        if (this.#p.timers.now() - since < silenceMs) continue;
+        if (this.#ports.timers.now() - since < silenceMs) continue;
         throw new Error(`it cannot be read a second time: ${reading.evidence}`);
       }
       if (reading.power !== "off") throw new Error(`it did not stay off: ${reading.evidence}`);
       // The rule takes the second reading as proof only while the node is silent.
       if (await record(reading)) return;
-      if (this.#p.timers.now() - since >= silenceMs)
+      if (this.#ports.timers.now() - since >= silenceMs)
         throw new Error(`the node still speaks, so this switch is another machine's: ${reading.evidence}`);
     }
   }
@@ -116,13 +120,13 @@ export class FenceLevelRun {
    * reading has ended the level.
    */
   async #submit(command: Command): Promise<boolean> {
-    const answer = await this.#p.submit(command);
+    const answer = await this.#ports.submit(command);
     if (!answer.ok) throw new Overtaken();
     return answer.answer === true;
   }
 
   async #sleep(ms: number): Promise<void> {
-    await sleep(this.#p.timers, ms, this.#signal);
+    await sleep(this.#ports.timers, ms, this.#signal);
     if (this.#signal.aborted) throw new Overtaken();
   }
 }

@@ -30,7 +30,8 @@ const key = keyDigest(new X509Certificate(certificate).publicKey);
 /** A node that is on. Its daemons only wait. */
 async function stage() {
   const root = mkdtempSync(join(tmpdir(), "aether-switch-"));
-  const [dataDir, entry] = [join(root, "agents/n2/data"), join(root, "daemon.cjs")];
+  const dataDir = join(root, "agents/n2/data");
+  const entry = join(root, "daemon.cjs");
   const registries = [memberRegistryOf(root), agentFoldersOf(root).registryDir] as const;
   const task = { id: "web.0.0a0a0a0a", folder: join(dataDir, "tasks/web.0.0a0a0a0a") };
   for (const path of [...registries, task.folder, join(root, "nodes/n2")]) mkdirSync(path, { recursive: true });
@@ -93,7 +94,8 @@ it("a process that has got the pid of a daemon or of a workload is left alone", 
   const stranger = spawn("sleep", ["120"], { detached: true });
   onTestFinished(() => void stranger.kill());
   await once(stranger, "spawn");
-  const [pid, pidFile] = [stranger.pid!, join(task.folder, "pid")];
+  const pid = stranger.pid!;
+  const pidFile = join(task.folder, "pid");
   for (const dir of registries) {
     const record = (await readRecord(dir, "n2"))!;
     await writeRecord(dir, { ...record, power: "on", process: { ...record.process!, pid } });

@@ -143,7 +143,9 @@ describe("a request to switch a node", () => {
   });
 
   it("leaves a quorum, also when two come at once", () => {
-    const [two, three, off] = [readyCluster(2), readyCluster(3), { type: "RequestPower", action: "off" }];
+    const two = readyCluster(2);
+    const three = readyCluster(3);
+    const off = { type: "RequestPower", action: "off" };
     expect(two.outcome({ ...off, id: "n1" })).toBe("conflict");
     expect(two.outcome({ ...off, id: "n1", action: "on" })).toEqual(["PowerRequested"]);
     expect(["n1", "n2"].map((id) => three.outcome({ ...off, id }))).toEqual([["PowerRequested", "DisruptionBegun"], "conflict"]);

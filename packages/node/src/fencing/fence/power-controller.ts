@@ -29,7 +29,8 @@ export interface PowerPorts extends Pick<FencePorts, "timers" | "gateway" | "ope
 
 /** How long a switch may ignore the order. */
 const obeyMs = 30_000;
-const [devicesMax, handOversMax] = [16, 5];
+const devicesMax = 16;
+const handOversMax = 5;
 
 export const powerController = (ports: PowerPorts): NodeController => ({
   name: "power",
@@ -73,16 +74,19 @@ export const powerController = (ports: PowerPorts): NodeController => ({
 /** Carries out one power request. It ends with a receipt, or leaves the request pending for the next run. */
 class PowerRun {
   readonly done: Promise<void>;
-  readonly #p: PowerPorts & ControllerContext;
+  readonly #ports: PowerPorts & ControllerContext;
   readonly #node: string;
   readonly #row: PowerRow;
   readonly #abort = new AbortController();
   /** Whether the order may have reached a switch, in this run or an earlier one. */
   #isOrdered: boolean;
 
-  constructor(p: PowerPorts & ControllerContext, node: string, row: PowerRow) {
-    [this.#p, this.#node, this.#row, this.#isOrdered] = [p, node, row, row.state === "ordered"];
-    this.done = node === p.node && row.action !== "on" ? this.#stepDown() : this.#tryLevels();
+  constructor(ports: PowerPorts & ControllerContext, node: string, row: PowerRow) {
+    this.#isOrdered = row.state === "ordered";
+    this.#row = row;
+    this.#node = node;
+    this.#ports = ports;
+    this.done = node === ports.node && row.action !== "on" ? this.#stepDown() : this.#tryLevels();
   }
 
   stop(): Promise<void> {
@@ -96,19 +100,19 @@ class PowerRun {
    */
   async #stepDown(): Promise<void> {
     for (let tries = 0; tries < handOversMax && !this.#abort.signal.aborted; tries++) {
-      await this.#p.handOver();
-      await sleep(this.#p.timers, pollMs, this.#abort.signal);
+      await this.#ports.handOver();
+      await sleep(this.#ports.timers, pollMs, this.#abort.signal);
     }
     await this.#fail("it leads, and no other member takes over");
   }
 
   async #tryLevels(): Promise<void> {
     const failures: string[] = [];
-    for (const level of devicesToTry(this.#p.world, this.#node, this.#row)) {
-      const device = deviceName(this.#p.world, this.#node, level);
+    for (const level of devicesToTry(this.#ports.world, this.#node, this.#row)) {
+      const device = deviceName(this.#ports.world, this.#node, level);
       let power: FenceDevice | undefined;
       try {
-        power = await this.#p.openSwitch(this.#node, level, this.#abort.signal);
+        power = await this.#ports.openSwitch(this.#node, level, this.#abort.signal);
         return await this.#applyPowerOrder(power, level.type, device);
       } catch (error) {
         if (this.#abort.signal.aborted) return;
@@ -127,7 +131,8 @@ class PowerRun {
    * wanted gets no order. `boot` asks for one boot from another device.
    */
   async #applyPowerOrder(power: FenceDevice, level: PowerFenceLevel["type"], device: string): Promise<void> {
-    const [{ action, requested, boot }, { submit, timers }] = [this.#row, this.#p];
+    const { action, requested, boot } = this.#row;
+    const { submit, timers } = this.#ports;
     const fields = ({ evidence }: PowerReading) => ({ request: requested.index, level, evidence });
     let reading = await power.read();
     if (boot !== undefined) requireBootControl(power, boot);
@@ -135,7 +140,7 @@ class PowerRun {
       return this.#fail(`it is off; switch it on instead (${reading.evidence})`);
     if (reading.power !== action || boot !== undefined) {
       const intent = await submit(OrderPower.of(this.#node, { ...fields(reading), device }));
-      if (!intent.ok || intent.answer !== true || !(await passesBarrier(this.#p))) return;
+      if (!intent.ok || intent.answer !== true || !(await passesBarrier(this.#ports))) return;
       this.#abort.signal.throwIfAborted();
       this.#isOrdered = true;
       const reads = (wanted: "on" | "off") => awaitPower(power, wanted, { timers, signal: this.#abort.signal, obeyMs });
@@ -147,6 +152,6 @@ class PowerRun {
 
   async #fail(evidence: string): Promise<void> {
     if (!this.#abort.signal.aborted)
-      await this.#p.submit(FailPower.of(this.#node, { request: this.#row.requested.index, evidence }));
+      await this.#ports.submit(FailPower.of(this.#node, { request: this.#row.requested.index, evidence }));
   }
 }

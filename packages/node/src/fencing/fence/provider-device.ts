@@ -32,18 +32,18 @@ const localBootMs = 10_000;
 
 export class MemberProvider {
   readonly secrets: MemberSecrets;
-  readonly #p: MemberParts;
+  readonly #parts: MemberParts;
   /** Switches that are open together share the vendor's login and rate limit. */
   #shared: { readonly opened: Promise<OpenProvider | { readonly why: string }>; users: number } | null = null;
 
-  constructor(p: MemberParts) {
-    this.#p = p;
-    const { configuration, store, caKeys = async () => [] } = p;
+  constructor(parts: MemberParts) {
+    this.#parts = parts;
+    const { configuration, store, caKeys = async () => [] } = parts;
     this.secrets = new MemberSecrets({ node: configuration.node.name, store, caKeys, provider: this });
   }
 
   async openSwitch(node: string, signal: AbortSignal): Promise<FenceDevice> {
-    const { configuration, store, dialAt, now } = this.#p;
+    const { configuration, store, dialAt, now } = this.#parts;
     if (!isProvided(store.world, node)) throw new Error(`the cluster's provider has no machine that is known to be node ${node}`);
     if (!this.#isInCloud()) return this.#openLocal(node, signal);
     const { CloudFenceDevice } = await import("./cloud-device.ts");
@@ -61,7 +61,7 @@ export class MemberProvider {
    */
   secretsFolder(): string {
     const root = this.#localRoot();
-    return join(dirname(root === null ? this.#p.configuration.dataDir : dirname(root)), "secrets");
+    return join(dirname(root === null ? this.#parts.configuration.dataDir : dirname(root)), "secrets");
   }
 
   /** Undefined where there is no cloud, or it keeps no secrets. */
@@ -76,10 +76,13 @@ export class MemberProvider {
   }
 
   async #openLocal(name: string, signal: AbortSignal): Promise<FenceDevice> {
-    const [{ node, dataDir }, { world }, root] = [this.#p.configuration, this.#p.store, this.#localRoot()];
+    const { node, dataDir } = this.#parts.configuration;
+    const { world } = this.#parts.store;
+    const root = this.#localRoot();
     if (root === null)
       throw new Error(`member ${node.name} was not started by the local provider, and knows no node's processes`);
-    const [agent, fence] = [world.get(agents, name)?.row, world.get(fences, name)?.row];
+    const agent = world.get(agents, name)?.row;
+    const fence = world.get(fences, name)?.row;
     const local = {
       root,
       nodesDir: dirname(dirname(dataDir)),
@@ -96,17 +99,17 @@ export class MemberProvider {
    * `AETHER_HOME/clusters/NAME/pki`.
    */
   #localRoot(): string | null {
-    const root = /^file:(.+)\/pki\/[^/]+$/s.exec(this.#p.configuration.tls.ca)?.[1];
+    const root = /^file:(.+)\/pki\/[^/]+$/s.exec(this.#parts.configuration.tls.ca)?.[1];
     return root !== undefined && existsSync(memberRegistryOf(root)) ? root : null;
   }
 
   #isInCloud(): boolean {
-    return isCloud(theCluster(this.#p.store.world)?.row.provider ?? "local");
+    return isCloud(theCluster(this.#parts.store.world)?.row.provider ?? "local");
   }
 
   /** Opens the provider, or shares the open one. The caller must call `close` exactly once, and the last `close` ends the login. */
   async #connect(): Promise<OpenProvider> {
-    const { configuration, store } = this.#p;
+    const { configuration, store } = this.#parts;
     const { openProvider } = await import("../../cluster/provider/open.ts");
     const shared = (this.#shared ??= {
       opened: openProvider(theCluster(store.world)?.row.configuration, configuration),

@@ -95,7 +95,9 @@ function mbrPartitions(head: Buffer, sectorBytes: number): Partition[] {
   if (head.length < 512 || head.readUInt16BE(510) !== 0x55_aa) return [];
   return [0, 1, 2, 3].flatMap((at) => {
     const entry = head.subarray(446 + 16 * at);
-    const [type, start, bytes] = [entry.toString("hex", 4, 5), entry.readUInt32LE(8), entry.readUInt32LE(12)];
+    const type = entry.toString("hex", 4, 5);
+    const start = entry.readUInt32LE(8);
+    const bytes = entry.readUInt32LE(12);
     if (type === "00" || bytes === 0) return [];
     return { number: at + 1, start: start * sectorBytes, bytes: bytes * sectorBytes, type, uuid: "", name: "", attributes: 0n };
   });

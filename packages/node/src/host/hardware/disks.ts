@@ -34,7 +34,8 @@ export function findDisks(root: string): Promise<readonly FoundDisk[]> {
 
 async function diskNamed(root: string, name: string): Promise<FoundDisk> {
   const folder = join(root, "sys/block", name);
-  const [path, device] = [join(root, "dev", name), resolveLink(folder, "device")];
+  const path = join(root, "dev", name);
+  const device = resolveLink(folder, "device");
   // sysfs counts `size` in units of 512 bytes, whatever the disk's sectors are.
   const bytes = Number(factAt(folder, "size")) * 512;
   const sectorBytes = Number(factAt(folder, "queue/logical_block_size")) || 512;

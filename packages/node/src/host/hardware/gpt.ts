@@ -32,7 +32,9 @@ export async function readGpt(read: ReadAt, sectorBytes: number, headerSector = 
   if (header.length < 92 || header.toString("latin1", 0, 8) !== "EFI PART") return null;
   const summed = Buffer.from(header.subarray(0, Math.max(92, header.readUInt32LE(12)))).fill(0, 16, 20);
   if (crc32(summed) !== header.readUInt32LE(16)) return null;
-  const [first, count, entryBytes] = [Number(header.readBigUInt64LE(72)), header.readUInt32LE(80), header.readUInt32LE(84)];
+  const first = Number(header.readBigUInt64LE(72));
+  const count = header.readUInt32LE(80);
+  const entryBytes = header.readUInt32LE(84);
   if (entryBytes < 128 || count * entryBytes > entriesBytesMax || !Number.isSafeInteger(first * sectorBytes)) return null;
   const entries = await read(first * sectorBytes, count * entryBytes);
   if (entries.length < count * entryBytes || crc32(entries) !== header.readUInt32LE(88)) return null;
@@ -48,7 +50,8 @@ export async function readGpt(read: ReadAt, sectorBytes: number, headerSector = 
 }
 
 function parsePartition(entry: Buffer, number: number, sectorBytes: number): Partition {
-  const [first, last] = [Number(entry.readBigUInt64LE(32)), Number(entry.readBigUInt64LE(40))];
+  const first = Number(entry.readBigUInt64LE(32));
+  const last = Number(entry.readBigUInt64LE(40));
   return {
     number,
     start: first * sectorBytes,

@@ -17,7 +17,8 @@ import { BadBundle, chunkBytes, verifiedContent } from "./verified.ts";
 import { writeSynced } from "./write-synced.ts";
 import { writeArchive, writeToFolder } from "./write.ts";
 
-const [ada, bob] = [makeKey("ada"), makeKey("bob")];
+const ada = makeKey("ada");
+const bob = makeKey("bob");
 const files = { empty: "", noise: randomBytes(700), text: "a line\n".repeat(500) };
 const bundle = makeTestBundle({ components: [{ kind: "files", files }], signWith: ada });
 const policy = { signers: [ada.signer, bob.signer], threshold: 1 };
@@ -85,7 +86,8 @@ describe("an archive", () => {
   });
 
   it("is not written from a damaged blob, and leaves nothing", async () => {
-    const [folder, damaged] = [scratch(), makeTestBundle()];
+    const folder = scratch();
+    const damaged = makeTestBundle();
     damaged.blobs.set(damaged.index.launcher.digest, Buffer.from("b launcher"));
     await expect(writeArchive(join(folder, "gnb.role"), damaged)).rejects.toThrow(BadBundle);
     expect(readdirSync(folder)).toEqual([]);
@@ -108,10 +110,8 @@ it("a blob that unpacks to more than its file's size yields none of the excess",
 it("a depot's folder shares blobs, mends damaged ones, and keeps one bundle for a sequence", async () => {
   const depot = scratch();
   const first = await writeToFolder(depot, bundle);
-  const [launcher, noise] = [
-    join(depot, blobEntry(bundle.index.launcher)),
-    join(depot, blobEntry({ digest: digestOf(files.noise) })),
-  ];
+  const launcher = join(depot, blobEntry(bundle.index.launcher));
+  const noise = join(depot, blobEntry({ digest: digestOf(files.noise) }));
   const { ino } = statSync(launcher);
   writeFileSync(noise, Buffer.alloc(700));
   await expect(readAll(first)).rejects.toThrow("noise is damaged");

@@ -34,7 +34,8 @@ async function openArchive(path: string, file: FileHandle, fileBytes: number): P
   if (first.done === true || first.value.name !== indexEntry || first.value.size > indexLimits.bytes) throw notABundle(path);
   const head = readIndex(path, await buffer(readRange(file, first.value.start, first.value.size)));
   const missing = new Map(listBlobs(head.index).map((blob) => [entryInArchive(head.index, blob), blob]));
-  const [starts, signatures] = [new Map<string, number>(), [] as string[]];
+  const starts = new Map<string, number>();
+  const signatures: string[] = [];
   for await (const { name, start, size } of entries) {
     const blob = missing.get(name);
     if (blob?.bytes === size) starts.set(blob.digest, start);

@@ -14,13 +14,15 @@ export async function writeSynced(
 ): Promise<void> {
   const file = await open(path, "w", mode);
   async function* syncing(): AsyncGenerator<Uint8Array> {
-    let [sync, bytes] = [Promise.resolve(), 0];
+    let sync = Promise.resolve();
+    let bytes = 0;
     for await (const chunk of chunks) {
       yield chunk;
       if ((bytes += chunk.length) < syncEveryBytes) continue;
       // Each is awaited, because Linux reports a lost write to one sync only.
       await sync;
-      [sync, bytes] = [file.datasync(), 0];
+      sync = file.datasync();
+      bytes = 0;
       sync.catch(() => undefined);
     }
     await sync;

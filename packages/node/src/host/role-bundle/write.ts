@@ -48,7 +48,8 @@ export async function* archiveBytes(parts: BundleParts): AsyncGenerator<Uint8Arr
  */
 export async function writeToFolder(depot: string, source: BundleParts & Pick<BundleSource, "index">): Promise<string> {
   const { role, sequence } = source.index;
-  const [folder, blobs] = [folderInDepot(depot, source.index), join(depot, "blobs/sha256")];
+  const folder = folderInDepot(depot, source.index);
+  const blobs = join(depot, "blobs/sha256");
   const held = await readIfThere(join(folder, indexEntry));
   if (held !== null && held !== Buffer.from(source.indexBytes).toString())
     throw new BadBundle(

@@ -16,7 +16,8 @@ const tarMs = 1_800_000;
 /** Turns `boot.efi` and `root.ext4` in `folder` into `aether-system.tar` there, and returns its path. */
 export async function packSystem(folder: string, about: Pick<SystemManifest, "kernel" | "builtAt" | "trial">): Promise<string> {
   const image = join(folder, "root.ext4");
-  const [boot, root] = [await indexFile(join(folder, systemEntries.boot)), await indexFile(image)];
+  const boot = await indexFile(join(folder, systemEntries.boot));
+  const root = await indexFile(image);
   const index = Buffer.concat([...boot.hashes, ...root.hashes]);
   const manifest: SystemManifest = {
     format: 1,
@@ -46,7 +47,8 @@ async function indexFile(path: string): Promise<{ bytes: number; digest: string;
   const file = await open(path);
   try {
     const { size } = await file.stat();
-    const [whole, hashes] = [createHash("sha256"), [] as Buffer[]];
+    const whole = createHash("sha256");
+    const hashes: Buffer[] = [];
     for await (const piece of readPieces(file, 0, size)) {
       whole.update(piece.subarray(0, size - hashes.length * pieceBytes));
       const texts = Array.from({ length: piece.length / blockBytes }, (_, block) => hashBlock(piece, block * blockBytes));

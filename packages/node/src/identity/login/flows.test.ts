@@ -23,7 +23,8 @@ beforeAll(async () => {
 afterAll(() => real.close());
 
 async function codeOf(subject: string, client = provider) {
-  const [verifier, port] = ["v".repeat(43), 4711];
+  const verifier = "v".repeat(43);
+  const port = 4711;
   const request = { port, state: "s", challenge: hash("sha256", verifier, "base64url") };
   const redirect = await real.browse(authorizationUrl(client, await discover(client), key, request), subject, true);
   return { code: new URL(redirect).searchParams.get("code") ?? "", verifier, port };

@@ -51,12 +51,14 @@ export function authorizationUrl(
 export async function beginDeviceFlow(provider: Client, { device }: Discovery): Promise<LoginSteps["device"]["answer"]> {
   const hint = "use aether login --browser; through ssh, with --port N and ssh -L N:127.0.0.1:N";
   if (device === undefined) throw new LoginRefused("conflict", "the provider has no device flow", hint);
-  let [reply, prefix] = [await post(provider, device, { scope: scopeOf(provider) }), ""];
+  let reply = await post(provider, device, { scope: scopeOf(provider) });
+  let prefix = "";
   // RFC 8628 has no PKCE, but Keycloak demands it of a client that is set to S256.
   if (reply.status === 400 && errorOf(reply).includes("code_challenge")) {
     const verifier = randomBytes(32).toString("base64url");
     const challenge = { code_challenge: hash("sha256", verifier, "base64url"), code_challenge_method: "S256" };
-    [reply, prefix] = [await post(provider, device, { scope: scopeOf(provider), ...challenge }), `pkce:${verifier}:`];
+    reply = await post(provider, device, { scope: scopeOf(provider), ...challenge });
+    prefix = `pkce:${verifier}:`;
   }
   const { device_code: deviceCode, user_code: userCode, expires_in: expiresIn, interval } = reply.body;
   const url = reply.body["verification_uri_complete"] ?? reply.body["verification_uri"];

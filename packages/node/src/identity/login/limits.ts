@@ -14,7 +14,8 @@ export class StrangerLimits {
 
   /** `now`: monotonic milliseconds. What one address is refused does not count against the others. */
   admits(address: string, now: number): boolean {
-    const [own, all] = [take(this.#fullAt.get(address) ?? 0, perAddress, now), take(this.#allFullAt, inAll, now)];
+    const own = take(this.#fullAt.get(address) ?? 0, perAddress, now);
+    const all = take(this.#allFullAt, inAll, now);
     if (own === null || all === null) return false;
     this.#allFullAt = all;
     this.#fullAt.delete(address);

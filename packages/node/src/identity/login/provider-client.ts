@@ -109,7 +109,8 @@ async function send({ ca }: Trust, url: string, headers: Record<string, string>,
       : "check the issuer, and that the members reach it";
     throw new LoginRefused("not_ready", `cannot read ${url}: ${explanation || code}`, hint);
   }
-  const [status, body] = [answer.status, objectOf(answer.body.toString())];
+  const status = answer.status;
+  const body = objectOf(answer.body.toString());
   if (body === null && status === 200) throw new LoginRefused("not_ready", `the answer of ${url} is no JSON object`);
   return { status, body: body ?? {} };
 }

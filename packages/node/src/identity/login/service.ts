@@ -48,7 +48,8 @@ const bodyMs = 5_000;
 const answerMs = 45_000;
 const discoveryKeptMs = 60_000;
 
-const [publicKey, port] = [text(1024), between(1, 65_535)];
+const publicKey = text(1024);
+const port = between(1, 65_535);
 const BrowserRequest = Schema.Struct({ publicKey, port, challenge: text(128), state: text(128) });
 const CertificateRequest = Schema.Struct({
   publicKey,
@@ -71,13 +72,13 @@ const notOnDashboard = reject(
 );
 
 export class LoginService {
-  readonly #p: LoginParts;
+  readonly #parts: LoginParts;
   /** Rate limits for callers who are not authenticated. */
   readonly #limits = new StrangerLimits();
   #cachedDiscovery: { readonly key: string; readonly at: number; readonly discovery: Discovery } | null = null;
 
-  constructor(p: LoginParts) {
-    this.#p = p;
+  constructor(parts: LoginParts) {
+    this.#parts = parts;
   }
 
   /** Answers one request, and never rejects. */
@@ -95,7 +96,7 @@ export class LoginService {
 
   /** The provider at which people may log in on the dashboard, by this member's own rows. */
   pageProvider(): { readonly issuer: string } | Rejection {
-    const provider = providerOf(this.#p.store.world);
+    const provider = providerOf(this.#parts.store.world);
     return provider?.dashboard === true ? { issuer: provider.issuer } : notOnDashboard;
   }
 
@@ -103,7 +104,8 @@ export class LoginService {
   beginOnPage(origin: string, address: string): Promise<LoginStart | Rejection> {
     return this.#guarded(address, async () => {
       const [provider, discovery] = await this.#provider(true);
-      const [verifier, state] = [randomBytes(32).toString("base64url"), randomBytes(16).toString("base64url")];
+      const verifier = randomBytes(32).toString("base64url");
+      const state = randomBytes(16).toString("base64url");
       const url = authorizationUrl(
         provider,
         discovery,
@@ -131,9 +133,9 @@ export class LoginService {
         throw new LoginRefused("too_many", "this member gets too many login requests", "try again in a minute");
       return await step();
     } catch (error) {
-      const failed = reject("not_ready", `${this.#p.node} cannot log people in: ${errorText(error)}`, "ask another member");
+      const failed = reject("not_ready", `${this.#parts.node} cannot log people in: ${errorText(error)}`, "ask another member");
       const rejection = error instanceof LoginRefused ? error.rejection : failed;
-      this.#p.onRefused(`login: ${rejection.reason}`, "", address);
+      this.#parts.onRefused(`login: ${rejection.reason}`, "", address);
       return rejection;
     }
   }
@@ -158,7 +160,7 @@ export class LoginService {
   }
 
   async #certify(request: typeof CertificateRequest.Type, from: string): Promise<LoginSteps["certificate"]["answer"]> {
-    const { cluster, tls } = this.#p;
+    const { cluster, tls } = this.#parts;
     const key = parsePublicKey(request.publicKey);
     // The proof can be redeemed only once. So the quorum and the CA are checked first: a member that cannot finish must leave it to another.
     const [provider, discovery] = await this.#provider();
@@ -181,26 +183,30 @@ export class LoginService {
     const grant = chooseGrant(grants, account, groups, wanted);
     if ("rejected" in grant) throw new LoginRefused(grant.reason, grant.message, grant.hint);
     const id = hash("sha256", `${issuer}\n${subject}`).slice(0, 10);
-    const written = await submitAsMember(this.#p, RecordLogin.unparsed(id, { issuer, clientId, subject, account, grant, from }));
+    const written = await submitAsMember(
+      this.#parts,
+      RecordLogin.unparsed(id, { issuer, clientId, subject, account, grant, from }),
+    );
     if ("rejected" in written) throw new LoginRefused(written.reason, written.message, written.hint);
     // A member refuses a login that it has not applied, and the person's next command may come here.
-    await readPoint(this.#p, "linearizable");
+    await readPoint(this.#parts, "linearizable");
     return written.answer as LoginTerms;
   }
 
   /** The provider's settings as of a read barrier, and its metadata, which is cached for `discoveryKeptMs`. */
   async #provider(isForPage = false): Promise<[Client, Discovery]> {
-    const index = await readPoint(this.#p, "linearizable");
+    const index = await readPoint(this.#parts, "linearizable");
     if (typeof index !== "number") throw new LoginRefused(index.reason, index.message, index.hint);
-    const settings = providerOf(this.#p.store.world);
+    const settings = providerOf(this.#parts.store.world);
     if (isForPage && settings?.dashboard !== true)
       throw new LoginRefused(notOnDashboard.reason, notOnDashboard.message, notOnDashboard.hint);
     if (settings === undefined) throw new LoginRefused(noProvider.reason, noProvider.message, noProvider.hint);
     // The caller is not authenticated yet, so the error reveals nothing of the member's files.
-    const provider = await loadClient(settings, this.#p.lookUpSecret).catch(() => {
-      throw new LoginRefused("not_ready", `${this.#p.node} does not have the client's secret`);
+    const provider = await loadClient(settings, this.#parts.lookUpSecret).catch(() => {
+      throw new LoginRefused("not_ready", `${this.#parts.node} does not have the client's secret`);
     });
-    const [key, at] = [`${provider.issuer}\n${provider.ca}`, performance.now()];
+    const key = `${provider.issuer}\n${provider.ca}`;
+    const at = performance.now();
     const cached = this.#cachedDiscovery;
     if (cached?.key === key && at - cached.at < discoveryKeptMs) return [provider, cached.discovery];
     const discovery = await discover(provider);

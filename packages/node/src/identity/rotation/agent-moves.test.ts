@@ -6,10 +6,12 @@ import type { Phase } from "@aether/core/internal/identity/rotation/transitions"
 import type { AgentCertificate } from "../../cluster/agent-sessions/ports.ts";
 import { agentMoves, movesPerSecond } from "./agent-moves.ts";
 
-const [since, hourMs] = [1e12, 3_600_000];
+const since = 1e12;
+const hourMs = 3_600_000;
 
 function member(phase: Phase) {
-  const [done, clock] = [[] as string[], { now: 0 }];
+  const done: string[] = [];
+  const clock = { now: 0 };
   const followed = { number: 1, phase, since, next: { pin: "new" } } as RotationRow;
   const service = { followed, record: (_row: RotationRow, id: string) => void done.push(`receipt ${id}`) };
   const moves = agentMoves(

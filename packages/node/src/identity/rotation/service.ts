@@ -52,7 +52,7 @@ const askMs = 3_000;
 const graceMs = 2_000;
 
 export class RotationService {
-  readonly #p: RotationParts;
+  readonly #parts: RotationParts;
   readonly #unsubscribe: () => void;
   /** Receipts and keys on their way, by holder. */
   readonly #sending = new Set<string>();
@@ -66,10 +66,12 @@ export class RotationService {
   #fault = "";
   #stopped = false;
 
-  constructor(p: RotationParts) {
-    this.#p = p;
+  constructor(parts: RotationParts) {
+    this.#parts = parts;
     // `changed` is null after a snapshot, when any row may have changed.
-    this.#unsubscribe = p.store.onApplied((changed) => changed?.has(`${rotations.name}/${rotationId}`) !== false && this.wake());
+    this.#unsubscribe = parts.store.onApplied(
+      (changed) => changed?.has(`${rotations.name}/${rotationId}`) !== false && this.wake(),
+    );
     this.wake();
   }
 
@@ -89,9 +91,9 @@ export class RotationService {
 
   /** Brings the member's certificates to the row that it has applied. Rejects with why they cannot be. */
   async follow(): Promise<RotationRow | undefined> {
-    const row = lastRotation(this.#p.store.world);
-    if (row === undefined || !(await this.#p.tls.follow(row))) return undefined;
-    if (this.#followed?.phase !== row.phase && isRunning(row.phase)) this.#p.log.info("rotation", { phase: row.phase });
+    const row = lastRotation(this.#parts.store.world);
+    if (row === undefined || !(await this.#parts.tls.follow(row))) return undefined;
+    if (this.#followed?.phase !== row.phase && isRunning(row.phase)) this.#parts.log.info("rotation", { phase: row.phase });
     return (this.#followed = row);
   }
 
@@ -109,7 +111,7 @@ export class RotationService {
     // Only a person's current certificate, which is known by its serial number (`issue`), gives a receipt.
     const { role, name, issue = 0 } = identityOf(socket);
     const isReissuedPerson = hasNewCertificate && row.phase === "reissuing" && isPersonRole(role);
-    if (isReissuedPerson && operatorOf(this.#p.store.world, name)?.issue === issue)
+    if (isReissuedPerson && operatorOf(this.#parts.store.world, name)?.issue === issue)
       this.record(row, holderId("person", name), issue);
   }
 
@@ -118,7 +120,7 @@ export class RotationService {
    * receipt counts only as long as that stays the same.
    */
   record(row: RotationRow, id: string, incarnation: number): void {
-    const { store, gateway, node } = this.#p;
+    const { store, gateway, node } = this.#parts;
     if (hasReceipt(store.world, row, id, incarnation)) return;
     const command = RecordRotationReceipt.of(id, { number: row.number, phase: row.phase, incarnation });
     this.#send(`${row.phase} ${id}`, () =>
@@ -136,25 +138,26 @@ export class RotationService {
       this.#fault = "";
     } catch (error) {
       const why = errorText(error);
-      if (why !== this.#fault) this.#p.log.error("rotation-failed", { why, next: "it is tried again every second" });
+      if (why !== this.#fault) this.#parts.log.error("rotation-failed", { why, next: "it is tried again every second" });
       this.#fault = why;
     }
-    const phase = lastRotation(this.#p.store.world)?.phase;
+    const phase = lastRotation(this.#parts.store.world)?.phase;
     if (!this.#stopped && (this.#fault !== "" || (phase !== undefined && isRunning(phase))))
       this.#timer = setTimeout(() => this.wake(), againMs).unref();
   }
 
   /** Abandons a rotation that this member cannot follow, as after a recovery on a computer that lacks the cluster's secret. */
   #abandonIfStuck(): void {
-    const { store, tls, gateway, node } = this.#p;
-    const [row, pin] = [lastRotation(store.world), caPin(tls.ca)];
+    const { store, tls, gateway, node } = this.#parts;
+    const row = lastRotation(store.world);
+    const pin = caPin(tls.ca);
     if (row === undefined || tls.nextKey !== null || !isBeyondReach(row, pin)) return;
     const command = AbandonRotation.of(rotationId, { number: row.number, pin });
     this.#send("abandon", () => gateway.settle({ command, actor: { name: node, role: "member" }, request: null }, askMs));
   }
 
   async #doDuties(row: RotationRow): Promise<void> {
-    const { tls, node, member } = this.#p;
+    const { tls, node, member } = this.#parts;
     this.#handOn(row);
     if (row.phase === "retiring" && this.#connectionsClosedFor !== row.number) {
       await sleep(graceMs, undefined, { ref: false });
@@ -166,7 +169,7 @@ export class RotationService {
 
   /** Pushes the new key to the members' addresses in the log. It is never served on request: whoever has the old secret can pose as a member. */
   #handOn(row: RotationRow): void {
-    const { store, tls, http, node, addressOf, log } = this.#p;
+    const { store, tls, http, node, addressOf, log } = this.#parts;
     const { nextKey } = tls;
     if (nextKey === null) return;
     for (const { name } of memberHolders(store.world, row)) {

@@ -49,7 +49,8 @@ export function planLayout({ espBytes, rootBytes, partitions }: DiskLayout, disk
   const open = sizes.filter((bytes) => bytes === undefined).length;
   if (open > 1 || rest < open * mib)
     throw new InstallFault(`the layout does not fit a disk of ${bytesText(diskBytes)}`, "change `layout` in the disk policy");
-  let [number, end] = [0, mib];
+  let number = 0;
+  let end = mib;
   const next = (name: string, type: string): Partition => {
     const bytes = sizes[number] ?? rest;
     return newPartition(++number, name, type, (end += bytes) - bytes, bytes);

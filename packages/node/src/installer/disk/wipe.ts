@@ -48,7 +48,8 @@ export async function clear(
 }
 
 function without({ start, bytes }: Extent, hole: Extent): Extent[] {
-  const [end, after] = [start + bytes, Math.max(start, hole.start + hole.bytes)];
+  const end = start + bytes;
+  const after = Math.max(start, hole.start + hole.bytes);
   const parts = [
     { start, bytes: Math.min(end, hole.start) - start },
     { start: after, bytes: end - after },

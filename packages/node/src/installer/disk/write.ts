@@ -19,12 +19,16 @@ const syncBytes = 256 * mib;
 /** Returns how many bytes it wrote. More than the extent takes is a fault, and nothing is written past it. */
 export async function writeExtent(path: string, extent: Extent, chunks: Chunks, progress?: Progress): Promise<number> {
   const file = await open(path, "r+");
-  let [written, synced, batched] = [0, 0, 0];
+  let written = 0;
+  let synced = 0;
+  let batched = 0;
   let batch: Uint8Array[] = [];
   const flush = async (): Promise<void> => {
     const { bytesWritten } = await file.writev(batch, extent.start + written);
     if (bytesWritten !== batched) throw new Error(`${path} took only a part of a write`);
-    [written, batched, batch] = [written + batched, 0, []];
+    written = written + batched;
+    batched = 0;
+    batch = [];
     if (written - synced >= syncBytes) await file.datasync().then(() => (synced = written));
     progress?.(written, extent.bytes);
   };

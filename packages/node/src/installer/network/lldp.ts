@@ -12,7 +12,8 @@ export function parseLldp(frame: Buffer): Lldp {
   const texts = { chassisId: "", portId: "", systemName: "", portDescription: "", managementAddress: "" };
   const neighbour: Neighbour = { ...texts, vlanId: null, vlans: [], mtu: null };
   for (let at = ethernetHeaderBytes; at + 2 <= frame.length;) {
-    const [type, length] = [frame.readUInt16BE(at) >> 9, frame.readUInt16BE(at) & 0x1_ff];
+    const type = frame.readUInt16BE(at) >> 9;
+    const length = frame.readUInt16BE(at) & 0x1_ff;
     const value = frame.subarray(at + 2, (at += 2 + length));
     if (type === 0 || value.length < length) break;
     if (length === 0) continue;
@@ -28,7 +29,8 @@ export function parseLldp(frame: Buffer): Lldp {
 
 /** Organisation-specific TLVs, by OUI and subtype: the port's VLAN id, the maximum frame size, and a VLAN's name. */
 function takeExtension(neighbour: Neighbour, value: Buffer): void {
-  const [kind, number] = [value.toString("hex", 0, 4), value.readUInt16BE(4)];
+  const kind = value.toString("hex", 0, 4);
+  const number = value.readUInt16BE(4);
   if (kind === "0080c201" && number > 0 && number < 4095) neighbour.vlanId = number;
   if (kind === "00120f04") neighbour.mtu = number;
   if (kind === "0080c203" && number < 4095 && neighbour.vlans.length < vlansMax)

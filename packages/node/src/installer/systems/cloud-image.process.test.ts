@@ -65,7 +65,8 @@ describe.skipIf(!hasDiskTools || !has("qemu-img"))("a cloud-init image", () => {
     expect(host.tool(["sfdisk", "--verify", "dev/vda"])).toContain("No errors detected");
     host.tool(["cmp", "-i", `${34 * 512}`, "-n", `${5 * mib - 34 * 512}`, "image", "dev/vda"]);
     expect(host.bootable()).toEqual(["vda: cloud system", "vda: the installer"]);
-    const [seed, esp] = [host.table("vda").at(-1)!, host.table("vda").at(-2)!];
+    const seed = host.table("vda").at(-1)!;
+    const esp = host.table("vda").at(-2)!;
     expect((await host.variables.inOrder())[0]).toMatchObject({ description: "Aether", partition: esp.uuid.toLowerCase() });
     expect(host.tool(["blkid", "-p", "-O", `${seed.start * 512}`, "dev/vda"])).toContain('LABEL="CIDATA"');
     expect(host.fatFile("vda", seed, "user-data")).toContain(`by-partuuid/${seed.uuid.toLowerCase()}`);
@@ -217,7 +218,8 @@ json.dump({part.get_content_type(): part.get_payload(decode=True).decode() for p
 it.skipIf(!existsSync(validators))(
   "a claim's user data is passed on unchanged, and cloud-init finds our own setup beside it",
   () => {
-    const [host, userData] = [new FakeRoot(), Buffer.from("## template: jinja\n#cloud-config\nbootcmd: [ä]\n")];
+    const host = new FakeRoot();
+    const userData = Buffer.from("## template: jinja\n#cloud-config\nbootcmd: [ä]\n");
     const identity = { hostName: "no", hostKey: makeHostKey(), agentFiles: [], userData };
     const files = seedFiles(planFor(Buffer.alloc(0)), identity, "uuid");
     expect(files["user-data"]).toEqual(userData);

@@ -22,18 +22,18 @@ const unreadable = (why: string): InstallFault =>
 /** Null for another format. */
 export function parseQcow2(head: Buffer): Qcow2 | null {
   if (head.length < 112 || head.toString("latin1", 0, 4) !== "QFI\xfb") return null;
-  const [version, clusterBits, tableEntries] = [head.readUInt32BE(4), head.readUInt32BE(20), head.readUInt32BE(36)];
+  const version = head.readUInt32BE(4);
+  const clusterBits = head.readUInt32BE(20);
+  const tableEntries = head.readUInt32BE(36);
   if (version !== 2 && version !== 3) throw unreadable(`has version ${version}`);
   if (head.readBigUInt64BE(8) !== 0n) throw unreadable("needs a backing file");
   if (head.readUInt32BE(32) !== 0) throw unreadable("is encrypted");
   const required = version === 3 ? head.readBigUInt64BE(72) : 0n;
   if ((required & ~(features.dirty | features.compressionType)) !== 0n)
     throw unreadable("is marked corrupt, or uses a data file or subclusters");
-  const [bytes, tableOffset, clusterBytes] = [
-    Number(head.readBigUInt64BE(24)),
-    Number(head.readBigUInt64BE(40)),
-    2 ** clusterBits,
-  ];
+  const bytes = Number(head.readBigUInt64BE(24));
+  const tableOffset = Number(head.readBigUInt64BE(40));
+  const clusterBytes = 2 ** clusterBits;
   const isIntact = clusterBits >= 9 && clusterBits <= 21 && tableEntries <= tableEntriesMax && Number.isSafeInteger(tableOffset);
   if (!isIntact || bytes > (tableEntries * clusterBytes ** 2) / 8) throw unreadable("has a damaged header");
   return { bytes, clusterBytes, tableOffset, tableEntries, isZstd: (required & features.compressionType) !== 0n };
@@ -57,7 +57,8 @@ export async function* qcow2Clusters(image: Qcow2, read: ReadAt): AsyncGenerator
       table = offset === 0 ? zeros : await exactly(offset, clusterBytes);
     }
     const entry = table.readBigUInt64BE((cluster % perTable) * 8);
-    const [offset, length] = [Number(entry & offsetMask), Math.min(clusterBytes, bytes - cluster * clusterBytes)];
+    const offset = Number(entry & offsetMask);
+    const length = Math.min(clusterBytes, bytes - cluster * clusterBytes);
     // In a second-level entry, bit 62 marks a compressed cluster, and bit 0 one that reads as zeros.
     if (((entry >> 62n) & 1n) === 1n) yield (await compressed(image, read, entry)).subarray(0, length);
     else yield offset === 0 || (entry & 1n) === 1n ? zeros.subarray(0, length) : await exactly(offset, length);

@@ -13,7 +13,8 @@ const algorithm = "ssh-ed25519";
 
 export function makeHostKey(): HostKey {
   const { d = "", x = "" } = generateKeyPairSync("ed25519").privateKey.export({ format: "jwk" });
-  const [seed, point] = [Buffer.from(d, "base64url"), Buffer.from(x, "base64url")];
+  const seed = Buffer.from(d, "base64url");
+  const point = Buffer.from(x, "base64url");
   const blob = strings(algorithm, point);
   const check = randomBytes(4);
   const secret = Buffer.concat([check, check, strings(algorithm, point, Buffer.concat([seed, point]), "")]);

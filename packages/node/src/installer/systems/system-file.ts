@@ -66,10 +66,12 @@ export class SystemFile extends ByteReader {
 const pieceBytes = 2 ** 20;
 
 async function* hashed(chunks: AsyncIterable<Buffer>, hash: Hash): AsyncGenerator<Buffer> {
-  let [held, bytes] = [[] as Buffer[], 0];
+  let held = [] as Buffer[];
+  let bytes = 0;
   const piece = (): Buffer => {
     const whole = Buffer.concat(held);
-    [held, bytes] = [[], 0];
+    held = [];
+    bytes = 0;
     hash.update(whole);
     return whole;
   };

@@ -62,8 +62,10 @@ export class FileBox extends FakeRoot implements Host {
   }
 
   async mounted<T>(volume: Volume, type: "vfat" | "ext4", mode: "ro" | "rw", work: (folder: string) => Promise<T>): Promise<T> {
-    const [disk, { start }] = [`dev/${volume.disk}`, volume.partition];
-    const [fat, ext] = [["-i", `${disk}@@${start}`], `${disk}?offset=${start}`];
+    const disk = `dev/${volume.disk}`;
+    const { start } = volume.partition;
+    const fat = ["-i", `${disk}@@${start}`];
+    const ext = `${disk}?offset=${start}`;
     const folder = mkdtempSync(this.at("mount-"));
     if (type === "ext4") this.tool(["e2fsck", "-fn", ext]);
     this.tool(type === "vfat" ? ["mcopy", ...fat, "-s", "::", folder] : ["debugfs", "-R", `rdump / ${folder}`, ext]);

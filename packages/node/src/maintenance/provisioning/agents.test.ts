@@ -47,7 +47,8 @@ describe.each(vendors)("the machines of agents at %s", (_name, vendorOf, zones) 
     if (intent?.state !== "wanted") throw new Error("the first look writes the intent");
     await ask(world.vendor.client().compute.ensure(world.joins.specOf(intent)), new AbortController().signal);
     expect(world.say({ type: "RejoinNode", id: "n3", member: 3, verdict: "wiped", address: "10.0.0.77:7600" }).ok).toBe(true);
-    [world.leader, world.term] = [2, 2];
+    world.leader = 2;
+    world.term = 2;
     await settle(world, world.executor(2), 20);
     expect(world.rowOf("a1")).toMatchObject({ state: "running", attempt: 1 });
     expect(world.vendor.made()).toBe(4);

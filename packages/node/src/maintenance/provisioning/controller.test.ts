@@ -144,7 +144,8 @@ describe("a member that leads in a cloud", () => {
       close: () => Promise.resolve(),
     };
     const runner = await start({ connect: () => Promise.resolve(cloud), onChange: () => () => undefined });
-    const [get, all] = [vi.spyOn(bench.world, "get"), vi.spyOn(bench.world, "all")];
+    const get = vi.spyOn(bench.world, "get");
+    const all = vi.spyOn(bench.world, "all");
     await timers.advance(300_000);
     expect([get.mock.calls, all.mock.calls]).toEqual([[], []]);
     bench.world.apply([InstanceWanted.of("a7", { ...wanted, attempt: 2 })]);

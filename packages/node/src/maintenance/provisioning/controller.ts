@@ -55,7 +55,7 @@ export const cloudInstanceController = (p: CloudInstanceControllerParts): NodeCo
 });
 
 class CloudInstanceReconciler implements Reconciler {
-  readonly #p: CloudInstanceControllerParts;
+  readonly #parts: CloudInstanceControllerParts;
   readonly #context: ControllerContext;
   readonly #unsubscribe: () => void;
   #connected: { readonly cloud: CloudConnection; readonly executor: ProvisioningExecutor } | null = null;
@@ -63,10 +63,10 @@ class CloudInstanceReconciler implements Reconciler {
   #outdated = false;
   #connectAt = 0;
 
-  constructor(p: CloudInstanceControllerParts, context: ControllerContext) {
-    this.#p = p;
+  constructor(parts: CloudInstanceControllerParts, context: ControllerContext) {
+    this.#parts = parts;
     this.#context = context;
-    this.#unsubscribe = p.cloud.onChange(() => {
+    this.#unsubscribe = parts.cloud.onChange(() => {
       this.#outdated = true;
       context.wake();
     });
@@ -90,10 +90,10 @@ class CloudInstanceReconciler implements Reconciler {
 
   /** A failure raises a condition, which tells operators of it until a later connection resolves it. */
   async #connect(): Promise<void> {
-    const { cluster, node, gateway, clock, log } = this.#p;
+    const { cluster, node, gateway, clock, log } = this.#parts;
     const { world, submit, isActive } = this.#context;
     const now = (): number => clock.now();
-    const cloud = await this.#p.cloud.connect({ world, submit, now, machines: theCluster(world)?.row.configuration });
+    const cloud = await this.#parts.cloud.connect({ world, submit, now, machines: theCluster(world)?.row.configuration });
     if ("why" in cloud) {
       this.#connectAt = now() + reconnectMs;
       log.warn("fleet-credentials", { why: cloud.why });
@@ -104,7 +104,7 @@ class CloudInstanceReconciler implements Reconciler {
     // The leadership may have ended while the connection was being made.
     if (!isActive()) return cloud.close();
     const caughtUp = async (): Promise<boolean> => typeof (await gateway.barrier(caughtUpMs)) === "number";
-    const steadyMs = this.#p.steadyMs?.() ?? 0;
+    const steadyMs = this.#parts.steadyMs?.() ?? 0;
     this.#connected = {
       cloud,
       executor: new ProvisioningExecutor({ ...this.#context, cluster, cloud, caughtUp, log, now, steadyMs }),
@@ -115,7 +115,9 @@ class CloudInstanceReconciler implements Reconciler {
 
   async #disconnect(): Promise<void> {
     const connected = this.#connected;
-    [this.#connected, this.#outdated, this.#connectAt] = [null, false, 0];
+    this.#connected = null;
+    this.#outdated = false;
+    this.#connectAt = 0;
     // The executor's calls use the connection, so they must end first.
     await connected?.executor.stop();
     await connected?.cloud.close();

@@ -45,7 +45,8 @@ function desiredTargets(world: World): ReadonlyMap<string, readonly string[]> {
   const desired = new Map([...world.all(balancers)].map(({ id }) => [id, new Array<string>()]));
   const lost = new Set<string>();
   for (const { id: node, row } of world.all(entrances)) {
-    const [agent, machine] = [world.get(agents, node)?.row, world.get(cloudInstances, node)?.row];
+    const agent = world.get(agents, node)?.row;
+    const machine = world.get(cloudInstances, node)?.row;
     const isOnDuty = !row.closing && agent?.duty === "on-duty" && agentLifecycle(agent) === "active";
     if (!isOnDuty || machine?.state !== "enrolled" || machine.id === null) continue;
     if (agent.contact === "lost") lost.add(machine.id);

@@ -88,14 +88,18 @@ describe("a leader's executor", () => {
     await unaware.look();
     await unaware.idle();
     expect(world.rowOf("n4")?.state).toBe("wanted");
-    [world.leader, world.term] = [2, 2];
+    world.leader = 2;
+    world.term = 2;
     await unaware.look();
     await unaware.idle();
     expect(calls).toBe(0);
 
     const aware = world.executor(2, () => {
       calls += 1;
-      if (calls === 1) [world.leader, world.term] = [1, 3];
+      if (calls === 1) {
+        world.leader = 1;
+        world.term = 3;
+      }
       return undefined;
     });
     await aware.look();

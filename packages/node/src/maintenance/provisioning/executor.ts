@@ -76,7 +76,7 @@ const conditionMs = [60_000, 600_000] as const;
 
 /** A key is the name of a node or of a periodic task. */
 export class ProvisioningExecutor {
-  readonly #p: ExecutorParts;
+  readonly #parts: ExecutorParts;
   readonly #leadingSince: number;
   /** What the cloud last showed of each node's machine. */
   readonly #seen = new Map<string, Observation>();
@@ -93,19 +93,19 @@ export class ProvisioningExecutor {
   #swept = false;
 
   constructor(parts: ExecutorParts) {
-    this.#p = parts;
+    this.#parts = parts;
     this.#leadingSince = parts.now();
   }
 
   /** Plans for the nodes that changed or are due, submits their commands and begins their calls. Does not wait for the calls. */
   async pass(wakeup: Wakeup): Promise<void> {
-    const { world, cloud, wakeIn } = this.#p;
-    const now = this.#p.now();
+    const { world, cloud, wakeIn } = this.#parts;
+    const now = this.#parts.now();
     const facts = {
       world,
       seen: this.#seen,
       leadingSince: this.#leadingSince,
-      steadySince: this.#leadingSince - (this.#p.steadyMs ?? 0),
+      steadySince: this.#leadingSince - (this.#parts.steadyMs ?? 0),
     };
     const plans = planNodes(facts, cloud.settings, now, wakeup.sweep || !this.#swept ? "all" : this.#namesOf(wakeup, now));
     const commands = plans.flatMap(({ node, act }) =>
@@ -126,7 +126,7 @@ export class ProvisioningExecutor {
     }
     this.#beginQueued();
     await Promise.all(commands.map((command) => this.#submitPlanned(command)));
-    wakeIn([...this.#agenda.values()].reduce((a, b) => Math.min(a, b), Infinity) - this.#p.now());
+    wakeIn([...this.#agenda.values()].reduce((a, b) => Math.min(a, b), Infinity) - this.#parts.now());
   }
 
   /** Keys that calls are under way for. */
@@ -147,7 +147,7 @@ export class ProvisioningExecutor {
   }
 
   #isActive(): boolean {
-    return !this.#stopped && this.#p.isActive();
+    return !this.#stopped && this.#parts.isActive();
   }
 
   #namesOf(wakeup: Wakeup, now: number): readonly string[] {
@@ -159,7 +159,7 @@ export class ProvisioningExecutor {
   /** Replaces the key's queued work. Returns the end of the back-off that holds it back, or Infinity. */
   #queueWork(key: string, work: Work | null, now: number): number {
     const until = this.#backOffs.get(key)?.backOff.until ?? now;
-    const queue = this.#p.world.get(cloudInstances, key)?.row.agent === undefined ? this.#queued.first : this.#queued.last;
+    const queue = this.#parts.world.get(cloudInstances, key)?.row.agent === undefined ? this.#queued.first : this.#queued.last;
     if (work !== null && until <= now && !this.#running.has(key)) queue.set(key, work);
     else queue.delete(key);
     return work !== null && until > now ? until : Infinity;
@@ -171,7 +171,7 @@ export class ProvisioningExecutor {
    */
   #withSpec(command: Command): Command {
     if (command.type !== WantInstance.type) return command;
-    const { cloud } = this.#p;
+    const { cloud } = this.#parts;
     const { id: node, attempt, zone, size, why, agent } = command as typeof WantInstance.Type;
     const machine = { attempt, zone, size, ...(agent && { agent: { ...agent, hash: cloud.agentTokenHash({ node, attempt }) } }) };
     return WantInstance.of(node, { ...machine, spec: cloud.specDigest({ node, ...machine }), why });
@@ -183,7 +183,7 @@ export class ProvisioningExecutor {
 
   /** Whether it was accepted. */
   async #submit(command: Command): Promise<boolean> {
-    const { log, submit } = this.#p;
+    const { log, submit } = this.#parts;
     const answer = await submit(command);
     const { type, id, ...fields } = command;
     if (!answer.ok) {
@@ -206,8 +206,8 @@ export class ProvisioningExecutor {
       const abort = new AbortController();
       const done = this.#run(key, work, abort.signal).finally(() => {
         this.#running.delete(key);
-        if (this.#p.world.get(cloudInstances, key) !== undefined) this.#agenda.set(key, 0);
-        this.#p.wake();
+        if (this.#parts.world.get(cloudInstances, key) !== undefined) this.#agenda.set(key, 0);
+        this.#parts.wake();
         this.#beginQueued();
       });
       this.#running.set(key, { done, abort });
@@ -217,23 +217,23 @@ export class ProvisioningExecutor {
   /** Only the current leader makes a call, and only while it still leads does it write the receipt. */
   async #run(key: string, work: Work, signal: AbortSignal): Promise<void> {
     try {
-      if (!(await this.#p.caughtUp()) || !this.#isActive()) return;
+      if (!(await this.#parts.caughtUp()) || !this.#isActive()) return;
       const outcome = await work(signal);
       if (!this.#isActive()) return;
       await this.#record(key, outcome);
     } catch (error) {
       if (signal.aborted) return;
-      this.#p.log.error("fleet-failed", { what: key, message: errorText(error) });
+      this.#parts.log.error("fleet-failed", { what: key, message: errorText(error) });
       this.#backOffAfterFailure(key, againMs);
     }
   }
 
   /** Skips the call if the machine's row has changed its attempt or state since the call was planned. */
   #callNow(call: Call, signal: AbortSignal): Promise<Outcome> {
-    const row = this.#p.world.get(cloudInstances, call.node)?.row;
+    const row = this.#parts.world.get(cloudInstances, call.node)?.row;
     const fits = row?.attempt === call.attempt && statesOf[call.call].includes(row.state);
     if (!fits) return Promise.resolve({ receipts: [], observation: null, again: false, condition: null });
-    return this.#p.cloud.call(call, signal);
+    return this.#parts.cloud.call(call, signal);
   }
 
   async #record(key: string, { receipts, observation, again, condition }: Outcome): Promise<void> {
@@ -250,7 +250,7 @@ export class ProvisioningExecutor {
 
   /** Remembers an observation, and since when the same machine has been absent. */
   #note(node: string, { instance, state, address, isAwake = false }: NonNullable<Outcome["observation"]>): void {
-    const at = this.#p.now();
+    const at = this.#parts.now();
     const before = this.#seen.get(node);
     const since = before?.instance === instance ? before.absentSince : null;
     this.#seen.set(node, { instance, state, address, isAwake, at, absentSince: state === "absent" ? (since ?? at) : null });
@@ -260,21 +260,21 @@ export class ProvisioningExecutor {
   #backOffAfterFailure(key: string, [least, most]: readonly [number, number]): number {
     const before = this.#backOffs.get(key);
     const backOff = before?.least === least ? before.backOff : new BackOff(least, most);
-    backOff.failed(this.#p.now());
+    backOff.failed(this.#parts.now());
     this.#backOffs.set(key, { least, backOff });
     return backOff.until;
   }
 
   async #raise(key: string, condition: ConditionText): Promise<void> {
     this.#conditions.add(key);
-    const { cluster, log } = this.#p;
+    const { cluster, log } = this.#parts;
     log.warn("fleet-trouble", { ...condition });
     await this.#submit(RaiseInstanceCondition.of(cluster.name, condition));
   }
 
   /** After a successful call, resolves all conditions unless a key still fails. One from an earlier leader is raised again if it still holds. */
   async #resolve(): Promise<void> {
-    const { world, cluster } = this.#p;
+    const { world, cluster } = this.#parts;
     if (this.#conditions.size > 0) return;
     for (const { area } of conditionsOf(world).troubles) await this.#submit(ResolveInstanceCondition.of(cluster.name, { area }));
   }

@@ -130,7 +130,8 @@ describe("the load balancer", () => {
     const { world, behind, ids } = await balanced();
     const targets = ["n1", "n2", "n3"].map((node) => ({ node, instance: world.rowOf(node)?.id ?? "" }));
     world.say({ type: "WantTargets", id: cluster.name, balancer: "front", targets });
-    [world.leader, world.term] = [2, 2];
+    world.leader = 2;
+    world.term = 2;
     await looks(world, world.executor(2), 3);
     expect(behind()).toEqual(ids("n1", "n2", "n3"));
     expect(conditionsOf(world.world).targets?.done).toMatchObject({ added: 3 });

@@ -58,7 +58,9 @@ class Schedule {
         world.vendor.clock.advance(one.ms);
         return;
       case "leader":
-        [world.leader, world.term, this.#knows] = [3 - world.leader, world.term + 1, one.knows];
+        world.leader = 3 - world.leader;
+        world.term = world.term + 1;
+        this.#knows = one.knows;
         return;
       case "lose":
         return world.vendor.destroy(one.node);
@@ -99,7 +101,8 @@ describe.each(vendors)(
             const last = await run.end();
             world.cutOff.clear();
             await settle(world, last);
-            const [living, before] = [nodesAt(vendor), vendor.made()];
+            const living = nodesAt(vendor);
+            const before = vendor.made();
             // a node that was lost with another one, so that no quorum is left without it, is nobody's to replace
             const helpless = world.nodes().filter(({ contact }) => contact === "lost").length > 0;
             const wanted = world.nodes().map(({ name }) => name);

@@ -14,7 +14,8 @@ import type { UpgradeParts } from "../../cluster/server/upgrade-handlers.ts";
 import { beginOwnDisruption, restartMs } from "../../cluster/upgrade/own-disruption.ts";
 import { spareRefusal } from "../../cluster/upgrade/may-restart.ts";
 
-const [askMs, againMs] = [5_000, 500];
+const askMs = 5_000;
+const againMs = 500;
 
 /** `wantsRestart`: consensus runs with another timing than the configuration that this member has applied. */
 export const restartController = (d: UpgradeParts, wantsRestart: () => boolean): NodeController => ({
@@ -27,7 +28,8 @@ export const restartController = (d: UpgradeParts, wantsRestart: () => boolean):
     // The disruption is recorded under the name of the operator who requested the operation.
     const requester = (operation: string) =>
       ({ name: world.get(operations, operation)?.row.requested.by ?? d.node, role: "operator" }) as const;
-    let [sequence, isRestarting] = [0, false];
+    let sequence = 0;
+    let isRestarting = false;
 
     async function report(receipt: OrderReceipt): Promise<void> {
       const id = targetId(receipt.operation, d.node);

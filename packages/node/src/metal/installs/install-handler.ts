@@ -41,12 +41,12 @@ const notReady = reject("not_ready", "the cluster is not ready for agents yet");
 const oldImage = reject("conflict", "its image is older than 0.6.0, and would drop the user data", "build a new image");
 
 export class InstallHandler {
-  readonly #p: InstallHandlerPorts;
+  readonly #ports: InstallHandlerPorts;
   readonly #polls: OrderPolls;
 
-  constructor(p: InstallHandlerPorts) {
-    this.#p = p;
-    this.#polls = new OrderPolls(p);
+  constructor(ports: InstallHandlerPorts) {
+    this.#ports = ports;
+    this.#polls = new OrderPolls(ports);
   }
 
   stop(): void {
@@ -56,7 +56,8 @@ export class InstallHandler {
   /** Fields of `body` that the call does not have are ignored. */
   async answer(call: string, caller: Caller, body: Body): Promise<object | Rejection> {
     if (call === "announce") return this.#announce(caller, body);
-    const [key, { plan, disk }] = [sha256(caller.key), body];
+    const key = sha256(caller.key);
+    const { plan, disk } = body;
     const id = await this.machineOf(caller.key, call === "order");
     if (typeof id !== "string") return id;
     const submit = (command: Parser, fields: object) => this.#submit(command, id, { key, ...fields });
@@ -65,7 +66,7 @@ export class InstallHandler {
         return submit(commands.RecordMachineFacts, { facts: body["facts"] });
       case "order": {
         const order = await this.#polls.next({ id, key, after: body["after"], isOpen: caller.isOpen }, async (digest) => {
-          const nonce = this.#p.drawNonce();
+          const nonce = this.#ports.drawNonce();
           const issued = await submit(commands.IssueInstallToken, {
             plan: digest,
             nonce,
@@ -103,27 +104,27 @@ export class InstallHandler {
 
   /** The machine that this boot speaks for. A miss is believed only after a read barrier, and with `isFresh` so is a hit. */
   async machineOf(bootKey: string, isFresh = false): Promise<string | Rejection> {
-    const find = () => this.#p.store.world.by(machines, "boot", sha256(bootKey))[0]?.id;
+    const find = () => this.#ports.store.world.by(machines, "boot", sha256(bootKey))[0]?.id;
     const known = isFresh ? undefined : find();
     if (known !== undefined) return known;
-    const barrier = await this.#p.gateway.barrier(deadlineMs);
+    const barrier = await this.#ports.gateway.barrier(deadlineMs);
     return typeof barrier === "number" ? (find() ?? announceAgain) : barrier;
   }
 
   #userDataOf(id: string): string | undefined {
-    return userDataOf(this.#p.store.world.get(machines, id)?.row);
+    return userDataOf(this.#ports.store.world.get(machines, id)?.row);
   }
 
   async #withUserData(id: string, order: CallAnswer<"order"> | Rejection): Promise<CallAnswer<"order"> | Rejection> {
     const path = this.#userDataOf(id);
     if (path === undefined || "rejected" in order || order.order !== "install") return order;
-    const secret = (await this.#p.readSecret?.(path)) ?? { fault: "this member has no secrets" };
+    const secret = (await this.#ports.readSecret?.(path)) ?? { fault: "this member has no secrets" };
     if ("fault" in secret) return reject("not_ready", `the machine's user data cannot be read: ${secret.fault}`);
     return { ...order, secrets: { ...order.secrets, userData: secret.value } };
   }
 
   async #announce({ key, address }: Caller, { token, identity, boot }: Body): Promise<object | Rejection> {
-    const { store, gateway, onRefused } = this.#p;
+    const { store, gateway, onRefused } = this.#ports;
     const tokenHash = sha256(token);
     // This member's rows may lag, so a token is refused only after a read barrier. One that the rows accept needs none.
     const barrier = tokenRefusal(store.world, tokenHash) === null ? 0 : await gateway.barrier(deadlineMs);
@@ -139,8 +140,8 @@ export class InstallHandler {
     request: unknown,
     record: (agentKey: string) => Promise<object | Rejection>,
   ): Promise<AgentCredentials | Rejection> {
-    const { clusterId, store } = this.#p;
-    const authority = await this.#p.authority();
+    const { clusterId, store } = this.#ports;
+    const authority = await this.#ports.authority();
     const key = typeof request === "string" ? await authority.readRequest(request) : null;
     if (key === null) return reject("invalid", "the certificate request is not one of a P-256 key, signed by it");
     const current = currentGeneration(store.world);
@@ -162,8 +163,8 @@ export class InstallHandler {
   async #submit(parser: Parser, id: string, fields: object): Promise<object | Rejection> {
     const command = parser.parse({ type: parser.type, id, ...fields });
     if (!("type" in command)) return command;
-    const result = await this.#p.gateway.settle(
-      { command, actor: { name: this.#p.node, role: "member" }, request: null },
+    const result = await this.#ports.gateway.settle(
+      { command, actor: { name: this.#ports.node, role: "member" }, request: null },
       deadlineMs,
     );
     if (!result.ok) return result.rejection;

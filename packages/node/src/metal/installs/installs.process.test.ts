@@ -39,7 +39,8 @@ async function ask<T>(method: string, path: string, body?: unknown): Promise<T> 
 }
 
 async function upload(name: string, content: string): Promise<void> {
-  const [path, bytes] = [`/v1/artifacts/sha256:${hash("sha256", content)}`, content.length];
+  const path = `/v1/artifacts/sha256:${hash("sha256", content)}`;
+  const bytes = content.length;
   const tag = { name, version: "12", file: "system.tar", temporary: false };
   await eventually("the upload", 30_000, async () => {
     const { state } = await ask<{ state: string }>("POST", `${path}/upload`, { bytes, tag });

@@ -16,8 +16,10 @@ afterEach(() => void vi.useRealTimers());
 
 function member() {
   const bench = new MachineBench();
-  const [answers, issued]: [Record<string, string>, string[]] = [{}, []];
-  let [told, tell] = [0, (_changed: ReadonlySet<string>, _index: number): void => undefined];
+  const answers: Record<string, string> = {};
+  const issued: string[] = [];
+  let told = 0;
+  let tell = (_changed: ReadonlySet<string>, _index: number): void => undefined;
   const store = { world: bench.world, applied: 0, onApplied: (f: typeof tell) => ((tell = f), () => undefined) };
   const timers = {
     ...systemClock,
@@ -59,7 +61,8 @@ it("an installer that waits for the old agent to fall silent hears of that at on
 });
 
 it("an order to install brings the signers, the system's signatures and the cluster's time", async () => {
-  const [{ bench, ask }, key] = [member(), makeKey("ada")];
+  const { bench, ask } = member();
+  const key = makeKey("ada");
   const subject = { namespace: "aether-system", digest: `sha256:${"a".repeat(64)}` } as const;
   const policy = { signers: [key.signer], threshold: 1 };
   bench.do({ type: "SetSigners", id: "current", policy });

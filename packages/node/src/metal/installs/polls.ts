@@ -37,7 +37,7 @@ export interface Poll {
 const catchUpMs = 500;
 
 export class OrderPolls {
-  readonly #p: Ports;
+  readonly #ports: Ports;
   /** Wakes the waiting poll of each machine. A newer poll ends the older one. */
   readonly #parked = new Map<string, (isReplaced: boolean) => void>();
   /** The machines that lack only a slot, in the order of their coming. */
@@ -46,12 +46,12 @@ export class OrderPolls {
   #tokensInFlight = 0;
   readonly #unwatch: () => void;
 
-  constructor(p: Ports) {
-    this.#p = p;
-    this.#unwatch = p.store.onApplied((changed) => {
+  constructor(ports: Ports) {
+    this.#ports = ports;
+    this.#unwatch = ports.store.onApplied((changed) => {
       if (this.#parked.size === 0) return;
       const ids =
-        changed === null ? [...this.#parked.keys()] : [...changed].flatMap((thing) => affectedMachines(p.store.world, thing));
+        changed === null ? [...this.#parked.keys()] : [...changed].flatMap((thing) => affectedMachines(ports.store.world, thing));
       for (const id of ids) this.#parked.get(id)?.(false);
       this.#offerSlots();
     });
@@ -64,7 +64,7 @@ export class OrderPolls {
 
   /** Answers when the machine's order differs from `poll.after`, or after `pollMs`. `issue` gives the install token for a plan. */
   async next(poll: Poll, issue: (plan: string) => Promise<string | Rejection>): Promise<CallAnswer<"order"> | Rejection> {
-    const { store, timers, clock } = this.#p;
+    const { store, timers, clock } = this.#ports;
     const end = timers.now() + pollMs;
     for (let isLast = false; ;) {
       const row = store.world.get(machines, poll.id)?.row;
@@ -107,14 +107,14 @@ export class OrderPolls {
         this.#queue.delete(id);
         resolve(isReplaced);
       };
-      const cancel = this.#p.timers.after(Math.max(1, waitMs), () => wake(false));
+      const cancel = this.#ports.timers.after(Math.max(1, waitMs), () => wake(false));
       this.#parked.set(id, wake);
       if (needsSlot) this.#queue.add(id);
     });
   }
 
   #freeSlots(): number {
-    const { world } = this.#p.store;
+    const { world } = this.#ports.store;
     return slotsMax(world) - world.countBy(machines, "slot", "taken") - this.#tokensInFlight;
   }
 

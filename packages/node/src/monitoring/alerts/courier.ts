@@ -58,7 +58,7 @@ export class Courier {
   /** The step that is under way. */
   busy: Promise<void> | null = null;
   readonly #name: string;
-  readonly #p: CourierPorts;
+  readonly #ports: CourierPorts;
   readonly #context: ControllerContext;
   readonly #signal: AbortSignal;
   readonly #backOff = new BackOff(...retryMs);
@@ -72,19 +72,22 @@ export class Courier {
   #arrived: { readonly index: number; readonly outcome: Outcome } | null = null;
 
   constructor(name: string, ports: CourierPorts, context: ControllerContext, signal: AbortSignal) {
-    [this.#name, this.#p, this.#context, this.#signal] = [name, ports, context, signal];
+    this.#name = name;
+    this.#ports = ports;
+    this.#context = context;
+    this.#signal = signal;
   }
 
   /** Starts the next step if it is due. `changed`: the alerts that have changed, or null when any may have. */
   pass(row: ReceiverRow, changed: readonly Alert[] | null, clusterNow: number): void {
-    const now = this.#p.timers.now();
+    const now = this.#ports.timers.now();
     this.#schedule(row, changed, now, clusterNow);
     if (this.busy !== null) return;
     const { at, step } = this.#next(row, now, clusterNow);
     const waitMs = Math.max(at, this.#notBefore) - now;
     if (waitMs > 0) return this.#context.wakeIn(waitMs);
     this.busy = step().then((isDone) => {
-      [this.busy, this.#notBefore] = [null, this.#p.timers.now() + (isDone ? 0 : pauseMs)];
+      [this.busy, this.#notBefore] = [null, this.#ports.timers.now() + (isDone ? 0 : pauseMs)];
       this.#context.wake();
     });
   }
@@ -98,7 +101,12 @@ export class Courier {
     const isRevised = known.revision !== this.#known.revision;
     const isFresh = isRevised || known.delivered !== this.#known.delivered;
     if (isRevised) this.#backOff.done();
-    if (isFresh) [this.#known, this.#nextNotificationAt, this.#remindAt, this.#beatAt] = [known, Infinity, Infinity, -Infinity];
+    if (isFresh) {
+      this.#known = known;
+      this.#nextNotificationAt = Infinity;
+      this.#remindAt = Infinity;
+      this.#beatAt = -Infinity;
+    }
     const { groupMs, repeatMs } = row.spec;
     // The log's time may be ahead of the clock, so no wait is longer than its whole span.
     const after = (at: number, spanMs: number): number => now + Math.min(spanMs, at + spanMs - clusterNow);
@@ -115,7 +123,8 @@ export class Courier {
   /** The next step, and when it is due. A step resolves with whether it came to its end. */
   #next(row: ReceiverRow, now: number, clusterNow: number): { readonly at: number; readonly step: () => Promise<boolean> } {
     const { spec, test, pending } = row;
-    const [name, { target }] = [this.#name, spec];
+    const name = this.#name;
+    const { target } = spec;
     const empty = (at: number): Message => ({ cluster: clusterOf(this.#context.world), at, groups: [] });
     // A test's `fault` is null until it has been sent. It goes out even to a paused receiver.
     if (test?.fault === null)
@@ -137,7 +146,7 @@ export class Courier {
     const isTooOld = row.fault !== null && clusterNow - pending.message.at > abandonMs;
     const record = ({ arrived, fault }: Outcome) => {
       if (arrived) this.#backOff.done();
-      else this.#backOff.failed(this.#p.timers.now());
+      else this.#backOff.failed(this.#ports.timers.now());
       if (!arrived && isTooOld) this.#known = { ...this.#known, delivered: -1 };
       const failure = isTooOld ? "abandoned" : "failed";
       return RecordNotification.of(name, {
@@ -151,7 +160,8 @@ export class Courier {
 
   async #order(now: number): Promise<boolean> {
     const reminder = now >= this.#remindAt;
-    [this.#nextNotificationAt, this.#remindAt] = [Infinity, Infinity];
+    this.#nextNotificationAt = Infinity;
+    this.#remindAt = Infinity;
     const answer = await this.#context.submit(OrderNotification.of(this.#name, { reminder }));
     // The times are found again: there may have been nothing to say after all, or the message may never arrive.
     this.#known = { ...this.#known, delivered: -1 };
@@ -168,11 +178,11 @@ export class Courier {
     let outcome = this.#arrived?.index === index ? this.#arrived.outcome : undefined;
     if (outcome === undefined) {
       // A leader that has been replaced must stay quiet: the next one may have sent it, and a heartbeat says that a quorum stands.
-      if (typeof (await this.#p.gateway.barrier(barrierMs)) !== "number" || !isActive()) return false;
+      if (typeof (await this.#ports.gateway.barrier(barrierMs)) !== "number" || !isActive()) return false;
       const row = world.get(receivers, this.#name)?.row;
       if (row === undefined) return true;
       const key = keyOf(message, index ?? 0);
-      outcome = await this.#p.deliver(
+      outcome = await this.#ports.deliver(
         row.spec.target,
         { key, receiver: this.#name, message, incidents: row.incidents },
         this.#signal,

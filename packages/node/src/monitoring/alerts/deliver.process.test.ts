@@ -14,7 +14,8 @@ import { startHook } from "./testing/hook.ts";
 
 const markup = "<!channel> <a href='x'>é</a> @room *b* & $(touch hit) `touch hit`";
 const message = JSON.parse(JSON.stringify(sample).replaceAll("node a7", markup)) as Message;
-const [hook, home] = [await startHook(), mkdtempSync(join(tmpdir(), "aether-alerts-"))];
+const hook = await startHook();
+const home = mkdtempSync(join(tmpdir(), "aether-alerts-"));
 afterAll(() => {
   hook.close();
   rmSync(home, { recursive: true });
@@ -157,11 +158,13 @@ describe.skipIf(spawnSync("/usr/bin/python3", ["-c", "import aiosmtpd"]).status 
   });
 
   it("logs in over TLS, to a server that it trusts", async () => {
-    const [certificate, key] = [join(home, "mail.pem"), join(home, "mail.key")];
+    const certificate = join(home, "mail.pem");
+    const key = join(home, "mail.key");
     const request =
       "req -x509 -newkey ec -pkeyopt ec_paramgen_curve:P-256 -nodes -subj /CN=mail -addext subjectAltName=IP:127.0.0.1";
     execFileSync("openssl", [...request.split(" "), "-out", certificate, "-keyout", key], { stdio: "ignore" });
-    const [{ target, next }, ca] = [await serve(certificate, key), readFileSync(certificate, "utf8")];
+    const { target, next } = await serve(certificate, key);
+    const ca = readFileSync(certificate, "utf8");
     expect((await send({ ...target, ...login })).fault).toContain("certificate is not trusted");
     expect((await send({ ...target, ...login, ca, password: secret("wrong") })).fault).toBe(
       "the mail server refuses the login (535)",

@@ -32,19 +32,22 @@ class Stage extends AlertBench {
   }
 
   changeLeader(): void {
-    [this.#leader, this.#wakeAt] = [this.#elect(), 0];
+    this.#leader = this.#elect();
+    this.#wakeAt = 0;
   }
 
   /** The titles of the attempts in this time. A pass comes only after an entry, or when it was asked for. */
   async during(ms: number): Promise<readonly string[]> {
-    const [before, until] = [this.attempts.length, this.now + ms];
+    const before = this.attempts.length;
+    const until = this.now + ms;
     for (this.pass(); this.now < until;) {
       if (this.#wakeAt > this.now && this.#index === this.world.index) this.wait(Math.min(10_000, this.#wakeAt - this.now));
       else {
         const changed = new Set(
           [...this.world.all(alerts)].flatMap(({ id, index }) => (index > this.#index ? `alert/${id}` : [])),
         );
-        [this.#wakeAt, this.#index] = [Infinity, this.world.index];
+        this.#wakeAt = Infinity;
+        this.#index = this.world.index;
         await this.#leader.reconcile({ changed, due: [], sweep: false }, this.now);
         await new Promise(setImmediate);
       }

@@ -10,7 +10,8 @@ export const notifierController = (ports: CourierPorts): NodeController => ({
   watches: [receivers.name, alerts.name],
   gapMs: 100,
   start(context) {
-    const [couriers, abort] = [new Map<string, Courier>(), new AbortController()];
+    const couriers = new Map<string, Courier>();
+    const abort = new AbortController();
     const { world } = context;
     return {
       reconcile(wakeup, now) {

@@ -66,7 +66,9 @@ function webhook(
   notification: Notification,
   now: number,
 ): OutgoingRequest {
-  const [request, { key }, seconds] = [json(url, toJsonPayload(notification)), notification, Math.floor(now / 1_000)];
+  const request = json(url, toJsonPayload(notification));
+  const { key } = notification;
+  const seconds = Math.floor(now / 1_000);
   const headers = {
     ...request.headers,
     "idempotency-key": key,

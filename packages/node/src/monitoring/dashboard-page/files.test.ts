@@ -14,7 +14,8 @@ it("every file that the page names is served", async () => {
 });
 
 it("the first screen parses under 100 KB of JavaScript, which is sent in under 40 KB and at most 6 files", async () => {
-  const [files, outputs] = [await pageFiles(), (await bundlePage()).metafile!.outputs];
+  const files = await pageFiles();
+  const outputs = (await bundlePage()).metafile!.outputs;
   const first = new Set(["page/page.js"]);
   for (const output of first)
     for (const { path, kind } of outputs[output]!.imports) if (kind === "import-statement") first.add(path);

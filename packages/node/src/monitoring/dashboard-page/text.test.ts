@@ -157,10 +157,8 @@ it("a name in a command to copy stays one word of a shell", () => {
 });
 
 it("a chosen option that has gone stays, marked, until another is chosen", () => {
-  const [a, b]: [Option, Option] = [
-    ["a", "A"],
-    ["b", "B"],
-  ];
+  const a: Option = ["a", "A"];
+  const b: Option = ["b", "B"];
   const kept = keepChosen([a], [a, b], "b");
   expect(kept).toEqual([a, ["b", "B (gone)"]]);
   expect(keepChosen([a], kept, "b")).toEqual(kept);

@@ -62,10 +62,12 @@ describe("output", () => {
     const piece = fc.oneof(fc.string(), fc.constant("\n"), fc.constant("x".repeat(lineCharsMax - 1)));
     fc.assert(
       fc.property(fc.array(piece), (pieces) => {
-        let [lines, rest]: [string[], string] = [[], ""];
+        let lines: string[] = [];
+        let rest: string = "";
         for (const next of pieces) {
           const split = splitLines(rest + next);
-          [lines, rest] = [[...lines, ...split.lines], split.rest];
+          lines = [...lines, ...split.lines];
+          rest = split.rest;
         }
         expect({ lines, rest }).toEqual(splitLines(pieces.join("")));
         expect(Math.max(...[...lines, rest].map(({ length }) => length))).toBeLessThanOrEqual(lineCharsMax);

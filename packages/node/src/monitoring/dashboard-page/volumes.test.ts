@@ -3,7 +3,8 @@ import type { VolumeShown } from "@aether/core/internal/storage/volume/shapes";
 import { expect, it } from "vitest";
 import { estimateLoss } from "../../../page/text/volumes.ts";
 
-const [now, minute] = [1_800_000_000_000, 60_000];
+const now = 1_800_000_000_000;
+const minute = 60_000;
 const replica = (lossMs: number | null, fault: string | null = null) => ({ replication: { node: "b", lossMs, fault } });
 const copy = (state: string, onTrial = false) => ({
   copies: [

@@ -12,7 +12,8 @@ import { randomLoopback } from "../../testing/loopback.ts";
 import { DashboardService, type DashboardParts } from "./service.ts";
 
 it("a member on a network serves TLS only while a direct link exists, and outlives a port that is taken", async () => {
-  const [host, port] = [randomLoopback(), 16_400];
+  const host = randomLoopback();
+  const port = 16_400;
   const ca = await deriveCa("the secret", "test");
   const tls = { ca: ca.certificate, ...(await ca.issue({ clusterId, role: "member", name: "n1", hosts: [host], days: 1 })) };
   const squatter = createServer();

@@ -46,7 +46,7 @@ const limits = {
 
 export class DashboardService {
   readonly sessions: Sessions;
-  readonly #p: DashboardParts;
+  readonly #parts: DashboardParts;
   readonly #site: Site;
   /** The loopback host on which plain HTTP is served; null for a member that others reach over a network. */
   readonly #loopback: string | null;
@@ -61,15 +61,15 @@ export class DashboardService {
   #portChanges: Promise<void> = Promise.resolve();
   #stopped = false;
 
-  constructor(p: DashboardParts) {
-    this.#p = p;
-    const host = parseAddress(p.advertise)?.host ?? "";
+  constructor(parts: DashboardParts) {
+    this.#parts = parts;
+    const host = parseAddress(parts.advertise)?.host ?? "";
     this.#loopback = isLoopback(host) ? host : null;
-    this.sessions = new Sessions(p);
+    this.sessions = new Sessions(parts);
     this.#site = new Site({
-      ...p,
+      ...parts,
       sessions: this.sessions,
-      onError: (error) => p.log.warn("dashboard-failed", { why: String(error) }),
+      onError: (error) => parts.log.warn("dashboard-failed", { why: String(error) }),
     });
     this.#site.serve(this.#tunnelled, { scheme: "http", origins: () => [] });
     this.#timer = setInterval(() => void this.place(), checkMs).unref();
@@ -82,7 +82,7 @@ export class DashboardService {
    */
   async place(): Promise<{ readonly origin: string | null; readonly fault: string | null }> {
     await (this.#portChanges = this.#portChanges.then(() => this.#openOrClosePort()));
-    return { origin: this.#close === null ? null : dashboardOriginOf(this.#p.advertise), fault: this.#fault };
+    return { origin: this.#close === null ? null : dashboardOriginOf(this.#parts.advertise), fault: this.#fault };
   }
 
   /**
@@ -109,7 +109,7 @@ export class DashboardService {
 
   /** A port on loopback stays open, so that a page whose session has ended can say what to do. */
   async #openOrClosePort(): Promise<void> {
-    const { world } = this.#p.store;
+    const { world } = this.#parts.store;
     const isNeeded = (): boolean =>
       providerOf(world)?.dashboard === true ||
       (this.#loopback === null
@@ -117,13 +117,14 @@ export class DashboardService {
         : this.#close !== null || world.count(dashboards) > 0);
     if (this.#stopped || !isNeeded()) {
       this.#close?.();
-      [this.#close, this.#fault] = [null, null];
+      this.#close = null;
+      this.#fault = null;
     } else if (this.#close === null) await this.#listen();
   }
 
   /** A port that is taken is logged and kept as the fault. The member goes on running. */
   async #listen(): Promise<void> {
-    const { listen, log, store } = this.#p;
+    const { listen, log, store } = this.#parts;
     const port = dashboardPortOf(listen.port);
     const scheme = this.#loopback === null ? "https" : "http";
     const origins = (): string[] =>
@@ -155,7 +156,7 @@ export class DashboardService {
 
   /** It asks for no certificate: browsers would ask their users to choose one. */
   #secureServer(): Server {
-    const { tls } = this.#p;
+    const { tls } = this.#parts;
     const server = createHttpsServer({ ...limits, ...serverTls(tls), requestCert: false, rejectUnauthorized: false });
     const hasChanged = watchMaterial(tls);
     return server.prependListener("connection", () => hasChanged() && server.setSecureContext(serverTls(tls)));

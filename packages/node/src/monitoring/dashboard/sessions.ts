@@ -62,12 +62,12 @@ const drawSecret = (): string => randomBytes(32).toString("base64url");
 const hashSecret = (secret: string): string => hash("sha256", secret, "hex");
 
 export class Sessions {
-  readonly #p: SessionParts;
+  readonly #parts: SessionParts;
   readonly #limits = new StrangerLimits();
   #waiting = 0;
 
-  constructor(p: SessionParts) {
-    this.#p = p;
+  constructor(parts: SessionParts) {
+    this.#parts = parts;
   }
 
   /** `wanted.direct` asks the members to open their port for browsers. */
@@ -81,7 +81,8 @@ export class Sessions {
       return reject("forbidden", "a tenant's people cannot have the members open a port", "leave out --direct");
     if (!this.#limits.admits(person.name, performance.now()))
       return reject("too_many", "too many links were asked for", "wait a minute");
-    const [id, secret] = [randomBytes(6).toString("hex"), drawSecret()];
+    const id = randomBytes(6).toString("hex");
+    const secret = drawSecret();
     const written = await this.#submit(CreateDashboardLink.of(id, { ...person, role, ttlMs, direct, hash: hashSecret(secret) }));
     if ("rejected" in written) return written;
     await this.#catchUp(written.index);
@@ -136,9 +137,9 @@ export class Sessions {
 
   /** To anybody but its person, a session does not exist. */
   async endOwn(id: string, name: string): Promise<{ readonly ended: boolean } | Rejection> {
-    const index = await readPoint(this.#p, "linearizable");
+    const index = await readPoint(this.#parts, "linearizable");
     if (typeof index !== "number") return index;
-    const session = this.#p.store.world.get(dashboards, id);
+    const session = this.#parts.store.world.get(dashboards, id);
     return session?.row.name === name ? ((await this.signOut(session)) ?? { ended: true }) : { ended: false };
   }
 
@@ -151,7 +152,7 @@ export class Sessions {
 
   /** The hash is public, so comparing it need not take constant time. */
   #verifySession(id: string, secretHash: string, state: DashboardRow["state"]): Session | Rejection {
-    const { store, clock, refusalOf } = this.#p;
+    const { store, clock, refusalOf } = this.#parts;
     const stored = store.world.get(dashboards, id);
     if (stored?.row.state !== state || stored.row.hash !== secretHash || !isValid(store.world, stored, clock())) return signedOut;
     return refusalOf(stored.row) ?? stored;
@@ -159,7 +160,7 @@ export class Sessions {
 
   /** Waits until this member has applied the entry. False after `catchUpMs`, or at once when too many requests wait. */
   async #catchUp(index: number): Promise<boolean> {
-    const { store } = this.#p;
+    const { store } = this.#parts;
     if (store.applied >= index || this.#waiting >= waitingMax) return store.applied >= index;
     this.#waiting++;
     for (let waitedMs = 0; store.applied < index && waitedMs < catchUpMs; waitedMs += 20) await sleep(20);
@@ -168,6 +169,6 @@ export class Sessions {
   }
 
   #submit(command: Command): ReturnType<typeof submitAsMember> {
-    return submitAsMember(this.#p, command);
+    return submitAsMember(this.#parts, command);
   }
 }

@@ -47,20 +47,20 @@ const signInBytesMax = 16 * 1024;
 const checkMs = 250;
 
 export class Site {
-  readonly #p: SiteParts;
+  readonly #parts: SiteParts;
   /** Answers and websockets that are under way. */
   readonly #open = new Map<ServerResponse | Duplex, Session>();
   #timer: NodeJS.Timeout | undefined;
 
-  constructor(p: SiteParts) {
-    this.#p = p;
+  constructor(parts: SiteParts) {
+    this.#parts = parts;
   }
 
   /** `entry` says how browsers reach this server: its scheme, and the origins whose pages may call it. */
   serve(server: Server, entry: Entry): void {
     const failed = (socket: Duplex) => (error: unknown) => {
       socket.destroy();
-      this.#p.onError(error);
+      this.#parts.onError(error);
     };
     server.on("clientError", (_error, socket) => socket.destroy());
     server.on("request", (req, res) => {
@@ -89,30 +89,30 @@ export class Site {
     if (path === loginStartPath || path === loginEndPath) return this.#logIn(path, req, res, entry);
     if (path !== sessionPath && !path.startsWith("/v1/"))
       return this.#sendFile(path === callbackPath ? "/" : path, req, res, entry);
-    const session = await this.#p.sessions.authenticate(readToken(req.headers));
+    const session = await this.#parts.sessions.authenticate(readToken(req.headers));
     if ("rejected" in session) return session;
     if (path === sessionPath) {
-      if (req.method === "DELETE") return (await this.#p.sessions.signOut(session)) ?? sendJson(res, {});
+      if (req.method === "DELETE") return (await this.#parts.sessions.signOut(session)) ?? sendJson(res, {});
       return req.method === "GET"
         ? sendJson(res, this.#describe(session.row, entry))
         : reject("invalid", `${path} takes GET, POST, DELETE`);
     }
     const call = this.#admit(req, res, session);
     if (call === null || "rejected" in call) return call ?? undefined;
-    this.#p.onRequest(req, res, call);
+    this.#parts.onRequest(req, res, call);
   }
 
   async #upgrade(req: IncomingMessage, socket: Duplex, head: Buffer, entry: Entry): Promise<Rejection | void> {
-    const session = browserRefusal(req.headers, entry) ?? (await this.#p.sessions.authenticate(readToken(req.headers)));
+    const session = browserRefusal(req.headers, entry) ?? (await this.#parts.sessions.authenticate(readToken(req.headers)));
     const call = "rejected" in session ? session : this.#admit(req, socket, session);
     if (call === null || "rejected" in call) return call ?? undefined;
-    this.#p.onUpgrade(req, socket, head, call);
+    this.#parts.onUpgrade(req, socket, head, call);
   }
 
   /** Null when the browser has gone meanwhile. An admitted answer or websocket is closed when its session ends. */
   #admit(req: IncomingMessage, answer: ServerResponse | Duplex, session: Session): Call | Rejection | null {
     if (answer.destroyed || req.socket.destroyed) return null;
-    const call = admitCaller(req, { name: session.row.name, role: session.row.role }, this.#p.onRefused);
+    const call = admitCaller(req, { name: session.row.name, role: session.row.role }, this.#parts.onRefused);
     if ("rejected" in call) return call;
     if (!sessionRoutes.has(call.route)) return refuseSession(`${call.route.method} ${call.route.path}`);
     this.#open.set(answer, session);
@@ -122,7 +122,7 @@ export class Site {
   }
 
   #closeEnded(): void {
-    for (const [answer, session] of this.#open) if (!this.#p.sessions.holds(session)) answer.destroy();
+    for (const [answer, session] of this.#open) if (!this.#parts.sessions.holds(session)) answer.destroy();
     if (this.#open.size > 0) return;
     clearInterval(this.#timer);
     this.#timer = undefined;
@@ -132,15 +132,17 @@ export class Site {
     const code = (await readJson(req))?.["code"];
     if (typeof code !== "string")
       return reject("invalid", `send {"code": "…"} as application/json, in at most ${signInBytesMax} bytes`);
-    const opened = await this.#p.sessions.signIn(code, addressOf(req));
+    const opened = await this.#parts.sessions.signIn(code, addressOf(req));
     if ("rejected" in opened && opened.reason === "unauthenticated")
-      this.#p.onRefused("dashboard: invalid link", "", addressOf(req));
+      this.#parts.onRefused("dashboard: invalid link", "", addressOf(req));
     return this.#welcome(opened, res, entry);
   }
 
   /** A login at the OpenID Connect provider. It sends the browser back to the page's origin, which need not be this member's. */
   async #logIn(path: string, req: IncomingMessage, res: ServerResponse, entry: Entry): Promise<Rejection | void> {
-    const [{ logins, sessions }, { origin }, from] = [this.#p, req.headers, addressOf(req)];
+    const { logins, sessions } = this.#parts;
+    const { origin } = req.headers;
+    const from = addressOf(req);
     const send = (answer: object | Rejection) => (isRefusal(answer) ? answer : sendJson(res, answer));
     if (req.method === "GET" && path === loginStartPath) return send(logins.pageProvider());
     const body = req.method === "POST" ? await readJson(req) : null;
@@ -156,8 +158,9 @@ export class Site {
   }
 
   #describe({ name, role, until }: DashboardRow, { origins }: Entry): SessionAnswer {
-    const [tenant, routes] = [tenantOf({ name }) ?? null, listRoutes({ name, role })];
-    return { name, role, tenant, routes, expires: until, cluster: this.#p.cluster, origins: origins() };
+    const tenant = tenantOf({ name }) ?? null;
+    const routes = listRoutes({ name, role });
+    return { name, role, tenant, routes, expires: until, cluster: this.#parts.cluster, origins: origins() };
   }
 
   async #sendFile(
@@ -166,7 +169,7 @@ export class Site {
     res: ServerResponse,
     entry: Entry,
   ): Promise<Rejection | void> {
-    const file = method === "GET" || method === "HEAD" ? (await this.#p.files()).get(path) : undefined;
+    const file = method === "GET" || method === "HEAD" ? (await this.#parts.files()).get(path) : undefined;
     if (file === undefined)
       return reject("not_found", "the dashboard has no such file", "open the link that aether dashboard prints");
     const head = { "content-security-policy": pagePolicy(entry.origins()), "cache-control": "no-cache", etag: file.etag };

@@ -44,10 +44,13 @@ export class Bases {
   /** Records are a length of four bytes and a sealed batch of rows; the last one is the number of rows. Throws when there is no room. */
   async write(state: FrozenState, isStopped: () => boolean): Promise<void> {
     await mkdir(this.#dir, { recursive: true });
-    const [aside, key, pace] = [join(this.#dir, "writing"), Buffer.from(this.#path(state).slice(this.#dir.length)), ownPace()];
+    const aside = join(this.#dir, "writing");
+    const key = Buffer.from(this.#path(state).slice(this.#dir.length));
+    const pace = ownPace();
     const room = Math.min(baseLimits.fileBytesMax, await growthLeft(this.#dir));
     const file = await open(aside, "w", 0o600);
-    let [bytes, count] = [0, 0];
+    let bytes = 0;
+    let count = 0;
     const append = async (value: unknown): Promise<void> => {
       const record = Buffer.concat([Buffer.alloc(4), seal(key, packValue(value))]);
       record.writeUInt32BE(record.length - 4);
@@ -76,13 +79,14 @@ export class Bases {
   async *read(base: Base): AsyncGenerator<readonly FrozenRow[]> {
     const key = Buffer.from(this.#path(base).slice(this.#dir.length));
     const bytes = await readFile(this.#path(base));
-    for (let [at, count] = [0, 0]; at + 4 <= bytes.length;) {
+    for (let at = 0, count = 0; at + 4 <= bytes.length;) {
       const end = at + 4 + bytes.readUInt32BE(at);
       const value = unpackValue(unseal(key, bytes.subarray(at + 4, end))) as number | readonly FrozenRow[];
       if (value === count) return;
       if (typeof value === "number") break;
       yield value;
-      [at, count] = [end, count + value.length];
+      at = end;
+      count = count + value.length;
     }
     throw new Damaged(`the rows of entry ${base.index} are not whole`);
   }

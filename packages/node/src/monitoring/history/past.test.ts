@@ -40,7 +40,8 @@ async function write(count: number): Promise<number> {
 
 beforeEach(async () => {
   member = await arranged();
-  [warnings, truth] = [[], new Map()];
+  warnings = [];
+  truth = new Map();
   past = open();
 });
 afterEach(async () => {

@@ -49,7 +49,7 @@ const waitingMax = 16;
 const worldsHeldMax = 4;
 
 export class Past {
-  readonly #p: PastParts;
+  readonly #parts: PastParts;
   readonly #bases: Bases;
   readonly #timer: NodeJS.Timeout;
   /** A cache of replayed worlds, newest last. It is emptied after a round of the timer in which none was asked for. */
@@ -63,9 +63,9 @@ export class Past {
   #stopped = false;
   #fault = "";
 
-  constructor(p: PastParts) {
-    this.#p = p;
-    this.#bases = new Bases(p.dir, p.clusterId);
+  constructor(parts: PastParts) {
+    this.#parts = parts;
+    this.#bases = new Bases(parts.dir, parts.clusterId);
     this.#replays = this.#upkeep = this.#bases.open().catch((error: Error) => this.#warn(error));
     this.#timer = setInterval(() => void this.keepUp(), baseEveryMs).unref();
   }
@@ -75,7 +75,7 @@ export class Past {
    * names.
    */
   async moments(query: { readonly time?: number; readonly index?: number }): Promise<Moments | Rejection> {
-    const { store } = this.#p;
+    const { store } = this.#parts;
     const oldest = await this.#oldest();
     const readMoment = async (index: number): Promise<Moment> => ({
       index,
@@ -125,14 +125,14 @@ export class Past {
 
   /** The moments from which a replay can start, oldest first. While the log is whole, the empty world is one of them. */
   #starts(): readonly Moment[] {
-    const { first } = this.#p.store.stats();
+    const { first } = this.#parts.store.stats();
     const held = this.#bases.held.filter(({ index }) => index + 1 >= first);
     return first <= 1 && held.length < baseLimits.filesMax ? [{ index: 0, at: 0 }, ...held] : held;
   }
 
   /** The oldest moment that can be shown: the present, if there is no start. The first entries of a log are Raft's own, and have no time. */
   async #oldest(): Promise<Moment> {
-    const { store } = this.#p;
+    const { store } = this.#parts;
     const [start] = this.#starts();
     if (start !== undefined && start.index > 0) return { index: start.index, at: start.at };
     const index = start === undefined ? store.applied : Math.min(store.applied, await firstAfter(store, 0, 1, store.applied));
@@ -140,7 +140,7 @@ export class Past {
   }
 
   #rangeRefusal(index: number, oldest: Moment): Rejection | null {
-    const { applied } = this.#p.store;
+    const { applied } = this.#parts.store;
     if (index > applied)
       return reject("not_found", `this member has applied the log up to entry ${applied}`, "see GET /v1/moments");
     return index < oldest.index ? beyondHorizon(oldest) : null;
@@ -154,13 +154,14 @@ export class Past {
     if (held.size >= worldsHeldMax)
       return reject("too_many", `${worldsHeldMax} moments of the past are being read at this member`, "try again");
     if (known !== undefined) return known;
-    const { store, registry } = this.#p;
+    const { store, registry } = this.#parts;
     const refusal = (isWanted() ? null : abandoned) ?? this.#rangeRefusal(index, await this.#oldest()) ?? this.#sizeRefusal();
     if (refusal !== null) return refusal;
     const world = new MemoryWorld(registry.nouns);
     const start = await this.#fill(world, index);
     if (start === null) return beyondHorizon(await this.#oldest());
-    let [{ at, pages }, next] = [start, start.index + 1];
+    let { at, pages } = start;
+    let next = start.index + 1;
     while (next <= index) {
       if (!isWanted()) return abandoned;
       const rows = registry.nouns.reduce((sum, noun) => sum + world.count(noun.name), 0);
@@ -195,7 +196,7 @@ export class Past {
       .filter((one) => start.index <= one.index && one.index <= index)
       .toSorted((a, b) => b.index - a.index);
     if (near !== undefined) {
-      await readTurns.run(copyRows(near.world, world, this.#p.registry));
+      await readTurns.run(copyRows(near.world, world, this.#parts.registry));
       return near;
     }
     const base = this.#bases.held.find((one) => one === start);
@@ -210,13 +211,13 @@ export class Past {
     } catch (error) {
       this.#warn(error as Error);
       await this.#bases.drop(base);
-      for (const { name } of this.#p.registry.nouns) for (const { id } of world.all(name)) world.delete(name, id);
+      for (const { name } of this.#parts.registry.nouns) for (const { id } of world.all(name)) world.delete(name, id);
       return this.#fill(world, index);
     }
   }
 
   #sizeRefusal(): Rejection | null {
-    const { store, registry } = this.#p;
+    const { store, registry } = this.#parts;
     const bytes = registry.nouns.reduce((sum, { name }) => sum + (store.world.storedBytes?.(byName(name)) ?? 0), 0);
     if (store.stats().rows <= rowsMax && bytes <= baseLimits.fileBytesMax) return null;
     const limits = `${rowsMax} things or ${baseLimits.fileBytesMax / 1024 ** 2} MiB`;
@@ -228,7 +229,7 @@ export class Past {
   }
 
   async #writeBase(): Promise<void> {
-    const { store, keepEntries } = this.#p;
+    const { store, keepEntries } = this.#parts;
     if (this.#stopped) return;
     await this.#bases.prune(store.stats().first);
     const newest = this.#starts().at(-1);
@@ -246,7 +247,7 @@ export class Past {
   }
 
   #warn({ message }: Error): void {
-    if (message !== this.#fault && !this.#stopped) this.#p.log.warn("past-not-kept", { why: message });
+    if (message !== this.#fault && !this.#stopped) this.#parts.log.warn("past-not-kept", { why: message });
     this.#fault = message;
   }
 }

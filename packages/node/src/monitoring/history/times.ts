@@ -19,7 +19,8 @@ export async function firstAfter(
   high: number,
 ): Promise<number> {
   const stretches = store.world === undefined ? [] : timesAheadOf(store.world);
-  let [from, to] = [Math.max(1, low), high + 1];
+  let from = Math.max(1, low);
+  let to = high + 1;
   while (from < to) {
     const middle = Math.floor((from + to) / 2);
     const at = (await readEntryTime(store, middle)) ?? -1;

@@ -22,18 +22,18 @@ const exportMs = 10_000;
 
 export class MetricsService {
   readonly bidding = new BiddingMetrics();
-  readonly #p: MetricsParts;
+  readonly #parts: MetricsParts;
   /** Why the last export failed; null when it did not; undefined while no collector is set or nothing was exported yet. */
   #fault: string | null | undefined;
 
-  constructor(p: MetricsParts) {
-    this.#p = p;
+  constructor(parts: MetricsParts) {
+    this.#parts = parts;
   }
 
   all(): readonly Metric[] {
     const failing = this.#fault === undefined ? null : Number(this.#fault !== null);
     return [
-      ...this.#p.read(),
+      ...this.#parts.read(),
       ...this.bidding.metrics(),
       gauge("aether_otlp_failing", "1 while this member's metrics do not reach the collector.", failing),
     ];
@@ -69,12 +69,12 @@ export class MetricsService {
       (error: Error) => (timeout.aborted ? `it gave no answer within ${exportMs / 1_000} s` : error.message),
     );
     if (fault !== null && fault !== this.#fault && stopped?.aborted !== true)
-      this.#p.log.warn("otlp-failed", { url: collector.url, why: fault });
+      this.#parts.log.warn("otlp-failed", { url: collector.url, why: fault });
     return (this.#fault = fault);
   }
 
   async #send(collector: Collector, signal: AbortSignal): Promise<void> {
-    const { cluster, node, secrets } = this.#p;
+    const { cluster, node, secrets } = this.#parts;
     const headers: Record<string, string> = {};
     for (const { name, value } of collector.headers) headers[name] = (await secrets.lookUp(value, "alert")).trim();
     const resource = {

@@ -39,7 +39,8 @@ const open = (limits: Partial<typeof liveLimits> = {}): LiveOverview =>
 const read = async (from = live) => JSON.parse(String(await from.read())) as Overview;
 
 function follow(after = 0) {
-  const [out, frames] = [new PassThrough({ highWaterMark: 1, encoding: "utf8" }), new Array<OverviewFrame>()];
+  const out = new PassThrough({ highWaterMark: 1, encoding: "utf8" });
+  const frames = new Array<OverviewFrame>();
   let rest = "";
   out.on("data", (text: string) => {
     const lines = (rest + text).split("\n");
@@ -52,7 +53,8 @@ function follow(after = 0) {
 }
 
 beforeEach(() => {
-  [log, sight] = [new MemoryLog(), { member: "n1", leader: "n1", unheard: [] }];
+  log = new MemoryLog();
+  sight = { member: "n1", leader: "n1", unheard: [] };
   for (const events of readyCluster(3).entries) log.write(events);
   log.write([...joined("a7"), ...joined("box7", "r2")]);
   live = open();
@@ -125,7 +127,8 @@ describe("the live overview", () => {
 
   it("keeps nothing for a reader that has stalled, and gives it the whole with the entries that it has missed", async () => {
     live = open({ waitingBytesMax: 1 });
-    const [slow, quick] = [follow(log.applied), follow()];
+    const slow = follow(log.applied);
+    const quick = follow();
     expect((await slow.caughtUp())?.entries).toEqual([]);
     slow.out.pause();
     const from = log.applied;

@@ -56,7 +56,7 @@ type Builder = OverviewBuilder | TenantOverviewBuilder;
 type State = Omit<Overview, "now" | "nodes">;
 
 export class LiveOverview {
-  readonly #p: LiveParts;
+  readonly #parts: LiveParts;
   readonly #limits: typeof liveLimits;
   readonly #readers = new Map<Writable, Reader>();
   #run: { readonly view: Builder; readonly stop: () => void } | null = null;
@@ -71,8 +71,8 @@ export class LiveOverview {
   #usedAt = 0;
   #sentAt = 0;
 
-  constructor(p: LiveParts, limits = liveLimits) {
-    this.#p = p;
+  constructor(parts: LiveParts, limits = liveLimits) {
+    this.#parts = parts;
     this.#limits = limits;
   }
 
@@ -98,11 +98,14 @@ export class LiveOverview {
   stop(): void {
     for (const out of this.#readers.keys()) out.destroy();
     this.#run?.stop();
-    [this.#run, this.#state, this.#nodesJson, this.#changed] = [null, null, null, null];
+    this.#run = null;
+    this.#state = null;
+    this.#nodesJson = null;
+    this.#changed = null;
   }
 
   #start(): Builder {
-    const { store, reader } = this.#p;
+    const { store, reader } = this.#parts;
     const unsubscribe = store.onApplied((changed) => {
       if (changed === null || (this.#changed?.size ?? 0) + changed.size > changedMax) this.#changed = null;
       else if (this.#changed !== null) for (const thing of changed) this.#changed.add(thing);
@@ -123,7 +126,7 @@ export class LiveOverview {
   }
 
   #refreshInBackground(): void {
-    this.#refresh().catch(this.#p.onError);
+    this.#refresh().catch(this.#parts.onError);
   }
 
   #refresh(): Promise<void> {
@@ -138,8 +141,11 @@ export class LiveOverview {
   }
 
   async #step(view: Builder): Promise<void> {
-    const { store, reader: person } = this.#p;
-    const [before, changed, index, observation] = [this.#state, this.#changed, store.applied, this.#p.sight()];
+    const { store, reader: person } = this.#parts;
+    const before = this.#state;
+    const changed = this.#changed;
+    const index = store.applied;
+    const observation = this.#parts.sight();
     this.#changed = new Set();
     const isQuiet = changed?.size === 0 && index === before?.index && JSON.stringify(observation) === this.#observation;
     if (isQuiet) return this.#send({}, index);
@@ -163,7 +169,7 @@ export class LiveOverview {
     const now = performance.now();
     // When nothing changed, an empty line of changes is the heartbeat. It goes out early, because this runs only once in `gapMs`.
     const isDue = Object.keys(update).length > 0 || now - this.#sentAt >= heartbeatMs - 2 * this.#limits.gapMs;
-    const line = isDue ? Buffer.from(`${JSON.stringify({ t: "changes", index, now: this.#p.clock(), ...update })}\n`) : null;
+    const line = isDue ? Buffer.from(`${JSON.stringify({ t: "changes", index, now: this.#parts.clock(), ...update })}\n`) : null;
     if (isDue) this.#sentAt = now;
     for (const [out, reader] of this.#readers) {
       if (out.writableLength > this.#limits.waitingBytesMax) reader.behindSince ??= now;
@@ -180,7 +186,7 @@ export class LiveOverview {
   /** The whole overview as JSON, in two pieces. The first lacks its closing brace, and the second, the nodes, is shared by all readers. */
   #whole(head: object, after: number): readonly Buffer[] {
     const entries: readonly BriefEntry[] = this.#state?.entries.filter(({ index }) => index > after) ?? [];
-    const start = JSON.stringify({ ...head, ...this.#state, now: this.#p.clock(), entries }).slice(0, -1);
+    const start = JSON.stringify({ ...head, ...this.#state, now: this.#parts.clock(), entries }).slice(0, -1);
     this.#nodesJson ??= Buffer.from(`,"nodes":${JSON.stringify(this.#run?.view.nodes ?? [])}}\n`);
     return [Buffer.from(start), this.#nodesJson];
   }

@@ -36,7 +36,8 @@ const newestMax = 50;
 const pagesMax = { search: 400, newest: 8 };
 
 export async function searchLog(store: LogSource, registry: Registry, query: SearchQuery, reader?: Identity): Promise<Found> {
-  const [index, { first }] = [store.applied, store.stats()];
+  const index = store.applied;
+  const { first } = store.stats();
   const from = query.since === undefined ? first : await firstAfter(store, query.since - 1, first, index);
   const end = query.until === undefined ? index + 1 : await firstAfter(store, query.until, first, index);
   const range = { from: Math.max(from, (query.after ?? 0) + 1), before: Math.min(end, query.before ?? end) };

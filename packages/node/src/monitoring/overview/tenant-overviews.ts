@@ -5,12 +5,12 @@ import { TenantShares } from "../../base/http/tenant-shares.ts";
 import { LiveOverview, type LiveParts } from "./live.ts";
 
 export class TenantOverviews {
-  readonly #p: LiveParts;
+  readonly #parts: LiveParts;
   readonly #readers = new TenantShares("overviews", { each: 32, all: 192 });
   readonly #overviews = new Map<string, LiveOverview>();
 
-  constructor(p: LiveParts) {
-    this.#p = p;
+  constructor(parts: LiveParts) {
+    this.#parts = parts;
   }
 
   /** The overview goes with its last reader, so that nothing of it reaches a later tenant of the same name. */
@@ -18,7 +18,7 @@ export class TenantOverviews {
     const refusal = this.#readers.takeUntilClose(tenant, reader);
     if (refusal !== null) return refusal;
     const overview =
-      this.#overviews.get(tenant) ?? new LiveOverview({ ...this.#p, reader: { name: `@${tenant}`, role: "viewer" } });
+      this.#overviews.get(tenant) ?? new LiveOverview({ ...this.#parts, reader: { name: `@${tenant}`, role: "viewer" } });
     this.#overviews.set(tenant, overview);
     reader.once("close", () => {
       if (this.#readers.count(tenant) > 0) return;

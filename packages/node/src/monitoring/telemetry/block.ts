@@ -80,7 +80,8 @@ export class Block {
     const rowBytes = 2 * this.#rowWidth;
     const bytes = buckets.reduce((sum, { text }) => sum + text.length, headerBytes + this.names.length * rowBytes);
     const file = this.#file.length === bytes ? this.#file : (this.#file = Buffer.alloc(bytes));
-    const [from, to] = [new Int32Array(this.codes.buffer), new DataView(file.buffer)];
+    const from = new Int32Array(this.codes.buffer);
+    const to = new DataView(file.buffer);
     let end = headerBytes;
     file.write(magic);
     for (const [at, { text, rows }] of buckets.entries()) {

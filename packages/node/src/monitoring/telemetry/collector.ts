@@ -40,12 +40,12 @@ const parsedPerStep = 16;
 
 export class Collector implements SampleFeed {
   latest: SampleRound | null = null;
-  readonly #p: CollectorPorts;
+  readonly #ports: CollectorPorts;
   readonly #listeners = new Set<(round: SampleRound) => void>();
   #own: { readonly at: number; readonly samples: Promise<PeerSamples> } | null = null;
 
-  constructor(p: CollectorPorts) {
-    this.#p = p;
+  constructor(ports: CollectorPorts) {
+    this.#ports = ports;
   }
 
   onRound(listener: (round: SampleRound) => void): () => void {
@@ -55,14 +55,14 @@ export class Collector implements SampleFeed {
 
   /** The samples of the agents that have a session at this member. */
   own(): Promise<PeerSamples> {
-    const now = this.#p.now();
+    const now = this.#ports.now();
     if (this.#own === null || now - this.#own.at > sharedMs) this.#own = { at: now, samples: this.#readOwn() };
     return this.#own.samples;
   }
 
   /** Merges all members' samples, and tells the listeners. The round is `complete` if every member has answered. */
   async round(at: number): Promise<void> {
-    const [own, others] = await Promise.all([this.own(), this.#p.askOthers()]);
+    const [own, others] = await Promise.all([this.own(), this.#ports.askOthers()]);
     const answers = [own, ...others.filter(isPeerSamples)];
     const samples = new Map<string, NodeSample>();
     for (const answer of answers) await readTurns.run(merge(answer, samples));
@@ -71,11 +71,11 @@ export class Collector implements SampleFeed {
   }
 
   async #readOwn(): Promise<PeerSamples> {
-    const names = this.#p.names();
+    const names = this.#ports.names();
     const samples: SampleLine[] = [];
     for (let from = 0; from < names.length; from += parsedPerStep) {
       if (readTurns.due) await readTurns.next();
-      for (const { name, ageMs = 0, body } of await this.#p.newest(names.slice(from, from + parsedPerStep))) {
+      for (const { name, ageMs = 0, body } of await this.#ports.newest(names.slice(from, from + parsedPerStep))) {
         const values = ageMs > ageMsMax ? null : extractValues(body);
         if (values !== null) samples.push([name, ageMs, ...values]);
       }

@@ -5,7 +5,10 @@ import { afterEach, beforeEach, describe, expect, it } from "vitest";
 import { History, resolutions } from "./history.ts";
 import { sampleOf } from "./testing/samples.ts";
 
-const [second, minute, hour, day] = [1_000, 60_000, 3_600_000, 86_400_000];
+const second = 1_000;
+const minute = 60_000;
+const hour = 3_600_000;
+const day = 86_400_000;
 const t0 = Date.UTC(2026, 0, 1);
 let dir: string;
 let growth: number;

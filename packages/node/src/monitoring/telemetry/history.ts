@@ -63,7 +63,8 @@ export class History {
    * round, is in the same coarse step.
    */
   async save(next?: number): Promise<void> {
-    const [fine, coarse] = [this.#fine, this.#coarse];
+    const fine = this.#fine;
+    const coarse = this.#coarse;
     if (fine.block.names.length === 0) return;
     await fine.save();
     await coarse.moveTo(fine.start);
@@ -80,7 +81,8 @@ export class History {
     const { now } = range;
     const ring = range.from >= now - this.#fine.resolution.keepMs - this.#fine.blockMs ? this.#fine : this.#coarse;
     const { stepMs, keepMs } = ring.resolution;
-    const [from, to] = [Math.max(range.from, now - keepMs, 0), Math.min(range.to, now)];
+    const from = Math.max(range.from, now - keepMs, 0);
+    const to = Math.min(range.to, now);
     const times: number[] = [];
     const values = Object.fromEntries(keptMeasureNames.map((name) => [name, new Array<number | null>()])) as Record<
       KeptMeasure,

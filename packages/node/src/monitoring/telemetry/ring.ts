@@ -76,7 +76,8 @@ export class Ring {
   /** Writes the open block. It is not synced: that would compete with the log, and the CRCs find a torn file. */
   async save(): Promise<void> {
     if (this.block.names.length === 0) return;
-    const [{ start }, aside] = [this, join(this.#dir, "writing")];
+    const { start } = this;
+    const aside = join(this.#dir, "writing");
     const bytes = this.block.encode(this.#label(start));
     try {
       if (!this.#wasWritten) await mkdir(this.#dir, { recursive: true });
@@ -108,12 +109,14 @@ export class Ring {
     const budget = Math.min(bytesMax, held + Math.max(0, await this.#ports.growthLeft(this.#dir)));
     if (needed > budget) throw new Error("the disk is nearly full");
     const others = [...this.#files].filter(([start]) => start !== this.start);
-    let [bytes, count] = [held - (this.#files.get(this.start) ?? 0) + needed, others.length];
+    let bytes = held - (this.#files.get(this.start) ?? 0) + needed;
+    let count = others.length;
     for (const [start, size] of others.toSorted(([a], [b]) => Math.abs(b - this.start) - Math.abs(a - this.start))) {
       if (bytes <= budget && count <= keepMs / this.blockMs) break;
       await rm(this.#path(start), { force: true });
       this.#files.delete(start);
-      [bytes, count] = [bytes - size, count - 1];
+      bytes = bytes - size;
+      count = count - 1;
     }
   }
 

@@ -51,10 +51,8 @@ const measured = [
 ];
 
 it("an instance's series is what its own node answers, and a gap if that is too old or answers nonsense", async () => {
-  const [unknown, liar] = [
-    { cpuMillis: [null, null], memoryBytes: [null, null] },
-    { name: "elsewhere", body: { [id]: measured } },
-  ];
+  const unknown = { cpuMillis: [null, null], memoryBytes: [null, null] };
+  const liar = { name: "elsewhere", body: { [id]: measured } };
   expect(await member([{ name: row.node, body: { [id]: measured } }])("instances", "web")).toMatchObject({
     times: [t0 + 10_000, t0 + 20_000],
     instances: [{ placement: id, cpuMillis: [1, 2], memoryBytes: [3, 4] }],

@@ -54,7 +54,7 @@ const readsMax = 32;
 
 export class TelemetryService {
   readonly feed: Collector;
-  readonly #p: TelemetryParts;
+  readonly #parts: TelemetryParts;
   readonly #history: History;
   readonly #traffic: TrafficHistory;
   #timer: NodeJS.Timeout | undefined;
@@ -66,15 +66,15 @@ export class TelemetryService {
   #stopped = false;
   #fault = "";
 
-  constructor(p: TelemetryParts) {
-    this.#p = p;
+  constructor(parts: TelemetryParts) {
+    this.#parts = parts;
     this.feed = new Collector({
-      ...p,
+      ...parts,
       now: () => performance.now(),
       askOthers: () => this.#askOthers(telemetryRoutes.routes.samples.path, askMs.samples),
     });
-    this.#history = new History(join(p.dataDir, "telemetry"), { growthLeft, onFault: (error) => this.#warn(error) });
-    this.#traffic = new TrafficHistory(p.store.world, trafficReader(p.store.world, p.ask));
+    this.#history = new History(join(parts.dataDir, "telemetry"), { growthLeft, onFault: (error) => this.#warn(error) });
+    this.#traffic = new TrafficHistory(parts.store.world, trafficReader(parts.store.world, parts.ask));
     this.#reading = this.#writing = this.#write(this.#history.open());
     this.feed.onRound((round) => this.#record(round));
     this.#schedule();
@@ -82,9 +82,9 @@ export class TelemetryService {
 
   /** Gaps in this member's history are filled from the other members. */
   async series(name: string, query: SeriesQuery): Promise<Series | Rejection> {
-    const now = this.#p.clock();
+    const now = this.#parts.clock();
     const { to = now, lastMs = 3_600_000, from = Math.max(0, to - lastMs) } = query;
-    if (this.#p.store.world.get(agents, name) === undefined)
+    if (this.#parts.store.world.get(agents, name) === undefined)
       return reject("not_found", `there is no agent ${name}, and only agents measure`, "aether node list --role agent");
     if (from > to) return reject("invalid", "`from` is after `to`", "both are Unix milliseconds");
     if (this.#reads >= readsMax) return reject("too_many", `${readsMax} series are being read at this member`, "try again");
@@ -100,9 +100,9 @@ export class TelemetryService {
 
   /** A member that has restarted has the time before from the others. */
   async traffic(name: string, { lastMs = 3_600_000, own }: SeriesQuery, caller: Identity): Promise<TrafficSeries | Rejection> {
-    const { world } = this.#p.store;
+    const { world } = this.#parts.store;
     if (visibleService(world, caller, name) === undefined) return noService(world, caller, name);
-    const series = this.#traffic.series(name, this.#p.clock(), lastMs);
+    const series = this.#traffic.series(name, this.#parts.clock(), lastMs);
     if (own === "true" || !series.requests.slice(0, -1).includes(null)) return series;
     const path = `${fillPath(telemetryRoutes.routes.traffic.path, () => encodeURIComponent(name))}?own=true&lastMs=${lastMs}`;
     const others = (await this.#askOthers(path, askMs.series)) as readonly (TrafficSeries | null)[];
@@ -110,20 +110,20 @@ export class TelemetryService {
   }
 
   get usage(): UsageParts {
-    const { store, ask, clock } = this.#p;
+    const { store, ask, clock } = this.#parts;
     return { world: store.world, ask, latest: this.feed.latest, now: clock() };
   }
 
   async stop(): Promise<void> {
     this.#stopped = true;
     clearTimeout(this.#timer);
-    this.#p.http.close();
+    this.#parts.http.close();
     await this.#writing;
     await this.#write(this.#history.save());
   }
 
   #schedule(): void {
-    const { clock, store } = this.#p;
+    const { clock, store } = this.#parts;
     const run = async (): Promise<void> => {
       if (store.world.countBy(agents, "standing", "active") > 0)
         await Promise.all([this.feed.round(clock()), this.#traffic.round(clock())]).catch((error: Error) => this.#warn(error));
@@ -145,15 +145,15 @@ export class TelemetryService {
 
   #askOthers(path: string, withinMs: number): Promise<readonly unknown[]> {
     const ask = async (address: string): Promise<unknown> => {
-      const reply = await this.#p.http.ask("GET", address, path, withinMs);
+      const reply = await this.#parts.http.ask("GET", address, path, withinMs);
       return reply.ok && reply.status === 200 ? reply.body : null;
     };
-    return Promise.all(this.#p.others().map(ask));
+    return Promise.all(this.#parts.others().map(ask));
   }
 
   /** Logs a fault only when it differs from the last one. */
   #warn({ message }: Error): void {
-    if (message !== this.#fault) this.#p.log.warn("telemetry-not-kept", { why: message });
+    if (message !== this.#fault) this.#parts.log.warn("telemetry-not-kept", { why: message });
     this.#fault = message;
   }
 }

@@ -17,7 +17,9 @@ const reading = (entrance: string, requests: number, errors = 0, routing = "shop
 function shop() {
   const world = makePlainWorld(registry);
   world.apply([RoutingSet.of("shop", { revision: 1, routing: canary })]);
-  let [now, next, asked]: [number, readonly TrafficReading[], number[]] = [t0, [], []];
+  let now: number = t0;
+  let next: readonly TrafficReading[] = [];
+  let asked: number[] = [];
   const history = new TrafficHistory(world, (names) => (asked.push(names.length), Promise.resolve(next)));
   return {
     world,

@@ -47,9 +47,11 @@ export class TrafficHistory {
       const kept = this.#kept.get(name);
       if (kept === undefined) continue;
       // Each entrance has its own rate, so that what one has counted while it did not answer makes no peak.
-      let [perSecond, since] = [noTraffic, -Infinity];
+      let perSecond = noTraffic;
+      let since = -Infinity;
       for (const reading of readings) {
-        const [before, sides] = [kept.readAt.get(reading.entrance) ?? at, kept.meter.advance([reading])];
+        const before = kept.readAt.get(reading.entrance) ?? at;
+        const sides = kept.meter.advance([reading]);
         kept.readAt.set(reading.entrance, at);
         if (before >= at) continue;
         for (const side of sides.values()) perSecond = addTraffic(perSecond, side, 1_000 / (at - before));
@@ -60,7 +62,8 @@ export class TrafficHistory {
   }
 
   series(service: string, now: number, lastMs: number): TrafficSeries {
-    const [kept, { stepMs, times }] = [this.#kept.get(service), recentTimes(now, lastMs)];
+    const kept = this.#kept.get(service);
+    const { stepMs, times } = recentTimes(now, lastMs);
     const isCurrent = kept !== undefined && kept.created === this.#world.get(routings, service)?.row.created;
     const columns = isCurrent ? kept.series.read(now, lastMs) : [];
     const named = trafficColumns.map((name, at) => [name, columns[at] ?? times.map(() => null)]);

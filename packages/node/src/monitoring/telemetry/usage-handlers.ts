@@ -32,7 +32,8 @@ const namedPerNode = 3;
 export const usageSeriesHandlers: readonly Handler<UsageParts>[] = [
   handle(telemetryRoutes.routes.instances, async ({ world, ask, now }, { params: { name }, query, caller }) => {
     if (visibleWorkload(world, caller, name) === undefined) return noWorkload(name);
-    const [ids, { lastMs = 3_600_000 }] = [[...new Set(query.placements.split(","))], query];
+    const ids = [...new Set(query.placements.split(","))];
+    const { lastMs = 3_600_000 } = query;
     if (ids.length > seriesPerQuestion)
       return reject("invalid", `these are more than ${seriesPerQuestion} placements`, "ask for the others in another request");
     const own = ids.flatMap((id) => world.get(placements, id) ?? []).filter(({ row }) => row.workload === name);

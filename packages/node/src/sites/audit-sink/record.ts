@@ -47,7 +47,8 @@ export function headOf(cluster: string, before: string, entry: RawEntry, payload
 
 /** `before`: the chain's digest before the entry, in hex. The lines are ASCII. */
 export function formatRecords(cluster: string, before: string, entry: RawEntry, payload = payloadOf(entry)): readonly string[] {
-  const [head, data] = [headOf(cluster, before, entry, payload), Buffer.from(entry.data)];
+  const head = headOf(cluster, before, entry, payload);
+  const data = Buffer.from(entry.data);
   return Array.from({ length: Math.max(1, Math.ceil(data.length / partBytes)) }, (_, at) =>
     JSON.stringify({ ...head, part: at + 1, data: data.toString("base64", at * partBytes, (at + 1) * partBytes) }),
   );

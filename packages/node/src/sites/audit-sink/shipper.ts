@@ -61,7 +61,7 @@ export const auditShipper = (parts: ShipperParts): NodeController => ({
 /** One sink with one target, during one leadership. No pass waits for it, so a sink that hangs holds up neither others nor its own report. */
 class Shipment {
   readonly revision: number;
-  readonly #p: ShipperParts;
+  readonly #parts: ShipperParts;
   readonly #context: ControllerContext;
   readonly #name: string;
   readonly #target: SinkTarget;
@@ -78,14 +78,18 @@ class Shipment {
   #reportedAt = -Infinity;
 
   constructor(parts: ShipperParts, context: ControllerContext, name: string, row: SinkRow, stopped: AbortSignal) {
-    [this.#p, this.#context, this.#name] = [parts, context, name];
-    [this.revision, this.#sent, this.#target] = [row.revision, row.cursor, row.spec.target];
+    this.#parts = parts;
+    this.#context = context;
+    this.#name = name;
+    this.revision = row.revision;
+    this.#sent = row.cursor;
+    this.#target = row.spec.target;
     this.#stopped = AbortSignal.any([stopped, this.#finished.signal]);
   }
 
   /** A target that works gets one more batch. Its copy would otherwise never tell who has removed or replaced it. */
   async finish(): Promise<void> {
-    const { store, clusterId, send } = this.#p;
+    const { store, clusterId, send } = this.#parts;
     try {
       if (!this.#hasDelivered || this.#failure !== null) return;
       await this.#sending;
@@ -100,8 +104,8 @@ class Shipment {
   }
 
   pass(row: SinkRow): readonly Command[] {
-    const now = this.#p.now();
-    if (this.#p.store.applied > this.#sent) {
+    const now = this.#parts.now();
+    if (this.#parts.store.applied > this.#sent) {
       this.#waiting ??= { since: now, isChange: false };
       if (now >= (this.#failure?.retryAt ?? 0)) this.#sending ??= this.#attempt(row);
     }
@@ -133,15 +137,16 @@ class Shipment {
     } catch (error) {
       const count = this.#failure?.count ?? 0;
       const text = errorText(error).slice(0, faultCharsMax).toWellFormed();
-      this.#failure = { text, count: count + 1, retryAt: this.#p.now() + backoffMs(500, count, 15_000) };
+      this.#failure = { text, count: count + 1, retryAt: this.#parts.now() + backoffMs(500, count, 15_000) };
     }
     this.#sending = null;
     this.#context.wake();
   }
 
   async #sendBatch({ createdAt, cursor }: SinkRow): Promise<void> {
-    const { store, clusterId, now, send } = this.#p;
-    const [began, applied] = [now(), store.applied];
+    const { store, clusterId, now, send } = this.#parts;
+    const began = now();
+    const applied = store.applied;
     const range = await store.auditRange(this.#sent + 1, batch.entries);
     if ("compacted" in range) return this.#skipTo(Math.max(range.first, store.stats().historyFirst), cursor);
     const { lines, to, changes } = formatBatch(clusterId, range);
@@ -154,21 +159,26 @@ class Shipment {
 
   /** The log does not wait for a sink: it would fill the members' disks. A new sink begins with what is held, which is no gap. */
   async #skipTo(first: number, cursor: number): Promise<void> {
-    const [from, to] = [this.#sent + 1, first - 1];
+    const from = this.#sent + 1;
+    const to = first - 1;
     if (to < from) throw new Error(`the leader cannot read entry ${from}`);
     if (this.#hasDelivered || cursor > 0 || to >= this.revision) {
       const answer = await this.#context.submit(SkipAuditEntries.of(this.#name, { revision: this.revision, from, to }));
       if (!answer.ok) throw new Error(answer.rejection.message);
     }
     // Skipping is no delivery, and must not open the gate.
-    [this.#sent, this.#hasDelivered] = [to, false];
+    this.#sent = to;
+    this.#hasDelivered = false;
   }
 }
 
 /** `changes`: the entries among them that are no routine. */
 function formatBatch(clusterId: string, range: AuditRange) {
-  const [lines, changes] = [new Array<string>(), new Array<{ readonly index: number; readonly at: number }>()];
-  let [digest, to, chars] = [range.before, range.from - 1, 0];
+  const lines = new Array<string>();
+  const changes = new Array<{ readonly index: number; readonly at: number }>();
+  let digest = range.before;
+  let to = range.from - 1;
+  let chars = 0;
   for (const entry of range.entries) {
     if (chars >= batch.chars) break;
     const payload = payloadOf(entry);

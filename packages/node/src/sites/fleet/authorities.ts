@@ -11,7 +11,8 @@ export function announcedAuthorities(tls: { readonly ca: string }, store: { read
   let parsed = { text: "", cas: [] as readonly X509Certificate[] };
   return (): readonly X509Certificate[] => {
     if (parsed.text !== tls.ca) parsed = { text: tls.ca, cas: casIn(tls.ca) };
-    const [rotation, cas] = [runningRotation(store.world), parsed.cas.slice(0, 2)];
+    const rotation = runningRotation(store.world);
+    const cas = parsed.cas.slice(0, 2);
     if (rotation?.phase === "distributing") return cas.slice(0, 1);
     return cas[1] !== undefined && caPin(cas[1]) === rotation?.next.pin ? cas.toReversed() : cas;
   };

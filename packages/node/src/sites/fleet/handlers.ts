@@ -32,7 +32,8 @@ export const fleetHandlers: readonly Handler<Parts>[] = [
   handle(list, async (p: Parts, { query }) => {
     const index = await catchUp(p, query.consistency);
     if (typeof index !== "number") return index;
-    const [{ world }, now] = [p.store, p.clock()];
+    const { world } = p.store;
+    const now = p.clock();
     const listed = Array.from(world.all(sites), ({ id }) => id)
       .toSorted()
       .map((name) => listedSite(world, name, p.heartbeats.of(name), now))
@@ -48,7 +49,8 @@ export const fleetHandlers: readonly Handler<Parts>[] = [
 ];
 
 /** Anybody may connect, so the body and the whole exchange have limits. */
-const [bodyMs, answerMs] = [5_000, 20_000];
+const bodyMs = 5_000;
+const answerMs = 20_000;
 
 /** Answers one request, and never rejects. */
 export async function serveSite(intake: Intake, request: IncomingMessage, response: ServerResponse): Promise<void> {

@@ -17,14 +17,14 @@ export interface HeartbeatPorts {
 const roundMs = 1_000;
 
 export class Heartbeats {
-  readonly #p: HeartbeatPorts;
+  readonly #ports: HeartbeatPorts;
   readonly #bySite = new Map<string, Heartbeat>();
   /** By member, the time of its last answer on its own clock. */
   readonly #fetchedUpTo = new Map<number, number>();
   #round = { at: -Infinity, done: Promise.resolve() };
 
-  constructor(p: HeartbeatPorts) {
-    this.#p = p;
+  constructor(ports: HeartbeatPorts) {
+    this.#ports = ports;
   }
 
   of(site: string): Heartbeat | undefined {
@@ -42,19 +42,19 @@ export class Heartbeats {
   }
 
   since(time: number): { readonly now: number; readonly heartbeats: readonly Heartbeat[] } {
-    return { now: this.#p.now(), heartbeats: [...this.#bySite.values()].filter(({ receivedAt }) => receivedAt >= time) };
+    return { now: this.#ports.now(), heartbeats: [...this.#bySite.values()].filter(({ receivedAt }) => receivedAt >= time) };
   }
 
   /** Fetches what the other members have got since the last round. Never rejects. */
   fetch(): Promise<void> {
     const fetchFrom = async (member: number): Promise<void> => {
-      const answer = await this.#p.ask(member, this.#fetchedUpTo.get(member) ?? 0);
+      const answer = await this.#ports.ask(member, this.#fetchedUpTo.get(member) ?? 0);
       for (const heartbeat of answer?.heartbeats ?? []) this.note(heartbeat);
       if (answer !== null) this.#fetchedUpTo.set(member, answer.now);
     };
-    const at = this.#p.now();
+    const at = this.#ports.now();
     if (Math.abs(at - this.#round.at) >= roundMs)
-      this.#round = { at, done: Promise.all(this.#p.peers().map(fetchFrom)).then(() => undefined) };
+      this.#round = { at, done: Promise.all(this.#ports.peers().map(fetchFrom)).then(() => undefined) };
     return this.#round.done;
   }
 }

@@ -228,13 +228,15 @@ describe("a site that is not what it was", () => {
   });
 
   it("is followed through a rotation, after which its old key is refused", async () => {
-    const [old, next] = [site.copy(), makeSiteKey()];
+    const old = site.copy();
+    const next = makeSiteKey();
     for (const keys of [[...site.keys, next], [next]]) expect(await hub.hear(Object.assign(site, { keys }))).toBe("ok");
     expect(await hub.hear(old)).toMatch(/knows no site of this name and key/);
   });
 
   it("is not lost to whoever has its old key, once the hub knows the new one", async () => {
-    const [[old], next] = [site.keys, makeSiteKey()];
+    const [old] = site.keys;
+    const next = makeSiteKey();
     const thief = site.copy({ keys: [makeSiteKey(), old!], index: site.index + 50 });
     for (const keys of [
       [next, old!],

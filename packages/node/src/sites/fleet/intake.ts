@@ -27,12 +27,12 @@ export const changesInBurst = 20;
 const isEnvelope = Schema.is(Envelope);
 
 export class Intake {
-  readonly #p: IntakePorts;
+  readonly #ports: IntakePorts;
   /** Token buckets by site, each kept as the time at which it is full again. */
   readonly #fullAt = new Map<string, number>();
 
-  constructor(p: IntakePorts) {
-    this.#p = p;
+  constructor(ports: IntakePorts) {
+    this.#ports = ports;
   }
 
   forget(site: string): void {
@@ -40,12 +40,12 @@ export class Intake {
   }
 
   async take(body: unknown): Promise<HubAnswer | Rejection> {
-    const { store, now, ca } = this.#p;
+    const { store, now, ca } = this.#ports;
     if (!isEnvelope(body)) return reject("invalid", "this is no site's summary, or one of a newer release", "upgrade the hub");
     const statement = readStatement(body);
     if ("rejected" in statement) return statement;
     // A member that is cut off would keep sites for which the others then wait in vain.
-    if (!this.#p.hasLeader()) return reject("no_leader", "this member of the hub knows no leader", "");
+    if (!this.#ports.hasLeader()) return reject("no_leader", "this member of the hub knows no leader", "");
     const { hubTime, site } = statement;
     // The same words for both, so that a stranger learns no site's name.
     if (!isFromSite(body, store.world.get(sites, site)?.row))
@@ -57,8 +57,11 @@ export class Intake {
   }
 
   async #takeFresh(envelope: Envelope, statement: Statement): Promise<Rejection | null> {
-    const [{ store, heartbeats, submit }, { site: name, position }] = [this.#p, statement];
-    const [site, row, now] = [store.world.get(sites, name), store.world.get(siteReports, name)?.row, this.#p.now()];
+    const { store, heartbeats, submit } = this.#ports;
+    const { site: name, position } = statement;
+    const site = store.world.get(sites, name);
+    const row = store.world.get(siteReports, name)?.row;
+    const now = this.#ports.now();
     if (site === undefined) return null;
     const order = orderOf(site.row, latestOf(store.world, name, heartbeats.of(name)), statement);
     if (order.is === "conflict") {

@@ -16,7 +16,8 @@ export interface Undelivered {
 }
 
 /** The hub may wait 10 s for its own quorum. */
-const [connectMs, withinMs] = [5_000, 20_000];
+const connectMs = 5_000;
+const withinMs = 20_000;
 
 /** Never rejects. */
 export async function postSummary(address: string, ca: string, envelope: Envelope, signal?: AbortSignal) {

@@ -13,7 +13,8 @@ const pem = (letter: string): string => `-----BEGIN CERTIFICATE-----\n${letter.r
 const hubAheadMs = 1_800_000_000_000;
 
 function connected() {
-  const [bench, site] = [readyCluster(1), new SimulatedSite("home")];
+  const bench = readyCluster(1);
+  const site = new SimulatedSite("home");
   const hub = { ca: pem("A"), down: new Set<string>(), taken: [] as number[], tries: 0 };
   bench.try({ type: "ConnectHub", id: hubId, addresses: ["one:1", "two:2"], ca: hub.ca });
   const submit = (command: Command) => Promise.resolve(bench.try(command, memberOf("n1")));

@@ -38,7 +38,7 @@ export const reporterController = (ports: ReporterPorts): NodeController => ({
 
 class Reporter implements Reconciler {
   readonly #context: ControllerContext;
-  readonly #p: ReporterPorts;
+  readonly #ports: ReporterPorts;
   readonly #abort = new AbortController();
   /** The hub's clock less `now`. It is taken when an answer has arrived, so the result is never ahead of the hub. */
   #offsetMs: number | null = null;
@@ -51,15 +51,20 @@ class Reporter implements Reconciler {
   #connectedAt = 0;
 
   constructor(context: ControllerContext, ports: ReporterPorts) {
-    [this.#context, this.#p, this.#turn] = [context, ports, Math.floor(ports.random() * 1_000)];
+    [this.#context, this.#ports, this.#turn] = [context, ports, Math.floor(ports.random() * 1_000)];
   }
 
   async reconcile(_wakeup: unknown, clusterNow: number): Promise<readonly Command[]> {
-    const [hub, { now, random }] = [this.#context.world.get(hubs, hubId), this.#p];
+    const hub = this.#context.world.get(hubs, hubId);
+    const { now, random } = this.#ports;
     if (hub === undefined) return [];
-    if (hub.row.delivery === null && hub.index !== this.#connectedAt)
-      [this.#connectedAt, this.#failures, this.#dueAt, this.#offsetMs] = [hub.index, 0, 0, null];
-    const content = this.#p.read();
+    if (hub.row.delivery === null && hub.index !== this.#connectedAt) {
+      this.#connectedAt = hub.index;
+      this.#failures = 0;
+      this.#dueAt = 0;
+      this.#offsetMs = null;
+    }
+    const content = this.#ports.read();
     const isChanged = this.#failures === 0 && !isSameJson(content, this.#delivered);
     const outcome = isChanged || now() >= this.#dueAt ? await this.#deliver(hub.row) : undefined;
     if (outcome !== undefined && "fault" in outcome) {
@@ -94,7 +99,7 @@ class Reporter implements Reconciler {
   }
 
   async #send(address: string, ca: string): Promise<HubAnswer | Undelivered> {
-    const { now, seal, post } = this.#p;
+    const { now, seal, post } = this.#ports;
     const envelope = await seal(this.#offsetMs === null ? 0 : Math.floor(now() + this.#offsetMs));
     if ("rejected" in envelope) return { fault: envelope.message };
     const outcome = await post(address, ca, envelope, this.#abort.signal);
@@ -111,7 +116,7 @@ class Reporter implements Reconciler {
     const fault = { fault: outcome.fault, pins: delivery?.pins ?? [], ca };
     if (outcome.isBusy === true) return null;
     if (delivery === null) return this.#failures >= firstTries ? fault : null;
-    if (delivery.fault === "") return this.#p.now() - this.#failingSince >= faultAfterMs ? fault : null;
+    if (delivery.fault === "") return this.#ports.now() - this.#failingSince >= faultAfterMs ? fault : null;
     return !outcome.fault.startsWith(delivery.fault) && clusterNow - delivery.since >= faultAgainMs ? fault : null;
   }
 }

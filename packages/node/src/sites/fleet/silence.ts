@@ -46,7 +46,8 @@ export const silenceController = (heartbeats: Pick<Heartbeats, "of" | "fetch">):
         const silent = [];
         for (const [name, at] of dueAt) {
           if (at > now) continue;
-          const [row, latest] = [world.get(siteReports, name)?.row, latestOf(world, name, heartbeats.of(name))];
+          const row = world.get(siteReports, name)?.row;
+          const latest = latestOf(world, name, heartbeats.of(name));
           if (latest === undefined || row?.via !== "network" || row.isSilent) dueAt.delete(name);
           else if (now > latest.asOf + silentMs) silent.push({ name, position: latest.position, asOf: latest.asOf });
           else dueAt.set(name, latest.asOf + silentMs);

@@ -17,7 +17,9 @@ import type { AuctionPorts } from "../../workloads/scheduler/controller.ts";
 type Parts = OperationDeps & Pick<AuctionPorts, "askAgents"> & { readonly clock: () => number };
 
 const { plan, adopt } = siteProfileRoutes.routes;
-const [answerMs, askAgainMs, rounds] = [1_500, 500, 3];
+const answerMs = 1_500;
+const askAgainMs = 500;
+const rounds = 3;
 
 export const profileHandlers: readonly Handler<Parts>[] = [
   handle(plan, async (p: Parts, { payload }) => {
@@ -49,7 +51,8 @@ async function planWithNodes(p: Parts, signed: Pick<Adoption, "text" | "signatur
 
 /** A node that does not answer has not shown the capability. */
 async function askNodes({ store: { world }, askAgents }: Parts, needs: readonly string[]): Promise<readonly string[]> {
-  const [names, pool] = [nodesOnDuty(world).filter((node) => !isObserveOnly(world, node)), "default"];
+  const names = nodesOnDuty(world).filter((node) => !isObserveOnly(world, node));
+  const pool = "default";
   if (names.length === 0) return ["no node that runs workloads is on duty"];
   const requests = [{ pool, reservation: noReservation, needs }];
   const body: Announcement = { v: bidVersion, pools: { [pool]: bidRulesOf(world, pool) }, requests };

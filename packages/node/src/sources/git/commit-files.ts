@@ -19,7 +19,9 @@ export interface CommitFiles {
   readonly notes: readonly string[];
 }
 
-const [filesMax, bytesMax, includedBytesMax] = [2_500, 2 * 2 ** 20, 8 * 2 ** 20];
+const filesMax = 2_500;
+const bytesMax = 2 * 2 ** 20;
+const includedBytesMax = 8 * 2 ** 20;
 const isSops = ({ path }: TreeEntry): boolean => isSopsFile(path);
 const isRead = (entry: TreeEntry): boolean => /\.(?:toml|json)$/i.test(entry.path) || isSops(entry);
 /** Other usual names of SOPS files, such as secrets.enc.yaml and app.sops.env. */
@@ -34,13 +36,17 @@ export class FileReader {
   #includedBytes = 0;
 
   constructor(tree: CommitTree, spec: SourceSpec) {
-    [this.#tree, this.#spec] = [tree, spec];
+    this.#tree = tree;
+    this.#spec = spec;
   }
 
   /** Throws an InputFault for what concerns the whole. It reads one file at a time, so the leader goes on answering. */
   async readAll(): Promise<CommitFiles> {
     const { entries, skipped } = this.#listFiles();
-    const [parts, fleet, faults, notes]: [ReadFiles[], TextDocument[], PlacedFault[], string[]] = [[], [], [], []];
+    const parts: ReadFiles[] = [];
+    const fleet: TextDocument[] = [];
+    const faults: PlacedFault[] = [];
+    const notes: string[] = [];
     for (const entry of entries.filter((each) => !isSops(each))) {
       const document = readDocument(entry.path, await this.#tree.read(entry));
       if ("message" in document) faults.push(document);

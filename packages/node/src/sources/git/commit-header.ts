@@ -14,7 +14,8 @@ export function parseCommit(
   // Latin-1 keeps every byte, whatever the commit's encoding.
   const text = bytes.toString("latin1");
   const end = text.includes("\n\n") ? text.indexOf("\n\n") + 1 : text.length;
-  const [headers, message] = [text.slice(0, end).split(/(?<=\n)(?! )/), text.slice(end)];
+  const headers = text.slice(0, end).split(/(?<=\n)(?! )/);
+  const message = text.slice(end);
   const author =
     headers
       .find((header) => header.startsWith("author "))

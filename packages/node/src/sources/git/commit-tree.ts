@@ -79,7 +79,8 @@ export class CommitTree {
 
   /** Writes a file, or a folder with all below it, to the new path `to`. */
   async export(top: TreeEntry, to: string): Promise<void> {
-    const [guard, name] = [new EntryGuard(exportLimits), top.path || "."];
+    const guard = new EntryGuard(exportLimits);
+    const name = top.path || ".";
     if (top.bytes > exportLimits.bytes)
       throw new InputFault(`${name} is larger than ${bytesText(exportLimits.bytes)}`, "upload it, and name the artifact");
     await mkdir(top.type === "folder" ? to : dirname(to), { recursive: true });

@@ -60,9 +60,11 @@ export function proposePatch(
 
 async function makePatch(world: World, source: GitSource, ids: readonly string[], parts: Parts): Promise<Patch> {
   const declared = new Map((await parts.reader.readAll()).objects.map((object) => [idOf(object), object]));
-  const [files, notes] = [new Map<string, { readonly before: string; after: string | null }>(), [] as string[]];
+  const files = new Map<string, { readonly before: string; after: string | null }>();
+  const notes: string[] = [];
   for (const id of ids.toSorted()) {
-    const [object, live] = [declared.get(id), showObject(world, actorOf(source.id, source.row.spec), parseId(id))];
+    const object = declared.get(id);
+    const live = showObject(world, actorOf(source.id, source.row.spec), parseId(id));
     if (object === undefined) continue;
     const password = live && findNewPassword(await parts.pinner.pin(object), live);
     if (password !== undefined) {
@@ -149,7 +151,9 @@ const keyText = (path: Path): string => path.map(String).map(tomlKey).join(".");
 function editLine(file: string, text: string, [path, value]: Edit): string | undefined {
   const document = parse(file, text);
   if (document === undefined) return undefined;
-  const [lines, end, { positions, tree }] = [text.split(/(?<=\n)/), text.includes("\r\n") ? "\r\n" : "\n", document];
+  const lines = text.split(/(?<=\n)/);
+  const end = text.includes("\r\n") ? "\r\n" : "\n";
+  const { positions, tree } = document;
   const written = path.map((_, at) => path.slice(0, at + 1)).filter((above) => positions.has(above));
   const at = written.length === 0 ? -1 : positions.of(path).line - 1;
   const [, start, , comment = ""] = /^([^=[#]+=\s*)(.*?)(\s+#[^"']*?)?\r?\n?$/.exec(lines[at] ?? "") ?? [];
@@ -182,7 +186,8 @@ function rewrite(
   { document: { file }, path }: FileObject,
   live: ObjectShown | undefined,
 ): string | null | undefined {
-  const [document, exported] = [parse(file, text), exportObjects(live === undefined ? [] : [live])];
+  const document = parse(file, text);
+  const exported = exportObjects(live === undefined ? [] : [live]);
   if (document === undefined || exported.faults.length > 0 || "stages" in document.tree) return undefined;
   const own = exported.files[0]?.text;
   if (kindOf(document) !== "fleet file") return own ?? null;
@@ -194,11 +199,14 @@ function rewrite(
 export function formatDiff(file: string, before: string, after: string | null): string {
   if (before === after) return "";
   const linesOf = (text: string): readonly string[] => text.match(/[^\n]*\n|[^\n]+/g) ?? [];
-  const [was, will] = [linesOf(before), linesOf(after ?? "")];
-  let [head, tail] = [0, 0];
+  const was = linesOf(before);
+  const will = linesOf(after ?? "");
+  let head = 0;
+  let tail = 0;
   while (head < Math.min(was.length, will.length) && was[head] === will[head]) head++;
   while (head + tail < Math.min(was.length, will.length) && was.at(-1 - tail) === will.at(-1 - tail)) tail++;
-  const [from, context] = [Math.max(0, head - 3), Math.min(3, tail)];
+  const from = Math.max(0, head - 3);
+  const context = Math.min(3, tail);
   const marked = (mark: string, lines: readonly string[]): string =>
     lines.map((line) => `${mark}${line}${line.endsWith("\n") ? "" : "\n\\ No newline at end of file\n"}`).join("");
   const range = ({ length }: readonly string[]): string => `${length === 0 ? 0 : from + 1},${length - tail + context - from}`;

@@ -32,19 +32,19 @@ const freeBytesMin = 512 * 2 ** 20;
 /** Every method throws a GitFault. Call one at a time. */
 export class Mirror {
   readonly call: GitCall;
-  readonly #p: MirrorParts;
+  readonly #parts: MirrorParts;
   /** It is there while git writes, so that a copy which a crash may have damaged is not used. */
   readonly #mark: string;
 
-  constructor(p: MirrorParts) {
-    this.#p = p;
-    this.call = { folder: join(p.folder, "repository"), signal: p.signal };
-    this.#mark = join(p.folder, "writing");
+  constructor(parts: MirrorParts) {
+    this.#parts = parts;
+    this.call = { folder: join(parts.folder, "repository"), signal: parts.signal };
+    this.#mark = join(parts.folder, "writing");
   }
 
   /** Asks the remote, and fetches nothing. */
   async findHead(): Promise<Head> {
-    const { url, ref } = this.#p.spec;
+    const { url, ref } = this.#parts.spec;
     const names = ref.startsWith("refs/") ? [ref] : [`refs/heads/${ref}`, `refs/tags/${ref}`];
     const listed = await this.#reach(["ls-remote", "--", url, ...names.flatMap((name) => [name, `${name}^{}`])]);
     const ids = new Map(Array.from(listed.matchAll(/^([0-9a-f]{40}|[0-9a-f]{64})\t(.*)$/gm), ([, id, name]) => [name, id]));
@@ -99,16 +99,25 @@ export class Mirror {
     await failpoints.at?.("duringGitFetch");
     const watching = new AbortController();
     const check = async (): Promise<void> => {
-      const [{ bytes }, { bavail, bsize }] = await Promise.all([this.#measure(), statfs(this.#p.folder)]);
+      const [{ bytes }, { bavail, bsize }] = await Promise.all([this.#measure(), statfs(this.#parts.folder)]);
       if (bytes > this.#bytesMax)
         throw new GitFault(`the branch takes more than ${bytesText(this.#bytesMax)}; keep large files as artifacts`);
       if (bytes > freeBytesMin / 8 && bavail * bsize < freeBytesMin)
         throw new GitFault("the leader's disk is too full for the repository");
     };
     const timer = setInterval(() => void check().catch((error: unknown) => watching.abort(error)), 250);
-    const words = ["fetch", "-q", "--no-tags", "--no-recurse-submodules", ...depth, "--", this.#p.spec.url, `+${ref}:refs/head`];
+    const words = [
+      "fetch",
+      "-q",
+      "--no-tags",
+      "--no-recurse-submodules",
+      ...depth,
+      "--",
+      this.#parts.spec.url,
+      `+${ref}:refs/head`,
+    ];
     try {
-      await this.#reach(words, { withinMs: fetchMs, signal: AbortSignal.any([this.#p.signal, watching.signal]) });
+      await this.#reach(words, { withinMs: fetchMs, signal: AbortSignal.any([this.#parts.signal, watching.signal]) });
       await check();
     } catch (error) {
       await this.drop();
@@ -120,7 +129,7 @@ export class Mirror {
   }
 
   get #bytesMax(): number {
-    return this.#p.bytesMax ?? 512 * 2 ** 20;
+    return this.#parts.bytesMax ?? 512 * 2 ** 20;
   }
 
   async #measure(): Promise<{ readonly packs: number; readonly bytes: number }> {
@@ -131,7 +140,7 @@ export class Mirror {
   }
 
   async #reach(words: readonly string[], more: Partial<GitCall> = {}): Promise<string> {
-    const { spec, folder, lookUp } = this.#p;
+    const { spec, folder, lookUp } = this.#parts;
     return String(
       await withAccess(spec, join(folder, "access"), lookUp, (access) => runGit(words, { ...this.call, ...more, access })),
     );

@@ -44,11 +44,13 @@ export class Pinner {
   /** The commit's own files and folders that objects name, by their digests. */
   readonly files = new Map<string, TreeEntry>();
   readonly #tree: CommitTree;
-  readonly #p: PinnerParts;
+  readonly #parts: PinnerParts;
   #bytes = 0;
 
-  constructor(tree: CommitTree, p: PinnerParts) {
-    [this.#tree, this.#p, this.pins] = [tree, p, [...p.known]];
+  constructor(tree: CommitTree, parts: PinnerParts) {
+    this.pins = [...parts.known];
+    this.#parts = parts;
+    this.#tree = tree;
   }
 
   /** Throws an InputFault. */
@@ -65,7 +67,8 @@ export class Pinner {
   }
 
   async #pinWorkload(workload: ParsedWorkload, file: string): Promise<WorkloadSpec> {
-    const [tenant, pinned] = [tenantOf(this.#p.actor), {} as Pinned];
+    const tenant = tenantOf(this.#parts.actor);
+    const pinned = {} as Pinned;
     for (const source of workload.sources) Object.assign(pinned, { [source.key]: await this.#pinSource(source, file) });
     const spec = { ...(tenant !== undefined && { tenant }), ...toSpec(workload.file, pinned) };
     const fault = findCommandFault(spec.template, workload.file.unpack);
@@ -80,7 +83,7 @@ export class Pinner {
     if (from !== "registry") return this.#pinArtifact(source, file);
     const known = this.pins.find((pin) => "image" in pin && pin.image === image);
     if (known !== undefined && "reference" in known) return { reference: known.reference };
-    const reference = await this.#p.resolveImage(image);
+    const reference = await this.#parts.resolveImage(image);
     if (!image.includes("@")) this.#remember({ image, reference });
     return { reference };
   }
@@ -89,7 +92,7 @@ export class Pinner {
     if (from === "file") return this.#pinFile(text, file);
     const known = this.pins.find((pin) => "artifact" in pin && pin.artifact === text);
     if (known !== undefined && "digest" in known) return { digest: known.digest, name: known.name };
-    const found = findArtifacts(this.#p.world, text, this.#p.actor);
+    const found = findArtifacts(this.#parts.world, text, this.#parts.actor);
     if ("rejected" in found)
       throw new InputFault(found.message, "the commit has no file of that name either; see: aether artifact list");
     const artifact = { digest: found[0].digest, name: found[0].tag.file };
@@ -103,7 +106,7 @@ export class Pinner {
   }
 
   async #pinFile(written: string, file: string): Promise<Artifact> {
-    const { digests, scratch, signal } = this.#p;
+    const { digests, scratch, signal } = this.#parts;
     const entry = this.#tree.find(written, file);
     if ("cause" in entry)
       throw new InputFault(`cannot read ${written}: ${entry.cause}`, "commit it, or upload it and name the artifact");

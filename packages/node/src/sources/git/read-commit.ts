@@ -38,7 +38,9 @@ export const placedText = ({ file, line, column, message, hint }: PlacedFault): 
 /** Throws an InputFault for the first fault that has no line. */
 export async function readCommit(tree: CommitTree, spec: SourceSpec, pinner: Pinner, ports: SecretPorts): Promise<Reading> {
   const files = await new FileReader(tree, spec).readAll();
-  const [places, faults, objects] = [new Map<string, FileObject>(), [...files.faults], [] as DeclaredObject[]];
+  const places = new Map<string, FileObject>();
+  const faults = [...files.faults];
+  const objects: DeclaredObject[] = [];
   for (const object of files.objects) {
     const first = places.get(idOf(object))?.document.file;
     if (first !== undefined)
@@ -65,7 +67,8 @@ export async function readSecrets(
   { ageKey, tenant }: SourceSpec,
   ports: SecretPorts,
 ) {
-  const [secrets, notes] = [new Map<string, Sealed>(), [] as string[]];
+  const secrets = new Map<string, Sealed>();
+  const notes: string[] = [];
   for (const entry of files) {
     try {
       if (ageKey === undefined)

@@ -40,7 +40,9 @@ describe("fetching", { timeout: 120_000 }, () => {
     const leader = new Leader();
     const server = await serveGit(leader.folder, { tls: true, user: "aether", token: "planted" });
     onTestFinished(() => server.close());
-    const [url, token, { ca }] = [`${server.url}fleet`, reference("token"), server];
+    const url = `${server.url}fleet`;
+    const token = reference("token");
+    const { ca } = server;
     leader.upstream.commit("history", { old: randomBytes(300_000) });
     leader.upstream.commit("one", { ...web, old: null, large: randomBytes(100_000) });
     leader.configure({ url });
@@ -58,7 +60,8 @@ describe("fetching", { timeout: 120_000 }, () => {
       name.endsWith(".pack") ? Math.round(statSync(join(packs, name)).size / 100_000) : [],
     );
     expect([sizes.toSorted((a, b) => a - b), readdirSync(join(leader.folder, "copy"))]).toEqual([[0, 1], ["repository"]]);
-    const [entries, asked] = [leader.entries, server.asked.length];
+    const entries = leader.entries;
+    const asked = server.asked.length;
     await leader.sync();
     expect([leader.entries, server.asked.slice(asked)]).toEqual([entries, ["GET /fleet/info/refs"]]);
     await server.close();
@@ -68,8 +71,10 @@ describe("fetching", { timeout: 120_000 }, () => {
   });
 
   it.skipIf(!canRunSshd())("by ssh takes only the named key of the server", async () => {
-    const [leader, folder] = [new Leader(), mkdtempSync(join(top, "sshd-"))];
-    const [user, host] = [makeSshKey(join(folder, "user")), makeSshKey(join(folder, "host"))];
+    const leader = new Leader();
+    const folder = mkdtempSync(join(top, "sshd-"));
+    const user = makeSshKey(join(folder, "user"));
+    const host = makeSshKey(join(folder, "host"));
     const server = await startSshd(folder, `git-upload-pack '${leader.upstream.folder}'`);
     onTestFinished(() => server.stop());
     leader.upstream.commit("one", web);
@@ -91,7 +96,8 @@ describe("fetching", { timeout: 120_000 }, () => {
   });
 
   it("names the package of a program that the leader lacks", async () => {
-    const [leader, path] = [new Leader(), process.env["PATH"] ?? ""];
+    const leader = new Leader();
+    const path = process.env["PATH"] ?? "";
     const git = path.split(":").find((each) => existsSync(join(each, "git"))) ?? "";
     onTestFinished(() => void (process.env["PATH"] = path));
     process.env["PATH"] = leader.folder;
@@ -162,7 +168,8 @@ describe("a commit", { timeout: 120_000 }, () => {
     const { upstream, folder } = leader;
     writeFileSync(join(folder, "outside"), "planted");
     await leader.push("good", web);
-    const [good, entries] = [upstream.git("rev-parse", "HEAD"), leader.entries];
+    const good = upstream.git("rev-parse", "HEAD");
+    const entries = leader.entries;
     const link = (target: string, path: string) => () => symlinkSync(target, join(upstream.folder, path));
     const submodule = () => new Upstream(join(upstream.folder, "live/app/lib")).commit("lib", { a: "a" });
     const included = (path: string) => `[[files]]\npath = "a"\nsource = "${path}"`;
@@ -256,7 +263,8 @@ describe("a commit", { timeout: 120_000 }, () => {
   });
 
   it.skipIf(!hasSops)("brings a tenant's secrets into its folder, and no credential of a source", async () => {
-    const [leader, key] = [new Leader(), await generateX25519Identity()];
+    const leader = new Leader();
+    const key = await generateX25519Identity();
     const encrypt = async (text: string) => ({
       "live/a.sops.yaml": encryptWithSops(text, await identityToRecipient(key), leader.folder),
     });
@@ -278,10 +286,8 @@ it(
   { timeout: 60_000 },
   async () => {
     const leader = new Leader({ drift: "record" });
-    const [command, shop] = [
-      'command = ["sleep", "600"]',
-      'name = "shop"\n\n[[services]]\nname = "api" # the API\ncommand = ["serve"]\n',
-    ];
+    const command = 'command = ["sleep", "600"]';
+    const shop = 'name = "shop"\n\n[[services]]\nname = "api" # the API\ncommand = ["serve"]\n';
     await leader.push("one", {
       "live/web.toml": `# the site\r\n${command}\r\nreplicas = 2 # enough\r\nenvironment = { A = "1", B = "2" }`,
       "live/gone.toml": workloadText(),

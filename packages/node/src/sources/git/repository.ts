@@ -51,18 +51,20 @@ export interface RepositoryPorts extends SecretPorts {
 /** Call one method at a time. */
 export class Repository {
   readonly #folder: string;
-  readonly #p: RepositoryPorts;
+  readonly #ports: RepositoryPorts;
   readonly #digests: PinnerParts["digests"] = new Map();
   /** So that a refused commit does not ask the registries for every tag at each poll. */
   #resolved: { readonly commit: string; readonly pins: readonly Pin[] } | undefined;
 
   constructor(folder: string, ports: RepositoryPorts) {
-    [this.#folder, this.#p] = [folder, ports];
+    this.#folder = folder;
+    this.#ports = ports;
   }
 
   /** Polls, and brings the newest commit to an outcome. Without `retries`, one that was refused or waits is left so. */
   async sync(source: GitSource, retries: boolean, signal: AbortSignal): Promise<void> {
-    const [{ id, row }, { world, submit }] = [source, this.#p];
+    const { id, row } = source;
+    const { world, submit } = this.#ports;
     const mirror = this.#openMirror(source, signal);
     let fault = "";
     try {
@@ -95,7 +97,7 @@ export class Repository {
         reader: new FileReader(tree, source.row.spec),
         pinner: this.#makePinner(source, commit, tree, signal),
       };
-      const { world, clock } = this.#p;
+      const { world, clock } = this.#ports;
       const made = proposed ? proposePatch(world, source, proposed, clock(), parts) : makeDriftPatch(world, source, parts);
       return { commit, ...(await made) };
     } finally {
@@ -108,14 +110,15 @@ export class Repository {
     mirror: Mirror,
     { commit: id, descends }: { commit: string; descends: boolean },
   ): Promise<void> {
-    const [{ revision, base, spec }, { call }] = [source.row, mirror];
+    const { revision, base, spec } = source.row;
+    const { call } = mirror;
     let tree: CommitTree | undefined;
     try {
       const { commit, faults: unsigned } = parseCommit(
         id,
         (await runGit(["cat-file", "commit", id], call)) as Buffer,
         spec.signers,
-        this.#p.clock(),
+        this.#ports.clock(),
       );
       // Nothing of an unsigned commit is parsed.
       tree = unsigned.length > 0 ? undefined : await CommitTree.open(id, call);
@@ -125,7 +128,7 @@ export class Repository {
         .slice(0, faultsMax)
         .map((fault) => ({ ...fault, message: cutLine(fault.message), hint: cutLine(fault.hint) }));
       call.signal.throwIfAborted();
-      await this.#p.submit(RefuseGitCommit.of(source.id, { revision, base, commit, faults: cut }));
+      await this.#ports.submit(RefuseGitCommit.of(source.id, { revision, base, commit, faults: cut }));
     } catch (error) {
       // The copy may be damaged.
       if (error instanceof GitFault && !call.signal.aborted) await mirror.drop();
@@ -138,10 +141,12 @@ export class Repository {
   /** Gives the faults for which the commit is to be refused. */
   async #apply(source: GitSource, mirror: Mirror, tree: CommitTree, commit: Commit, descends: boolean): Promise<Faults> {
     const { signal } = mirror.call;
-    const [{ id, row }, { world, submit, storeArtifact }] = [source, this.#p];
-    const [actor, pinner] = [actorOf(id, row.spec), this.#makePinner(source, commit.id, tree, signal)];
+    const { id, row } = source;
+    const { world, submit, storeArtifact } = this.#ports;
+    const actor = actorOf(id, row.spec);
+    const pinner = this.#makePinner(source, commit.id, tree, signal);
     this.#resolved = { commit: commit.id, pins: pinner.pins };
-    const reading = await readCommit(tree, row.spec, pinner, this.#p);
+    const reading = await readCommit(tree, row.spec, pinner, this.#ports);
     const { faults, objects, places, secrets, notes } = reading;
     if (faults.length > 0) return faults;
     await failpoints.at?.("afterGitRead");
@@ -184,21 +189,21 @@ export class Repository {
   /** The applied commit is read only if something overrides it. */
   async #compareWithBase(source: GitSource, mirror: Mirror, next: ComparedCommits["next"]): Promise<readonly Comparison[]> {
     const { base, spec } = source.row;
-    const overridden = new Set(listOverridden(this.#p.world, source, next.reading.secrets));
+    const overridden = new Set(listOverridden(this.#ports.world, source, next.reading.secrets));
     // The fetch has brought the applied commit, unless the history was rewritten.
     if (base === null || overridden.size === 0 || !(await mirror.has(base))) return [];
     const tree = await CommitTree.open(base, mirror.call);
     try {
       const pinner = this.#makePinner(source, base, tree, mirror.call.signal);
-      return await compareWithBase(overridden, { spec, base: { tree, pinner }, next }, this.#p);
+      return await compareWithBase(overridden, { spec, base: { tree, pinner }, next }, this.#ports);
     } finally {
       tree.close();
     }
   }
 
   async #readNeighbours(source: GitSource, tree: CommitTree, objects: readonly DeclaredObject[]): Promise<readonly Neighbour[]> {
-    const dropped = new Set(listDropped(this.#p.world, source, objects).map(({ id }) => id));
-    return dropped.size === 0 ? [] : readNeighbours(tree, listNeighbours(this.#p.world, source), dropped);
+    const dropped = new Set(listDropped(this.#ports.world, source, objects).map(({ id }) => id));
+    return dropped.size === 0 ? [] : readNeighbours(tree, listNeighbours(this.#ports.world, source), dropped);
   }
 
   #makePinner({ id, row }: GitSource, commit: string, tree: CommitTree, signal: AbortSignal): Pinner {
@@ -209,10 +214,10 @@ export class Repository {
       this.#resolved,
     ].find((each) => each?.commit === commit && each.pins !== undefined);
     return new Pinner(tree, {
-      world: this.#p.world,
+      world: this.#ports.world,
       actor: actorOf(id, spec),
       known: known?.pins ?? [],
-      resolveImage: (name) => this.#p.resolveImage(name, spec, signal),
+      resolveImage: (name) => this.#ports.resolveImage(name, spec, signal),
       digests: this.#digests,
       scratch: join(this.#folder, "scratch"),
       signal,
@@ -220,7 +225,7 @@ export class Repository {
   }
 
   #openMirror = ({ row: { spec } }: GitSource, signal: AbortSignal): Mirror =>
-    new Mirror({ folder: this.#folder, spec, lookUp: this.#p.lookUp, signal });
+    new Mirror({ folder: this.#folder, spec, lookUp: this.#ports.lookUp, signal });
 }
 
 function asFaults(error: unknown): Faults {

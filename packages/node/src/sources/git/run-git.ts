@@ -75,8 +75,11 @@ export function endGit({ pid, exitCode, signalCode }: ChildProcessWithoutNullStr
 /** Resolves with its output, or with null if it ends with `noCode`, by which some commands answer no. Throws a GitFault. */
 export async function runGit(words: readonly string[], call: GitCall, noCode?: number): Promise<Buffer | null> {
   const { withinMs = 30_000, bytesMax = 2 ** 20, signal } = call;
-  const [child, chunks] = [startGit(words, call), [] as Buffer[]];
-  let [bytes, said, why] = [0, "", ""];
+  const child = startGit(words, call);
+  const chunks: Buffer[] = [];
+  let bytes = 0;
+  let said = "";
+  let why = "";
   const giveUp = (reason: string): void => {
     why ||= reason;
     endGit(child);
@@ -139,7 +142,8 @@ export async function withAccess<T>(
   try {
     if (transportOf(url) === "file") return await use({ GIT_ALLOW_PROTOCOL: "file" });
     if (transportOf(url) === "ssh") {
-      const [key, hosts] = [await write("key", await secret(sshKey ?? "")), await write("known_hosts", knownHosts)];
+      const key = await write("key", await secret(sshKey ?? ""));
+      const hosts = await write("known_hosts", knownHosts);
       const options = [`IdentityFile="${key}"`, `UserKnownHostsFile="${hosts}"`].map((each) => each.replaceAll("%", "%%"));
       const words = [...options, ...sshOptions].map((each) => `-o ${quoted(each)}`).join(" ");
       return await use({ GIT_ALLOW_PROTOCOL: "ssh", GIT_SSH_VARIANT: "ssh", GIT_SSH_COMMAND: `ssh -F /dev/null ${words}` });

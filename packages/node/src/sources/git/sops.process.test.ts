@@ -13,7 +13,8 @@ import { encryptWithSops, hasSops } from "./testing/upstream.ts";
 const folder = mkdtempSync(join(tmpdir(), "aether-sops-"));
 afterAll(() => rmSync(folder, { recursive: true }));
 
-const [key, other] = [await generateX25519Identity(), await generateX25519Identity()];
+const key = await generateX25519Identity();
+const other = await generateX25519Identity();
 const recipients = `${await identityToRecipient(other)},${await identityToRecipient(key)}`;
 const plain =
   '# a comment\ndb:\n  password: "pä:ss"\n  port: 5432\n  "2": true\n  "1": 1.5\ncert: |\n  a\n  b\n' +

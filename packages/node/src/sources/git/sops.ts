@@ -35,7 +35,8 @@ export async function openSops(text: string, identities: string): Promise<Opened
   const key = await openDataKey(metadata, identities);
   const isMacPartial = metadata["mac_only_encrypted"] === true;
   const mac = createHash("sha512").update(isMacPartial ? onlyEncryptedStart : "");
-  const [values, skipped] = [new Map<string, Buffer>(), [] as string[]];
+  const values = new Map<string, Buffer>();
+  const skipped: string[] = [];
   for (const [path, leaf] of leavesOf(contents, [])) {
     const name = path.join("/");
     const opened = typeof leaf.value === "string" ? decrypt(leaf.value, key, `${path.join(":")}:`, name) : undefined;
@@ -63,9 +64,11 @@ export function listSops(text: string): { readonly names: readonly string[]; rea
   if (listStanzas(metadata).length === 0) throw notForKey("an age key");
   const { mac, mac_only_encrypted: isMacPartial, unencrypted_suffix: suffix } = metadata;
   if (!encrypted.test(String(mac))) throw altered("it has no MAC");
-  const [names, skipped] = [new Set<string>(), [] as string[]];
+  const names = new Set<string>();
+  const skipped: string[] = [];
   for (const [path, leaf] of leavesOf(contents, [])) {
-    const [name, value] = [path.join("/"), plainBytes(leaf)];
+    const name = path.join("/");
+    const value = plainBytes(leaf);
     if (names.has(name)) throw new InputFault(`it has ${name} twice`, "keep one of the two");
     if (encrypted.test(value)) names.add(name);
     // sops would have encrypted it, so it was added by hand, and the MAC cannot match.
@@ -144,7 +147,8 @@ function listStanzas(metadata: Metadata): readonly unknown[] {
 }
 
 async function openDataKey(metadata: Metadata, identities: string): Promise<Uint8Array> {
-  const [stanzas, decrypter] = [listStanzas(metadata), new Decrypter()];
+  const stanzas = listStanzas(metadata);
+  const decrypter = new Decrypter();
   try {
     for (const identity of identities.match(/^AGE-SECRET-KEY-\S+/gm) ?? [""]) decrypter.addIdentity(identity);
   } catch {

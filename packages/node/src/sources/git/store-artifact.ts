@@ -20,7 +20,9 @@ export async function storeArtifact(
   actor: Identity,
   signal: AbortSignal,
 ): Promise<void> {
-  const [file, { size: bytes }, tenant] = [basename(path), await stat(path), tenantOf(actor)];
+  const file = basename(path);
+  const { size: bytes } = await stat(path);
+  const tenant = tenantOf(actor);
   const tag = { name: tagOfFile(file).name, version: shortDigest(digest), file, temporary: true };
   const request = { bytes, tag, ...(tenant !== undefined && { proof: await proofOfFile(path, tenant, signal) }) };
   const refuse = (why: string) =>

@@ -17,7 +17,8 @@ export interface WebhookParts {
 
 /** GitHub's limit. The body is hashed as it comes, and not kept. */
 const bodyBytesMax = 25 * 2 ** 20;
-const [withinMs, atOnceMax] = [10_000, 16];
+const withinMs = 10_000;
+const atOnceMax = 16;
 /** Anybody can call, and the secret may be in an outside store. */
 const secretKeptMs = 2_000;
 

@@ -16,7 +16,8 @@ import type { NodeController } from "../../cluster/runner/controller.ts";
 import { bidRulesOf } from "../../workloads/scheduler/announcement.ts";
 import type { AuctionPorts } from "../../workloads/scheduler/controller.ts";
 
-const [bidMs, againMs] = [2_000, 2_000];
+const bidMs = 2_000;
+const againMs = 2_000;
 const lotsMax = 64;
 
 export const attachmentController = (ports: AuctionPorts): NodeController => ({
@@ -28,7 +29,8 @@ export const attachmentController = (ports: AuctionPorts): NodeController => ({
     return {
       async reconcile(wakeup, now) {
         for (const id of findChanged(world, wakeup)) pending.set(id, 0);
-        const [commands, asked] = [new Array<Command>(), new Array<Promise<Command>>()];
+        const commands = new Array<Command>();
+        const asked = new Array<Promise<Command>>();
         for (const [id, notBefore] of pending) {
           if (now < notBefore || asked.length >= lotsMax) continue;
           const volume = world.get(volumes, id);

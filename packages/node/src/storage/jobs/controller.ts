@@ -24,7 +24,8 @@ import { Candidates } from "../../workloads/scheduler/candidates.ts";
 import type { AuctionPorts } from "../../workloads/scheduler/controller.ts";
 import type { ControllerContext, NodeController, Reconciler } from "../../cluster/runner/controller.ts";
 
-const [bidMs, retryMs] = [2_000, 5_000];
+const bidMs = 2_000;
+const retryMs = 5_000;
 const askingMax = 8;
 
 export const volumeJobController = (ports: AuctionPorts): NodeController => ({
@@ -47,7 +48,7 @@ export const volumeJobController = (ports: AuctionPorts): NodeController => ({
 
 class VolumeJobs implements Reconciler {
   readonly #context: ControllerContext;
-  readonly #p: AuctionPorts;
+  readonly #ports: AuctionPorts;
   readonly #world: World;
   readonly #candidates: Candidates;
   /** Jobs that need bids, and when to ask. Infinity while the nodes are being asked. */
@@ -58,7 +59,9 @@ class VolumeJobs implements Reconciler {
   readonly #errors: unknown[] = [];
 
   constructor(context: ControllerContext, ports: AuctionPorts) {
-    [this.#context, this.#p, this.#world] = [context, ports, context.world];
+    this.#world = context.world;
+    this.#ports = ports;
+    this.#context = context;
     this.#candidates = new Candidates(context.world);
   }
 
@@ -80,7 +83,7 @@ class VolumeJobs implements Reconciler {
       const job = world.get(volumeJobs, id);
       // Only a dispatch with `among` needs bids. Any other has its node already, or must wait.
       const dispatch = job?.row.state === "queued" ? planDispatch(world, job) : undefined;
-      const waitMs = at - this.#p.timers.now();
+      const waitMs = at - this.#ports.timers.now();
       if (job === undefined || dispatch === undefined || !("among" in dispatch)) this.#askAt.delete(id);
       else if (waitMs > 0) this.#context.wakeIn(waitMs);
       else if (asking++ < askingMax) void this.#assign(job, dispatch.among);
@@ -142,13 +145,13 @@ class VolumeJobs implements Reconciler {
       const names = among ?? this.#candidates.select(constraints).nodes;
       const requests = [{ pool, ...buildBidRequest(this.#world, job) }];
       const body: Announcement = { v: bidVersion, pools: { [pool]: bidRulesOf(this.#world, pool) }, requests };
-      const replies = await this.#p.askAgents({ names, topic: bidTopic, body, withinMs: bidMs });
+      const replies = await this.#ports.askAgents({ names, topic: bidTopic, body, withinMs: bidMs });
       const bids = Object.fromEntries(names.map((name) => [name, replies.find((reply) => reply.name === name)?.body ?? null]));
       await this.#context.submit(AssignVolumeJob.of(job.id, { bids }));
     } catch (error) {
       this.#errors.push(error);
     } finally {
-      this.#askAt.set(job.id, this.#p.timers.now() + retryMs);
+      this.#askAt.set(job.id, this.#ports.timers.now() + retryMs);
       this.#context.wake();
     }
   }

@@ -103,7 +103,8 @@ describe("backups", () => {
   it("make a new repository one at a time", async () => {
     const m = await running();
     await m.run("web", { backup: policy }, { volumes: [plain] });
-    const [first, second] = [await ask(m, { kind: "backup" }), await ask(m, { kind: "backup" }, "web.0.data")];
+    const first = await ask(m, { kind: "backup" });
+    const second = await ask(m, { kind: "backup" }, "web.0.data");
     expect(shown(m, second).waiting).toBe(`job ${first} may be making the repository`);
     await report(m, first, { outcome: made });
     expect(shown(m, second).state).toBe("running");

@@ -92,7 +92,8 @@ it("a volume at a location takes no room of the data folder, stays there, and is
   await m.run("db", {}, { volumes: [{ ...plain, sizeBytes: 2 ** 49, location: "/mnt/bulk" }] });
   expect([m.where("db"), reserved(m), shown(m).location]).toEqual([["a1 running"], 0, "/mnt/bulk"]);
   expect(() => m.declare("db", {}, { volumes: [plain] })).toThrow("the location /mnt/bulk, which cannot change");
-  const [[placement], volume] = [m.world.by(placements, "workload", "db"), m.world.get(volumes, id)];
+  const [placement] = m.world.by(placements, "workload", "db");
+  const volume = m.world.get(volumes, id);
   expect([placementView.needs?.(placement!.row), volumeView.needs?.(volume!.row)]).toEqual([4, 4]);
 });
 

@@ -38,7 +38,8 @@ export interface ReplicationPorts extends AuctionPorts {
 
 const stepsMax = 8;
 const bidMs = 2_000;
-const [retryMs, retryMsMax] = [1_000, 300_000];
+const retryMs = 1_000;
+const retryMsMax = 300_000;
 /** The longest pause between two searches for a replica's node, and before the last copy of a volume that is no longer in use. */
 const assignMsMax = 15_000;
 /** A stream that stays open while a disk hangs must not hold its place for ever. The next copy goes on with the chunks of this one. */
@@ -53,7 +54,7 @@ export const replicationController = (ports: ReplicationPorts): NodeController =
 
 class Replicas implements Reconciler {
   readonly #context: ControllerContext;
-  readonly #p: ReplicationPorts;
+  readonly #ports: ReplicationPorts;
   readonly #world: World;
   readonly #candidates: Candidates;
   /**
@@ -65,7 +66,9 @@ class Replicas implements Reconciler {
   readonly #steps = new Map<string, { readonly index: number; readonly until: number; readonly ending: AbortController }>();
 
   constructor(context: ControllerContext, ports: ReplicationPorts) {
-    [this.#context, this.#p, this.#world] = [context, ports, context.world];
+    this.#world = context.world;
+    this.#ports = ports;
+    this.#context = context;
     this.#candidates = new Candidates(context.world);
   }
 
@@ -83,7 +86,8 @@ class Replicas implements Reconciler {
     const haveNodesChanged = nodes.filter((name) => this.#candidates.refresh(name)).length > 0;
     const commands: Command[] = [];
     for (const id of this.#watched.keys()) {
-      const [volume, replication] = [world.get(volumes, id), replicationOf(world, id)];
+      const volume = world.get(volumes, id);
+      const replication = replicationOf(world, id);
       if (volume?.row.wanted !== "kept" || (replication === undefined && volume.row.replica === null)) this.#watched.delete(id);
       else if (reviewReplica(world, volume, now) !== null) commands.push(ReviewReplica.of(id, {}));
       else if (replication !== undefined && !this.#steps.has(id)) {
@@ -122,7 +126,9 @@ class Replicas implements Reconciler {
   }
 
   async #step(volume: Volume, replication: Replication, now: number): Promise<void> {
-    const [{ id, row }, began, ending] = [volume, this.#p.timers.now(), new AbortController()];
+    const { id, row } = volume;
+    const began = this.#ports.timers.now();
+    const ending = new AbortController();
     const { index } = row;
     this.#steps.set(id, { index, until: now + copyMsMax, ending });
     const step = row.replica === null ? this.#assign(id) : this.#copy(volume, row.replica.node, replication, now, ending.signal);
@@ -132,7 +138,8 @@ class Replicas implements Reconciler {
       await this.#context.submit(RecordVolumeCopy.of(id, { index, outcome: { fault: reasonOf(error) } }));
       return false;
     });
-    const [last, tookMs] = [this.#watched.get(id), this.#p.timers.now() - began];
+    const last = this.#watched.get(id);
+    const tookMs = this.#ports.timers.now() - began;
     const failures = last?.index === index ? last.failures : 0;
     // A copy that failed slowly may have paused the instance, so the rest is ten times as long as it took, up to `everyMs`.
     const restMs = Math.min(
@@ -154,7 +161,7 @@ class Replicas implements Reconciler {
     const { nodes: names } = this.#candidates.select(spec.constraints);
     const requests = [{ pool, reservation: noReservation, needs: needsIn(this.#world, spec, workloadOfVolume(this.#world, id)) }];
     const body: Announcement = { v: bidVersion, pools: { [pool]: bidRulesOf(this.#world, pool) }, requests };
-    const replies = await this.#p.askAgents({ names, topic: bidTopic, body, withinMs: bidMs });
+    const replies = await this.#ports.askAgents({ names, topic: bidTopic, body, withinMs: bidMs });
     await this.#context.submit(
       AssignReplica.of(id, { bids: Object.fromEntries(replies.map((reply) => [reply.name, reply.body ?? null])) }),
     );
@@ -168,13 +175,14 @@ class Replicas implements Reconciler {
     now: number,
     signal: AbortSignal,
   ): Promise<boolean> {
-    const [source, began] = [this.#world.get(agents, node)?.row.incarnation ?? 0, this.#p.timers.now()];
-    const { afterMs, bytes } = await this.#p.copyVolume({ volume: id, index, from: node, to, maxPauseMs }, signal);
+    const source = this.#world.get(agents, node)?.row.incarnation ?? 0;
+    const began = this.#ports.timers.now();
+    const { afterMs, bytes } = await this.#ports.copyVolume({ volume: id, index, from: node, to, maxPauseMs }, signal);
     if (![afterMs, bytes].every((count) => Number.isSafeInteger(count) && count >= 0))
       throw new Error(`${node} has sent no valid answer`);
     // The copy shows the volume as it was `afterMs` after the request or later. The sender's figure is capped by the time that has passed
     // here.
-    const asOf = Math.floor(now + Math.min(afterMs, this.#p.timers.now() - began));
+    const asOf = Math.floor(now + Math.min(afterMs, this.#ports.timers.now() - began));
     return (await this.#context.submit(RecordVolumeCopy.of(id, { index, outcome: { asOf, bytes, source } }))).ok;
   }
 }

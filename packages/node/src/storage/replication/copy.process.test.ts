@@ -25,7 +25,8 @@ const patiently = { timeout: 60_000 };
 /** The node a is the primary, and b its replica. */
 async function setUp(hasCgroups = true) {
   const task = taskOf({ volumes: [{ name: "data", path: "data", sizeBytes: 1, driver: "folder" }] });
-  const [dir, launcher] = [dataDirOf(task), new Launcher(dataDirOf(task))];
+  const dir = dataDirOf(task);
+  const launcher = new Launcher(dataDirOf(task));
   const locate = () => ({ ...launcher.locate(task), ...(!hasCgroups && { cgroups: [] }) });
   const { order, copy, wire, close } = await startPair({ driver: "folder" }, (node) => ({
     dataDir: join(dir, node),
@@ -136,7 +137,8 @@ it("a file that has become large keeps its chunks, and the replica mends its seg
 
   const before = sh("a", "cksum big");
   change(0, 4, 5, 8, 9);
-  [wire.bytes, wire.breaksAt] = [0, 3.5 * 2 ** 20];
+  wire.bytes = 0;
+  wire.breaksAt = 3.5 * 2 ** 20;
   await expect(copy()).rejects.toThrow("broke off");
   wire.breaksAt = Infinity;
   await order({ promoting: true });

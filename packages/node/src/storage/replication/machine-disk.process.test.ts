@@ -27,13 +27,15 @@ const sizeBytes = 24 * MiB + 4_096;
 
 /** `isSecond`: the machine still runs with an earlier spec, in which another volume comes first. */
 async function setUp(driver: "folder" | "qcow2", isSecond = false) {
-  const [format, drive] = [driver === "qcow2" ? "qcow2" : "raw", isSecond ? "volume0" : "root"];
+  const format = driver === "qcow2" ? "qcow2" : "raw";
+  const drive = isSecond ? "volume0" : "root";
   const names = isSecond ? ["system", "data"] : ["data"];
   const task = taskOf(
     { kind: "vm", vm: linux, volumes: names.map((name, at) => ({ name, path: at === 0 ? "/" : "", sizeBytes, driver })) },
     { volumes: Object.fromEntries(names.map((name) => [name, { type: "folder", path: name }])) },
   );
-  const [dir, runFolder] = [dataDirOf(task), makeRunFolder(task)];
+  const dir = dataDirOf(task);
+  const runFolder = makeRunFolder(task);
   const diskOn = (node: string): string => join(dir, node, "volumes", id, `disk.${format}`);
   let machine: ReturnType<typeof spawn> | undefined;
   const pair = await startPair({ driver }, (node) => ({
@@ -151,7 +153,8 @@ describe.skipIf(!has("qemu-img") || !has(qemu)).each(["folder", "qcow2"] as cons
       await start();
       await fill(io);
       // Each round writes its number to the first chunk, and then to a late one.
-      let [round, isWriting] = [0, true];
+      let round = 0;
+      let isWriting = true;
       const writing = (async () => {
         for (; isWriting; round += 1) for (const at of [0, 23]) await io(`write -P ${round % 256} ${at}M 4k`);
       })();

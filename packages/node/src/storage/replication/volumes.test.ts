@@ -203,7 +203,8 @@ it.each([
 
 it("a note asks nobody if the primary has a later one, or if there was no recovery", async () => {
   const note = (index: number) => ({ promotions: [{ volume: id, generation: 1, index }] });
-  const [recovered, plainOne] = [await recoveredWithRival(), await running(plain)];
+  const recovered = await recoveredWithRival();
+  const plainOne = await running(plain);
   recovered.reportAgent("a1", note(901));
   plainOne.reportAgent("a2", note(900));
   expect([shown(recovered).rival, shown(plainOne).rival]).toEqual([undefined, undefined]);

@@ -62,7 +62,8 @@ it("a git server gets each chunk once, and it, its mirror and a folder give the 
   });
   onTestFinished(() => server.close());
   const copyTo = (url: string) => copyToRemote({ url, credentials: null }, sized, folder, signal);
-  const [served, plain] = [`${server.url}served.git`, join(dir, "folder.git")];
+  const served = `${server.url}served.git`;
+  const plain = join(dir, "folder.git");
   await expect(copyTo(served)).rejects.toThrow("503");
   for (const url of [served, served, plain]) await copyTo(url);
   expect(pushes).toBe(3);

@@ -141,7 +141,8 @@ const remoteCopies = (service: ArtifactService): NodeController => ({
  * needs feature level 6.
  */
 function planReports(world: World, why: string): readonly Command[] {
-  const [cluster, wasWell] = [theCluster(world), backupsOf(world).artifactsFault === undefined];
+  const cluster = theCluster(world);
+  const wasWell = backupsOf(world).artifactsFault === undefined;
   if (cluster === undefined || cluster.row.featureLevel < 6 || wasWell === (why === "")) return [];
   return [RecordArtifactCopies.of(cluster.id, { why: why.slice(0, whyCharsMax).toWellFormed() })];
 }

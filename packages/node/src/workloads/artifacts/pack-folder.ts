@@ -61,11 +61,13 @@ async function* entriesIn(top: string, prefix: string, above: readonly Rules[], 
     ? [{ prefix, patterns: await patternsIn(join(top, prefix, ignoreFile)) }, ...above]
     : above;
   for (const name of names) {
-    const [path, found] = [prefix + name, await lstat(join(top, prefix, name))];
+    const path = prefix + name;
+    const found = await lstat(join(top, prefix, name));
     const type = found.isDirectory() ? "folder" : found.isFile() ? "file" : found.isSymbolicLink() ? "link" : "special file";
     const verdicts = rules.map((each) => each.patterns.test(path.slice(each.prefix.length) + (type === "folder" ? "/" : "")));
     if (verdicts.find(({ ignored, unignored }) => ignored || unignored)?.ignored === true) continue;
-    const [mode, bytes] = [type !== "file" || (found.mode & 0o100) !== 0 ? 0o755 : 0o644, type === "file" ? found.size : 0];
+    const mode = type !== "file" || (found.mode & 0o100) !== 0 ? 0o755 : 0o644;
+    const bytes = type === "file" ? found.size : 0;
     const entry: Entry = { path, type, mode, bytes, target: type === "link" ? await readlink(join(top, path)) : "" };
     guard.admit(entry);
     yield entry;

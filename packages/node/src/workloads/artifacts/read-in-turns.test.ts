@@ -4,9 +4,11 @@ import { expect, it, onTestFinished } from "vitest";
 import { readInTurns } from "./read-in-turns.ts";
 
 it("downloads read one at a time, and neither a paused nor a failed one holds up the others", async () => {
-  const [file, content] = [await open(import.meta.filename), await readFile(import.meta.filename)];
+  const file = await open(import.meta.filename);
+  const content = await readFile(import.meta.filename);
   onTestFinished(() => file.close());
-  let [reading, readingMost] = [0, 0];
+  let reading = 0;
+  let readingMost = 0;
   const read = (chunk: Buffer, { position }: { position: number }) => {
     readingMost = Math.max(readingMost, ++reading);
     return file.read(chunk, 0, Math.min(100, chunk.length), position).finally(() => reading--);

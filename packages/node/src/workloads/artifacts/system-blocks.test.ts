@@ -17,7 +17,8 @@ const root = randomBytes(16 * blockBytes);
 
 async function setUp(change = (artifact: Buffer): Buffer => artifact) {
   const dir = mkdtempSync(join(tmpdir(), "aether-blocks-"));
-  const [folder, stopping] = [new ArtifactFolder(dir), new AbortController()];
+  const folder = new ArtifactFolder(dir);
+  const stopping = new AbortController();
   mkdirSync(folder.path);
   writeFileSync(join(dir, "root.ext4"), root);
   writeFileSync(join(dir, "boot.efi"), "boot");

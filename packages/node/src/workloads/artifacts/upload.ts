@@ -28,7 +28,8 @@ export async function advanceUpload(
   caller: Identity,
 ): Promise<Upload | Rejection> {
   const { parts, folder } = service;
-  const [{ bytes, tag, proof }, tenant] = [given, tenantOf(caller)];
+  const { bytes, tag, proof } = given;
+  const tenant = tenantOf(caller);
   if (tenant !== undefined && (tag === undefined || (tenantOf(tag) ?? tenant) !== tenant))
     return reject("forbidden", `you may upload only under a name of tenant ${tenant}`, "give a name without @");
   const request = tag === undefined ? given : { bytes, tag: { ...tag, name: qualified(tag.name, tenant) } };

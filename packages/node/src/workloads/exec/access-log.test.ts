@@ -25,7 +25,8 @@ it("runs nothing that it could not record", async () => {
 });
 
 it("records what it has served without a leader once there is one, also after a restart, and serves nothing off the record", async () => {
-  const [bench, dataDir] = [readyCluster(1), mkdtempSync(join(tmpdir(), "accesses-"))];
+  const bench = readyCluster(1);
+  const dataDir = mkdtempSync(join(tmpdir(), "accesses-"));
   onTestFinished(() => rmSync(dataDir, { recursive: true }));
   const alone = logOf(bench, 1, [1], false, { dataDir });
   expect(await alone.aroundLate("web", opened, async () => 3)).toBeNull();

@@ -21,14 +21,14 @@ const commitMs = 8_000;
 const lateMax = 20_000;
 
 export class AccessLog {
-  readonly #p: AccessLogParts;
+  readonly #parts: AccessLogParts;
   readonly #live = new Set<string>();
   readonly #late: LateAccesses | undefined;
   #recording: Promise<void> | undefined;
 
-  constructor(p: AccessLogParts) {
-    this.#p = p;
-    this.#late = p.dataDir === undefined ? undefined : new LateAccesses(p.dataDir);
+  constructor(parts: AccessLogParts) {
+    this.#parts = parts;
+    this.#late = parts.dataDir === undefined ? undefined : new LateAccesses(parts.dataDir);
   }
 
   /** Runs `serve`, which gives the exit code, only once the beginning is committed. */
@@ -36,7 +36,7 @@ export class AccessLog {
     const { session } = opening;
     this.#live.add(session);
     try {
-      const refusal = await this.#commit(OpenAccess.of(workload, { ...opening, member: this.#p.member }));
+      const refusal = await this.#commit(OpenAccess.of(workload, { ...opening, member: this.#parts.member }));
       if (refusal === null) await this.#commit(CloseAccess.of(workload, { session, code: await serve() }));
       return refusal;
     } finally {
@@ -46,7 +46,9 @@ export class AccessLog {
 
   /** Without a leader: runs `serve` only once the beginning is on this member's disk. `recordLate` takes it to the log. */
   async aroundLate(workload: string, opening: Opening, serve: () => Promise<number | null>): Promise<Rejection | null> {
-    const [late, { member, node }, { session }] = [this.#late, this.#p, opening];
+    const late = this.#late;
+    const { member, node } = this.#parts;
+    const { session } = opening;
     if (late === undefined) return this.around(workload, opening, serve);
     const hint = "bring the quorum back; aether cluster status shows who is there";
     if (late.all.size >= lateMax) return reject("too_many", `member ${node} has ${lateMax} accesses that wait for the log`, hint);
@@ -81,20 +83,20 @@ export class AccessLog {
 
   /** Records the ends that a restart, a lost quorum or a member's removal kept out of the log. */
   sweep(): void {
-    const { world, membership } = this.#p.store;
+    const { world, membership } = this.#parts.store;
     const members = [...membership.voters, ...membership.outgoing, ...membership.learners];
     for (const { id, row } of Array.from(world.all(accesses))) {
       for (const { session, member } of row.open) {
         const isOwn = this.#live.has(session) || this.#late?.all.has(session) === true;
-        const isServed = member === this.#p.member ? isOwn : members.includes(member);
+        const isServed = member === this.#parts.member ? isOwn : members.includes(member);
         if (!isServed) void this.#commit(CloseAccess.of(id, { session, code: null }));
       }
     }
   }
 
   async #commit(command: Command): Promise<Rejection | null> {
-    const answer = await this.#p.gateway.settle(
-      { command, actor: { role: "member", name: this.#p.node }, request: null },
+    const answer = await this.#parts.gateway.settle(
+      { command, actor: { role: "member", name: this.#parts.node }, request: null },
       commitMs,
     );
     return answer.ok ? null : answer.rejection;

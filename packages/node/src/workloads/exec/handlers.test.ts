@@ -56,7 +56,8 @@ it("an agent takes 128 streams, and another when one has closed", async () => {
   const near: WebSocket[] = [];
   for (let n = 0; n < 129; n++) await streams.answer({ ticket: "t" }, async () => (near[n] = await dial()));
   for (const reason of ["too_many", "not_found"]) {
-    const [ours, theirs] = [far.pop(), near.pop()] as [WebSocket, WebSocket];
+    const ours = far.pop() as WebSocket;
+    const theirs = near.pop() as WebSocket;
     ours.send(JSON.stringify({ t: "logs", placement: "web.0.1", follow: false }));
     const [frame] = await Promise.all([firstFrame(ours, 1), once(theirs, "close")]);
     expect(frame).toMatchObject({ t: "fault", reason });

@@ -42,20 +42,20 @@ const sweepMs = 10_000;
 
 export class StreamService {
   readonly stop: () => void;
-  readonly #p: StreamServiceParts;
+  readonly #parts: StreamServiceParts;
   readonly #log: AccessLog;
   /** The open websockets towards agents, direct or through another member. Each is closed when its agent's key changes or is revoked. */
   readonly #hops = new Map<WebSocket, { readonly node: string; readonly key: string }>();
 
-  constructor(p: StreamServiceParts) {
-    this.#p = p;
-    this.#log = new AccessLog(p);
+  constructor(parts: StreamServiceParts) {
+    this.#parts = parts;
+    this.#log = new AccessLog(parts);
     const timer = setInterval(() => {
       this.#log.sweep();
       // What fails stays on disk for the next time.
-      if (p.store.role.leader !== 0) this.#log.recordLate().catch(() => undefined);
+      if (parts.store.role.leader !== 0) this.#log.recordLate().catch(() => undefined);
     }, sweepMs).unref();
-    const unsubscribe = p.store.onApplied((changed) => {
+    const unsubscribe = parts.store.onApplied((changed) => {
       for (const [ws, { node, key }] of this.#hops)
         if (changed?.has(`agent/${node}`) !== false && this.#keyOf(node) !== key) ws.terminate();
     });
@@ -102,7 +102,7 @@ export class StreamService {
   }
 
   #targetOf(name: string, workload: string, request: StreamRequest): AtRest | { readonly node: string } | Rejection {
-    const { world } = this.#p.store;
+    const { world } = this.#parts.store;
     if ((request.t === "download" || request.t === "upload") && request.atRest === true)
       return locateAtRest(world, { name }, workload, request);
     const row = world.get(placements, request.placement)?.row;
@@ -114,7 +114,7 @@ export class StreamService {
 
   /** A websocket to an agent whose session is at this member. */
   reachOwn(node: string): Promise<WebSocket | null> {
-    return this.#reach(node, (key) => this.#p.summon(node, key));
+    return this.#reach(node, (key) => this.#parts.summon(node, key));
   }
 
   /** An agent that counts as reachable may be between two sessions, and gets time to dial. */
@@ -122,7 +122,7 @@ export class StreamService {
     const until = performance.now() + redialMs;
     for (;;) {
       const ws = (await this.reachOwn(node)) ?? (await this.#reach(node, () => this.#throughOthers(node)));
-      if (ws !== null || performance.now() > until || this.#p.store.world.get(agents, node)?.row.contact !== "reachable")
+      if (ws !== null || performance.now() > until || this.#parts.store.world.get(agents, node)?.row.contact !== "reachable")
         return ws;
       await sleep(againMs);
     }
@@ -130,8 +130,8 @@ export class StreamService {
 
   /** A client cannot choose stale rows while this member has a quorum. */
   async #consistency(mayBeStale: boolean): Promise<Consistency | Rejection> {
-    if (mayBeStale && this.#p.store.role.leader === 0) return "stale";
-    const read = await this.#p.gateway.barrier(barrierMs);
+    if (mayBeStale && this.#parts.store.role.leader === 0) return "stale";
+    const read = await this.#parts.gateway.barrier(barrierMs);
     if (typeof read === "number") return "linearizable";
     return mayBeStale && (read.reason === "no_leader" || read.reason === "deadline") ? "stale" : read;
   }
@@ -148,7 +148,7 @@ export class StreamService {
 
   /** Asks all other members at once for a relay, so that a dead member costs no time. */
   async #throughOthers(node: string): Promise<WebSocket | null> {
-    const { store, member, addressOf, tls } = this.#p;
+    const { store, member, addressOf, tls } = this.#parts;
     const { voters, learners } = store.membership;
     const path = fillPath(accessRoutes.routes.relay.path, () => node);
     const others = [...voters, ...learners].flatMap((id) => (id === member ? [] : (addressOf(id) ?? [])));
@@ -163,7 +163,7 @@ export class StreamService {
   }
 
   #keyOf(node: string): string | null {
-    const row = this.#p.store.world.get(agents, node)?.row;
+    const row = this.#parts.store.world.get(agents, node)?.row;
     return row !== undefined && agentLifecycle(row) === "active" ? row.key : null;
   }
 }

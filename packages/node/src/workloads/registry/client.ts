@@ -88,7 +88,8 @@ class Registry {
   /** By HEAD if the registry tells it that way: Docker Hub counts a GET of a manifest as a pull. */
   async digest(): Promise<string> {
     const { status, headers } = await this.#retryWithLogin("HEAD", await this.#sendFirst());
-    const [type, told] = [headers["content-type"]?.split(";")[0] ?? "", headers["docker-content-digest"] ?? ""];
+    const type = headers["content-type"]?.split(";")[0] ?? "";
+    const told = headers["docker-content-digest"] ?? "";
     if (status === 200 && manifestTypes.includes(type) && /^sha256:[0-9a-f]{64}$/.test(told)) return told;
     const answer = await this.#retryWithLogin("GET", await this.#send("GET", this.#manifest, this.#authorization));
     if (answer.status !== 200) throw this.#refusal(answer.status);

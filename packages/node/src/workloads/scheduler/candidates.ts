@@ -34,7 +34,8 @@ export class Candidates {
 
   /** Reads the agent's row again. True when that matters to workloads. */
   refresh(name: string): boolean {
-    const [row, candidate] = [this.#world.get(agents, name)?.row, findCandidate(this.#world, name)];
+    const row = this.#world.get(agents, name)?.row;
+    const candidate = findCandidate(this.#world, name);
     const proven = row && isProven(this.#world, name, row.incarnation) && this.#world.get(fences, name)?.row.proof?.by;
     const wiped = row && isWiped(this.#world, name, row.incarnation);
     const router = candidate && staleRouterTo(this.#world, name);
@@ -68,7 +69,8 @@ export class Candidates {
 
   /** All that match, up to the pool's limit. Beyond it half the places go to preferred nodes, and the rest in turn. */
   select(constraints: Constraints): Selection {
-    const [eligible, others] = [new Array<string>(), new Tallies()];
+    const eligible = new Array<string>();
+    const others = new Tallies();
     for (const node of this.#nodes.values()) {
       const reason = ineligibility(node, constraints);
       const router = this.#staleRouters.get(node.name);

@@ -54,11 +54,13 @@ export type SchedulerPorts = AuctionPorts & { readonly liveness: { readonly isUn
 /** Instances that one pass plans before it lets the member do other work. */
 const plannedMax = 5_000;
 /** The pause after a batch that changed nothing, and after one that the store refused. */
-const [idleMs, refusedMs] = [20, 200];
+const idleMs = 20;
+const refusedMs = 200;
 /** The most workloads that join every batch because they wait for room which they have preempted. */
 const holdingMax = 8;
 /** A plan reads all of a workload's instances, so a large one is not planned for each receipt. */
-const [largeInstances, pauseMsPerInstance] = [100, 0.1];
+const largeInstances = 100;
+const pauseMsPerInstance = 0.1;
 
 export const workloadController = (ports: SchedulerPorts): NodeController => ({
   name: "workloads",
@@ -88,7 +90,7 @@ export const workloadController = (ports: SchedulerPorts): NodeController => ({
 
 class Scheduler implements Reconciler {
   readonly #context: ControllerContext;
-  readonly #p: SchedulerPorts;
+  readonly #ports: SchedulerPorts;
   readonly #world: World;
   readonly #candidates: Candidates;
   readonly #queue = new AuctionQueue();
@@ -107,7 +109,9 @@ class Scheduler implements Reconciler {
   readonly #errors: unknown[] = [];
 
   constructor(context: ControllerContext, ports: SchedulerPorts) {
-    [this.#context, this.#p, this.#world] = [context, ports, context.world];
+    this.#world = context.world;
+    this.#ports = ports;
+    this.#context = context;
     this.#candidates = new Candidates(context.world);
   }
 
@@ -120,7 +124,7 @@ class Scheduler implements Reconciler {
     this.#plan(now);
     for (const until of this.#blocked.values()) this.#context.wakeIn(until - now);
     if (this.#nextBatchAt === Infinity) return evacuations;
-    const waitMs = Math.max(this.#nextBatchAt, this.#queue.nextDue()) - this.#p.timers.now();
+    const waitMs = Math.max(this.#nextBatchAt, this.#queue.nextDue()) - this.#ports.timers.now();
     if (waitMs > 0) this.#context.wakeIn(waitMs);
     else void this.#holdBatch();
     return evacuations;
@@ -138,7 +142,8 @@ class Scheduler implements Reconciler {
     // An instance waits for its volumes' migration, whose end also frees room.
     const moves = changed(volumeMigrations).flatMap((id) => this.#world.get(volumeMigrations, id)?.row ?? []);
     const moved = moves.flatMap((row) => (row.phase === "aborted" || row.phase === "discarding" ? row.volumes : []));
-    const [placed, stored] = [changed(placements), [...changed(volumes), ...moved.map(({ id }) => id)]];
+    const placed = changed(placements);
+    const stored = [...changed(volumes), ...moved.map(({ id }) => id)];
     this.#mark(placed.map(workloadOf));
     this.#mark([...stored, ...changed(volumeJobs).map(parentOf)].map((id) => workloadOfVolume(this.#world, id)));
     this.#mark(changed(volumeJobs).flatMap((id) => this.#world.get(volumeJobs, id)?.row.vm?.clone?.workload ?? []));
@@ -204,7 +209,7 @@ class Scheduler implements Reconciler {
   }
 
   #plan(now: number): void {
-    const time = this.#p.timers.now();
+    const time = this.#ports.timers.now();
     for (const [name, until] of this.#paused) {
       if (until <= time) this.#paused.delete(name);
       else this.#context.wakeIn(until - time);
@@ -262,22 +267,28 @@ class Scheduler implements Reconciler {
   /** Holds the auctions that are due: asks the nodes for bids, submits their answers, and tells the queue what came of each. */
   async #holdBatch(): Promise<void> {
     this.#nextBatchAt = Infinity;
-    const [announcement, entries] = [new BatchAnnouncement(this.#world, this.#candidates), new Array<Entry>()];
-    let [outcome, restMs]: [Outcome, number] = [{ served: 0, undecided: [] }, refusedMs];
+    const announcement = new BatchAnnouncement(this.#world, this.#candidates);
+    const entries = new Array<Entry>();
+    let outcome: Outcome = { served: 0, undecided: [] };
+    let restMs: number = refusedMs;
     try {
-      for (const entry of this.#queue.due(this.#p.timers.now(), this.#holding())) {
+      for (const entry of this.#queue.due(this.#ports.timers.now(), this.#holding())) {
         if (announcement.isFull) break;
-        announcement.add(entry.workload, entry.vacancies, entry.tries, this.#queue.begin(entry, this.#p.timers.now()));
+        announcement.add(entry.workload, entry.vacancies, entry.tries, this.#queue.begin(entry, this.#ports.timers.now()));
         entries.push(entry);
       }
       this.#candidates.asked(announcement.nodes);
-      const replies = await this.#p.askAgents(announcement.question());
-      const answer = await this.#context.submit(announcement.command(replies, this.#p.liveness.isUnsure));
-      if (answer.ok) [outcome, restMs] = [answer.answer as Outcome, answer.changed ? 0 : idleMs];
+      const replies = await this.#ports.askAgents(announcement.question());
+      const answer = await this.#context.submit(announcement.command(replies, this.#ports.liveness.isUnsure));
+      if (answer.ok) {
+        outcome = answer.answer as Outcome;
+        restMs = answer.changed ? 0 : idleMs;
+      }
     } catch (error) {
       this.#errors.push(error);
     }
-    const [now, holding] = [this.#p.timers.now(), this.#holding()];
+    const now = this.#ports.timers.now();
+    const holding = this.#holding();
     for (const [at, entry] of entries.entries()) {
       const decided = holding.includes(entry.workload.id) ? "preempting" : "decided";
       const result = outcome.undecided.includes(at) ? "undecided" : decided;

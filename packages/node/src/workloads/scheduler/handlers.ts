@@ -17,7 +17,8 @@ import { entryFor } from "../../cluster/server/lists.ts";
 
 export const auctionHandlers: readonly Handler<WorldParts & AgentParts>[] = [
   handle(logRoutes.routes.auction, async (d, { params: { id }, caller }) => {
-    const [index, first] = [Number.parseInt(id, 10), d.store.stats().historyFirst];
+    const index = Number.parseInt(id, 10);
+    const first = d.store.stats().historyFirst;
     // An entry that is applied never changes, so it needs no quorum.
     const at = index <= d.store.applied ? index : await readPoint(d, "linearizable");
     if (typeof at !== "number") return at;

@@ -35,7 +35,8 @@ export const migrationAuctionController = (ports: AuctionPorts): NodeController 
 });
 
 async function askForBids(world: World, { askAgents }: AuctionPorts, candidates: Candidates, lot: Lot): Promise<Command> {
-  const [{ spec, target, source, needs }, { constraints }] = [lot, lot.workload.row.spec];
+  const { spec, target, source, needs } = lot;
+  const { constraints } = lot.workload.row.spec;
   const selection = spec.to === null ? candidates.select(constraints) : { nodes: [spec.to], others: [] };
   const names = selection.nodes.filter((name) => name !== spec.from && world.get(agents, name)?.row.contact === "reachable");
   const { pool } = constraints;

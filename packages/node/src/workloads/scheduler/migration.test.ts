@@ -82,7 +82,9 @@ it("a new volume with the name of a purged one is not put on a node that still h
   m.receipt("a2", "ReportVolume", "db.0.data", { deleted: m.world.get(volumes, "db.0.data")?.row.index });
   await m.pass();
   // a1 bids again, and has not yet deleted its copy.
-  [m.onEntry, m.box("a1").silent, m.box("a2").silent] = [() => undefined, false, true];
+  m.onEntry = () => undefined;
+  m.box("a1").silent = false;
+  m.box("a2").silent = true;
   await m.runMachine("db", {}, { volumes: [localVolume] });
   await m.pass(10_000);
   expect(m.events("VolumeBound").map((event) => event["node"])).toEqual(["a1"]);
@@ -101,7 +103,8 @@ it("a target needs room for the volumes too", async () => {
 it("a machine on its way holds room in the target's pool, and the next is refused by that pool's name", async () => {
   const m = new MachineMarket("a1");
   const template = { volumes: [{ ...localVolume, driver: "zfs" } as const] };
-  const [first, second] = [await m.runMachine("db", {}, template), await m.runMachine("web", {}, template)];
+  const first = await m.runMachine("db", {}, template);
+  const second = await m.runMachine("web", {}, template);
   m.add("a2", { storagePools: { zfs: { name: "the ZFS dataset tank", capacity: localVolume.sizeBytes } } });
   m.arrival = { state: "working" };
   await migrate(m, first);
@@ -181,7 +184,9 @@ it("a drain loses no root disk until a person gives it a deadline", async () => 
 
 it("a drain waits for a machine with a snapshot, says why, and migrates it when that is removed", async () => {
   const { m } = await withMachine({}, local);
-  const [disk, id, { template }] = ["db.0.data", "db.0.before", specOf({}, machineTemplate)];
+  const disk = "db.0.data";
+  const id = "db.0.before";
+  const { template } = specOf({}, machineTemplate);
   m.apply([
     VolumeSnapshotsListed.of(disk, {
       node: "a1",
@@ -208,7 +213,9 @@ it("a drain waits for a machine with a snapshot, says why, and migrates it when 
 it("a drain waits while the only other node keeps a former copy, and migrates the machine when that is gone", async () => {
   const { m } = await withMachine({}, local);
   const party = (node: string) => ({ node, incarnation: m.world.get(agents, node)?.row.incarnation ?? 0, key: "a1".repeat(32) });
-  const [id, storage, instance] = ["0000000c", { driver: "folder" } as const, { cpuMillis: 0, memoryBytes: 0, diskBytes: 0 }];
+  const id = "0000000c";
+  const storage = { driver: "folder" } as const;
+  const instance = { cpuMillis: 0, memoryBytes: 0, diskBytes: 0 };
   const moved = [{ id: "db.0.data", from: storage, to: storage, sizeBytes: 1, tenant: null, isMachine: true }];
   const how = { mode: "cold", volumes: moved, instance, bytesPerSecond: null, keepMs: 86_400_000 } as const;
   m.apply([
@@ -245,7 +252,8 @@ it("a machine that nobody can have expected to migrate leaves by a stop, as in 0
       },
       m.world.get(placements, placement)!.row,
     );
-  const [mounts, vm] = [[{ source: "/srv", path: "/srv", readOnly: true }], { ...machineTemplate.vm!, display: true } as const];
+  const mounts = [{ source: "/srv", path: "/srv", readOnly: true }];
+  const vm = { ...machineTemplate.vm!, display: true } as const;
   expect([keeps({}), keeps({}, { mounts, vm }), keeps({}, { vm }, 0)]).toEqual([true, true, true]);
   expect([keeps({}, {}, 0), keeps({}, { mounts }), keeps({ onDrain: "stop" }), keeps({ tenant: "shop" })]).not.toContain(true);
   expect(keeps({}, local)).toBe(false);

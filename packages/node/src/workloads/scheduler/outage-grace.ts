@@ -4,7 +4,8 @@ import type { World } from "@aether/core/internal/kernel/world";
 import type { PendingInstance } from "@aether/core/internal/workloads/scheduler/pending-instance";
 
 /** An agent dials at least every 8 s, and members greet about 200 a second. */
-const [waitMs, waitMsPerNode] = [15_000, 5];
+const waitMs = 15_000;
+const waitMsPerNode = 5;
 /** The least time between two waits, so that a node that comes and goes cannot hold auctions up. */
 const restMs = 60_000;
 const stragglersMin = 2;
@@ -23,7 +24,8 @@ export class Stragglers {
       else if (this.#lost.delete(node) && contact === "reachable") hasReturned = true;
     }
     if (!hasReturned || this.#lost.size < stragglersMin || now < this.#until + restMs) return false;
-    [this.#awaited, this.#until] = [new Set(this.#lost), now + waitMs + this.#lost.size * waitMsPerNode];
+    this.#awaited = new Set(this.#lost);
+    this.#until = now + waitMs + this.#lost.size * waitMsPerNode;
     return true;
   }
 

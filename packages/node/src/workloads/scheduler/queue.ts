@@ -22,7 +22,8 @@ const windowsMs = [1, 1, 2, 4, 8].map((times) => times * windowMs);
 const periodOf = (now: number): number => Math.floor(now / retryMs);
 
 /** While some node has not been heard, the next try waits this long for each try so far, up to the maximum. */
-const [unheardMs, unheardMsMax] = [150, 500];
+const unheardMs = 150;
+const unheardMsMax = 500;
 
 const isSameRequest = (a: PendingInstance, b: PendingInstance | undefined): boolean =>
   a.slot === b?.slot && a.serial === b.serial && a.seeks === b.seeks;

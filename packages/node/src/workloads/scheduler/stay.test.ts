@@ -22,7 +22,8 @@ async function site(template: Parameters<typeof specOf>[1] = stay): Promise<Mark
 }
 
 it("an update that outgrows the node moves other instances, but not one that gets stay with it", async () => {
-  const [plain, staying] = [await site(memory(6)), await site(memory(6))];
+  const plain = await site(memory(6));
+  const staying = await site(memory(6));
   expect((await plain.run("till", {}, memory(20))).node).toBe("a1");
   expect(await staying.run("till", {}, { ...stay, ...memory(20) })).toMatchObject({ node: "a2", state: "waiting", ready: 1 });
 });

@@ -165,7 +165,8 @@ describe("a tenant's people", () => {
 
   it("see neither others' events of a batch, nor an earlier workload of the name, nor who preempted them", async () => {
     await m.run("web", { tenant: "bank" });
-    const [earlier, events] = [m.world.index, m.entries.flat()];
+    const earlier = m.world.index;
+    const events = m.entries.flat();
     await m.order("RemoveWorkload", "web", { purge: true });
     declare();
     await m.run("web-2", { tenant: "bank" });

@@ -20,7 +20,8 @@ export const usageHandlers: readonly Handler<WorldParts & AgentParts>[] = [
     const instances = instancesToMeasure(d.store.world, caller, query);
     if ("rejected" in instances) return instances;
     const running = instances.filter(({ state }) => state === "running");
-    const [names, wanted] = [new Set(running.map(({ node }) => node)), new Set(running.map(({ workload }) => workload))];
+    const names = new Set(running.map(({ node }) => node));
+    const wanted = new Set(running.map(({ workload }) => workload));
     const body = wanted.size > 100 ? null : [...wanted];
     const replies = names.size === 0 ? [] : await d.agents.ask({ names: [...names], topic: usageTopic, body, withinMs });
     // A node speaks only for the instances that it has.

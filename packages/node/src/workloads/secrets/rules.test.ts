@@ -186,7 +186,9 @@ describe("tenants", () => {
 it("a restore brings a value back, but replaces none by one of another cluster secret", () => {
   const m = new SecretMarket();
   const rowAfter = (value: string, caKey: string) => (m.set("db", value, { caKey }), m.world.get(secrets, "db")!.row);
-  const [foreign, earlier, now] = [rowAfter("one", caKeys.old), rowAfter("one", caKeys.now), rowAfter("two", caKeys.now)];
+  const foreign = rowAfter("one", caKeys.old);
+  const earlier = rowAfter("one", caKeys.now);
+  const now = rowAfter("two", caKeys.now);
   const restore = (row: typeof now | undefined, from: typeof now) => secretBackup.restore("db", row, secretBackup.wanted(from));
   expect(restore(now, earlier)).toMatchObject([{ type: "SecretSet", sealed: earlier.sealed }]);
   expect(restore(now, foreign)).toContain("sealed under another cluster secret");

@@ -35,7 +35,9 @@ it("a value opens under no other name or key, and with no byte changed or cut", 
 });
 
 it("neither a password's length shows, nor that two secrets are equal", () => {
-  const [short, long, twin] = [seal(key, "a", word), seal(key, "a", Buffer.alloc(60, 1)), seal(key, "b", word)];
+  const short = seal(key, "a", word);
+  const long = seal(key, "a", Buffer.alloc(60, 1));
+  const twin = seal(key, "b", word);
   expect(short.data).toHaveLength(long.data.length);
   expect(new Set([short, long, twin].flatMap(({ data }) => [data.slice(0, 16), data.slice(16, 32)])).size).toBe(6);
 });

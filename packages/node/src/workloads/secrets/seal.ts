@@ -12,7 +12,9 @@ export interface SealingKey {
 }
 
 const algorithm = "aes-256-gcm";
-const [nonceBytes, tagBytes, lengthBytes] = [12, 16, 4];
+const nonceBytes = 12;
+const tagBytes = 16;
+const lengthBytes = 4;
 /** Values are padded to a multiple of this, so that the length of a password does not show. */
 const blockBytes = 64;
 

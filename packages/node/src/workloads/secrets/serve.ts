@@ -32,9 +32,12 @@ type Answer = (
   staleSince?: Epoch,
 ) => Promise<readonly FetchedSecret[]>;
 
-const [questionMs, barrierMs, connectionMs] = [5_000, 3_000, 20_000];
+const questionMs = 5_000;
+const barrierMs = 3_000;
+const connectionMs = 20_000;
 /** The most questions under way: at this member, and from one agent. */
-const [memberMax, agentMax] = [512, 32];
+const memberMax = 512;
+const agentMax = 32;
 
 export function secretsForAgents(p: ServeParts): ServeSecrets {
   const answer = answerer(p);

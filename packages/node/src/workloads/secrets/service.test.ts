@@ -98,7 +98,8 @@ it("each purpose gets its own folders, and agents none of them", async () => {
 });
 
 it("the cluster's secret comes before a store's, and only a declared store is asked", async () => {
-  const [m, vault] = [new SecretMarket(), await FakeVault.start()];
+  const m = new SecretMarket();
+  const vault = await FakeVault.start();
   onTestFinished(vault.close);
   const { namespace: _none, ...rest } = vaultSample;
   m.must("SetSecretStore", "corp", { store: { prefix: "apps/", vault: { ...rest, url: vault.url, roleId: vault.roleId } } });
@@ -127,7 +128,8 @@ it("a value that SOPS has encrypted is refused when a store has it", async () =>
 });
 
 it("a number in a field arrives as it is written, also from Vault", async () => {
-  const [m, vault] = [new SecretMarket(), await FakeVault.start()];
+  const m = new SecretMarket();
+  const vault = await FakeVault.start();
   onTestFinished(vault.close);
   const { namespace: _none, ...rest } = vaultSample;
   m.must("SetSecretStore", "corp", { store: { prefix: "apps/", vault: { ...rest, url: vault.url, roleId: vault.roleId } } });

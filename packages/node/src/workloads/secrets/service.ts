@@ -41,23 +41,23 @@ export interface SecretParts {
 export class MemberSecrets {
   readonly keyring: Keyring;
   readonly loginTurns: LoginTurns;
-  readonly #p: SecretParts;
+  readonly #parts: SecretParts;
   #stores: Promise<OutsideStores> | undefined;
 
-  constructor(p: SecretParts) {
-    this.#p = p;
-    this.keyring = makeKeyring(p.node, p.caKeys);
-    this.loginTurns = new LoginTurns(p.node);
+  constructor(parts: SecretParts) {
+    this.#parts = parts;
+    this.keyring = makeKeyring(parts.node, parts.caKeys);
+    this.loginTurns = new LoginTurns(parts.node);
   }
 
   /** The text of `${secrets:…}`, for the member's own use. Rejects with a message for people; `purposes` says which paths are allowed. */
   lookUp(text: string, purpose: Purpose): Promise<string> {
-    const { node, provider } = this.#p;
+    const { node, provider } = this.#parts;
     const fromStore = async (reference: SecretReference): Promise<string | undefined> => {
       const own = await this.#readSealed(reference);
       if (own !== undefined) return extractSecretText(reference, own);
       // Vault's own credentials never come from Vault.
-      const store = purpose === "vault" ? undefined : storeFor(this.#p.store.world, reference.path);
+      const store = purpose === "vault" ? undefined : storeFor(this.#parts.store.world, reference.path);
       if (store === undefined && !this.#mayHaveCloud()) return undefined;
       return (await this.stores()).read(store, reference);
     };
@@ -97,7 +97,7 @@ export class MemberSecrets {
   /** Loaded at the first use. */
   stores(): Promise<OutsideStores> {
     return (this.#stores ??= import("./stores.ts").then(
-      ({ OutsideStores }) => new OutsideStores(this.#p, (text) => this.lookUp(text, "vault"), this.loginTurns),
+      ({ OutsideStores }) => new OutsideStores(this.#parts, (text) => this.lookUp(text, "vault"), this.loginTurns),
     ));
   }
 
@@ -120,7 +120,7 @@ export class MemberSecrets {
 
   /** The outside store for the path, if one is declared. Throws for a path that agents must not get from it. */
   #storeForAgents(path: string): Stored<SecretStore> | undefined {
-    const { world } = this.#p.store;
+    const { world } = this.#parts.store;
     const store = storeFor(world, path);
     if (store === undefined) return undefined;
     if (isClusterFileSecret(this.#configuration(), path))
@@ -132,7 +132,7 @@ export class MemberSecrets {
 
   /** Undefined if the cluster has no such secret. Its own secrets have no versions, so a reference with one never matches. */
   async #readSealed({ path, version }: SecretReference, keyring = this.keyring): Promise<Buffer | undefined> {
-    const sealed = version === undefined ? sealedAt(this.#p.store.world, path) : undefined;
+    const sealed = version === undefined ? sealedAt(this.#parts.store.world, path) : undefined;
     if (sealed === undefined) return undefined;
     const key = (await keyring()).find(({ id }) => id === sealed.keyId);
     // This counts as an outage (the `true`): during a rotation another member may have the key, and `secret reseal` brings it back.
@@ -147,11 +147,11 @@ export class MemberSecrets {
   }
 
   #configuration(): unknown {
-    return theCluster(this.#p.store.world)?.row.configuration;
+    return theCluster(this.#parts.store.world)?.row.configuration;
   }
 
   #mayHaveCloud(): boolean {
-    return (theCluster(this.#p.store.world)?.row.provider ?? "local") !== "local";
+    return (theCluster(this.#parts.store.world)?.row.provider ?? "local") !== "local";
   }
 }
 

@@ -18,14 +18,16 @@ const readMs = 10_000;
 const lasting: readonly CloudError["_tag"][] = ["NotFound", "Invalid", "Unsupported"];
 
 export class OutsideStores {
-  readonly #p: SecretParts;
+  readonly #parts: SecretParts;
   readonly #lookUp: (text: string) => Promise<string>;
   readonly #fellows: FellowLogins | undefined;
   /** By the store's name. A client keeps its token until the store is changed. */
   readonly #vaults = new Map<string, { readonly index: number; readonly client: VaultClient }>();
 
-  constructor(p: SecretParts, lookUp: (text: string) => Promise<string>, fellows?: FellowLogins) {
-    [this.#p, this.#lookUp, this.#fellows] = [p, lookUp, fellows];
+  constructor(parts: SecretParts, lookUp: (text: string) => Promise<string>, fellows?: FellowLogins) {
+    this.#parts = parts;
+    this.#lookUp = lookUp;
+    this.#fellows = fellows;
   }
 
   /** Without a declared store it asks the cloud's. Undefined when there is no store to ask. */
@@ -54,20 +56,20 @@ export class OutsideStores {
       );
     };
     return store?.row.vault === undefined
-      ? this.#p.provider.withCloudStore(read)
+      ? this.#parts.provider.withCloudStore(read)
       : read(this.#vault(store, store.row.vault).secrets);
   }
 
   /** Tests a store with a new login, so that a token from before does not hide a wrong secret ID. */
   async check(store: Stored<SecretStore>, reference: SecretReference | undefined): Promise<void> {
     if (store.row.vault !== undefined) await this.#vault(store, store.row.vault).logIn();
-    else if ((await this.#p.provider.withCloudStore(async () => true)) === undefined)
+    else if ((await this.#parts.provider.withCloudStore(async () => true)) === undefined)
       throw new SecretFault("the cluster's cloud keeps no secrets");
     if (reference !== undefined) await this.read(store, reference);
   }
 
   #vault({ id, index }: Stored, vault: Vault): VaultClient {
-    const { world } = this.#p.store;
+    const { world } = this.#parts.store;
     for (const [name, kept] of this.#vaults) {
       if (world.get(secretStores, name)?.index === kept.index) continue;
       kept.client.close();

@@ -17,7 +17,8 @@ async function cluster(size: number) {
   };
   const wait = (ms: number) => (state.waited++, Promise.all(reads.slice(0, (3 * ms) / 2_500)).then(tell));
   const members = Array.from({ length: size }, (_, at) => {
-    const [node, turns] = [`n${at + 1}`, new LoginTurns(`n${at + 1}`, now, wait)];
+    const node = `n${at + 1}`;
+    const turns = new LoginTurns(`n${at + 1}`, now, wait);
     return { node, turns, read: readerOf(vault, { now, fellows: turns, secretId: async () => state.secretId }) };
   });
   const allRead = () => (tell(), Promise.all((reads = members.map(({ read }) => read("apps/db", { field: "word" })))));
@@ -28,12 +29,14 @@ it.each([5, 7])(
   "%i members that read at once for three hours never lock the role, and take a new secret ID at once",
   async (size) => {
     const { vault, state, allRead, logins } = await cluster(size);
-    let [counted, lastAt] = [0, 0];
+    let counted = 0;
+    let lastAt = 0;
     for (; state.minutes <= 180; state.minutes += 4) {
       const before = logins();
       for (const answer of await allRead()) expect(answer).toMatch(/^Transient: .*A new secret ID is tried at once/);
       if (logins() === before) continue;
-      [counted, lastAt] = [(state.minutes - lastAt > 15 ? 0 : counted) + logins() - before, state.minutes];
+      counted = (state.minutes - lastAt > 15 ? 0 : counted) + logins() - before;
+      lastAt = state.minutes;
       expect(counted).toBeLessThan(5);
     }
     state.secretId = vault.secretId;

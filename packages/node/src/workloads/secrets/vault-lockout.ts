@@ -11,7 +11,8 @@ type Peer = Pick<PeerStatus, "node" | "refusedLogins">;
 
 const lockedAfter = 5;
 /** One refusal is no reason to wait, since its cause may be that member's address. One and a whole wave must stay below the lock. */
-const [refusalsMin, waveSize] = [2, 3];
+const refusalsMin = 2;
+const waveSize = 3;
 /** Two rounds of peer statuses, and a login. */
 const waveMs = 2_500;
 /** Vault forgets its count after 15 minutes without a refusal. */
@@ -30,7 +31,9 @@ export class LoginTurns implements FellowLogins {
   #peers: readonly Peer[] = [];
 
   constructor(node: string, now = () => performance.now(), wait: (ms: number) => Promise<unknown> = sleep) {
-    [this.#node, this.#now, this.#wait] = [node, now, wait];
+    this.#node = node;
+    this.#now = now;
+    this.#wait = wait;
   }
 
   /** For the peer status. */

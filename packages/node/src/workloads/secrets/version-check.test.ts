@@ -18,7 +18,9 @@ const ids = (m: SecretMarket, type: string) => m.events(type).map(({ id }) => id
 /** A new leader. The result lets time pass on its clock, and runs passes as it asks for them. `hangs` is never answered. */
 function lead(m: SecretMarket, versionOf: VersionPorts["versionOf"], hangs = "") {
   const reads: Promise<unknown>[] = [];
-  let [now, wakeAt, sweep] = [0, 0, true];
+  let now = 0;
+  let wakeAt = 0;
+  let sweep = true;
   const read = (path: string) => {
     if (path === hangs) return new Promise<never>(() => undefined);
     const answer = versionOf(path);
@@ -32,7 +34,8 @@ function lead(m: SecretMarket, versionOf: VersionPorts["versionOf"], hangs = "")
     const until = now + ms;
     if (changed.length > 0) wakeIn(0);
     while (wakeAt <= until) {
-      [now, wakeAt] = [wakeAt, Infinity];
+      now = wakeAt;
+      wakeAt = Infinity;
       for (const command of await controller.reconcile({ changed: new Set(changed.splice(0)), due: [], sweep }, 0))
         expect(m.try(command, memberOf("n1"))).not.toHaveProperty("rejected");
       sweep = false;
@@ -118,7 +121,8 @@ it("a store gets few reads a second, fewer in an outage, and one that hangs dela
   m.must("SetSecretStore", "slow", { store: { prefix: "slow/", vault: vaultSample } });
   await m.run("a", {}, inVariable("slow/db"));
   await m.run("web", {}, inVariable(...Array.from({ length: 100 }, (_, n) => `apps/s${n}`)));
-  let [reads, isOutage] = [0, false];
+  let reads = 0;
+  let isOutage = false;
   const failing = () => (reads++, Promise.reject(new SecretFault("no", isOutage)));
   const pass = lead(m, failing, "slow/db");
   const readsIn = async (ms: number) => ((reads = 0), await pass(ms), reads);

@@ -44,14 +44,15 @@ interface Queue {
 }
 
 class VersionCheck implements Reconciler {
-  readonly #p: VersionPorts;
+  readonly #ports: VersionPorts;
   readonly #context: ControllerContext;
   /** By the store's name. */
   readonly #queues = new Map<string, Queue>();
   #commands: Command[] = [];
 
   constructor(ports: VersionPorts, context: ControllerContext) {
-    [this.#p, this.#context] = [ports, context];
+    this.#ports = ports;
+    this.#context = context;
   }
 
   reconcile(wakeup: Wakeup): readonly Command[] {
@@ -95,12 +96,14 @@ class VersionCheck implements Reconciler {
 
   /** Starts the store's next batch if one is due: new paths first, then those that were last read `everyMs` ago. */
   #advance(name: string, queue: Queue, everyMs: number): void {
-    const [{ world, wakeIn, wake }, now] = [this.#context, this.#p.now()];
+    const { world, wakeIn, wake } = this.#context;
+    const now = this.#ports.now();
     if (queue.resumeAt === Infinity) return;
     if (now < queue.resumeAt) return wakeIn(queue.resumeAt - now);
     const batch: string[] = [];
     while (batch.length < batchMax) {
-      const [[fresh], [oldest]] = [queue.fresh, queue.read];
+      const [fresh] = queue.fresh;
+      const [oldest] = queue.read;
       const path = fresh ?? (oldest !== undefined && oldest[1] + everyMs <= now ? oldest[0] : undefined);
       if (path === undefined) break;
       queue.fresh.delete(path);
@@ -115,7 +118,7 @@ class VersionCheck implements Reconciler {
     void Promise.all(batch.map((path) => this.#check(path))).then((outages) => {
       // The store has an outage only if every read of the batch says so.
       const outage = outages.includes(null) ? null : (outages[0] ?? null);
-      queue.resumeAt = this.#p.now() + (outage === null ? pauseMs : everyMs);
+      queue.resumeAt = this.#ports.now() + (outage === null ? pauseMs : everyMs);
       this.#recordOutage(name, outage);
       wake();
     });
@@ -124,7 +127,7 @@ class VersionCheck implements Reconciler {
   /** Why the store cannot be read, or null. A fault of one secret is no outage: a workload that meets it shows it. */
   async #check(path: string): Promise<string | null> {
     try {
-      const version = await this.#p.versionOf(path);
+      const version = await this.#ports.versionOf(path);
       if (version !== undefined && version !== this.#context.world.get(secretVersions, path)?.row.version)
         this.#commands.push(RecordSecretVersion.of(path, { version }));
       return null;

@@ -121,7 +121,9 @@ export class LocalCluster {
 
   /** Does nothing while it runs. `options` are for Node. An agent that was started here outlives its member. */
   start(daemon: Daemon, options: readonly string[] = []): Promise<void> {
-    const [key, role, { id, cluster }] = [this.folderOf(daemon), roles[daemon.role], this.recordOf(daemon)];
+    const key = this.folderOf(daemon);
+    const role = roles[daemon.role];
+    const { id, cluster } = this.recordOf(daemon);
     if (this.#stopped !== undefined || this.pidOf(daemon) !== undefined) return Promise.resolve();
     const { compute } = makeLocalProvider({
       cluster,

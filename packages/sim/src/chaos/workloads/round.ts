@@ -68,7 +68,8 @@ export class Round {
   }
 
   async #prepare(): Promise<void> {
-    const [cluster, { agents }] = [this.#cluster, this.#plan];
+    const cluster = this.#cluster;
+    const { agents } = this.#plan;
     await cluster.form(agents.length);
     // Most nodes fall silent at once, which the pool's guard would take for a fault of the network.
     await cluster.submit(SetPool.of("default", { pool: { ...defaultPool, fenceAfterMs: 2_000, fenceGuardPercent: 100 } }));
@@ -82,7 +83,9 @@ export class Round {
    * leaders are killed until n1 leads.
    */
   async #restartBehindProxies(): Promise<void> {
-    const [cluster, network, { members }] = [this.#cluster, this.#network, this.#plan];
+    const cluster = this.#cluster;
+    const network = this.#network;
+    const { members } = this.#plan;
     const failpoint = "failpoint" in members ? members.failpoint : undefined;
     await network.open();
     for (const daemon of cluster.daemons.toReversed()) await cluster.kill(daemon);
@@ -165,7 +168,8 @@ export class Round {
   }
 
   #buildReport(): Report {
-    const [{ events }, writes] = [this.#cluster, this.#writes()];
+    const { events } = this.#cluster;
+    const writes = this.#writes();
     const { violations, moves } = checkWrites(writes);
     const findings = [...violations.map(({ rule, workload, detail }) => `${rule}: ${workload}, ${detail}`), ...this.#findings];
     if (moves === 0 || !events.some(({ type }) => type === "PlacementFenced")) findings.push("no fence has moved a singleton");

@@ -16,17 +16,21 @@ const print = (line: string): void => void process.stdout.write(`${line}\n`);
 
 /** Resolves with the exit code. */
 export async function runWorkloadChaos(o: WorkloadOptions, command: string, commit: string): Promise<number> {
-  const [reports, rounds] = [new Array<Report>(), new Set<Round>()];
-  let [next, until] = [o.seed, performance.now() + o.minutes * 60_000];
+  const reports = new Array<Report>();
+  const rounds = new Set<Round>();
+  let next = o.seed;
+  let until = performance.now() + o.minutes * 60_000;
   let isInterrupted = false;
   for (const signal of ["SIGINT", "SIGTERM"] as const)
     process.on(signal, () => {
-      [until, isInterrupted] = [0, true];
+      until = 0;
+      isInterrupted = true;
       for (const round of rounds) round.interrupt();
     });
   const runRounds = async (): Promise<void> => {
     while (performance.now() < until) {
-      const [seed, began] = [next++, performance.now()];
+      const seed = next++;
+      const began = performance.now();
       const round = new Round(drawPlan(seed));
       rounds.add(round);
       print(`seed ${seed} begins`);

@@ -33,7 +33,8 @@ function parseWrite(line: string): Write {
 
 /** The first violation of each workload, and how often one went on at another node. */
 export function checkWrites(writes: readonly Write[]): { readonly violations: readonly Violation[]; readonly moves: number } {
-  const [last, violations] = [new Map<string, Write>(), new Map<string, Violation>()];
+  const last = new Map<string, Write>();
+  const violations = new Map<string, Violation>();
   let moves = 0;
   for (const [at, write] of writes.entries()) {
     const { workload } = write;

@@ -39,21 +39,21 @@ export class End {
   note: FlipNote | null = null;
   /** It lives until this names another. */
   trial: TrialProcess | null = null;
-  readonly #p: EndParts;
+  readonly #parts: EndParts;
   readonly #draw: Stream;
   #command: { readonly operation: string; readonly command: FlipCommand } | null = null;
   #cutOffIn = "";
   #downUntil = 0;
   #boot = "";
 
-  constructor(simHost: SimHost, p: EndParts) {
-    [this.simHost, this.#p, this.#draw] = [simHost, p, p.scene.cluster.stream(`flips/end ${simHost.label}`)];
+  constructor(simHost: SimHost, parts: EndParts) {
+    [this.simHost, this.#parts, this.#draw] = [simHost, parts, parts.scene.cluster.stream(`flips/end ${simHost.label}`)];
     simHost.system = { canDial: true, boots: () => this.#boots() };
     this.#boots();
   }
 
   get isUp(): boolean {
-    return this.simHost.isOn && this.#p.scene.cluster.world.now >= this.#downUntil;
+    return this.simHost.isOn && this.#parts.scene.cluster.world.now >= this.#downUntil;
   }
 
   get bootMode(): FlipMode {
@@ -69,8 +69,9 @@ export class End {
       hasUnfinished: async () => isUnclosed(this.note),
     };
     const work = new Executor(inner, simHost.disk.view ?? emptyView, { ...host, signal, kinds: { [bondFlipKind]: kind } });
-    const read = () => ({ bonds: [this.#p.link.bondOf(this)], drbd: this.#p.link.drbd, tools: [] });
-    let [facts, contact]: [ReturnType<typeof read>, number | undefined] = [read(), undefined];
+    const read = () => ({ bonds: [this.#parts.link.bondOf(this)], drbd: this.#parts.link.drbd, tools: [] });
+    let facts: ReturnType<typeof read> = read();
+    let contact: number | undefined = undefined;
     const poll = (): void => {
       facts = read();
       host.onChange();
@@ -83,7 +84,8 @@ export class End {
         work.obey(orders);
       },
       observe() {
-        const [seen, own] = [work.observe(), contact !== undefined && { [factsInView.key(simHost.name)]: { contact, facts } }];
+        const seen = work.observe();
+        const own = contact !== undefined && { [factsInView.key(simHost.name)]: { contact, facts } };
         return { ...seen, hasFacts: true, states: { ...seen.states, ...own } };
       },
     };
@@ -104,7 +106,7 @@ export class End {
       signal,
       readNote: async () => this.note,
       saveNote: (note) => {
-        this.#p.onArm(this);
+        this.#parts.onArm(this);
         return host.write(() => this.#setNote(note));
       },
       syncNote: async () => undefined,
@@ -115,12 +117,12 @@ export class End {
       startTrial: async () => this.#startTrial(),
       killTrial: async () => void (this.trial = null),
       inspect: async (order) => this.#inspect(order),
-      readDrbd: async () => this.#p.link.drbd,
+      readDrbd: async () => this.#parts.link.drbd,
     };
   }
 
   #inspect({ from, to, ports, primary }: FlipOrder): Awaited<ReturnType<FlipPorts["inspect"]>> {
-    const { link } = this.#p;
+    const { link } = this.#parts;
     const fault = bondFault(link.bondOf(this), from, ports);
     if (fault !== null || this.bootMode !== from) throw new Error(`bond0 ${fault ?? "would boot in another mode"}`);
     return {
@@ -133,12 +135,13 @@ export class End {
 
   #setNote(note: FlipNote): void {
     this.note = note;
-    this.#p.onNote(this);
+    this.#parts.onNote(this);
   }
 
   #startTrial(): void {
     if (this.trial !== null) return;
-    const [{ simHost }, process] = [this, (this.trial = {})];
+    const { simHost } = this;
+    const process = (this.trial = {});
     const clock: AgentClock = {
       now: simHost.now,
       after(ms, f) {
@@ -153,11 +156,12 @@ export class End {
       if (isUnclosed(this.note)) await new Trial(this.note, this.#trialPorts(process, clock, this.note.operation)).run();
       if (isAlive()) this.trial = null;
     };
-    clock.after(this.#draw.around(200), () => void run().catch((error: unknown) => this.#p.scene.cluster.failed(error)));
+    clock.after(this.#draw.around(200), () => void run().catch((error: unknown) => this.#parts.scene.cluster.failed(error)));
   }
 
   #trialPorts(process: TrialProcess, clock: AgentClock, operation: string): TrialPorts {
-    const [{ simHost }, { link, scene }] = [this, this.#p];
+    const { simHost } = this;
+    const { link, scene } = this.#parts;
     const sleep = (ms: number) => new Promise<void>((resolve) => void clock.after(ms, resolve));
     const tell = (event: string, fields: object): void => simHost.tell(`${event} ${Object.values(fields).join(" ")}`);
     const write = async (change: () => void): Promise<void> => {
@@ -185,22 +189,25 @@ export class End {
         const { flaw } = link;
         const ms = this.#draw.between(20, 200);
         this.#downUntil = scene.cluster.world.now + ms;
-        if (flaw?.kind !== "neverFlips" || flaw.end !== this || flaw.mode !== mode) [this.mode, this.primary] = [mode, primary];
-        this.#p.onMode(this);
+        if (flaw?.kind !== "neverFlips" || flaw.end !== this || flaw.mode !== mode) {
+          this.mode = mode;
+          this.primary = primary;
+        }
+        this.#parts.onMode(this);
         await sleep(ms);
       },
       writeFile: async (_path, text) => {
         if (text === this.file) return;
         await write(() => {
           this.file = text;
-          this.#p.onFile(this);
+          this.#parts.onFile(this);
         });
       },
     };
   }
 
   #send(text: string): void {
-    const { link } = this.#p;
+    const { link } = this.#parts;
     const peer = link.peerOf(this);
     link.carry(() => {
       if (peer === undefined || peer.simHost.kernel.paused) return;

@@ -30,7 +30,11 @@ export class Flips {
     const scene = new Scene(cluster, workloads.scene.plan);
     const link = new Link(scene, plan);
     const rules = new FlipRules(scene, link);
-    [this.#scene, this.#plan, this.#workloads, this.#link, this.#rules] = [scene, plan, workloads, link, rules];
+    this.#scene = scene;
+    this.#plan = plan;
+    this.#workloads = workloads;
+    this.#link = link;
+    this.#rules = rules;
     this.#operator = new FlipOperator(scene, link);
     const after =
       (rule: "onNote" | "onMode" | "onFile", name?: string) =>
@@ -57,14 +61,16 @@ export class Flips {
   }
 
   readonly workOf = (simHost: SimHost, process: WorkHost): HostWork => {
-    const [{ ends }, inner] = [this.#link, this.#workloads.workOf(simHost, process)];
+    const { ends } = this.#link;
+    const inner = this.#workloads.workOf(simHost, process);
     if (ends.length < 2 && ends.every((end) => end.simHost.name !== simHost.name)) ends.push(new End(simHost, this.#parts));
     const end = ends.find((each) => each.simHost === simHost);
     return end === undefined ? inner : { ...inner, work: end.wrap(inner.work, process) };
   };
 
   start(): void {
-    const [scene, { cluster }] = [this.#scene, this.#scene];
+    const scene = this.#scene;
+    const { cluster } = this.#scene;
     const { onEntry } = cluster.history;
     cluster.history.onEntry = (events, index) => {
       onEntry(events, index);
@@ -79,7 +85,8 @@ export class Flips {
 
   /** `must` lets time pass until the list is empty. Where a host is gone for good, a person must decide. */
   async conclude(must: (rule: string, wrong: () => readonly string[]) => Promise<void>): Promise<void> {
-    const [link, operator] = [this.#link, this.#operator];
+    const link = this.#link;
+    const operator = this.#operator;
     const settled = (): readonly string[] => {
       operator.attend();
       const modes = new Set(link.ends.flatMap(({ mode, bootMode }) => [mode, bootMode]));
@@ -108,7 +115,9 @@ export class Flips {
   }
 
   #follow(event: DomainEvent, index: number): void {
-    const [scene, link, { type, id }] = [this.#scene, this.#link, event];
+    const scene = this.#scene;
+    const link = this.#link;
+    const { type, id } = event;
     const draw = scene.cluster.stream("flips/flaws");
     const kind = (event["step"] ?? event["outcome"] ?? event["as"]) as string | undefined;
     scene.count(kind === undefined ? type : `${type}.${kind}`);

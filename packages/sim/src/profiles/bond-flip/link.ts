@@ -18,7 +18,8 @@ export interface Flaw {
 }
 
 /** DRBD drops its connection after the first time without packets, and is up to date the second time after they pass again. */
-const [dropMs, resyncMs] = [6_000, 2_000];
+const dropMs = 6_000;
+const resyncMs = 2_000;
 
 export class Link {
   readonly ends: End[] = [];

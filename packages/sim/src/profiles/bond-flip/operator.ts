@@ -27,7 +27,8 @@ export class FlipOperator {
   }
 
   start({ ordersPerS, closedGates }: FlipsPlan): void {
-    const [scene, draw] = [this.#scene, this.#draw];
+    const scene = this.#scene;
+    const draw = this.#draw;
     insist(scene.cluster, { type: "AddOperator", id: "ann", role: "operator" });
     scene.repeat("flips", 0.7, () => (this.open === undefined ? this.request() : this.attend()));
     scene.repeat("flip sinks", closedGates / 8, () => addLaggingSink(scene));
@@ -39,7 +40,8 @@ export class FlipOperator {
 
   /** Returns why there is no plan, or "". */
   request(): string {
-    const [{ rows, cluster, hasFaults }, draw] = [this.#scene, this.#draw];
+    const { rows, cluster, hasFaults } = this.#scene;
+    const draw = this.#draw;
     const to = draw.pick(flipModes.filter((mode) => mode !== this.#link.ends[0]?.mode));
     const request: FlipRequest = {
       bond: "bond0",
@@ -55,7 +57,9 @@ export class FlipOperator {
 
   /** The one who has asked also tries to be the second who approves. */
   attend(): void {
-    const [{ rows, cluster, hasFaults }, draw, { open }] = [this.#scene, this.#draw, this];
+    const { rows, cluster, hasFaults } = this.#scene;
+    const draw = this.#draw;
+    const { open } = this;
     if (rows.count(auditSinks) > 0 && (!hasFaults || draw.chance(0.15))) cluster.order(RemoveAuditSink.of("vault", {}));
     const leader = cluster.leader();
     if (open === undefined || leader === undefined) return;

@@ -26,13 +26,15 @@ export class FlipRules {
   readonly #outcomes = new Map<string, { readonly isFlipped: boolean; readonly by: string }>();
 
   constructor(scene: Scene, link: Link) {
-    [this.#scene, this.#link] = [scene, link];
+    this.#scene = scene;
+    this.#link = link;
   }
 
   committed(events: readonly DomainEvent[]): void {
     const { rows } = this.#scene;
     for (const event of events) {
-      const [{ type, id }, [operation = "", node = ""]] = [event, event.id.split("/")];
+      const { type, id } = event;
+      const [operation = "", node = ""] = event.id.split("/");
       if (type === "TargetStepBegun") this.#begun.add(`${operation} ${String(event["step"])}`);
       if (type === "TargetStepBegun" && event["step"] === "arm") this.#checkGates(operation, node);
       if (type === "TargetStepBegun" && event["step"] === "confirm")

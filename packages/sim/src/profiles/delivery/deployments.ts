@@ -25,7 +25,8 @@ export class Deployments {
   readonly proxies: Proxy[] = [];
 
   constructor(workloads: Workloads) {
-    [this.#scene, this.#workloads] = [new Scene(workloads.scene.cluster, workloads.scene.plan), workloads];
+    this.#scene = new Scene(workloads.scene.cluster, workloads.scene.plan);
+    this.#workloads = workloads;
   }
 
   get counts(): Readonly<Record<string, number>> {
@@ -61,7 +62,8 @@ export class Deployments {
       work: {
         obey: (orders) => [entrance, work].forEach((each) => each.obey(orders)),
         observe: () => {
-          const [seen, own] = [work.observe(), entrance.observe()];
+          const seen = work.observe();
+          const own = entrance.observe();
           return { ...seen, running: [...seen.running, ...own.running], states: { ...own.states, ...seen.states } };
         },
       },
@@ -71,7 +73,8 @@ export class Deployments {
 
   start(): void {
     const { cluster } = this.#scene;
-    const [rules, { onEntry }] = [new DeploymentRules(this.#scene, this.proxies), cluster.history];
+    const rules = new DeploymentRules(this.#scene, this.proxies);
+    const { onEntry } = cluster.history;
     cluster.history.onEntry = (events, index) => {
       onEntry(events, index);
       for (const event of events.filter(({ type }) => /^(Deployment|Routing|Service)/.test(type))) {
@@ -121,7 +124,8 @@ export class Deployments {
     const { rows } = this.#scene;
     const { stable = null, total = 0 } = rows.get(services, name)?.row ?? {};
     const live = placed(rows, { ended: null }).filter(({ workload }) => workload.startsWith(`${name}-r`));
-    const [release, wanted] = [`${name}-r${stable?.number}`, stable === null ? 0 : total];
+    const release = `${name}-r${stable?.number}`;
+    const wanted = stable === null ? 0 : total;
     // Other workloads may have filled the nodes that are left.
     const waits = live.length < wanted && !new Outcome(rows, this.#workloads.machines).hasRoomFor(release);
     const isRight = live.every(({ workload }) => workload === release) && (live.length === wanted || waits);

@@ -82,7 +82,8 @@ function drawService(name: string, release: number, draw: Stream, { outages, sho
   };
   const restart = { when: "always", attempts: null, delayMs: 500, delayMaxMs: 4_000 } as const;
   const spec = specOf({}, { ports: [{ name: "http", protocol: "http" }], environment, restart });
-  const [routes, drain] = [[{ host: `${name}.example.com`, path: "/" }], { requestsMs: 3_000, connectionsMs: 3_000 }];
+  const routes = [{ host: `${name}.example.com`, path: "/" }];
+  const drain = { requestsMs: 3_000, connectionsMs: 3_000 };
   return {
     name,
     settings: { instances: short === true ? 2 : 3, minAvailable: null, rollout },

@@ -22,7 +22,8 @@ export class DeploymentRules {
   readonly #stopped = new Map<string, (proxy: Proxy) => boolean>();
 
   constructor(scene: Scene, proxies: readonly Proxy[]) {
-    [this.#scene, this.#proxies] = [scene, proxies];
+    this.#scene = scene;
+    this.#proxies = proxies;
   }
 
   committed(events: readonly ReleaseEvent[]): void {

@@ -21,7 +21,8 @@ const silences: Readonly<Record<string, Silence>> = {
     return machine.simHost.hang();
   },
   pausedMachine: (machine, scene) => {
-    const [{ kernel }, wake] = [machine.simHost, machine.simHost.hang()];
+    const { kernel } = machine.simHost;
+    const wake = machine.simHost.hang();
     kernel.paused = true;
     return () => {
       scene.cluster.world.resume(kernel);
@@ -33,7 +34,8 @@ const silences: Readonly<Record<string, Silence>> = {
 /** Some silences last beyond the fault phase. Returns the function that ends those. */
 export function injectSilences(scene: Scene, plan: FencesPlan, machines: readonly Machine[]): () => void {
   const { cluster } = scene;
-  const [draw, lasting] = [cluster.stream("fences/silences"), new Array<() => void>()];
+  const draw = cluster.stream("fences/silences");
+  const lasting = new Array<() => void>();
   const exposed = () => machines.filter(({ simHost }) => !simHost.spared && simHost.process?.paused === false);
   scene.repeat("silences", plan.silencesPerS, () => {
     const busy = exposed().filter(({ programs }) => programs.singletons.length > 0);
@@ -47,7 +49,8 @@ export function injectSilences(scene: Scene, plan: FencesPlan, machines: readonl
     else scene.beforeEnd(draw.between(8_000, draw.pick([25_000, 80_000])), end);
   });
   scene.repeat("mass silences", plan.massSilencesPerS, () => {
-    const [share, ms] = [draw.between(0.4, 1), draw.between(12_000, 45_000)];
+    const share = draw.between(0.4, 1);
+    const ms = draw.between(12_000, 45_000);
     scene.count("massSilences");
     for (const { simHost } of exposed().filter(() => draw.chance(share))) {
       simHost.tell("is cut off with others");
@@ -63,10 +66,13 @@ const mayBefall = ({ watchdog }: Machine, kind: string): boolean => kind !== "pa
 /** With the chance `leaderFaults`, kills, freezes or cuts off the leader within a few round trips from now. */
 export function strikeLeader(scene: Scene, { leaderFaults }: Pick<FencesPlan, "leaderFaults">, step: string): void {
   const { cluster } = scene;
-  const [{ world }, draw, node] = [cluster, cluster.stream("fences/leaders"), cluster.leader()?.node];
+  const { world } = cluster;
+  const draw = cluster.stream("fences/leaders");
+  const node = cluster.leader()?.node;
   if (node === undefined || scene.plan.calm || !draw.chance(leaderFaults)) return;
   world.after(draw.around(2 * cluster.plan.network.meanMs), null, "fence", () => {
-    const [{ process }, fate] = [node, draw.pick(["killed", "frozen", "cutOff"])];
+    const { process } = node;
+    const fate = draw.pick(["killed", "frozen", "cutOff"]);
     if (!scene.hasFaults || process?.paused !== false) return;
     scene.count(`leaders.${fate}`);
     scene.count(`leaders.at${step}`);

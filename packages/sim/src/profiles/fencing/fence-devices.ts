@@ -28,7 +28,9 @@ export class FenceDevices {
   readonly #sessions = new Set<{ readonly node: string; readonly process: Process }>();
 
   constructor(scene: Scene, plan: FencesPlan, machines: readonly Machine[]) {
-    [this.#scene, this.#plan, this.#machines] = [scene, plan, machines];
+    this.#scene = scene;
+    this.#plan = plan;
+    this.#machines = machines;
     this.#draw = scene.cluster.stream("fences/switches");
   }
 
@@ -39,7 +41,10 @@ export class FenceDevices {
 
   /** `onOrder` sees each order as it leaves the member. */
   async open(process: Process, node: string, level: PowerFenceLevel, onOrder: () => void): Promise<FenceDevice> {
-    const [scene, draw, load, session] = [this.#scene, this.#draw, this.#loadOf(node, level), { node, process }];
+    const scene = this.#scene;
+    const draw = this.#draw;
+    const load = this.#loadOf(node, level);
+    const session = { node, process };
     const wait = (ms = draw.around(100)) =>
       new Promise<void>((resume) => scene.cluster.world.after(ms, process, "switch", resume));
     const drawn = scene.hasFaults && draw.chance(this.#plan.switchFaults) ? draw.pick(faults) : "sound";
@@ -51,7 +56,8 @@ export class FenceDevices {
     scene.count(`switch.${fault}`);
     const timeOut = (): Promise<never> => wait(5_000).then(() => Promise.reject(new Error("the switch does not answer")));
     if (load === undefined || fault === "unreachable") return timeOut();
-    let [readings, isOrdered] = [0, false];
+    let readings = 0;
+    let isOrdered = false;
     const falseReading = fault === "falseOff" ? 1 + draw.below(2) : 0;
     this.#sessions.add(session);
     return {

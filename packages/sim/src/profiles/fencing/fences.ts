@@ -20,7 +20,9 @@ export class Fences {
   #endSilences = (): void => undefined;
 
   constructor({ scene: { cluster, plan: agentsPlan }, machines }: Workloads, plan: FencesPlan) {
-    [this.#scene, this.#plan, this.#machines] = [new Scene(cluster, agentsPlan), plan, machines];
+    this.#scene = new Scene(cluster, agentsPlan);
+    this.#plan = plan;
+    this.#machines = machines;
     this.#fenceDevices = new FenceDevices(this.#scene, plan, machines);
     this.#operator = new FenceOperator(this.#scene, machines);
     this.#rules = new FenceRules(this.#scene, machines);
@@ -71,7 +73,8 @@ export class Fences {
 
   #committed(events: readonly FenceEvent[], index: number): void {
     for (const event of events) {
-      const [{ type, id }, kind] = [event, kindOf(event)];
+      const { type, id } = event;
+      const kind = kindOf(event);
       this.#scene.cluster.world.tell("log", `${index} ${type} ${id} ${kind ?? ""} ${"evidence" in event ? event.evidence : ""}`);
       this.#scene.count(kind === undefined ? type : `${type}.${kind}`);
       this.#rules.committed(event, events);

@@ -26,7 +26,9 @@ export class FenceOperator {
   }
 
   start({ ordersPerS }: FencesPlan): void {
-    const [scene, draw, { cluster }] = [this.#scene, this.#draw, this.#scene];
+    const scene = this.#scene;
+    const draw = this.#draw;
+    const { cluster } = this.#scene;
     const orders: readonly ((node: string) => void)[] = [
       (node) => cluster.order(RequestFence.of(node, because)),
       (node) => cluster.order(RequestFence.of(draw.pick([node, draw.pick(cluster.nodes).name]), because)),
@@ -49,9 +51,11 @@ export class FenceOperator {
    * is lost keeps the default levels.
    */
   declareLevels(node: string): void {
-    const [{ cluster }, machine] = [this.#scene, this.#machineOf(node)];
+    const { cluster } = this.#scene;
+    const machine = this.#machineOf(node);
     if (machine === undefined) return;
-    const [bmc, deadBmc] = [bmcOf(machine.simHost), bmcOf({ label: `nobody-${node}` })];
+    const bmc = bmcOf(machine.simHost);
+    const deadBmc = bmcOf({ label: `nobody-${node}` });
     const choices: readonly (readonly FenceLevel[] | null)[] = [
       [bmc],
       [deadBmc, bmc],
@@ -110,9 +114,11 @@ export class FenceOperator {
 
   /** Whether one of the node's fence levels can give a proof: the BMC that really feeds its host, or a watchdog that is not virtual. */
   #canProve(node: string): boolean {
-    const [{ rows }, machine] = [this.#scene, this.#machineOf(node)];
+    const { rows } = this.#scene;
+    const machine = this.#machineOf(node);
     if (machine === undefined) return false;
-    const [declared, agent] = [rows.get(fencings, node)?.row, rows.get(agents, node)?.row];
+    const declared = rows.get(fencings, node)?.row;
+    const agent = rows.get(agents, node)?.row;
     const hasWatchdog = machine.watchdog?.virtual === false && agent?.report !== null && agent?.vacated === false;
     const levels = (declared?.key === machine.simHost.key ? declared.levels : null) ?? [byWatchdog];
     return levels.some((level) => (level.type === "redfish" ? level.url === bmcOf(machine.simHost).url : hasWatchdog));

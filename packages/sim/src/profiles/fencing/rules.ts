@@ -22,11 +22,13 @@ export class FenceRules {
   readonly #pending = new Set<string>();
 
   constructor(scene: Scene, machines: readonly Machine[]) {
-    [this.#scene, this.#machines] = [scene, machines];
+    this.#scene = scene;
+    this.#machines = machines;
   }
 
   committed(event: FenceEvent, entry: readonly FenceEvent[]): void {
-    const [{ rows, cluster }, { id, type }] = [this.#scene, event];
+    const { rows, cluster } = this.#scene;
+    const { id, type } = event;
     const orders = this.#orders.get(id) ?? [];
     for (const order of orders) order.withdrawnAt = Math.min(order.withdrawnAt, cluster.world.now);
     if (type === "FenceLevelStarted" || type === "FencePowerOffOrdered") this.#acts(id);
@@ -42,7 +44,8 @@ export class FenceRules {
   }
 
   switchesOff(node: string): void {
-    const [{ now }, orders] = [this.#scene.cluster.world, this.#orders.get(node) ?? []];
+    const { now } = this.#scene.cluster.world;
+    const orders = this.#orders.get(node) ?? [];
     const openOrders = orders.filter(({ withdrawnAt }) => now <= withdrawnAt + crossingMs);
     hold(openOrders.length > 0, "no power-off without a standing order", () => `${node} has ${JSON.stringify(orders)}`);
     this.#orders.set(node, openOrders.slice(1));
@@ -57,7 +60,8 @@ export class FenceRules {
   }
 
   #proven(node: string, by: string): void {
-    const [programs, boot] = [this.#machineOf(node)?.programs, this.#boots.get(node)];
+    const programs = this.#machineOf(node)?.programs;
+    const boot = this.#boots.get(node);
     const singletons = (by === "lease" ? programs?.leased : programs?.singletons) ?? [];
     if (by === "lease" && programs?.singletons.length !== 0) this.#scene.count("outlastedProofs");
     hold(singletons.length === 0, "a proof is true", () => `${node} is proven by ${by}, and has ${idsOf(singletons)}`);
@@ -72,7 +76,8 @@ export class FenceRules {
 
   #closedUnproven(node: string): void {
     const { rows } = this.#scene;
-    const [fence, agent] = [rows.get(fences, node)?.row, rows.get(agents, node)?.row];
+    const fence = rows.get(fences, node)?.row;
+    const agent = rows.get(agents, node)?.row;
     if (fence?.incarnation !== (agent?.incarnation ?? null) || fence.closed === "recovered") return;
     const isNeeded = fence.cause === "operator" || (isSilent(agent) && strandedOn(rows, node).length > 0);
     hold(!isNeeded, "no fence is dropped", () => `that of ${node} closes as ${fence.closed}`);

@@ -47,7 +47,7 @@ export class Host implements HostSystem {
   note: Trial | null = null;
   /** Since when it hangs, in the world's time. */
   hangsSince: number | null = null;
-  readonly #p: HostParts;
+  readonly #parts: HostParts;
   readonly #draw: Stream;
   readonly #timers = new Map<string, "armed" | "disarmed" | "fired">();
   #previous: string | null = null;
@@ -58,15 +58,15 @@ export class Host implements HostSystem {
   #hasAgent = true;
 
   /** In its first boot. */
-  constructor(simHost: SimHost, p: HostParts) {
-    [this.simHost, this.#p, this.#draw] = [simHost, p, p.scene.cluster.stream(`rollouts/host ${simHost.label}`)];
-    this.member = p.scene.cluster.nodes.find(({ name }) => name === simHost.name);
+  constructor(simHost: SimHost, parts: HostParts) {
+    [this.simHost, this.#parts, this.#draw] = [simHost, parts, parts.scene.cluster.stream(`rollouts/host ${simHost.label}`)];
+    this.member = parts.scene.cluster.nodes.find(({ name }) => name === simHost.name);
     simHost.system = this;
     this.boots();
   }
 
   get fault(): SystemFault | undefined {
-    return this.running === this.confirmed ? undefined : this.#p.systems.faultOn(this.simHost.label, this.running);
+    return this.running === this.confirmed ? undefined : this.#parts.systems.faultOn(this.simHost.label, this.running);
   }
 
   get canDial(): boolean {
@@ -87,10 +87,10 @@ export class Host implements HostSystem {
     if (this.#boot === simHost.boot) return this.#hasAgent;
     [this.#boot, this.#bootedAt, this.next] = [simHost.boot, simHost.now(), null];
     simHost.kernel.onDeath(() => this.#losesPower());
-    const fault = trial === null ? undefined : this.#p.systems.faultOn(simHost.label, trial.system.id);
-    if (fault !== undefined) this.#p.scene.count(`boots.${fault}`);
+    const fault = trial === null ? undefined : this.#parts.systems.faultOn(simHost.label, trial.system.id);
+    if (fault !== undefined) this.#parts.scene.count(`boots.${fault}`);
     if (trial !== null && fault !== "ignored") this.#run(trial);
-    if (fault === "hangs") this.hangsSince = this.#p.scene.cluster.world.now;
+    if (fault === "hangs") this.hangsSince = this.#parts.scene.cluster.world.now;
     else if (fault === "panics") simHost.at(simHost.now() + 1_000, () => this.reset("panics"));
     else if (trial !== null) simHost.at(simHost.now() + trial.confirmWithinMs, () => this.#watchdog(trial));
     this.#hasAgent = fault !== "hangs" && fault !== "panics";
@@ -116,28 +116,31 @@ export class Host implements HostSystem {
   }
 
   #run(order: RolloutOrder): void {
-    [this.running, this.#hasStarted] = [order.system.id, true];
-    this.#p.onTrial(this, order);
+    this.running = order.system.id;
+    this.#hasStarted = true;
+    this.#parts.onTrial(this, order);
   }
 
   #watchdog({ system }: RolloutOrder): void {
     if (this.running !== system.id || this.confirmed === system.id) return;
-    this.#p.scene.count("watchdogResets");
+    this.#parts.scene.count("watchdogResets");
     this.reset("is reset by the trial's watchdog");
   }
 
   #losesPower(): void {
-    [this.running, this.hangsSince] = [this.confirmed, null];
+    this.running = this.confirmed;
+    this.hangsSince = null;
     this.#timers.clear();
     // After the faults all members must run.
-    if (this.member === undefined || this.simHost.retired || !this.#p.scene.hasFaults) return;
-    this.#p.scene.count("membersDown");
+    if (this.member === undefined || this.simHost.retired || !this.#parts.scene.hasFaults) return;
+    this.#parts.scene.count("membersDown");
     this.member.crash("goes down with its host");
     this.member.isOn = false;
   }
 
   #ports(host: WorkHost): RolloutPorts {
-    const [{ simHost }, { world }] = [this, this.#p.scene.cluster];
+    const { simHost } = this;
+    const { world } = this.#parts.scene.cluster;
     const write: Write = async (change) => {
       let result: ReturnType<typeof change> | undefined;
       if (this.#maybeInterrupt()) return never;
@@ -172,7 +175,8 @@ export class Host implements HostSystem {
 
   /** Draws whether the host loses power or its agent is killed right now, and if so does it. The caller must then never return. */
   #maybeInterrupt(): boolean {
-    const [{ simHost }, { scene, plan }] = [this, this.#p];
+    const { simHost } = this;
+    const { scene, plan } = this.#parts;
     if (!scene.hasFaults || !this.#draw.chance(plan.powerCuts / 2)) return false;
     scene.count(`cuts.${isOpen(this.note) ? this.note.phase : "idle"}`);
     if (this.#draw.chance(0.7)) this.reset("loses power in a step");
@@ -195,7 +199,8 @@ export class Host implements HostSystem {
       check: async () => ({}),
       stage: async ({ system }, { signal }) => {
         await pause(clock, this.#draw.around(1_500), signal);
-        if (this.#p.systems.faultOn(this.simHost.label, system.id) === "corrupt") throw new Error("it does not have its digest");
+        if (this.#parts.systems.faultOn(this.simHost.label, system.id) === "corrupt")
+          throw new Error("it does not have its digest");
         return write(() => ({}));
       },
       activate: (order) =>
@@ -209,8 +214,9 @@ export class Host implements HostSystem {
       confirm: ({ system }) =>
         write(() => {
           if (this.confirmed === system.id) return;
-          this.#p.onConfirm(this);
-          [this.#previous, this.confirmed] = [this.confirmed, system.id];
+          this.#parts.onConfirm(this);
+          this.#previous = this.confirmed;
+          this.confirmed = system.id;
         }),
       revert: ({ activation }) =>
         write(() => {
@@ -223,11 +229,12 @@ export class Host implements HostSystem {
   }
 
   #timer(): TrialTimer {
-    const [{ simHost }, timers] = [this, this.#timers];
+    const { simHost } = this;
+    const timers = this.#timers;
     const fire = (key: string): void => {
       if (timers.get(key) !== "armed") return;
       simHost.tell("goes back by its timer");
-      this.#p.scene.count("timersFired");
+      this.#parts.scene.count("timersFired");
       timers.set(key, "fired");
       this.running = this.confirmed;
     };

@@ -39,7 +39,10 @@ export class RolloutOperator {
   readonly #drainingSince = new Map<string, number>();
 
   constructor(scene: Scene, plan: RolloutsPlan, systems: Systems, hosts: readonly Host[]) {
-    [this.#scene, this.#plan, this.#systems, this.#hosts] = [scene, plan, systems, hosts];
+    this.#scene = scene;
+    this.#plan = plan;
+    this.#systems = systems;
+    this.#hosts = hosts;
     this.#draw = scene.cluster.stream("rollouts/operator");
   }
 
@@ -50,7 +53,8 @@ export class RolloutOperator {
   }
 
   start(): void {
-    const [scene, draw] = [this.#scene, this.#draw];
+    const scene = this.#scene;
+    const draw = this.#draw;
     scene.repeat("rollout orders", this.#plan.ordersPerS, () => this.#order());
     scene.repeat("rollout answers", 0.2, () => {
       const state = scene.rows.get(rollouts, deploymentName)?.row.state;
@@ -62,7 +66,8 @@ export class RolloutOperator {
 
   /** Applies a fleet file with a new system, which starts a rollout. After the faults the system is good, and the policy quick. */
   deploy(): void {
-    const [{ rows, cluster, hasFaults }, draw] = [this.#scene, this.#draw];
+    const { rows, cluster, hasFaults } = this.#scene;
+    const draw = this.#draw;
     const lines = [
       `[host_deployments.${deploymentName}]`,
       this.#systems.build(hasFaults && draw.chance(this.#plan.badSystems)),
@@ -103,7 +108,9 @@ export class RolloutOperator {
 
   /** Gives a random order, whether or not it makes sense in the rollout's state. */
   #order(): void {
-    const [{ cluster, rows }, draw, id] = [this.#scene, this.#draw, this.operation?.id];
+    const { cluster, rows } = this.#scene;
+    const draw = this.#draw;
+    const id = this.operation?.id;
     if (id === undefined || draw.chance(0.25)) return this.deploy();
     const any = draw.pick([...rows.all(operations)].map((each) => each.id).toSorted());
     cluster.order(
@@ -120,7 +127,8 @@ export class RolloutOperator {
 
   /** Reacts at random to a rollout that has stopped. */
   #answer(): void {
-    const [draw, id] = [this.#draw, this.operation?.id];
+    const draw = this.#draw;
+    const id = this.operation?.id;
     if (id === undefined || draw.chance(0.4)) return this.deploy();
     this.#scene.cluster.order(
       draw.pick<Command>([
@@ -136,7 +144,8 @@ export class RolloutOperator {
 
   /** Approves and resumes the open rollout. After the faults it also frees drains that are stuck (see `drainMs`). */
   #unblock(): void {
-    const [{ rows, cluster, hasFaults }, { operation }] = [this.#scene, this];
+    const { rows, cluster, hasFaults } = this.#scene;
+    const { operation } = this;
     if (operation?.row.ended !== null) return;
     const { id, row } = operation;
     if (row.policy.approval && row.approved === null) cluster.order(verbs.ApproveOperation.of(id, { digest: row.digest }));

@@ -31,8 +31,10 @@ export class Rollouts {
   /** Call it after the fences are set up, since it wraps their devices, and before the first member starts. */
   constructor(workloads: Workloads, plan: RolloutsPlan) {
     const { cluster } = workloads.scene;
-    const [scene, systems] = [new Scene(cluster, workloads.scene.plan), new Systems(cluster.plan.seed)];
-    [this.#scene, this.#workloads] = [scene, workloads];
+    const scene = new Scene(cluster, workloads.scene.plan);
+    const systems = new Systems(cluster.plan.seed);
+    this.#scene = scene;
+    this.#workloads = workloads;
     this.#rules = new RolloutRules(scene, this.#hosts);
     this.#operator = new RolloutOperator(scene, plan, systems, this.#hosts);
     this.#parts = {
@@ -102,7 +104,8 @@ export class Rollouts {
 
   /** The rollout in progress and its targets, in words. Empty when there is none. */
   #underWay(): readonly string[] {
-    const [{ rows }, id] = [this.#scene, this.#operator.operation?.id ?? ""];
+    const { rows } = this.#scene;
+    const id = this.#operator.operation?.id ?? "";
     const state = rows.get(rollouts, deploymentName)?.row.state;
     if (state !== "requested" && state !== "rolling") return [];
     return [`${id} is ${state}`, ...targetsOf(rows, id).map((one) => `${one.node} is ${one.state} after ${one.step}`)];

@@ -28,7 +28,8 @@ export const findHost = (rows: World, hosts: readonly Host[], node: string): Hos
 
 /** The operation whose drain the node is in. */
 function findDrainer(rows: World, node: string): string | undefined {
-  const [agent, member] = [rows.get(agents, node)?.row, rows.get(members, node)?.row];
+  const agent = rows.get(agents, node)?.row;
+  const member = rows.get(members, node)?.row;
   const { duty, reason = "" } = (agent?.revoked === false && !agent.left ? (member ?? agent) : undefined) ?? {};
   return duty === "draining" || duty === "decommissioned" ? /^operation (\w+)$/.exec(reason)?.[1] : undefined;
 }
@@ -50,7 +51,8 @@ export class RolloutRules {
   #mayStart = false;
 
   constructor(scene: Scene, hosts: readonly Host[]) {
-    [this.#scene, this.#hosts] = [scene, hosts];
+    this.#scene = scene;
+    this.#hosts = hosts;
   }
 
   committed(all: readonly DomainEvent[]): void {
@@ -71,7 +73,8 @@ export class RolloutRules {
 
   /** Called when a new system has just begun to run. Checks the number of hosts on trial now, and later that this trial has ended in time. */
   onTrial(host: Host, { system, confirmWithinMs }: RolloutOrder): void {
-    const [{ rows, cluster }, { simHost, note }] = [this.#scene, host];
+    const { rows, cluster } = this.#scene;
+    const { simHost, note } = host;
     const operation = note?.operation ?? "";
     const usesBudget = (other: Host): boolean =>
       other.isOnTrial &&
@@ -117,8 +120,10 @@ export class RolloutRules {
   }
 
   #stepBegun(id: string, step: string, unavailable: readonly string[]): void {
-    const [{ rows }, { operation, node, wave }] = [this.#scene, this.#target(id)];
-    const [{ policy, approved }, all] = [this.#operation(operation), targetsOf(rows, operation)];
+    const { rows } = this.#scene;
+    const { operation, node, wave } = this.#target(id);
+    const { policy, approved } = this.#operation(operation);
+    const all = targetsOf(rows, operation);
     // This is the target's first step, with which it begins to use the budget.
     const begins = !this.#active.includes(id);
     if (begins || step === "trial") {

@@ -54,7 +54,8 @@ export class Computer {
   powerOff(why: string): void {
     this.#lab.scene.cluster.world.tell(this.label, why);
     this.#process.die();
-    [this.#process, this.runs] = [new Process(this.label), null];
+    this.#process = new Process(this.label);
+    this.runs = null;
   }
 
   /**
@@ -136,7 +137,8 @@ export class Computer {
     const { scene, wires } = this.#lab;
     const file = this.box.system?.file;
     if (file !== undefined && file.system !== wrongSystem) this.booted.add(file.plan);
-    const [{ world, nodes }, process] = [scene.cluster, this.#process];
+    const { world, nodes } = scene.cluster;
+    const process = this.#process;
     const addresses = nodes.map(({ name }) => agentAddressOf(addressOf(name)));
     const obey = (): void => void this.#after(this.#draw.around(2_000), () => this.reboot("obeys its order", "installer"));
     bootFakeSystem(this.box, addresses, obey, {

@@ -80,7 +80,8 @@ export class Machines {
       duplicate.isScrapped = true;
       duplicate.powerOff("is scrapped");
     }
-    [this.#lab.token, this.#lab.uses] = ["second image", 100];
+    this.#lab.token = "second image";
+    this.#lab.uses = 100;
     // What a scrapped computer had begun ends only by its deadline of 30 minutes, so the clocks are set past that now and then.
     const isTimeToJump = every(100_000, cluster.world, () => true);
     await must("an operator who follows the hints gets every computer active", () => {

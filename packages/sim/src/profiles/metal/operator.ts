@@ -73,7 +73,8 @@ export function operate({ scene, plan }: Lab): void {
     const all = [...scene.rows.all(machines)].toSorted((a, b) => (a.id < b.id ? -1 : 1));
     if (all.length === 0) return;
     const { id, row } = draw.pick(all);
-    const [node, force] = [row.assignment?.node ?? id, draw.chance(0.3) ? forced : {}];
+    const node = row.assignment?.node ?? id;
+    const force = draw.chance(0.3) ? forced : {};
     const rare = [
       verbs.RetireMachine.of(id, { ...force, keepDisks: draw.chance(0.5), reason: "sold" }),
       verbs.FailMachine.of(id, { reason: "it smokes" }),

@@ -58,7 +58,8 @@ export class MachineRules {
   readonly #tokens = new Map<string, { left: number; readonly expires: number }>();
 
   constructor(plan: MachinesPlan, computers: readonly Computer[]) {
-    [this.#plan, this.#computers] = [plan, computers];
+    this.#plan = plan;
+    this.#computers = computers;
   }
 
   /** An installer presents its token. Each boot derives the token from its own key, so one from an earlier boot shows as never issued. */
@@ -95,7 +96,8 @@ export class MachineRules {
     { id, identity, token: tokenId }: Extract<MachineEvent, { type: "MachineDiscovered" }>,
     { at }: EventContext,
   ): void {
-    const [token, key] = [this.#tokens.get(tokenId), JSON.stringify(identity)];
+    const token = this.#tokens.get(tokenId);
+    const key = JSON.stringify(identity);
     hold(token !== undefined && token.left-- > 0 && at < token.expires, "a token enrolls within its limits", () => id);
     hold(!this.#stories.has(this.#identities.get(key) ?? ""), "a computer is one machine", () => `${id} is ${key} again`);
     this.#identities.set(key, id);
@@ -140,7 +142,8 @@ export class MachineRules {
   }
 
   #planned(story: Story, plan: Plan, isByOperator: boolean): void {
-    const [{ machine, digest }, agent] = [plan, this.#agents.get(story.node)];
+    const { machine, digest } = plan;
+    const agent = this.#agents.get(story.node);
     const isNamed = plan.wipes.every(({ id }) => story.consented.includes(id));
     hold(!this.#plans.has(digest), once, () => `${machine} gets ${digest} again`);
     hold(isNamed || story.serves === null, consent, () => `${machine} has served, and no operator has named its disks`);

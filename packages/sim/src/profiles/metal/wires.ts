@@ -24,7 +24,9 @@ export class Wires {
 
   /** Before the first member starts. */
   constructor(scene: Scene, callFaults: number, hubs = new Hubs(scene)) {
-    [this.#scene, this.#hubs, this.#faults] = [scene, hubs, callFaults];
+    this.#scene = scene;
+    this.#hubs = hubs;
+    this.#faults = callFaults;
     this.#draw = scene.cluster.stream("machines/wires");
   }
 

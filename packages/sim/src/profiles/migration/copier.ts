@@ -20,11 +20,13 @@ const noMirror = (): Promise<never> => Promise.reject(new Error("the simulator h
 export class SimCopier implements Copier {
   readonly #host: Hypervisor;
   readonly #process: WorkHost;
-  readonly #p: HypervisorParts;
+  readonly #parts: HypervisorParts;
   readonly #draw: Stream;
 
   constructor(host: Hypervisor, process: WorkHost, parts: HypervisorParts) {
-    [this.#host, this.#process, this.#p] = [host, process, parts];
+    this.#host = host;
+    this.#process = process;
+    this.#parts = parts;
     this.#draw = parts.scene.cluster.stream(`migrations/copier ${host.machine.simHost.label}`);
   }
 
@@ -40,7 +42,9 @@ export class SimCopier implements Copier {
   }
 
   async send(move: Move, { isLast, onProgress }: Pass, signal: AbortSignal): Promise<void> {
-    const [listener, own, { scene }] = [await this.#reach(move, signal), this.#dataOf(move), this.#p];
+    const listener = await this.#reach(move, signal);
+    const own = this.#dataOf(move);
+    const { scene } = this.#parts;
     const { disks, machine } = listener.host;
     const copy = disks.get(idOf(move)) ?? { history: null, writes: 0, incoming: null, filling: move.id };
     if (copy.filling !== move.id || copy.complete === move.id) throw new Error("the node has other data of the volume");
@@ -48,11 +52,11 @@ export class SimCopier implements Copier {
     machine.volumes.add(idOf(move));
     const { history, writes } = own;
     for (const guest of this.#host.guests) guest.write();
-    this.#p.onStage(move.id, isLast ? "lastPass" : "pass");
+    this.#parts.onStage(move.id, isLast ? "lastPass" : "pass");
     onProgress({ stage: "copy", totalBytes: 2 ** 30, remainingBytes: 2 ** 29, bytesPerSecond: 2 ** 27 });
     await this.#wait(isLast ? 200 : 1_000);
     if ((await this.#reach(move, signal)) !== listener) throw new Error("the connection broke off");
-    const isFlipped = isLast && scene.hasFaults && this.#draw.chance(this.#p.plan.stageFaults / 2);
+    const isFlipped = isLast && scene.hasFaults && this.#draw.chance(this.#parts.plan.stageFaults / 2);
     if (isFlipped) scene.count("flippedBytes");
     Object.assign(copy, { history, writes: isFlipped ? -1 : writes }, isLast && { complete: move.id });
     if (isLast) listener.onComplete();
@@ -68,7 +72,8 @@ export class SimCopier implements Copier {
   async receive(move: Move, onListening: (endpoint: MoveEndpoint) => void, signal: AbortSignal): Promise<void> {
     await this.#wait(2);
     signal.throwIfAborted();
-    const [{ promise, resolve, reject }, { listeners }] = [Promise.withResolvers<void>(), this.#p];
+    const { promise, resolve, reject } = Promise.withResolvers<void>();
+    const { listeners } = this.#parts;
     const listener = { host: this.#host, onComplete: () => void this.#process.clock.after(1, resolve) };
     const end = (): void => void (listeners.get(move.id) === listener && listeners.delete(move.id));
     listeners.set(move.id, listener);
@@ -94,21 +99,21 @@ export class SimCopier implements Copier {
   async seal(move: Move, _role: MoveRole, signal: AbortSignal): Promise<string> {
     await this.#wait(50);
     signal.throwIfAborted();
-    this.#p.onStage(move.id, "sealed");
+    this.#parts.onStage(move.id, "sealed");
     return (this.#dataOf(move).sealed = digestOf(this.#dataOf(move)));
   }
 
   async verify(move: Move, role: MoveRole): Promise<string> {
     await this.#wait(2_000);
     const disk = this.#dataOf(move);
-    this.#p.verifications.add(`${move.id} ${role}`);
+    this.#parts.verifications.add(`${move.id} ${role}`);
     return role === "source" ? digestOf(disk) : (disk.sealed ?? "");
   }
 
   discard(move: Move, role: MoveRole): Promise<void> {
     return this.#process.write(() => {
       if (this.#diskOf(move)?.[role === "source" ? "closed" : "filling"] !== move.id) return;
-      if (role === "source") this.#p.beforeDiscard(move.id, idOf(move));
+      if (role === "source") this.#parts.beforeDiscard(move.id, idOf(move));
       this.#host.deleteDisk(idOf(move));
     });
   }
@@ -124,7 +129,8 @@ export class SimCopier implements Copier {
   async #reach(move: Move, signal: AbortSignal): Promise<Listener> {
     await this.#wait(3);
     signal.throwIfAborted();
-    const [listener, { now }] = [this.#p.listeners.get(move.id), this.#p.scene.cluster.world];
+    const listener = this.#parts.listeners.get(move.id);
+    const { now } = this.#parts.scene.cluster.world;
     const isAway = ({ machine: { simHost } }: Hypervisor): boolean =>
       simHost.process?.paused !== false || Math.max(simHost.cutUntil.in, simHost.cutUntil.out) > now;
     if (listener === undefined || [listener.host, this.#host].some(isAway)) throw new Unreachable("the target does not answer");

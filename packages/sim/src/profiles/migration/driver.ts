@@ -15,11 +15,13 @@ const progress = { totalBytes: 2 ** 30, bytesPerSecond: 2 ** 27, throttlePercent
 export class SimDriver implements MigrationDriver {
   readonly #host: Hypervisor;
   readonly #process: WorkHost;
-  readonly #p: HypervisorParts;
+  readonly #parts: HypervisorParts;
   readonly #draw: Stream;
 
   constructor(host: Hypervisor, process: WorkHost, parts: HypervisorParts) {
-    [this.#host, this.#process, this.#p] = [host, process, parts];
+    this.#host = host;
+    this.#process = process;
+    this.#parts = parts;
     this.#draw = parts.scene.cluster.stream(`migrations/qemu ${host.machine.simHost.label}`);
   }
 
@@ -38,7 +40,7 @@ export class SimDriver implements MigrationDriver {
     return this.#process.write(() => {
       const disk = this.#host.disks.get(id);
       if (disk !== undefined) disk.closed = migration;
-      this.#p.scene.count("keptCopies");
+      this.#parts.scene.count("keptCopies");
     });
   }
 
@@ -53,9 +55,10 @@ export class SimDriver implements MigrationDriver {
   }
 
   async send(task: Task, departure: Departure): Promise<never> {
-    const [guest, { migration, signal }] = [await this.#ask(task), departure];
+    const guest = await this.#ask(task);
+    const { migration, signal } = departure;
     signal.throwIfAborted();
-    const link = this.#p.links.get(migration);
+    const link = this.#parts.links.get(migration);
     if (link === undefined || link.isBroken) throw new Error("the target refuses the connection");
     const broken = link.join(this.#host.machine.simHost, this.#process.clock, signal);
     const ended = Promise.race([broken, this.#untilEnd(guest, signal)]);
@@ -66,17 +69,18 @@ export class SimDriver implements MigrationDriver {
   async receive(task: Task, { migration, view, signal, onPrepared, onReceived }: Reception): Promise<never> {
     const guest = await this.#ask(task);
     signal.throwIfAborted();
-    const [link, ended] = [new Link(this.#p.scene, guest), this.#untilEnd(guest, signal)];
+    const link = new Link(this.#parts.scene, guest);
+    const ended = this.#untilEnd(guest, signal);
     const broken = link.join(this.#host.machine.simHost, this.#process.clock, signal);
     const receive = async (): Promise<void> => {
-      this.#p.links.set(migration, link);
+      this.#parts.links.set(migration, link);
       onPrepared({ host: task.host, port: 1 }, () => undefined);
-      this.#p.onStage(migration, "prepared");
+      this.#parts.onStage(migration, "prepared");
       await Promise.race([link.sent.promise, broken]);
       // The sync of its disks.
       await this.#process.write(() => undefined);
       onReceived(view.limits.verify && this.#readDisk(guest, `${migration} target`));
-      this.#p.onStage(migration, "received");
+      this.#parts.onStage(migration, "received");
     };
     await Promise.race([receive(), ended]);
     return ended;
@@ -96,22 +100,22 @@ export class SimDriver implements MigrationDriver {
     };
     for (const stage of ["disks", "memory"] as const) {
       link.carriesMemory = stage === "memory";
-      this.#p.onStage(migration, stage);
+      this.#parts.onStage(migration, stage);
       onProgress({ ...progress, stage, remainingBytes: progress.totalBytes });
       await pass(this.#draw.pick([200, 2_000]));
       mirror();
       guest.write();
     }
     guest.enter("pre-switchover");
-    this.#p.onStage(migration, "switchover");
+    this.#parts.onStage(migration, "switchover");
     await pass(5);
     onSwitchover();
     mirror();
     if (view.limits.verify) {
       // A real source would give up by itself. This one leaves it to the log.
-      if (this.#p.scene.hasFaults && this.#draw.chance(this.#p.plan.stageFaults)) {
+      if (this.#parts.scene.hasFaults && this.#draw.chance(this.#parts.plan.stageFaults)) {
         link.target.disk.writes = -1;
-        this.#p.scene.count("flippedInMirrors");
+        this.#parts.scene.count("flippedInMirrors");
       }
       onChecksum(this.#readDisk(guest, `${migration} source`));
     }
@@ -119,19 +123,20 @@ export class SimDriver implements MigrationDriver {
     this.#sendRest(guest, link);
     while (guest.state === "device") await pass(20);
     if (guest.state !== "postmigrate") throw new Error("QEMU could not send the memory");
-    this.#p.onStage(migration, "sent");
+    this.#parts.onStage(migration, "sent");
     await pass(2);
     link.reportSent();
   }
 
   #readDisk({ disk }: Guest, side: string): string {
-    this.#p.verifications.add(side);
+    this.#parts.verifications.add(side);
     return digestOf(disk);
   }
 
   /** QEMU does this without its agent. If its last write fails, it continues the guest, although all may have arrived. */
   #sendRest(guest: Guest, link: Link): void {
-    const [{ simHost }, { scene, plan }] = [guest.machine, this.#p];
+    const { simHost } = guest.machine;
+    const { scene, plan } = this.#parts;
     simHost.at(simHost.now() + (link.isStalled ? stalledPollMs : this.#draw.around(20)), () => {
       if (guest.state !== "device" || link.isBroken) return guest.state === "device" && guest.enter("running");
       if (link.isStalled) return this.#sendRest(guest, link);

@@ -22,7 +22,8 @@ export function strike(scene: Scene, plan: MigrationsPlan, hosts: readonly Hyper
   const draw = cluster.stream("migrations/faults");
   if (!draw.chance(plan.stageFaults * (inPause.includes(stage) ? 1 : 0.2))) return;
   cluster.world.after(draw.around(draw.pick([1, 30])), null, "migration", () => {
-    const [kind, role] = [draw.pick(kinds), draw.pick(["source", "target"] as const)];
+    const kind = draw.pick(kinds);
+    const role = draw.pick(["source", "target"] as const);
     const party = (scene.rows.get(migrations, migration) ?? scene.rows.get(volumeMigrations, migration))?.row[role];
     const host = hosts.find(({ machine }) => machine.simHost.key === party?.key);
     if (!scene.hasFaults || party === undefined || host?.machine.simHost.process?.paused !== false) return;

@@ -38,7 +38,11 @@ export class Guest {
   readonly #beforeRun: (guest: Guest) => void;
 
   constructor(machine: Machine, program: Program, volume: string, disk: Disk, beforeRun: (guest: Guest) => void) {
-    [this.machine, this.program, this.volume, this.disk, this.#beforeRun] = [machine, program, volume, disk, beforeRun];
+    this.machine = machine;
+    this.program = program;
+    this.volume = volume;
+    this.disk = disk;
+    this.#beforeRun = beforeRun;
     this.memory = program.task.incoming === undefined ? disk.writes : -1;
     program.isPaused = true;
   }
@@ -56,7 +60,8 @@ export class Guest {
     if (this.state === "gone" || this.state === state) return;
     this.write();
     if (state === "running") this.#beforeRun(this);
-    [this.#state, this.program.isPaused] = [state, state !== "running"];
+    this.program.isPaused = state !== "running";
+    this.#state = state;
     this.machine.simHost.tell(`has ${this.program.task.id} ${state}`);
     this.write();
   }

@@ -40,10 +40,11 @@ export class Hypervisor {
   /** By placement, like the guests. */
   readonly notes = new Map<string, string>();
   readonly #guests = new Map<string, Guest>();
-  readonly #p: HypervisorParts;
+  readonly #parts: HypervisorParts;
 
   constructor(machine: Machine, parts: HypervisorParts) {
-    [this.machine, this.#p] = [machine, parts];
+    this.machine = machine;
+    this.#parts = parts;
     machine.programs.onStart = (program) => {
       const [volume = ""] = volumeIdsOf(program.task);
       const guest = new Guest(machine, program, volume, this.disks.get(volume) ?? blank(null), parts.beforeRun);
@@ -63,7 +64,7 @@ export class Hypervisor {
     this.machine.simHost.tell(`deletes ${id}`);
     this.disks.delete(id);
     this.machine.volumes.delete(id);
-    this.#p.onDeleted();
+    this.#parts.onDeleted();
   }
 
   /** Joins migrations and supervisor as `NodeWork` does. */
@@ -74,12 +75,12 @@ export class Hypervisor {
       migrations.tasksChanged();
       moves.obey(orders);
     };
-    const moves = new Moves({ ...process, node: machine.simHost.name, copier: new SimCopier(this, process, this.#p) });
+    const moves = new Moves({ ...process, node: machine.simHost.name, copier: new SimCopier(this, process, this.#parts) });
     const migrations = new LazyMigrations(
       {
         ...process,
         node: machine.simHost.name,
-        load: async (ports) => new Migrations({ ...ports, driver: new SimDriver(this, process, this.#p) }),
+        load: async (ports) => new Migrations({ ...ports, driver: new SimDriver(this, process, this.#parts) }),
         inherited: new Set([...machine.records.values()].filter(isLaunched).map(({ id }) => id)),
         tasks: () => machine.supervisor?.tasks ?? [],
         recordOf: (id) => machine.supervisor?.recordOf(id),
@@ -112,9 +113,11 @@ export class Hypervisor {
 
   /** The rules of `attachVolumes`. */
   #attach(assignment: NodeAssignment): void {
-    const [{ incoming, arrival }, { view }] = [assignment, this.machine.simHost.disk];
+    const { incoming, arrival } = assignment;
+    const { view } = this.machine.simHost.disk;
     for (const id of volumeIdsOf(assignment)) {
-      const [disk, order] = [this.disks.get(id), view && volumesInView.get(view, id)];
+      const disk = this.disks.get(id);
+      const order = view && volumesInView.get(view, id);
       if (incoming === undefined && order?.used === true && disk === undefined) throw new Error(`the data of ${id} is missing`);
       if (incoming !== undefined && disk !== undefined && disk.incoming !== incoming.migration)
         throw new Error(`the node has other data of ${id}`);

@@ -14,7 +14,8 @@ export class Link {
   readonly #ends: { readonly simHost: SimHost; readonly clock: WorkHost["clock"]; readonly fail: (error: Error) => void }[] = [];
 
   constructor(scene: Scene, target: Guest) {
-    [this.#scene, this.target] = [scene, target];
+    this.#scene = scene;
+    this.target = target;
   }
 
   get isStalled(): boolean {

@@ -89,7 +89,8 @@ export class Migrations {
   }
 
   #committed(event: DomainEvent, index: number): void {
-    const [{ type, id }, scene] = [event, this.#scene];
+    const { type, id } = event;
+    const scene = this.#scene;
     const detail = [event["role"], (event["state"] as { state?: string } | undefined)?.state, event["as"], event["why"]];
     scene.cluster.world.tell("log", `${index} ${type} ${id} ${(detail.filter(Boolean) as string[]).join(" ")}`);
     scene.count(type);

@@ -37,14 +37,16 @@ export function operate(scene: Scene, { machines, migrationsPerS, ordersPerS }: 
   const some = <T>(all: readonly T[]): readonly T[] => (all.length === 0 ? [] : [draw.pick(all)]);
   const send = (commands: readonly Command[]): void => commands.forEach((command) => cluster.order(command));
   scene.repeat("migrations", migrationsPerS, () => {
-    const [id, to] = [scene.count("requests").toString(16).padStart(8, "0"), some(scene.agentRows)[0]?.id];
+    const id = scene.count("requests").toString(16).padStart(8, "0");
+    const to = some(scene.agentRows)[0]?.id;
     const chosen = draw.chance(0.3) && to !== undefined ? { to } : {};
     send(some(placed(scene.rows, wanted)).map((one) => MigrateInstance.of(id, { placement: one.id, ...chosen })));
   });
   const database = { ...drawTemplate(draw), volumes: [{ ...localVolume, path: "data" }] };
   insist(cluster, DeclareWorkload.of("db", { spec: specOf({ replicas: 1 }, database) }));
   scene.repeat("volume migrations", migrationsPerS / 4, () => {
-    const [id, [name = "db"]] = [scene.count("requests").toString(16).padStart(8, "0"), draw.chance(0.2) ? some(names) : []];
+    const id = scene.count("requests").toString(16).padStart(8, "0");
+    const [name = "db"] = draw.chance(0.2) ? some(names) : [];
     cluster.order(MigrateVolume.of(id, { volume: `${name}.0.data`, cold: draw.chance(0.3), keepMs: draw.pick([0, 5_000]) }));
   });
   const orders: readonly ((name: string) => void)[] = [

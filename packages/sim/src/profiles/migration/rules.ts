@@ -23,7 +23,8 @@ export class MigrationRules {
   readonly #excused = new Set<string>();
 
   constructor(scene: Scene, hosts: readonly Hypervisor[]) {
-    [this.#scene, this.#hosts] = [scene, hosts];
+    this.#scene = scene;
+    this.#hosts = hosts;
   }
 
   /** Before a guest boots or continues. */
@@ -44,7 +45,8 @@ export class MigrationRules {
   committed(events: readonly DomainEvent[]): void {
     for (const { type, id } of events) {
       if (type === "VolumeMigrationDisputed") this.#excused.add(id);
-      const [history, host] = [this.#histories.get(id), this.#boundHost(id)];
+      const history = this.#histories.get(id);
+      const host = this.#boundHost(id);
       if (type === "VolumeMigrated" && history !== undefined && host !== undefined) history.home = host.machine;
     }
     this.checkBindings();
@@ -116,7 +118,8 @@ export class MigrationRules {
 
   /** A guest may begin on a blank disk only if there is no data, or that was lost with its host. */
   #beginHistory({ machine, volume, label, disk }: Guest): History {
-    const [earlier, history] = [this.#histories.get(volume), { writes: 0, home: machine, writer: machine }];
+    const earlier = this.#histories.get(volume);
+    const history = { writes: 0, home: machine, writer: machine };
     if (this.#isGone(machine) && disk.incoming === null) return history;
     const isFirst = disk.incoming === null && (earlier === undefined || this.#isGone(earlier.home));
     hold(isFirst, "a running guest has all its writes", () => `${label} has none of ${earlier?.writes}`);

@@ -10,7 +10,9 @@ import type { Telemetry } from "./telemetry.ts";
 export const cpuRule = { forMs: 15_000, clearMs: 5_000 };
 export const receiverSeverities = { all: "warning", night: "critical" } as const;
 /** The default CPU thresholds. `well` is the warning threshold minus its hysteresis band: below it an alert resolves. */
-const [warning, critical, well] = [75, 90, 70];
+const warning = 75;
+const critical = 90;
+const well = 70;
 
 /** One alert's past. `firings` are the indexes of the entries that call for a "firing" message, and `ends` those that resolved it. */
 interface History {
@@ -45,7 +47,8 @@ export class AlertRules {
   readonly #told = new Map<string, Told[]>();
 
   constructor(scene: Scene, telemetry: Telemetry) {
-    [this.#scene, this.#telemetry] = [scene, telemetry];
+    this.#scene = scene;
+    this.#telemetry = telemetry;
   }
 
   committed(events: readonly DomainEvent[], index: number): void {
@@ -101,8 +104,14 @@ export class AlertRules {
     const isWorse =
       type === "AlertRaised" || (type === "AlertChanged" && history.severity === "warning" && severity === "critical");
     const isNotifiable = isWorse || (type === "AlertUnsilenced" && !history.isAcknowledged);
-    if (type === "AlertRaised") [history.raisedAt, history.isSilenced] = [this.#scene.cluster.world.now, silenced === true];
-    if (type === "AlertSilenced") [history.isSilenced, history.due] = [true, {}];
+    if (type === "AlertRaised") {
+      history.raisedAt = this.#scene.cluster.world.now;
+      history.isSilenced = silenced === true;
+    }
+    if (type === "AlertSilenced") {
+      history.isSilenced = true;
+      history.due = {};
+    }
     if (type === "AlertUnsilenced") history.isSilenced = false;
     if (type === "AlertAcknowledged" || isWorse) history.isAcknowledged = !isWorse;
     if (type === "AlertResolved") history.ends.push(index);

@@ -20,8 +20,10 @@ export class Outages {
   readonly #rules: OutageRules;
 
   constructor({ scene, machines }: Workloads, deployments: Deployments, plan: OutagesPlan) {
-    [this.#scene, this.#plan] = [new Scene(scene.cluster, scene.plan), plan];
-    [this.#machines, this.#deployments] = [machines, deployments];
+    this.#scene = new Scene(scene.cluster, scene.plan);
+    this.#plan = plan;
+    this.#machines = machines;
+    this.#deployments = deployments;
     this.#rules = new OutageRules(this.#scene, this.#sites, machines, deployments.proxies);
   }
 

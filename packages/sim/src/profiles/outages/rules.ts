@@ -46,7 +46,10 @@ export class OutageRules {
   #listening = new Map<string, Program>();
 
   constructor(scene: Scene, sites: readonly Site[], machines: readonly Machine[], proxies: readonly Proxy[]) {
-    [this.#scene, this.#sites, this.#machines, this.#proxies] = [scene, sites, machines, proxies];
+    this.#scene = scene;
+    this.#sites = sites;
+    this.#machines = machines;
+    this.#proxies = proxies;
   }
 
   /** Call it every second. */
@@ -108,7 +111,8 @@ export class OutageRules {
     if (orders?.carries !== true || own?.closing !== false || isSlow) return [];
     const isAlone = orders.leaseUntil <= simHost.now();
     return Object.entries(readById(orders.view, routingsInView)).map(([name, routing]) => {
-      const [listed, routed] = [weighted(routing), weighted(routings[name])];
+      const listed = weighted(routing);
+      const routed = weighted(routings[name]);
       if (isAlone && routed.some((one) => this.#isHealthy(one))) this.#scene.count("secondsServedAlone");
       if (isAlone && routed.length > 0 && routed.length < listed.length) this.#scene.count("secondsWithInstancesOut");
       return { label: simHost.label, isAlone, listed, routed };
@@ -191,7 +195,8 @@ export class OutageRules {
 
   /** Fails the rule when one item has been in `wrong` at every check for longer than `ms`. */
   #within(ms: number, rule: string, wrong: readonly string[]): void {
-    const [{ now }, before] = [this.#scene.cluster.world, this.#wrong.get(rule)];
+    const { now } = this.#scene.cluster.world;
+    const before = this.#wrong.get(rule);
     const since = new Map(wrong.map((what) => [what, before?.get(what) ?? now]));
     this.#wrong.set(rule, since);
     for (const [what, at] of since) hold(now - at <= ms, rule, () => `not for ${ms} ms: ${what}`);

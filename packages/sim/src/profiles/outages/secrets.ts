@@ -11,7 +11,8 @@ import type { Running } from "../../cluster/node.ts";
 import { secretPath as path } from "../delivery/operator.ts";
 
 const key: SealingKey = { id: "0123456789abcdef", cipher: Buffer.alloc(32, 1), nonce: Buffer.alloc(32, 2) };
-const [barrierMs, answerMs] = [3_000, 5_000];
+const barrierMs = 3_000;
+const answerMs = 5_000;
 
 /** The values are 1, 2, 3 … */
 export function changeSecrets(scene: Scene): void {

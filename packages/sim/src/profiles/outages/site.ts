@@ -25,7 +25,8 @@ class Folder extends AgentFolder {
 
   constructor(files: Map<string, unknown>, write: WorkHost["write"]) {
     super("/dev/null", {} as AgentDisk);
-    [this.#files, this.#write] = [files, write];
+    this.#files = files;
+    this.#write = write;
   }
 
   override save = (file: string, content: unknown): Promise<void> => this.#write(() => this.#files.set(file, content));

@@ -46,7 +46,8 @@ export class Resource {
   #connectionChanges = 0;
 
   constructor(host: DrbdHost, id: string) {
-    [this.host, this.id] = [host, id];
+    this.host = host;
+    this.id = id;
   }
 
   get isUsable(): boolean {
@@ -61,7 +62,8 @@ export class Resource {
     if (!this.isConfigured) return null;
     const connections = [...this.peers].map(([slot, address]) => {
       const link = this.linkAt(slot);
-      const [peer, work] = [link && this.otherEnd(link), link?.work];
+      const peer = link && this.otherEnd(link);
+      const work = link?.work;
       return {
         slot: order?.copies.some((copy) => copy.slot === slot && copy.address !== address) === true ? -1 : slot,
         isConnected: link !== undefined,
@@ -71,10 +73,8 @@ export class Resource {
         outOfSyncBytes: link?.differs === true || work?.is === "syncing" ? 4_096 : 0,
       };
     });
-    const [{ isPrimary, isFrozen }, disk] = [
-      this,
-      !this.isAttached ? "missing" : this.isUsable ? "usable" : "inconsistent",
-    ] as const;
+    const { isPrimary, isFrozen } = this;
+    const disk = !this.isAttached ? "missing" : this.isUsable ? "usable" : "inconsistent";
     return {
       isPrimary,
       isFrozen,
@@ -133,12 +133,15 @@ export class Resource {
 
   /** Peers that are being filled get it with the rest. */
   append(number: number): void {
-    const [write, peers] = [{ number }, [...this.links].map((link) => this.otherEnd(link))];
+    const write = { number };
+    const peers = [...this.links].map((link) => this.otherEnd(link));
     for (const { disk, isUsable } of [this, ...peers]) if (disk !== null && isUsable) disk.writes = [...disk.writes, write];
   }
 
   connect(other: Resource): void {
-    const [ends, [own, theirs]] = [[this, other] as const, [this.disk, other.disk]];
+    const ends = [this, other] as const;
+    const own = this.disk;
+    const theirs = other.disk;
     if (own === null || theirs === null) return;
     const isSplit = own.isWhole && theirs.isWhole && !isBehind(own, theirs) && !isBehind(theirs, own);
     const link: Link = { ends, work: null, differs: false };
@@ -191,15 +194,18 @@ export class Resource {
 /** The end that the other must fill. */
 function targetOf({ ends }: Link): Resource | undefined {
   return ends.find((end, at) => {
-    const [own, other] = [end.disk, ends[1 - at]?.disk];
+    const own = end.disk;
+    const other = ends[1 - at]?.disk;
     return own !== null && other?.isWhole === true && (!own.isWhole || own.writes.length < other.writes.length);
   });
 }
 
 /** Lets so much time pass on the link. */
 export function advance(link: Link, ms: number): void {
-  const [before, target] = [link.work, link.work?.target ?? targetOf(link)];
-  const [disk, source] = [target?.disk, target?.otherEnd(link).disk];
+  const before = link.work;
+  const target = link.work?.target ?? targetOf(link);
+  const disk = target?.disk;
+  const source = target?.otherEnd(link).disk;
   if (target === undefined || disk == null || source == null) return;
   if (link.work === null) {
     link.work = {
@@ -210,8 +216,13 @@ export function advance(link: Link, ms: number): void {
     };
     disk.isWhole = false;
   } else if (!link.work.isPaused && (link.work.leftMs -= ms) <= 0) {
-    if (link.work.is === "verifying") [link.differs, disk.wasVerified] = [disk.isRotten, true];
-    else if (source.isWhole && !disk.isWhole) [disk.writes, disk.isWhole] = [source.writes, true];
+    if (link.work.is === "verifying") {
+      link.differs = disk.isRotten;
+      disk.wasVerified = true;
+    } else if (source.isWhole && !disk.isWhole) {
+      disk.writes = source.writes;
+      disk.isWhole = true;
+    }
     link.work = null;
   }
   if (link.work !== before)

@@ -28,23 +28,24 @@ export class StorageHost implements DrbdHost {
   /** Of its cable to the other hosts. */
   cutUntil = 0;
   followers: Followers | undefined;
-  readonly #p: HostParts;
+  readonly #parts: HostParts;
   readonly #draw: Stream;
   #boot: string;
 
   constructor(machine: Machine, parts: HostParts) {
     const { label, boot } = machine.simHost;
-    [this.machine, this.#p, this.#boot, this.address] = [machine, parts, boot, `10.0.0.${label.split(".")[1]}`];
+    [this.machine, this.#parts, this.#boot, this.address] = [machine, parts, boot, `10.0.0.${label.split(".")[1]}`];
     this.#draw = parts.scene.cluster.stream(`replication/host ${label}`);
   }
 
   drawWorkMs = (): number => this.#draw.between(1_000, this.#draw.pick([6_000, 6_000, 40_000]));
 
   onEvent({ id }: Resource, splitBrain?: number): void {
-    if (splitBrain !== undefined) this.#p.scene.count("splitBrains");
-    const [{ process }, { followers }] = [this.machine.simHost, this];
+    if (splitBrain !== undefined) this.#parts.scene.count("splitBrains");
+    const { process } = this.machine.simHost;
+    const { followers } = this;
     if (process === null) return;
-    this.#p.scene.cluster.world.after(1, process, "drbd", () =>
+    this.#parts.scene.cluster.world.after(1, process, "drbd", () =>
       splitBrain === undefined ? followers?.of(id).wake() : followers?.of(id).noteSplitBrain(splitBrain),
     );
   }
@@ -57,7 +58,7 @@ export class StorageHost implements DrbdHost {
 
   workOf(process: WorkHost, supervise: (equip: Equip) => HostWork): HostWork {
     const wait = (ms: number) =>
-      new Promise<void>((resume) => process.clock.after(this.#draw.around(ms), resume)).then(this.#p.settle);
+      new Promise<void>((resume) => process.clock.after(this.#draw.around(ms), resume)).then(this.#parts.settle);
     const followers = (this.followers = new Followers({ ...process, node: this.machine.simHost.name }, (id) =>
       this.#deviceOf(id, wait),
     ));
@@ -80,7 +81,7 @@ export class StorageHost implements DrbdHost {
       },
     }));
     let jobs: Readonly<Record<string, unknown>> = {};
-    const drbd = { address: this.address, version: this.#p.plan.copies > 2 ? "9.2.0" : "8.4.11" };
+    const drbd = { address: this.address, version: this.#parts.plan.copies > 2 ? "9.2.0" : "8.4.11" };
     return {
       ...rest,
       work: {
@@ -114,7 +115,7 @@ export class StorageHost implements DrbdHost {
     return { index, outcome: { snapshots, ...(task.kind === "snapshot" && { snapshot: { name, consistency: "snapshot" } }) } };
   }
 
-  #isSpoilt = (): boolean => this.#p.scene.hasFaults && this.#draw.chance(this.#p.plan.rottenCopies);
+  #isSpoilt = (): boolean => this.#parts.scene.hasFaults && this.#draw.chance(this.#parts.plan.rottenCopies);
 
   #resourceOf(id: string): Resource {
     const resource = this.resources.get(id) ?? new Resource(this, id);
@@ -124,7 +125,8 @@ export class StorageHost implements DrbdHost {
 
   /** As the driver does it: with several copies only the follower promotes. */
   async #open(followers: Followers, id: string, wait: (ms: number) => Promise<void>): Promise<void> {
-    const [resource, { name }] = [this.#resourceOf(id), this.machine.simHost];
+    const resource = this.#resourceOf(id);
+    const { name } = this.machine.simHost;
     for (let tries = 0; tries < 120; tries++) {
       await wait(tries === 0 ? 5 : 500);
       const { drbd, holders, used } = followers.orderOf(id) ?? {};
@@ -153,7 +155,7 @@ export class StorageHost implements DrbdHost {
         await wait(action.do === "prepare" || action.do === "demote" ? 1_000 : 30);
         if (action.do === "demote" && this.machine.programs.running.some((task) => volumeIdsOf(task).includes(id)))
           throw new Error("Device is held open by someone");
-        this.#p.beforeAction(this, resource, action);
+        this.#parts.beforeAction(this, resource, action);
         resource.perform(action, this.followers?.orderOf(id)?.drbd);
         if (action.do === "prepare" && resource.disk !== null)
           resource.disk.isRotten = action.trial !== undefined && this.#isSpoilt();

@@ -55,7 +55,9 @@ export function operate(scene: Scene, plan: ReplicationPlan, requests: Requests)
   });
   scene.repeat("approvals", 1, () => {
     for (const { id, row } of open().filter((each) => each.row.approved === null)) {
-      const [name, isRight, leader] = [draw.pick(["operator", "ann"]), draw.chance(0.8), cluster.leader()];
+      const name = draw.pick(["operator", "ann"]);
+      const isRight = draw.chance(0.8);
+      const leader = cluster.leader();
       if (leader === undefined) return;
       if (isRight) requests.approvals.set(id, new Set(requests.approvals.get(id)).add(name));
       const command = ApproveOperation.of(id, { digest: isRight ? row.digest : "0".repeat(16) });

@@ -50,7 +50,8 @@ export class Replication {
   }
 
   readonly workOf = (simHost: SimHost, process: WorkHost): HostWork => {
-    const [machine, scene] = [this.#workloads.machineOf(simHost), this.#scene];
+    const machine = this.#workloads.machineOf(simHost);
+    const scene = this.#scene;
     const host =
       this.#hosts.find((each) => each.machine === machine) ??
       new StorageHost(machine, {
@@ -64,7 +65,8 @@ export class Replication {
   };
 
   start(): void {
-    const [scene, { cluster }] = [this.#scene, this.#scene];
+    const scene = this.#scene;
+    const { cluster } = this.#scene;
     const { onEntry } = cluster.history;
     cluster.history.onEntry = (events, index) => {
       onEntry(events, index);
@@ -95,7 +97,8 @@ export class Replication {
 
   /** `must` lets time pass until the list is empty. People do only what the product leaves to them. */
   conclude(must: (rule: string, wrong: () => readonly string[]) => Promise<void>): Promise<void> {
-    const [scene, { cluster }] = [this.#scene, this.#scene];
+    const scene = this.#scene;
+    const { cluster } = this.#scene;
     return must("writes go on, and all copies are current", () => {
       const orders = scene.agentRows.flatMap(({ id, row }) => {
         if (row.left) return [];
@@ -120,7 +123,8 @@ export class Replication {
     for (const host of this.#hosts)
       for (const resource of host.resources.values())
         for (const [slot, address] of resource.peers) {
-          const [other, link] = [this.#hosts.find((each) => each.address === address), resource.linkAt(slot)];
+          const other = this.#hosts.find((each) => each.address === address);
+          const link = resource.linkAt(slot);
           const peer = other !== undefined && isUp(host) && isUp(other) ? other.resources.get(resource.id) : undefined;
           if (link !== undefined && peer === undefined) resource.drop(link);
           if (link === undefined && peer?.slotOf(resource) !== undefined) resource.connect(peer);
@@ -147,8 +151,10 @@ export class Replication {
       ({ slot }) => resource.linkAt(slot)?.work?.is === "syncing" && !resource.linkAt(slot)?.work?.isPaused,
     );
     const isSlow = writes && isCopying && this.#isLoaded;
-    if (writes)
-      [resource.writes.count, resource.writes.ms] = [resource.writes.count + 1, resource.writes.ms + (isSlow ? 500 : 2)];
+    if (writes) {
+      resource.writes.count = resource.writes.count + 1;
+      resource.writes.ms = resource.writes.ms + (isSlow ? 500 : 2);
+    }
     this.#rules.notePressure(
       resource,
       isSlow && machine.simHost.process?.paused === false && machine.simHost.actsSince < this.#scene.cluster.world.now - tickMs,
@@ -157,7 +163,8 @@ export class Replication {
   }
 
   #pullCable(host: StorageHost): void {
-    const [{ cluster }, ms] = [this.#scene, this.#draw.between(200, this.#draw.pick([3_000, 30_000]))];
+    const { cluster } = this.#scene;
+    const ms = this.#draw.between(200, this.#draw.pick([3_000, 30_000]));
     host.machine.simHost.tell(`loses its storage link for ${ms.toFixed(0)} ms`);
     host.cutUntil = Math.min(cluster.world.now + ms, cluster.faultsEndAt);
   }
@@ -177,7 +184,9 @@ export class Replication {
 
   /** Kills the leader, the primary's agent or a new copy's, while the target is at this step. */
   #killAt(target: string, step: string): void {
-    const [scene, draw, { cluster }] = [this.#scene, this.#draw, this.#scene];
+    const scene = this.#scene;
+    const draw = this.#draw;
+    const { cluster } = this.#scene;
     if (!draw.chance(this.#plan.stepKills)) return;
     cluster.world.after(draw.around(draw.pick([1, 20])), null, "replication", () => {
       // In turn, so that few seeds meet all pairs.
@@ -187,7 +196,8 @@ export class Replication {
       const spec = scene.rows.get(operations, row.operation)?.row.spec as UpgradeSpec;
       const name = victim === "primary" ? row.node : spec.volumes.find(({ from }) => from === row.node)?.to[0];
       const key = scene.rows.get(agents, name ?? "")?.row.key;
-      const [leader, host] = [cluster.leader()?.node, this.#hosts.find(({ machine }) => machine.simHost.key === key)];
+      const leader = cluster.leader()?.node;
+      const host = this.#hosts.find(({ machine }) => machine.simHost.key === key);
       if (victim === "leader" && leader?.process?.paused === false) leader.crash(`is killed at the step ${step}`);
       else if (victim !== "leader" && host?.machine.simHost.process?.paused === false) kill(scene, host.machine.simHost, draw);
       else return;
@@ -197,11 +207,14 @@ export class Replication {
 
   /** Some states last only milliseconds, which random faults would hardly meet. */
   #strike(volume: string): void {
-    const [scene, draw] = [this.#scene, this.#draw];
+    const scene = this.#scene;
+    const draw = this.#draw;
     if (!draw.chance(this.#plan.stageFaults)) return;
     scene.cluster.world.after(draw.around(draw.pick([1, 50, 2_000])), null, "replication", () => {
-      const [kind, host] = [draw.pick(faultKinds), draw.pick(this.#hosts)];
-      const [{ simHost }, operation] = [host.machine, holderOfThing(scene.rows, `volume/${volume}`)];
+      const kind = draw.pick(faultKinds);
+      const host = draw.pick(this.#hosts);
+      const { simHost } = host.machine;
+      const operation = holderOfThing(scene.rows, `volume/${volume}`);
       if (!scene.hasFaults || simHost.process?.paused !== false) return;
       scene.count(`struck.${kind}`);
       if (kind === "leader") strikeLeader(scene, { leaderFaults: 1 }, "a copy's change");

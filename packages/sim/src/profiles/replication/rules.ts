@@ -25,7 +25,9 @@ export class ReplicationRules {
   readonly #pressedMs = new Map<unknown, number>();
 
   constructor(scene: Scene, hosts: readonly StorageHost[], requests: Requests) {
-    [this.#scene, this.#hosts, this.#requests] = [scene, hosts, requests];
+    this.#scene = scene;
+    this.#hosts = hosts;
+    this.#requests = requests;
   }
 
   get volumes(): readonly Volume[] {
@@ -34,13 +36,15 @@ export class ReplicationRules {
 
   /** The host that has this copy, or the only one. Undefined if its node has left, or is another host now. */
   hostOf({ drbd }: VolumeRow, node: string): StorageHost | undefined {
-    const [agent, copy] = [this.#scene.rows.get(agents, node)?.row, drbd?.copies.find((each) => each.node === node)];
+    const agent = this.#scene.rows.get(agents, node)?.row;
+    const copy = drbd?.copies.find((each) => each.node === node);
     if (agent === undefined || agent.left || agent.revoked || agent.incarnation !== (copy ?? agent).incarnation) return undefined;
     return this.#hosts.find(({ machine }) => machine.simHost.key === agent.key);
   }
 
   write(resource: Resource): void {
-    const [{ id }, number] = [resource, this.#scene.count("writes")];
+    const { id } = resource;
+    const number = this.#scene.count("writes");
     hold(this.#hasAll(resource), "no acknowledged write is lost", () => `${resource.host.address} lacks some of ${id}`);
     resource.append(number);
     this.#acknowledged.set(id, { number, at: this.#scene.cluster.world.now });
@@ -74,7 +78,9 @@ export class ReplicationRules {
   }
 
   #checkEvent(event: DrbdEvent, before: VolumeRow, row: VolumeRow): void {
-    const [{ id }, { rows }, what] = [event, this.#scene, () => JSON.stringify(event)];
+    const { id } = event;
+    const { rows } = this.#scene;
+    const what = () => JSON.stringify(event);
     if (event.type === "DrbdCopyAdded") {
       const operation = holderOfThing(rows, `volume/${id}`) ?? "";
       hold(this.#requests.approvals.get(operation)?.size === 2, "two people approve an upgrade", what);
@@ -88,7 +94,8 @@ export class ReplicationRules {
       hold(isFenced || former.resources.get(id)?.isPrimary !== true, "a promotion follows a fence or a demotion", what);
       this.#scene.count(isFenced ? "failovers" : "handovers");
     } else if (event.type === "DrbdCopyMarked") {
-      const [was, copy] = [before.drbd?.copies.find(({ node }) => node === event.node), `${id} ${event.node}`];
+      const was = before.drbd?.copies.find(({ node }) => node === event.node);
+      const copy = `${id} ${event.node}`;
       hold(was?.state !== "diverged" || this.#requests.discards.has(copy), "only a person ends a split brain", what);
       hold(event.state !== "diverged" || this.#requests.forced.has(id), "only a person causes a split brain", what);
       if (event.state === "diverged") this.#requests.discards.delete(copy);

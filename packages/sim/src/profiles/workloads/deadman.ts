@@ -21,7 +21,10 @@ export class Deadman {
   readonly #watchdog: Watchdog;
 
   constructor(scene: Scene, simHost: SimHost, programs: Programs, watchdog: Watchdog) {
-    [this.#scene, this.#simHost, this.#programs, this.#watchdog] = [scene, simHost, programs, watchdog];
+    this.#scene = scene;
+    this.#simHost = simHost;
+    this.#programs = programs;
+    this.#watchdog = watchdog;
   }
 
   renew(until: number): void {
@@ -31,7 +34,8 @@ export class Deadman {
   }
 
   #expire(): void {
-    const [simHost, until] = [this.#simHost, this.leaseUntil];
+    const simHost = this.#simHost;
+    const until = this.leaseUntil;
     if (this.#programs.leased.length === 0) return;
     const { cluster } = this.#scene;
     const couldAct = simHost.process?.paused === false && cluster.world.now > simHost.actsSince + stopMs;

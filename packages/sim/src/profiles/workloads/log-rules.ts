@@ -69,7 +69,8 @@ export class LogRules {
   }
 
   #made({ id, workload, slot, node, run, reservation }: Placed): void {
-    const [{ rows }, spec] = [this.#scene, this.#specOf(workload)];
+    const { rows } = this.#scene;
+    const spec = this.#specOf(workload);
     const onNode = placed(rows, { node, ended: null });
     // A node takes at most one placement with fixed ports.
     const fits = memoryOf(onNode) <= roomOf(node) && onNode.filter(({ ports }) => ports !== undefined).length <= 1;
@@ -89,7 +90,8 @@ export class LogRules {
   }
 
   #stopped({ id, reason, by }: typeof PlacementStopOrdered.Type): void {
-    const [{ rows, cluster }, placement] = [this.#scene, this.#placement(id)];
+    const { rows, cluster } = this.#scene;
+    const placement = this.#placement(id);
     const spec = this.#specOf(placement.workload);
     this.#scene.count(`stop.${reason}`);
     if (by !== undefined) {

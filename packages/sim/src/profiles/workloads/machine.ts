@@ -50,7 +50,8 @@ export class Machine {
 
   /** Starts the product's supervisor for one process of the agent. It adopts the programs that an earlier process has left running. */
   supervise(host: WorkHost, beforeStart: (task: Task) => void, equip: Equip = (ports) => ports): HostWork {
-    const [{ write }, { deadman, watchdog }] = [host, this];
+    const { write } = host;
+    const { deadman, watchdog } = this;
     const runtime = this.programs.runtimeFor(host, (task) => {
       // The deadman's gate: the agent may have hung since it looked at its lease.
       if (isLeased(task) && deadman.leaseUntil <= host.clock.now()) throw new Uncovered("the lease has run out");
@@ -99,11 +100,13 @@ export class Machine {
 
   /** Answers a call for bids with the product's scoring. During the faults some answers are late or lost. */
   #bid({ clock }: WorkHost, announcement: Announcement): Promise<BidAnswer> {
-    const [{ name, disk }, { cluster, hasFaults }] = [this.simHost, this.#scene];
+    const { name, disk } = this.simHost;
+    const { cluster, hasFaults } = this.#scene;
     const lacks = announcement.requests.flatMap(({ needs }) => needs).filter((need) => !this.#meets(need));
     const node = { offer: offerOf(name), reserved: reservedIn(disk.view ?? emptyView), limits: {} };
     const answer = buildBidAnswer(announcement, node, Object.fromEntries(lacks.map((need) => [need, "it is not there"])));
-    const [draw, odds] = [cluster.stream("workloads/bids"), hasFaults ? (cluster.plan.workloads?.bidFaults ?? 0) : 0];
+    const draw = cluster.stream("workloads/bids");
+    const odds = hasFaults ? (cluster.plan.workloads?.bidFaults ?? 0) : 0;
     const fate = draw.chance(2 * odds) ? draw.pick(["late", "lost"]) : "prompt";
     this.#scene.count(`bids.${fate}`);
     return new Promise((resolve) => {

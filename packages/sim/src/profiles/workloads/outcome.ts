@@ -36,7 +36,8 @@ export class Outcome {
   readonly #onDuty: readonly Machine[];
 
   constructor(rows: World, machines: readonly Machine[]) {
-    [this.#rows, this.#machines] = [rows, machines];
+    this.#rows = rows;
+    this.#machines = machines;
     this.#onDuty = machines.filter(({ simHost }) => !simHost.retired && takesWork(rows, simHost.name));
   }
 
@@ -88,7 +89,8 @@ export class Outcome {
   }
 
   #gapsOf(workload: string, row: WorkloadRow): readonly string[] {
-    const [rows, { spec }] = [this.#rows, row];
+    const rows = this.#rows;
+    const { spec } = row;
     const isWanted = row.wanted === "running" && !isBetweenRuns(row);
     const slots = spec.type === "daemon" ? this.#onDuty.map(({ simHost }) => simHost.name) : slotsOf(spec);
     // A daemon is the last to leave a node, so it is no surplus while other workloads are there.
@@ -108,7 +110,8 @@ export class Outcome {
    */
   #gapOf(workload: string, slot: string, { spec, run, revision }: WorkloadRow, hasBudget: boolean): string | null {
     const all = placed(this.#rows, { workload, slot });
-    const [[current, second], last] = [all.filter(({ ended }) => ended === null), all.at(-1)];
+    const [current, second] = all.filter(({ ended }) => ended === null);
+    const last = all.at(-1);
     const hasQuota = hasQuotaFor(this.#rows, spec);
     const free = this.#onDuty
       .filter((machine) => hasQuota && this.#fits(machine, workload, slot, spec))

@@ -17,7 +17,8 @@ export class ProgramRules {
   readonly #ranOn = new Map<string, { readonly machine: Machine; readonly index: number }>();
 
   constructor(scene: Scene, machines: readonly Machine[]) {
-    [this.#scene, this.#machines] = [scene, machines];
+    this.#scene = scene;
+    this.#machines = machines;
   }
 
   committed(event: WorkEvent): void {

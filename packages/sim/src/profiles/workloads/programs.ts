@@ -32,7 +32,8 @@ export class Programs {
   readonly #draw: Stream;
 
   constructor(scene: Scene, simHost: SimHost) {
-    [this.#scene, this.#simHost] = [scene, simHost];
+    this.#scene = scene;
+    this.#simHost = simHost;
     this.#draw = scene.cluster.stream(`workloads/programs ${simHost.label}`);
   }
 
@@ -109,7 +110,8 @@ export class Programs {
   }
 
   #start(task: Task): void {
-    const [{ boot }, hangs] = [this.#simHost, this.#fails(0.5)];
+    const { boot } = this.#simHost;
+    const hangs = this.#fails(0.5);
     const program: Program = { task, boot, hangs, exited: Promise.withResolvers(), exit: null, signalled: false };
     this.latest.set(task.id, program);
     this.#simHost.tell(`starts ${task.id}`);

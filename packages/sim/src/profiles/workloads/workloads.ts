@@ -27,7 +27,8 @@ export class Workloads {
   #lastWrite = { at: 0, what: "" };
 
   constructor(cluster: Cluster, agentsPlan: AgentsPlan, plan: WorkloadsPlan) {
-    [this.scene, this.#plan] = [new Scene(cluster, agentsPlan), plan];
+    this.scene = new Scene(cluster, agentsPlan);
+    this.#plan = plan;
     this.#logRules = new LogRules(this.scene);
     this.#programRules = new ProgramRules(this.scene, this.machines);
   }
@@ -53,7 +54,8 @@ export class Workloads {
 
   start(): void {
     const { cluster } = this.scene;
-    const [{ askAgents }, { onEntry }] = [cluster, cluster.history];
+    const { askAgents } = cluster;
+    const { onEntry } = cluster.history;
     cluster.history.onEntry = (events, index) => {
       onEntry(events, index);
       const ours = events.filter(({ type }) => /^(Workload|Auction|Placement|Volume(?!Migration))/.test(type));
@@ -117,8 +119,10 @@ export class Workloads {
    * which is called when the bidding ends.
    */
   #strikeLeader(node: SimNode): () => void {
-    const [scene, { process }] = [this.scene, node];
-    const [{ world }, draw] = [scene.cluster, scene.cluster.stream("workloads/leaders")];
+    const scene = this.scene;
+    const { process } = node;
+    const { world } = scene.cluster;
+    const draw = scene.cluster.stream("workloads/leaders");
     return world.after(draw.around(2), null, "auction", () => {
       if (
         process?.alive !== true ||

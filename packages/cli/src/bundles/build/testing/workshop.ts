@@ -61,7 +61,8 @@ export class Workshop {
   async aether(line: string): Promise<{ code: number; out: string; err: string }> {
     const said = { out: "", err: "" };
     const words = line.split(" ").map((word) => word.replace("./", `${this.folder}/`));
-    const [out, err] = [(more: string) => void (said.out += more), (more: string) => void (said.err += more)];
+    const out = (more: string) => void (said.out += more);
+    const err = (more: string) => void (said.err += more);
     const code = await main(words, { ...processShell(true), begin: () => undefined, env: this.env, out, err });
     return { code, ...said };
   }

@@ -21,7 +21,8 @@ export const readSections = (sections: string) =>
 export function makeGatherBench() {
   const { path: folder, remove } = makeFolder();
   onTestFinished(remove);
-  const [pins, warnings] = [new Map<string, readonly string[]>(), [] as string[]];
+  const pins = new Map<string, readonly string[]>();
+  const warnings: string[] = [];
   const env: NodeJS.ProcessEnv = { PATH: `${dirname(helmProgram)}:/usr/bin:/bin`, HOME: folder, PIP_CONFIG_FILE: "/dev/null" };
   const downloader = { cache: join(folder, "cache"), env, report: () => {} };
   const pinList: GatherContext["pinList"] = async (name, find) => pins.get(name) ?? pins.set(name, await find()).get(name)!;
@@ -29,7 +30,9 @@ export function makeGatherBench() {
   async function gather(kind: ComponentKind, sections: string) {
     const role = readSections(sections);
     if ("errors" in role) throw new Error(JSON.stringify(role.errors));
-    const [files, placed, debs] = [{} as Record<string, Buffer>, [] as PlacedFile[], [] as string[]];
+    const files = {} as Record<string, Buffer>;
+    const placed: PlacedFile[] = [];
+    const debs: string[] = [];
     const settings = await gatherers[kind]!(role.spec, {
       ...downloader,
       target: role.target,

@@ -44,7 +44,8 @@ export function convertProject(project: Project, computer: Computer, target: str
   const nameOf = (key: string): string => serviceName(project, key);
   checkTop(c);
   const mentions = new Map([...project.services].map(([key, service]) => [key, readMentions(c, service)]));
-  const [dependencies, storage] = [new Dependencies(c, mentions), new Storage(c, name)];
+  const dependencies = new Dependencies(c, mentions);
+  const storage = new Storage(c, name);
   const allMentions = [...mentions.values()].join("\n");
   const tables = new Map<string, Table>();
   for (const [key, service] of project.services) {
@@ -148,7 +149,8 @@ function convertMembership(project: Project, key: string, application: string, i
 /** What a job does not have. */
 function convertServing(c: Conversion, take: Take, service: Node, mentioned: readonly number[]): Table {
   const deploy = c.open(take("deploy"), "deploy");
-  const [scale, mode] = [take("scale"), deploy("mode")];
+  const scale = take("scale");
+  const mode = deploy("mode");
   const instances = scalarText(deploy("replicas") ?? scale);
   if (mode !== undefined && scalarText(mode) !== "replicated")
     c.note(

@@ -41,7 +41,8 @@ export function convertImage(c: Conversion, take: Take, service: Node): Table {
 
 /** As in Docker, an entrypoint also drops the image's CMD, and a command alone keeps the image's entrypoint. */
 export function convertCommand(c: Conversion, take: Take): Table {
-  const [entrypoint, command] = [take("entrypoint"), take("command")];
+  const entrypoint = take("entrypoint");
+  const command = take("command");
   const words = [...textsOf(entrypoint), ...textsOf(command)].map(literal);
   const emptied = words.length === 0 ? (entrypoint ?? command) : undefined;
   if (emptied !== undefined)
@@ -74,7 +75,8 @@ export function convertEnvironment(c: Conversion, take: Take, application: strin
   });
   const files = new EnvFiles(c.computer.env);
   for (const text of paths.map((path) => c.computer.readText(path))) if (typeof text === "string") files.read(text);
-  const [environment, fromFiles] = [take("environment"), new Map(Object.entries(files.plainVariables))];
+  const environment = take("environment");
+  const fromFiles = new Map(Object.entries(files.plainVariables));
   const own = [...entriesOf(environment)].flatMap(([name, node]) => {
     const text = scalarText(node);
     if (text === undefined) return [];
@@ -89,7 +91,8 @@ export function convertLimits(c: Conversion, take: Take): Table {
   const resources = c.open(c.open(take("deploy"), "deploy")("resources"), "resources");
   const limits = c.open(resources("limits"), "limits");
   c.open(resources("reservations"), "reservations");
-  const [cpus, memory] = [take("cpus"), take("mem_limit")];
+  const cpus = take("cpus");
+  const memory = take("mem_limit");
   const cores = scalarText(limits("cpus") ?? cpus);
   return { cpu: Number(cores ?? 0) === 0 ? undefined : Number(cores), memory: sizeOf(limits("memory") ?? memory) };
 }
@@ -111,7 +114,8 @@ export function convertPrivileges(c: Conversion, take: Take): Table {
 }
 
 export function convertStop(take: Take): Table {
-  const [signal, grace] = [scalarText(take("stop_signal")), scalarText(take("stop_grace_period"))];
+  const signal = scalarText(take("stop_signal"));
+  const grace = scalarText(take("stop_grace_period"));
   return { stop: (signal ?? grace) && { signal: signal?.toUpperCase().replace(/^(?!SIG)/, "SIG"), grace } };
 }
 

@@ -44,7 +44,9 @@ export class Conversion {
   readonly #opened = new Map<Node, { readonly prefix: string; readonly taken: Set<string> }>();
 
   constructor(project: Project, computer: Computer, target: string) {
-    [this.project, this.computer, this.#target] = [project, computer, target];
+    this.project = project;
+    this.computer = computer;
+    this.#target = target;
   }
 
   note(kind: Note["kind"], { file, line }: Place, message: string, remedy: string): undefined {

@@ -8,35 +8,42 @@ import { mentionsHost } from "./ports.ts";
 export class Dependencies {
   /** Services that others wait for to end, each after those that it waits for. */
   readonly jobs: readonly string[];
-  readonly #c: Conversion;
+  readonly #conversion: Conversion;
   readonly #mentions: ReadonlyMap<string, string>;
   readonly #direct = new Map<string, readonly string[]>();
 
   /** `mentions`: see `readMentions`. */
-  constructor(c: Conversion, mentions: ReadonlyMap<string, string>) {
-    [this.#c, this.#mentions] = [c, mentions];
+  constructor(conversion: Conversion, mentions: ReadonlyMap<string, string>) {
+    this.#conversion = conversion;
+    this.#mentions = mentions;
     const jobs = new Set<string>();
-    for (const [name, service] of c.project.services) {
-      const take = c.open(service, "service");
+    for (const [name, service] of conversion.project.services) {
+      const take = conversion.open(service, "service");
       const links = textsOf(take("links")).map((link) => link.split(":"));
       const named = [...entriesOf(take("depends_on"))].flatMap(([other, entry]) => {
-        const field = c.open(entry, "depends_on");
-        const [condition, isRequired] = [scalarText(field("condition")), isTrue(field("required"), true)];
-        if (!c.project.services.has(other)) {
+        const field = conversion.open(entry, "depends_on");
+        const condition = scalarText(field("condition"));
+        const isRequired = isTrue(field("required"), true);
+        if (!conversion.project.services.has(other)) {
           if (isRequired)
-            c.note("refused", entry.place, `${name} depends on ${other}, which is not there`, "add it, or choose its --profile");
+            conversion.note(
+              "refused",
+              entry.place,
+              `${name} depends on ${other}, which is not there`,
+              "add it, or choose its --profile",
+            );
           return [];
         }
         if (condition === "service_completed_successfully") jobs.add(other);
         return other;
       });
       this.#direct.set(name, [
-        ...new Set([...named, ...links.flatMap(([other = ""]) => (c.project.services.has(other) ? other : []))]),
+        ...new Set([...named, ...links.flatMap(([other = ""]) => (conversion.project.services.has(other) ? other : []))]),
       ]);
     }
-    for (const [name, { place }] of c.project.services)
+    for (const [name, { place }] of conversion.project.services)
       if (this.#allBefore(name).has(name))
-        c.note("refused", place, `${name} depends on itself, or on what depends on it`, "end the circle");
+        conversion.note("refused", place, `${name} depends on itself, or on what depends on it`, "end the circle");
     this.jobs = [...jobs].toSorted((a, b) => this.#allBefore(a).size - this.#allBefore(b).size);
   }
 
@@ -56,11 +63,11 @@ export class Dependencies {
       const isNamed = this.#names(name, other) && this.#shareNetwork(name, other);
       return direct.includes(other) || (isNamed && limits.every((needed) => needed.has(other)));
     });
-    const { services } = this.#c.project;
+    const { services } = this.#conversion.project;
     for (const [other, { place }] of services) {
       const isWanted = other !== name && (direct.includes(other) || this.#names(name, other));
       if (isWanted && !reachable.includes(other) && !this.jobs.includes(other))
-        this.#c.note(
+        this.#conversion.note(
           "changed",
           place,
           `${other} declares no port, so others can neither reach it nor wait for it`,
@@ -72,7 +79,7 @@ export class Dependencies {
 
   /** Whether the texts of `user` have a name of `other`. */
   #names(user: string, other: string): boolean {
-    return hostNamesOf(this.#c.project, other).some((host) => mentionsHost(host, this.#mentions.get(user) ?? ""));
+    return hostNamesOf(this.#conversion.project, other).some((host) => mentionsHost(host, this.#mentions.get(user) ?? ""));
   }
 
   #allBefore(name: string): ReadonlySet<string> {
@@ -89,7 +96,7 @@ export class Dependencies {
 
   #shareNetwork(a: string, b: string): boolean {
     const [own = [], others = []] = [a, b].map((name) => {
-      const service = this.#c.project.services.get(name);
+      const service = this.#conversion.project.services.get(name);
       const networks = [...entriesOf(child(service, "networks")).keys()];
       return networks.length > 0 || textAt(service, "network_mode") !== undefined ? networks : ["default"];
     });

@@ -90,7 +90,8 @@ function readKey({ computer }: Conversion, file: string): string | undefined {
 
 /** As an asset, whose bytes nothing interprets; or as a secret, if it is a key, an env file or a personal one. */
 export function showFile(c: Conversion, shown: Shown, { file, path, mode, application }: OwnFile, origin: Node): undefined {
-  const [found, key] = [c.computer.inspect(file), readKey(c, file)];
+  const found = c.computer.inspect(file);
+  const key = readKey(c, file);
   if (found?.isEmpty === true) return void shown.files.push({ path, content: "", mode });
   const isPrivate = key !== undefined || isPersonal(c, file) || [file, path].some((each) => envName.test(basename(each)));
   const isCiphertext = isEncrypted(c, file);

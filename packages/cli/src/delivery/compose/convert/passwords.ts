@@ -62,7 +62,8 @@ function ofVariable(c: Conversion, application: string, { variable, text, at }: 
 function replace(c: Conversion, node: Node, owner: string, passwords: readonly Password[]): string | undefined {
   if (passwords.length === 0) return undefined;
   const whole = scalarText(node) ?? "";
-  let [done, end] = ["", 0];
+  let done = "";
+  let end = 0;
   for (const { text, at, secret } of passwords.toSorted((a, b) => a.at - b.at)) {
     c.secrets.set(secret.name, secret);
     c.passwords.set(secret.name, text);
@@ -72,7 +73,8 @@ function replace(c: Conversion, node: Node, owner: string, passwords: readonly P
       `the password in ${owner} becomes the secret ${secret.name}`,
       `it holds ${secret.about}; change it with: aether secret set ${secret.name} -`,
     );
-    [done, end] = [`${done}${withSecrets(whole.slice(end, at))}\${secrets:${secret.name}}`, at + text.length];
+    done = `${done}${withSecrets(whole.slice(end, at))}\${secrets:${secret.name}}`;
+    end = at + text.length;
   }
   return done + withSecrets(whole.slice(end));
 }

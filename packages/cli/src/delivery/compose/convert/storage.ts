@@ -27,33 +27,34 @@ interface VolumeUse {
 }
 
 export class Storage {
-  readonly #c: Conversion;
+  readonly #conversion: Conversion;
   readonly #application: string;
   /** By the volume's name, or the path of the bound folder. */
   readonly #uses = new Map<string, VolumeUse[]>();
 
-  constructor(c: Conversion, application: string) {
-    [this.#c, this.#application] = [c, application];
+  constructor(conversion: Conversion, application: string) {
+    this.#conversion = conversion;
+    this.#application = application;
   }
 
   /** `service`: its name in the blueprint. */
   convert(take: Take, origin: Node, service: string): Shown {
-    const c = this.#c;
+    const conversion = this.#conversion;
     const shown: Shown = { files: [], assets: [], volumes: [], mounts: [], tmpfs: [] };
-    convertGrants(c, take, shown, this.#application);
+    convertGrants(conversion, take, shown, this.#application);
     const entries = itemsOf(take("volumes"));
     for (const entry of entries) {
-      const field = c.open(entry, "mount");
+      const field = conversion.open(entry, "mount");
       const [type, source, path = ""] = ["type", "source", "target"].map((key) => scalarText(field(key)));
       const isReadOnly = isTrue(field("read_only"));
-      c.open(field("bind"), "mount-bind")("create_host_path");
-      c.open(field("volume"), "mount-volume")("nocopy");
+      conversion.open(field("bind"), "mount-bind")("create_host_path");
+      conversion.open(field("volume"), "mount-volume")("nocopy");
       const mount = { service, entry, isReadOnly, path, shown };
-      if (type === "tmpfs") shown.tmpfs.push({ path, size: sizeOf(c.open(field("tmpfs"), "mount-tmpfs")("size")) });
+      if (type === "tmpfs") shown.tmpfs.push({ path, size: sizeOf(conversion.open(field("tmpfs"), "mount-tmpfs")("size")) });
       else if (type === "bind") {
         const hidesImage = entries.some((other) => isForImage(other) && isInside(textAt(other, "target") ?? "", path));
         if (hidesImage && take("build") !== undefined)
-          c.note(
+          conversion.note(
             "changed",
             entry.place,
             `the bind at ${path} is left out: it is for live editing`,
@@ -61,9 +62,9 @@ export class Storage {
           );
         else this.#bind(mount, source ?? "");
       } else if (type !== "volume")
-        c.note("refused", entry.place, `a mount of the type ${type} cannot be carried over`, "use a bind");
+        conversion.note("refused", entry.place, `a mount of the type ${type} cannot be carried over`, "use a bind");
       else if (isForImage(entry))
-        c.note(
+        conversion.note(
           "changed",
           entry.place,
           `the volume at ${path} is left out`,
@@ -83,11 +84,12 @@ export class Storage {
 
   /** Call it after the last service. `instancesOf` takes a name of the blueprint. */
   finish(instancesOf: (service: string) => number): void {
-    const c = this.#c;
+    const conversion = this.#conversion;
     for (const [first, ...others] of this.#uses.values()) {
       if (first === undefined) continue;
       const [writer = first, rival] = [first, ...others].filter(({ isReadOnly }) => !isReadOnly);
-      const refuse = ({ entry }: VolumeUse, message: string, remedy: string) => c.note("refused", entry.place, message, remedy);
+      const refuse = ({ entry }: VolumeUse, message: string, remedy: string) =>
+        conversion.note("refused", entry.place, message, remedy);
       const what = `the volume ${String(writer.table["name"])}`;
       if (rival !== undefined)
         refuse(rival, `${writer.service} writes to ${what} too`, "a volume has one writer: add :ro to the others");
@@ -114,32 +116,40 @@ export class Storage {
   }
 
   #bind(mount: Mount, source: string): undefined {
-    const [c, { entry, path, shown }] = [this.#c, mount];
-    const isOwn = isTrue(child(entry, ownPathMark)) || isInside(source + sep, c.project.folder, sep);
+    const conversion = this.#conversion;
+    const { entry, path, shown } = mount;
+    const isOwn = isTrue(child(entry, ownPathMark)) || isInside(source + sep, conversion.project.folder, sep);
     if (!isOwn) return this.#bindOfNode(mount, source);
-    const [found, written] = [c.computer.inspect(source), c.pathOf(source)];
-    if (found?.isFolder === false) return showFile(c, shown, { file: source, path, application: this.#application }, entry);
+    const found = conversion.computer.inspect(source);
+    const written = conversion.pathOf(source);
+    if (found?.isFolder === false)
+      return showFile(conversion, shown, { file: source, path, application: this.#application }, entry);
     if (found === undefined && /^\.\w{1,5}$/.test(extname(path)) && extname(path) !== ".d")
-      return c.note("refused", entry.place, `there is no file ${written}`, "make it, or correct the path");
+      return conversion.note("refused", entry.place, `there is no file ${written}`, "make it, or correct the path");
     // Only the Compose file decides this. If the folder's content did, the next computer to deploy could take a volume from its service.
     if (this.#isData(source)) {
-      c.note("changed", entry.place, `${written} becomes a volume`, "to bring its files: aether workload cp FOLDER SERVICE:PATH");
+      conversion.note(
+        "changed",
+        entry.place,
+        `${written} becomes a volume`,
+        "to bring its files: aether workload cp FOLDER SERVICE:PATH",
+      );
       this.#addVolume(mount, source, path);
       return;
     }
     if (found === undefined || found.isEmpty)
-      return c.note(
+      return conversion.note(
         "refused",
         entry.place,
         `${written} has no files`,
         "fill it; or, if the program writes there, use a named volume",
       );
-    return showFolder(c, shown, source, path, entry);
+    return showFolder(conversion, shown, source, path, entry);
   }
 
   /** Whether some service may write to this folder at a path that is usual for data. */
   #isData(source: string): boolean {
-    return [...this.#c.project.services.values()]
+    return [...this.#conversion.project.services.values()]
       .flatMap((service) => itemsOf(child(service, "volumes")))
       .some(
         (one) =>
@@ -148,18 +158,18 @@ export class Storage {
   }
 
   #bindOfNode({ entry: { place }, isReadOnly, path, shown }: Mount, source: string): undefined {
-    const c = this.#c;
+    const conversion = this.#conversion;
     if (/\/(?:docker|podman)\.sock$/.test(source))
-      return c.note(
+      return conversion.note(
         "refused",
         place,
         "nodes have no Docker socket",
         "for a proxy, write x-aether: {routes: [{host: NAME}]} at each service",
       );
     if (/^\/etc\/(?:localtime|timezone)$/.test(source))
-      return c.note("changed", place, `${source} is left out`, "set TZ in environment");
-    if (c.computer.inspect(source)?.isFolder === false)
-      return c.note(
+      return conversion.note("changed", place, `${source} is left out`, "set TZ in environment");
+    if (conversion.computer.inspect(source)?.isFolder === false)
+      return conversion.note(
         "refused",
         place,
         `${source} is a file, and only folders of a node can be mounted`,
@@ -167,15 +177,21 @@ export class Storage {
       );
     shown.mounts.push({ source, path, read_only: isReadOnly || undefined });
     const remedy = "make it there; if it holds data, keep the service on that node with x-aether: {constraints: {nodes: [NAME]}}";
-    c.note("changed", place, `${source} is a folder of whichever node has one`, remedy);
+    conversion.note("changed", place, `${source} is a folder of whichever node has one`, remedy);
   }
 
   #addNamed(mount: Mount, name: string): undefined {
-    const c = this.#c;
-    const declared = entriesOf(child(c.project.root, "volumes")).get(name);
+    const conversion = this.#conversion;
+    const declared = entriesOf(child(conversion.project.root, "volumes")).get(name);
     if (declared === undefined)
-      return c.note("refused", mount.entry.place, `${name} is not among the volumes at the top of the file`, "add it there");
-    const [field, overrides] = [c.open(declared, "volume"), overridesOf(declared)];
+      return conversion.note(
+        "refused",
+        mount.entry.place,
+        `${name} is not among the volumes at the top of the file`,
+        "add it there",
+      );
+    const field = conversion.open(declared, "volume");
+    const overrides = overridesOf(declared);
     field("name");
     const isLocal = textAt(declared, "driver") === "local";
     const answered = "driver" in overrides || "volume" in overrides || "location" in overrides;
@@ -195,14 +211,14 @@ export class Storage {
     shown.volumes.push(table);
     this.#uses.set(key, [...(this.#uses.get(key) ?? []), { service, entry, isReadOnly, table }]);
     if (!("size" in overrides))
-      this.#c.note(
+      this.#conversion.note(
         "assumed",
         origin.place,
         `the volume ${name} reserves ${assumedSize}`,
         "a named one takes x-aether: {size: 20GiB}",
       );
     if (!isReadOnly && !("volume" in overrides))
-      this.#c.note(
+      this.#conversion.note(
         "changed",
         entry.place,
         `the volume at ${path} starts empty`,
@@ -211,14 +227,15 @@ export class Storage {
   }
 
   #addTmpfs(take: Take, shown: Shown): void {
-    const [list, shared] = [take("tmpfs"), sizeOf(take("shm_size"))];
+    const list = take("tmpfs");
+    const shared = sizeOf(take("shm_size"));
     for (const text of textsOf(list)) {
       const [path, written = ""] = text.split(":");
       const options = written.split(",").filter((option) => !/^(?:|rw|nosuid|nodev|mode=0?1777)$/.test(option));
       const size = options.find((option) => option.startsWith("size="));
       const others = options.filter((option) => option !== size).join(",");
       if (list && others !== "")
-        this.#c.note("changed", list.place, `the tmpfs ${path} is without ${others}`, "every user may write there");
+        this.#conversion.note("changed", list.place, `the tmpfs ${path} is without ${others}`, "every user may write there");
       shown.tmpfs.push({
         path,
         size: sizeOf(list && size !== undefined ? { ...list, value: size.slice("size=".length) } : undefined),

@@ -95,7 +95,9 @@ export const longSource = (node: Node, origin: Origin): Node => withPath(node, "
 /** Splits a text as a shell would, but expands nothing. */
 function words(node: Node, { warn }: Origin): Node {
   if (Array.isArray(node.value)) return node;
-  const [text, { place }, found] = [scalarText(node) ?? "", node, [] as Node[]];
+  const text = scalarText(node) ?? "";
+  const { place } = node;
+  const found: Node[] = [];
   const word = /\s*((?:[^\s'"\\;&|<>]|\\.|'[^']*'|"(?:[^"\\]|\\.)*")+)/sy;
   const unescaped = (part: string): string => part.replaceAll(/\\(.)/gs, "$1");
   let end = 0;

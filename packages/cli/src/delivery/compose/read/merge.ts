@@ -18,7 +18,8 @@ export function merge(under: Node | undefined, over: Node | undefined, key = "",
   if (over.tag === "!reset") return undefined;
   const below = over.tag === "!override" ? undefined : under?.value;
   if (over.value instanceof Map) {
-    const [own, inherited] = [over.value, below instanceof Map ? below : new Map<string, Node>()];
+    const own = over.value;
+    const inherited = below instanceof Map ? below : new Map<string, Node>();
     const names = new Set([...inherited.keys(), ...own.keys()]);
     return tableAt(
       over,

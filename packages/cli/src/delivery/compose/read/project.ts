@@ -119,7 +119,8 @@ class Reader {
 
   /** Adds the variables of its env files, and gives each name without a value that of the shell. */
   withVariables(service: Node, variables: Computer["env"]): Node {
-    const [files, build] = [child(service, "env_file"), child(service, "build")];
+    const files = child(service, "env_file");
+    const build = child(service, "build");
     const present = itemsOf(files).filter(
       (file) => isTrue(child(file, "required"), true) || this.#computer.inspect(textAt(file, "path") ?? "") !== undefined,
     );

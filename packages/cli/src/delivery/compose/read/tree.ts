@@ -25,7 +25,8 @@ export class ComposeFault extends Error {
 
   constructor(place: Place, message: string, remedy: string) {
     super(message);
-    [this.place, this.remedy] = [place, remedy];
+    this.place = place;
+    this.remedy = remedy;
   }
 }
 
@@ -47,7 +48,8 @@ export function parseTree(text: string, file: string, expand: (text: string, pla
     const remedy = text.includes("\u00A0") ? "replace its no-break spaces with plain ones" : usual;
     throw new ComposeFault(placeAt(syntax.pos[0], ""), `the YAML cannot be read: ${why}`, remedy);
   }
-  const [anchors, targets] = [new Map<string, YamlNode>(), new Map<YamlNode, YamlNode | undefined>()];
+  const anchors = new Map<string, YamlNode>();
+  const targets = new Map<YamlNode, YamlNode | undefined>();
   visit(document, {
     Node(_, node) {
       if (isAlias(node)) targets.set(node, anchors.get(node.source));
@@ -71,7 +73,8 @@ export function parseTree(text: string, file: string, expand: (text: string, pla
     if (isSeq(node))
       return { place, tag, value: node.items.map((item) => convert(item, placeAt(offsetOf(item), place.key), depth + 1)) };
     if (isMap(node)) {
-      const [own, merged] = [new Map<string, Node>(), [] as Node[]];
+      const own = new Map<string, Node>();
+      const merged: Node[] = [];
       for (const { key, value } of node.items) {
         const name = isScalar(key) ? String(key.value) : "?";
         const inner = placeAt(offsetOf(key), name === "<<" ? place.key : `${place.key}${place.key && "."}${name}`);

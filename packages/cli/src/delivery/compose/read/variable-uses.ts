@@ -37,7 +37,9 @@ export class VariableUses {
 
   /** `name`: the node's key in a mapping that may have been written as a list of `NAME=VALUE`. */
   in(node: Node, name = ""): readonly VariableUse[] {
-    const [{ place }, text, head] = [node, scalarText(node) ?? "", `${name}=`];
+    const { place } = node;
+    const text = scalarText(node) ?? "";
+    const head = `${name}=`;
     const inList = this.#byText.get(idOf({ ...place, key: place.key.slice(0, -head.length) }, head + text)) ?? [];
     return (
       this.#byText.get(idOf(place, text)) ??

@@ -58,8 +58,10 @@ const visitsPerPage = 5;
 
 /** Resolves once the first page is there, with the end of the visits. */
 export async function visit(browser: Browser, service: string, { node, port }: Entrance) {
-  const [context, url] = [await browser.newContext(), `http://${hostOf(service)}:${port}/`];
-  const [exchanges, end] = [new Array<Exchange>(), new AbortController()];
+  const context = await browser.newContext();
+  const url = `http://${hostOf(service)}:${port}/`;
+  const exchanges = new Array<Exchange>();
+  const end = new AbortController();
   const shown = (text: string) => {
     const read = readAnswer(text);
     if (read === null) throw new Error(`it shows: ${text}`);

@@ -24,7 +24,8 @@ export function explains(kill: Kill, { kind, entrance, instance, began, ended }:
 }
 
 export async function killInstance(site: Site, instance: string): Promise<Kill> {
-  const [target, from] = [site.processOf(instance), Date.now()];
+  const target = site.processOf(instance);
+  const from = Date.now();
   if (target === null || !isAlive(target)) throw new Error(`${instance} does not run`);
   sendSignal(target.pid, "SIGKILL");
   while (isAlive(target) && Date.now() < from + 10_000) await sleep(5);
@@ -45,7 +46,8 @@ export async function deathsOf(site: Site, instance: string, isOver: () => boole
 }
 
 export async function killProxy(site: Site, { node, port }: Entrance): Promise<Kill> {
-  const [guard, from] = [site.proxyOf(node), Date.now()];
+  const guard = site.proxyOf(node);
+  const from = Date.now();
   signalGroup(guard, "SIGKILL");
   await site.until(`the proxy of ${node} is back`, () =>
     site.proxyOf(node)?.pid === guard?.pid ? undefined : get({ port, path: healthPath }).catch(() => undefined),

@@ -77,7 +77,7 @@ export class Load {
   }
 
   async #paced(at: Entrance, gapMs: number, tailMs: number): Promise<void> {
-    for (let [count, due] = [0, performance.now()]; performance.now() < this.#endsAt; count++) {
+    for (let count = 0, due = performance.now(); performance.now() < this.#endsAt; count++) {
       const path = `/sleep/${count % 5 === 0 ? tailMs : 0}`;
       const asked = this.#ask(count % 2 === 0 ? "GET" : "POST", at, tailMs === 0 ? "/" : path).then(
         () => void this.#open.delete(asked),
@@ -126,7 +126,8 @@ export class Load {
   }
 
   async #record(kind: Kind, { node }: Entrance, act: (seen: Seen) => Promise<void>): Promise<void> {
-    const [began, seen] = [Date.now(), {}];
+    const began = Date.now();
+    const seen = {};
     const outcome = await act(seen).then(
       () => ({}),
       (error: Error) => ({ lost: (error.cause instanceof Error ? error.cause : error).message }),

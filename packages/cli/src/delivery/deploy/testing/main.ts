@@ -7,7 +7,8 @@ if (!hasHaproxy || chromiumPath === undefined)
   throw new Error("haproxy and chromium must be on the PATH: see docs/internals/testing.md");
 
 const say = (text: string) => void process.stdout.write(`${new Date().toISOString().slice(11, 19)} ${text}\n`);
-const [site, browser] = [new Site(100), await openBrowser()];
+const site = new Site(100);
+const browser = await openBrowser();
 const end = () => Promise.all([site.stop(), browser?.close()]);
 for (const signal of ["SIGINT", "SIGTERM"] as const) process.once(signal, () => void end().finally(() => process.exit(130)));
 

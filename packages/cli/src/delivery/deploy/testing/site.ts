@@ -64,7 +64,8 @@ export class Site {
     copyFileSync(shop, join(this.operator.folder, "shop.mjs"));
     this.#client = openHttpClient({ ...(await currentClient(this.operator.home)), timeoutMs: 10_000 });
     for (const node of ["n1", "n2", "n3"]) {
-      const [proxy, port] = [hasHaproxy && node !== "n2" ? "haproxy" : "builtin", await freePort()] as const;
+      const proxy = hasHaproxy && node !== "n2" ? "haproxy" : "builtin";
+      const port = await freePort();
       const ports = ["--http-port", String(port), "--https-port", String(await freePort())];
       await this.#aether("entrance", "open", node, "--proxy", proxy, "--address", "127.0.0.1", ...ports);
       this.entrances.push({ node, proxy, port });

@@ -53,7 +53,8 @@ export async function runTrial(site: Site, form: Form, browser: Browser | undefi
     const turn = strategies.findIndex((each) => each === service);
     const entrance = site.entrances[turn % site.entrances.length];
     const endVisits = browser && entrance && (await visit(browser, service, entrance));
-    const [load, kills] = [new Load(service, site.entrances, pace), new Array<Kill>()];
+    const load = new Load(service, site.entrances, pace);
+    const kills = new Array<Kill>();
     const arrive = () => arrivals.get(service)?.resolve();
     const awaitOthers = async (): Promise<void> => {
       arrive();

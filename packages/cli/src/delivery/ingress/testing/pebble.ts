@@ -10,8 +10,13 @@ export const hasPebble = spawnSync("pebble", ["-h"]).error === undefined;
 
 /** `httpPort`: where it validates. `root` signs what it issues, `caFile` its own certificate. */
 export async function startPebble(folder: string, httpPort: number): Promise<Record<"directory" | "caFile" | "root", string>> {
-  const [port, adminPort, dnsPort, dnsAdminPort] = [await freePort(), await freePort(), await freePort(), await freePort()];
-  const [certificate, privateKey, file] = [join(folder, "pebble.pem"), join(folder, "pebble.key"), join(folder, "pebble.json")];
+  const port = await freePort();
+  const adminPort = await freePort();
+  const dnsPort = await freePort();
+  const dnsAdminPort = await freePort();
+  const certificate = join(folder, "pebble.pem");
+  const privateKey = join(folder, "pebble.key");
+  const file = join(folder, "pebble.json");
   const own = "req -x509 -newkey ec -pkeyopt ec_paramgen_curve:P-256 -nodes -subj /CN=pebble -addext subjectAltName=IP:127.0.0.1";
   execFileSync("openssl", [...own.split(" "), "-out", certificate, "-keyout", privateKey], { stdio: "ignore" });
   const listen = { listenAddress: `127.0.0.1:${port}`, managementListenAddress: `127.0.0.1:${adminPort}` };

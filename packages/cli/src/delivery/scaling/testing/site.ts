@@ -72,7 +72,8 @@ cpu = 0.25\nmemory = "128MiB"\nconcurrency = 4\nroutes = [{ path = "/" }]\nhealt
 
   /** So many clients ask `web` for answers that take 200 ms, for at most five minutes. Returns their end. */
   load(clients: number): () => Promise<void> {
-    const [agent, end] = [new Agent({ keepAlive: true }), { at: performance.now() + 300_000 }];
+    const agent = new Agent({ keepAlive: true });
+    const end = { at: performance.now() + 300_000 };
     const ask = () =>
       new Promise<void>((resolve) => {
         const options = { agent, host: "127.0.0.1", port: this.#port, path: "/sleep/200", signal: AbortSignal.timeout(10_000) };

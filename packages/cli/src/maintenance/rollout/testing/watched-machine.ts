@@ -11,7 +11,8 @@ import { withBmc } from "../../../metal/lab/client.ts";
 import { listBoxes, readJson, type Lab } from "../../../metal/lab/lab-file.ts";
 import type { Tutorial } from "../../../metal/lab/testing/tutorial.ts";
 
-const [node, deployment] = ["lab-1", "lab"];
+const node = "lab-1";
+const deployment = "lab";
 
 export const until = <A>(what: string, read: () => Promise<A | false>): Promise<A> =>
   waitFor({ what, withinMs: 1_800_000, everyMs: 250 }, async () => {

@@ -96,7 +96,8 @@ export class Tutorial {
 
   /** Gives the hard disk data at both ends, where a wipe would clear it. */
   fillHardDisk(box: string): void {
-    const [file, data] = [openSync(this.disk(box, "hdd"), "r+"), Buffer.alloc(2 ** 20, "somebody's data ")];
+    const file = openSync(this.disk(box, "hdd"), "r+");
+    const data = Buffer.alloc(2 ** 20, "somebody's data ");
     for (const at of [0, statSync(this.disk(box, "hdd")).size - data.length]) writeSync(file, data, 0, data.length, at);
     closeSync(file);
   }

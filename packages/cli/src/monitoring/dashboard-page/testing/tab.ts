@@ -137,7 +137,8 @@ export class Tab {
   async keep(name: string): Promise<void> {
     // In Firefox a screenshot injects a style, which the page's policy refuses.
     if (keptFolder === undefined || this.#isFirefox) return;
-    const [own, schemes] = [this.page.viewportSize()!, await this.#schemes()];
+    const own = this.page.viewportSize()!;
+    const schemes = await this.#schemes();
     for (const size of own.width > 360 ? [{ width: 360, height: 740 }, own] : [own]) {
       await this.page.setViewportSize(size);
       await this.page.evaluate("scrollTo(0, 0)");

@@ -31,7 +31,8 @@ export async function bootWaitingMachine(shell: PageShell, serial: string): Prom
   await connection.api
     .call("POST", apiPaths.imageTokens.create, { body: { hash: token.hash } })
     .finally(() => connection.close());
-  const [facts, power] = [anInventory(1), new AbortController()];
+  const facts = anInventory(1);
+  const power = new AbortController();
   const box = { facts: { ...facts, identity: { ...facts.identity, serial: `LAB-${serial}` } } };
   bootFakeInstaller(box, { addresses: context.endpoints, token: token.text, signal: power.signal }).catch(() => undefined);
   return () => power.abort();

@@ -10,7 +10,8 @@ import { oneCopy } from "../../testing/drbd-story.ts";
 import type { EmulatedSite } from "../../testing/emulated-site.ts";
 import { bootNetwork, flipFolder, measureGap, readMode, readSwitches, SiteFlip } from "./site-flip.ts";
 
-const [old, tried] = ["active-backup", "balance-rr"] as const;
+const old = "active-backup";
+const tried = "balance-rr";
 const wrapper = "/usr/local/sbin/ip";
 const killAgent = "kill -9 $(cat /payload/agent.pid)";
 
@@ -134,7 +135,8 @@ export async function membersAreLost(site: EmulatedSite): Promise<void> {
 
 /** An agent is killed when it has begun a step, and the leader before that agent is back. */
 export async function killedAtEachStep(site: EmulatedSite): Promise<void> {
-  const [expectSetup, flip] = [await addSetup(site), await SiteFlip.start(site, tried)];
+  const expectSetup = await addSetup(site);
+  const flip = await SiteFlip.start(site, tried);
   let leaders = Promise.resolve();
   const killAt = async (box: Box, steps: readonly string[]): Promise<void> => {
     for (const step of steps) {

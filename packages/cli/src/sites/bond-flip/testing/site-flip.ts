@@ -76,7 +76,9 @@ export class SiteFlip {
   readonly #digest: string;
 
   private constructor(site: EmulatedSite, id: string, digest: string) {
-    [this.#site, this.id, this.#digest] = [site, id, digest];
+    this.#site = site;
+    this.id = id;
+    this.#digest = digest;
   }
 
   /** Waits until the gates are open, and gives the first approval. */

@@ -16,7 +16,8 @@ import { Operator } from "../../../testing/operator.ts";
 
 export const patience = { timeout: 180_000, interval: 200 };
 export const directPorts = "45000-45009";
-const [address, agents] = ["192.0.2.100", ["a1", "a2"]];
+const address = "192.0.2.100";
+const agents = ["a1", "a2"];
 const cluster = '[cluster]\nname = "{name}"\nsize = 3\n[cloud]\nprovider = "local"\n';
 
 /** It appends each number to a file on the root's overlay and to one on the volume, and answers when both are synced. */
@@ -90,7 +91,8 @@ export class MovingGuest {
         ? readdirSync(tasks).filter((id) => id.startsWith("db."))
         : [];
       return ids.flatMap((id) => {
-        const [place, leader] = [{ id, folder: join(tasks, id) }, leaderOf({ id, folder: join(tasks, id) })];
+        const place = { id, folder: join(tasks, id) };
+        const leader = leaderOf({ id, folder: join(tasks, id) });
         if (leader === null || !isAlive(leader)) return [];
         return { node, runFolder: runPath(place), kill: async () => process.kill(leader.pid, "SIGKILL") };
       });

@@ -18,7 +18,8 @@ export interface TaskSecrets {
 type Secrets = ReadonlyMap<string, string>;
 
 const algorithm = "aes-256-gcm";
-const [nonceBytes, tagBytes] = [12, 16];
+const nonceBytes = 12;
+const tagBytes = 16;
 const fileOf = (id: string): string => join("tasks", id, "sealed.json");
 
 export class SealedSecrets {
@@ -28,7 +29,10 @@ export class SealedSecrets {
   readonly #log: AgentPorts["log"];
 
   constructor(source: ReadSecret, folder: AgentFolder, agentKey: string, log: AgentPorts["log"]) {
-    [this.#source, this.#folder, this.#agentKey, this.#log] = [source, folder, agentKey, log];
+    this.#source = source;
+    this.#folder = folder;
+    this.#agentKey = agentKey;
+    this.#log = log;
   }
 
   async of({ id, template }: Task): Promise<TaskSecrets> {

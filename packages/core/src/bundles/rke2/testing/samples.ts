@@ -1,6 +1,7 @@
 import { Rke2ClusterRemoved, Rke2ClusterSet, Rke2FirstServerChosen, Rke2NodeAdmitted, Rke2NodeDismissed } from "../events.ts";
 
-const [key, url] = ["ab".repeat(32), "https://core.example:9345"];
+const key = "ab".repeat(32);
+const url = "https://core.example:9345";
 
 export const samples = [
   Rke2ClusterSet.of("core", { selection: { serverRole: "sdcore", agentRoles: ["gnb"], labels: { site: "lab" }, url } }),

@@ -1,6 +1,7 @@
 import * as events from "../events.ts";
 
-const [host, issuer] = ["shop.example.com", "https://acme.example.com/directory"];
+const host = "shop.example.com";
+const issuer = "https://acme.example.com/directory";
 
 export const samples = [
   events.CertificateWanted.of(host, {

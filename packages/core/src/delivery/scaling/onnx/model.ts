@@ -16,7 +16,8 @@ export interface Model {
 export const modelBytesMax = 2 ** 20;
 export const costMax = 1_000_000;
 /** A node is one use of an operator in the graph. Each costs `nodeCost` beside its arithmetic. */
-const [nodesMax, nodeCost] = [256, 100];
+const nodesMax = 256;
+const nodeCost = 100;
 
 export const operatorNames: readonly string[] = [...operators.keys(), "Constant"].toSorted();
 
@@ -63,7 +64,8 @@ export function loadModel(bytes: Uint8Array): Model {
   const given = inputs[0] && inputShape(inputs[0]);
   const input = given && allocate(inputs[0]?.text(1) ?? "", given, countElements(given));
   const steps = nodes.flatMap((node) => {
-    const [name, operator] = [node.text(4), operators.get(node.text(4))];
+    const name = node.text(4);
+    const operator = operators.get(node.text(4));
     const [outputName = ""] = node.texts(2);
     const attributes = new Map(node.messages(5).map((attribute) => [attribute.text(1), attribute]));
     try {

@@ -42,7 +42,8 @@ function readIndices({ inputs, attributes }: Call, name: string): readonly numbe
 const eachValue =
   (make: (call: Call) => (x: number) => number): Operator =>
   (call) => {
-    const [shape, of] = [inputShape(call, 0), make(call)];
+    const shape = inputShape(call, 0);
+    const of = make(call);
     return {
       shape,
       cost: 20 * countElements(shape),
@@ -63,9 +64,11 @@ function broadcast(shapes: readonly Shape[]): Shape {
 
 /** Broadcasting: maps the flat index `at` in the shape `to` to the flat index in a tensor of the shape `from`. */
 function placeIn(from: Shape, to: Shape, at: number): number {
-  let [place, stride] = [0, 1];
+  let place = 0;
+  let stride = 1;
   for (let fromEnd = 1, rest = at; fromEnd <= from.length; fromEnd++) {
-    const [own, length] = [from[from.length - fromEnd] ?? 1, to[to.length - fromEnd] ?? 1];
+    const own = from[from.length - fromEnd] ?? 1;
+    const length = to[to.length - fromEnd] ?? 1;
     if (own > 1) place += (rest % length) * stride;
     stride *= own;
     rest = Math.floor(rest / length);
@@ -92,7 +95,10 @@ const folded =
 
 /** alpha × A × B, where A has `rows` × `inner` values and B `inner` × `columns`; a transposed one is stored the other way round. */
 function product(rows: number, inner: number, columns: number, transA = false, transB = false, alpha = 1): Step["run"] {
-  const [aRow, aInner, bInner, bColumn] = [transA ? 1 : inner, transA ? rows : 1, transB ? 1 : columns, transB ? inner : 1];
+  const aRow = transA ? 1 : inner;
+  const aInner = transA ? rows : 1;
+  const bInner = transB ? 1 : columns;
+  const bColumn = transB ? inner : 1;
   return ([a = none, b = none], output) => {
     for (let row = 0; row < rows; row++)
       for (let column = 0; column < columns; column++) {
@@ -107,15 +113,17 @@ const cannotMultiply = (a: Shape, b: Shape): BadModel => new BadModel(`cannot mu
 
 /** General matrix multiplication: alpha × A × B + beta × C, where the bias C is optional. */
 const gemm: Operator = (call) => {
-  const [a, b, c] = [inputShape(call, 0), inputShape(call, 1), call.inputs[2] && inputShape(call, 2)];
-  const [transA, transB, beta] = [
-    integerOf(call, "transA", 0) !== 0,
-    integerOf(call, "transB", 0) !== 0,
-    floatOf(call, "beta", 1),
-  ];
-  const [[rows = 0, inner = 0], [innerOfB, columns = 0]] = [transA ? a.toReversed() : a, transB ? b.toReversed() : b];
+  const a = inputShape(call, 0);
+  const b = inputShape(call, 1);
+  const c = call.inputs[2] && inputShape(call, 2);
+  const transA = integerOf(call, "transA", 0) !== 0;
+  const transB = integerOf(call, "transB", 0) !== 0;
+  const beta = floatOf(call, "beta", 1);
+  const [rows = 0, inner = 0] = transA ? a.toReversed() : a;
+  const [innerOfB, columns = 0] = transB ? b.toReversed() : b;
   if (a.length !== 2 || b.length !== 2 || inner !== innerOfB) throw cannotMultiply(a, b);
-  const [shape, multiply] = [[rows, columns], product(rows, inner, columns, transA, transB, floatOf(call, "alpha", 1))];
+  const shape = [rows, columns];
+  const multiply = product(rows, inner, columns, transA, transB, floatOf(call, "alpha", 1));
   if (c !== undefined && countElements(broadcast([shape, c])) !== rows * columns)
     throw new BadModel(`has a bias of ${shapeText(c)}`);
   const run: Step["run"] = (inputs, output) => {
@@ -127,7 +135,8 @@ const gemm: Operator = (call) => {
 
 /** The right operand must be a vector or one matrix; a batch of matrices is refused. */
 const matMul: Operator = (call) => {
-  const [a, b] = [inputShape(call, 0), inputShape(call, 1)];
+  const a = inputShape(call, 0);
+  const b = inputShape(call, 1);
   const [inner, columns = 1] = b;
   if (inner === undefined || b.length > 2 || a.at(-1) !== inner) throw cannotMultiply(a, b);
   const rows = countElements(a) / inner;
@@ -196,7 +205,8 @@ export const operators: ReadonlyMap<string, Operator> = new Map(
       return shape.filter((length, at) => (axes === undefined ? length !== 1 : !fromStart(axes, shape.length).has(at)));
     }),
     Unsqueeze: reshaped((shape, call) => {
-      const [axes, rest] = [readIndices(call, "axes") ?? [], [...shape]];
+      const axes = readIndices(call, "axes") ?? [];
+      const rest = [...shape];
       const added = fromStart(axes, shape.length + axes.length);
       return Array.from({ length: shape.length + axes.length }, (_, at) => (added.has(at) ? 1 : (rest.shift() ?? 0)));
     }),

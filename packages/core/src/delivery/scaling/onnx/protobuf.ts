@@ -14,7 +14,8 @@ export class Message {
     for (let count = 0; cursor.at < bytes.length; count++) {
       if (count === fieldsMax) throw new BadModel(`has a list of more than ${fieldsMax} entries`);
       const tag = varint(cursor);
-      const [field, wire] = [Math.floor(tag / 8), tag % 8];
+      const field = Math.floor(tag / 8);
+      const wire = tag % 8;
       if (field < 1 || ![0, 1, 2, 5].includes(wire)) throw damaged();
       const value = wire === 0 ? varint(cursor) : take(cursor, wire === 2 ? varint(cursor) : wire === 1 ? 8 : 4);
       const values = this.#fields.get(field);
@@ -88,7 +89,8 @@ interface Cursor {
 
 /** As an int64. Exact within ±2^53. */
 function varint(cursor: Cursor): number {
-  let [value, complement] = [0, 0];
+  let value = 0;
+  let complement = 0;
   for (let place = 0; place < 10; place++) {
     const byte = cursor.bytes[cursor.at++];
     if (byte === undefined) break;

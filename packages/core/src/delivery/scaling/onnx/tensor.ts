@@ -11,7 +11,8 @@ export interface Tensor {
   readonly isIndex?: true;
 }
 
-export const [float32, int64] = [1, 7];
+export const float32 = 1;
+export const int64 = 7;
 const rankMax = 8;
 
 export const countElements = (shape: Shape): number => shape.reduce((size, length) => size * length, 1);
@@ -25,7 +26,8 @@ export function checked(shape: Shape): Shape {
 }
 
 export function readTensor(proto: Message): Tensor {
-  const [shape, type] = [checked(proto.integers(1)), proto.integer(2)];
+  const shape = checked(proto.integers(1));
+  const type = proto.integer(2);
   if (proto.integer(14) === 1) throw new BadModel("keeps its weights in another file");
   if (type !== float32 && type !== int64) throw new BadModel("has weights that are not float32");
   const [raw] = proto.bytes(9);

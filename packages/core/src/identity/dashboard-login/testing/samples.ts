@@ -1,7 +1,9 @@
 /** One event of each type. Their golden bytes are in fixtures/events. */
 import { DashboardLinkCreated, DashboardSessionEnded, DashboardSessionOpened } from "../events.ts";
 
-const [id, name, until] = ["5d".repeat(6), "ann", 1_798_165_100_000];
+const id = "5d".repeat(6);
+const name = "ann";
+const until = 1_798_165_100_000;
 const terms = { role: "viewer", issue: 1, notAfter: 1_829_701_100_000, ttlMs: 43_200_000, direct: false } as const;
 
 export const samples = [

@@ -71,7 +71,8 @@ export class MigrationBench {
 
   /** The id of the operation, or the refusal's message. */
   migrate(to?: NodeName): string {
-    const [id, source] = [this.#bits().slice(0, 8), this.world.by(placements, "workload", "db").find(({ row }) => isActive(row))];
+    const id = this.#bits().slice(0, 8);
+    const source = this.world.by(placements, "workload", "db").find(({ row }) => isActive(row));
     const decision = this.try({ type: "MigrateInstance", id, placement: source?.id ?? "", to });
     return "rejected" in decision ? decision.message : id;
   }
@@ -130,11 +131,13 @@ export class MigrationBench {
     };
     for (const [id, { receipt }] of node.attempts) if (node.migrations.has(id)) send("ReportMigration", id, receipt);
     for (const [id, guest] of node.guests) {
-      const [row, state] = [this.world.get(placements, id)?.row, receiptOf(guest)];
+      const row = this.world.get(placements, id)?.row;
+      const state = receiptOf(guest);
       const isNews = row?.ended === null && (row.report?.state.phase !== state?.phase || row.report?.state.run !== guest.run);
       if (state !== null && node.placements.has(id) && isNews) send("ReportPlacement", id, state);
     }
-    const [before, { strays }] = [this.world.get(agents, name)?.row.report, node];
+    const before = this.world.get(agents, name)?.row.report;
+    const { strays } = node;
     if (before?.stamp.epoch.generation !== node.generation || before.state.strays.join() !== strays.join())
       send("ReportAgent", name, { version: "0.6.0", level: 6, running: 0, strays, refused: [], obeys: null });
   }
@@ -147,7 +150,7 @@ export class MigrationBench {
 
   /** Everybody takes steps until nothing changes. `except` is left out. */
   settle(except?: "transfer"): void {
-    for (let [rounds, before] = [0, -1]; rounds < 40 && before !== this.log.length; rounds++) {
+    for (let rounds = 0, before = -1; rounds < 40 && before !== this.log.length; rounds++) {
       before = this.log.length;
       this.round(except);
     }

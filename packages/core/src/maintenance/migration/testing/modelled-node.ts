@@ -96,13 +96,16 @@ export class ModelledNode {
   /** Sends the whole guest, if both ends are ready. It needs no member. */
   sendTo(peer: ModelledNode): void {
     for (const [id, { phase, source, target, limits }] of this.migrations) {
-      const [own, other] = [this.attempts.get(id), peer.attempts.get(id)];
-      const [guest, copy] = [this.guests.get(source.placement), peer.guests.get(target.placement)];
+      const own = this.attempts.get(id);
+      const other = peer.attempts.get(id);
+      const guest = this.guests.get(source.placement);
+      const copy = peer.guests.get(target.placement);
       if (phase !== "transferring" || own?.receipt.state !== "working" || other?.receipt.state !== "prepared") continue;
       if (guest?.state !== "running" || copy?.state !== "waiting") continue;
       Object.assign(own, { holds: source.placement, receipt: { state: "sent", ...(limits.verify && { digest: this.digest }) } });
       Object.assign(copy, { state: "loaded", writes: guest.writes });
-      [guest.state, other.receipt] = ["handed", { state: "received", ...(limits.verify && { digest: peer.digest }) }];
+      other.receipt = { state: "received", ...(limits.verify && { digest: peer.digest }) };
+      guest.state = "handed";
     }
   }
 

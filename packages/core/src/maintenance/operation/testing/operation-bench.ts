@@ -136,7 +136,8 @@ export class OperationBench {
   round(ms = 1_000): void {
     const { world } = this;
     this.now += ms;
-    const [things, due] = [[...this.#changed], world.due(this.now)];
+    const things = [...this.#changed];
+    const due = world.due(this.now);
     this.#changed = new Set();
     for (const controller of this.controllers) {
       const changed = new Set(things.filter((thing) => controller.watches.includes(thing.slice(0, thing.indexOf("/")))));
@@ -193,7 +194,8 @@ export class OperationBench {
 
   #obey(node: string): void {
     for (const kind of this.catalog.kinds) {
-      const [[order], role] = [ordersFor(this.world, kind, node), kind.executor ?? "agent"];
+      const [order] = ordersFor(this.world, kind, node);
+      const role = kind.executor ?? "agent";
       const answer = order && (role === "member" || this.agent(node).contact === "reachable") && this.answer(node, order);
       if (!answer) continue;
       const { operation, step, attempt } = order;

@@ -1,6 +1,9 @@
 import * as events from "../events.ts";
 
-const [id, target, until, digest] = ["5f0c1e7a", "5f0c1e7a/box7", 1_798_000_000_000, "9c1e5f3a07b2d468"];
+const id = "5f0c1e7a";
+const target = "5f0c1e7a/box7";
+const until = 1_798_000_000_000;
+const digest = "9c1e5f3a07b2d468";
 const policy = {
   waves: [1, "25%"],
   soakMs: 600_000,

@@ -1,6 +1,7 @@
 import * as events from "../events.ts";
 
-const [id, until] = ["5f0c1e7a", 1_798_000_000_000];
+const id = "5f0c1e7a";
+const until = 1_798_000_000_000;
 
 export const samples = [
   events.RebootRequested.of(id, { atOnce: 2, drainMs: 3_600_000, bootMs: 900_000, healthyMs: 15_000, reason: "new kernel" }),

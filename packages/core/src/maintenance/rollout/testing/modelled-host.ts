@@ -69,7 +69,8 @@ export class ModelledHost {
   /** Call it again while the order stands. Null: it has nothing to say now. */
   answer({ operation, step, attempt, order }: OrderView<RolloutOrder>, now: number): HostAnswer | null {
     if (!this.isUp(now)) return null;
-    const [key, { id }] = [`${operation}/${attempt}`, order.system];
+    const key = `${operation}/${attempt}`;
+    const { id } = order.system;
     const runs = this.#trial !== null ? "trial" : this.running.id === id ? "new" : "old";
     const done: HostAnswer = { outcome: "done", facts: { runs } };
     const fail = (why: string): HostAnswer => ({ outcome: "failed", why, facts: { runs } });
@@ -89,7 +90,10 @@ export class ModelledHost {
     if (this.#owesReboot && step === "reboot") return (this.#reboot(now), null);
     if (step === "gate" && this.#trial.fault === "unhealthy") return { ...fail("the unit db.service has failed") };
     if (step !== "confirm") return done;
-    [this.previous, this.running, this.drift, this.#trial] = [this.running, this.#trial.system, [], null];
+    this.previous = this.running;
+    this.running = this.#trial.system;
+    this.drift = [];
+    this.#trial = null;
     return { outcome: "done", facts: { runs: "new" } };
   }
 

@@ -113,7 +113,8 @@ export class RolloutBench extends OperationBench {
       );
       host.reset(this.now);
     }
-    const [isUp, agent] = [host.isUp(this.now) && !this.off.has(name), this.world.get(agents, name)?.row];
+    const isUp = host.isUp(this.now) && !this.off.has(name);
+    const agent = this.world.get(agents, name)?.row;
     if (agent?.left !== false) return;
     if (isUp !== (agent.contact === "reachable")) this.contact(name, isUp ? "reachable" : "suspected");
     if (!isUp) return;

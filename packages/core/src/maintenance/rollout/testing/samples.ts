@@ -1,6 +1,8 @@
 import * as events from "../events.ts";
 
-const [revision, operation, system] = ["5f3a9c1e5f3a9c1e", "0000abcd", `sha256:${"b".repeat(64)}`];
+const revision = "5f3a9c1e5f3a9c1e";
+const operation = "0000abcd";
+const system = `sha256:${"b".repeat(64)}`;
 const stamp = { epoch: { generation: 1, index: 40 }, boot: "boot-1", sequence: 3 };
 
 export const samples = [

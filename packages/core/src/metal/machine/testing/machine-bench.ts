@@ -126,24 +126,25 @@ export class Box {
   key = "";
   token = "";
   file: { readonly plan: string | null; readonly system: string | null } = { plan: null, system: null };
-  readonly #b: MachineBench;
+  readonly #bench: MachineBench;
   #boot = "";
   #sequence = 0;
 
   constructor(bench: MachineBench, facts: MachineInventory) {
-    [this.#b, this.facts] = [bench, facts];
+    this.#bench = bench;
+    this.facts = facts;
   }
 
   get row(): MachineRow {
-    return this.#b.world.get(machines, this.name)!.row;
+    return this.#bench.world.get(machines, this.name)!.row;
   }
 
   get shown(): MachineShown {
-    return showMachine(this.#b.world, this.#b.world.get(machines, this.name)!, this.#b.now);
+    return showMachine(this.#bench.world, this.#bench.world.get(machines, this.name)!, this.#bench.now);
   }
 
   get order(): NextOrder {
-    return nextOrder(MachineTx.toRead(this.#b.world, this.name, this.#b.now));
+    return nextOrder(MachineTx.toRead(this.#bench.world, this.name, this.#bench.now));
   }
 
   get #ofPlan() {
@@ -152,12 +153,12 @@ export class Box {
 
   /** An operator's command for this machine. */
   ask(command: { of(id: string, fields: never): Command }, fields: object = {}): string {
-    return outcome(this.#b.do(command.of(this.name, fields as never)));
+    return outcome(this.#bench.do(command.of(this.name, fields as never)));
   }
 
   announce(secret = "image"): string {
     const fields = { hash: sha(secret), key: this.key, identity: this.facts.identity, boot: "b", address: "192.0.2.1" };
-    const done = this.#b.do(commands.AnnounceMachine.of(tokenIdOf(sha(secret)), fields), member);
+    const done = this.#bench.do(commands.AnnounceMachine.of(tokenIdOf(sha(secret)), fields), member);
     if (!("rejected" in done)) this.name = (done.answer as { readonly machine: string }).machine;
     return outcome(done);
   }
@@ -166,14 +167,14 @@ export class Box {
 
   /** A new boot announces itself and sends its facts. */
   bootImage(secret = "image"): string {
-    this.key = this.#b.draw();
+    this.key = this.#bench.draw();
     const announced = this.announce(secret);
     return announced === "ok" ? this.sendFacts() : announced;
   }
 
   takeToken(): string {
-    const nonce = this.#b.draw().slice(0, 32);
-    const done = this.#b.do(commands.IssueInstallToken.of(this.name, { ...this.#ofPlan, nonce, hash: sha(nonce) }), member);
+    const nonce = this.#bench.draw().slice(0, 32);
+    const done = this.#bench.do(commands.IssueInstallToken.of(this.name, { ...this.#ofPlan, nonce, hash: sha(nonce) }), member);
     if (!("rejected" in done)) this.token = (done.answer as { readonly nonce: string }).nonce;
     return outcome(done);
   }
@@ -211,11 +212,12 @@ export class Box {
 
   /** The system boots, and its agent reports. */
   bootSystem(): string {
-    this.#boot = this.#b.draw().slice(0, 8);
+    this.#boot = this.#bench.draw().slice(0, 8);
     this.contact("lost");
-    const [node, result] = [this.row.assignment?.node ?? "none", this.report()];
-    const since = this.#b.world.get(agents, node)?.row.handover ?? null;
-    if (since !== null) this.#b.do(CompleteHandover.of(node, { since }), member);
+    const node = this.row.assignment?.node ?? "none";
+    const result = this.report();
+    const since = this.#bench.world.get(agents, node)?.row.handover ?? null;
+    if (since !== null) this.#bench.do(CompleteHandover.of(node, { since }), member);
     return result;
   }
 
@@ -223,20 +225,23 @@ export class Box {
   report(): string {
     const node = this.row.assignment?.node ?? "none";
     const actor = { name: node, role: "agent" } as const;
-    const stamp = { epoch: { generation: 1, index: this.#b.world.index }, boot: this.#boot, sequence: ++this.#sequence };
-    const obeys = this.#b.world.get(agents, node)?.row.since.index ?? null;
+    const stamp = { epoch: { generation: 1, index: this.#bench.world.index }, boot: this.#boot, sequence: ++this.#sequence };
+    const obeys = this.#bench.world.get(agents, node)?.row.since.index ?? null;
     const state = { version: "0.5.0", level: 5, running: 0, strays: [], refused: [], obeys };
-    this.#b.do(ReportAgent.of(node, { stamp, state }), actor);
+    this.#bench.do(ReportAgent.of(node, { stamp, state }), actor);
     this.contact("reachable");
     return outcome(
-      this.#b.do(commands.ReportMachine.of(this.name, { stamp, state: { ...this.file, facts: this.facts, fault: null } }), actor),
+      this.#bench.do(
+        commands.ReportMachine.of(this.name, { stamp, state: { ...this.file, facts: this.facts, fault: null } }),
+        actor,
+      ),
     );
   }
 
   contact(contact: "reachable" | "suspected" | "lost"): void {
     const node = this.row.assignment?.node ?? "none";
     for (const next of contact === "lost" ? (["suspected", "lost"] as const) : [contact])
-      this.#b.do(RecordAgentContact.of(node, { contact: next, names: [node], asOf: this.#b.world.index }), member);
+      this.#bench.do(RecordAgentContact.of(node, { contact: next, names: [node], asOf: this.#bench.world.index }), member);
   }
 
   /** From off to active. */
@@ -257,7 +262,7 @@ export class Box {
   }
 
   #call(command: Command): string {
-    return outcome(this.#b.do(command, member));
+    return outcome(this.#bench.do(command, member));
   }
 }
 

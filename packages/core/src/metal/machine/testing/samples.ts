@@ -5,7 +5,11 @@ import * as e from "../events.ts";
 import { InventoryForgotten, InventoryStored } from "../inventories.ts";
 
 const id = "m-000001";
-const [key, digest, cluster, token, disk] = ["1a".repeat(32), "2b".repeat(32), "3c".repeat(16), "4d".repeat(6), "serial:SSD-1"];
+const key = "1a".repeat(32);
+const digest = "2b".repeat(32);
+const cluster = "3c".repeat(16);
+const token = "4d".repeat(6);
+const disk = "serial:SSD-1";
 const facts = anInventory(1);
 const { identity } = facts;
 const choice = { class: "worker", pool: "default", labels: { rack: "r1" } };

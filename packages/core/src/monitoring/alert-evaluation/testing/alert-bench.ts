@@ -32,7 +32,8 @@ export class AlertBench {
 
   /** As after a restart of all members. */
   forget(): void {
-    [this.judge, this.#sweep] = [this.#newJudge(), true];
+    this.judge = this.#newJudge();
+    this.#sweep = true;
   }
 
   apply(...events: readonly DomainEvent[]): void {
@@ -86,7 +87,8 @@ export class AlertBench {
     for (let passes = 0; passes === 0 || this.#changed.size > 0 || this.judge.dueAt(true) <= now; passes++) {
       if (passes > 100) throw new Error("the judge does not come to rest");
       this.judge.notice({ changed: this.#changed, sweep: this.#sweep }, now, this.now);
-      [this.#changed, this.#sweep] = [new Set(), false];
+      this.#changed = new Set();
+      this.#sweep = false;
       for (const command of this.judge.commands(now)) this.written.push(this.do(command, memberOf("n1")));
     }
   }

@@ -27,7 +27,8 @@ export const sourceIn = (world: World): GitSource => world.get(gitSources, "flee
 /** What the leader would submit now, and as whom. */
 export function commitCommand(world: World, subject: string, texts: Texts, more: object = {}): readonly [Command, Identity] {
   const { revision, base, spec } = sourceIn(world).row;
-  const [actor, commit] = [actorOf("fleet", spec), { id: hash("sha1", subject), subject, author: "Ada", signer: null }];
+  const actor = actorOf("fleet", spec);
+  const commit = { id: hash("sha1", subject), subject, author: "Ada", signer: null };
   const read = { objects: objectsIn(texts, world, actor), secrets: [], pins: [], notes: [], uploads: [] };
   return [ApplyGitCommit.of("fleet", { revision, base, commit, descends: true, ...read, ...more }), actor];
 }

@@ -1,6 +1,8 @@
 import * as events from "../events.ts";
 
-const [id, at, location] = ["db.0.data", 1_800_000_000_000, "/mnt/backups"];
+const id = "db.0.data";
+const at = 1_800_000_000_000;
+const location = "/mnt/backups";
 const backup = { id: "b359aec7", at, bytes: 4_096, consistency: "hook" } as const;
 
 export const samples = [

@@ -1,6 +1,7 @@
 import * as events from "../events.ts";
 
-const [id, digest] = ["3e8b51d4", "9f".repeat(32)];
+const id = "3e8b51d4";
+const digest = "9f".repeat(32);
 const stamp = { epoch: { generation: 1, index: 42 }, boot: "0b6f2c1e-7a54-4d0c-9e13-6c2f8a1d5b70", sequence: 81_250 };
 const progress = { stage: "copy", pass: 1, totalBytes: 2 ** 29, remainingBytes: 2 ** 20, bytesPerSecond: 2 ** 27 } as const;
 

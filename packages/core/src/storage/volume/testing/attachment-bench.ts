@@ -112,7 +112,8 @@ export class AttachmentBench extends MigrationBench {
     super.deliver(name);
     for (const [id, view] of this.off.has(name) || !node.isSettled ? [] : node.placements) {
       if (view.wanted !== "running" || node.guests.get(id)?.state !== "running") continue;
-      const [open, unplugs] = [this.disks.open.get(id) ?? new Map<string, Plug>(), view.unplugs ?? []];
+      const open = this.disks.open.get(id) ?? new Map<string, Plug>();
+      const unplugs = view.unplugs ?? [];
       const wanted = view.template.volumes.filter(isPlugged);
       const kept = [...open.keys()].filter((volume) => wanted.every((entry) => entry.volume !== volume));
       for (const volume of kept)
@@ -150,7 +151,8 @@ export class AttachmentBench extends MigrationBench {
       id: pluggedDrive(slot),
       bytes: GiB,
     }));
-    const [machine, disks] = [{ ...machineRecord, disks: drives }, this.disks.reports.get(input.id) ?? []];
+    const machine = { ...machineRecord, disks: drives };
+    const disks = this.disks.reports.get(input.id) ?? [];
     const amended = { stamp: { ...stamp, sequence: ++this.disks.sequence }, state: { ...state, machine, disks } };
     return super.try({ ...input, ...amended }, actor);
   }

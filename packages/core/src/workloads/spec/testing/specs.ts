@@ -1,6 +1,7 @@
 import type { Template, WorkloadSpec } from "../spec.ts";
 
-export const [MiB, GiB] = [2 ** 20, 2 ** 30];
+export const MiB = 2 ** 20;
+export const GiB = 2 ** 30;
 
 export const templateOf = (changes: Partial<Template> = {}): Template => ({
   kind: "process",

@@ -11,11 +11,9 @@ import { runChecked } from "../launcher/host.ts";
 import { findFile, planEach, planFile, readSettings } from "../launcher/steps.ts";
 import { planUnit, reloadSystemd } from "./units.ts";
 
-const [unit, passwordFile, inventoryFile] = [
-  "aether-ops.service",
-  "/etc/aether-ops/onramp-password",
-  `${onrampFolder}/hosts.ini`,
-];
+const unit = "aether-ops.service";
+const passwordFile = "/etc/aether-ops/onramp-password";
+const inventoryFile = `${onrampFolder}/hosts.ini`;
 
 export const planAetherOps: Planner = async (component, host) => {
   const { onrampUser } = readSettings(aetherOpsSettings, component);
@@ -61,7 +59,8 @@ export const withLogin = (inventory: string, user: string, password: string): st
 
 /** The daemon makes files in these folders, which the launcher has made for root. */
 async function planOwner(host: LauncherHost, folder: string): Promise<readonly Step[]> {
-  const [found, owner] = [await lstat(join(host.root, folder)).catch(ifMissing(null)), await findOwner(host.root, daemonAccount)];
+  const found = await lstat(join(host.root, folder)).catch(ifMissing(null));
+  const owner = await findOwner(host.root, daemonAccount);
   if (found === null || found.uid === owner?.uid) return [];
   const chown = (to: string) => ["chown", "--no-dereference", to, join(host.root, folder)] as const;
   const apply: Step["apply"] = async (change) => {

@@ -7,7 +7,8 @@ import { planJoin } from "./aether/join.ts";
 import { planManagement, startsCluster } from "./aether/management.ts";
 
 export const planAether: Planner = async (component, host, previous) => {
-  const [settings, release] = [readSettings(aetherSection, component), findFile(component, releaseFile)];
+  const settings = readSettings(aetherSection, component);
+  const release = findFile(component, releaseFile);
   const isManagement = settings.mode === "management" && (await startsCluster(host));
   return [
     ...(await planCommands(release, previous?.files[0], host)),

@@ -35,9 +35,11 @@ export const planDebs: Planner = async (component, host) => {
   const { packages } = readSettings(debsSettings, component);
   const offered = parsePackages((await host.read(findFile(component, "Packages"))).toString());
   const present = await listPresent(host);
-  const [missing, older]: [Offered[], Offered[]] = [[], []];
+  const missing: Offered[] = [];
+  const older: Offered[] = [];
   for (const name of packages) {
-    const [deb, found] = [offered.find((one) => one.name === name), present.get(name)];
+    const deb = offered.find((one) => one.name === name);
+    const found = present.get(name);
     if (deb === undefined) throw new LauncherFault("component", `the bundle has no package ${name}`, "build the bundle again");
     if (found === undefined) missing.push(deb);
     else if (await isOlder(host, found.version, deb.version)) older.push(deb);
@@ -87,7 +89,8 @@ async function install(
   for (const words of [["--fix-broken"], ["--reinstall", ...wanted.map(({ name, version }) => `${name}=${version}`)]]) {
     const request = ["install", "--yes", "--no-install-recommends", ...words];
     const simulated = await apt("--simulate", ...request);
-    const [unpacked, removed] = [listActions(simulated, "Inst"), listActions(simulated, "Remv")];
+    const unpacked = listActions(simulated, "Inst");
+    const removed = listActions(simulated, "Remv");
     await refuseRemovals(
       host,
       removed,
@@ -104,7 +107,8 @@ const listActions = (simulated: string, action: "Inst" | "Conf" | "Remv"): reado
 
 /** apt would remove anything to settle a conflict, also sshd. A package may go only for its successor, as systemd-timesyncd for chrony. */
 async function refuseRemovals(host: LauncherHost, removed: readonly string[], unpacked: readonly Offered[]): Promise<void> {
-  const [present, succeeded] = [await listPresent(host), new Set(unpacked.flatMap(({ succeeds }) => succeeds))];
+  const present = await listPresent(host);
+  const succeeded = new Set(unpacked.flatMap(({ succeeds }) => succeeds));
   const lost = removed.filter((name) => ![name, ...(present.get(name)?.provides ?? [])].some((one) => succeeded.has(one)));
   if (lost.length === 0) return;
   const hint = "remove them yourself, or name them in debs so that the bundle has versions that fit";

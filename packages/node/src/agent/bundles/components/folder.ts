@@ -15,7 +15,8 @@ export interface FolderFile {
 
 /** One step for the whole folder, or none: each step is an event in the cluster's log. */
 export async function planFolder(host: LauncherHost, folder: string, files: readonly FolderFile[]): Promise<readonly Step[]> {
-  const [top, wanted] = [join(host.root, folder), new Set(files.map(({ path }) => path))];
+  const top = join(host.root, folder);
+  const wanted = new Set(files.map(({ path }) => path));
   const found = await readdir(top, { recursive: true, withFileTypes: true }).catch(ifMissing([]));
   const surplus = found
     .flatMap((entry) => (entry.isDirectory() ? [] : relative(top, join(entry.parentPath, entry.name))))

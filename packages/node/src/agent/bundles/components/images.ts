@@ -37,7 +37,8 @@ const describe = (store: string, name: string | undefined, found: string | null)
 
 async function planInDocker(host: LauncherHost, component: Component, image: BundledImage): Promise<readonly Step[]> {
   // With containerd's image store, Docker's id is the manifest's digest.
-  const [ids, [tag]] = [[image.id, image.manifest.digest], tagsOf(image)];
+  const ids = [image.id, image.manifest.digest];
+  const [tag] = tagsOf(image);
   let found: string | null = null;
   for (const name of tag === undefined ? ids : [tag]) {
     const { code, stdout } = await host.run(["docker", "image", "inspect", "--format", "{{.Id}}", name]);
@@ -58,7 +59,8 @@ const archiveName = ({ names, manifest }: BundledImage): string =>
   `aether-${digestOf([...names, manifest.digest].join(" ")).slice(7, 39)}.tar`;
 
 async function planInRke2(host: LauncherHost, component: Component, image: BundledImage): Promise<readonly Step[]> {
-  const [folder, [name = ""]] = [join(host.root, rke2Paths.images), image.names];
+  const folder = join(host.root, rke2Paths.images);
+  const [name = ""] = image.names;
   const { stdout } = await host.run([
     `${rke2Paths.programs}/crictl`,
     `--runtime-endpoint=unix://${rke2Paths.socket}`,

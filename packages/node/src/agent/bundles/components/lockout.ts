@@ -41,7 +41,8 @@ export async function refuseLockout(host: LauncherHost, trial: LauncherHost, com
   const operator = process.env["SUDO_USER"] ?? (process.env["SSH_CONNECTION"] === undefined ? undefined : "root");
   const people = (await readUsers(host.root)).filter((user) => user.uid === 0 || (isPerson(user) && !refusesLogin(user.shell)));
   const users = people.filter(({ name }, at) => at < usersMax || name === operator);
-  const [before, after]: [Access[], Access[]] = [[], []];
+  const before: Access[] = [];
+  const after: Access[] = [];
   for (const user of users) {
     before.push(await observeAccess(host, user, new Map()));
     after.push(await observeAccess(trial, user, coming));

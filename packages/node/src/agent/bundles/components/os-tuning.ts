@@ -11,7 +11,8 @@ import { planEach, planText, readSettings, withHeader } from "../launcher/steps.
 
 export const planOsTuning: Planner = async (component, host) => {
   const { modules, sysctl, sysfs } = readSettings(osTuningSettings, component);
-  const [keys, paths] = [Object.entries(sysctl), Object.entries(sysfs)];
+  const keys = Object.entries(sysctl);
+  const paths = Object.entries(sysfs);
   const files = {
     "/etc/modules-load.d/aether-bundle.conf": modules,
     // The last file wins, and Debian has 99-sysctl.conf.

@@ -57,7 +57,8 @@ export async function decideJoin(
   ofSpec: Rke2Mode | undefined,
   wasInstalled: boolean,
 ): Promise<Rke2Join> {
-  const [before, tokens] = [await readJoin(root), await readTokens(root)];
+  const before = await readJoin(root);
+  const tokens = await readTokens(root);
   const asked = rke2Modes.find((one) => one === (inputs["rke2-mode"] ?? before?.mode ?? ofSpec));
   if (asked === undefined)
     throw refuse(
@@ -65,7 +66,8 @@ export async function decideJoin(
       "add --set rke2-mode=first-server on one host, and server or agent on the others",
     );
   const mode = before !== null && hasJoined(root) ? keepMode(before.mode, asked) : asked;
-  const [token, agentToken] = [inputs["rke2-token"] ?? tokens.token, inputs["rke2-agent-token"] ?? tokens.agentToken];
+  const token = inputs["rke2-token"] ?? tokens.token;
+  const agentToken = inputs["rke2-agent-token"] ?? tokens.agentToken;
   if ([token, agentToken].some((one) => one !== undefined && !/^[!-~]{1,1024}$/.test(one)))
     throw refuse("a token of RKE2 is empty, or has spaces or several lines", "give a file that holds only the token");
   if (mode === "first-server") {

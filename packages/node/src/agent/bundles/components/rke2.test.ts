@@ -18,7 +18,9 @@ const bundle = (version = "v1.35.3+rke2r3", sequence = 1) =>
     ],
   });
 
-const [serverToken, agentToken, url] = ["token-of-the-servers", "token-of-the-agents", "https://core-1:9345"];
+const serverToken = "token-of-the-servers";
+const agentToken = "token-of-the-agents";
+const url = "https://core-1:9345";
 const running = (): Rke2Network => new Map([[url, { server: serverToken, agent: agentToken }]]);
 
 function makeHost(name: string, network: Rke2Network) {

@@ -12,11 +12,13 @@ import { planEach, planFile, planRemoval, readSettings } from "../launcher/steps
 import { decideJoin, formatJoin, hasJoined, readJoin, rke2Paths, type Rke2Join } from "./rke2-join.ts";
 import { planUnit, planUnitEnd, reloadSystemd } from "./units.ts";
 
-const [readyMs, pollMs] = [900_000, 2_000];
+const readyMs = 900_000;
+const pollMs = 2_000;
 
 export const planRke2: Planner = async (component, host, previous) => {
   const settings = readSettings(rke2Settings, component);
-  const [wanted, before] = [await decideJoin(host, settings.mode, previous !== undefined), await readJoin(host.root)];
+  const wanted = await decideJoin(host, settings.mode, previous !== undefined);
+  const before = await readJoin(host.root);
   const upgrade =
     previous === undefined || !hasJoined(host.root) ? null : checkUpgrade(readSettings(rke2Settings, previous), settings);
   const [unit, other] =

@@ -19,7 +19,8 @@ const noWayBack = "files may come to belong to it, so it is never deleted";
 
 export const planServiceAccount: Planner = async (component, host) => {
   const { accounts } = readSettings(serviceAccountSettings, component);
-  const [users, groups] = [await readUsers(host.root), (await readGroups(host.root)).map(({ name }) => name)];
+  const users = await readUsers(host.root);
+  const groups = (await readGroups(host.root)).map(({ name }) => name);
   const find = (account: Account): User | undefined => users.find(({ name }) => name === account.name);
   const absent = accounts.filter((account) => find(account) === undefined);
   const named = new Set(accounts.flatMap((account) => account.groups ?? []));

@@ -86,7 +86,8 @@ it("a Helm that does not run as its version is taken away again", async () => {
 });
 
 it("a changed or an added file in a chart is drift, and is repaired", async () => {
-  const [host, folder] = [makeFakeRoot(), "/var/lib/aether-ops/helm-charts/core"];
+  const host = makeFakeRoot();
+  const folder = "/var/lib/aether-ops/helm-charts/core";
   const files = { "core/Chart.yaml": "name: core", "core/hook.sh": "true" };
   await host.launch(
     "install",

@@ -68,10 +68,12 @@ const splitBlocks = (text: string): readonly string[] =>
 async function guard(host: LauncherHost, text: string, keys: ComingFiles): Promise<void> {
   await makeRunFolder(host);
   const trial = await withTrialFile(host, configurationPath, text, 0o644);
-  const [before, after] = [await askSshd(host, anyUser), await askSshd(trial, anyUser)];
+  const before = await askSshd(host, anyUser);
+  const after = await askSshd(trial, anyUser);
   if (typeof after === "string")
     throw new LauncherFault("component", `sshd refuses the new settings: ${after}`, "correct that line; they were not applied");
-  const [had, has] = [typeof before === "string" ? [] : valuesOf(before, "listenaddress"), valuesOf(after, "listenaddress")];
+  const had = typeof before === "string" ? [] : valuesOf(before, "listenaddress");
+  const has = valuesOf(after, "listenaddress");
   if (had.length > 0 && !had.some((address) => has.includes(address))) {
     const hint = "add the new port beside the old one, and drop the old one in a later bundle";
     throw new LauncherFault("component", `sshd would no longer listen on ${had.join(" or ")}`, hint);
@@ -98,7 +100,8 @@ async function planEffect(host: LauncherHost, text: string): Promise<readonly St
     const keywords = [...block.matchAll(/^[ \t]*([a-z]\w+)/gim)].map(([, keyword = ""]) => keyword.toLowerCase());
     const users = at === 0 ? [anyUser] : (/^match[ \t]+user[ \t]+([\w,.-]+)[ \t]*(?:\n|$)/i.exec(block)?.[1]?.split(",") ?? []);
     for (const user of users) {
-      const [all, own] = [await askSshd(host, user), await askSshd(host, user, configurationPath)];
+      const all = await askSshd(host, user);
+      const own = await askSshd(host, user, configurationPath);
       if (typeof all === "string")
         return [{ text: `sshd cannot read its settings (${all})`, apply: async () => void (await makeRunFolder(host)) }];
       const wanted = typeof own === "string" ? [] : own.filter((line) => keywords.includes(line.split(" ")[0] ?? ""));

@@ -32,7 +32,9 @@ function orderOf({ id, index: { role, version }, signatures }: TestBundle): Orde
 /** The host has had the versions 1 and 2. */
 async function hostWith(offered: TestBundle) {
   const disk = makeFakeRoot();
-  const [{ root }, { clock }, folder] = [disk, idlePorts(), join(disk.root, "driver")];
+  const { root } = disk;
+  const { clock } = idlePorts();
+  const folder = join(disk.root, "driver");
   for (const sequence of [1, 2]) await disk.launch("install", bundleOf(sequence));
   mkdirSync(folder);
   const access = () => ({ key: "", ca: "", certificate: "", addresses: [] });

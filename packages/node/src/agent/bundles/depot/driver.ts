@@ -40,9 +40,11 @@ export class BundleDriver implements SystemDriver<"bundle"> {
   }
 
   async observe(): Promise<Observed> {
-    const [installed, trial] = [await this.#launcher.readInstalled(), await this.#readTrial()];
+    const installed = await this.#launcher.readInstalled();
+    const trial = await this.#readTrial();
     if (installed === null) return { running: bare, confirmed: bare, previous: null, drift: [] };
-    const [running, drift] = [nameOf(installed), await this.#launcher.findDrift(installed)];
+    const running = nameOf(installed);
+    const drift = await this.#launcher.findDrift(installed);
     const confirmed = trial?.to === running.id ? trial.confirmed : running;
     const previous = installed.previous === undefined || confirmed.id !== running.id ? null : nameOf(installed.previous);
     return { running, confirmed, previous, drift, needsRepair: drift.length > 0 };
@@ -68,7 +70,8 @@ export class BundleDriver implements SystemDriver<"bundle"> {
   }
 
   async activate(order: Order, call: Call): Promise<Change> {
-    const [{ id }, { running, confirmed }] = [order.system, await this.observe()];
+    const { id } = order.system;
+    const { running, confirmed } = await this.observe();
     // A second call after the launcher's commit must not take the new bundle for the way back.
     if (running.id !== id || confirmed.id === id) {
       const trial: Trial = { to: id, confirmed, from: running.id, at: Date.now() };
@@ -91,7 +94,8 @@ export class BundleDriver implements SystemDriver<"bundle"> {
   }
 
   async wayBack({ system }: Order): Promise<Command> {
-    const [{ running }, trial] = [await this.observe(), await this.#readTrial()];
+    const { running } = await this.observe();
+    const trial = await this.#readTrial();
     const to = running.id === system.id && trial?.to === system.id ? trial.from : running.id;
     if (to === bare.id) return { words: ["echo", noWayBack] };
     return {

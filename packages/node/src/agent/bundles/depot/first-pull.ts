@@ -32,7 +32,7 @@ const busyMs = 3_000;
 const retryMs = { first: 10_000, most: 3_600_000 };
 
 export class FirstPull implements Reporter {
-  readonly #p: PullPorts;
+  readonly #ports: PullPorts;
   #orders: Orders | undefined;
   /** What a pass depends on, of the view. */
   #basis = "";
@@ -41,31 +41,33 @@ export class FirstPull implements Reporter {
   #attempt: Pick<RoleReceipt, "run" | "steps"> = { run: "", steps: [] };
   #failures = 0;
 
-  constructor(p: PullPorts) {
-    this.#p = p;
-    p.host.onChange = () => this.#report?.state === "installing" || this.#woken.abort();
+  constructor(ports: PullPorts) {
+    this.#ports = ports;
+    ports.host.onChange = () => this.#report?.state === "installing" || this.#woken.abort();
     void this.#loop();
   }
 
   get states(): Readonly<Record<string, RoleReceipt>> {
-    const isAsked = this.#orders !== undefined && rolesInView.has(this.#orders.view, this.#p.node);
-    return isAsked && this.#report ? { [rolesInView.key(this.#p.node)]: { ...this.#report, ...this.#attempt } } : {};
+    const isAsked = this.#orders !== undefined && rolesInView.has(this.#orders.view, this.#ports.node);
+    return isAsked && this.#report ? { [rolesInView.key(this.#ports.node)]: { ...this.#report, ...this.#attempt } } : {};
   }
 
   obey(orders: Orders): void {
     this.#orders = orders;
     const { view, settled } = orders;
-    const basis = JSON.stringify([rolesInView.get(view, this.#p.node), trustInView(view.things).policy, settled]);
+    const basis = JSON.stringify([rolesInView.get(view, this.#ports.node), trustInView(view.things).policy, settled]);
     if (basis === this.#basis) return;
-    [this.#basis, this.#failures] = [basis, 0];
+    this.#basis = basis;
+    this.#failures = 0;
     this.#woken.abort();
   }
 
   async #loop(): Promise<void> {
-    const { clock, signal, node } = this.#p;
+    const { clock, signal, node } = this.#ports;
     while (!signal.aborted) {
       this.#woken = new AbortController();
-      const [orders, woken] = [this.#orders, AbortSignal.any([this.#woken.signal, signal])];
+      const orders = this.#orders;
+      const woken = AbortSignal.any([this.#woken.signal, signal]);
       const wanted = orders?.settled === true ? rolesInView.get(orders.view, node) : undefined;
       const call = orders && { signal, view: () => (this.#orders ?? orders).view };
       const pauseMs =
@@ -78,7 +80,7 @@ export class FirstPull implements Reporter {
 
   /** Returns the pause before the next one. */
   async #pass({ role, offer }: NodeRoleView, call: RoleCall, woken: AbortSignal): Promise<number> {
-    const { host, refusal } = this.#p;
+    const { host, refusal } = this.#ports;
     if (refusal !== null) throw new Error(refusal);
     const installed = await host.readInstalled();
     if (installed !== null) this.#tellInstalled(role, installed, await host.findDrift(installed));
@@ -89,7 +91,7 @@ export class FirstPull implements Reporter {
 
   /** A new offer ends the download and the wait for inputs. Once the host is being changed, that goes on to its end. */
   async #install(offer: OfferedBundle, call: RoleCall, woken: AbortSignal): Promise<void> {
-    const { host } = this.#p;
+    const { host } = this.#ports;
     const preparing = { ...call, signal: woken, waits: (why: string) => this.#tell("waiting", why) };
     this.#attempt = { run: randomBytes(4).toString("hex"), steps: [] };
     this.#tell("installing", "");
@@ -110,7 +112,7 @@ export class FirstPull implements Reporter {
       changes = [];
     };
     await host.run({ verb: "install", source, inputs, onEvent }, call);
-    this.#p.log.info("role-installed", { role: offer.role, version: offer.version });
+    this.#ports.log.info("role-installed", { role: offer.role, version: offer.version });
   }
 
   #fail(error: unknown): number {
@@ -120,7 +122,7 @@ export class FirstPull implements Reporter {
       return busyMs;
     }
     const why = error instanceof LauncherFault && error.hint !== "" ? `${error.message}; ${error.hint}` : errorText(error);
-    this.#p.log.warn("role-failed", { why });
+    this.#ports.log.warn("role-failed", { why });
     this.#tell("failed", why);
     return backoffMs(retryMs.first, this.#failures++, retryMs.most);
   }
@@ -133,11 +135,11 @@ export class FirstPull implements Reporter {
 
   #tell(state: RoleReport["state"], why: string, facts: Partial<RoleReport> = {}): void {
     this.#report = { state, why: oneLine(why, 500), installed: null, drift: [], driftCount: 0, ...facts };
-    this.#p.onChange();
+    this.#ports.onChange();
   }
 
   #step(step: string, text: string): void {
     this.#attempt = { ...this.#attempt, steps: [...this.#attempt.steps, { step, text: oneLine(text, 200) }] };
-    this.#p.onChange();
+    this.#ports.onChange();
   }
 }

@@ -37,7 +37,9 @@ export async function openOffer(offer: OfferedBundle, access: () => MemberAccess
 async function* download({ digest, bytes }: BlobRef, from: number, access: () => MemberAccess, signal: AbortSignal) {
   const rounds = new Rounds(true);
   for (let offset = from; offset < bytes;) {
-    const [members, before, faults] = [access(), offset, new Map<string, unknown>()];
+    const members = access();
+    const before = offset;
+    const faults = new Map<string, unknown>();
     const addresses = [...members.addresses];
     addresses.push(...addresses.splice(0, Math.floor(Math.random() * addresses.length)));
     for (const address of addresses) {

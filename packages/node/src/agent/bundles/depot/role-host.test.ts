@@ -58,7 +58,8 @@ it.each([
   { kind: "aether_ops", settings: { onrampUser: "aether" } },
   { kind: "service_account", settings: { accounts: [{ name: "aether", password_from: "onramp-password" }] } },
 ] as const)("a role with a password in $kind waits for the cluster's secret, and then gets it", async (component) => {
-  const [bundle, path] = [signedBundle({ components: [{ ...component, files: {} }] }), "role-bundles/gnb/onramp-password"];
+  const bundle = signedBundle({ components: [{ ...component, files: {} }] });
+  const path = "role-bundles/gnb/onramp-password";
   await expect(makeHost({}).inputsFor(bundle)).rejects.toThrow(`aether secret set ${path} -`);
   expect(await makeHost({ [path]: "two words \n" }).inputsFor(bundle)).toEqual({ "onramp-password": "two words " });
   expect(await makeHost({ [path]: "x" }).inputsFor(signedBundle({}))).toEqual({});

@@ -50,20 +50,20 @@ export function roleHostOf(ports: RolePorts): RoleHost {
 export class RoleHost {
   /** Called after each run that may have changed the host. */
   onChange = (): void => undefined;
-  readonly #p: RolePorts;
+  readonly #ports: RolePorts;
   /** `run` is the launcher's run that installed the bundle which was checked. */
   #drift: { readonly run: string; readonly at: number; readonly lines: Promise<readonly string[]> } | undefined;
 
   constructor(ports: RolePorts) {
-    this.#p = ports;
+    this.#ports = ports;
   }
 
   get program(): RolePorts["program"] {
-    return this.#p.program;
+    return this.#ports.program;
   }
 
-  readInstalled = (): Promise<Installed | null> => readInstalled(this.#p.root);
-  open = (offer: OfferedBundle, signal: AbortSignal): Promise<DepotSource> => openOffer(offer, this.#p.access, signal);
+  readInstalled = (): Promise<Installed | null> => readInstalled(this.#ports.root);
+  open = (offer: OfferedBundle, signal: AbortSignal): Promise<DepotSource> => openOffer(offer, this.#ports.access, signal);
 
   /** Rejects with a {@link LauncherFault} unless the run has ended well. */
   async run(options: RunOptions, { signal, view }: RoleCall): Promise<LauncherResult> {
@@ -81,7 +81,7 @@ export class RoleHost {
 
   /** One line for each step that a repair would take. */
   findDrift({ run }: Installed): Promise<readonly string[]> {
-    const now = this.#p.clock.now();
+    const now = this.#ports.clock.now();
     if (this.#drift?.run !== run || now - this.#drift.at >= driftKeptMs) this.#drift = { run, at: now, lines: this.#check() };
     return this.#drift.lines;
   }
@@ -95,13 +95,14 @@ export class RoleHost {
       if (waiting === undefined)
         return Object.fromEntries(found.flatMap((one) => ("inputs" in one ? Object.entries(one.inputs) : [])));
       call.waits?.(waiting);
-      await pause(this.#p.clock, inputsPollMs, call.signal);
+      await pause(this.#ports.clock, inputsPollMs, call.signal);
     }
   }
 
   async #fetchRke2(index: RoleIndex, before: RoleIndex | undefined, { view, signal }: RoleCall): Promise<FetchedInputs> {
     if (!hasRke2(index)) return { inputs: {} };
-    const [seen, { node, root, fetchSecrets = fetchNothing }] = [view(), this.#p];
+    const seen = view();
+    const { node, root, fetchSecrets = fetchNothing } = this.#ports;
     const { mode, hasServed = false } = rke2NodesInView.get(seen, node) ?? {};
     // The launcher takes a token as the order to start anew. Only a person may give that order: the old cluster may yet be restored.
     if (mode === "first-server" && (hasServed || hasRke2(before)) && !hasJoined(root))
@@ -120,7 +121,7 @@ export class RoleHost {
     const hasIt = before !== undefined && needsPassword(before) && (hasDaemon(before) || !hasDaemon(index));
     if (!needsPassword(index) || hasIt) return { inputs: {} };
     const path = passwordPath(index.role);
-    const [answer = { fault: "no answer" }] = await (this.#p.fetchSecrets ?? fetchNothing)([path]);
+    const [answer = { fault: "no answer" }] = await (this.#ports.fetchSecrets ?? fetchNothing)([path]);
     if ("fault" in answer) return { waiting: `for its password (${answer.fault}); store it: aether secret set ${path} -` };
     return {
       inputs: {
@@ -132,7 +133,7 @@ export class RoleHost {
   }
 
   async #check(): Promise<readonly string[]> {
-    const { outcome, steps, error } = await this.#launch({ verb: "check", signal: this.#p.signal });
+    const { outcome, steps, error } = await this.#launch({ verb: "check", signal: this.#ports.signal });
     if (error?.reason === "busy") this.#drift = undefined;
     if (error !== undefined) return error.reason === "busy" ? [] : [`it cannot be checked: ${error.message}`];
     if (outcome === "drifted" && steps.length === 0) return ["a run of the launcher was cut before its end"];
@@ -142,10 +143,10 @@ export class RoleHost {
   /** A run that ends well has just verified every component. */
   async #noteChange({ error }: LauncherResult): Promise<void> {
     const run = error === undefined ? (await this.readInstalled())?.run : undefined;
-    this.#drift = run === undefined ? undefined : { run, at: this.#p.clock.now(), lines: Promise.resolve([]) };
+    this.#drift = run === undefined ? undefined : { run, at: this.#ports.clock.now(), lines: Promise.resolve([]) };
     this.onChange();
   }
 
   #launch = (options: Omit<LauncherOptions, "root" | "launcherVersion">): Promise<LauncherResult> =>
-    runLauncher({ ...options, root: this.#p.root, launcherVersion: this.#p.version });
+    runLauncher({ ...options, root: this.#ports.root, launcherVersion: this.#ports.version });
 }

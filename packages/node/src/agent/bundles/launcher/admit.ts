@@ -55,7 +55,8 @@ export function admitSuccessor({ id, index }: Pick<BundleSource, "id" | "index">
     if (verb === "upgrade" || verb === "repair") throw nothingInstalled();
     return;
   }
-  const [given, present] = [bundleText(index), bundleText(installed.index)];
+  const given = bundleText(index);
+  const present = bundleText(installed.index);
   if (verb === "repair")
     throw new LauncherFault(
       "sequence",

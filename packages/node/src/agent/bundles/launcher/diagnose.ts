@@ -23,7 +23,8 @@ export async function diagnose(options: Omit<LauncherOptions, "verb" | "onEvent"
   };
   const sections: Record<string, () => Promise<readonly string[]>> = {
     async host() {
-      const [system, { bavail, bsize }] = [await readIfThere(join(root, "etc/os-release")), await statfs(root)];
+      const system = await readIfThere(join(root, "etc/os-release"));
+      const { bavail, bsize } = await statfs(root);
       const name = /^PRETTY_NAME="?([^"\n]*)/m.exec(system ?? "")?.[1] ?? "unknown system";
       const facts = [`${name}, Linux ${release()}, ${process.arch}`, `clock ${new Date().toISOString()}`];
       return [...facts, `${bytesText(bavail * bsize)} free on /`, `launcher ${launcherVersion}`];

@@ -151,7 +151,8 @@ export class Journal {
     // A folder into which something else has written stays.
     if (entry.type === "folder") await rmdir(join(this.#root, entry.path)).catch(() => undefined);
     if (entry.type !== "file") return;
-    const [path, was] = [join(this.#root, entry.path), entry.was];
+    const path = join(this.#root, entry.path);
+    const was = entry.was;
     if (was === null) return removeFile(path);
     return replaceFile(path, "copy" in was ? { copyOf: statePath(this.#root, "run", was.copy) } : was, was.mode, was);
   }

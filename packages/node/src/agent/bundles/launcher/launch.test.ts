@@ -76,7 +76,8 @@ describe("before the first step", () => {
   });
 
   it("keeps the signers and their threshold, and has none by default", async () => {
-    const [host, second] = [makeFakeRoot(), makeKey("second")];
+    const host = makeFakeRoot();
+    const second = makeKey("second");
     const signedTwice = (sequence: number) => bundle(sequence, undefined, { signWith: [testKey, second] });
     expect((await host.launch("install", signedTwice(1), { trust: null })).error?.hint).toContain("--signers");
     await host.launch("install", signedTwice(1), { trust: { signers: [testKey.signer, second.signer], threshold: 2 } });
@@ -113,9 +114,11 @@ describe("before the first step", () => {
   });
 
   it("lets only one run change the host, and tells a check that one does", async () => {
-    const [begun, goOn] = [Promise.withResolvers<void>(), Promise.withResolvers<void>()];
+    const begun = Promise.withResolvers<void>();
+    const goOn = Promise.withResolvers<void>();
     const steps: Step[] = [{ text: "wait", apply: () => (steps.pop(), begun.resolve(), goOn.promise) }];
-    const [host, source] = [hostWith({ helm: () => Promise.resolve([...steps]) }), bundle(1, undefined, withKind("helm"))];
+    const host = hostWith({ helm: () => Promise.resolve([...steps]) });
+    const source = bundle(1, undefined, withKind("helm"));
     const both = [host.launch("install", source), host.launch("install", source)];
     expect((await Promise.race(both)).error?.reason).toBe("busy");
     await begun.promise;
@@ -171,7 +174,8 @@ describe("a host with a bundle", () => {
   });
 
   it("uses no damaged copy from its store", async () => {
-    const [host, source] = [makeFakeRoot(), bundle(1)];
+    const host = makeFakeRoot();
+    const source = bundle(1);
     await host.launch("install", source);
     for (const path of ["/etc/a", `${stateFolder}/store/${source.index.components[0]?.files[0]?.digest.slice(7)}`])
       host.write(path, "xx");
@@ -318,7 +322,8 @@ describe("a run that is killed", () => {
       ["rollback", 1],
       ["repair", 2],
     ] as const) {
-      const [host, stop] = [makeServiceHost(), new AbortController()];
+      const host = makeServiceHost();
+      const stop = new AbortController();
       await host.launch("install", version(1));
       const options = { signal: stop.signal, onEvent: ({ type }: { type: string }) => type === "verified" && stop.abort() };
       expect((await host.launch("upgrade", version(2), options)).outcome).toBe("interrupted");

@@ -144,11 +144,9 @@ export class Launch {
 
   /** Writes nothing. */
   async #admit(): Promise<Run> {
-    const [root, signal, { verb, source, trust, launcherVersion, inputs: given = {} }] = [
-      this.#root,
-      this.#signal,
-      this.#options,
-    ];
+    const root = this.#root;
+    const signal = this.#signal;
+    const { verb, source, trust, launcherVersion, inputs: given = {} } = this.#options;
     const { planners, claims, now, run = programRunner(root, signal) } = this.#environment;
     if (root === "/" && process.getuid?.() !== 0)
       throw new LauncherFault("preflight", "the launcher needs root", "run it with sudo");
@@ -195,7 +193,8 @@ export class Launch {
   /** All of it before the first step, so that a damaged bundle changes nothing. */
   async #stage({ store, missing }: Run): Promise<void> {
     const bytesTotal = sumBytes(missing);
-    let [bytes, toldAt] = [0, performance.now()];
+    let bytes = 0;
+    let toldAt = performance.now();
     for (const file of missing)
       await store.stage(file, (more) => {
         bytes += more;

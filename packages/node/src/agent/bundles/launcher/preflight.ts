@@ -23,14 +23,16 @@ export async function runPreflight(candidate: Candidate): Promise<void> {
   const checks = [checkRelease, checkProcessor, checkLauncher, checkSystemd, checkDisk, checkClock, checkFapolicyd];
   const findings = (await Promise.all(checks.map(async (check) => check(candidate)))).filter((finding) => finding !== null);
   if (findings.length === 0) return;
-  const [causes, remedies] = [findings.map(([cause]) => cause), findings.map(([, remedy]) => remedy)];
+  const causes = findings.map(([cause]) => cause);
+  const remedies = findings.map(([, remedy]) => remedy);
   throw new LauncherFault("preflight", causes.join("; "), remedies.join("; "));
 }
 
 async function checkRelease({ root, index }: Candidate): Promise<Finding> {
   const text = (await readIfThere(join(root, "etc/os-release"))) ?? "";
   const read = (key: string): string => new RegExp(`^${key}=["']?([^"'\\n]*)`, "m").exec(text)?.[1] ?? "unknown";
-  const [found, wanted] = [`${read("ID")} ${read("VERSION_CODENAME")}`, `${index.requires.os.id} ${index.requires.os.codename}`];
+  const found = `${read("ID")} ${read("VERSION_CODENAME")}`;
+  const wanted = `${index.requires.os.id} ${index.requires.os.codename}`;
   return found === wanted
     ? null
     : [`the bundle is for ${wanted}, and this host runs ${found}`, "build it for the host's release"];

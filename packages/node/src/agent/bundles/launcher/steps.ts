@@ -25,7 +25,9 @@ export async function planFile(
   content: string | BundleFile,
   options: WriteOptions = {},
 ): Promise<readonly Step[]> {
-  const [found, owner, mode] = [await host.inspect(path), await findOwner(host.root, options.owner), options.mode ?? 0o644];
+  const found = await host.inspect(path);
+  const owner = await findOwner(host.root, options.owner);
+  const mode = options.mode ?? 0o644;
   const step = (text: string): readonly Step[] => [{ text, apply: (change) => change.write(path, content, options) }];
   if (found === null) return step(`${path} is missing: write it`);
   if (found.digest !== (typeof content === "string" ? digestOf(content) : content.digest))

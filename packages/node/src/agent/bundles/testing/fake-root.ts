@@ -34,12 +34,14 @@ export function makeFakeRoot(programs: FakePrograms = {}, surroundings: Partial<
     mkdirSync(dirname(join(root, path)), { recursive: true });
     writeFileSync(join(root, path), content, { mode });
   };
-  const [uid, gid] = [process.getuid?.(), process.getgid?.()];
+  const uid = process.getuid?.();
+  const gid = process.getgid?.();
   write("/etc/os-release", "ID=debian\nVERSION_CODENAME=bookworm\n");
   write("/etc/passwd", `root:x:${uid}:${gid}::/root:/bin/bash\n`);
   write("/etc/group", `root:x:${gid}:\n`);
   mkdirSync(join(root, "run/systemd/system"), { recursive: true });
-  const [calls, events]: [Words[], LauncherEvent[]] = [[], []];
+  const calls: Words[] = [];
+  const events: LauncherEvent[] = [];
   const run: LauncherHost["run"] = async (words, options = {}) => {
     calls.push(words);
     const answer = (await programs[words[0]]?.(words.slice(1), options)) ?? {

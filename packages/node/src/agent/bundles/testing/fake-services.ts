@@ -8,14 +8,17 @@ type FakeHost = ReturnType<typeof makeFakeRoot>;
 
 /** `start` returns whether the unit's program keeps running. */
 export function addSystemd(host: FakeHost, start: (unit: string) => boolean = () => true) {
-  const [enabled, running, starts] = [new Set<string>(), new Set<string>(), [] as string[]];
+  const enabled = new Set<string>();
+  const running = new Set<string>();
+  const starts: string[] = [];
   host.programs["systemctl"] = ([verb, ...rest]) => {
     const unit = rest.at(-1) ?? "";
     if (verb === "enable") enabled.add(unit);
     if (verb === "disable") enabled.delete(unit);
     if (verb === "stop" || verb === "restart" || rest.includes("--now")) running.delete(unit);
     if (verb === "restart" && starts.push(unit) > 0 && start(unit)) running.add(unit);
-    const [state, fileState] = [running.has(unit) ? "active" : "failed", enabled.has(unit) ? "enabled" : "disabled"];
+    const state = running.has(unit) ? "active" : "failed";
+    const fileState = enabled.has(unit) ? "enabled" : "disabled";
     return {
       code: verb === "restart" && !running.has(unit) ? 1 : 0,
       stdout: `ActiveState=${state}\nUnitFileState=${fileState}\nMainPID=7\n`,

@@ -34,6 +34,7 @@ function buildDeb(tree: string, { name, version, fields = [], postinst }: TestDe
   writeFileSync(join(tree, "usr/bin", name), program, { mode: 0o755 });
   if (postinst !== undefined) writeFileSync(join(tree, "DEBIAN/postinst"), `#!/bin/sh\n${postinst}\n`, { mode: 0o755 });
   execFileSync("dpkg-deb", ["--root-owner-group", "-Zgzip", "--build", tree, `${tree}.deb`], { stdio: "pipe" });
-  const [file, bytes] = [`${name}.deb`, readFileSync(`${tree}.deb`)];
+  const file = `${name}.deb`;
+  const bytes = readFileSync(`${tree}.deb`);
   return { file, bytes, stanza: `${control}Filename: ${file}\nSize: ${bytes.length}\nSHA256: ${hash("sha256", bytes)}\n` };
 }

@@ -120,7 +120,8 @@ it("a node without a leader checks with the release's headers, and leaves out th
 
 describe("an instance that is to stop", () => {
   async function leaving(others: Record<string, unknown>, row = rowOf(80)) {
-    const [port, directory] = [await answering(200), new Directory(() => undefined)];
+    const port = await answering(200);
+    const directory = new Directory(() => undefined);
     directory.take({ whole: true, things: others, removed: [] });
     const client = connect(port, host);
     onTestFinished(() => void client.destroy());

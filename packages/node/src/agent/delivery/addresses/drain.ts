@@ -34,7 +34,8 @@ export async function drain(task: Task, { rows, directory, cgroups, isOver }: Dr
     rows().some(({ sides }) =>
       sides.some(({ workload }) => directory.instancesOf(workload, task.tenant).some(({ id }) => id !== task.id)),
     );
-  let [usedAt, known] = [began, new Set<string>()];
+  let usedAt = began;
+  let known = new Set<string>();
   for (; performance.now() < until && !isOver(); await sleep(timesMs.look)) {
     const isListed = directory.things.has(endpointsInView.key(task.id)) && performance.now() - began < timesMs.unlist;
     if (!isListed && !hasOthers()) return;

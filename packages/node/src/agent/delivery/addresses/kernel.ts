@@ -10,7 +10,9 @@ import { textIn } from "../../monitoring/telemetry/reading.ts";
 import type { Forward } from "./table.ts";
 
 /** Files in the run folder, whose name the table takes. They hold the path of the agent's data folder, the routed addresses and the rules. */
-const [ownerFile, hostsFile, rulesFile] = ["owner", "routes", "rules.nft"];
+const ownerFile = "owner";
+const hostsFile = "routes";
+const rulesFile = "rules.nft";
 const tool = (program: string, ...words: readonly string[]) => runTool(program, words, { timeout: 20_000 });
 const route = (verb: string, host: string) => tool("ip", "route", verb, "local", `${host}/32`, "dev", "lo");
 const tableOf = (runFolder: string): string => `${basename(runFolder)}-addresses`;

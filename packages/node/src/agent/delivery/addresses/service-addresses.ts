@@ -50,7 +50,7 @@ interface Stored {
 const pollMs = 500;
 
 export class ServiceAddresses {
-  readonly #o: AddressOptions;
+  readonly #options: AddressOptions;
   readonly #folder: ProxyFolder;
   readonly #kernel: Kernel;
   readonly #checks: InstanceChecks;
@@ -67,22 +67,22 @@ export class ServiceAddresses {
   #isClosed = false;
   #fault = "";
 
-  constructor(o: AddressOptions) {
-    this.#o = o;
-    this.#checks = new InstanceChecks(o);
-    this.#folder = addressFolder(o.folder.path);
-    this.#kernel = new Kernel(this.#folder, o.folder.path);
+  constructor(options: AddressOptions) {
+    this.#options = options;
+    this.#checks = new InstanceChecks(options);
+    this.#folder = addressFolder(options.folder.path);
+    this.#kernel = new Kernel(this.#folder, options.folder.path);
   }
 
   /** Takes over from an earlier agent, also one of an earlier boot. */
   async open(): Promise<void> {
-    this.#stored = await this.#o.folder.read<Stored>(addressesFile).catch(() => null);
+    this.#stored = await this.#options.folder.read<Stored>(addressesFile).catch(() => null);
     const { means = "loopback", bindings = [], things = {} } = this.#stored ?? {};
     this.#means = means;
     for (const binding of bindings) this.#bindings.set(keyOf(binding), binding);
-    this.#o.directory.take({ whole: false, things, removed: [] });
+    this.#options.directory.take({ whole: false, things, removed: [] });
     const removed = Object.keys(this.#things()).filter((thing) => !(thing in things));
-    this.#o.directory.take({ whole: false, things: {}, removed });
+    this.#options.directory.take({ whole: false, things: {}, removed });
     this.changed();
     this.#watch();
   }
@@ -94,7 +94,7 @@ export class ServiceAddresses {
       if (this.#bindings.size === 0) this.#means = await this.#probe(task);
       const subnets = await this.#subnetsOf(task);
       const keys = uses.map((service) => {
-        const own = newBinding(this.#o.key, this.#means, task, service);
+        const own = newBinding(this.#options.key, this.#means, task, service);
         const inherited = task.incoming?.machine.services?.find(({ name }) => name === service);
         const fresh = inherited ? inheritBinding(own, inherited.host, this.#means, [...this.#bindings.values()]) : own;
         const known = this.#bindings.get(keyOf(fresh)) ?? fresh;
@@ -102,7 +102,8 @@ export class ServiceAddresses {
         return keyOf(fresh);
       });
       await this.#apply();
-      const [serviceAddresses, hosts]: [Record<string, ServiceAddress>, Record<string, string>] = [{}, {}];
+      const serviceAddresses: Record<string, ServiceAddress> = {};
+      const hosts: Record<string, string> = {};
       for (const binding of keys.flatMap((key) => this.#bindings.get(key) ?? [])) {
         const { address, hasName } = addressFor(task, binding, this.#rowOf(binding), this.#means);
         serviceAddresses[binding.service] = address;
@@ -128,7 +129,7 @@ export class ServiceAddresses {
     return this.#inTurn(async () => {
       if (this.#bindings.size === 0) return;
       const used = new Set(
-        this.#o.tasks().flatMap(({ tenant, template }) => template.uses?.map((name) => `${tenant} ${name}`) ?? []),
+        this.#options.tasks().flatMap(({ tenant, template }) => template.uses?.map((name) => `${tenant} ${name}`) ?? []),
       );
       for (const [key, { tenant, service }] of this.#bindings) if (!used.has(`${tenant} ${service}`)) this.#bindings.delete(key);
       await this.#kernel.verify();
@@ -154,7 +155,7 @@ export class ServiceAddresses {
     return done;
   }
 
-  #rowOf = ({ service, tenant }: Binding): AddressRow | undefined => this.#o.directory.addressOf(service, tenant);
+  #rowOf = ({ service, tenant }: Binding): AddressRow | undefined => this.#options.directory.addressOf(service, tenant);
 
   /** Never rejects. */
   async #apply(): Promise<void> {
@@ -162,13 +163,14 @@ export class ServiceAddresses {
     const faults = await this.#forward().catch((error: unknown) => [reasonOf(error)]);
     const unsaved = await failureMessage(this.#save());
     const fault = [...faults, unsaved ?? []].flat().join("; ");
-    if (fault !== "" && fault !== this.#fault) this.#o.log.warn("service-address-failed", { why: fault });
+    if (fault !== "" && fault !== this.#fault) this.#options.log.warn("service-address-failed", { why: fault });
     this.#fault = fault;
   }
 
   /** Applies the bindings, and returns the faults. The relay is updated first, so that the kernel never leads to a port without a listener. */
   async #forward(): Promise<readonly string[]> {
-    const [{ folder, directory }, means] = [this.#o, this.#means];
+    const { folder, directory } = this.#options;
+    const means = this.#means;
     if (this.#bindings.size === 0) {
       this.#kernel.forget();
       await clearAddresses(folder.path);
@@ -192,7 +194,7 @@ export class ServiceAddresses {
       JSON.stringify(forwards) !== this.#relayed &&
       (forwards.some(({ isDirect }) => !isDirect) || this.#folder.runs("proxy"))
     ) {
-      const command = this.#o.relayCommand ?? [process.execPath, process.argv[1] ?? "", "agent", relayFlag];
+      const command = this.#options.relayCommand ?? [process.execPath, process.argv[1] ?? "", "agent", relayFlag];
       faults = await applyToRelay(this.#folder, command, { dataDir: folder.path, forwards }).catch((error: unknown) => [
         reasonOf(error),
       ]);
@@ -205,38 +207,39 @@ export class ServiceAddresses {
   async #save(): Promise<void> {
     const stored = { means: this.#means, bindings: [...this.#bindings.values()], things: this.#things() };
     if (isDeepStrictEqual(stored, this.#stored)) return;
-    await this.#o.folder.save(addressesFile, stored);
+    await this.#options.folder.save(addressesFile, stored);
     this.#stored = stored;
   }
 
-  #things = (): Stored["things"] => this.#o.directory.thingsOf(Array.from(this.#bindings.values(), ({ service }) => service));
+  #things = (): Stored["things"] =>
+    this.#options.directory.thingsOf(Array.from(this.#bindings.values(), ({ service }) => service));
 
   async #probe(task: Task): Promise<Means> {
     if (process.getuid?.() !== 0) return "loopback";
-    const { host } = newBinding(this.#o.key, "nat", task, task.template.uses?.[0] ?? "");
+    const { host } = newBinding(this.#options.key, "nat", task, task.template.uses?.[0] ?? "");
     const lackOfRoutes = await failureMessage(this.#kernel.route([host]));
     const lack = lackOfRoutes ?? (await this.#kernel.lackOfNat(host));
     if (lack === null) return clearStaleTables(this.#folder).then(() => "nat");
-    this.#o.log.warn("service-address-without-nftables", { why: lack, next: "all connections to services pass the relay" });
+    this.#options.log.warn("service-address-without-nftables", { why: lack, next: "all connections to services pass the relay" });
     return lackOfRoutes === null ? "routes" : "loopback";
   }
 
   async #subnetsOf({ template, tenant }: Task): Promise<readonly string[]> {
     if (template.kind !== "container" || this.#means === "loopback") return [];
-    return (await readContainerSubnets(this.#o.folder.path, tenant)).filter((subnet) => isIPv4(subnet.split("/")[0] ?? ""));
+    return (await readContainerSubnets(this.#options.folder.path, tenant)).filter((subnet) => isIPv4(subnet.split("/")[0] ?? ""));
   }
 
   #warnOfPort(binding: Binding, { ports }: ServiceAddress): void {
     const { service } = binding;
-    this.#o.log.warn("service-name-not-given", {
+    this.#options.log.warn("service-name-not-given", {
       why: `the agent cannot listen for ${service}:${this.#rowOf(binding)?.ports[0]?.port}, and took port ${ports[0]?.port}`,
       next: `write \${services:${service}}, or give its port a number from 1024 on that is free on the node, with the key service`,
     });
   }
 
   #watch(): void {
-    const all = (this.#o.isCutOff() ? [...this.#bindings.values()] : []).flatMap((binding) =>
-      listCheckedInstances(this.#rowOf(binding), (workload) => this.#o.directory.instancesOf(workload, binding.tenant)),
+    const all = (this.#options.isCutOff() ? [...this.#bindings.values()] : []).flatMap((binding) =>
+      listCheckedInstances(this.#rowOf(binding), (workload) => this.#options.directory.instancesOf(workload, binding.tenant)),
     );
     const before = this.#failing;
     this.#failing = new Set(this.#checks.failing(all).map(({ id }) => id));

@@ -31,7 +31,9 @@ export interface RelayTable {
   readonly forwards: readonly Forward[];
 }
 
-export const [tableFile, controlSocket, trafficSocket] = ["table.json", "control.sock", "traffic.sock"];
+export const tableFile = "table.json";
+export const controlSocket = "control.sock";
+export const trafficSocket = "traffic.sock";
 
 /** As `aetherd agent --relay`, it runs the relay. */
 export const relayFlag = "--relay";

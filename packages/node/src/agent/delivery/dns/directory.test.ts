@@ -10,7 +10,8 @@ const row = (port: number, alias?: string): EndpointRow => ({
   ports: [{ name: "http", protocol: "http", port }],
   ...(alias !== undefined && { alias }),
 });
-const [first, second] = ["endpoint/back-r1.0.00000001", "endpoint/back-r2.0.00000002"];
+const first = "endpoint/back-r1.0.00000001";
+const second = "endpoint/back-r2.0.00000002";
 
 describe("a service of an application", () => {
   const directory = new Directory(() => undefined);

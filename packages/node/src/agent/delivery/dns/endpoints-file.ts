@@ -18,7 +18,7 @@ interface Broadcasts {
 const pauseMs = { min: 1_000, perEndpoint: 15 };
 
 export class EndpointsFile {
-  readonly #p: FilePorts;
+  readonly #ports: FilePorts;
   readonly #directory: Broadcasts;
   readonly #file: string;
   #saving: Promise<void> = Promise.resolve();
@@ -28,14 +28,14 @@ export class EndpointsFile {
   #isClosed = false;
 
   constructor(ports: FilePorts, directory: Broadcasts, file = endpointsFile) {
-    this.#p = ports;
+    this.#ports = ports;
     this.#directory = directory;
     this.#file = file;
   }
 
   /** A damaged file counts as none. */
   async load(): Promise<void> {
-    const things = await this.#p.folder.read<Changes["things"]>(this.#file).catch(() => null);
+    const things = await this.#ports.folder.read<Changes["things"]>(this.#file).catch(() => null);
     if (things !== null) this.#directory.take({ whole: true, things, removed: [] });
   }
 
@@ -55,7 +55,7 @@ export class EndpointsFile {
   }
 
   #pause(): void {
-    this.#cancelPause = this.#p.clock.after(pauseMs.min + pauseMs.perEndpoint * this.#directory.things.size, () => {
+    this.#cancelPause = this.#ports.clock.after(pauseMs.min + pauseMs.perEndpoint * this.#directory.things.size, () => {
       this.#cancelPause = undefined;
       if (this.#isBehind) this.changed();
     });
@@ -64,10 +64,10 @@ export class EndpointsFile {
   async #save(): Promise<void> {
     this.#isBehind = false;
     try {
-      await this.#p.folder.save(this.#file, Object.fromEntries(this.#directory.things));
+      await this.#ports.folder.save(this.#file, Object.fromEntries(this.#directory.things));
       this.#hasFailed = false;
     } catch (error) {
-      if (!this.#hasFailed) this.#p.log.warn("endpoints-not-saved", { why: reasonOf(error) });
+      if (!this.#hasFailed) this.#ports.log.warn("endpoints-not-saved", { why: reasonOf(error) });
       // It is tried again after the pause: the next change may not come before the restart.
       this.#hasFailed = this.#isBehind = true;
     }

@@ -29,7 +29,8 @@ export class Forwarder {
 
   /** Returns an upstream resolver's answer under the id of the client's query, or else an error answer. Never rejects. */
   async forward(query: Query, tenant: string | null): Promise<Buffer> {
-    const [upstreams, open] = [this.#upstreams(), this.#open.get(tenant) ?? 0];
+    const upstreams = this.#upstreams();
+    const open = this.#open.get(tenant) ?? 0;
     if (upstreams.length === 0) return emptyAnswer(query, rcodes.REFUSED);
     if (open >= openMax.tenant || this.#openInAll >= openMax.node) return emptyAnswer(query, rcodes.SERVFAIL);
     this.#count(tenant, 1);
@@ -46,9 +47,11 @@ export class Forwarder {
 
   /** Returns the first good answer, else the last failure that was answered, else null. */
   #race(query: Query, upstreams: readonly HostPort[]): Promise<Buffer | null> {
-    const [{ promise, resolve }, abort] = [Promise.withResolvers<Buffer | null>(), new AbortController()];
+    const { promise, resolve } = Promise.withResolvers<Buffer | null>();
+    const abort = new AbortController();
     const waiting = [...upstreams];
-    let [left, failure] = [upstreams.length, null as Buffer | null];
+    let left = upstreams.length;
+    let failure = null as Buffer | null;
     const askNext = async (): Promise<void> => {
       const upstream = waiting.shift();
       if (upstream === undefined) return;

@@ -56,7 +56,7 @@ export class NodeNames {
   readonly directory: Directory;
   readonly #resolver: NodeResolver;
   readonly #file: EndpointsFile;
-  readonly #o: NodeNamesOptions;
+  readonly #options: NodeNamesOptions;
   /** Since when a task's start waits for a used service, by the task's id. */
   readonly #waitingSince = new Map<string, number>();
   /** The peers that each container's /etc/hosts has, as JSON, by the task's id. */
@@ -75,22 +75,23 @@ export class NodeNames {
    */
   #hasAddresses = false;
 
-  constructor(o: NodeNamesOptions) {
-    this.directory = new Directory((id) => o.supervisor().recordOf(id)?.report);
-    this.#resolver = new NodeResolver({ ...o, zone: this.directory.zone });
-    this.#file = new EndpointsFile(o, this.directory);
-    this.#o = o;
+  constructor(options: NodeNamesOptions) {
+    this.directory = new Directory((id) => options.supervisor().recordOf(id)?.report);
+    this.#resolver = new NodeResolver({ ...options, zone: this.directory.zone });
+    this.#file = new EndpointsFile(options, this.directory);
+    this.#options = options;
   }
 
   /** Listens for the tasks that an earlier agent has started. */
   async open(): Promise<void> {
     await this.#file.load();
-    if (existsSync(join(this.#o.folder.path, addressesFile))) await this.#openAddresses();
+    if (existsSync(join(this.#options.folder.path, addressesFile))) await this.#openAddresses();
     await this.#resume();
   }
 
   obey({ view, leaseUntil }: Pick<Orders, "view" | "leaseUntil">): void {
-    [this.#leaseUntil, this.#hasAddresses] = [leaseUntil, (view.level ?? 0) >= 6];
+    this.#leaseUntil = leaseUntil;
+    this.#hasAddresses = (view.level ?? 0) >= 6;
   }
 
   /** Takes the changes of endpoints and service addresses that a member has broadcast. */
@@ -101,9 +102,10 @@ export class NodeNames {
 
   /** Call it every few seconds: it follows the node's resolv.conf and hosts, and repeats what has failed. */
   async check(): Promise<void> {
-    const [isStale, stamp] = [this.#resolver.isStale(), readFileStamp(etcHosts)];
+    const isStale = this.#resolver.isStale();
+    const stamp = readFileStamp(etcHosts);
     const mounting =
-      stamp === this.#hostsStamp ? [] : this.#o.supervisor().tasks.filter(({ resolver }) => resolver?.files[etcHosts]);
+      stamp === this.#hostsStamp ? [] : this.#options.supervisor().tasks.filter(({ resolver }) => resolver?.files[etcHosts]);
     this.#hostsStamp = stamp;
     for (const task of mounting) writeHostsFile(task);
     if (isStale || mounting.length > 0) await this.#resume();
@@ -114,10 +116,11 @@ export class NodeNames {
 
   /** Gives running containers the names of services that have joined their group. */
   async #followPeers(): Promise<void> {
-    const { supervisor, launcher, setHosts, log } = this.#o;
+    const { supervisor, launcher, setHosts, log } = this.#options;
     for (const task of this.#hasAddresses ? supervisor().tasks : []) {
       const peers = this.directory.peersOf(task);
-      const [given, text] = [this.#peersGiven.get(task.id), JSON.stringify(peers)];
+      const given = this.#peersGiven.get(task.id);
+      const text = JSON.stringify(peers);
       if (peers.length === 0 || given === text || task.template.dns === false || launcher.locate(task).pid === undefined)
         continue;
       try {
@@ -138,7 +141,8 @@ export class NodeNames {
 
   /** Gives lasting addresses to the services that the task uses, and to its peers. A peer's further name never hides a service. */
   async #bindServices(task: Task) {
-    const [peers, user] = [this.directory.peersOf(task), this.#withPeers(task)];
+    const peers = this.directory.peersOf(task);
+    const user = this.#withPeers(task);
     const { serviceAddresses = {}, hosts = {} } = this.#hasAddresses ? await (await this.#openAddresses()).attach(user) : {};
     const further = peers.flatMap(({ service, names }) =>
       names.flatMap((name) => (Object.hasOwn(hosts, name) ? [] : [[name, service] as const])),
@@ -147,15 +151,15 @@ export class NodeNames {
   }
 
   async close(): Promise<void> {
-    await this.#resolver.close(hasStandIn(this.#o.folder.path));
+    await this.#resolver.close(hasStandIn(this.#options.folder.path));
     await this.#file.close();
     await (await this.#addresses)?.close();
   }
 
   /** Has another process answer the tasks' names, for at most so long. */
   startStandIn(forMs: number): Promise<void> {
-    const { folder, upstreams, supervisor } = this.#o;
-    return startStandIn({ dataDir: folder.path, upstreams, dnsPort: this.#o.dnsPort, tasks: supervisor().tasks, forMs });
+    const { folder, upstreams, supervisor } = this.#options;
+    return startStandIn({ dataDir: folder.path, upstreams, dnsPort: this.#options.dnsPort, tasks: supervisor().tasks, forMs });
   }
 
   /**
@@ -173,13 +177,13 @@ export class NodeNames {
     const awaited =
       absent ?? template.uses?.find((service) => this.#hasAddresses && directory.addressOf(service, tenant) === undefined);
     if (awaited === undefined) return undefined;
-    const since = this.#waitingSince.get(id) ?? this.#o.clock.now();
+    const since = this.#waitingSince.get(id) ?? this.#options.clock.now();
     this.#waitingSince.set(id, since);
     // A missing address is worth the long wait only to a workload that has it in its command or variables.
     const usualMs = absent !== undefined || template.references ? waitMsMax.instance : waitMsMax.address;
     // Only a first start waits long. What has served before must come back soon after a crash, whatever it depends on.
     const limitMs = ofLastStart === undefined && template.waitFor?.includes(awaited) === true ? waitMsMax.named : usualMs;
-    return this.#o.clock.now() - since < limitMs ? awaited : undefined;
+    return this.#options.clock.now() - since < limitMs ? awaited : undefined;
   }
 
   /** Returns the task with its resolver, variables and host names filled in. Call it before each start. */
@@ -192,12 +196,12 @@ export class NodeNames {
 
   /** Writes the firewall rules that keep tenants from each other's resolvers and lasting addresses. Returns why that failed, or null. */
   async #filter(starting: readonly Task[]): Promise<string | null> {
-    return filterTenants([...this.#o.supervisor().tasks, ...starting], this.#o.dnsPort ?? dnsPort);
+    return filterTenants([...this.#options.supervisor().tasks, ...starting], this.#options.dnsPort ?? dnsPort);
   }
 
   /** Makes again what a firewall's reload has flushed, or a change of the host has outdated. */
   async #checkFilters(): Promise<void> {
-    const { supervisor, launcher, log, allowsUnconfined } = this.#o;
+    const { supervisor, launcher, log, allowsUnconfined } = this.#options;
     const tasks = supervisor().tasks.filter(isFiltered);
     let why = tasks.length > 0 && (await isFilterMissing(tasks)) ? await this.#filter([]) : null;
     for (const task of why === null ? await unfilteredAmong(tasks.filter(isConfined)) : []) {
@@ -215,7 +219,8 @@ export class NodeNames {
   /** Replaces the resolver and the hosts that the task's previous start was given. */
   async #withNames({ resolver: _resolver, hosts: _hosts, ...task }: Task): Promise<Task> {
     this.release(task.id);
-    const [resolver, { uses = [] }] = [await this.#resolver.attach(task), task.template];
+    const resolver = await this.#resolver.attach(task);
+    const { uses = [] } = task.template;
     const peers = this.directory.peersOf(task);
     if (uses.length + peers.length === 0) return { ...task, ...(resolver && { resolver }) };
     if (this.#hasAddresses) this.#peersGiven.set(task.id, JSON.stringify(peers));
@@ -246,7 +251,7 @@ export class NodeNames {
       [task.workload, serviceOfWorkload(task.workload)].flatMap((name) => this.directory.addressOf(name, task.tenant) ?? []);
     if (rows().length === 0) return;
     const { drain } = await import("../addresses/drain.ts");
-    await drain(task, { rows, directory: this.directory, cgroups: this.#o.launcher.locate(task).cgroups, isOver });
+    await drain(task, { rows, directory: this.directory, cgroups: this.#options.launcher.locate(task).cgroups, isOver });
   }
 
   /** Answers the leader's question `traffic`: the relay's counts of the answers that this node's tasks got from each release of a service. */
@@ -264,10 +269,10 @@ export class NodeNames {
     const open = async (): Promise<ServiceAddresses> => {
       const { ServiceAddresses } = await import("../addresses/service-addresses.ts");
       const addresses = new ServiceAddresses({
-        ...this.#o,
+        ...this.#options,
         directory: this.directory,
-        tasks: () => this.#o.supervisor().tasks.map((task) => this.#withPeers(task)),
-        isCutOff: () => this.#leaseUntil - this.#o.clock.now() < leaseLeftMsMin,
+        tasks: () => this.#options.supervisor().tasks.map((task) => this.#withPeers(task)),
+        isCutOff: () => this.#leaseUntil - this.#options.clock.now() < leaseLeftMsMin,
       });
       await addresses.open();
       this.directory.onChange = () => addresses.changed();
@@ -285,7 +290,8 @@ export class NodeNames {
     if (task.template.kind !== "process" || resolver === undefined) return task;
     const path = writeHostsFile(task);
     this.#canMountHosts ??= lackOfHostsMount(path).then((why) => {
-      if (why !== null) this.#o.log.warn("service-name-not-given", { why, next: "write ${services:NAME} in place of NAME:PORT" });
+      if (why !== null)
+        this.#options.log.warn("service-name-not-given", { why, next: "write ${services:NAME} in place of NAME:PORT" });
       return why === null;
     });
     return (await this.#canMountHosts)
@@ -294,7 +300,7 @@ export class NodeNames {
   }
 
   #resume(): Promise<void> {
-    return this.#resolver.resume(this.#o.supervisor().tasks, (task) => this.#o.launcher.locate(task).pid);
+    return this.#resolver.resume(this.#options.supervisor().tasks, (task) => this.#options.launcher.locate(task).pid);
   }
 }
 

@@ -18,7 +18,8 @@ const ends: (() => unknown)[] = [];
 afterEach(() => Promise.all(ends.splice(0).map((end) => end())));
 
 function newResolver(more: Partial<NodeResolverOptions> = {}): NodeResolver {
-  const [path, log] = [mkdtempSync(join(tmpdir(), "aether-names-")), { info: () => undefined, warn: () => undefined }];
+  const path = mkdtempSync(join(tmpdir(), "aether-names-"));
+  const log = { info: () => undefined, warn: () => undefined };
   const upstreams = [{ host: "127.0.0.9", port: 53 }];
   const resolver = new NodeResolver({
     folder: agentFolder(path),
@@ -50,7 +51,8 @@ it("leaves port 53 to a workload that has it, also before that starts again", as
 
 it.skipIf(!canMount)("points QEMU, which asks one server, to the node's while the agent is stopped", async () => {
   const resolver = newResolver();
-  const [machine, program] = [await resolver.attach(taskOf({ kind: "vm" })), await resolver.attach(taskOf())];
+  const machine = await resolver.attach(taskOf({ kind: "vm" }));
+  const program = await resolver.attach(taskOf());
   const firsts = () => [machine, program].map((own) => readFileSync(own!.files["/etc/resolv.conf"]!, "utf8").split(/\s/)[1]);
   const agent = machine?.nameservers[0];
   expect(firsts()).toEqual([agent, agent]);

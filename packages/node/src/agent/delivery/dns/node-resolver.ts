@@ -38,7 +38,8 @@ export interface NodeResolverOptions {
   readonly zone: () => Zone;
 }
 
-const [resolvConf, nsswitchConf] = ["/etc/resolv.conf", "/etc/nsswitch.conf"];
+const resolvConf = "/etc/resolv.conf";
+const nsswitchConf = "/etc/nsswitch.conf";
 /** Where systemd-resolved and NetworkManager name the servers behind their stubs. */
 const behindStubs = ["/run/systemd/resolve/resolv.conf", "/run/NetworkManager/no-stub-resolv.conf"];
 /** What the log says when the resolver cannot have port 53. */
@@ -46,7 +47,7 @@ const withoutPort = `workloads keep the node's resolv.conf; the resolver is on p
 const subnetsFile = "container-subnets.json";
 
 export class NodeResolver {
-  readonly #o: NodeResolverOptions;
+  readonly #options: NodeResolverOptions;
   readonly #forwarder = new Forwarder(() => this.#upstreams);
   /** By address. */
   readonly #listeners = new Map<string, Promise<Listener>>();
@@ -63,7 +64,7 @@ export class NodeResolver {
   #hasFailed = false;
 
   constructor(options: NodeResolverOptions) {
-    this.#o = options;
+    this.#options = options;
     this.#port = options.dnsPort ?? dnsPort;
     this.#readNodeConf();
   }
@@ -78,7 +79,7 @@ export class NodeResolver {
       if (task.template.dns === false) return undefined;
       if (task.template.kind !== "container") return await this.#onLoopback(task);
       if (process.getuid?.() !== 0) return undefined;
-      await this.#admit(task.tenant, await readContainerSubnets(this.#o.folder.path, task.tenant));
+      await this.#admit(task.tenant, await readContainerSubnets(this.#options.folder.path, task.tenant));
       return await this.#forContainers();
     } catch (error) {
       return this.#warn(error);
@@ -127,7 +128,7 @@ export class NodeResolver {
   #leavePortTo(tasks: readonly Task[]): void {
     if (this.#port !== dnsPort || !tasks.some(({ template }) => template.ports.some(({ host }) => host === dnsPort))) return;
     this.#port = unprivilegedDnsPort;
-    this.#o.log.warn("resolver-port-taken", { why: "a workload has port 53", next: withoutPort });
+    this.#options.log.warn("resolver-port-taken", { why: "a workload has port 53", next: withoutPort });
   }
 
   /** Serves a process or a virtual machine. Each tenant has a loopback address of its own, so the address that is asked tells the tenant. */
@@ -148,7 +149,7 @@ export class NodeResolver {
     this.#canMount ??= failureMessage(
       runTool("/usr/bin/unshare", ["--mount", "/bin/sh", "-ec", strictMountLines(files).join("\n")]),
     ).then((why) => {
-      if (why !== null) this.#o.log.warn("resolver-not-mounted", { why, next: "processes keep the node's resolv.conf" });
+      if (why !== null) this.#options.log.warn("resolver-not-mounted", { why, next: "processes keep the node's resolv.conf" });
       return why === null;
     });
     return { address: addressText(listener), nameservers, files: (await this.#canMount) ? files : {} };
@@ -167,7 +168,7 @@ export class NodeResolver {
       (source) => [...this.#subnets.values()].find(({ range }) => range.check(source))?.tenant,
     );
     const reachable = serversBeyondLoopback(this.#upstreams, () =>
-      this.#o.upstreams ? "" : behindStubs.map((path) => textIn(path)).join("\n"),
+      this.#options.upstreams ? "" : behindStubs.map((path) => textIn(path)).join("\n"),
     );
     return {
       address: addressText(listener),
@@ -178,7 +179,7 @@ export class NodeResolver {
 
   /** Stores whose containers have these subnets, one change after the other. */
   async #admit(tenant: string | null, subnets: readonly string[]): Promise<void> {
-    const { folder } = this.#o;
+    const { folder } = this.#options;
     const admit = async (): Promise<void> => {
       if (this.#subnets.size > 0 && subnets.every((subnet) => this.#subnets.get(subnet)?.tenant === tenant)) return;
       const stored = await folder.read<Record<string, string | null>>(subnetsFile).catch(() => null);
@@ -197,12 +198,12 @@ export class NodeResolver {
    */
   #listen(host: string, tenantAt: Resolver["tenantAt"]): Promise<Listener> {
     const open = async (): Promise<Listener> => {
-      const resolver = { zone: this.#o.zone, forwarder: this.#forwarder, tenantAt };
+      const resolver = { zone: this.#options.zone, forwarder: this.#forwarder, tenantAt };
       const listener = await listen(host, this.#port, resolver).catch((error: unknown) => {
-        if (process.getuid?.() === 0) this.#o.log.warn("resolver-port-taken", { why: reasonOf(error), next: withoutPort });
+        if (process.getuid?.() === 0) this.#options.log.warn("resolver-port-taken", { why: reasonOf(error), next: withoutPort });
         return listen(host, unprivilegedDnsPort, resolver);
       });
-      this.#o.log.info("resolver-listening", { address: addressText(listener) });
+      this.#options.log.info("resolver-listening", { address: addressText(listener) });
       return listener;
     };
     const listening = this.#listeners.get(host) ?? open();
@@ -213,14 +214,14 @@ export class NodeResolver {
 
   /** Three parts of an IPv4 address, each from 1 to 254. They are always the same for this agent's key and this purpose. */
   #octets(purpose: string): readonly [number, number, number] {
-    const digest = createHmac("sha256", this.#o.key).update(`aether/resolver/${purpose}`).digest();
+    const digest = createHmac("sha256", this.#options.key).update(`aether/resolver/${purpose}`).digest();
     const octet = (at: number): number => 1 + (digest.readUInt16BE(2 * at) % 254);
     return [octet(0), octet(1), octet(2)];
   }
 
   #write(name: string, text: string): string {
-    const path = join(this.#o.folder.path, "names", name);
-    mkdirSync(join(this.#o.folder.path, "names"), { recursive: true });
+    const path = join(this.#options.folder.path, "names", name);
+    mkdirSync(join(this.#options.folder.path, "names"), { recursive: true });
     writeInPlace(path, text);
     return path;
   }
@@ -230,13 +231,16 @@ export class NodeResolver {
     const stamp = readFileStamp(resolvConf);
     if (stamp === this.#nodeConf.stamp) return false;
     this.#nodeConf = { stamp, text: textIn(resolvConf) };
-    this.#upstreams = (this.#o.upstreams ?? nameserversIn(this.#nodeConf.text)).filter(({ host }) => !this.#listeners.has(host));
+    this.#upstreams = (this.#options.upstreams ?? nameserversIn(this.#nodeConf.text)).filter(
+      ({ host }) => !this.#listeners.has(host),
+    );
     return true;
   }
 
   #warn(error: unknown): undefined {
-    if (reasonOf(error) !== this.#lastFault) this.#o.log.warn("resolver-failed", { why: reasonOf(error) });
-    [this.#lastFault, this.#hasFailed] = [reasonOf(error), true];
+    if (reasonOf(error) !== this.#lastFault) this.#options.log.warn("resolver-failed", { why: reasonOf(error) });
+    this.#lastFault = reasonOf(error);
+    this.#hasFailed = true;
     return undefined;
   }
 }
@@ -254,7 +258,8 @@ export function readFileStamp(path: string): string {
 }
 
 function rangeOf(subnet: string): BlockList {
-  const [range, [address = "", bits]] = [new BlockList(), subnet.split("/")];
+  const range = new BlockList();
+  const [address = "", bits] = subnet.split("/");
   if (isIPv4(address)) range.addSubnet(address, Number(bits));
   return range;
 }

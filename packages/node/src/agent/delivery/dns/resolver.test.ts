@@ -127,7 +127,8 @@ describe.skipIf(!hasDig)("the resolver", () => {
   });
 
   it("passes over upstreams that fail or are silent, ignores wrong answers, and remembers the good one", async () => {
-    const [failing, silent] = [await upstream((asked) => [withCode(asked, 2)]), await upstream(() => [])];
+    const failing = await upstream((asked) => [withCode(asked, 2)]);
+    const silent = await upstream(() => []);
     const good = await upstream((asked) => [
       withCode(query("other.test", asked.readUInt16BE(0)), 0),
       withCode(query("example.test", asked.readUInt16BE(0) ^ 1), 0),
@@ -163,7 +164,8 @@ it("never throws on damaged queries, and its answers parse and fit", () => {
 });
 
 it("a witness tells an open port from a closed one, and looks up no name", async () => {
-  const [open, closed] = [await resolver(), await resolver()];
+  const open = await resolver();
+  const closed = await resolver();
   closed.close();
   expect(await answerProbe({ targets: [open, closed, { host: "a-name", port: 1 }] })).toEqual({ reached: [true, false, null] });
 });
@@ -185,7 +187,8 @@ it("a workload's files put the agent first, and keep the rest of the node's", ()
 });
 
 it("forwards over TCP what came over TCP", async () => {
-  const [far, closed] = [await resolver(), await resolver()];
+  const far = await resolver();
+  const closed = await resolver();
   closed.close();
   const bytes = query("web.service.aether", 9);
   const asked = { bytes, question: parseMessage(bytes)!.questions[0]!, hasEdns: false, bytesMax: 65_535 };
@@ -194,7 +197,8 @@ it("forwards over TCP what came over TCP", async () => {
 });
 
 it("a container falls back on the servers behind a stub on the node's loopback", () => {
-  const [stub, behind] = [nameserversIn("nameserver 127.0.0.53"), "nameserver 10.0.0.2\nnameserver ::1"];
+  const stub = nameserversIn("nameserver 127.0.0.53");
+  const behind = "nameserver 10.0.0.2\nnameserver ::1";
   expect(serversBeyondLoopback(stub, () => behind)).toEqual([{ host: "10.0.0.2", port: 53 }]);
   expect(serversBeyondLoopback(nameserversIn("nameserver 10.0.0.3"), () => behind)).toEqual([{ host: "10.0.0.3", port: 53 }]);
   expect([serversBeyondLoopback([], () => behind), serversBeyondLoopback(stub, () => "")]).toEqual([[], []]);

@@ -34,7 +34,8 @@ const optRecord = (ttl: number): Buffer => recordBytes(nameBytes(""), types.OPT,
  * The OPT records that answer a query with EDNS. The second carries the error BADVERS (16), whose upper bits stand in the first byte of the
  * TTL.
  */
-const [opt, badVersionOpt] = [optRecord(0), optRecord(1 << 24)];
+const opt = optRecord(0);
+const badVersionOpt = optRecord(1 << 24);
 
 /** A parsed query with its answers, cached for the next query with the same bytes. */
 interface Prepared {

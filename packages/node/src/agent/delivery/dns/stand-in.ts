@@ -21,8 +21,10 @@ export interface StandInOrder extends Pick<NodeResolverOptions, "upstreams" | "d
 /** As `aetherd agent --resolver`, it runs the stand-in. */
 export const standInFlag = "--resolver";
 
-const [orderFile, readyFile] = ["order.json", "ready"];
-const [startMs, pollMs] = [20_000, 250];
+const orderFile = "order.json";
+const readyFile = "ready";
+const startMs = 20_000;
+const pollMs = 250;
 
 const folderOf = (dataDir: string): ProxyFolder => new ProxyFolder(dataDir, "resolver");
 
@@ -47,7 +49,8 @@ export async function startStandIn(order: StandInOrder): Promise<void> {
 /** Runs in the stand-in's folder. `openFolder` must return a folder that discards writes, because the agent holds the lock. */
 export async function serveStandIn(openFolder: (dataDir: string) => AgentFolder): Promise<void> {
   const { dataDir, tasks, forMs, ...settings } = JSON.parse(readFileSync(orderFile, "utf8")) as StandInOrder;
-  const [folder, directory] = [openFolder(dataDir), new Directory(() => undefined)];
+  const folder = openFolder(dataDir);
+  const directory = new Directory(() => undefined);
   const identity = await folder.readIdentity();
   if (identity === null) return;
   let stamp = "";

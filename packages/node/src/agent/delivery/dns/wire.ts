@@ -25,7 +25,9 @@ export const flags = {
 
 export const headerBytes = 12;
 export const messageBytesMax = 65_535;
-const [labelBytesMax, nameBytesMax, pointerMark] = [63, 255, 0xc0];
+const labelBytesMax = 63;
+const nameBytesMax = 255;
+const pointerMark = 0xc0;
 
 export interface Question {
   /** In lower case, without the last dot. A dot or a backslash within a label has a backslash before it. */
@@ -61,7 +63,8 @@ export function parseMessage(bytes: Buffer): Message | null {
   };
   // A record begins like a question. Then come the TTL (4 bytes), the length of the data (2 bytes) and the data.
   const record = (): ResourceRecord => {
-    const [start, head] = [at, question()];
+    const start = at;
+    const head = question();
     at = head.end + 6 + bytes.readUInt16BE(head.end + 4);
     if (at > bytes.length) throw new RangeError("a record is cut short");
     return { ...head, start, ttl: bytes.readUInt32BE(head.end), dataAt: head.end + 6, end: at };
@@ -92,7 +95,10 @@ export function parseMessage(bytes: Buffer): Message | null {
  */
 export function readName(bytes: Buffer, start: number): { readonly name: string; readonly end: number } {
   const labels: string[] = [];
-  let [at, end, size, jumps] = [start, 0, 1, 0];
+  let at = start;
+  let end = 0;
+  let size = 1;
+  let jumps = 0;
   for (let length = bytes.readUInt8(at); length !== 0; length = bytes.readUInt8(at)) {
     if (length >= pointerMark) {
       const target = bytes.readUInt16BE(at) & 0x3f_ff;

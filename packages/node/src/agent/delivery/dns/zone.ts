@@ -122,11 +122,13 @@ function srvRecords(
   portOf: (endpoint: Endpoint) => { readonly port: number } | undefined,
 ): Records {
   // While an instance moves it has two endpoints, and a set of records has no duplicates.
-  const [answers, additionals] = [new Map<string, Buffer>(), new Map<string, Buffer>()];
+  const answers = new Map<string, Buffer>();
+  const additionals = new Map<string, Buffer>();
   for (const endpoint of endpoints) {
     const port = portOf(endpoint)?.port;
     if (port === undefined) continue;
-    const [target, { type, data }] = [`${instanceName(endpoint)}.${clusterDomain}`, addressData(endpoint.host)];
+    const target = `${instanceName(endpoint)}.${clusterDomain}`;
+    const { type, data } = addressData(endpoint.host);
     answers.set(`${target} ${port}`, recordBytes(questionName, types.SRV, ttlSeconds, srvData(port, target)));
     additionals.set(`${target} ${endpoint.host}`, recordBytes(nameBytes(target), type, ttlSeconds, data));
   }

@@ -29,7 +29,7 @@ const fetchesMax = 4;
 export class CertificateCache {
   /** Resolves when the certificates that an earlier agent saved are read from the disk. Wait for it before the first call of `of`. */
   readonly loaded: Promise<void>;
-  readonly #p: CachePorts;
+  readonly #ports: CachePorts;
   readonly #onFetched: () => void;
   readonly #byHost = new Map<string, CachedCertificate>();
   #fetches = 0;
@@ -37,8 +37,8 @@ export class CertificateCache {
   #copy: ReadonlyMap<string, string> = new Map();
   #saving: Promise<void>;
 
-  constructor(p: CachePorts, onFetched: () => void) {
-    this.#p = p;
+  constructor(ports: CachePorts, onFetched: () => void) {
+    this.#ports = ports;
     this.#onFetched = onFetched;
     this.loaded = this.#saving = this.#load();
   }
@@ -63,7 +63,7 @@ export class CertificateCache {
       };
       this.#byHost.set(host, cached);
       const version = `${secret.revision} ${secret.path}`;
-      if (cached.version !== version && cached.nextAt <= this.#p.clock.now() && this.#fetches < fetchesMax)
+      if (cached.version !== version && cached.nextAt <= this.#ports.clock.now() && this.#fetches < fetchesMax)
         void this.#fetch(host, cached, secret.path, version);
     }
     // One write for all that are fetched in a row.
@@ -88,9 +88,9 @@ export class CertificateCache {
 
   async #load(): Promise<void> {
     try {
-      this.#copy = (await this.#p.certificateCopy?.load()) ?? this.#copy;
+      this.#copy = (await this.#ports.certificateCopy?.load()) ?? this.#copy;
     } catch (error) {
-      this.#p.log?.warn("certificates-not-loaded", { why: reasonOf(error) });
+      this.#ports.log?.warn("certificates-not-loaded", { why: reasonOf(error) });
     }
   }
 
@@ -99,20 +99,20 @@ export class CertificateCache {
     if (isDeepStrictEqual(copy, this.#copy)) return;
     this.#copy = copy;
     this.#saving = this.#saving
-      .then(() => this.#p.certificateCopy?.save(copy))
-      .catch((error: unknown) => this.#p.log?.warn("certificates-not-saved", { why: reasonOf(error) }));
+      .then(() => this.#ports.certificateCopy?.save(copy))
+      .catch((error: unknown) => this.#ports.log?.warn("certificates-not-saved", { why: reasonOf(error) }));
   }
 
   async #fetch(host: string, cached: CachedCertificate, path: string, version: string): Promise<void> {
     cached.nextAt = Infinity;
     this.#fetches++;
     try {
-      const pem = await this.#p.readSecret(path);
+      const pem = await this.#ports.readSecret(path);
       const fault = whyHeldBack(host, pem, cached.pem);
       if (fault === null) Object.assign(cached, { pem, version, path, fault, nextAt: 0 });
-      else Object.assign(cached, { fault, nextAt: this.#p.clock.now() + heldBackRetryMs });
+      else Object.assign(cached, { fault, nextAt: this.#ports.clock.now() + heldBackRetryMs });
     } catch (error) {
-      Object.assign(cached, { fault: reasonOf(error), nextAt: this.#p.clock.now() + retryMs });
+      Object.assign(cached, { fault: reasonOf(error), nextAt: this.#ports.clock.now() + retryMs });
     }
     this.#fetches--;
     this.#onFetched();

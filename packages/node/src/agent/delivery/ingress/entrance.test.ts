@@ -8,7 +8,8 @@ import { routingOf } from "./testing/instance.ts";
 
 /** A proxy that runs already, and takes a table only when the test lets it. */
 function stage(instead: Partial<ProxyProcess> = {}) {
-  const [leases, applying] = [new Array<number>(), new Array<() => void>()];
+  const leases = new Array<number>();
+  const applying = new Array<() => void>();
   const entrance = new Entrance({
     node: "edge",
     clock: { now: () => 0, after: () => () => undefined },

@@ -26,7 +26,7 @@ const retryMs = { first: 250, max: 5_000 };
 const stopGraceMs = 5_000;
 
 export class Entrance implements Work {
-  readonly #p: EntrancePorts;
+  readonly #ports: EntrancePorts;
   readonly #certificates: CertificateCache;
   readonly #checks: InstanceChecks;
   #orders: Orders | null = null;
@@ -47,10 +47,10 @@ export class Entrance implements Work {
   #cancelPoll = (): void => undefined;
   #isClosed = false;
 
-  constructor(p: EntrancePorts) {
-    this.#p = p;
-    this.#certificates = new CertificateCache(p, () => this.#wake());
-    this.#checks = new InstanceChecks(p);
+  constructor(ports: EntrancePorts) {
+    this.#ports = ports;
+    this.#certificates = new CertificateCache(ports, () => this.#wake());
+    this.#checks = new InstanceChecks(ports);
   }
 
   obey(orders: Orders): void {
@@ -62,13 +62,13 @@ export class Entrance implements Work {
     const things = this.#orders?.view.things ?? {};
     const current = [...this.#states].filter(([thing, { of }]) => isDeepStrictEqual(of, things[thing]));
     return {
-      running: this.#p.proxy.running() === null && !this.#isStarting ? [] : [entrancesInView.key(this.#p.node)],
+      running: this.#ports.proxy.running() === null && !this.#isStarting ? [] : [entrancesInView.key(this.#ports.node)],
       states: Object.fromEntries(current.map(([thing, { state }]) => [thing, state])),
     };
   }
 
   async traffic(routings: readonly string[]): Promise<readonly SideReading[]> {
-    return this.#p.proxy.running() === null ? [] : this.#p.proxy.traffic(routings);
+    return this.#ports.proxy.running() === null ? [] : this.#ports.proxy.traffic(routings);
   }
 
   answersChallenge = (token: string): boolean => Object.hasOwn(this.#applied?.table.challenges ?? {}, token);
@@ -92,17 +92,17 @@ export class Entrance implements Work {
     await this.#certificates.loaded;
     while (this.#isDue && !this.#isClosed && this.#orders !== null) {
       this.#isDue = false;
-      await this.#step(this.#orders).catch((error: unknown) => this.#p.log.warn("entrance-stuck", { why: reasonOf(error) }));
+      await this.#step(this.#orders).catch((error: unknown) => this.#ports.log.warn("entrance-stuck", { why: reasonOf(error) }));
     }
     this.#pass = null;
-    const isIdle = this.#states.size === 0 && this.#p.proxy.running() === null;
+    const isIdle = this.#states.size === 0 && this.#ports.proxy.running() === null;
     if (this.#isClosed || isIdle) return;
-    const isEager = [...this.#drainingSince.values()].some((since) => this.#p.clock.now() < since + eagerMs);
-    this.#cancelPoll = this.#p.clock.after(isEager ? pollMs.draining : pollMs.resting, () => this.#wake());
+    const isEager = [...this.#drainingSince.values()].some((since) => this.#ports.clock.now() < since + eagerMs);
+    this.#cancelPoll = this.#ports.clock.after(isEager ? pollMs.draining : pollMs.resting, () => this.#wake());
   }
 
   async #step(orders: Orders): Promise<void> {
-    const { proxy, node } = this.#p;
+    const { proxy, node } = this.#ports;
     const own = entrancesInView.get(orders.view, node);
     let draining: readonly Draining[] | null = [];
     try {
@@ -114,14 +114,17 @@ export class Entrance implements Work {
       await proxy.stop(0);
     }
     const isRunning = proxy.running() !== null;
-    if (!isRunning) [this.#applied, draining] = [null, []];
-    if (own !== undefined && this.#host === "") this.#host = await this.#p.address().catch(() => "");
+    if (!isRunning) {
+      this.#applied = null;
+      draining = [];
+    }
+    if (own !== undefined && this.#host === "") this.#host = await this.#ports.address().catch(() => "");
     this.#record(orders.view, own, isRunning && this.#applied === null ? null : draining);
   }
 
   /** Starts or updates the proxy, and returns the instances that drain. Null: the proxy may not have this view's routings yet. */
   async #serve(orders: Orders, own: EntranceView): Promise<readonly Draining[] | null> {
-    const { proxy, clock, log } = this.#p;
+    const { proxy, clock, log } = this.#ports;
     const table = this.#tableOf(orders, own);
     // A `lasting` entrance needs no lease. Any other proxy may start only during the lease, and its guard, a script that runs beside it,
     // kills it at `until`. A `leaseUntil` of 0 means that this process has had no lease yet, so there is nothing to renew.
@@ -158,12 +161,12 @@ export class Entrance implements Work {
    * no connection.
    */
   #twice<T>(attempt: () => Promise<T>): Promise<T> {
-    return attempt().catch((error: Error) => (this.#p.proxy.running() === null ? Promise.reject(error) : attempt()));
+    return attempt().catch((error: Error) => (this.#ports.proxy.running() === null ? Promise.reject(error) : attempt()));
   }
 
   /** While a lasting entrance has no lease, no leader removes failing instances from its view. The entrance then checks them itself. */
   #tableOf({ view, leaseUntil }: Orders, { closing: _closing, opened: _opened, lasting, ...settings }: EntranceView): ProxyTable {
-    const isStale = lasting === true && leaseUntil <= this.#p.clock.now();
+    const isStale = lasting === true && leaseUntil <= this.#ports.clock.now();
     const routings = Object.entries(this.#checks.filter(readById(view, routingsInView), isStale));
     return {
       settings,
@@ -174,7 +177,7 @@ export class Entrance implements Work {
 
   /** Returns the unlisted instances that still have something open, and cuts what has stayed open beyond the routing's drain limits. */
   async #drain(routings: ProxyTable["routings"]): Promise<readonly Draining[]> {
-    const { proxy, clock, log } = this.#p;
+    const { proxy, clock, log } = this.#ports;
     const draining = (await proxy.draining()).filter(({ routing, instance }) => !lists(routings[routing], instance));
     const before = this.#drainingSince;
     this.#drainingSince = new Map();
@@ -191,9 +194,9 @@ export class Entrance implements Work {
   }
 
   #fail(why: string): void {
-    if (why !== this.#failure?.why) this.#p.log.warn("proxy-failed", { why });
+    if (why !== this.#failure?.why) this.#ports.log.warn("proxy-failed", { why });
     const count = (this.#failure?.count ?? 0) + 1;
-    this.#failure = { why, count, retryAt: this.#p.clock.now() + backoffMs(retryMs.first, count - 1, retryMs.max) };
+    this.#failure = { why, count, retryAt: this.#ports.clock.now() + backoffMs(retryMs.first, count - 1, retryMs.max) };
   }
 
   /**
@@ -202,7 +205,7 @@ export class Entrance implements Work {
    */
   #record(view: View, own: EntranceView | undefined, draining: readonly Draining[] | null): void {
     const states = new Map<string, { readonly of: unknown; readonly state: unknown }>();
-    if (own !== undefined) states.set(entrancesInView.key(this.#p.node), { of: own, state: this.#reportOf(own) });
+    if (own !== undefined) states.set(entrancesInView.key(this.#ports.node), { of: own, state: this.#reportOf(own) });
     for (const [id, routing] of Object.entries(readById(view, routingsInView))) {
       const instances = draining?.flatMap((one) => (one.routing === id ? [one.instance] : [])).toSorted();
       if (instances === undefined || instances.length > drainingMax) continue;
@@ -212,12 +215,13 @@ export class Entrance implements Work {
       });
     }
     const isNew = this.#isStarting || !isDeepStrictEqual(states, this.#states);
-    [this.#states, this.#isStarting] = [states, false];
-    if (isNew) this.#p.onChange();
+    this.#states = states;
+    this.#isStarting = false;
+    if (isNew) this.#ports.onChange();
   }
 
   #reportOf({ closing, address }: EntranceView): EntranceReport {
-    const proxy = this.#p.proxy.running();
+    const proxy = this.#ports.proxy.running();
     const host = address === "0.0.0.0" || address === "::" ? this.#host : address;
     const report = (phase: EntranceReport["phase"], message: string) => ({ phase, proxy, host, message: message.slice(0, 500) });
     if (proxy !== null) return report("serving", [...(this.#applied?.faults ?? []), ...this.#certificates.faults].join("; "));

@@ -21,7 +21,8 @@ describe.each(proxyKinds.filter((proxy) => proxy === "builtin" || noHaproxy === 
   const post = (path = "/") => s.get(path, { method: "POST", headers: { side: "new" } }, "x");
 
   it("gives a dead side's requests to the other, counts them as its errors, and returns when it lives", async () => {
-    const [a, b] = [await s.start("a"), await s.start("b")];
+    const a = await s.start("a");
+    const b = await s.start("b");
     await s.rig.route("shop", routingOf([sideOf("old", 5_000, a), sideOf("new", 5_000, b)], { rules }));
     b.kill();
     const answers = await Promise.all(Array.from({ length: 6 }, () => post()));
@@ -38,7 +39,9 @@ describe.each(proxyKinds.filter((proxy) => proxy === "builtin" || noHaproxy === 
   });
 
   it("drains the instance that stands in", async () => {
-    const [a, b, c] = [await s.start("a"), await s.start("b"), await s.start("c")];
+    const a = await s.start("a");
+    const b = await s.start("b");
+    const c = await s.start("c");
     await s.rig.route("held", routingOf([sideOf("old", 5_000, a), sideOf("new", 5_000, b)], { rules }));
     b.kill();
     const held = post("/hold");
@@ -52,7 +55,8 @@ describe.each(proxyKinds.filter((proxy) => proxy === "builtin" || noHaproxy === 
   });
 
   it("gives nothing to a side without a share", async () => {
-    const [a, b] = [await s.start("a"), await s.start("b")];
+    const a = await s.start("a");
+    const b = await s.start("b");
     await s.rig.route("dark", routingOf([sideOf("old", 0, a), sideOf("new", 10_000, b)]));
     b.kill();
     expect((await post()).status).toBe(503);

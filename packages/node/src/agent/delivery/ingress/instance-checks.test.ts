@@ -7,7 +7,8 @@ const instance = (id: string) => ({ id, host: id, port: 80 });
 const shop = { ...routingOf([sideOf("r1", 10_000, instance("a"), instance("b")), sideOf("r2", 0, instance("c"))]), revision: 1 };
 
 it("takes an instance out after two failures and back after a success, and keeps all if none would serve", async () => {
-  let [now, failing] = [0, ""];
+  let now = 0;
+  let failing = "";
   const checks = new InstanceChecks({
     clock: { now: () => now },
     log: { info: () => undefined, warn: () => undefined },

@@ -28,23 +28,24 @@ const failuresMax = 2;
 const checksMax = 128;
 
 export class InstanceChecks {
-  readonly #p: CheckPorts;
+  readonly #ports: CheckPorts;
   #watched = new Map<string, Watched>();
   #checks = 0;
 
-  constructor(p: CheckPorts) {
-    this.#p = p;
+  constructor(ports: CheckPorts) {
+    this.#ports = ports;
   }
 
   /** Returns the instances that fail. It forgets all that are not given, and begins the checks that are due, so call it often. */
   failing(all: readonly Checked[]): readonly Checked[] {
-    const [before, due] = [this.#watched, new Array<readonly [Watched, Checked]>()];
+    const before = this.#watched;
+    const due = new Array<readonly [Watched, Checked]>();
     this.#watched = new Map();
     const failing = all.filter((one) => {
       const watched = before.get(keyOf(one)) ?? { failures: 0, nextAt: 0 };
       if (!this.#watched.has(keyOf(one))) {
         this.#watched.set(keyOf(one), watched);
-        if (watched.nextAt <= this.#p.clock.now()) due.push([watched, one]);
+        if (watched.nextAt <= this.#ports.clock.now()) due.push([watched, one]);
       }
       return watched.failures >= failuresMax;
     });
@@ -66,7 +67,7 @@ export class InstanceChecks {
   }
 
   async #check(watched: Watched, { id, host, port, check = { port, timeoutMs: proxyTimesMs.connect } }: Checked): Promise<void> {
-    const { clock, log, checkInstance } = this.#p;
+    const { clock, log, checkInstance } = this.#ports;
     watched.nextAt = Infinity;
     this.#checks++;
     try {

@@ -113,7 +113,9 @@ function routes(s: Stage): void {
   });
 
   it("keeps users' text as text", async () => {
-    const [a, b, path] = [await s.start("a"), await s.start("b"), "/a;quit/$HOME/%5B(x)*'"];
+    const a = await s.start("a");
+    const b = await s.start("b");
+    const path = "/a;quit/$HOME/%5B(x)*'";
     const rules = [{ by: "header", name: "x-$.*#|`", value: '; del map \\d+ "<< %[src]', side: "b" } as const];
     await s.rig.route(
       "odd",
@@ -127,7 +129,10 @@ function routes(s: Stage): void {
 
 function splits(s: Stage): void {
   it("gives three variants their shares, and rules their say", async () => {
-    const [a, b, c, d] = [await s.start("a"), await s.start("b"), await s.start("c"), await s.start("d")];
+    const a = await s.start("a");
+    const b = await s.start("b");
+    const c = await s.start("c");
+    const d = await s.start("d");
     const sides = [sideOf("a", 6_000, a), sideOf("b", 3_000, b), sideOf("c", 1_000, c), sideOf("d", 0, d), sideOf("none", 0)];
     const rules = [
       { by: "header", name: "X-Side", value: "none", side: "none" },
@@ -149,7 +154,8 @@ function splits(s: Stage): void {
   });
 
   it("keeps visitors on the side that every other entrance would choose", async () => {
-    const [a, b] = [await s.start("a"), await s.start("b")];
+    const a = await s.start("a");
+    const b = await s.start("b");
     for (const split of [2_500, 6_000]) {
       await s.rig.route("shop", routingOf([sideOf("a", 10_000 - split, a), sideOf("b", split, b)], { sticky: "d7" }));
       const sideFor = (visitor: string) => (bucketOf(visitor, digestOf("d7")) < 10_000 - split ? "a" : "b");
@@ -190,9 +196,11 @@ function splits(s: Stage): void {
 
 function drains(s: Stage): void {
   it("reports an old instance until its request and its websocket have ended", async () => {
-    const [a, b] = [await s.start("a"), await s.start("b")];
+    const a = await s.start("a");
+    const b = await s.start("b");
     await s.rig.route("shop", routingOf([sideOf("r1", 10_000, a)]));
-    const [socket, held] = [await s.socket(), s.who("/hold")];
+    const socket = await s.socket();
+    const held = s.who("/hold");
     await expect.poll(() => a.held.length).toBe(1);
     await s.rig.route("shop", routingOf([sideOf("r1", 10_000, b)]));
     expect([s.rig.reportOf("shop")?.draining, await s.who("/")]).toEqual([["a"], "b"]);
@@ -205,9 +213,11 @@ function drains(s: Stage): void {
   });
 
   it("cuts requests and websockets, each at its own limit", async () => {
-    const [a, b] = [await s.start("a"), await s.start("b")];
+    const a = await s.start("a");
+    const b = await s.start("b");
     await s.rig.route("shop", routingOf([sideOf("r1", 10_000, a)]));
-    const [socket, held] = [await s.socket(), s.get("/hold").catch(() => ({ status: 0 }))];
+    const socket = await s.socket();
+    const held = s.get("/hold").catch(() => ({ status: 0 }));
     await expect.poll(() => a.held.length).toBe(1);
     await s.rig.route("shop", routingOf([sideOf("r2", 10_000, b)], { drain: { requestsMs: 100, connectionsMs: 600_000 } }));
     expect([(await held).status === 200, await echoOf(socket), b.held.length]).toEqual([false, "a:hi", 0]);
@@ -218,7 +228,8 @@ function drains(s: Stage): void {
   });
 
   it("goes round a dead instance, and never sends a POST twice", async () => {
-    const [a, b] = [await s.start("a"), await s.start("b")];
+    const a = await s.start("a");
+    const b = await s.start("b");
     await s.rig.route("shop", routingOf([sideOf("r1", 10_000, a, b)]));
     expect(await s.get("/drop", { method: "POST" }, "x").catch(() => ({ status: 502 }))).toMatchObject({ status: 502 });
     expect([...a.seen, ...b.seen]).toEqual(["POST /drop"]);
@@ -244,7 +255,9 @@ function counters(s: Stage): void {
   });
 
   it("counts requests, errors, latency, what is in flight and what waits, for each side", async () => {
-    const [a, b, meter] = [await s.start("a"), await s.start("b"), new TrafficMeter("counted")];
+    const a = await s.start("a");
+    const b = await s.start("b");
+    const meter = new TrafficMeter("counted");
     const rules = [{ by: "header", name: "side", value: "b", side: "b" } as const];
     await s.rig.route("counted", routingOf([sideOf("a", 10_000, a), sideOf("b", 0, b)], { rules, concurrency: 2 }));
     const read = async () => [{ entrance: "edge", sides: await s.rig.entrance.traffic(["counted"]) }];
@@ -285,7 +298,10 @@ function counters(s: Stage): void {
 
 function connections(s: Stage): void {
   it("carries TCP by port, and drains what was open before a port was added", async () => {
-    const [a, b, web, port] = [await s.start("a", "tcp"), await s.start("b", "tcp"), await s.start("web"), await freePort()];
+    const a = await s.start("a", "tcp");
+    const b = await s.start("b", "tcp");
+    const web = await s.start("web");
+    const port = await freePort();
     await s.rig.route("web", routingOf([sideOf("r1", 10_000, web)]));
     const socket = await s.socket();
     const said = async (client = connect(port, "127.0.0.1")) => String((await once(client.end("hi"), "data"))[0]);
@@ -312,7 +328,8 @@ function connections(s: Stage): void {
   });
 
   it("names a TCP port that another program has, and serves the rest", async () => {
-    const [a, port] = [await s.start("a"), await freePort()];
+    const a = await s.start("a");
+    const port = await freePort();
     const other = createServer().listen(port, "127.0.0.1");
     await once(other, "listening");
     await s.rig.route("db", routingOf([sideOf("r1", 10_000, a)], { routes: [{ port }, { host: "*", path: "/" }] }));
@@ -326,7 +343,9 @@ function connections(s: Stage): void {
 
 function tls(s: Stage): void {
   it("renews a certificate without dropping a connection, and keeps it when the next is unusable", async () => {
-    const [ca, a, port] = [await deriveCa("s".repeat(32), "test"), await s.start("a"), s.rig.settings.httpsPort];
+    const ca = await deriveCa("s".repeat(32), "test");
+    const a = await s.start("a");
+    const port = s.rig.settings.httpsPort;
     const shown = (servername = "shop.test") =>
       new Promise<string>((resolve) => {
         const socket = connectTls({ host: "127.0.0.1", port, servername, ca: ca.certificate }).on("error", () => resolve("none"));
@@ -339,7 +358,8 @@ function tls(s: Stage): void {
         challenge: { token: "t0-_", answer: "t0-_.print" },
       });
     };
-    const [first, second] = [await ca.issueEdge(["shop.test", "other.test"], 9), await ca.issueEdge(["shop.test"], 9)];
+    const first = await ca.issueEdge(["shop.test", "other.test"], 9);
+    const second = await ca.issueEdge(["shop.test"], 9);
     give(1, `${first.certificate}\n${first.key}`);
     await s.rig.route("shop", routingOf([sideOf("r1", 10_000, a)]));
     await expect.poll(() => shown()).toBe(first.certificate.trim());
@@ -369,7 +389,8 @@ function tls(s: Stage): void {
 
 function failures(s: Stage): void {
   it("drops no connection when the agent restarts, and goes on draining", async () => {
-    const [a, b] = [await s.start("a"), await s.start("b")];
+    const a = await s.start("a");
+    const b = await s.start("b");
     await s.rig.route("shop", routingOf([sideOf("r1", 10_000, a)]));
     const socket = await s.socket();
     await s.rig.route("shop", routingOf([sideOf("r2", 10_000, b)]));
@@ -411,7 +432,9 @@ function failures(s: Stage): void {
   });
 
   it("outlives its lease where ports are held, and then takes out the instances that fail their check", async () => {
-    const [{ rig }, a, b] = [s, await s.start("a"), await s.start("b")];
+    const { rig } = s;
+    const a = await s.start("a");
+    const b = await s.start("b");
     const own = { ...rig.settings, closing: false, opened: 1 };
     const check = (path: string) => ({
       ...routingOf([sideOf("r1", 10_000, a, b)]),

@@ -24,7 +24,8 @@ import { Stage } from "./testing/stage.ts";
 const noHaproxy = await haproxyObstacle();
 const ca = await deriveCa("s".repeat(32), "test");
 const folder = mkdtempSync(join(tmpdir(), "public-site-"));
-const [caFile, upload] = [join(folder, "ca.pem"), join(folder, "upload")];
+const caFile = join(folder, "ca.pem");
+const upload = join(folder, "upload");
 writeFileSync(caFile, ca.certificate);
 writeFileSync(upload, Buffer.alloc(30_000_000));
 writeFileSync(join(folder, "shop.proto"), shopProto);
@@ -94,7 +95,8 @@ for (const proxy of proxyKinds)
 
 function routeOptions(s: Site, proxy: ProxyKind): void {
   it("redirects to https and to one host, but not a challenge or the health path", async () => {
-    const [path, { httpsPort }] = ["/", s.rig.settings];
+    const path = "/";
+    const { httpsPort } = s.rig.settings;
     await s.serve(echo, [
       { host: "shop.test", path, redirectHttps: true, redirectHost: "shop.test" },
       { host: "www.shop.test", path, redirectHttps: true, redirectHost: "shop.test" },
@@ -181,7 +183,8 @@ function answers(s: Site, proxy: ProxyKind): void {
   });
 
   it("has a candidate judged worse that hangs on some requests, whether its clients wait or give up", async () => {
-    const [a, b] = [await s.start("a"), await s.start("b")];
+    const a = await s.start("a");
+    const b = await s.start("b");
     const rules = [{ by: "header", name: "side", value: "b", side: "b" } as const];
     await s.rig.route("hangs", routingOf([sideOf("a", 10_000, a), sideOf("b", 0, b)], { rules }));
     const socket = await s.socket();
@@ -191,7 +194,8 @@ function answers(s: Site, proxy: ProxyKind): void {
     for (const client of clients) client.write("GET /hold HTTP/1.1\r\nHost: x\r\nside: b\r\n\r\n");
     await expect.poll(() => b.held.length).toBe(12);
     const verdict = async () => {
-      const [stable, candidate] = [await s.traffic("hangs", "a"), await s.traffic("hangs", "b")];
+      const stable = await s.traffic("hangs", "a");
+      const candidate = await s.traffic("hangs", "b");
       // How fast a loaded machine answers is not in question.
       const even = ({ latency }: typeof stable) =>
         noTraffic.latency.with(
@@ -356,7 +360,8 @@ function haproxyAlone(s: Site): void {
   });
 
   it.skipIf(!isInstalled("grpcurl"))("carries gRPC, counts its failures wherever the status stands, and drains it", async () => {
-    const [a, b] = [await startGrpcInstance("a"), await startGrpcInstance("b")];
+    const a = await startGrpcInstance("a");
+    const b = await startGrpcInstance("b");
     onTestFinished(() => [a, b].forEach((one) => one.kill()));
     const route = (instance: typeof a) =>
       s.rig.route(
@@ -422,7 +427,9 @@ function busyGrpc(s: Site): void {
     const side = { ...sideOf("r1", 10_000, a), http2: true } as const;
     await s.rig.route("cut", routingOf([side], { routes: [{ host: "rpc.test", path: "/" }] }));
     const open = () => connectHttp2(`http://127.0.0.1:${s.rig.settings.httpPort}`).on("error", () => undefined);
-    const [session, dropped, client] = [open(), open(), new AbortController()];
+    const session = open();
+    const dropped = open();
+    const client = new AbortController();
     const ends = [
       [() => client.abort(), 0],
       [() => dropped.destroy(), 0],

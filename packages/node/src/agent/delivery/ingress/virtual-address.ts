@@ -5,7 +5,8 @@ import type { VirtualAddress } from "@aether/core/internal/delivery/ingress/sett
 import { livesFunction, sendSignal } from "../../workloads/runtime/processes.ts";
 import { waitUntil, type ProxyFolder } from "./proxy-folder.ts";
 
-const [startMs, restartMs] = [1_000, 4_000];
+const startMs = 1_000;
+const restartMs = 4_000;
 
 /**
  * Ends keepalived when the proxy ends, also without an agent. It removes the address itself, which a killed keepalived would leave behind.
@@ -116,7 +117,8 @@ export class VirtualAddressController {
   /** Gives the track script to a keepalived that 0.5.0 started without one. keepalived keeps the address while it reloads. */
   #upgrade(virtual: VirtualAddress): readonly string[] {
     if (this.#folder.read("fresh") !== "") return [];
-    const [device, pid] = [virtual.interface ?? findDevice(virtual.address), Number(this.#folder.read("vrrp-parent"))];
+    const device = virtual.interface ?? findDevice(virtual.address);
+    const pid = Number(this.#folder.read("vrrp-parent"));
     if (device === undefined || !(pid > 1)) return [];
     this.#configure(virtual, device);
     sendSignal(pid, "SIGHUP");

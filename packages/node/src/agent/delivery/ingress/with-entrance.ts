@@ -18,17 +18,17 @@ export const proxyFlag = "--proxy";
 
 export class WithEntrance implements Work {
   readonly #work: Work;
-  readonly #o: EntranceOptions;
+  readonly #options: EntranceOptions;
   readonly #folder: ProxyFolder;
   readonly #hadProxy: boolean;
   #orders: Orders | undefined;
   #entrance: Entrance | undefined;
   #loading: Promise<void> | undefined;
 
-  constructor(work: Work, o: EntranceOptions) {
+  constructor(work: Work, options: EntranceOptions) {
     this.#work = work;
-    this.#o = o;
-    this.#folder = new ProxyFolder(o.folder.path);
+    this.#options = options;
+    this.#folder = new ProxyFolder(options.folder.path);
     this.#hadProxy = this.#folder.exists;
   }
 
@@ -36,13 +36,16 @@ export class WithEntrance implements Work {
   obey(orders: Orders): void {
     this.#orders = orders;
     this.#entrance?.obey(orders);
-    if (this.#hadProxy || entrancesInView.has(orders.view, this.#o.node))
-      this.#loading ??= this.#load().catch((error: unknown) => this.#o.log.warn("entrance-stuck", { why: reasonOf(error) }));
+    if (this.#hadProxy || entrancesInView.has(orders.view, this.#options.node))
+      this.#loading ??= this.#load().catch((error: unknown) =>
+        this.#options.log.warn("entrance-stuck", { why: reasonOf(error) }),
+      );
     this.#work.obey(orders);
   }
 
   observe(): ReturnType<Work["observe"]> {
-    const [seen, own] = [this.#work.observe(), this.#entrance?.observe()];
+    const seen = this.#work.observe();
+    const own = this.#entrance?.observe();
     return own === undefined
       ? seen
       : { ...seen, running: [...seen.running, ...own.running], states: { ...own.states, ...seen.states } };
@@ -65,15 +68,15 @@ export class WithEntrance implements Work {
     const [{ Entrance }, { GuardedProxy }] = await Promise.all([import("./entrance.ts"), import("./guarded-proxy.ts")]);
     const builtin = [process.execPath, process.argv[1] ?? "", "agent", proxyFlag];
     const readSecret = async (path: string): Promise<string> => {
-      const [found = { fault: "this agent fetches no secrets" }] = (await this.#o.fetchSecrets?.([path])) ?? [];
+      const [found = { fault: "this agent fetches no secrets" }] = (await this.#options.fetchSecrets?.([path])) ?? [];
       if ("fault" in found) throw new Error(found.fault);
       const decoded = decodeText(Buffer.from(found.value, "base64"));
       return "text" in decoded ? decoded.text : "";
     };
-    const { folder, key } = this.#o;
+    const { folder, key } = this.#options;
     const copy = key === undefined ? {} : { certificateCopy: copyOnDisk(folder, key, certificatesFile) };
     this.#entrance = new Entrance({
-      ...this.#o,
+      ...this.#options,
       ...copy,
       readSecret,
       checkInstance,

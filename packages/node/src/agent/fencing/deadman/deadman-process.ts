@@ -17,7 +17,8 @@ import { namesIn, textIn } from "../../monitoring/telemetry/reading.ts";
 import { deadmanScript } from "./script.ts";
 import type { Watchdog } from "./watchdog.ts";
 
-const [pollMs, patienceMs] = [10, 5_000];
+const pollMs = 10;
+const patienceMs = 5_000;
 
 export class DeadmanProcess {
   readonly path: string;

@@ -35,7 +35,7 @@ interface DeadmanOptions extends Pick<AgentPorts, "clock" | "log"> {
 const tendMs = 1_000;
 
 export class Deadman {
-  readonly #o: DeadmanOptions;
+  readonly #options: DeadmanOptions;
   readonly #process: DeadmanProcess;
   #watchdog: Watchdog | null = null;
   /**
@@ -57,9 +57,9 @@ export class Deadman {
   #isClosed = false;
   #fault = "";
 
-  constructor(o: DeadmanOptions) {
-    this.#o = o;
-    this.#process = new DeadmanProcess(o.dataDir);
+  constructor(options: DeadmanOptions) {
+    this.#options = options;
+    this.#process = new DeadmanProcess(options.dataDir);
   }
 
   /** Adopts what an earlier agent has left. */
@@ -91,7 +91,7 @@ export class Deadman {
     if (!this.#keepsPromise()) return false;
     const { until, gap } = this.#lease;
     if (Math.floor(leaseUntil) <= until) return true;
-    this.#lease = { until: Math.floor(leaseUntil), gap: until <= this.#o.clock.now() ? until : gap };
+    this.#lease = { until: Math.floor(leaseUntil), gap: until <= this.#options.clock.now() ? until : gap };
     if (this.#process.exists) this.#attempt(() => this.#writeLease());
     return true;
   }
@@ -101,7 +101,7 @@ export class Deadman {
    * deadman is ready and the lease holds. Null for a task that needs no lease.
    */
   guardOf: GuardOf = async (id) => {
-    const task = this.#o.supervisor().recordOf(id)?.task;
+    const task = this.#options.supervisor().recordOf(id)?.task;
     if (!task || !needsLease(task.template)) return null;
     await this.#inTurn(() => this.#ensure()).catch((error: unknown) => {
       throw new Uncovered(`it waits for the node's deadman: ${reasonOf(error)}`);
@@ -110,7 +110,7 @@ export class Deadman {
       endedFile: this.#endedFile(task),
       gate: (whereabouts) => {
         this.#uncover(id);
-        const until = this.#keepsPromise() ? this.#o.supervisor().startsUntil(id) : 0;
+        const until = this.#keepsPromise() ? this.#options.supervisor().startsUntil(id) : 0;
         return gateScript(this.#process.path, id, renderCoverScript(task, whereabouts), until);
       },
     };
@@ -143,7 +143,7 @@ export class Deadman {
 
   async #choose(find: typeof findWatchdog): Promise<void> {
     const wasOnTrial = isOnTrial("/");
-    this.#watchdog = await find(this.#o.setting, this.#o.log);
+    this.#watchdog = await find(this.#options.setting, this.#options.log);
     this.#isProvisional = wasOnTrial;
   }
 
@@ -158,11 +158,11 @@ export class Deadman {
     this.#tendSoon();
     this.#writeLease();
     if (!isAlive(this.#process.id)) {
-      if (this.#process.id !== null) this.#o.log.warn("deadman-replaced", { pid: this.#process.id.pid });
+      if (this.#process.id !== null) this.#options.log.warn("deadman-replaced", { pid: this.#process.id.pid });
       this.#coverRunning(this.#launched());
     }
     if (await this.#process.ensure(this.#watchdog)) this.#clearFault();
-    else if (this.#lease.until > this.#o.clock.now())
+    else if (this.#lease.until > this.#options.clock.now())
       throw new Error(this.#watchdog === null ? "it does not answer" : `it cannot feed ${this.#watchdog.device}`);
   }
 
@@ -170,8 +170,8 @@ export class Deadman {
   #coverRunning(tasks: readonly Task[]): boolean {
     let isAnyRunning = false;
     for (const task of tasks) {
-      const { pid, start, ...whereabouts } = this.#o.launcher.locate(task);
-      isAnyRunning ||= pid !== undefined || this.#o.launcher.runs(task);
+      const { pid, start, ...whereabouts } = this.#options.launcher.locate(task);
+      isAnyRunning ||= pid !== undefined || this.#options.launcher.runs(task);
       if (pid === undefined || this.#process.read(`${task.id}.cover`) !== "") continue;
       this.#process.write(
         `${task.id}.cover`,
@@ -182,7 +182,7 @@ export class Deadman {
   }
 
   #launched(): readonly Task[] {
-    const supervisor = this.#o.supervisor();
+    const supervisor = this.#options.supervisor();
     return supervisor.tasks.filter(({ id, template }) => {
       const record = supervisor.recordOf(id);
       return needsLease(template) && record !== undefined && isLaunched(record);
@@ -191,7 +191,8 @@ export class Deadman {
 
   /** Whether the watchdog is at least as good as the one that the cluster has recorded: no slower, and virtual only if that one is. */
   #keepsPromise(): boolean {
-    const [promised, own] = [this.#promised, this.#watchdog];
+    const promised = this.#promised;
+    const own = this.#watchdog;
     return promised === undefined || (own !== null && own.timeoutMs <= promised.timeoutMs && (promised.virtual || !own.virtual));
   }
 
@@ -224,12 +225,12 @@ export class Deadman {
   }
 
   #clearFault(): void {
-    if (this.#fault !== "") this.#o.log.info("deadman-unstuck", {});
+    if (this.#fault !== "") this.#options.log.info("deadman-unstuck", {});
     this.#fault = "";
   }
 
   #complain(error: unknown): void {
-    if (reasonOf(error) !== this.#fault) this.#o.log.warn("deadman-stuck", { why: reasonOf(error) });
+    if (reasonOf(error) !== this.#fault) this.#options.log.warn("deadman-stuck", { why: reasonOf(error) });
     this.#fault = reasonOf(error);
   }
 }

@@ -83,7 +83,8 @@ it("a trial keeps its hardware watchdog until a singleton needs it", async () =>
   onTestFinished(() => void feeder.kill());
   // At the event "spawn" the kernel may still be loading the shell, and /proc then shows no command line.
   await once(feeder.stdout, "data");
-  const [ended, trial] = [once(feeder, "exit"), [String(feeder.pid), ""]];
+  const ended = once(feeder, "exit");
+  const trial = [String(feeder.pid), ""];
   const watchdog = { timeoutMs: 15_000, virtual: false };
   const armed = [hardware, softdog].map((one) => ({ ...one, state: "active" }));
   expect(await find({ devices: armed, trial })).toMatchObject({ watchdog, wasOpened: false });

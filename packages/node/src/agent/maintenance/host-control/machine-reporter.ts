@@ -25,7 +25,7 @@ interface Obeyed {
 const obeyedFile = "installer-order.json";
 
 export class MachineReporter {
-  readonly #o: HostControlOptions;
+  readonly #options: HostControlOptions;
   readonly #control: HostControl;
   readonly #reader: HostReader;
   #thing: string | undefined;
@@ -34,8 +34,10 @@ export class MachineReporter {
   #seen: MachineReport | undefined;
   #orderFault: string | null = null;
 
-  constructor(o: HostControlOptions, control: HostControl, reader: HostReader) {
-    [this.#o, this.#control, this.#reader] = [o, control, reader];
+  constructor(options: HostControlOptions, control: HostControl, reader: HostReader) {
+    this.#options = options;
+    this.#control = control;
+    this.#reader = reader;
   }
 
   get states(): Readonly<Record<string, MachineReport>> {
@@ -52,17 +54,19 @@ export class MachineReporter {
     if (inspection !== this.#inspection) void this.#inspect(inspection);
     const order = machine.order === null || !settled ? "" : `${this.#thing}/${machine.order.id}`;
     if (order === this.#order) return;
-    [this.#order, this.#orderFault] = [order, null];
+    this.#order = order;
+    this.#orderFault = null;
     if (order === "") return;
     this.#bootInstaller(order, machine.order?.boot ?? null).catch((error: unknown) => {
       if (order === this.#order) this.#orderFault = reasonOf(error);
-      this.#o.onChange();
+      this.#options.onChange();
     });
   }
 
   /** Reports nothing until the inspection is done, so that old facts are not taken for its result. */
   async #inspect(inspection: string): Promise<void> {
-    [this.#inspection, this.#seen] = [inspection, undefined];
+    this.#inspection = inspection;
+    this.#seen = undefined;
     const { root, inspect } = this.#reader;
     const [file, facts] = await Promise.allSettled([readMachineFile(root), inspect(root)]);
     if (inspection !== this.#inspection) return;
@@ -74,12 +78,12 @@ export class MachineReporter {
       facts: facts.status === "fulfilled" ? facts.value : null,
       fault: failed === undefined ? null : reasonOf(failed.reason),
     };
-    this.#o.onChange();
+    this.#options.onChange();
   }
 
   /** Reboots at most once for each order. A host whose firmware ignores the next-boot entry would otherwise reboot for ever. */
   async #bootInstaller(order: string, boot: string | null): Promise<void> {
-    const { bootId, folder, log } = this.#o;
+    const { bootId, folder, log } = this.#options;
     if (this.#control.refusal !== null) throw new Error(this.#control.refusal);
     const obeyed = await folder.read<Obeyed>(obeyedFile);
     const hasRebooted = obeyed?.order === order && obeyed.boot !== bootId;

@@ -89,7 +89,8 @@ describe("the order to reboot", () => {
   });
 
   it("counts only when a member has said it, not when it is read from the disk", async () => {
-    const [stored, warn] = [order("boot-1"), vi.fn<HostControlOptions["log"]["warn"]>()];
+    const stored = order("boot-1");
+    const warn = vi.fn<HostControlOptions["log"]["warn"]>();
     const work = { obey: () => undefined, observe: () => ({ running: [], states: {} }) };
     const box = new WithHostControl(work, stored.view, { ...options, reboot: "/bin/true", log: { ...quiet, warn } });
     box.obey(stored);
@@ -124,7 +125,8 @@ describe("the agent of a machine", () => {
   });
 
   it("boots the installer once for an order, also if the box comes back in its system", async () => {
-    const [{ calls, control }, folder] = [standIn(), memoryFolder()];
+    const { calls, control } = standIn();
+    const folder = memoryFolder();
     const boot = (bootId: string, used = control) => {
       const reporter = new MachineReporter({ ...options, bootId, folder }, used, {
         root: "/nowhere",

@@ -16,7 +16,8 @@ export function openManagedHost(o: HostControlOptions): ManagedHost {
     (await import("../../metal/boot-installer.ts")).bootInstallerNext(o.access()),
   );
   const inspect = async (root: string) => (await import("../../../host/hardware/inspect.ts")).inspectHardware(root);
-  const [rebooter, machine] = [new Rebooter(o, control), new MachineReporter(o, control, { root: "/", inspect })];
+  const rebooter = new Rebooter(o, control);
+  const machine = new MachineReporter(o, control, { root: "/", inspect });
   return {
     obey(orders) {
       rebooter.obey(orders);

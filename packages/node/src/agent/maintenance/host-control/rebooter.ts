@@ -7,21 +7,22 @@ import type { HostControl } from "./host-control.ts";
 import type { HostControlOptions } from "./with-host-control.ts";
 
 export class Rebooter {
-  readonly #o: HostControlOptions;
+  readonly #options: HostControlOptions;
   readonly #control: HostControl;
   #report: RebootReport | undefined;
   #obeyed = "";
 
-  constructor(o: HostControlOptions, control: HostControl) {
-    [this.#o, this.#control] = [o, control];
+  constructor(options: HostControlOptions, control: HostControl) {
+    this.#options = options;
+    this.#control = control;
   }
 
   get states(): Readonly<Record<string, RebootReport>> {
-    return this.#report === undefined ? {} : { [rebootsInView.key(this.#o.node)]: this.#report };
+    return this.#report === undefined ? {} : { [rebootsInView.key(this.#options.node)]: this.#report };
   }
 
   obey({ view, carries, settled }: Orders): void {
-    const { node, bootId, log, onChange } = this.#o;
+    const { node, bootId, log, onChange } = this.#options;
     const order = rebootsInView.get(view, node);
     if (order === undefined) return void (this.#report = undefined);
     const { reboot, boot } = order;

@@ -21,15 +21,17 @@ export interface HostControlOptions {
 
 export class WithHostControl implements Work {
   readonly #work: Work;
-  readonly #o: HostControlOptions;
+  readonly #options: HostControlOptions;
   readonly #stored: View;
   #orders: Orders | undefined;
   #host: ManagedHost | undefined;
   #isLoading = false;
 
   /** `stored`: the view from the disk. An order in it may have been withdrawn, so nothing is done until a member sends a view. */
-  constructor(work: Work, stored: View, o: HostControlOptions) {
-    [this.#work, this.#stored, this.#o] = [work, stored, o];
+  constructor(work: Work, stored: View, options: HostControlOptions) {
+    this.#work = work;
+    this.#stored = stored;
+    this.#options = options;
   }
 
   obey(orders: Orders): void {
@@ -39,7 +41,7 @@ export class WithHostControl implements Work {
     this.#host?.obey(orders);
     if (this.#isLoading || [rebootsInView, machinesInView].every((key) => key.entries(orders.view).length === 0)) return;
     this.#isLoading = true;
-    this.#load().catch((error: unknown) => this.#o.log.warn("box-stuck", { why: reasonOf(error) }));
+    this.#load().catch((error: unknown) => this.#options.log.warn("box-stuck", { why: reasonOf(error) }));
   }
 
   observe(): ReturnType<Work["observe"]> {
@@ -48,8 +50,8 @@ export class WithHostControl implements Work {
   }
 
   async #load(): Promise<void> {
-    this.#host = (await import("./managed-host.ts")).openManagedHost(this.#o);
+    this.#host = (await import("./managed-host.ts")).openManagedHost(this.#options);
     if (this.#orders !== undefined) this.#host.obey(this.#orders);
-    this.#o.onChange();
+    this.#options.onChange();
   }
 }

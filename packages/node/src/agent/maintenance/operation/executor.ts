@@ -28,7 +28,7 @@ export const reportEveryMs = 3_000;
 
 export class Executor implements Work {
   readonly #work: Work;
-  readonly #p: ExecutorPorts;
+  readonly #ports: ExecutorPorts;
   readonly #stored: View;
   /** Kinds are loaded at their first use. This has those that are loaded or loading, by name, and `#kinds` those that are loaded. */
   readonly #opening = new Map<string, Promise<NodeKind | Reporter>>();
@@ -38,9 +38,11 @@ export class Executor implements Work {
   #queue = Promise.resolve();
 
   /** `stored`: the view from the disk. An order in it may have been withdrawn, so nothing is done before a member has sent a current view. */
-  constructor(work: Work, stored: View, p: ExecutorPorts) {
-    [this.#work, this.#stored, this.#p] = [work, stored, p];
-    for (const [name, { hasUnfinished }] of Object.entries(p.kinds))
+  constructor(work: Work, stored: View, ports: ExecutorPorts) {
+    this.#work = work;
+    this.#stored = stored;
+    this.#ports = ports;
+    for (const [name, { hasUnfinished }] of Object.entries(ports.kinds))
       hasUnfinished?.()
         .then((has) => has && this.#wake(name))
         .catch((error: unknown) => this.#warn(name, error));
@@ -52,7 +54,8 @@ export class Executor implements Work {
     this.#orders = orders;
     const { things } = orders.view;
     for (const kind of this.#kinds) kind.obey?.(orders);
-    for (const [name, { wakesFor = "" }] of Object.entries(this.#p.kinds)) if (Object.hasOwn(things, wakesFor)) this.#wake(name);
+    for (const [name, { wakesFor = "" }] of Object.entries(this.#ports.kinds))
+      if (Object.hasOwn(things, wakesFor)) this.#wake(name);
     const [id, order] = ordersInView.entries(orders.view)[0] ?? [];
     const thing = id === undefined ? undefined : ordersInView.key(id);
     if (this.#run !== undefined && order !== undefined && isSameStep(this.#run.order, order)) return;
@@ -73,26 +76,26 @@ export class Executor implements Work {
   }
 
   async #execute(run: Run, orders: Orders): Promise<void> {
-    const signal = AbortSignal.any([run.withdrawn.signal, this.#p.signal]);
+    const signal = AbortSignal.any([run.withdrawn.signal, this.#ports.signal]);
     const { operation, kind, step, attempt } = run.order;
     const send = (result: StepResult): void => {
       // A withdrawn step reports nothing. Nor does one that fails because the agent stops: the next process gets the step again.
       if (signal.aborted) return;
       run.receipt = { operation, step, attempt, ...boundResult(result) };
-      this.#p.onChange();
+      this.#ports.onChange();
     };
-    const reports = throttle(this.#p, (report) => send({ ...report, outcome: "working" }));
+    const reports = throttle(this.#ports, (report) => send({ ...report, outcome: "working" }));
     const result = await this.#open(kind)
       .then((handler) => {
         signal.throwIfAborted();
         if (!("run" in handler)) throw new Error(`${kind} is no kind of operation`);
-        this.#p.log.info("step", { operation, kind, step, attempt });
+        this.#ports.log.info("step", { operation, kind, step, attempt });
         return handler.run(run.order, { signal, report: reports.report, orders: () => this.#orders ?? orders });
       })
       .catch((error: unknown): StepResult => ({ outcome: "failed", why: errorText(error) }));
     reports.end();
     if (result.outcome === "failed" && !signal.aborted)
-      this.#p.log.warn("step-failed", { operation, step, why: result.why ?? "" });
+      this.#ports.log.warn("step-failed", { operation, step, why: result.why ?? "" });
     send(result);
   }
 
@@ -103,7 +106,7 @@ export class Executor implements Work {
 
   #open(name: string): Promise<NodeKind | Reporter> {
     const open = async (): Promise<NodeKind | Reporter> => {
-      const entry = Object.hasOwn(this.#p.kinds, name) ? this.#p.kinds[name] : undefined;
+      const entry = Object.hasOwn(this.#ports.kinds, name) ? this.#ports.kinds[name] : undefined;
       if (entry === undefined) throw new Error(`its agent does not know operations of the kind ${name}; upgrade it`);
       const kind = await entry.open();
       this.#kinds.push(kind);
@@ -117,7 +120,7 @@ export class Executor implements Work {
   }
 
   #warn(kind: string, error: unknown): void {
-    this.#p.log.warn("operation-stuck", { kind, why: errorText(error) });
+    this.#ports.log.warn("operation-stuck", { kind, why: errorText(error) });
   }
 }
 
@@ -129,7 +132,9 @@ function throttle(
   { clock }: ExecutorPorts,
   send: (report: StepReport) => void,
 ): { report: (report: StepReport) => void; end: () => void } {
-  let [newest, cancel, hasEnded]: [StepReport | undefined, (() => void) | undefined, boolean] = [undefined, undefined, false];
+  let newest: StepReport | undefined = undefined;
+  let cancel: (() => void) | undefined = undefined;
+  let hasEnded: boolean = false;
   // `cancel` is set during a pause. A pause that ends without a new report starts no further one.
   const flush = (): void => {
     const due = newest;

@@ -14,7 +14,7 @@ import { TrialWatch } from "./trial-watch.ts";
 export const observeEveryMs = 300_000;
 
 export class NodeRollout implements NodeKind {
-  readonly #p: RolloutPorts;
+  readonly #ports: RolloutPorts;
   readonly #note: TrialNote;
   #desired: System | undefined;
   #report: SystemReport | undefined;
@@ -34,19 +34,21 @@ export class NodeRollout implements NodeKind {
     return new NodeRollout(p, note);
   }
 
-  private constructor(p: RolloutPorts, note: TrialNote) {
-    [this.#p, this.#note] = [p, note];
-    p.signal.addEventListener("abort", () => this.#cancel());
+  private constructor(ports: RolloutPorts, note: TrialNote) {
+    this.#ports = ports;
+    this.#note = note;
+    ports.signal.addEventListener("abort", () => this.#cancel());
   }
 
   get states(): Readonly<Record<string, SystemReport>> {
-    return this.#report === undefined ? {} : { [systemsInView.key(this.#p.node)]: this.#report };
+    return this.#report === undefined ? {} : { [systemsInView.key(this.#ports.node)]: this.#report };
   }
 
   obey({ view }: Orders): void {
-    const desired = systemsInView.get(view, this.#p.node)?.desired;
+    const desired = systemsInView.get(view, this.#ports.node)?.desired;
     if (JSON.stringify(desired) === JSON.stringify(this.#desired)) return;
-    [this.#desired, this.#report] = [desired, undefined];
+    this.#desired = desired;
+    this.#report = undefined;
     void this.#observe();
   }
 
@@ -54,7 +56,7 @@ export class NodeRollout implements NodeKind {
     this.#isInStep = step.step !== "check" && step.step !== "stage";
     let observed: Observed | undefined;
     try {
-      const { seen, ...result } = await runStep(this.#p, this.#note, step, context);
+      const { seen, ...result } = await runStep(this.#ports, this.#note, step, context);
       if (step.order.system.driver === this.#desired?.driver) observed = seen;
       return result;
     } finally {
@@ -65,15 +67,17 @@ export class NodeRollout implements NodeKind {
   }
 
   async #observe(seen?: Observed): Promise<void> {
-    const [desired, turn, { trial }] = [this.#desired, ++this.#observations, this.#note];
+    const desired = this.#desired;
+    const turn = ++this.#observations;
+    const { trial } = this.#note;
     this.#cancel();
-    if (desired === undefined || this.#p.signal.aborted) return;
-    this.#cancel = this.#p.clock.after(observeEveryMs, () => void this.#observe());
+    if (desired === undefined || this.#ports.signal.aborted) return;
+    this.#cancel = this.#ports.clock.after(observeEveryMs, () => void this.#observe());
     // No report while a step changes the system: its half-done work would show as drift.
     if (this.#isInStep) return;
-    const report = await reportSystem(this.#p, desired, isOpen(trial) && (trial.order.rollback || !trial.why), seen);
+    const report = await reportSystem(this.#ports, desired, isOpen(trial) && (trial.order.rollback || !trial.why), seen);
     if (turn !== this.#observations) return;
     this.#report = report;
-    this.#p.onChange();
+    this.#ports.onChange();
   }
 }

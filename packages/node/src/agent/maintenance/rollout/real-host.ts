@@ -14,7 +14,8 @@ import { openTimer } from "./rollback-timer.ts";
 
 export async function openRollout(host: OperationHost): Promise<NodeRollout> {
   const { root, log, access, bootId } = host;
-  const [boot, folder] = [bootId ?? "unknown", join(host.folder.path, "systems")];
+  const boot = bootId ?? "unknown";
+  const folder = join(host.folder.path, "systems");
   const boots = join(folder, "boots");
   for (const other of await listFolder(boots)) if (other !== boot) await rm(join(boots, other), { recursive: true, force: true });
   const commands = new DetachedCommands(join(boots, boot, "commands"));

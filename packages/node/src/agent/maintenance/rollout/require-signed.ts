@@ -9,7 +9,8 @@ import type { Call } from "./driver.ts";
  * time of the system that runs.
  */
 export function requireSigned({ system, allowOlder }: RolloutOrder, call: Call, running?: string): string | undefined {
-  const [trust, now] = [call.trust?.() ?? noSigners, Date.now()];
+  const trust = call.trust?.() ?? noSigners;
+  const now = Date.now();
   if (trust.policy === null || isKeptSystem(system)) return undefined;
   const subject = findSubject(trust, system, now);
   const why = verifyTrust({ trust, subject, running, allowOlder, now });

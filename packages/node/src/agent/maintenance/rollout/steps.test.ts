@@ -205,7 +205,7 @@ it.each(["reboot", "switch"] as const)(
   "a power cut at any write of a %s ends in the system that the cluster is told",
   async (activation) => {
     const ends = new Set<string>();
-    for (let [cutAtWrite, wasCut] = [1, true]; wasCut; cutAtWrite++) {
+    for (let cutAtWrite = 1, wasCut = true; wasCut; cutAtWrite++) {
       const { host, run } = arrange({ activation }, { cutAtWrite });
       let isGood = true;
       for (const step of ["stage", "trial", "gate", "confirm"] as const) isGood &&= (await run(step)).outcome === "done";

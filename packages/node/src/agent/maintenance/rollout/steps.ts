@@ -49,7 +49,7 @@ function whatRuns({ running, confirmed, needsRepair }: Observed, id: string): No
 }
 
 class Steps {
-  readonly #p: RolloutPorts;
+  readonly #ports: RolloutPorts;
   readonly #note: TrialNote;
   readonly #driver: SystemDriver;
   readonly #step: Step<RolloutOrder>;
@@ -59,13 +59,18 @@ class Steps {
   readonly #watch: TrialWatch;
 
   constructor(
-    p: RolloutPorts,
+    ports: RolloutPorts,
     note: TrialNote,
     driver: SystemDriver,
     step: Step<RolloutOrder>,
     context: StepContext<RolloutFacts>,
   ) {
-    [this.#p, this.#note, this.#driver, this.#step, this.#order, this.#context] = [p, note, driver, step, step.order, context];
+    this.#context = context;
+    this.#order = step.order;
+    this.#step = step;
+    this.#driver = driver;
+    this.#note = note;
+    this.#ports = ports;
     this.#call = {
       signal: context.signal,
       progress: (bytes, total) => context.report({ progress: { done: bytes, total } }),
@@ -73,7 +78,7 @@ class Steps {
       trust: () => trustInView(context.orders().view.things),
       view: () => context.orders().view,
     };
-    this.#watch = new TrialWatch(p, note, driver);
+    this.#watch = new TrialWatch(ports, note, driver);
   }
 
   async run(): Promise<Result> {
@@ -111,11 +116,11 @@ class Steps {
   async #trial(): Promise<Result> {
     if (!this.#hasBegun() || this.#note.trial?.attempt !== this.#step.attempt) await this.#begin();
     const { phase, boot } = this.#watch.trial;
-    const isSameBoot = boot === this.#p.boot;
+    const isSameBoot = boot === this.#ports.boot;
     if (phase === "activating" && (isSameBoot || (await this.#mayActivateAgain()))) return this.#activate();
     if (phase === "rebooting" && isSameBoot) return this.#bootNewSystem();
     // Asked before `#failureIfLost`, so that a system which is healthy is also known to be the new one.
-    const isHealthy = phase === "running" && (await findFault(this.#p, this.#watch.trial, this.#context.signal)) === null;
+    const isHealthy = phase === "running" && (await findFault(this.#ports, this.#watch.trial, this.#context.signal)) === null;
     const failure = await this.#failureIfLost();
     this.#context.signal.throwIfAborted();
     if (failure !== null) return failure;
@@ -133,13 +138,13 @@ class Steps {
 
   async #begin(): Promise<void> {
     const { operation, attempt, order } = this.#step;
-    const { boot, clock, node } = this.#p;
+    const { boot, clock, node } = this.#ports;
     // `carries` is false once the node is to run no workloads.
     while (order.inPlace !== true && ownView(this.#context.orders().view, node)?.carries !== false)
       await this.#wait("it waits to be drained");
     const seen = await this.#observe();
     const phase = this.#isConfirmedRunning(seen) ? "confirmed" : "activating";
-    const began = { boot, beganAt: clock.now(), beganOn: this.#p.date(), faultsBefore: await this.#p.hostFaults() };
+    const began = { boot, beganAt: clock.now(), beganOn: this.#ports.date(), faultsBefore: await this.#ports.hostFaults() };
     this.#context.signal.throwIfAborted();
     await this.#note.begin({ operation, attempt, order, phase, from: seen.confirmed.id, ...began });
   }
@@ -151,7 +156,7 @@ class Steps {
   async #mayActivateAgain(): Promise<boolean> {
     if ((await this.#observe()).running.id === this.#order.system.id) return false;
     if (this.#driver.noWayBack === undefined && (await this.#driver.inspectTrial(this.#order)).started !== false) return false;
-    await this.#note.update({ boot: this.#p.boot, beganAt: this.#p.clock.now() });
+    await this.#note.update({ boot: this.#ports.boot, beganAt: this.#ports.clock.now() });
     return true;
   }
 
@@ -159,14 +164,14 @@ class Steps {
     if (this.#order.activation === "switch") await this.#watch.armTimer();
     // The step may have been given again after the timer has gone back. The system must not be activated a second time then.
     if ((await this.#watch.firing(this.#context.signal)) !== null) return (await this.#failureIfLost()) ?? done;
-    this.#p.log.warn("trial", { operation: this.#step.operation, system: this.#order.system.id });
+    this.#ports.log.warn("trial", { operation: this.#step.operation, system: this.#order.system.id });
     if ((await this.#driver.activate(this.#order, this.#call)) === "needs-reboot") {
       this.#context.signal.throwIfAborted();
       await this.#note.update({ phase: "rebooting" });
       return this.#bootNewSystem();
     }
     // An open connection survives a system that lets no new one through. So even this step's receipt has to take a new one.
-    this.#p.redial();
+    this.#ports.redial();
     const failure = await this.#failureIfLost();
     if (failure !== null) return failure;
     await this.#watch.noteRunning();
@@ -178,7 +183,7 @@ class Steps {
     if (!this.#hasBegun()) return failed("it has no note of this trial");
     if (this.#watch.trial.phase === "confirmed") return done;
     for (let tries = 0; ; tries++) {
-      const fault = await findFault(this.#p, this.#watch.trial, this.#context.signal);
+      const fault = await findFault(this.#ports, this.#watch.trial, this.#context.signal);
       const isOver = fault === null || this.#watch.leftMs() <= 0;
       // Observing may read the whole system. Between the first try and the last, only the timer changes what runs.
       const mayBeLost = tries === 0 || isOver || (await this.#watch.firing(this.#context.signal)) !== null;
@@ -217,12 +222,12 @@ class Steps {
       return { ...failed(this.#driver.noWayBack), evidence };
     }
     await this.#note.update({ phase: "reverting" });
-    await this.#p.timer.endCommands();
+    await this.#ports.timer.endCommands();
     if ((await this.#driver.revert(this.#order, this.#call)) === "needs-reboot") {
       // Never twice: a host that comes back in the new system would reboot for ever.
-      if ((revertBoot ?? this.#p.boot) !== this.#p.boot)
+      if ((revertBoot ?? this.#ports.boot) !== this.#ports.boot)
         return { ...failed("a reboot has not brought the old system"), evidence };
-      await this.#note.update({ revertBoot: this.#p.boot });
+      await this.#note.update({ revertBoot: this.#ports.boot });
       return { ...(await this.#reboot("it reboots into the old system")), evidence };
     }
     if ((await this.#observe()).running.id === this.#order.system.id) return { ...failed("the new system still runs"), evidence };
@@ -239,14 +244,14 @@ class Steps {
   }
 
   async #reboot(why: string): Promise<Result> {
-    this.#p.log.warn("rebooting", { operation: this.#step.operation });
-    await this.#p.control.reboot("system");
+    this.#ports.log.warn("rebooting", { operation: this.#step.operation });
+    await this.#ports.control.reboot("system");
     return { outcome: "working", why };
   }
 
   #wait(why: string, ms = pollMs): Promise<void> {
     this.#context.report({ why });
-    return pause(this.#p.clock, ms, this.#context.signal);
+    return pause(this.#ports.clock, ms, this.#context.signal);
   }
 
   #noteHealthy = () => this.#note.update({ phase: "healthy", why: "", evidence: [] });

@@ -43,7 +43,8 @@ export class TrialNote {
   }
 
   private constructor(folder: Pick<AgentFolder, "read" | "save">, trial: Trial | null) {
-    [this.#folder, this.#trial] = [folder, trial];
+    this.#folder = folder;
+    this.#trial = trial;
   }
 
   /** As it is on the disk. */

@@ -16,12 +16,14 @@ import { isOpen, type Trial, type TrialNote } from "./trial-note.ts";
 const marginMs = (confirmWithinMs: number): number => Math.min(30_000, confirmWithinMs / 5);
 
 export class TrialWatch {
-  readonly #p: RolloutPorts;
+  readonly #ports: RolloutPorts;
   readonly #note: TrialNote;
   readonly #driver: SystemDriver;
 
-  constructor(p: RolloutPorts, note: TrialNote, driver: SystemDriver) {
-    [this.#p, this.#note, this.#driver] = [p, note, driver];
+  constructor(ports: RolloutPorts, note: TrialNote, driver: SystemDriver) {
+    this.#ports = ports;
+    this.#note = note;
+    this.#driver = driver;
   }
 
   /** Use it only after a trial has begun. */
@@ -32,7 +34,7 @@ export class TrialWatch {
   /** Takes up an open trial at the agent's start: finishes its confirmation, or arms its timer. It needs no member. */
   async resume(): Promise<void> {
     const { phase, order, boot } = this.trial;
-    const isUnderWay = boot === this.#p.boot && (phase === "activating" || phase === "rebooting");
+    const isUnderWay = boot === this.#ports.boot && (phase === "activating" || phase === "rebooting");
     if (isUnderWay) return;
     const { running, confirmed } = await this.#driver.observe(order.system);
     if (running.id !== order.system.id) return;
@@ -47,8 +49,9 @@ export class TrialWatch {
 
   async noteRunning(): Promise<void> {
     const { phase, trialBoot } = this.trial;
-    if (phase === "activating" || phase === "rebooting") await this.#note.update({ phase: "running", trialBoot: this.#p.boot });
-    else if (trialBoot !== this.#p.boot) await this.#note.update({ trialBoot: this.#p.boot });
+    if (phase === "activating" || phase === "rebooting")
+      await this.#note.update({ phase: "running", trialBoot: this.#ports.boot });
+    else if (trialBoot !== this.#ports.boot) await this.#note.update({ trialBoot: this.#ports.boot });
   }
 
   /** Confirms the new system. Returns false if the timer has fired first. */
@@ -57,7 +60,7 @@ export class TrialWatch {
     if (!(await this.disarmTimer())) return false;
     await this.#driver.confirm(this.trial.order);
     await this.#note.update({ phase: "confirmed", evidence: [] });
-    this.#p.log.info("system-confirmed", { system: this.trial.order.system.id });
+    this.#ports.log.info("system-confirmed", { system: this.trial.order.system.id });
     return true;
   }
 
@@ -67,7 +70,7 @@ export class TrialWatch {
    */
   leftMs(): number {
     const { order, boot, beganOn } = this.trial;
-    const beforeBootMs = boot === this.#p.boot ? 0 : this.#p.date() - this.#p.clock.now() - beganOn;
+    const beforeBootMs = boot === this.#ports.boot ? 0 : this.#ports.date() - this.#ports.clock.now() - beganOn;
     const spentMs = beforeBootMs > 0 && beforeBootMs < order.confirmWithinMs ? beforeBootMs : 0;
     return this.#untilDeadlineMs() - spentMs - marginMs(order.confirmWithinMs);
   }
@@ -75,12 +78,12 @@ export class TrialWatch {
   async armTimer(): Promise<void> {
     const { order } = this.trial;
     if (!order.rollback || this.#driver.wayBack === undefined) return;
-    await this.#p.timer.arm(this.#key(), await this.#driver.wayBack(order), Math.max(0, this.#untilDeadlineMs()));
+    await this.#ports.timer.arm(this.#key(), await this.#driver.wayBack(order), Math.max(0, this.#untilDeadlineMs()));
   }
 
-  disarmTimer = (): Promise<boolean> => this.#p.timer.disarm(this.#key());
+  disarmTimer = (): Promise<boolean> => this.#ports.timer.disarm(this.#key());
   /** Null unless the timer has fired. Otherwise it waits for the command that goes back, and returns what that printed. */
-  firing = (signal: AbortSignal): Promise<string | null> => this.#p.timer.firing(this.#key(), signal);
+  firing = (signal: AbortSignal): Promise<string | null> => this.#ports.timer.firing(this.#key(), signal);
 
   /** Whether the host is in a trial that a timer or a watchdog is going to end. A trial that is a minute past its deadline no longer counts. */
   async isArmed({ running, confirmed }: Observed): Promise<boolean> {
@@ -99,7 +102,7 @@ export class TrialWatch {
     const cause = why === "" ? "" : `: ${why}`;
     if (isNew) return `it was not confirmed in time, and its timer could not bring back the old system${cause}`;
     if (hasFired) return `it was not confirmed in time, and went back to ${running.label} by itself${cause}`;
-    if (this.#driver.noWayBack !== undefined || boot === this.#p.boot)
+    if (this.#driver.noWayBack !== undefined || boot === this.#ports.boot)
       return `it runs ${running.label}, not the new system${cause}`;
     if (trialBoot !== undefined) return `it was reset before it was confirmed, and runs ${running.label} again${cause}`;
     const { started } = await this.#driver.inspectTrial(order);
@@ -121,14 +124,15 @@ export class TrialWatch {
    * agent.
    */
   recordBeforeDeadline(): void {
-    const [{ clock, signal, log }, key] = [this.#p, this.#key()];
+    const { clock, signal, log } = this.#ports;
+    const key = this.#key();
     const isWaiting = (): boolean => this.#key() === key && this.trial.phase === "running";
     const record = async (): Promise<void> => {
       await pause(clock, Math.max(0, this.leftMs()), signal);
-      const fault = this.#p.sessionFault();
+      const fault = this.#ports.sessionFault();
       if (!isWaiting() || fault === null) return;
       await this.#note.update({ why: `its agent reached no member: ${fault}` });
-      const more = await findFault(this.#p, this.trial, signal);
+      const more = await findFault(this.#ports, this.trial, signal);
       if (isWaiting()) await this.record(more === null ? undefined : `${this.trial.why}; ${more}`);
     };
     record().catch((error: unknown) => signal.aborted || log.warn("trial-not-noted", { why: errorText(error) }));
@@ -139,12 +143,13 @@ export class TrialWatch {
     const { order, boot, beganOn, trialBoot, evidence: kept = [] } = this.trial;
     const traces = await this.#driver.inspectTrial(order).catch(() => undefined);
     // The boot whose logs tell about the trial. If it is also the boot of the activation, only the logs since then count.
-    const ofBoot = trialBoot ?? traces?.boot ?? (boot === this.#p.boot ? boot : undefined);
-    const logs = ofBoot === undefined ? [] : await this.#p.logsOf(ofBoot, ofBoot === boot ? beganOn : undefined).catch(() => []);
-    const wayBack = await this.firing(this.#p.signal).catch(() => null);
+    const ofBoot = trialBoot ?? traces?.boot ?? (boot === this.#ports.boot ? boot : undefined);
+    const logs =
+      ofBoot === undefined ? [] : await this.#ports.logsOf(ofBoot, ofBoot === boot ? beganOn : undefined).catch(() => []);
+    const wayBack = await this.firing(this.#ports.signal).catch(() => null);
     const found = [...(traces?.evidence ?? []), ...(wayBack ? [{ title: "going back", text: wayBack }] : []), ...logs];
     // Fresh logs win only during that boot. After a reboot its journal ends with the shutdown, which is not the cause.
-    const [first, second] = ofBoot === this.#p.boot ? [found, kept] : [kept, found];
+    const [first, second] = ofBoot === this.#ports.boot ? [found, kept] : [kept, found];
     return [...first, ...second.filter(({ title }) => first.every((one) => one.title !== title))];
   }
 
@@ -154,10 +159,10 @@ export class TrialWatch {
    */
   #untilDeadlineMs(): number {
     const { order, boot, beganAt } = this.trial;
-    return (boot === this.#p.boot ? beganAt : 0) + order.confirmWithinMs - this.#p.clock.now();
+    return (boot === this.#ports.boot ? beganAt : 0) + order.confirmWithinMs - this.#ports.clock.now();
   }
 
   #key(): string {
-    return `${this.trial.operation}/${this.trial.attempt}/${this.#p.boot}`;
+    return `${this.trial.operation}/${this.trial.attempt}/${this.#ports.boot}`;
   }
 }

@@ -24,7 +24,9 @@ export class PartialFile {
   readonly #twins: Int32Array;
 
   constructor(file: FileHandle, path: string, index: Buffer) {
-    [this.#file, this.#path, this.#index] = [file, path, index];
+    this.#file = file;
+    this.#path = path;
+    this.#index = index;
     this.#twins = new Int32Array(index.length / hashBytes);
   }
 

@@ -57,7 +57,8 @@ export async function fromAnySource<T>(
   left = (): number => 0,
 ): Promise<T> {
   for (const rounds = new Rounds(true); ;) {
-    const [before, faults] = [left(), new Map<string, unknown>()];
+    const before = left();
+    const faults = new Map<string, unknown>();
     for (const source of sources()) {
       try {
         return await attempt(source);

@@ -16,7 +16,11 @@ const top = mkdtempSync(join(tmpdir(), "aether-blocks-"));
 afterAll(() => rmSync(top, { recursive: true }));
 
 const blocks = (count: number): Buffer => randomBytes(count * blockBytes);
-const [kept, replaced, added, twin, kernel] = [blocks(400), blocks(20), blocks(300), blocks(1), blocks(50)];
+const kept = blocks(400);
+const replaced = blocks(20);
+const added = blocks(300);
+const twin = blocks(1);
+const kernel = blocks(50);
 const hole = Buffer.alloc(1_024 * blockBytes);
 const oldRoot = Buffer.concat([replaced, kept]);
 const root = Buffer.concat([

@@ -71,7 +71,8 @@ export async function stageSystem(
   { signal, progress }: StageOptions,
 ): Promise<{ readonly fetchedBytes: number }> {
   const { bootBytes, rootBytes, indexDigest } = system.manifest;
-  const [bootBlocks, blocks] = [blocksIn(bootBytes), blocksIn(bootBytes) + blocksIn(rootBytes)];
+  const bootBlocks = blocksIn(bootBytes);
+  const blocks = blocksIn(bootBytes) + blocksIn(rootBytes);
   let fetchedBytes = system.manifestBytes.length;
   const index = await fromAnySource(system.sources, signal, async (source) => {
     const packed = await collect(source.read(system.digest, "index", noBlocks, signal), packedBytesMax(blocks * hashBytes));
@@ -142,7 +143,9 @@ async function stagePart(system: RemoteSystem, work: PartWork): Promise<number> 
 
 /** Splits a stream into frames. Each follows its length, a big-endian number of 4 bytes. */
 async function* splitFrames(chunks: AsyncIterable<Buffer>): AsyncGenerator<Buffer> {
-  let [buffered, bufferedBytes, neededBytes] = [[] as Buffer[], 0, 4];
+  let buffered = [] as Buffer[];
+  let bufferedBytes = 0;
+  let neededBytes = 4;
   for await (const chunk of chunks) {
     buffered.push(chunk);
     for (bufferedBytes += chunk.length; bufferedBytes >= neededBytes;) {
@@ -151,7 +154,9 @@ async function* splitFrames(chunks: AsyncIterable<Buffer>): AsyncGenerator<Buffe
       if (neededBytes > packedBytesMax(pieceBytes)) throw new Error("it sent a frame that is too large");
       if (bufferedBytes < neededBytes) break;
       yield all.subarray(4, neededBytes);
-      [buffered, bufferedBytes, neededBytes] = [[all.subarray(neededBytes)], bufferedBytes - neededBytes, 4];
+      buffered = [all.subarray(neededBytes)];
+      bufferedBytes = bufferedBytes - neededBytes;
+      neededBytes = 4;
     }
   }
 }

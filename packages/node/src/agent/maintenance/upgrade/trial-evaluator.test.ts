@@ -3,7 +3,8 @@ import { leaseMs, lostMs } from "@aether/core/internal/cluster/agent-protocol/ti
 import type { Contact } from "../../ports.ts";
 import { AgentTrialEvaluator, type AgentVerdict } from "./trial-evaluator.ts";
 
-const [release, began] = ["0.7.0+bbbbbbbbbbbb", 1_000_000];
+const release = "0.7.0+bbbbbbbbbbbb";
+const began = 1_000_000;
 
 /** `contactAt` gets the time since the last heartbeat of the old agent; null is no answer. */
 function trial(

@@ -28,7 +28,9 @@ export class AgentTrialEvaluator {
 
   /** `before`: of the agent that has stopped for the trial. */
   constructor(release: string, before: Contact) {
-    [this.#release, this.#heardAt, this.#needsLease] = [release, before.heardAt, before.needsLease];
+    this.#release = release;
+    this.#heardAt = before.heardAt;
+    this.#needsLease = before.needsLease;
   }
 
   /** `status`: null when it gave none. `now`: milliseconds since the boot. */
@@ -38,7 +40,9 @@ export class AgentTrialEvaluator {
     if (status !== null) this.#fault = status.fault || "it has no session";
     if (status?.contact !== undefined) {
       const { heardAt, hasReported, needsLease } = status.contact;
-      [this.#answeredAt, this.#heardAt, this.#needsLease] = [now, Math.max(this.#heardAt, heardAt), needsLease];
+      this.#answeredAt = now;
+      this.#heardAt = Math.max(this.#heardAt, heardAt);
+      this.#needsLease = needsLease;
       if (hasReported) this.#reportedAt ??= now;
       // A heartbeat from a while after its report: it has got through its first views.
       if (heardAt >= (this.#reportedAt ?? Infinity) + beatMs / 2 && isFresh(status.contact, now)) return { v: "passed" };

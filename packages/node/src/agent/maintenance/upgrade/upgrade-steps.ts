@@ -24,14 +24,14 @@ export interface UpgradePorts {
 const restartsMs = 60_000;
 
 export class UpgradeSteps implements StepHandler<AgentUpgradeOrder> {
-  readonly #p: UpgradePorts;
+  readonly #ports: UpgradePorts;
 
   constructor(ports: UpgradePorts) {
-    this.#p = ports;
+    this.#ports = ports;
   }
 
   async run({ operation, step, attempt, order }: Step<AgentUpgradeOrder>, context: StepContext): Promise<StepResult> {
-    const { releases } = this.#p;
+    const { releases } = this.#ports;
     // The process after the verdict answers, whichever release that is.
     if (releases.isOnTrial) return { outcome: "working", why: "on trial" };
     if (isSameRelease(releases.running.id, order.release)) return { outcome: "done" };
@@ -41,7 +41,8 @@ export class UpgradeSteps implements StepHandler<AgentUpgradeOrder> {
   }
 
   async #stage(order: AgentUpgradeOrder, { signal, report, orders }: StepContext): Promise<StepResult> {
-    const [{ releases, artifacts }, { release, bundles }] = [this.#p, order];
+    const { releases, artifacts } = this.#ports;
+    const { release, bundles } = order;
     if (await releases.holds(release)) return { outcome: "done" };
     const { platform } = releases.running;
     const digest = bundles.find((bundle) => bundle.platform === platform)?.digest;
@@ -55,7 +56,7 @@ export class UpgradeSteps implements StepHandler<AgentUpgradeOrder> {
   }
 
   async #beginTrial(order: AgentUpgradeOrder, key: string, { signal, orders }: StepContext): Promise<StepResult> {
-    const { releases, clock, contact, startStandIn, stopAgent } = this.#p;
+    const { releases, clock, contact, startStandIn, stopAgent } = this.#ports;
     const failure = await releases.failureOf(key);
     if (failure !== null) return { outcome: "failed", why: `${failure}; ${releases.running.id} runs again` };
     await releases.admit(order, trustInView(orders().view.things));

@@ -17,7 +17,9 @@ export function parseStat(text: string): CpuTicks {
 }
 
 export function cpuUse(before: CpuTicks, now: CpuTicks): Telemetry["cpu"] {
-  const [busy, idle, steal] = [now.busy - before.busy, now.idle - before.idle, now.steal - before.steal];
+  const busy = now.busy - before.busy;
+  const idle = now.idle - before.idle;
+  const steal = now.steal - before.steal;
   const all = Math.min(busy, idle, steal) >= 0 ? busy + idle + steal : Number.NaN;
   return { count: within(now.count, 1), usedPercent: within((100 * busy) / all), stealPercent: within((100 * steal) / all) };
 }
@@ -42,7 +44,8 @@ export function parsePressure(text: string): Telemetry["pressure"]["io"] {
 
 export function parseMemory(text: string): Omit<Telemetry["memory"], "bandwidthBytesPerSecond"> {
   const bytes = (name: string): number => 1024 * decimal(new RegExp(`^${name}: *(\\d+) kB$`, "m").exec(text)?.[1]);
-  const [totalBytes, swapTotalBytes] = [within(bytes("MemTotal"), 1), within(bytes("SwapTotal"))];
+  const totalBytes = within(bytes("MemTotal"), 1);
+  const swapTotalBytes = within(bytes("SwapTotal"));
   return {
     totalBytes,
     availableBytes: within(bytes("MemAvailable"), 0, numberOr(totalBytes, -1)),

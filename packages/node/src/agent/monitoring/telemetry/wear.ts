@@ -8,7 +8,8 @@ import { fileSensor, type Sensor } from "./sensors.ts";
 export function wearSensors(root: string): readonly Sensor<Wear>[] {
   const block = join(root, "sys/block");
   return namesIn(block, /^(?:mmcblk\d+|nvme\d+n\d+|sd[a-z]+)$/).map((device): Sensor<Wear> => {
-    const [life, reserve] = [join(block, device, "device/life_time"), join(block, device, "device/pre_eol_info")];
+    const life = join(block, device, "device/life_time");
+    const reserve = join(block, device, "device/pre_eol_info");
     if (device.startsWith("mmcblk"))
       return fileSensor([life, reserve], (line) => [{ device, ...parseEmmc(line(life), line(reserve)) }]);
     return {

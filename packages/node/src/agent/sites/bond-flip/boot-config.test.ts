@@ -32,7 +32,8 @@ async function flip(root: string, wanted: Parameters<typeof planBootConfig>[1]):
   return Object.fromEntries(files.map(({ path }) => [relative(root, path), readFileSync(path, "utf8").replace(/^#.*\n/, "")]));
 }
 
-const [networkd, netplan] = ["etc/systemd/network/", "run/systemd/network/10-netplan-"];
+const networkd = "etc/systemd/network/";
+const netplan = "run/systemd/network/10-netplan-";
 
 describe("the files of a flip", () => {
   it("override the mode for systemd-networkd, also in a unit with CRLF, and name the primary on the way back", async () => {
@@ -60,7 +61,8 @@ describe("the files of a flip", () => {
   );
 
   it("are one private file for netplan, which counts before a boot has rendered it", async () => {
-    const [root, path] = [hostWith(netplan), "etc/netplan/zz-aether-bond0.yaml"];
+    const root = hostWith(netplan);
+    const path = "etc/netplan/zz-aether-bond0.yaml";
     expect((await flip(root, forth))[path]).toContain('mode: "balance-rr"');
     expect((await flip(root, back))[path]).toContain('mode: "active-backup"');
     expect(statSync(join(root, path)).mode & 0o777).toBe(0o600);
@@ -70,10 +72,8 @@ describe("the files of a flip", () => {
 
   it("are refused with a setting that keeps the kernel from making the bond in the new mode", async () => {
     const hostSetting = (lines: string) => hostWith(networkd, { [`${networkd}bond0.netdev`]: `${netdev}${lines}\n` });
-    const [fromLacp, toLacp] = [
-      { ...forth, from: "802.3ad" },
-      { ...forth, to: "802.3ad" },
-    ] as const;
+    const fromLacp = { ...forth, from: "802.3ad" } as const;
+    const toLacp = { ...forth, to: "802.3ad" } as const;
     await expect(flip(hostSetting("Mode=802.3ad\nAdActorSystemPriority=100"), fromLacp)).rejects.toThrow(/sets AdActorSystemPri/);
     await expect(flip(hostSetting("ARPValidate=none"), toLacp)).rejects.toThrow(/sets ARPValidate/);
     await expect(flip(hostSetting("Mode=802.3ad\nLACPTransmitRate=fast"), fromLacp)).resolves.toBeDefined();

@@ -134,7 +134,8 @@ async function namesIn(root: string, below: string, ending: string): Promise<rea
 
 /** The last assignment counts (systemd.syntax(7)). */
 function valueOf(text: string, section: string, key: string): string | undefined {
-  let [current, value]: [string, string | undefined] = ["", undefined];
+  let current: string = "";
+  let value: string | undefined = undefined;
   for (const line of text.split("\n").map((each) => each.trim())) {
     const [, name, assigned] = /^(\w+)\s*=\s*(.*)$/.exec(line) ?? [];
     if (line.startsWith("[")) current = line;

@@ -26,8 +26,11 @@ export interface Status {
   readonly isClosed: boolean;
 }
 
-const [probePackets, whyCharsMax] = [200, 250];
-const [packetsAtOnce, burstGapMs, answerWithinMs] = [5, 25, 2_000];
+const probePackets = 200;
+const whyCharsMax = 250;
+const packetsAtOnce = 5;
+const burstGapMs = 25;
+const answerWithinMs = 2_000;
 
 export class Peer {
   /** The newest that it has sent. */
@@ -43,7 +46,9 @@ export class Peer {
   #pings = 0;
 
   constructor(socket: PeerSocket, clock: AgentClock, operation: string) {
-    [this.#socket, this.#clock, this.#operation] = [socket, clock, operation];
+    this.#socket = socket;
+    this.#clock = clock;
+    this.#operation = operation;
     socket.listen(
       (text) => this.#receive(text),
       () => void (this.refusedAt = clock.now()),

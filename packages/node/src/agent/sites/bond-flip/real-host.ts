@@ -21,14 +21,16 @@ import { FlipSteps, type FlipPorts } from "./steps.ts";
 import { Trial } from "./trial.ts";
 import { peerSocket } from "./udp-socket.ts";
 
-const [commandFile, cutOffFile] = ["command", "cut-off"];
+const commandFile = "command";
+const cutOffFile = "cut-off";
 /** TMPFS_MAGIC and RAMFS_MAGIC of statfs(2). */
 const inMemory = new Set([0x01_02_19_94, 0x85_84_58_f6]);
 
 const readBond = (name: string): Bond | null => readBonds().find((bond) => bond.name === name) ?? null;
 
 export async function openFlipSteps(host: OperationHost): Promise<FlipSteps> {
-  const [folder, boot] = [join(host.folder.path, flipFolder), bootId()];
+  const folder = join(host.folder.path, flipFolder);
+  const boot = bootId();
   const boots = join(folder, "boots");
   for (const other of await listFolder(boots)) if (other !== boot) await rm(join(boots, other), { recursive: true, force: true });
   const processes = new DetachedCommands(join(boots, boot));
@@ -61,7 +63,8 @@ async function inspect(root: string, order: FlipOrder): ReturnType<FlipPorts["in
   if (fault !== null) throw new Error(`${name} ${fault}`);
   if (to === "802.3ad" && Number(await readIfThere(`/sys/class/net/${name}/bonding/arp_interval`)) > 0)
     throw new Error(`${name} monitors its ports by ARP, which the kernel would switch off for ${to}; use miimon`);
-  const [{ manager, files }, devices] = [await planBootConfig(root, order), await readDevices(name)];
+  const { manager, files } = await planBootConfig(root, order);
+  const devices = await readDevices(name);
   for (const file of files) await checkLasting(file.path);
   const names = devices.map(({ ifname }) => ifname);
   await checkBridges(root, names, order.linkTimeoutMs);

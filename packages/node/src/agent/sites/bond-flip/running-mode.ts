@@ -118,7 +118,8 @@ export function batchLines({ bond, ports, mode, primary }: ModeChange, { devices
   if (own === undefined) throw new Error(`${bond} does not exist`);
   // The first port becomes the active one, before the primary can be named.
   const ordered = ports.toSorted((a, b) => Number(b === primary) - Number(a === primary));
-  const [up, addPorts] = [`link set dev ${bond} up`, ordered.map((port) => `link set dev ${port} master ${bond}`)];
+  const up = `link set dev ${bond} up`;
+  const addPorts = ordered.map((port) => `link set dev ${port} master ${bond}`);
   return [
     `link set dev ${bond} down`,
     ...ports.flatMap((port) => [`link set dev ${port} nomaster`, `link set dev ${port} down`]),

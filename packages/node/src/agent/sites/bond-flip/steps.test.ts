@@ -6,7 +6,8 @@ import { FlipSteps, type FlipPorts } from "./steps.ts";
 it("reports a verified flip only when a power cut would keep that note", async () => {
   // The trial's process has renamed its note, and has not synced the folder yet.
   const note = { operation: "5f0c1e7a", phase: "verified", replicated: [], isClosed: true } as unknown as FlipNote;
-  let [syncs, afterPowerCut] = [0, "trial"];
+  let syncs = 0;
+  let afterPowerCut = "trial";
   const ports: Partial<FlipPorts> = {
     clock: { now: () => 0, after: (_ms, f) => clearImmediate.bind(null, setImmediate(f)) },
     signal: new AbortController().signal,
@@ -28,7 +29,8 @@ it("tells the trial when its agent has been without the members for the link's t
   vi.useFakeTimers({ now: 0 });
   onTestFinished(() => void vi.useRealTimers());
   const note = { operation: "5f0c1e7a", phase: "verified", order: { linkTimeoutMs: 8_000 } } as FlipNote;
-  const [session, marks] = [{ fault: null as string | null, heardAt: 0 }, [] as number[]];
+  const session = { fault: null as string | null, heardAt: 0 };
+  const marks: number[] = [];
   const ports: Partial<FlipPorts> = {
     clock: { now: () => Date.now(), after: (ms, f) => clearTimeout.bind(null, setTimeout(f, ms)) },
     signal: new AbortController().signal,

@@ -34,12 +34,14 @@ export interface FlipPorts extends Pick<AgentPorts, "clock" | "log" | "boot"> {
 /** A string is what the step waits for. */
 type ResultOf = (note: FlipNote) => StepResult | string | Promise<StepResult | string>;
 
-const [pollMs, superviseMs, restartMs] = [200, 500, 2_000];
+const pollMs = 200;
+const superviseMs = 500;
+const restartMs = 2_000;
 const done: StepResult = { outcome: "done" };
 const failed = (why: string): StepResult => ({ outcome: "failed", why });
 
 export class FlipSteps implements StepHandler<FlipOrder> {
-  readonly #p: FlipPorts;
+  readonly #ports: FlipPorts;
   /** Two starts at once could make two processes, and a start must not come between a kill and the next note. */
   #turn: Promise<unknown> = Promise.resolve();
   #isSupervising = false;
@@ -48,8 +50,8 @@ export class FlipSteps implements StepHandler<FlipOrder> {
   /** The operation whose trial knows that the members are lost. */
   #marked = "";
 
-  constructor(p: FlipPorts) {
-    [this.#p, this.#orderedAt] = [p, p.clock.now()];
+  constructor(ports: FlipPorts) {
+    [this.#ports, this.#orderedAt] = [ports, ports.clock.now()];
     void this.#supervise();
   }
 
@@ -63,7 +65,7 @@ export class FlipSteps implements StepHandler<FlipOrder> {
         void this.#supervise();
         return follow(null, (note) => failureOf(note) ?? (note.phase === "staged" ? "it probes the other end" : done));
       case "flip":
-        this.#orderedAt = this.#p.clock.now();
+        this.#orderedAt = this.#ports.clock.now();
         return follow("flip", async (note) => failureOf(note) ?? (await this.#verdictOnTrial(note)));
       case "confirm":
         // The participant must not take this for the outcome: the coordinator's timer may have fired.
@@ -71,7 +73,7 @@ export class FlipSteps implements StepHandler<FlipOrder> {
       case "persist":
         return follow("confirm", confirmation);
       case "revert":
-        return (await this.#p.readNote())?.operation === step.operation ? follow("revert", reversal) : done;
+        return (await this.#ports.readNote())?.operation === step.operation ? follow("revert", reversal) : done;
       default:
         return failed(`its agent does not know the step ${step.step}; upgrade it`);
     }
@@ -84,14 +86,15 @@ export class FlipSteps implements StepHandler<FlipOrder> {
     { signal, report }: StepContext,
     resultOf: ResultOf,
   ): Promise<StepResult> {
-    let [unsent, reported] = [command, ""];
+    let unsent = command;
+    let reported = "";
     const poll = async (): Promise<StepResult | string> => {
-      if (unsent !== null) await this.#p.command(operation, unsent);
+      if (unsent !== null) await this.#ports.command(operation, unsent);
       unsent = null;
-      const note = await this.#p.readNote();
+      const note = await this.#ports.readNote();
       return note?.operation === operation ? resultOf(note) : failed("its note of the flip is gone");
     };
-    for (; ; await pause(this.#p.clock, pollMs, signal)) {
+    for (; ; await pause(this.#ports.clock, pollMs, signal)) {
       const result = await poll().catch(errorText);
       if (typeof result !== "string") return result;
       if (result !== reported) report({ why: (reported = result) });
@@ -99,11 +102,12 @@ export class FlipSteps implements StepHandler<FlipOrder> {
   }
 
   async #inspect(order: FlipOrder) {
-    const note = await this.#p.readNote();
+    const note = await this.#ports.readNote();
     // A participant may wait for ever for a coordinator that was replaced. Its files and its mode are checked like any others.
     if (note !== null && !note.isSettled && !(note.phase === "verified" && note.order.role === "participant"))
       throw new Error(`the flip ${note.operation} has not ended on its host`);
-    const [found, devices] = [await this.#p.inspect(order), await this.#p.readDrbd()];
+    const found = await this.#ports.inspect(order);
+    const devices = await this.#ports.readDrbd();
     const fault = replicationFault(devices);
     if (fault !== null) throw new Error(fault);
     return { ...found, replicated: devices.filter(isReplicated).map(({ resource }) => resource) };
@@ -111,19 +115,19 @@ export class FlipSteps implements StepHandler<FlipOrder> {
 
   /** The stage may lie days back, so its checks are repeated. */
   async #arm({ operation, order }: Step<FlipOrder>): Promise<void> {
-    if ((await this.#p.readNote())?.operation === operation) return;
-    await this.#p.killTrial();
+    if ((await this.#ports.readNote())?.operation === operation) return;
+    await this.#ports.killTrial();
     const { facts: _facts, ...found } = await this.#inspect(order);
     const start = { phase: "staged", hasTried: false, why: "", isSettled: false, isClosed: false } as const;
-    await this.#p.saveNote({ operation, order, boot: this.#p.boot, ...found, ...start });
-    await this.#p.startTrial();
+    await this.#ports.saveNote({ operation, order, boot: this.#ports.boot, ...found, ...start });
+    await this.#ports.startTrial();
   }
 
   async #verdictOnTrial({ phase, probe, replicated }: FlipNote): Promise<StepResult | string> {
     if (phase !== "verified") return "it flips, and tests the link";
     // The coordinator may commit on this report, and a participant that boots with an earlier note would go back alone.
-    await this.#p.syncNote();
-    return replicationFault(await this.#p.readDrbd(), replicated) ?? { ...done, facts: probe };
+    await this.#ports.syncNote();
+    return replicationFault(await this.#ports.readDrbd(), replicated) ?? { ...done, facts: probe };
   }
 
   /** Needs no member: after a reboot the way to the members may lead over the bond. */
@@ -132,23 +136,25 @@ export class FlipSteps implements StepHandler<FlipOrder> {
     this.#isSupervising = true;
     let ranMs = 0;
     const keepRunning = async (): Promise<void> => {
-      const note = await this.#p.readNote();
+      const note = await this.#ports.readNote();
       if (!isUnclosed(note)) return void (this.#isSupervising = false);
-      if (ranMs % restartMs === 0) await this.#p.startTrial();
+      if (ranMs % restartMs === 0) await this.#ports.startTrial();
       await this.#checkSession(note);
     };
-    for (; !this.#p.signal.aborted; ranMs += superviseMs) {
-      await this.#inTurn(keepRunning).catch((error: unknown) => this.#p.log.warn("bond-flip-stuck", { why: errorText(error) }));
+    for (; !this.#ports.signal.aborted; ranMs += superviseMs) {
+      await this.#inTurn(keepRunning).catch((error: unknown) =>
+        this.#ports.log.warn("bond-flip-stuck", { why: errorText(error) }),
+      );
       if (!(this.#isSupervising as boolean)) return;
-      await pause(this.#p.clock, superviseMs, this.#p.signal).catch(() => undefined);
+      await pause(this.#ports.clock, superviseMs, this.#ports.signal).catch(() => undefined);
     }
   }
 
   /** A mode can work between the ends and not towards the members. The timer of the confirmation would outlast the node's lease. */
   async #checkSession({ operation, phase, order }: FlipNote): Promise<void> {
-    if ((phase !== "trial" && phase !== "verified") || this.#marked === operation || this.#p.sessionFault() === null) return;
-    if (this.#p.clock.now() - Math.max(this.#p.heardAt(), this.#orderedAt) < order.linkTimeoutMs) return;
-    await this.#p.markCutOff(operation);
+    if ((phase !== "trial" && phase !== "verified") || this.#marked === operation || this.#ports.sessionFault() === null) return;
+    if (this.#ports.clock.now() - Math.max(this.#ports.heardAt(), this.#orderedAt) < order.linkTimeoutMs) return;
+    await this.#ports.markCutOff(operation);
     this.#marked = operation;
   }
 

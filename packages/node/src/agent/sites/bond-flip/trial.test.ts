@@ -3,7 +3,9 @@ import { afterEach, beforeEach, describe, expect, it, vi } from "vitest";
 import type { FlipCommand, FlipNote } from "./note.ts";
 import { Trial, type TrialPorts } from "./trial.ts";
 
-const [from, to, ports] = ["active-backup", "balance-rr", ["eth1", "eth2"]] as const;
+const from = "active-backup" as const;
+const to = "balance-rr" as const;
+const ports = ["eth1", "eth2"] as const;
 const route = "10.9.0.0/16 via 10.0.0.254 dev bond0";
 
 /** One of two hosts. Packets pass while both have the same mode. */
@@ -87,14 +89,16 @@ it("verifies a mode that works at both ends", async () => {
 });
 
 it("takes both ends back when one has lost a route", async () => {
-  const [a, b] = [new End("coordinator"), new End("participant")];
+  const a = new End("coordinator");
+  const b = new End("participant");
   b.losesRoute = true;
   expect(await outcomeOf(a, b)).toEqual([`reverted ${from}`, `reverted ${from}`]);
   for (const { note } of [a, b]) expect(note.why).toContain(`after the flip bond0 lacks the route ${route}`);
 });
 
 it("puts back a route that the network's manager deletes just after a change, also on the way back", async () => {
-  const [a, b] = [new End("coordinator"), new End("participant")];
+  const a = new End("coordinator");
+  const b = new End("participant");
   void Promise.all([a.run(b), b.run(a)]);
   for (const [switches, state] of [
     [1, `verified ${to}`],
@@ -109,7 +113,8 @@ it("puts back a route that the network's manager deletes just after a change, al
 });
 
 it("does not take a busy peer's late answers for loss", async () => {
-  const [a, b] = [new End("coordinator"), new End("participant")];
+  const a = new End("coordinator");
+  const b = new End("participant");
   b.packetMs = 25;
   expect(await outcomeOf(a, b)).toEqual([`verified ${to}`, `verified ${to}`]);
 });
@@ -118,7 +123,8 @@ it.each([
   [7_000, `verified ${to}`],
   [15_000, `reverted ${from}`],
 ])("waits until the link's timeout for ports that carry nothing for %d ms", async (deafMs, outcome) => {
-  const [a, b] = [new End("coordinator"), new End("participant")];
+  const a = new End("coordinator");
+  const b = new End("participant");
   b.deafMs = deafMs;
   expect(await outcomeOf(a, b)).toEqual([outcome, outcome]);
 });
@@ -131,7 +137,8 @@ it("lets a participant that has verified and rebooted find a coordinator that ha
 });
 
 it.each(["coordinator", "participant"])("takes both ends back at once when the %s has lost the members", async (role) => {
-  const [a, b] = [new End("coordinator"), new End("participant")];
+  const a = new End("coordinator");
+  const b = new End("participant");
   await outcomeOf(a, b);
   (role === "coordinator" ? a : b).isCutOff = true;
   expect(await after(1_000, a, b)).toEqual([`reverted ${from}`, `reverted ${from}`]);
@@ -139,11 +146,15 @@ it.each(["coordinator", "participant"])("takes both ends back at once when the %
 });
 
 it("lets a participant follow a coordinator that it hears, although it is cut off and told to go back", async () => {
-  const [a, b, disk] = [new End("coordinator"), new End("participant"), Promise.withResolvers<void>()];
+  const a = new End("coordinator");
+  const b = new End("participant");
+  const disk = Promise.withResolvers<void>();
   await outcomeOf(a, b);
-  [a.disk, a.command] = [disk.promise, "confirm"];
+  a.disk = disk.promise;
+  a.command = "confirm";
   await after(1_000);
-  [b.isCutOff, b.command] = [true, "revert"];
+  b.isCutOff = true;
+  b.command = "revert";
   await after(5_000);
   disk.resolve();
   expect(await after(1_000, a, b)).toEqual([`flipped ${to}`, `flipped ${to}`]);
@@ -154,11 +165,10 @@ describe("a participant whose coordinator is gone", () => {
   const hourMs = 3_600_000;
 
   it("leaves its bond alone after a few tries, and tries again when a cable gets its link back", async () => {
-    const [a, b] = [
-      new End("coordinator", { phase: "flipped", hasTried: true, isSettled: true }),
-      new End("participant", verified),
-    ];
-    [a.mode, b.mode] = [to, to];
+    const a = new End("coordinator", { phase: "flipped", hasTried: true, isSettled: true });
+    const b = new End("participant", verified);
+    a.mode = to;
+    b.mode = to;
     void b.run(a);
     expect([await after(hourMs / 4, b), b.switches]).toEqual([[`verified ${from}`], 9]);
     expect([await after(hourMs / 4, b), b.switches]).toEqual([[`verified ${from}`], 9]);
@@ -171,7 +181,8 @@ describe("a participant whose coordinator is gone", () => {
 
   it("goes back when the cluster says so", async () => {
     const b = new End("participant", verified);
-    [b.mode, b.command] = [to, "revert"];
+    b.mode = to;
+    b.command = "revert";
     void b.run(new End("coordinator"));
     expect([await after(2_000, b), b.note.isSettled]).toEqual([[`reverted ${from}`], true]);
   });

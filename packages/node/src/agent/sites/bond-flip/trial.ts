@@ -32,7 +32,10 @@ export interface TrialPorts extends Pick<AgentPorts, "clock" | "log" | "boot"> {
 
 type Outcome = Pick<FlipNote, "why"> & { readonly phase: "flipped" | "reverted" };
 
-const [tickMs, beatMs, idleMs, countdownMs] = [50, 250, 1_000, 500];
+const tickMs = 50;
+const beatMs = 250;
+const idleMs = 1_000;
+const countdownMs = 500;
 /** How long a settled end waits for a peer whose kernel answers without its process. The participant may still need the coordinator. */
 const patienceMs = { coordinator: 86_400_000, participant: 60_000 };
 /**
@@ -43,7 +46,7 @@ const restsBeforeTries = [1, 4, 16, 64];
 const reverted = (why: string): Outcome => ({ phase: "reverted", why });
 
 export class Trial {
-  readonly #p: TrialPorts;
+  readonly #ports: TrialPorts;
   readonly #peer: Peer;
   #note: FlipNote;
   #state: EndState;
@@ -54,10 +57,10 @@ export class Trial {
   /** The mode that this process has set last. */
   #setMode: FlipMode | null = null;
 
-  constructor(note: FlipNote, p: TrialPorts) {
-    [this.#p, this.#note, this.#switchedAt] = [p, note, p.clock.now()];
+  constructor(note: FlipNote, ports: TrialPorts) {
+    [this.#ports, this.#note, this.#switchedAt] = [ports, note, ports.clock.now()];
     this.#state = note.phase === "trial" ? "switching" : note.phase;
-    this.#peer = new Peer(p.socket, p.clock, note.operation);
+    this.#peer = new Peer(ports.socket, ports.clock, note.operation);
   }
 
   /** Resolves when the end is settled, and its peer needs it no more. */
@@ -73,7 +76,7 @@ export class Trial {
     const { phase, why, boot, order } = this.#note;
     if (phase === "flipped" || phase === "reverted") return { phase, why };
     if (phase === "verified" && order.role === "participant") return this.#learnOutcome();
-    if (boot !== this.#p.boot) return reverted("its host has rebooted before the flip was confirmed");
+    if (boot !== this.#ports.boot) return reverted("its host has rebooted before the flip was confirmed");
     if (this.#note.hasTried) return reverted("the flip's process was killed before the flip was confirmed");
     try {
       await this.#arm();
@@ -94,14 +97,16 @@ export class Trial {
     if (loss !== null) throw new Error(`in the mode ${from}, ${bond} ${loss}`);
     await this.#save({ phase: "armed" });
     this.#state = "armed";
-    await this.#until("no order to flip has come", this.#now + armWithinMs, () => this.#p.command() !== null);
+    await this.#until("no order to flip has come", this.#now + armWithinMs, () => this.#ports.command() !== null);
   }
 
   /** Neither end flips before it has heard that the other has its order. */
   async #flip(): Promise<void> {
-    const [{ to, primary, role }, peer, deadline] = [this.#note.order, this.#peer, this.#now + armWithinMs];
+    const { to, primary, role } = this.#note.order;
+    const peer = this.#peer;
+    const deadline = this.#now + armWithinMs;
     await this.#save({ phase: "trial", hasTried: true });
-    const apply = await this.#p.prepare(to, primary);
+    const apply = await this.#ports.prepare(to, primary);
     this.#state = "ready";
     if (role === "coordinator") {
       await this.#until("the other end did not get ready", deadline, () => peer.is("ready") && this.#silenceMs < idleMs);
@@ -120,7 +125,7 @@ export class Trial {
     const { bond, to, linkTimeoutMs } = this.#note.order;
     const linkDeadline = Math.min(deadline, this.#now + linkTimeoutMs);
     // A mode takes effect at once or never, and ends in different modes lose packets for as long as they wait.
-    if ((await this.#p.readBond())?.mode !== to) throw new Error(`${bond} does not take the mode ${to}`);
+    if ((await this.#ports.readBond())?.mode !== to) throw new Error(`${bond} does not take the mode ${to}`);
     await this.#untilFaultless(linkDeadline);
     this.#state = "probing";
     this.#tell();
@@ -146,35 +151,33 @@ export class Trial {
 
   async #commit(deadline: number): Promise<Outcome> {
     const { bond, linkTimeoutMs, confirmWithinMs } = this.#note.order;
-    while (this.#p.command() !== "confirm") {
+    while (this.#ports.command() !== "confirm") {
       if (this.#silenceMs > linkTimeoutMs) throw new Error("the other end has fallen silent in the new mode");
       await this.#tick(`no confirmation has come within ${confirmWithinMs / 1_000} s`, deadline);
     }
     const fault = await this.#findFault();
     if (fault !== null) throw new Error(`at the confirmation ${bond} ${fault}`);
-    for (const { path, after } of this.#note.files) await this.#p.writeFile(path, after);
+    for (const { path, after } of this.#note.files) await this.#ports.writeFile(path, after);
     await this.#save({ phase: "flipped" }).catch(async (error: unknown) => {
       // A write can fail after it has taken effect, and a restart would then follow it.
-      if ((await this.#p.readNote())?.phase !== "flipped") throw error;
+      if ((await this.#ports.readNote())?.phase !== "flipped") throw error;
     });
     return { phase: "flipped", why: "" };
   }
 
   async #learnOutcome(): Promise<Outcome> {
-    const [{ from, to, linkTimeoutMs }, peer] = [this.#note.order, this.#peer];
-    for (
-      let [tries, links, linkedAt] = [0, Infinity, -Infinity];
-      ;
-      await this.#sleep(this.#silenceMs < idleMs ? tickMs : beatMs)
-    ) {
-      const command = this.#p.command();
+    const { from, to, linkTimeoutMs } = this.#note.order;
+    const peer = this.#peer;
+    for (let tries = 0, links = Infinity, linkedAt = -Infinity; ; await this.#sleep(this.#silenceMs < idleMs ? tickMs : beatMs)) {
+      const command = this.#ports.command();
       if (command === "confirm" || peer.is("flipped")) return { phase: "flipped", why: "" };
       // A coordinator that is heard gets asked, since one that has left the cluster may just be confirming.
       const isCalledOff = command === "revert" && this.#silenceMs >= idleMs;
       if (peer.is("reverted")) return reverted(this.#peersCause);
       if (isCalledOff) return reverted("the cluster has called the flip off");
-      const bond = await this.#p.readBond().catch(() => null);
-      const [isBack, linksNow] = [bond?.mode === from, bond?.ports.filter(({ up }) => up).length ?? 0];
+      const bond = await this.#ports.readBond().catch(() => null);
+      const isBack = bond?.mode === from;
+      const linksNow = bond?.ports.filter(({ up }) => up).length ?? 0;
       // Its own changes of the mode take the links away too.
       if (linksNow > links && this.#now - this.#switchedAt > linkTimeoutMs) linkedAt = this.#now;
       links = linksNow;
@@ -184,7 +187,7 @@ export class Trial {
       if (quietMs <= linkTimeoutMs * (isBack ? (restsBeforeTries[tries] ?? Infinity) : 1)) continue;
       if (isBack) tries++;
       await this.#switch(isBack ? to : from).catch((error: unknown) =>
-        this.#p.log.warn("bond-not-switched", { why: errorText(error) }),
+        this.#ports.log.warn("bond-not-switched", { why: errorText(error) }),
       );
     }
   }
@@ -192,25 +195,27 @@ export class Trial {
   /** The running mode comes first, because a full or hanging disk must not hold up the way back. */
   async #settle(outcome: Outcome): Promise<void> {
     const { order, files, hasTried } = this.#note;
-    const [isFlipped, mode] = [outcome.phase === "flipped", outcome.phase === "flipped" ? order.to : order.from];
-    this.#p.log.info("bond-flip-decided", outcome);
+    const isFlipped = outcome.phase === "flipped";
+    const mode = outcome.phase === "flipped" ? order.to : order.from;
+    this.#ports.log.info("bond-flip-decided", outcome);
     this.#state = outcome.phase;
     this.#record(outcome);
     // The peer should go back at the same moment, and may not hear this end afterwards.
     for (let left = 4; left > 0; left--) this.#tell();
     await this.#retry(async () => {
-      const isMode = async () => (await this.#p.readBond())?.mode === mode;
+      const isMode = async () => (await this.#ports.readBond())?.mode === mode;
       // A change that has failed half-way leaves the mode, and may have taken the ports.
       if (hasTried && (!(await isMode()) || (this.#setMode ?? mode) !== mode)) await this.#switch(mode);
       if (hasTried && !(await isMode())) throw new Error(`${order.bond} does not take the mode ${mode}`);
       if (isFlipped || (hasTried && order.role === "coordinator"))
-        for (const { path, before, after } of files) await this.#p.writeFile(path, isFlipped ? after : before);
+        for (const { path, before, after } of files) await this.#ports.writeFile(path, isFlipped ? after : before);
       await this.#save({ isSettled: true, obstacle: "" });
     });
   }
 
   async #outlastPeer(): Promise<void> {
-    const [{ hasTried, order }, peer] = [this.#note, this.#peer];
+    const { hasTried, order } = this.#note;
+    const peer = this.#peer;
     const isNeeded = (): boolean => peer.status?.[order.role === "coordinator" ? "isSettled" : "isClosed"] !== true;
     for (let refusedMs = 0; hasTried && isNeeded() && refusedMs < patienceMs[order.role]; await this.#sleep(beatMs))
       refusedMs = this.#now - peer.refusedAt < 10 * idleMs ? refusedMs + beatMs : 0;
@@ -220,8 +225,8 @@ export class Trial {
     const { order, oldPrimary } = this.#note;
     this.#setMode = mode;
     try {
-      await (prepared ?? (await this.#p.prepare(mode, mode === order.to ? order.primary : oldPrimary)))();
-      this.#p.log.info("bond-switched", { bond: order.bond, mode });
+      await (prepared ?? (await this.#ports.prepare(mode, mode === order.to ? order.primary : oldPrimary)))();
+      this.#ports.log.info("bond-switched", { bond: order.bond, mode });
     } finally {
       this.#switchedAt = this.#now;
       this.#restoring ??= this.#restore().finally(() => (this.#restoring = null));
@@ -237,21 +242,21 @@ export class Trial {
     for (; sinceMs() < beatMs * 2; await this.#sleep(tickMs)) this.#tell();
     for (; sinceMs() < this.#note.order.linkTimeoutMs; await this.#sleep(beatMs)) {
       const lost = await this.#findLostRoutes().catch(() => this.#note.routes);
-      if (lost.length > 0) await this.#p.addRoutes(lost).catch(() => undefined);
+      if (lost.length > 0) await this.#ports.addRoutes(lost).catch(() => undefined);
       else if (sinceMs() > 2 * idleMs) return;
     }
   }
 
   async #findLostRoutes(): Promise<readonly string[]> {
     const { routes } = this.#note;
-    const present = new Set(routes.length === 0 ? [] : await this.#p.readRoutes());
+    const present = new Set(routes.length === 0 ? [] : await this.#ports.readRoutes());
     return routes.filter((route) => !present.has(route));
   }
 
   /** Of the new mode. The probe needs no route, but the way to the members may. */
   async #findFault(): Promise<string | null> {
     const { order } = this.#note;
-    const fault = bondFault(await this.#p.readBond(), order.to, order.ports);
+    const fault = bondFault(await this.#ports.readBond(), order.to, order.ports);
     if (fault !== null) return fault;
     const [lost] = await this.#findLostRoutes();
     return lost === undefined ? null : `lacks the route ${lost}`;
@@ -278,9 +283,9 @@ export class Trial {
   /** Lets a moment pass, and throws if the flip is off. */
   async #tick(otherwise: string, deadline: number, ms = tickMs): Promise<void> {
     await this.#sleep(ms);
-    if (this.#p.command() === "revert") throw new Error("the cluster has called the flip off");
+    if (this.#ports.command() === "revert") throw new Error("the cluster has called the flip off");
     if (this.#peer.is("reverted")) throw new Error(this.#peersCause);
-    if (this.#p.isCutOff()) throw new Error("its agent has lost the members");
+    if (this.#ports.isCutOff()) throw new Error("its agent has lost the members");
     if (this.#peer.status?.asksBack === true) throw new Error("the other end has lost the members, or was told to go back");
     if (this.#now >= deadline) throw new Error(otherwise);
   }
@@ -288,7 +293,7 @@ export class Trial {
   /** Takes effect, also for the peer, once it is on the disk. */
   #save(change: Partial<FlipNote>): Promise<void> {
     const saved = this.#writes.then(async () => {
-      await this.#p.saveNote({ ...this.#note, ...change });
+      await this.#ports.saveNote({ ...this.#note, ...change });
       this.#note = { ...this.#note, ...change };
     });
     this.#writes = saved.catch(() => undefined);
@@ -306,7 +311,7 @@ export class Trial {
       try {
         return await work();
       } catch (error) {
-        this.#p.log.warn("bond-flip-stuck", { why: errorText(error) });
+        this.#ports.log.warn("bond-flip-stuck", { why: errorText(error) });
         this.#save({ obstacle: errorText(error) }).catch(() => undefined);
         await this.#sleep(backoffMs(idleMs, failures, 30_000));
       }
@@ -321,16 +326,16 @@ export class Trial {
     const { why, isSettled, isClosed } = this.#note;
     // A participant that has missed the countdown flips as soon as it hears that the moment has passed.
     const countdown = this.#flipAt < Infinity && { flipInMs: Math.round(this.#flipAt - this.#now) };
-    const asksBack = this.#state === "verified" && (this.#p.isCutOff() || this.#p.command() === "revert");
+    const asksBack = this.#state === "verified" && (this.#ports.isCutOff() || this.#ports.command() === "revert");
     this.#peer.tell({ state: this.#state, why, asksBack, isSettled, isClosed, ...countdown });
   }
 
   #sleep(ms: number): Promise<void> {
-    return new Promise((resolve) => void this.#p.clock.after(ms, resolve));
+    return new Promise((resolve) => void this.#ports.clock.after(ms, resolve));
   }
 
   get #now(): number {
-    return this.#p.clock.now();
+    return this.#ports.clock.now();
   }
 
   get #peersCause(): string {

@@ -28,7 +28,8 @@ const commandMs = 10_000;
 
 /** Throws a sentence for people, as do all functions here. */
 export function loadAdapter(path: string): Adapter {
-  const [file, folder] = [statSync(path), statSync(dirname(path))];
+  const file = statSync(path);
+  const folder = statSync(dirname(path));
   // It can name a program, which runs as the agent's user.
   if (((file.mode | folder.mode) & 0o002) !== 0) throw new Error("everybody may change its adapter or the folder; run chmod o-w");
   if (!file.isFile() || file.size > bytesMax) throw new Error("its adapter is no file, or too large");

@@ -27,7 +27,8 @@ export class Collector {
   #quietUntil = 0;
 
   constructor(places: FactPlaces, clock: Pick<AgentClock, "now">) {
-    [this.#places, this.#clock] = [places, clock];
+    this.#places = places;
+    this.#clock = clock;
     this.#reader = new DrbdReader(places.root, () => this.#drbd.hurry());
     this.#bonds = new Source("the bonding driver", () => limitedBonds(usedBonds(places.root)), kernelEveryMs, clock.now());
     this.#drbd = new Source("drbdsetup", async () => limitedDrbd(await this.#reader.read()), kernelEveryMs, clock.now());
@@ -59,13 +60,16 @@ export class Collector {
     const files = adapterFiles(this.#places).slice(0, factLimits.tools + 1);
     this.#tools = new Map(files.map((file) => [file, this.#tools.get(file) ?? this.#toolSource(file, now)]));
     for (const source of [this.#bonds, this.#drbd, ...this.#tools.values()]) void source.poll(now);
-    const [bonds, drbd, tools] = [this.#bonds.reading(now), this.#drbd.reading(now), this.#currentTools(now)];
+    const bonds = this.#bonds.reading(now);
+    const drbd = this.#drbd.reading(now);
+    const tools = this.#currentTools(now);
     if (bonds === null || drbd === null || tools === null || now < this.#quietUntil) return false;
     const facts = { bonds: "value" in bonds ? bonds.value : bonds, drbd: "value" in drbd ? drbd.value.devices : drbd, tools };
     const text = JSON.stringify(facts);
     if (text === JSON.stringify(this.#facts)) return false;
     // An agent may write 2 KB a second into the log. A link that flaps must leave room for the receipts of workloads.
-    [this.#facts, this.#quietUntil] = [facts, now + Math.min(20_000, text.length)];
+    this.#facts = facts;
+    this.#quietUntil = now + Math.min(20_000, text.length);
     return true;
   }
 
@@ -89,7 +93,8 @@ export class Collector {
     const before = this.#facts === null || isUnknown(this.#facts.tools) ? [] : this.#facts.tools;
     const tools: Tool[] = [];
     for (const [file, source] of this.#tools) {
-      const [name, reading] = [toolName(file), source.reading(now)];
+      const name = toolName(file);
+      const reading = source.reading(now);
       if (reading === null && this.#facts === null) return null;
       if (reading === null) continue;
       const tool: Tool = "value" in reading ? reading.value.tool : { name, state: null, health: "unknown", why: reading.unknown };

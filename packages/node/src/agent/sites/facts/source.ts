@@ -21,7 +21,10 @@ export class Source<T> {
   #isReading = false;
 
   constructor(name: string, read: () => T | Promise<T>, everyMs: number, now: number) {
-    [this.#name, this.#read, this.everyMs, this.#createdAt] = [name, read, everyMs, now];
+    this.#name = name;
+    this.#read = read;
+    this.everyMs = everyMs;
+    this.#createdAt = now;
   }
 
   /** Null until the first reading has ended, or is late. */
@@ -41,7 +44,8 @@ export class Source<T> {
   /** Reads if that is due. A reading that hangs gets no second one beside it. */
   async poll(now: number): Promise<void> {
     if (this.#isReading || now < this.#dueAt) return;
-    [this.#isReading, this.#dueAt] = [true, now + this.everyMs];
+    this.#isReading = true;
+    this.#dueAt = now + this.everyMs;
     try {
       this.#newest = { value: await this.#read(), at: now };
     } catch (error) {

@@ -15,7 +15,7 @@ const tickMs = { collecting: 1_000, idle: 5_000 };
 export class WithFacts implements Work {
   readonly topics: Topics = [[factsTopic, () => this.#collector?.samples() ?? { agesMs: {}, outOfSyncBytes: {} }]];
   readonly #inner: Work;
-  readonly #o: FactsOptions;
+  readonly #options: FactsOptions;
   #hasFacts: boolean;
   #collector: Collector | null = null;
   /** What the view asks a report to quote. */
@@ -24,20 +24,22 @@ export class WithFacts implements Work {
   #isClosed = false;
 
   constructor(inner: Work, options: FactsOptions) {
-    [this.#inner, this.#o, this.#hasFacts] = [inner, options, hasFacts(options)];
+    [this.#inner, this.#options, this.#hasFacts] = [inner, options, hasFacts(options)];
     this.#cancel = options.clock.after(0, () => void this.#tick());
   }
 
   obey(orders: Orders): void {
-    this.#contact = factsInView.get(orders.view, this.#o.node)?.contact;
+    this.#contact = factsInView.get(orders.view, this.#options.node)?.contact;
     this.#inner.obey(orders);
   }
 
   observe(): ReturnType<Work["observe"]> {
-    const [inner, contact, facts] = [this.#inner.observe(), this.#contact, this.#collector?.facts ?? null];
+    const inner = this.#inner.observe();
+    const contact = this.#contact;
+    const facts = this.#collector?.facts ?? null;
     const observed = { ...inner, hasFacts: this.#hasFacts };
     if (contact === undefined || facts === null) return observed;
-    return { ...observed, states: { ...inner.states, [factsInView.key(this.#o.node)]: { contact, facts } } };
+    return { ...observed, states: { ...inner.states, [factsInView.key(this.#options.node)]: { contact, facts } } };
   }
 
   close(): void {
@@ -47,11 +49,11 @@ export class WithFacts implements Work {
   }
 
   async #tick(): Promise<void> {
-    const { clock, log, onChange } = this.#o;
+    const { clock, log, onChange } = this.#options;
     const had = this.#hasFacts;
-    this.#hasFacts = hasFacts(this.#o);
+    this.#hasFacts = hasFacts(this.#options);
     try {
-      if (this.#hasFacts) this.#collector ??= new (await import("./collector.ts")).Collector(this.#o, clock);
+      if (this.#hasFacts) this.#collector ??= new (await import("./collector.ts")).Collector(this.#options, clock);
       if (this.#isClosed) return;
       if (this.#collector?.tick() === true || had !== this.#hasFacts) onChange();
     } catch (error) {

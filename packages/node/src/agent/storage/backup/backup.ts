@@ -30,7 +30,9 @@ interface Reading {
 
 export async function backUp(job: Job): Promise<void> {
   const { volume, scheduled } = job.order;
-  const [driver, restic, notes] = [await job.driver(), await job.restic(), await job.notes()];
+  const driver = await job.driver();
+  const restic = await job.restic();
+  const notes = await job.notes();
   if (!(await driver.has(volume))) throw noData(volume);
   if (job.isResumed) await forgetAttempts(job, restic);
   if (scheduled === true && (await notes.values("began")).includes("empty")) await refuseOverEarlier(job, restic);
@@ -167,7 +169,8 @@ async function upload(job: Job, restic: Restic, { disk, consistency, rereadsAll 
   await job.refuseIfMoved().catch(forget);
   const id = shortId(summary["snapshot_id"]);
   if (id === undefined) throw new Error("restic has named no backup");
-  const [bytes, addedBytes] = [asCount(summary["total_bytes_processed"]), asCount(summary["data_added"])];
+  const bytes = asCount(summary["total_bytes_processed"]);
+  const addedBytes = asCount(summary["data_added"]);
   job.outcome.backup = { id, bytes, addedBytes, consistency, ...(root !== undefined && { root }) };
 }
 

@@ -16,7 +16,8 @@ export async function whileRoomLasts(
   measure: () => Promise<Room | null>,
   work: (signal: AbortSignal) => Promise<void>,
 ): Promise<void> {
-  const [full, done] = [new AbortController(), new AbortController()];
+  const full = new AbortController();
+  const done = new AbortController();
   async function checkFreeSpace(): Promise<void> {
     // Storage that cannot tell will fail the work too.
     const { freeBytes = 0, totalBytes = 0 } = (await measure().catch(() => null)) ?? {};

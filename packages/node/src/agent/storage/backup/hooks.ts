@@ -32,7 +32,8 @@ export async function runAfterHook(job: Job): Promise<void> {
 
 /** What it prints may hold a secret, so that goes only to the instance's log. */
 async function runHook(job: Job, name: string, command: readonly string[], signal?: AbortSignal): Promise<void> {
-  const [task, { hookTimeoutMs }] = [job.writer(), job.order.policy];
+  const task = job.writer();
+  const { hookTimeoutMs } = job.order.policy;
   job.say({ step: `running the ${name} hook` });
   const execution = await job
     .exec(task?.id ?? "", { command: task ? fillCommand(task, command) : command })

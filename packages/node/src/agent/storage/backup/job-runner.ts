@@ -61,12 +61,13 @@ export const jobsFolder = "volume-jobs";
 /** The longest time without progress. A limit on the whole job could make a large volume behind a slow link impossible to restore. */
 const stalledMsMax = 24 * 3_600_000;
 /** The interval between progress reports. It grows with the job's age, because each report is an entry of the cluster's log. */
-const [progressMs, progressMsMax] = [1_000, 30_000];
+const progressMs = 1_000;
+const progressMsMax = 30_000;
 const restartsMax = 3;
 const writerStarted = new Error("the instance keeps starting while its data is read");
 
 export class JobRunner {
-  readonly #p: JobPorts;
+  readonly #ports: JobPorts;
   readonly #id: string;
   readonly #ending = new AbortController();
   readonly #changes = new EventEmitter();
@@ -79,7 +80,10 @@ export class JobRunner {
   #isClosed = false;
 
   constructor(ports: JobPorts, id: string, order: JobOrder, record: JobRecord | null) {
-    [this.#p, this.#id, this.#order, this.#record] = [ports, id, order, record];
+    this.#ports = ports;
+    this.#id = id;
+    this.#order = order;
+    this.#record = record;
   }
 
   get report(): JobReport | null {
@@ -88,7 +92,8 @@ export class JobRunner {
 
   /** Call it for each view, and when a task has come or gone. `order` is undefined when the job has left the view. */
   obey(order: JobOrder | undefined, epoch: Epoch): void {
-    [this.#order, this.#epoch] = [order ?? this.#order, epoch];
+    this.#order = order ?? this.#order;
+    this.#epoch = epoch;
     if (order === undefined || order.cancelling) this.#ending.abort(new Error("it was cancelled"));
     this.#changes.emit("change");
   }
@@ -106,7 +111,7 @@ export class JobRunner {
     // On a full disk the report matters more than the record.
     await this.#save({ outcome }).catch(() => undefined);
     this.#set({ outcome });
-    if (outcome.fault !== undefined) this.#p.log.warn("volume-job-failed", { job: this.#id, why: outcome.fault });
+    if (outcome.fault !== undefined) this.#ports.log.warn("volume-job-failed", { job: this.#id, why: outcome.fault });
   }
 
   /** Only backups and verifications wait for one of the node's slots, and not even they if a hook is owed or the job is cancelled. */
@@ -151,7 +156,8 @@ export class JobRunner {
       await this.#save({});
       await (job.order.vm === undefined ? carryOut(job) : carryOutVmJob(job));
       // If the node held the volume's replica before the restore, that copy is obsolete now.
-      if (job.order.task.kind === "restore") await removeTree(replicaFolder(volumeFolder(this.#p.folder.path, job.order.volume)));
+      if (job.order.task.kind === "restore")
+        await removeTree(replicaFolder(volumeFolder(this.#ports.folder.path, job.order.volume)));
     } catch (error) {
       const fault = reasonOf(job.signal.aborted ? job.signal.reason : error);
       job.outcome.fault =
@@ -168,9 +174,11 @@ export class JobRunner {
 
   #jobOf(restart: AbortController, stallTimer: NodeJS.Timeout): Job {
     let doneBytes = 0;
-    const [p, order, signal] = [this.#p, this.#order, AbortSignal.any([this.#ending.signal, restart.signal])];
+    const ports = this.#ports;
+    const order = this.#order;
+    const signal = AbortSignal.any([this.#ending.signal, restart.signal]);
     const on = (volume: JobVolume): VolumeAccess => ({
-      driver: () => p.driver(volume),
+      driver: () => ports.driver(volume),
       notes: async () => new DataNotes(await this.#locate(volume)),
       place: async () => (await this.#locate(volume)).place,
       withRoom: async (work) => {
@@ -180,7 +188,7 @@ export class JobRunner {
       },
     });
     return {
-      ...p,
+      ...ports,
       ...on(order),
       on,
       id: this.#id,
@@ -192,9 +200,12 @@ export class JobRunner {
         Restic.open({
           repository: order.policy.repository ?? { location: "" },
           secret: (reference) =>
-            resolveSecret({ dataDir: p.folder.path, fetchSecrets: p.fetchSecrets, tenant: order.tenant, signal }, reference),
+            resolveSecret(
+              { dataDir: ports.folder.path, fetchSecrets: ports.fetchSecrets, tenant: order.tenant, signal },
+              reference,
+            ),
           runFolder: makeRunFolder(this.#place),
-          cacheFolder: join(p.folder.path, "restic-cache"),
+          cacheFolder: join(ports.folder.path, "restic-cache"),
           signal: own,
           onLocked: () => this.#reportProgress({ step: "waiting for another user's lock on the repository" }),
         }),
@@ -228,7 +239,7 @@ export class JobRunner {
       await claimEpoch(place, swap, files);
     }
     if (this.#order.task.kind === "restore" && !isShared(this.#order.driver))
-      await notePromotion(this.#p.folder.path, this.#order.volume, swap);
+      await notePromotion(this.#ports.folder.path, this.#order.volume, swap);
     signal.throwIfAborted();
   }
 
@@ -240,20 +251,21 @@ export class JobRunner {
   }
 
   #locate(storage: JobVolume = this.#order) {
-    return locateVolume({ runtimes: this.#p, dataDir: this.#p.folder.path }, storage.volume, storage);
+    return locateVolume({ runtimes: this.#ports, dataDir: this.#ports.folder.path }, storage.volume, storage);
   }
 
   get #writer(): Task | undefined {
     const written = writtenBy(this.#order).map(({ volume }) => volume);
-    return this.#p.tasks().find((task) => volumeIdsOf(task).some((id) => written.includes(id)));
+    return this.#ports.tasks().find((task) => volumeIdsOf(task).some((id) => written.includes(id)));
   }
 
   get #place(): { readonly folder: string } {
-    return { folder: join(this.#p.folder.path, jobsFolder, this.#id) };
+    return { folder: join(this.#ports.folder.path, jobsFolder, this.#id) };
   }
 
   #reportProgress(progress: Progress): void {
-    const [now, { first, last }] = [performance.now(), this.#reportedAt];
+    const now = performance.now();
+    const { first, last } = this.#reportedAt;
     const isSameStep = this.#state !== null && "progress" in this.#state && this.#state.progress.step === progress.step;
     if (isSameStep && now - last < Math.min(progressMsMax, Math.max(progressMs, (now - first) / 10))) return;
     this.#reportedAt = { first, last: now };
@@ -262,13 +274,13 @@ export class JobRunner {
 
   #set(state: State): void {
     this.#state = state;
-    this.#p.onChange();
+    this.#ports.onChange();
   }
 
   async #save(changes: Partial<JobRecord>): Promise<void> {
     this.#record = { order: this.#order, owesHook: false, outcome: null, ...this.#record, ...changes };
-    await mkdir(join(this.#p.folder.path, jobsFolder), { recursive: true, mode: 0o700 });
-    await this.#p.folder.save(join(jobsFolder, `${this.#id}.json`), this.#record);
+    await mkdir(join(this.#ports.folder.path, jobsFolder), { recursive: true, mode: 0o700 });
+    await this.#ports.folder.save(join(jobsFolder, `${this.#id}.json`), this.#record);
   }
 }
 

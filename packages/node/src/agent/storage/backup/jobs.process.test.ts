@@ -27,7 +27,8 @@ import { backsUpAndRestores, orderOf } from "./testing/backup-story.ts";
 import { makeQuickRepository } from "./testing/quick-repository.ts";
 import { canMount, canRunS3, canRunSshd, makeSshKey, pathOf, startS3, startSshd } from "./testing/servers.ts";
 
-const [volume, password] = ["db.0.data", "planted-pa55word"];
+const volume = "db.0.data";
+const password = "planted-pa55word";
 const restic = pathOf("restic");
 const patiently = { timeout: 60_000, interval: 10 };
 const sh = (script: string) => ["/bin/sh", "-c", script];
@@ -156,7 +157,8 @@ describe.skipIf(pathOf("restic") === undefined)("jobs on a volume", { timeout: 1
     const listing = () =>
       execFileSync("sh", ["-c", "find . -printf '%p %y %m %U:%G %n %l\\n' | sort"], { cwd: node.data, encoding: "utf8" });
     execFileSync("sh", ["-c", prepare], { cwd: node.data });
-    const [before, backup] = [listing(), await node.backup()];
+    const before = listing();
+    const backup = await node.backup();
     expect(backup.backup?.consistency).toBe("none");
     node.write("second");
     await node.begin(restoreOf(backup), { root: backup.backup?.root ?? "" });
@@ -173,7 +175,8 @@ describe.skipIf(pathOf("restic") === undefined)("jobs on a volume", { timeout: 1
 
   it("a machine's device is read from a snapshot, and comes back as a device or as a file", async () => {
     const node = new Node();
-    const [folders, device] = [node.driver, join(node.folder, "device")];
+    const folders = node.driver;
+    const device = join(node.folder, "device");
     const calls: string[] = [];
     const noted = (name: string) => () => Promise.resolve(void calls.push(name));
     fs.writeFileSync(device, "blocks");
@@ -194,7 +197,8 @@ describe.skipIf(pathOf("restic") === undefined)("jobs on a volume", { timeout: 1
   });
 
   it("UEFI's variables and the TPM come back with a machine's disk, and nothing else does", async () => {
-    const [node, names] = [new Node(), ["disk.raw", "disk.tpm", "disk.vars"]];
+    const node = new Node();
+    const names = ["disk.raw", "disk.tpm", "disk.vars"];
     for (const name of [...names, "other"]) fs.writeFileSync(join(node.data, name), name);
     expect(await node.restore(await node.backup({ machine: true }), { machine: true })).toEqual({});
     expect(fs.readdirSync(node.data).map((name) => node.read(join(node.data, name)))).toEqual(names);
@@ -203,7 +207,8 @@ describe.skipIf(pathOf("restic") === undefined)("jobs on a volume", { timeout: 1
   it.skipIf(pathOf("qemu-img") === undefined)(
     "a qcow2 image comes back, and a container's link does not become one",
     async () => {
-      const [node, machine] = [new Node(), { driver: "qcow2", machine: true } as const];
+      const node = new Node();
+      const machine = { driver: "qcow2", machine: true } as const;
       const io = (command: string) => execFileSync("qemu-io", ["-c", `${command} 0 512`, imageIn(node.data)]);
       fs.symlinkSync(join(node.location, "config"), join(node.data, "disk.raw"));
       const linked = await node.backup();
@@ -222,7 +227,8 @@ describe.skipIf(pathOf("restic") === undefined)("jobs on a volume", { timeout: 1
   it("a shared volume comes back, and is not backed up by a node that has missed its move", async () => {
     const node = new Node();
     fs.renameSync(join(node.folder, "volumes"), join(node.folder, "aether-volumes"));
-    [node.driver, node.isRunning] = [new SharedDriver(node.folder), false];
+    node.driver = new SharedDriver(node.folder);
+    node.isRunning = false;
     await backsUpAndRestores(node.driver, "shared");
     node.wrapRestic('[ $1 != backup ] || { mkdir "$PWD@epoch"; touch "$PWD@epoch/1.2"; }; exec $restic "$@"');
     expect([(await node.backup({ driver: "shared" })).fault, node.count()]).toEqual([expect.stringContaining("epoch 1.2"), 0]);
@@ -267,14 +273,16 @@ describe.skipIf(pathOf("restic") === undefined)("jobs on a volume", { timeout: 1
 
   it("sparse files come back with their holes, times and modes, also as a machine's disk", async () => {
     const node = new Node();
-    const [disk, bytes] = [join(node.data, "disk.raw"), 24 * 2 ** 20];
+    const disk = join(node.data, "disk.raw");
+    const bytes = 24 * 2 ** 20;
     execFileSync("sh", [
       "-c",
       `truncate -s ${bytes / 2} "$0"; echo data >>"$0"; truncate -s ${bytes} "$0"; chmod 440 "$0"`,
       disk,
     ]);
     const facts = () => execFileSync("sh", ["-c", 'cksum "$0"; stat -c "%a %.9Y" "$0"', disk], { encoding: "utf8" }).split("\n");
-    const [before, backup] = [facts(), await node.backup()];
+    const before = facts();
+    const backup = await node.backup();
     const isSparse = () => fs.statSync(disk).blocks * 512 < bytes / 4;
     expect([await node.restore(backup), facts(), isSparse()]).toEqual([{}, before, true]);
     expect([await node.restore(backup, { machine: true }), facts()[0], isSparse()]).toEqual([{}, before[0], true]);
@@ -312,7 +320,8 @@ describe.skipIf(pathOf("restic") === undefined)("jobs on a volume", { timeout: 1
 
   it("a snapshot, a rollback and a restore give way before the disk is full, and leave nothing", async () => {
     const node = new Node();
-    const [backup, low] = [await node.backup(), join(node.folder, "low")];
+    const backup = await node.backup();
+    const low = join(node.folder, "low");
     node.isRunning = false;
     await node.run({ kind: "snapshot", name: "one" });
     node.write("second");
@@ -421,8 +430,11 @@ describe.skipIf(pathOf("restic") === undefined)("jobs on a volume", { timeout: 1
   });
 
   it.skipIf(!canRunSshd())("SFTP takes only the named key of the server", async () => {
-    const [node, folder] = [new Node(), fs.mkdtempSync(join(tmpdir(), "aether-sshd-"))];
-    const [user, host, server] = [makeSshKey(join(folder, "user")), makeSshKey(join(folder, "host")), await startSshd(folder)];
+    const node = new Node();
+    const folder = fs.mkdtempSync(join(tmpdir(), "aether-sshd-"));
+    const user = makeSshKey(join(folder, "user"));
+    const host = makeSshKey(join(folder, "host"));
+    const server = await startSshd(folder);
     onTestFinished(() => (server.stop(), fs.rmSync(folder, { recursive: true })));
     makeQuickRepository(join(folder, "r"), password);
     node.secrets["key"] = user.secret.trim().replaceAll("\n", "\r\n");

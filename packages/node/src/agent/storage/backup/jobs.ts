@@ -14,7 +14,7 @@ import { JobRunner, jobsFolder, type JobPorts, type JobRecord } from "./job-runn
 const runningMax = 2;
 
 export class VolumeJobs {
-  readonly #p: JobPorts;
+  readonly #ports: JobPorts;
   readonly #slots = new Slots(runningMax);
   /** The records that an earlier agent has left, until their jobs begin again. */
   readonly #records: Map<string, JobRecord>;
@@ -35,7 +35,8 @@ export class VolumeJobs {
   }
 
   private constructor(ports: JobPorts, records: Map<string, JobRecord>) {
-    [this.#p, this.#records] = [ports, records];
+    this.#ports = ports;
+    this.#records = records;
   }
 
   /** Call it also when tasks have changed. */
@@ -53,7 +54,7 @@ export class VolumeJobs {
       if (order !== undefined || entry.isOver) continue;
       entry.isOver = true;
       void entry.done
-        .then(() => rm(join(this.#p.folder.path, jobsFolder, `${id}.json`), { force: true }))
+        .then(() => rm(join(this.#ports.folder.path, jobsFolder, `${id}.json`), { force: true }))
         .catch(() => undefined)
         .then(() => this.#runners.delete(id));
     }
@@ -73,7 +74,7 @@ export class VolumeJobs {
   }
 
   #begin(id: string, order: JobOrder): void {
-    const runner = new JobRunner(this.#p, id, order, this.#records.get(id) ?? null);
+    const runner = new JobRunner(this.#ports, id, order, this.#records.get(id) ?? null);
     const volumes = [...(order.vm?.disks ?? [order.volume]), ...writtenBy(order).map(({ volume }) => volume)];
     const done: Promise<void> = Promise.all(volumes.flatMap((volume) => this.#last.get(volume) ?? []))
       .then(() => runner.run(this.#slots))

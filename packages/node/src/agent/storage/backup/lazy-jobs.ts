@@ -8,14 +8,14 @@ import type { JobPorts } from "./job-runner.ts";
 import type { VolumeJobs } from "./jobs.ts";
 
 export class LazyJobs {
-  readonly #p: JobPorts;
+  readonly #ports: JobPorts;
   readonly #hadJobs: boolean;
   #orders: Orders | undefined;
   #jobs: VolumeJobs | undefined;
   #loading: Promise<void> | undefined;
 
   constructor(ports: JobPorts) {
-    this.#p = ports;
+    this.#ports = ports;
     this.#hadJobs = existsSync(join(ports.folder.path, "volume-jobs"));
   }
 
@@ -42,10 +42,10 @@ export class LazyJobs {
 
   async #load(): Promise<void> {
     try {
-      this.#jobs = await (await import("./jobs.ts")).VolumeJobs.open(this.#p);
+      this.#jobs = await (await import("./jobs.ts")).VolumeJobs.open(this.#ports);
       this.tasksChanged();
     } catch (error) {
-      this.#p.log.warn("volume-jobs-stuck", { why: reasonOf(error) });
+      this.#ports.log.warn("volume-jobs-stuck", { why: reasonOf(error) });
       this.#loading = undefined;
     }
   }

@@ -41,7 +41,8 @@ class ResticError extends Error {
 
   constructor(verb: string, code: number | null, errors: string, secrets: readonly string[]) {
     super(`restic ${verb} failed: ${faultIn(errors, secrets) || `it ended with ${code ?? "a signal"}`}`);
-    [this.code, this.#errors] = [code, errors];
+    this.code = code;
+    this.#errors = errors;
   }
 
   /** The end of its standard error. Unlike the message, it may hold a secret. */
@@ -62,12 +63,14 @@ export const timeText = (at: number): string => new Date(at).toISOString().repla
 
 /** restic takes another computer's lock for stale after 30 minutes. */
 const lockedMsMax = 45 * 60_000;
-const [retryMs, retryMsMax] = [250, 15_000];
+const retryMs = 250;
+const retryMsMax = 15_000;
 const killMs = 5_000;
-const [errorCharsMax, outputCharsMax] = [64 * 1024, 64 * 2 ** 20];
+const errorCharsMax = 64 * 1024;
+const outputCharsMax = 64 * 2 ** 20;
 
 export class Restic {
-  readonly #s: ResticSetting;
+  readonly #setting: ResticSetting;
   readonly #environment: Record<string, string>;
   readonly #options: string[] = [];
   readonly #secrets: string[] = [];
@@ -92,7 +95,7 @@ export class Restic {
 
   private constructor(setting: ResticSetting) {
     const { location, region } = setting.repository;
-    this.#s = setting;
+    this.#setting = setting;
     this.#environment = {
       PATH: toolEnvironment()["PATH"] ?? "",
       LC_ALL: "C",
@@ -116,8 +119,8 @@ export class Restic {
       await this.#once(["unlock"], {});
       // `unlock` removes only stale locks. Try again at once, and wait only if the lock is still there.
       if (tries === 0) continue;
-      this.#s.onLocked();
-      await sleep(backoffMs(retryMs, tries, retryMsMax) * (0.5 + Math.random()), undefined, { signal: this.#s.signal });
+      this.#setting.onLocked();
+      await sleep(backoffMs(retryMs, tries, retryMsMax) * (0.5 + Math.random()), undefined, { signal: this.#setting.signal });
     }
   }
 
@@ -128,7 +131,7 @@ export class Restic {
 
   /** Resolves a reference, and remembers the value so that it is cut out of error messages, also in its URL encoding. */
   async #secret(reference: string): Promise<string> {
-    const value = await this.#s.secret(reference);
+    const value = await this.#setting.secret(reference);
     if (value.includes("\0")) throw new Error(`${reference} holds a NUL character, which a program cannot be given`);
     this.#secrets.push(value, encodeURIComponent(value.toWellFormed()));
     return value;
@@ -136,10 +139,11 @@ export class Restic {
 
   /** Sets up ssh to ignore the node's own configuration, keys and known hosts. */
   async #configureSsh(): Promise<void> {
-    const { location, sshKey = "", hostKey } = this.#s.repository;
+    const { location, sshKey = "", hostKey } = this.#setting.repository;
     const [, user, host = "", port = "22"] =
       /^sftp:\/\/([^@]+)@(\[.*\]|[^:/]+)(?::(\d+))?/.exec(location) ?? /^sftp:([^@]+)@([^:]+)/.exec(location) ?? [];
-    const [key, known] = [join(this.#s.runFolder, "key"), join(this.#s.runFolder, "known_hosts")];
+    const key = join(this.#setting.runFolder, "key");
+    const known = join(this.#setting.runFolder, "known_hosts");
     await writeFile(key, `${(await this.#secret(sshKey)).replaceAll("\r\n", "\n")}\n`, { mode: 0o600 });
     await writeFile(known, `repository ${hostKey}\n`);
     const options = {
@@ -162,7 +166,7 @@ export class Restic {
 
   /** Runs restic once. It is ended by SIGINT, on which it removes its lock; setpriv has it get that signal also when the agent dies. */
   async #once(words: readonly string[], { through, into, onLine, onErrorLine, onStart }: Call): Promise<string> {
-    const { signal } = this.#s;
+    const { signal } = this.#setting;
     signal.throwIfAborted();
     const shell = through === undefined ? [] : ["sh", "-c", ...through];
     const child = spawn("setpriv", ["--pdeathsig", "INT", ...shell, "restic", ...this.#options, ...words], {
@@ -170,7 +174,8 @@ export class Restic {
       env: this.#environment,
       stdio: ["ignore", "pipe", "pipe"],
     });
-    let [printed, errors] = ["", ""];
+    let printed = "";
+    let errors = "";
     const end = (): void => {
       child.kill("SIGINT");
       setTimeout(() => (child.kill("SIGKILL"), child.stderr.destroy()), killMs).unref();
@@ -197,6 +202,6 @@ export class Restic {
 
   /** ssh logs to a file, because restic may end before it has passed on why ssh has failed. */
   get #sshLog(): string {
-    return join(this.#s.runFolder, "ssh.log");
+    return join(this.#setting.runFolder, "ssh.log");
   }
 }

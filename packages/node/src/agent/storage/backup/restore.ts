@@ -16,7 +16,8 @@ type Source = Pick<Stored, "id" | "tags">;
 
 export async function restore(job: Job, from: string, backup: string): Promise<void> {
   const { volume, sizeBytes, machine, root, tenant, node, location } = job.order;
-  const [driver, notes] = [await job.driver(), await job.notes()];
+  const driver = await job.driver();
+  const notes = await job.notes();
   // Refuse another tenant's leftover data here: if the swap failed, the volume would start with it.
   if (await driver.has(volume)) await refuseForeignData(notes, volume, tenant, isStandalone(volume));
   const source =

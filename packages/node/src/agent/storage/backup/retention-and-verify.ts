@@ -19,7 +19,9 @@ export async function list(job: Job, from: string): Promise<void> {
 /** `isUpkeep` also applies the retention rules. Backups are removed only after the check has passed, and only those of this cluster. */
 export async function verify(job: Job, isUpkeep: boolean): Promise<void> {
   const { volume, tenant, policy } = job.order;
-  const [restic, percent, own] = [await job.restic(), isUpkeep ? policy.verifyPercent : 100, ["--host", hostOf(volume, tenant)]];
+  const restic = await job.restic();
+  const percent = isUpkeep ? policy.verifyPercent : 100;
+  const own = ["--host", hostOf(volume, tenant)];
   job.say({ step: `verifying, with ${percent}% of the data` });
   await restic.run(["check", ...(percent === 0 ? [] : [percent === 100 ? "--read-data" : `--read-data-subset=${percent}%`])]);
   job.outcome.verifiedPercent = percent;

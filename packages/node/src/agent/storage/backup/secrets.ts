@@ -13,7 +13,8 @@ export interface SecretSource {
 }
 
 /** An outage is waited out, because a job resumes as soon as its agent starts, before the agent has a session. */
-const [outageMs, retryMs] = [120_000, 1_000];
+const outageMs = 120_000;
+const retryMs = 1_000;
 
 export async function resolveSecret({ dataDir, fetchSecrets, tenant, signal }: SecretSource, text: string): Promise<string> {
   const [reference] = referencesIn([text], tenant);

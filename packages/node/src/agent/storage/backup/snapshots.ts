@@ -20,7 +20,8 @@ export async function snapshot(job: Job, name = snapshotName(job)): Promise<void
 
 /** An existing snapshot of that name is deleted first: it is from an interrupted attempt, and its consistency is unknown. */
 export async function takeSnapshot(job: Job, name: string): Promise<Consistency> {
-  const [driver, { volume, policy }] = [await job.driver(), job.order];
+  const driver = await job.driver();
+  const { volume, policy } = job.order;
   let consistency: Consistency = job.writer() === undefined ? "stopped" : "snapshot";
   await driver.deleteSnapshot(volume, name);
   await betweenHooks(job, async () => {
@@ -44,7 +45,8 @@ export async function takeSnapshot(job: Job, name: string): Promise<Consistency>
 }
 
 export async function rollBack(job: Job, name: string): Promise<void> {
-  const [driver, { volume }] = [await job.driver(), job.order];
+  const driver = await job.driver();
+  const { volume } = job.order;
   if (!(await driver.listSnapshots(volume)).some((each) => each.name === name)) throw noSnapshot(volume, name);
   await refuseRollBackWithoutRoom(job, [job.order], name);
   await job.awaitSwap();

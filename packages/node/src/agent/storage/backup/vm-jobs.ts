@@ -34,7 +34,8 @@ export async function carryOutVmJob(job: Job): Promise<void> {
 
 /** Undoes what an agent that died has left of the job. After the commit point there is only the way forward. */
 export async function undoVmAttempt(job: Job): Promise<void> {
-  const [{ task, disks = [], swap }, writer] = [job.order, job.writer()];
+  const { task, disks = [], swap } = job.order;
+  const writer = job.writer();
   if (writer !== undefined) await endLeftHold(guestOf(job, writer));
   if (task.kind === "snapshot") return deleteSnapshots(job, disks, task.name ?? "");
   // Deleting any snapshot also clears unfinished copies.
@@ -56,10 +57,12 @@ async function deleteSnapshots(job: Job, disks: readonly JobVolume[], name: stri
 
 /** A folder's copy is made in the pause, and synced after it. */
 async function snapshotMachine(job: Job, disks: readonly JobVolume[], name: string): Promise<void> {
-  const [captures, steps]: [Work[], Step[]] = [[], []];
+  const captures: Work[] = [];
+  const steps: Step[] = [];
   await deleteSnapshots(job, disks, name);
   for (const disk of disks) {
-    const [{ withRoom }, driver] = [job.on(disk), await job.on(disk).driver()];
+    const { withRoom } = job.on(disk);
+    const driver = await job.on(disk).driver();
     await withRoom(() => refuseIfLow(driver, disk));
     if (isPooled(disk) || disk.driver === "qcow2") captures.push(() => driver.takeSnapshot(disk.volume, name));
     else
@@ -89,7 +92,8 @@ async function snapshotMachine(job: Job, disks: readonly JobVolume[], name: stri
 }
 
 async function whileStill(job: Job, work: Work): Promise<VmCapture> {
-  const [task, { maxPauseMs }] = [job.writer(), job.order.policy];
+  const task = job.writer();
+  const { maxPauseMs } = job.order.policy;
   if (task === undefined) {
     await work(job.signal).finally(job.restartOnWriter()).then(job.refuseIfMoved);
     return { consistency: "stopped", pauseMs: 0 };
@@ -132,11 +136,13 @@ async function revertMachine(job: Job, disks: readonly JobVolume[], name: string
 
 /** The new volumes have data only once the log has ordered the swap. It also fills a standalone volume. */
 export async function cloneDisks(job: Job, disks: readonly JobVolume[], name: string): Promise<void> {
-  const [{ swap, tenant, node, vm }, targets] = [job.order, writtenBy(job.order)];
+  const { swap, tenant, node, vm } = job.order;
+  const targets = writtenBy(job.order);
   const stage =
     (target: JobVolume, at: number): Step =>
     async (meet) => {
-      const [{ withRoom }, driver] = [job.on(target), await job.on(target).driver()];
+      const { withRoom } = job.on(target);
+      const driver = await job.on(target).driver();
       if (swap === null && (await driver.has(target.volume)))
         throw new Error(`the node has other data of a volume ${target.volume}; choose another name`);
       const source = await driver.openSnapshot(disks[at]?.volume ?? "", name, withRoom);

@@ -66,7 +66,8 @@ const mayBeAlone = (at: Situation): boolean =>
 
 /** The most urgent first. Each is safe by itself, since one that has failed is passed over for a while. */
 export function* listActions(at: Situation, memory: Memory): Iterable<Action> {
-  const [{ state, order }, own] = [at, ownCopy(at)];
+  const { state, order } = at;
+  const own = ownCopy(at);
   if (state !== null) yield* roleActions(at, state);
   if (state?.isPrimary === true && !isWriter(at) && !mayBePrimary(at)) return;
   const isLinked = own !== undefined && mayConnect(own);
@@ -78,7 +79,8 @@ export function* listActions(at: Situation, memory: Memory): Iterable<Action> {
     if (otherCopies(at).every((copy) => copy.slot !== slot || copy.state === "leaving")) yield { do: "forget", slot };
   if (own === undefined || order.drbd === undefined) return;
   if (own.state === "leaving" || own.state === "preparing") {
-    const [{ trial }, { type }] = [own, order.drbd];
+    const { trial } = own;
+    const { type } = order.drbd;
     if (memory.doneSince === own.since || state?.isPrimary === true || isWriter(at)) return;
     if (own.state === "leaving") yield { do: "delete", trial };
     else if (type !== null) yield { do: "prepare", sizeBytes: order.sizeBytes, type, trial };
@@ -100,7 +102,8 @@ export function* listActions(at: Situation, memory: Memory): Iterable<Action> {
 }
 
 function* roleActions(at: Situation, state: DeviceState): Iterable<Action> {
-  const [{ order }, isAlone] = [at, needsToBeAlone(at)];
+  const { order } = at;
+  const isAlone = needsToBeAlone(at);
   if (state.isFrozen && !isWriter(at) && !mayBePrimary(at)) return yield { do: "fail" };
   if (state.isFrozen && isWriter(at) && mayBeAlone(at)) yield { do: "resume" };
   if (state.isPrimary) {
@@ -122,7 +125,8 @@ function* roleActions(at: Situation, state: DeviceState): Iterable<Action> {
 }
 
 function* trialActions(at: Situation, peer: CopyOrder, memory: Memory): Iterable<Action> {
-  const [{ slot, trial, verification }, activity] = [peer, connectionTo(at, peer)?.activity];
+  const { slot, trial, verification } = peer;
+  const activity = connectionTo(at, peer)?.activity;
   const mustRest = trial !== undefined && memory.isBackingOff;
   if (activity === "syncing" && mustRest) yield { do: "pause-sync", slot };
   if (activity === "paused" && !mustRest) yield { do: "resume-sync", slot };

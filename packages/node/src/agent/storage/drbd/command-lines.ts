@@ -45,7 +45,8 @@ export function connectLines(
   secret: string,
   paths: readonly Words[] | undefined,
 ): readonly Words[] {
-  const [ends, id] = [[settings.own, peer].map((end) => endText(end, settings.port)), String(peer.slot)];
+  const ends = [settings.own, peer].map((end) => endText(end, settings.port));
+  const id = String(peer.slot);
   const options = [
     "--protocol=C",
     "--verify-alg=sha256",

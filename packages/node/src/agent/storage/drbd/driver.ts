@@ -34,7 +34,8 @@ export class DrbdDriver implements DiskDriver {
   #retry: NodeJS.Timeout | undefined;
 
   constructor(ports: FollowerPorts, dataDir: string, host: DrbdHost) {
-    [this.#node, this.#log] = [ports.node, ports.log];
+    this.#node = ports.node;
+    this.#log = ports.log;
     this.#deviceOf = (id) => {
       const device =
         this.#devices.get(id) ?? new KernelDevice({ host, dataDir, lvm: this.#lvm, orderOf: this.followers.orderOf }, id);
@@ -56,7 +57,8 @@ export class DrbdDriver implements DiskDriver {
     const onDrbd = [...volumesOf(view)].flatMap(([id, { driver }]) => (driver === "drbd" ? id : []));
     // Both ends of a volume's migration have a resource while the volume is elsewhere.
     const moving = [...volumeMigrationsInView.entries(view)].flatMap(([, { volumes }]) => volumes.map(({ id }) => id));
-    const [before, known] = [this.#known, settled && view.refused.length === 0 ? new Set([...onDrbd, ...moving]) : undefined];
+    const before = this.#known;
+    const known = settled && view.refused.length === 0 ? new Set([...onDrbd, ...moving]) : undefined;
     this.#known = known;
     if (known !== undefined && (before === undefined || [...before].some((id) => !known.has(id)))) void this.#releaseStrays();
   }
@@ -143,7 +145,8 @@ export class DrbdDriver implements DiskDriver {
 
   /** With several copies only the follower promotes. */
   async #promoted(id: string, wanted?: Parameters<KernelDevice["promoteOnlyCopy"]>[0]): Promise<KernelDevice> {
-    const [follower, device] = [this.followers.of(id), this.#deviceOf(id)];
+    const follower = this.followers.of(id);
+    const device = this.#deviceOf(id);
     const promoteIfAlone = async (): Promise<boolean> => {
       const { drbd, holders } = this.followers.orderOf(id) ?? {};
       if (drbd !== undefined) return false;

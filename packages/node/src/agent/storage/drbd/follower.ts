@@ -30,7 +30,7 @@ const keyOf = (action: Action): string => ("slot" in action ? `${action.do} ${ac
 export class Follower {
   /** Null while the volume has one copy. */
   report: DrbdReport | null = null;
-  readonly #p: FollowerPorts;
+  readonly #ports: FollowerPorts;
   readonly #id: string;
   readonly #device: Device;
   readonly #memory = {
@@ -50,7 +50,9 @@ export class Follower {
   #cancelPoll: (() => void) | undefined;
 
   constructor(ports: FollowerPorts, id: string, device: Device) {
-    [this.#p, this.#id, this.#device] = [ports, id, device];
+    this.#ports = ports;
+    this.#id = id;
+    this.#device = device;
   }
 
   /** Whether the device may be opened for writing now, by the newest order. */
@@ -86,7 +88,7 @@ export class Follower {
       this.#isQueued = false;
       const isCalm = await this.#pass().catch((error: unknown) => this.#warn("read", reasonOf(error)));
       this.#cancelPoll?.();
-      this.#cancelPoll = this.#p.clock.after(isCalm === true ? pollMs.calm : pollMs.busy, () => this.wake());
+      this.#cancelPoll = this.#ports.clock.after(isCalm === true ? pollMs.calm : pollMs.busy, () => this.wake());
     });
   }
 
@@ -102,10 +104,11 @@ export class Follower {
     for (let count = 0; count < actionsMax; count++) {
       const order = this.#order;
       if (order === undefined) return true;
-      const at = (this.#seen = { node: this.#p.node, order, state: await this.#device.read(order.drbd) });
+      const at = (this.#seen = { node: this.#ports.node, order, state: await this.#device.read(order.drbd) });
       this.#followVerifications(at);
       this.#followLatency(at);
-      const [actions, now] = [[...listActions(at, this.#memory)], this.#p.clock.now()];
+      const actions = [...listActions(at, this.#memory)];
+      const now = this.#ports.clock.now();
       const isDue = (action: Action): boolean =>
         (action.do !== "demote" || !this.#isDemoting) && (this.#failures.get(keyOf(action))?.notBefore ?? 0) <= now;
       const action = actions.find(isDue);
@@ -129,15 +132,16 @@ export class Follower {
   }
 
   async #perform(at: Situation, action: Action): Promise<void> {
-    const [key, memory] = [keyOf(action), this.#memory];
-    const notBefore = (): number => this.#p.clock.now() + (retryMs[action.do] ?? shortRetryMs);
+    const key = keyOf(action);
+    const memory = this.#memory;
+    const notBefore = (): number => this.#ports.clock.now() + (retryMs[action.do] ?? shortRetryMs);
     try {
       await this.#device.perform(action);
     } catch (error) {
       if (this.#failures.get(key)?.why !== reasonOf(error)) this.#warn(key, reasonOf(error));
       return void this.#failures.set(key, { notBefore: notBefore(), why: reasonOf(error) });
     }
-    this.#p.log.info("drbd", { volume: this.#id, did: key, index: at.order.index });
+    this.#ports.log.info("drbd", { volume: this.#id, did: key, index: at.order.index });
     if (action.do === "connect") this.#failures.set(key, { notBefore: notBefore(), why: null });
     else this.#failures.delete(key);
     if (action.do === "prepare" || action.do === "delete") memory.doneSince = ownCopy(at)?.since ?? null;
@@ -161,7 +165,9 @@ export class Follower {
   }
 
   #followLatency({ order, state }: Situation): void {
-    const [now, last, memory] = [this.#p.clock.now(), this.#sample, this.#memory];
+    const now = this.#ports.clock.now();
+    const last = this.#sample;
+    const memory = this.#memory;
     if (state === null || (last !== undefined && now < last.at + (memory.isBackingOff ? backOff.restMs : backOff.sampleMs)))
       return;
     const count = state.writes.count - (last?.count ?? Infinity);
@@ -171,7 +177,8 @@ export class Follower {
   }
 
   #publish(at: Situation, left: readonly Action[]): void {
-    const [{ order, state }, own] = [at, ownCopy(at)];
+    const { order, state } = at;
+    const own = ownCopy(at);
     if (own === undefined || this.#order === undefined) return void (this.report = null);
     const isDone = this.#memory.doneSince === own.since;
     // These two are carried out when the disk is as the log expects it: empty, or gone.
@@ -188,11 +195,12 @@ export class Follower {
     };
     if (JSON.stringify(report) === JSON.stringify(this.report)) return;
     this.report = report;
-    this.#p.onChange();
+    this.#ports.onChange();
   }
 
   #linkTo(at: Situation, copy: CopyOrder): LinkReport {
-    const [{ node, slot }, link] = [copy, connectionTo(at, copy)];
+    const { node, slot } = copy;
+    const link = connectionTo(at, copy);
     if (link?.isConnected !== true) return { node, state: this.#memory.splitBrains.has(slot) ? "split-brain" : "lost" };
     const verification = this.#memory.verifications.get(slot);
     if (isInSync(at, copy))
@@ -204,6 +212,6 @@ export class Follower {
   }
 
   #warn(step: string, why: string): void {
-    this.#p.log.warn("drbd-failed", { volume: this.#id, step, why });
+    this.#ports.log.warn("drbd-failed", { volume: this.#id, step, why });
   }
 }

@@ -7,13 +7,14 @@ import type { Device } from "./device.ts";
 import { Follower, type FollowerPorts } from "./follower.ts";
 
 export class Followers {
-  readonly #p: FollowerPorts;
+  readonly #ports: FollowerPorts;
   readonly #deviceOf: (id: string) => Device;
   readonly #followers = new Map<string, Follower>();
   #orders: ReadonlyMap<string, VolumeOrder> = new Map();
 
   constructor(ports: FollowerPorts, deviceOf: (id: string) => Device) {
-    [this.#p, this.#deviceOf] = [ports, deviceOf];
+    this.#ports = ports;
+    this.#deviceOf = deviceOf;
   }
 
   /** After a recovery the view may be older than the devices, so they are left alone until it is settled. */
@@ -29,7 +30,7 @@ export class Followers {
   orderOf = (id: string): VolumeOrder | undefined => this.#orders.get(id);
 
   of(id: string): Follower {
-    const follower = this.#followers.get(id) ?? new Follower(this.#p, id, this.#deviceOf(id));
+    const follower = this.#followers.get(id) ?? new Follower(this.#ports, id, this.#deviceOf(id));
     this.#followers.set(id, follower);
     return follower;
   }

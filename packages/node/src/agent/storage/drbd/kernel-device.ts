@@ -51,7 +51,7 @@ export class KernelDevice implements Device {
   connectionChanges = 0;
   /** Of DRBD's version. */
   readonly major: number;
-  readonly #p: DevicePorts;
+  readonly #ports: DevicePorts;
   readonly #id: string;
   readonly #notes: DataNotes;
   #minor: number | undefined;
@@ -60,19 +60,20 @@ export class KernelDevice implements Device {
   #ends: Ends | undefined;
 
   constructor(ports: DevicePorts, id: string) {
-    [this.#p, this.#id, this.major] = [ports, id, parseInt(ports.host.version)];
+    [this.#ports, this.#id, this.major] = [ports, id, parseInt(ports.host.version)];
     this.#notes = new DataNotes({ place: volumeFolder(ports.dataDir, id), files: ownThreads });
   }
 
   async read(order?: DrbdOrder): Promise<DeviceState | null> {
     // Before the state: a change between the two then counts as one that came later.
-    const [{ connectionChanges }, events] = [this, await readEvents(this.#name)];
+    const { connectionChanges } = this;
+    const events = await readEvents(this.#name);
     const [resource, device] = ["resource", "device"].map((object) => events.find((each) => each.object === object)?.fields);
     if (resource === undefined || device === undefined) return null;
     this.#minor = Number(device.get("minor"));
     const isFrozen = (resource.get("suspended") ?? "no") !== "no";
     // LVM scans all block devices, and would wait for a frozen one that only this follower can resume.
-    this.#type ??= order?.type ?? (isFrozen ? undefined : (await this.#p.lvm.describe(dataOf(this.#id)))?.type);
+    this.#type ??= order?.type ?? (isFrozen ? undefined : (await this.#ports.lvm.describe(dataOf(this.#id)))?.type);
     const links = events.filter(({ object }) => object === "connection");
     const connections: Connection[] = [];
     for (const link of links)
@@ -112,7 +113,7 @@ export class KernelDevice implements Device {
         return runAll([["del-peer", resource.name, String(action.slot)]]);
       case "promote":
         await refuseHelper();
-        if (action.epoch !== null) await notePromotion(this.#p.dataDir, this.#id, action.epoch);
+        if (action.epoch !== null) await notePromotion(this.#ports.dataDir, this.#id, action.epoch);
         return runAll([lines.roleLine(resource, "primary", action.isAlone)]);
       case "demote":
         await this.#unmount();
@@ -131,7 +132,8 @@ export class KernelDevice implements Device {
    * again with each change below DRBD. The note `seed` says that the data is whole although new metadata calls it Inconsistent.
    */
   async promoteOnlyCopy(wanted?: { readonly sizeBytes: number; readonly type: Disk["type"] }): Promise<void> {
-    const [{ lvm }, id] = [this.#p, this.#id];
+    const { lvm } = this.#ports;
+    const id = this.#id;
     const found = await lvm.describe(dataOf(id));
     if (found === undefined && wanted === undefined) throw noData(id);
     if (found !== undefined && wanted !== undefined) checkType(id, found.type, wanted.type);
@@ -152,7 +154,7 @@ export class KernelDevice implements Device {
 
   /** DRBD 9 takes metadata only under the node id that it was used with. A migration's source has no order that could name that. */
   async #attachOnlyCopy(): Promise<void> {
-    await this.#attach(this.#p.orderOf(this.#id)?.drbdSlot ?? 0).catch(async (error: unknown) => {
+    await this.#attach(this.#ports.orderOf(this.#id)?.drbdSlot ?? 0).catch(async (error: unknown) => {
       const [, slot] = /ambiguous node id: meta-data: (\d+)/.exec(errorText(error)) ?? [];
       if (slot === undefined) throw error;
       await this.#down();
@@ -172,7 +174,7 @@ export class KernelDevice implements Device {
    * afterwards. Other data is noted before, since a crash may leave the new data with metadata that does not fit it.
    */
   async replaceOnlyCopy(replace: () => Promise<void>): Promise<void> {
-    const hasNoFault = !(await this.#p.lvm.has(dataOf(this.#id))) || (await succeeds(this.#attachUsable()));
+    const hasNoFault = !(await this.#ports.lvm.has(dataOf(this.#id))) || (await succeeds(this.#attachUsable()));
     await this.#takeDownOnlyCopy();
     if (hasNoFault) await this.#notes.set("seed", "whole");
     await replace();
@@ -187,7 +189,11 @@ export class KernelDevice implements Device {
 
   async #takeDownOnlyCopy(): Promise<void> {
     const state = await this.read();
-    if (this.#p.orderOf(this.#id)?.drbd?.copies.some((copy) => copy.state !== "leaving" && copy.address !== this.#p.host.address))
+    if (
+      this.#ports
+        .orderOf(this.#id)
+        ?.drbd?.copies.some((copy) => copy.state !== "leaving" && copy.address !== this.#ports.host.address)
+    )
       throw new Error(`the volume ${this.#id} has other copies, which would not see the change`);
     if (state?.isFrozen === true) throw new Error(`the volume ${this.#id} still waits for a former peer; try again`);
     await this.#down();
@@ -195,7 +201,9 @@ export class KernelDevice implements Device {
 
   /** The device must be the primary. */
   async open(prefer: Disk["type"] | null): Promise<Disk> {
-    const [type, device, point] = [this.#type ?? "device", `/dev/drbd${this.#minor}`, this.#mountPoint];
+    const type = this.#type ?? "device";
+    const device = `/dev/drbd${this.#minor}`;
+    const point = this.#mountPoint;
     if (prefer !== null) checkType(this.#id, type, prefer);
     if (type === "device") return { type, path: device };
     await mkdir(point, { recursive: true });
@@ -220,25 +228,26 @@ export class KernelDevice implements Device {
 
   /** The data gets another name, and stays until a person removes it. */
   async setAside(time: string): Promise<void> {
-    if (!(await this.#p.lvm.has(dataOf(this.#id)))) return;
+    if (!(await this.#ports.lvm.has(dataOf(this.#id)))) return;
     await this.release();
     await this.#dropMetadata();
-    await this.#p.lvm.setAside(dataOf(this.#id), time);
+    await this.#ports.lvm.setAside(dataOf(this.#id), time);
   }
 
   async delete(): Promise<void> {
     await this.release();
-    await this.#p.lvm.delete(dataOf(this.#id));
+    await this.#ports.lvm.delete(dataOf(this.#id));
     await this.#dropMetadata();
   }
 
   async #dropMetadata(): Promise<void> {
-    await this.#p.lvm.delete(metadataOf(this.#id));
+    await this.#ports.lvm.delete(metadataOf(this.#id));
     for (const key of ["seed", "trial"] as const) await this.#notes.set(key, null);
   }
 
   async #prepare({ sizeBytes, type, trial }: Extract<Action, { do: "prepare" }>): Promise<void> {
-    const [{ lvm }, id] = [this.#p, this.#id];
+    const { lvm } = this.#ports;
+    const id = this.#id;
     this.#refuseIfPromoted();
     if (await this.#isForeign(trial))
       throw new Error(
@@ -256,37 +265,42 @@ export class KernelDevice implements Device {
     if (await this.#isForeign(trial)) return;
     this.#refuseIfPromoted();
     await this.delete();
-    await forgetPromotion(this.#p.dataDir, this.#id);
-    await ownThreads.remove(markFolder(volumeFolder(this.#p.dataDir, this.#id)));
+    await forgetPromotion(this.#ports.dataDir, this.#id);
+    await ownThreads.remove(markFolder(volumeFolder(this.#ports.dataDir, this.#id)));
   }
 
   async #isForeign(trial: number | undefined): Promise<boolean> {
     if (trial === undefined || (await this.#notes.values("trial")).includes(String(trial))) return false;
-    return this.#p.lvm.has(dataOf(this.#id));
+    return this.#ports.lvm.has(dataOf(this.#id));
   }
 
   /** A recovery can bring back an order from before this node's promotion. */
   #refuseIfPromoted(): void {
-    const order = this.#p.orderOf(this.#id);
-    if (order !== undefined && Object.keys(lostPromotions(this.#p.dataDir, new Map([[this.#id, order]]))).length > 0)
+    const order = this.#ports.orderOf(this.#id);
+    if (order !== undefined && Object.keys(lostPromotions(this.#ports.dataDir, new Map([[this.#id, order]]))).length > 0)
       throw new Error(`it was the primary of ${this.#id} later than the cluster knows; see: aether volume show ${this.#id}`);
   }
 
   /** A bit for each 4 KiB and peer, and the activity log. */
   async #makeMetadata(): Promise<void> {
-    const { bytes = 0 } = (await this.#p.lvm.describe(dataOf(this.#id))) ?? {};
-    const device = await this.#p.lvm.provide(metadataOf(this.#id), bytes / 16_384 + 2 ** 20, "device");
+    const { bytes = 0 } = (await this.#ports.lvm.describe(dataOf(this.#id))) ?? {};
+    const device = await this.#ports.lvm.provide(metadataOf(this.#id), bytes / 16_384 + 2 ** 20, "device");
     await runTool("drbdmeta", lines.metadataLine(this.#withMinor(), device, "create-md"));
   }
 
   async #attach(slot: number): Promise<void> {
-    const [{ lvm }, id, state] = [this.#p, this.#id, await this.read()];
-    const [data, metadata] = [await lvm.activate(dataOf(id)), await lvm.activate(metadataOf(id))];
+    const { lvm } = this.#ports;
+    const id = this.#id;
+    const state = await this.read();
+    const data = await lvm.activate(dataOf(id));
+    const metadata = await lvm.activate(metadataOf(id));
     const resource = this.#withMinor();
     if (state === null) for (const line of lines.resourceLines(resource, slot)) await drbdsetup(line).catch(tolerate(/exists/));
     await runTool("drbdmeta", lines.metadataLine(resource, metadata, "apply-al")).catch((error: unknown) => {
       if (!errorText(error).includes("No valid meta data")) throw error;
-      throw new Error(`DRBD ${this.#p.host.version} cannot read the metadata of ${id}; load the module that it was made with`);
+      throw new Error(
+        `DRBD ${this.#ports.host.version} cannot read the metadata of ${id}; load the module that it was made with`,
+      );
     });
     await drbdsetup(lines.attachLine(resource, data, metadata));
   }
@@ -295,7 +309,7 @@ export class KernelDevice implements Device {
     await refuseHelper();
     this.#ends = undefined;
     // drbdsetup shows its arguments to the node's users for a moment, so each resource has a secret of its own.
-    const secret = createHmac("sha256", this.#p.host.secret).update(this.#name).digest("base64url");
+    const secret = createHmac("sha256", this.#ports.host.secret).update(this.#name).digest("base64url");
     const events = this.major < 9 ? [] : await readEvents(this.#name);
     for (const peer of settings.peers)
       await runAll(lines.connectLines(this.#resource, settings, peer, secret, listPaths(events, peer.slot)));
@@ -309,7 +323,8 @@ export class KernelDevice implements Device {
   }
 
   async #fail(): Promise<void> {
-    const [state, minor] = [await this.read(), String(this.#minor)];
+    const state = await this.read();
+    const minor = String(this.#minor);
     for (const { slot } of state?.connections ?? []) await this.#disconnect(slot);
     // With a disk, resume-io would let the held writes succeed, and begin a history of its own: a split brain.
     if (state?.disk !== "missing") await drbdsetup(["detach", minor, "--force"]);
@@ -320,7 +335,9 @@ export class KernelDevice implements Device {
     await this.#unmount();
     if ((await readEvents(this.#name)).some(({ object }) => object === "resource")) await drbdsetup(["down", this.#name]);
     chosenMinors.delete(this.#minor ?? -1);
-    [this.#minor, this.#type, this.#ends] = [undefined, undefined, undefined];
+    this.#minor = undefined;
+    this.#type = undefined;
+    this.#ends = undefined;
   }
 
   async #unmount(): Promise<void> {

@@ -22,7 +22,8 @@ export const drbdsetup = (words: readonly string[]): Promise<string> => runTool(
 
 /** Loads the module. Throws what the node lacks. */
 export async function openDrbd(): Promise<DrbdHost> {
-  const [given, secret] = [process.env["AETHER_DRBD"]?.trim() ?? "", process.env["AETHER_DRBD_SECRET"]?.trim() ?? ""];
+  const given = process.env["AETHER_DRBD"]?.trim() ?? "";
+  const secret = process.env["AETHER_DRBD_SECRET"]?.trim() ?? "";
   if (isIP(given) === 0 || given.includes("%"))
     throw new Error("AETHER_DRBD is not the IP address at which this node replicates");
   if (secret.length < secretCharsMin)

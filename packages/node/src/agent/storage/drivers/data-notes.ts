@@ -28,7 +28,8 @@ export class DataNotes {
 
   /** `place` is the volume's folder, or where that would be. */
   constructor({ place, files }: Located, folder = markFolder(place)) {
-    [this.#folder, this.#files] = [folder, files];
+    this.#folder = folder;
+    this.#files = files;
   }
 
   async values(key: Key): Promise<readonly string[]> {
@@ -55,7 +56,8 @@ export class DataNotes {
  * any tenant. `needsNote`: data without a note is refused too. The message does not name the other tenant, because this one reads it.
  */
 export async function refuseForeignData(notes: DataNotes, id: string, tenant: string | null, needsNote: boolean): Promise<void> {
-  const [owners, own] = [await notes.values("tenant"), tenant ?? ""];
+  const owners = await notes.values("tenant");
+  const own = tenant ?? "";
   if (owners.includes(own) || (owners.length === 0 && !needsNote)) return;
   throw new Error(
     `an earlier volume ${id} of another owner has left its data; give this one another name, ` +

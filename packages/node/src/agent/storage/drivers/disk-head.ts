@@ -14,7 +14,8 @@ export async function readHead(file: string, from = 0, bytes = headBytes): Promi
 
 /** The fields of a qcow2 header, whether or not `head` is one. Offsets: QEMU's docs/interop/qcow2. */
 export function parseQcow2Header(head: Buffer) {
-  const [version, numberAt] = [head.readUInt32BE(4), (at: number) => Number(head.readBigUInt64BE(at))];
+  const version = head.readUInt32BE(4);
+  const numberAt = (at: number) => Number(head.readBigUInt64BE(at));
   return {
     isQcow2: head.toString("latin1", 0, 4) === "QFI\xfb",
     version,
@@ -35,7 +36,7 @@ const snapshotTableBytesMax = 2 ** 18;
 export async function readSnapshotSize(image: string, name: string): Promise<number | undefined> {
   const { snapshots } = parseQcow2Header(await readHead(image));
   const table = await readHead(image, snapshots.at, Math.min(snapshots.count * 256, snapshotTableBytesMax));
-  for (let [at, left] = [0, snapshots.count]; left > 0 && at + 56 <= table.length; left--) {
+  for (let at = 0, left = snapshots.count; left > 0 && at + 56 <= table.length; left--) {
     const extraBytes = table.readUInt32BE(at + 36);
     const nameAt = at + 40 + extraBytes + table.readUInt16BE(at + 12);
     const end = nameAt + table.readUInt16BE(at + 14);

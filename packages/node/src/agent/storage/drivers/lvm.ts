@@ -67,7 +67,8 @@ export class LvmDriver implements DiskDriver {
   isBeingRestored = async (id: string): Promise<boolean> => (await this.#volumes()).has(restoredOf(id));
 
   async attach(id: string, sizeBytes: number, prefer: Disk["type"]): Promise<Disk> {
-    const [name, found] = [nameOf(id), await this.describe(id)];
+    const name = nameOf(id);
+    const found = await this.describe(id);
     const type = found?.type ?? prefer;
     checkType(id, type, prefer);
     await this.#makeOrGrow(id, found, wholeMiB(sizeBytes), type);
@@ -240,8 +241,11 @@ export class LvmDriver implements DiskDriver {
    * instead. After a crash that copy starts again. Returns the group's logical volumes as they are afterwards.
    */
   async #finishRestore(id: string): Promise<ReadonlyMap<string, LogicalVolume>> {
-    const [volumes, name, restored] = [await this.#volumes(), nameOf(id), restoredOf(id)];
-    const [old, next] = [volumes.get(name), volumes.get(restored)];
+    const volumes = await this.#volumes();
+    const name = nameOf(id);
+    const restored = restoredOf(id);
+    const old = volumes.get(name);
+    const next = volumes.get(restored);
     if (next === undefined) return volumes;
     if (old === undefined || this.#pool || (await this.listSnapshots(id)).length === 0) {
       await this.#remove(name);
@@ -292,7 +296,8 @@ export class LvmDriver implements DiskDriver {
   }
 
   async #open(name: string, type: Disk["type"], access: "ro" | "rw" = "rw"): Promise<Disk> {
-    const [device, point] = [this.#device(name), this.#mountPoint(name)];
+    const device = this.#device(name);
+    const point = this.#mountPoint(name);
     await this.#activate(name);
     if (type === "device") return { type, path: device };
     await mkdir(point, { recursive: true });

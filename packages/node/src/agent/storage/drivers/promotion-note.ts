@@ -21,7 +21,8 @@ function newerNote(dataDir: string, id: string, than: Epoch | null): Epoch | nul
 }
 
 export async function notePromotion(dataDir: string, id: string, { generation, index }: Epoch): Promise<void> {
-  const [file, text] = [fileOf(dataDir, id), `${generation}.${index}\n`];
+  const file = fileOf(dataDir, id);
+  const text = `${generation}.${index}\n`;
   if (textIn(file) === text || newerNote(dataDir, id, { generation, index }) !== null) return;
   await mkdir(dirname(file), { recursive: true, mode: 0o700 });
   await writeFile(file, text, { flush: true });

@@ -90,7 +90,8 @@ export class Qcow2Driver implements DiskDriver {
 
   /** As a sparse raw file, like a machine's disk in a folder. A running machine does not write to a snapshot's clusters. */
   async openSnapshot(id: string, name: string, hold: Hold = (work) => work()): Promise<OpenSnapshot> {
-    const [folder, path] = [await this.#folderOf(id), readingIn(await this.#folderOf(id), checkedName(name))];
+    const folder = await this.#folderOf(id);
+    const path = readingIn(await this.#folderOf(id), checkedName(name));
     if (!(await hasSnapshot(this, id, name))) throw noSnapshot(id, name);
     await makeFolder(path);
     await hold((over) => extract(folder, name, join(path, "disk.raw"), over));
@@ -136,7 +137,8 @@ async function stageRawImage(temporary: string, folder: string, fill: (stage: Di
 
 /** Converts a restored raw image, if there is one. An image with snapshots is overwritten in place, which keeps them; a crash repeats that. */
 async function finishRestore(folder: string): Promise<void> {
-  const [image, raw] = [imageIn(folder), restoredIn(folder)];
+  const image = imageIn(folder);
+  const raw = restoredIn(folder);
   if (!(await isFile(raw))) return;
   const convert = (to: string, ...options: readonly string[]) =>
     qemuImg("convert", "-t", "writeback", ...options, "-f", "raw", "-O", "qcow2", raw, to);

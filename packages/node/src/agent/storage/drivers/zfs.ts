@@ -86,7 +86,8 @@ export class ZfsDriver implements DiskDriver {
       this.#parent,
     );
     const [[, free, used] = [], ...children] = table.split("\n").map((line) => line.split("\t"));
-    const [freeBytes, totalBytes] = [Number(free), Number(free) + Number(used)];
+    const freeBytes = Number(free);
+    const totalBytes = Number(free) + Number(used);
     const idOf = (dataset = ""): string => dataset.slice(this.#parent.length + 1).replace(/:replica$/, "");
     const usedBy = new Map(children.map(([dataset, , , own]) => [idOf(dataset), Number(own)]));
     const reserveBytes = reserveOf(totalBytes, 0.1);
@@ -139,7 +140,8 @@ export class ZfsDriver implements DiskDriver {
 
   /** The draft, and the volume's own copy of that. */
   async measureRollBack(id: string, name: string): Promise<number> {
-    const [dataset, snapshot] = [this.datasetOf(id), `${this.datasetOf(id)}@${name}`];
+    const dataset = this.datasetOf(id);
+    const snapshot = `${this.datasetOf(id)}@${name}`;
     if (await this.#isNewest(dataset, name)) return 0;
     return Number(await property("referenced", snapshot)) + (await measureOverwrite(dataset, snapshot));
   }
@@ -149,7 +151,8 @@ export class ZfsDriver implements DiskDriver {
    * `#finishRestore` completes the swap, also after a crash.
    */
   async replace(id: string, sizeBytes: number, type: Disk["type"], fill: (stage: Disk) => Promise<void>): Promise<void> {
-    const [dataset, temporary] = [this.datasetOf(id), this.datasetOf(id, "draft")];
+    const dataset = this.datasetOf(id);
+    const temporary = this.datasetOf(id, "draft");
     await this.#finishRestore(id);
     if ((await this.#exists(dataset)) && (await readDiskType(dataset)) !== type)
       throw new Error(`the volume ${id} is no ${type}`);
@@ -204,7 +207,8 @@ export class ZfsDriver implements DiskDriver {
 
   /** Completes a pending swap. Destroying a dataset would destroy its snapshots, so one that has some is overwritten; a crash repeats that. */
   async #finishRestore(id: string): Promise<void> {
-    const [dataset, restored] = [this.datasetOf(id), this.datasetOf(id, "restored")];
+    const dataset = this.datasetOf(id);
+    const restored = this.datasetOf(id, "restored");
     if (!(await this.#exists(restored))) return;
     if ((await this.snapshotsOf(dataset)).length === 0) {
       await this.destroy(dataset);

@@ -13,7 +13,8 @@ describe.skipIf(!hasRsync)("a volume's copy (needs rsync)", { timeout: 120_000 }
   const folder = mkdtempSync(join(tmpdir(), "aether-move-"));
   mkdirSync(join(folder, "disk/aether-volumes"), { recursive: true });
   afterAll(() => rmSync(folder, { recursive: true, force: true }));
-  const [plain, located] = [{ driver: "folder" }, { driver: "folder", location: join(folder, "disk") }] as const;
+  const plain = { driver: "folder" } as const;
+  const located = { driver: "folder", location: join(folder, "disk") } as const;
 
   /** With 6 MiB of data in `file`, which has not been written to for long. */
   async function play(shape: "tree" | "disk") {

@@ -32,28 +32,32 @@ const monitorMs = 60_000;
 
 export class NodeCopier implements Copier {
   readonly links: Links;
-  readonly #p: CopierPorts;
+  readonly #ports: CopierPorts;
   /** By migration: when this process began its last whole pass, and what it has found of a mirror. */
   readonly #passes = new Map<string, number>();
   readonly #mirrors = new Map<string, { readonly from: Content; readonly to: Content; readonly compared: Comparison }>();
 
   constructor(ports: CopierPorts) {
-    [this.#p, this.links] = [ports, new Links(ports)];
+    [this.#ports, this.links] = [ports, new Links(ports)];
   }
 
   isComplete = async (move: Move, signal: AbortSignal): Promise<boolean> =>
     (await this.#request(move, { t: "ask" }, signal)).isComplete === true;
 
   async send(move: Move, { isLast, onProgress }: Pass, signal: AbortSignal): Promise<void> {
-    const [sites, since, before] = [await this.#sites(move, "source"), Date.now() - unsettledMs, this.#passes.get(move.id)];
+    const sites = await this.#sites(move, "source");
+    const since = Date.now() - unsettledMs;
+    const before = this.#passes.get(move.id);
     const contents = await Promise.all(sites.map((site) => site.content()));
     // From now on a write through a mapping gives its file a new time.
     if (!isLast) await Promise.all(contents.map((content) => syncContent(content, signal)));
     const sizes = await Promise.all(
       contents.map(async (each) => (each.shape === "disk" ? each.bytes : measureTree(each.path, before, signal))),
     );
-    const [totalBytes, began] = [sizes.reduce((sum, size) => sum + size, 0), performance.now()];
-    let [leftBytes, allSent] = [totalBytes, 0];
+    const totalBytes = sizes.reduce((sum, size) => sum + size, 0);
+    const began = performance.now();
+    let leftBytes = totalBytes;
+    let allSent = 0;
     for (const [at, content] of contents.entries()) {
       const [{ shape, bytes }, size = 0, sentBefore] = [content, sizes[at], allSent];
       const request = {
@@ -104,7 +108,7 @@ export class NodeCopier implements Copier {
     for (const site of await this.#sites(move, "target")) {
       if (move.commit === null || !(await site.has("filling"))) continue;
       // A recovery may lose the migration, and the row would then name a node with stale data.
-      if (!isShared(site.volume.to.driver)) await notePromotion(this.#p.dataDir, site.volume.id, move.commit.epoch);
+      if (!isShared(site.volume.to.driver)) await notePromotion(this.#ports.dataDir, site.volume.id, move.commit.epoch);
       await site.notes.set("filling", null);
     }
   }
@@ -142,15 +146,14 @@ export class NodeCopier implements Copier {
   }
 
   async mirror(move: Move, onProgress: Pass["onProgress"], signal: AbortSignal): Promise<void> {
-    const [[source], [target], task] = [
-      await this.#sites(move, "source"),
-      await this.#sites(move, "target"),
-      this.#machineOf(move),
-    ];
+    const [source] = await this.#sites(move, "source");
+    const [target] = await this.#sites(move, "target");
+    const task = this.#machineOf(move);
     const from = await source?.content();
     if (target === undefined || from?.shape !== "disk")
       throw new Error("the volume holds more than the machine's disk; add --cold");
-    const [to, runFolder] = [await target.prepare(from), this.#p.launcher.runFolder(task)];
+    const to = await target.prepare(from);
+    const runFolder = this.#ports.launcher.runFolder(task);
     const volume = task.template.volumes.find((entry) => volumeIdOf(task.workload, task.slot, entry) === target.volume.id);
     const at = { runFolder, drive: driveOf(task, volume?.name), bytesPerSecond: move.bytesPerSecond };
     await endDiskCopy(runFolder);
@@ -161,9 +164,10 @@ export class NodeCopier implements Copier {
   }
 
   async sealMirror(move: Move, signal: AbortSignal): Promise<Record<MoveRole, string>> {
-    const [known, [target]] = [this.#mirrors.get(move.id), await this.#sites(move, "target")];
+    const known = this.#mirrors.get(move.id);
+    const [target] = await this.#sites(move, "target");
     if (known === undefined) throw new Error("the disks have not been compared");
-    const sealed = await withMonitor(this.#p.launcher.runFolder(this.#machineOf(move)), migrationMonitor, signal, (monitor) =>
+    const sealed = await withMonitor(this.#ports.launcher.runFolder(this.#machineOf(move)), migrationMonitor, signal, (monitor) =>
       sealDisks({ migration: move.id, monitor, signal, ...known }, known.compared),
     );
     await target?.notes.set("sealed", `${move.id}.${sealed.target}`);
@@ -173,12 +177,13 @@ export class NodeCopier implements Copier {
   async endMirror(move: Move, role: MoveRole): Promise<void> {
     const task = this.#writerOf(move);
     if (task === undefined) return;
-    const [runFolder, signal] = [this.#p.launcher.runFolder(task), AbortSignal.timeout(monitorMs)];
+    const runFolder = this.#ports.launcher.runFolder(task);
+    const signal = AbortSignal.timeout(monitorMs);
     await withMonitor(runFolder, migrationMonitor, signal, (monitor) => endMirroring(monitor, move.id, role));
   }
 
   #sites = ({ id, volumes }: Move, role: MoveRole): Promise<readonly Site[]> =>
-    Promise.all(volumes.map((volume) => Site.open(this.#p, id, role, volume)));
+    Promise.all(volumes.map((volume) => Site.open(this.#ports, id, role, volume)));
 
   #notedDigests = ({ id }: Move, sites: readonly Site[]): Promise<readonly (string | undefined)[]> =>
     Promise.all(
@@ -186,7 +191,9 @@ export class NodeCopier implements Copier {
     );
 
   #writerOf = ({ volumes }: Move): Task | undefined =>
-    this.#p.tasks().find((task) => volumes.some(({ id }) => volumeIdsOf(task).includes(id)) && this.#p.launcher.runs(task));
+    this.#ports
+      .tasks()
+      .find((task) => volumes.some(({ id }) => volumeIdsOf(task).includes(id)) && this.#ports.launcher.runs(task));
 
   #machineOf(move: Move): Task {
     const task = this.#writerOf(move);

@@ -8,13 +8,13 @@ import type { Moves } from "./moves.ts";
 import type { MovePorts } from "./ports.ts";
 
 export class LazyMoves {
-  readonly #p: CopierPorts & Omit<MovePorts, "copier">;
+  readonly #ports: CopierPorts & Omit<MovePorts, "copier">;
   #orders: Orders | undefined;
   #loaded: { readonly moves: Moves; readonly copier: NodeCopier } | undefined;
   #loading: Promise<void> | undefined;
 
   constructor(ports: CopierPorts & Omit<MovePorts, "copier">) {
-    this.#p = ports;
+    this.#ports = ports;
   }
 
   get states(): Moves["states"] {
@@ -41,11 +41,11 @@ export class LazyMoves {
   async #load(): Promise<void> {
     try {
       const [{ Moves }, { NodeCopier }] = await Promise.all([import("./moves.ts"), import("./copier.ts")]);
-      const copier = new NodeCopier(this.#p);
-      this.#loaded = { copier, moves: new Moves({ ...this.#p, copier }) };
+      const copier = new NodeCopier(this.#ports);
+      this.#loaded = { copier, moves: new Moves({ ...this.#ports, copier }) };
       if (this.#orders !== undefined) this.#loaded.moves.obey(this.#orders);
     } catch (error) {
-      this.#p.log.warn("volume-migration-stuck", { why: reasonOf(error) });
+      this.#ports.log.warn("volume-migration-stuck", { why: reasonOf(error) });
       this.#loading = undefined;
     }
   }

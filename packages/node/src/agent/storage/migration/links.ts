@@ -30,12 +30,12 @@ const keepAliveMs = 20_000;
 const relayedMs = 60_000;
 
 export class Links {
-  readonly #p: LinkPorts;
+  readonly #ports: LinkPorts;
   readonly #listeners = new Map<string, { readonly take: (connection: Duplex) => void; readonly signal: AbortSignal }>();
   #unanswered = { endpoint: "", until: 0 };
 
   constructor(ports: LinkPorts) {
-    this.#p = ports;
+    this.#ports = ports;
   }
 
   async listen(move: Move, take: (connection: Duplex) => void, signal: AbortSignal): Promise<MoveEndpoint> {
@@ -43,7 +43,8 @@ export class Links {
     this.#listeners.set(move.id, listener);
     signal.addEventListener("abort", () => this.#listeners.get(move.id) === listener && this.#listeners.delete(move.id));
     if (move.source.node === move.target.node) return { host: "", port: 0 };
-    const [host, ports] = [await this.#p.address(), parsePorts(process.env["AETHER_MIGRATION_PORTS"])];
+    const host = await this.#ports.address();
+    const ports = parsePorts(process.env["AETHER_MIGRATION_PORTS"]);
     const pairing = this.#pairing(move, move.source.key);
     return { host, port: await listenDirectly(pairing, host, ports, (_purpose, connection) => take(connection), signal) };
   }
@@ -63,7 +64,8 @@ export class Links {
   }
 
   async #dialSelf({ id }: Move, signal: AbortSignal): Promise<Duplex> {
-    const [listener, [near, far]] = [this.#listeners.get(id), duplexPair({ highWaterMark: 2 ** 20 })];
+    const listener = this.#listeners.get(id);
+    const [near, far] = duplexPair({ highWaterMark: 2 ** 20 });
     if (listener === undefined) throw new Error("it does not listen yet");
     for (const end of [near, far]) end.on("error", () => undefined).on("close", () => end.writableFinished || near.destroy());
     signal.addEventListener("abort", () => [near.destroy(), far.destroy()]);
@@ -73,7 +75,8 @@ export class Links {
 
   async #dialOther(move: Move, signal: AbortSignal): Promise<Duplex> {
     const { id: migration, target } = move;
-    const [endpoint, name] = [target.endpoint, `${migration} ${target.endpoint?.port}`];
+    const endpoint = target.endpoint;
+    const name = `${migration} ${target.endpoint?.port}`;
     const isUnanswered = this.#unanswered.endpoint === name && performance.now() < this.#unanswered.until;
     if (endpoint !== null && endpoint.port !== 0 && !isUnanswered)
       try {
@@ -87,12 +90,12 @@ export class Links {
   }
 
   get #link(): MigrationLink {
-    if (this.#p.link === undefined) throw new Error("the agent has no connection to its cluster");
-    return this.#p.link;
+    if (this.#ports.link === undefined) throw new Error("the agent has no connection to its cluster");
+    return this.#ports.link;
   }
 
   #pairing({ id }: Move, peerKey: string) {
-    return { migration: id, key: this.#p.key, certificate: this.#link.certificate(), peerKey };
+    return { migration: id, key: this.#ports.key, certificate: this.#link.certificate(), peerKey };
   }
 }
 

@@ -13,9 +13,11 @@ const MiB = 2 ** 20;
 
 /** The drive has 3 MiB of a disk of 4, as after a mirror to LVM, which rounds up. */
 async function start() {
-  const [runFolder, signal] = [mkdtempSync(join(tmpdir(), "aether-mirror-")), AbortSignal.timeout(100_000)];
+  const runFolder = mkdtempSync(join(tmpdir(), "aether-mirror-"));
+  const signal = AbortSignal.timeout(100_000);
   const diskOf = (name: string) => ({ shape: "disk", path: join(runFolder, name), bytes: 4 * MiB }) as const;
-  const [from, to] = [diskOf("from"), diskOf("to")];
+  const from = diskOf("from");
+  const to = diskOf("to");
   writeFileSync(from.path, Buffer.alloc(from.bytes).fill(1, 0, 3 * MiB));
   writeFileSync(to.path, Buffer.alloc(to.bytes));
   const drive = `if=none,id=root,format=raw,size=${3 * MiB},file=from`;

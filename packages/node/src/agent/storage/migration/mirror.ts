@@ -107,7 +107,8 @@ export async function sealDisks(mirroring: Mirroring, before: Comparison): Promi
 
 /** The job is dismissed last. So without one there is nothing to do, and a guest that is paused is another's. */
 export async function endMirroring(monitor: Monitor, migration: string, keep: MoveRole): Promise<void> {
-  const [id, found] = [prefix + migration, await findJob(monitor, migration)];
+  const id = prefix + migration;
+  const found = await findJob(monitor, migration);
   if (found !== undefined) {
     if (found.status !== "concluded") await monitor.ask(keep === "target" ? "job-complete" : "job-cancel", { id });
     const { error } = await watchJob(monitor, migration, ({ status }) => status === "concluded", 10);

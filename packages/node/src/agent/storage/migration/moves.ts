@@ -9,7 +9,7 @@ import { Source } from "./source.ts";
 import { Target } from "./target.ts";
 
 export class Moves {
-  readonly #p: MovePorts;
+  readonly #ports: MovePorts;
   /** By "GENERATION MIGRATION ROLE". A recovery may turn a migration back, so its sides begin again from their notes. */
   readonly #sides = new Map<string, { readonly id: string; readonly role: MoveRole; readonly side: Side }>();
 
@@ -18,7 +18,7 @@ export class Moves {
       for (const { side } of this.#sides.values()) side.wake();
       ports.onChange();
     };
-    this.#p = { ...ports, onChange };
+    this.#ports = { ...ports, onChange };
   }
 
   /** Receipts by thing. */
@@ -35,9 +35,11 @@ export class Moves {
     const stale = new Set(this.#sides.keys());
     for (const [id, view] of volumeMigrationsInView.entries(orders.view)) {
       if (!isId(id) || !view.volumes.every((each) => isId(each.id))) continue;
-      const [move, keyOf] = [{ ...view, id }, (role: MoveRole) => `${orders.view.epoch.generation} ${id} ${role}`];
-      for (const role of view.roles.filter((each) => view[each].node === this.#p.node)) {
-        const side = this.#sides.get(keyOf(role))?.side ?? new (role === "source" ? Source : Target)(this.#p, role, move, orders);
+      const move = { ...view, id };
+      const keyOf = (role: MoveRole) => `${orders.view.epoch.generation} ${id} ${role}`;
+      for (const role of view.roles.filter((each) => view[each].node === this.#ports.node)) {
+        const side =
+          this.#sides.get(keyOf(role))?.side ?? new (role === "source" ? Source : Target)(this.#ports, role, move, orders);
         const source = this.#sides.get(keyOf("source"))?.side;
         if (side instanceof Target && source instanceof Source) side.mirrored = () => source.mirrored?.target;
         this.#sides.set(keyOf(role), { id, role, side });

@@ -21,7 +21,8 @@ const wordsCharsMax = 2_000;
 export function startProgram(name: string, [program = "", ...words]: readonly string[], signal: AbortSignal): Program {
   signal.throwIfAborted();
   const child = spawn(program, words, { env: toolEnvironment(), stdio: ["pipe", "pipe", "pipe", "pipe"] });
-  const [{ stdin, stdout, stderr }, extra] = [child, child.stdio[3] as Duplex];
+  const { stdin, stdout, stderr } = child;
+  const extra = child.stdio[3] as Duplex;
   let output = "";
   // rsync names the cause first, and then only that it has failed.
   stderr.setEncoding("utf8").on("data", (more: string) => (output = (output + more).slice(0, wordsCharsMax)));

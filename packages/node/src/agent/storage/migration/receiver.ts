@@ -37,7 +37,10 @@ export class Receiver {
   #current = { over: new AbortController(), ended: Promise.resolve() };
 
   constructor(migration: string, sites: readonly Site[], isComplete: boolean, signal: AbortSignal) {
-    [this.#migration, this.#sites, this.#isComplete, this.#signal] = [migration, sites, isComplete, signal];
+    this.#migration = migration;
+    this.#sites = sites;
+    this.#isComplete = isComplete;
+    this.#signal = signal;
     if (isComplete) this.#complete.resolve();
     // It rejects only when nothing writes any more, so that the copy can be deleted.
     signal.addEventListener("abort", () => void this.#current.ended.then(() => this.#complete.reject(signal.reason)));
@@ -73,7 +76,8 @@ export class Receiver {
   }
 
   async #copy(request: Extract<Request, { t: "copy" }>, connection: Duplex, signal: AbortSignal): Promise<void> {
-    const [{ volume, bytes, since, isResumed }, site] = [request, this.#sites.find((each) => each.volume.id === request.volume)];
+    const { volume, bytes, since, isResumed } = request;
+    const site = this.#sites.find((each) => each.volume.id === request.volume);
     if (site === undefined || ![bytes, since].every(Number.isSafeInteger)) throw new Error("this is no volume of the migration");
     this.#copied.delete(volume);
     this.#fault = "";

@@ -10,7 +10,8 @@ import type { Orders } from "../../ports.ts";
 import { reasonOf } from "../../workloads/tasks/record.ts";
 import type { Move, MovePorts } from "./ports.ts";
 
-const [retryMs, retryMsMax] = [500, 10_000];
+const retryMs = 500;
+const retryMsMax = 10_000;
 const verificationsMax = 3;
 
 export abstract class Side {
@@ -24,11 +25,15 @@ export abstract class Side {
   #running: Promise<void> | undefined;
 
   constructor(ports: MovePorts, role: MoveRole, move: Move, orders: Orders) {
-    [this.p, this.#role, this.move, this.orders] = [ports, role, move, orders];
+    this.p = ports;
+    this.#role = role;
+    this.move = move;
+    this.orders = orders;
   }
 
   update(move: Move, orders: Orders): void {
-    [this.move, this.orders] = [move, orders];
+    this.move = move;
+    this.orders = orders;
     this.#running ??= this.#run().catch(() => undefined);
     this.wake();
   }
@@ -89,7 +94,7 @@ export abstract class Side {
 
   /** Repeats a step until it succeeds, or `onFault` throws. */
   protected async persist<T>(step: () => Promise<T>, onFault?: (error: unknown) => void, signal = this.#closing.signal) {
-    for (let [faults, last] = [0, ""]; ; faults++) {
+    for (let faults = 0, last = ""; ; faults++) {
       try {
         return await step();
       } catch (error) {

@@ -30,7 +30,7 @@ const tickMs = 20;
 export class Site {
   readonly volume: VolumeMove;
   readonly notes: DataNotes;
-  readonly #s: VolumeSources;
+  readonly #sources: VolumeSources;
   readonly #migration: string;
   readonly #role: MoveRole;
   readonly #storage: Storage;
@@ -47,7 +47,11 @@ export class Site {
   }
 
   private constructor(sources: VolumeSources, migration: string, role: MoveRole, volume: VolumeMove, at: Located) {
-    [this.#s, this.#migration, this.#role, this.volume, this.#at] = [sources, migration, role, volume, at];
+    this.#sources = sources;
+    this.#migration = migration;
+    this.#role = role;
+    this.volume = volume;
+    this.#at = at;
     this.#storage = role === "source" ? volume.from : volume.to;
     this.notes = migrationNotes(at, this.#storage);
   }
@@ -57,7 +61,7 @@ export class Site {
 
   /** Other migrations' notes stay unless they are void: a source that was lost may act late, on shared data that a later one has closed. */
   async setClosed(isClosed: boolean): Promise<void> {
-    const reopened = volumesInView.get(this.#s.view(), this.volume.id)?.reopened ?? [];
+    const reopened = volumesInView.get(this.#sources.view(), this.volume.id)?.reopened ?? [];
     const notes = await this.notes.values("closed");
     if (isClosed && !notes.includes(this.#migration)) await this.notes.add("closed", this.#migration);
     for (const each of notes)
@@ -71,11 +75,13 @@ export class Site {
 
   /** Makes the target's copy, or finds the one that this migration has begun. It never takes other data. */
   async prepare({ shape, bytes }: Omit<Content, "path">): Promise<Content> {
-    const [{ id, sizeBytes, tenant }, { disks }, own] = [this.volume, this.#at, new DataNotes(this.#at)];
+    const { id, sizeBytes, tenant } = this.volume;
+    const { disks } = this.#at;
+    const own = new DataNotes(this.#at);
     if (!(await this.has("filling"))) {
       if (await disks.has(id)) throw new Error(`the node has other data of the volume ${id}; delete that there`);
       await own.set("tenant", tenant ?? "");
-      if (this.#storage.location !== undefined && !isShared(this.#storage.driver)) await own.set("node", this.#s.node);
+      if (this.#storage.location !== undefined && !isShared(this.#storage.driver)) await own.set("node", this.#sources.node);
       await this.#at.files.remove(migrationNotesFolder(this.#at.place, this.#storage));
       await this.notes.set("filling", this.#migration);
     }
@@ -89,7 +95,8 @@ export class Site {
 
   /** Reads what has changed since the last call. A file that is unchanged since `settledBefore` is not read again. */
   async digest(settledBefore: number | "now", signal: AbortSignal): Promise<string> {
-    const [content, before] = [await this.content(), settledBefore === "now" ? Date.now() + 1 : settledBefore];
+    const content = await this.content();
+    const before = settledBefore === "now" ? Date.now() + 1 : settledBefore;
     await mkdir(dirname(this.#cache), { recursive: true, mode: 0o700 });
     // A later write must get a later time.
     if (settledBefore === "now") await sleep(tickMs);
@@ -129,14 +136,17 @@ export class Site {
 
   /** Only data that this migration has closed or is filling. Folders, datasets and logical volumes of one node share their epoch mark. */
   async discard(): Promise<void> {
-    const [{ id }, { disks, place, files }, { node, dataDir }] = [this.volume, this.#at, this.#s];
+    const { id } = this.volume;
+    const { disks, place, files } = this.#at;
+    const { node, dataDir } = this.#sources;
     if (!(await this.has(this.#role === "source" ? "closed" : "filling"))) return;
-    const order = volumesInView.get(this.#s.view(), id);
+    const order = volumesInView.get(this.#sources.view(), id);
     const bound = (order?.holders?.primary ?? node) === node ? order : undefined;
     if (bound !== undefined && isSamePlace(bound, this.#storage)) return this.setClosed(false);
     await disks.delete(id);
     if (bound === undefined || isShared(bound.driver)) await forgetPromotion(dataDir, id);
-    if (bound === undefined || (await locateVolume(this.#s, id, bound)).place !== place) await files.remove(markFolder(place));
+    if (bound === undefined || (await locateVolume(this.#sources, id, bound)).place !== place)
+      await files.remove(markFolder(place));
     await files.remove(migrationNotesFolder(place, this.#storage));
   }
 
@@ -151,7 +161,7 @@ export class Site {
   }
 
   get #cache(): string {
-    return join(this.#s.dataDir, "volume-migrations", `${this.#migration}.${this.volume.id}@${this.#role}`);
+    return join(this.#sources.dataDir, "volume-migrations", `${this.#migration}.${this.volume.id}@${this.#role}`);
   }
 
   #read({ shape, path, bytes }: Content, read: "update" | "all" | "unchanged", settledBefore: number, signal: AbortSignal) {

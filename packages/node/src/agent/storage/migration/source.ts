@@ -9,14 +9,18 @@ import { Side } from "./side.ts";
 
 const reportEveryMs = 2_000;
 /** A pass that is so short, or no shorter than the one before, leaves little that another could save the last. */
-const [shortPassMs, passesMax] = [3_000, 5];
+const shortPassMs = 3_000;
+const passesMax = 5;
 /**
  * So many attempts at a pass may fail in a row, and so many in all. One that has lasted for `steadyMs` may only have been interrupted, and
  * begins a new row while the instance runs. But a large volume also takes that long to meet the same full disk again.
  */
-const [faultsInRowMax, faultsMax, steadyMs] = [6, 20, 60_000];
+const faultsInRowMax = 6;
+const faultsMax = 20;
+const steadyMs = 60_000;
 /** How long a stopped instance waits for a target that cannot be reached, and a paused guest for the commit. */
-const [unreachableMs, pausedMs] = [120_000, 15_000];
+const unreachableMs = 120_000;
+const pausedMs = 15_000;
 /** With less of its lease left, the node has missed a heartbeat's confirmation. */
 const leaseLeftMsMin = 5_000;
 
@@ -105,12 +109,23 @@ export class Source extends Side {
   /** Tells each fault, and throws the one that is too many. */
   #faultCounter(): (error: unknown) => void {
     const { clock } = this.p;
-    let [faults, faultsInRow, lastAt, reachedAt] = [0, 0, clock.now(), clock.now()];
+    let faults = 0;
+    let faultsInRow = 0;
+    let lastAt = clock.now();
+    let reachedAt = clock.now();
     return (error) => {
-      const [isSteady, isStopped] = [clock.now() - lastAt > steadyMs, this.move.phase !== "copying"];
+      const isSteady = clock.now() - lastAt > steadyMs;
+      const isStopped = this.move.phase !== "copying";
       lastAt = clock.now();
-      if (isSteady) [faultsInRow, reachedAt] = [isStopped ? faultsInRow : 0, lastAt];
-      if (!(error instanceof Unreachable)) [faults, faultsInRow, reachedAt] = [faults + 1, faultsInRow + 1, lastAt];
+      if (isSteady) {
+        faultsInRow = isStopped ? faultsInRow : 0;
+        reachedAt = lastAt;
+      }
+      if (!(error instanceof Unreachable)) {
+        faults = faults + 1;
+        faultsInRow = faultsInRow + 1;
+        reachedAt = lastAt;
+      }
       if (faults >= faultsMax || faultsInRow >= faultsInRowMax || (isStopped && lastAt - reachedAt > unreachableMs)) throw error;
       this.tell({ state: "working", why: `it tries again: ${reasonOf(error)}`.slice(0, 500).toWellFormed() });
     };

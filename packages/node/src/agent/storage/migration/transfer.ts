@@ -33,7 +33,8 @@ function ignoreVanished(error: unknown): void {
 /** Resolves when the target has ended the connection. Whether it has written all, it says when it is asked. */
 export async function sendContent({ shape, path, bytes }: Content, sending: Sending): Promise<void> {
   const { connection, signal } = sending;
-  let [sentBytes, offset] = [0, undefined as number | undefined];
+  let sentBytes = 0;
+  let offset = undefined as number | undefined;
   const program =
     shape === "disk"
       ? startWorker(diskCopier, { task: "send", path, bytes }, signal, (at) => sending.onProgress(sentBytes, (offset = at)))
@@ -73,7 +74,8 @@ export async function receiveContent(
 ) {
   if (shape === "disk") {
     const start = (task: "list" | "write") => startWorker(diskCopier, { task, path, bytes }, signal);
-    const [list, write] = [start("list"), start("write")];
+    const list = start("list");
+    const write = start("write");
     list.stdout.pipe(connection, { end: false });
     carry(connection, write.stdin);
     list.ended.catch(() => write.stdin.destroy());

@@ -23,7 +23,9 @@ export interface TreeTask {
 
 /** The checksum covers names, types, modes, owners, whole seconds of modification, links and contents. Names are bytes, held as Latin-1. */
 export function treeDigester({ root, cache, read, settledBefore }: TreeTask, { fs, crypto, digestFile }: BlockTools): void {
-  const [total, known, linked] = [crypto.createHash("sha256"), new Map<string, string>(), new Map<string, string>()];
+  const total = crypto.createHash("sha256");
+  const known = new Map<string, string>();
+  const linked = new Map<string, string>();
   const placeOf = (path: string): Buffer => Buffer.concat([Buffer.from(`${root}/.`), Buffer.from(path, "latin1")]);
   const statOf = (path: string) => fs.lstatSync(placeOf(path), { bigint: true });
   const keyOf = (path: string, { ino, size, mtimeNs, ctimeNs }: BigIntStats): string =>
@@ -48,7 +50,8 @@ export function treeDigester({ root, cache, read, settledBefore }: TreeTask, { f
   };
   const describe = (path: string, stats: BigIntStats): unknown => {
     if (stats.isDirectory()) return "";
-    const [inode, first] = [`${stats.dev} ${stats.ino}`, linked.get(`${stats.dev} ${stats.ino}`)];
+    const inode = `${stats.dev} ${stats.ino}`;
+    const first = linked.get(`${stats.dev} ${stats.ino}`);
     if (first !== undefined) return { first };
     if (stats.nlink > 1n) linked.set(inode, path);
     if (stats.isSymbolicLink()) return fs.readlinkSync(placeOf(path), "latin1");
@@ -89,8 +92,12 @@ interface DiskTask {
 
 /** Each worker gets this as its second argument. */
 export function blockTools() {
-  const [fs, blockBytes, parent] = [process.getBuiltinModule("node:fs"), 2 ** 20, process.ppid];
-  const [crypto, block, zeros] = [process.getBuiltinModule("node:crypto"), Buffer.alloc(blockBytes), Buffer.alloc(blockBytes)];
+  const fs = process.getBuiltinModule("node:fs");
+  const blockBytes = 2 ** 20;
+  const parent = process.ppid;
+  const crypto = process.getBuiltinModule("node:crypto");
+  const block = Buffer.alloc(blockBytes);
+  const zeros = Buffer.alloc(blockBytes);
   return {
     fs,
     crypto,
@@ -99,7 +106,8 @@ export function blockTools() {
     zeros,
     /** In base64. It opens no link, and reads nothing but a plain file. */
     digestFile: (path: Buffer): string => {
-      const [file, content] = [fs.openSync(path, fs.constants.O_NOFOLLOW | fs.constants.O_NONBLOCK), crypto.createHash("sha256")];
+      const file = fs.openSync(path, fs.constants.O_NOFOLLOW | fs.constants.O_NONBLOCK);
+      const content = crypto.createHash("sha256");
       try {
         for (let bytes = fs.fstatSync(file).isFile() ? blockBytes : 0; bytes === blockBytes;) {
           if (process.ppid !== parent) process.exit(1);
@@ -147,24 +155,23 @@ export function diskCopier(
   tools: BlockTools,
 ): void {
   const { fs, crypto, block, other, zeros, fill, put, eachBlock } = tools;
-  const [file, head, none, pageBytes] = [
-    fs.openSync(path, task === "write" ? "r+" : "r"),
-    Buffer.alloc(10),
-    Buffer.alloc(32),
-    4_096,
-  ];
+  const file = fs.openSync(path, task === "write" ? "r+" : "r");
+  const head = Buffer.alloc(10);
+  const none = Buffer.alloc(32);
+  const pageBytes = 4_096;
   const digestOf = (content: Buffer): Buffer => (content.equals(zeros) ? none : crypto.hash("sha256", content, "buffer"));
   const putPiece = (offset: number, piece: Buffer): void => {
     head.writeUInt32BE(piece.length, head.writeUIntBE(offset, 0, 6));
     for (const each of [head, piece]) put(1, each, null);
   };
   const send = (offset: number): void => {
-    const [theirs, end] = [fill(0, other.subarray(0, 32), null), Math.min(block.length, bytes - offset)];
+    const theirs = fill(0, other.subarray(0, 32), null);
+    const end = Math.min(block.length, bytes - offset);
     fill(file, block, offset);
     if (!theirs.equals(none)) return theirs.equals(digestOf(block)) ? undefined : putPiece(offset, block.subarray(0, end));
     if (block.equals(zeros)) return;
     // The copy has zeros here, so pages of zeros stay holes.
-    for (let [start, at] = [0, 0]; start < end; at += pageBytes) {
+    for (let start = 0, at = 0; start < end; at += pageBytes) {
       if (at < end && block.compare(zeros, 0, pageBytes, at, at + pageBytes) !== 0) continue;
       if (at > start) putPiece(offset + start, block.subarray(start, Math.min(at, end)));
       start = at + pageBytes;
@@ -183,7 +190,8 @@ export function diskCopier(
 
 /** Prints the disk's checksum. */
 export function diskDigester({ path, bytes }: DiskTask, { fs, crypto, block, zeros, fill, eachBlock }: BlockTools): void {
-  const [file, total] = [fs.openSync(path, "r"), crypto.createHash("sha256")];
+  const file = fs.openSync(path, "r");
+  const total = crypto.createHash("sha256");
   eachBlock(bytes, (offset) => void (fill(file, block, offset).equals(zeros) || total.update(`${offset} `).update(block)));
   fs.writeSync(1, total.digest("hex"));
 }
@@ -193,9 +201,12 @@ export function mirrorDigester(
   task: { readonly path: string; readonly copy: string; readonly blocks: readonly Block[] },
   { fs, crypto, block, other, zeros, fill, put }: BlockTools,
 ): void {
-  const [file, copy, parent] = [fs.openSync(task.path, "r"), fs.openSync(task.copy, "r"), process.ppid];
+  const file = fs.openSync(task.path, "r");
+  const copy = fs.openSync(task.copy, "r");
+  const parent = process.ppid;
   const digestOf = (content: Buffer): string => (content.equals(zeros) ? "" : crypto.hash("sha256", content, "base64"));
-  const [own, theirs] = [new Array<string>(), new Array<string>()];
+  const own = new Array<string>();
+  const theirs = new Array<string>();
   for (const { offset } of task.blocks) {
     if (process.ppid !== parent) process.exit(1);
     const isEqual = fill(file, block, offset).equals(fill(copy, other, offset));

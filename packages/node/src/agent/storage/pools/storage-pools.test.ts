@@ -8,7 +8,8 @@ const order = (sizeBytes: number): VolumeOrder => ({ driver: "zfs", wanted: "kep
 const tank: Pool = { name: "tank", totalBytes: 1_000, freeBytes: 600, reserveBytes: 100, usedBy: new Map(), lostSnapshots: [] };
 
 function watch(volumes: Record<string, VolumeOrder>) {
-  let [now, measure] = [0, () => Promise.resolve(tank)];
+  let now = 0;
+  let measure = () => Promise.resolve(tank);
   const onChange = vi.fn<() => void>();
   const pools = new StoragePools({
     node: "a1",
@@ -19,7 +20,8 @@ function watch(volumes: Record<string, VolumeOrder>) {
     onChange,
   });
   const offerAfter = async (next: Partial<Pool> | typeof measure) => {
-    [now, measure] = [now + 60_000, typeof next === "function" ? next : () => Promise.resolve({ ...tank, ...next })];
+    now = now + 60_000;
+    measure = typeof next === "function" ? next : () => Promise.resolve({ ...tank, ...next });
     return (await pools.offer(["driver:zfs"], 100)).storagePools?.["zfs"]?.capacity;
   };
   return { pools, offerAfter, onChange };

@@ -40,21 +40,21 @@ const settings = { zfs: "AETHER_ZFS", lvm: "AETHER_LVM" };
 export class StoragePools {
   /** For the agent's report. */
   faults: readonly PoolFault[] = [];
-  readonly #p: PoolPorts;
+  readonly #ports: PoolPorts;
   readonly #configured = Object.entries(settings).flatMap(([key, name]) => (process.env[name] ? key : []));
   readonly #readings = new Map<string, Reading>();
   /** The sizes of the volumes' folders at locations, as `measureFolders` last found them. */
   #folderBytes = new Map<string, number>();
 
   constructor(ports: PoolPorts) {
-    this.#p = ports;
+    this.#ports = ports;
   }
 
   /** Begins to measure the pools that are in use, and forgets the others. It waits for none, since one disk may hang. */
   check(): void {
     const keys = this.#keysInUse();
     for (const [key, { freshUntil, measuring }] of this.#readings)
-      if (!keys.has(key) && measuring === undefined && freshUntil <= this.#p.clock.now()) this.#readings.delete(key);
+      if (!keys.has(key) && measuring === undefined && freshUntil <= this.#ports.clock.now()) this.#readings.delete(key);
     for (const key of keys) void this.#refresh(key);
     this.#report();
   }
@@ -69,7 +69,7 @@ export class StoragePools {
     const asked = new Set(drivers.flatMap((key) => storagePoolOf(parseStorageKey(key)) ?? []));
     if (asked.size > 0) {
       const late = Promise.withResolvers<void>();
-      const cancel = this.#p.clock.after(waitMs, late.resolve);
+      const cancel = this.#ports.clock.after(waitMs, late.resolve);
       await Promise.race([Promise.all([...asked].map((key) => this.#refresh(key))), late.promise]).finally(cancel);
     }
     const keys = [...new Set([...this.#keysInUse(), ...asked])].filter((key) => key !== "data");
@@ -84,7 +84,8 @@ export class StoragePools {
 
   get telemetry(): Pick<Telemetry, "storagePools"> {
     const pools = [...this.#keysInUse()].flatMap((key): readonly StoragePool[] => {
-      const [{ name, capacity }, pool] = [this.#supplyOf(key), this.#readings.get(key)?.pool];
+      const { name, capacity } = this.#supplyOf(key);
+      const pool = this.#readings.get(key)?.pool;
       if (key === "data") return [];
       if (pool === undefined || capacity === "unknown")
         return [{ name, totalBytes: "unknown", freeBytes: "unknown", unpromisedBytes: "unknown" }];
@@ -111,23 +112,25 @@ export class StoragePools {
   #refresh(key: string): Promise<void> {
     const reading = this.#readings.get(key) ?? { isLow: false, freshUntil: 0 };
     this.#readings.set(key, reading);
-    if (reading.freshUntil <= this.#p.clock.now()) reading.measuring ??= this.#measure(key, reading);
+    if (reading.freshUntil <= this.#ports.clock.now()) reading.measuring ??= this.#measure(key, reading);
     return reading.measuring ?? Promise.resolve();
   }
 
   async #measure(key: string, reading: Reading): Promise<void> {
     try {
-      const pool = await (await this.#p.driver(storageIn(key))).measurePool?.();
+      const pool = await (await this.#ports.driver(storageIn(key))).measurePool?.();
       if (pool !== undefined) reading.isLow = pool.freeBytes < pool.reserveBytes * (reading.isLow ? relievedAt : 1);
-      [reading.pool, reading.fault] = [pool, undefined];
+      reading.pool = pool;
+      reading.fault = undefined;
     } catch (error) {
       // A bid may name a location that this node does not have.
       if (reading.fault !== reasonOf(error) && this.#keysInUse().has(key))
-        this.#p.log.warn("not-measured", { pool: key, why: reasonOf(error) });
+        this.#ports.log.warn("not-measured", { pool: key, why: reasonOf(error) });
       [reading.pool, reading.fault] = [undefined, reasonOf(error)];
     }
     const isRoomy = reading.pool !== undefined && reading.pool.freeBytes >= 2 * reading.pool.reserveBytes;
-    [reading.freshUntil, reading.measuring] = [this.#p.clock.now() + (isRoomy ? freshMs.roomy : freshMs.tight), undefined];
+    reading.freshUntil = this.#ports.clock.now() + (isRoomy ? freshMs.roomy : freshMs.tight);
+    reading.measuring = undefined;
     this.#report();
   }
 
@@ -142,13 +145,13 @@ export class StoragePools {
     });
     if (isDeepStrictEqual(faults.slice(0, listedMax), this.faults)) return;
     this.faults = faults.slice(0, listedMax);
-    this.#p.onChange();
+    this.#ports.onChange();
   }
 
   #keysInUse = (): ReadonlySet<string> =>
     new Set([...this.#configured, ...this.#held().flatMap(([, order]) => storagePoolOf(order) ?? snapshotPoolOf(order) ?? [])]);
 
-  #held = () => [...this.#p.volumes()].filter(([, order]) => isHeldBy(order, this.#p.node));
+  #held = () => [...this.#ports.volumes()].filter(([, order]) => isHeldBy(order, this.#ports.node));
 
   #heldIn = ({ name }: Pool) =>
     this.#held().filter(([, order]) => this.#readings.get(storagePoolOf(order) ?? "")?.pool?.name === name);

@@ -16,7 +16,9 @@ export async function* readRaw(file: FileHandle, sizeBytes: number): Chunks {
 }
 
 /** Of a table's entry: where the cluster is, and the flags that it reads as zeros and that it is compressed. */
-const [offsetMask, zeroFlag, compressedFlag] = [0xff_ff_ff_ff_ff_fe_00n, 1n, 1n << 62n];
+const offsetMask = 0xff_ff_ff_ff_ff_fe_00n;
+const zeroFlag = 1n;
+const compressedFlag = 1n << 62n;
 
 /**
  * The chunks of a qcow2 image to which anything was written, zeros too (QEMU's docs/interop/qcow2). `qemu-img map` would tell them, but
@@ -24,7 +26,8 @@ const [offsetMask, zeroFlag, compressedFlag] = [0xff_ff_ff_ff_ff_fe_00n, 1n, 1n 
  */
 export async function* readQcow2(file: FileHandle, sizeBytes: number): Chunks {
   const { clusterBytes, firstTableAt } = await readQcow2Header(file);
-  const [buffer, bytesOfTable] = [Buffer.allocUnsafe(chunkBytes), (clusterBytes / 8) * clusterBytes];
+  const buffer = Buffer.allocUnsafe(chunkBytes);
+  const bytesOfTable = (clusterBytes / 8) * clusterBytes;
   for (let start = 0; start < sizeBytes; start += bytesOfTable) {
     const tableAt =
       (await readExactly(file, Buffer.alloc(8), firstTableAt + 8 * (start / bytesOfTable))).readBigUInt64BE() & offsetMask;

@@ -42,13 +42,13 @@ export async function pass(folder: string, options: PassOptions): Promise<Listin
 
 class Walk {
   readonly listing = new Map<string, Entry>();
-  readonly #o: PassOptions;
+  readonly #options: PassOptions;
   /** By inode, the first path of a file that has several. */
   readonly #linked = new Map<string, string>();
   readonly #buffer = Buffer.allocUnsafe(chunkBytes);
 
   constructor(options: PassOptions) {
-    this.#o = options;
+    this.#options = options;
   }
 
   async folder(place: Buffer, path: string): Promise<void> {
@@ -63,7 +63,7 @@ class Walk {
       };
       for (let at = 0; at < names.length; at += statsAtOnce)
         for (const { name, child, stats } of await Promise.all(names.slice(at, at + statsAtOnce).map(statChild)))
-          if (stats !== null && child !== this.#o.except)
+          if (stats !== null && child !== this.#options.except)
             await this.#child(placeOf(name), child, stats).catch(unlessReplaced(child));
     } finally {
       await handle.close();
@@ -77,7 +77,8 @@ class Walk {
     if (!stats.isFile()) return;
     // Inode numbers can exceed what a number holds exactly.
     const key = stats.nlink > 1 ? await lstat(place, { bigint: true }).then(({ dev, ino }) => `${dev} ${ino}`) : "";
-    const [target, known] = [this.#linked.get(key), this.#o.before.get(path)];
+    const target = this.#linked.get(key);
+    const known = this.#options.before.get(path);
     if (target !== undefined) return this.#add({ type: "hardlink", ...inode, target });
     const isUnchanged = known?.type === "file" && known.settled && known.stamp === inode.stamp;
     const entry = isUnchanged ? known : await this.#read(place, path);
@@ -89,12 +90,14 @@ class Walk {
   async #read(place: Buffer, path: string): Promise<FileEntry | null> {
     const handle = await open(place, flags);
     try {
-      const [now, stats] = [Date.now(), await handle.stat()];
+      const now = Date.now();
+      const stats = await handle.stat();
       if (!stats.isFile()) return null;
-      const settled = !this.#o.isPaused && now - stats.ctimeMs > settledMs;
+      const settled = !this.#options.isPaused && now - stats.ctimeMs > settledMs;
       // Flush first: a write to a mapped page that is already dirty does not change the file's times.
       if (settled) await handle.datasync();
-      const [buffer, { signal }] = [this.#buffer, this.#o];
+      const buffer = this.#buffer;
+      const { signal } = this.#options;
       let size = 0;
       async function* read(): Chunks {
         // A short read ends the loop, because only the last chunk may be smaller than the others.
@@ -105,8 +108,8 @@ class Walk {
           yield [index, buffer.subarray(0, bytesRead)];
         }
       }
-      const content = this.#o.segments?.takes(stats.size)
-        ? { chunks: [segmented], segments: await this.#o.segments.send(path, stats.size, [], read()) }
+      const content = this.#options.segments?.takes(stats.size)
+        ? { chunks: [segmented], segments: await this.#options.segments.send(path, stats.size, [], read()) }
         : { chunks: await this.#listChunks(read(), settled) };
       const inode = inodeOf(path, stats);
       // A file that has shrunk meanwhile has a new stamp. One that ends early with the same stamp points to a fault of the disk.
@@ -122,14 +125,14 @@ class Walk {
     const digests: string[] = [];
     for await (const [, bytes] of chunks) {
       const digest = digestOfChunk(bytes);
-      if (digest !== hole) await this.#o.onChunk(digest, bytes, settled);
+      if (digest !== hole) await this.#options.onChunk(digest, bytes, settled);
       digests.push(digest);
     }
     return digests;
   }
 
   #add(entry: Entry): void {
-    this.#o.signal.throwIfAborted();
+    this.#options.signal.throwIfAborted();
     if (this.listing.size >= entriesMax) throw new Error(`a replicated volume has at most ${entriesMax} files and folders`);
     if (entry.path.length > pathBytesMax) throw new Error(`a path has more than ${pathBytesMax} bytes: ${shown(entry.path)}`);
     this.listing.set(entry.path, entry);

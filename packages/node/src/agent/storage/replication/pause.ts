@@ -38,7 +38,8 @@ function findGroups({ pid }: Writer): readonly number[] {
     namesIn("/proc", /^\d+$/).flatMap((name) => processOf(Number(name)) ?? []),
     ({ parent }) => parent,
   );
-  const [family, groups] = [new Set([pid]), new Set([pid])];
+  const family = new Set([pid]);
+  const groups = new Set([pid]);
   // The loop also visits what it adds to the set, and so walks the whole tree.
   for (const parent of family)
     for (const child of children.get(parent) ?? [])
@@ -66,7 +67,8 @@ export function whilePaused<T>(writer: Writer, maxMs: number, work: Work<T>): Pr
 async function pause<T>(writer: Writer, maxMs: number, work: Work<T>): Promise<T> {
   const tooLong = new Error(`what the instance keeps changing cannot be read in a pause of ${maxMs / 1_000}s; raise max_pause`);
   if (maxMs === 0) throw tooLong;
-  const [freezer, pauseEnded] = [freezerOf(writer), new AbortController()];
+  const freezer = freezerOf(writer);
+  const pauseEnded = new AbortController();
   const words = [
     "-c",
     script,

@@ -8,7 +8,8 @@ import { SegmentReceiver } from "./segment-store.ts";
 import { drawSample, ReplicaStore } from "./store.ts";
 
 export async function receiveFiles(records: Records, place: string): Promise<void> {
-  const [store, sample] = [new ReplicaStore(place), drawSample()];
+  const store = new ReplicaStore(place);
+  const sample = drawSample();
   // A listing that is missing or damaged only makes the primary read everything.
   const segments = new SegmentReceiver(store, await store.listing().catch(() => new Map()), sample);
   await records.writeListing(await segments.inspect());

@@ -40,7 +40,8 @@ export class Records {
 
   async read(...expected: readonly RecordType[]): Promise<{ readonly type: RecordType; readonly content: Buffer }> {
     const head = await this.#take(headBytes);
-    const [type, bytes] = [types[head.readUInt8()], head.readUInt32BE(1)];
+    const type = types[head.readUInt8()];
+    const bytes = head.readUInt32BE(1);
     if (type === undefined || !expected.includes(type) || bytes > recordBytesMax)
       throw new Error("the other node has sent a record that is unknown, out of order or too large");
     return { type, content: await this.#take(bytes) };

@@ -58,13 +58,13 @@ const pollMs = 2_000;
 const leftoversMax = 8;
 
 export class Replicator {
-  readonly #o: ReplicatorOptions;
+  readonly #options: ReplicatorOptions;
   readonly #parts = new Map<string, Part>();
   readonly #steps = new Map<string, Promise<unknown>>();
   readonly #timer = setInterval(() => this.#recheckLeftovers(), pollMs).unref();
 
   constructor(options: ReplicatorOptions) {
-    this.#o = options;
+    this.#options = options;
   }
 
   obey(orders: ReadonlyMap<string, VolumeOrder>): void {
@@ -75,7 +75,7 @@ export class Replicator {
     }
     for (const [id, order] of orders) {
       const { wanted, index, holders, ...storage } = order;
-      if (wanted !== "kept" || holders === undefined || !needsReplicator(order, this.#o.node)) continue;
+      if (wanted !== "kept" || holders === undefined || !needsReplicator(order, this.#options.node)) continue;
       const known = this.#parts.get(id);
       const part = Object.assign(known ?? { index, storage, over: new AbortController() }, { holders });
       this.#parts.set(id, part);
@@ -103,7 +103,7 @@ export class Replicator {
     if (
       part?.index !== index ||
       part.holders.promoting ||
-      part.holders[t === "volume-send" ? "primary" : "replica"] !== this.#o.node
+      part.holders[t === "volume-send" ? "primary" : "replica"] !== this.#options.node
     )
       throw new Error("its view gives it no such part in this copy");
     part.copy?.abort(new Error("another copy has begun"));
@@ -145,9 +145,9 @@ export class Replicator {
       const report = part.over.signal.aborted ? undefined : await this.#arrange(id, part);
       if (report === undefined || isDeepStrictEqual(report, part.report)) return;
       part.report = report;
-      this.#o.onChange();
+      this.#options.onChange();
     }).catch((error: unknown) => {
-      if (part.fault !== reasonOf(error)) this.#o.log.warn("volume-stuck", { volume: id, why: reasonOf(error) });
+      if (part.fault !== reasonOf(error)) this.#options.log.warn("volume-stuck", { volume: id, why: reasonOf(error) });
       part.fault = reasonOf(error);
     });
   }
@@ -160,8 +160,10 @@ export class Replicator {
    * when the view names it primary and the data is in place; a former replica only when the leader calls it superseded.
    */
   async #arrange(id: string, { index, storage, holders, over, report }: Part): Promise<HolderReport | undefined> {
-    const { node, dataDir } = this.#o;
-    const [mirror, isReplica, { promoted }] = [await this.#mirrorOf(id, storage), holders.replica === node, holders];
+    const { node, dataDir } = this.#options;
+    const mirror = await this.#mirrorOf(id, storage);
+    const isReplica = holders.replica === node;
+    const { promoted } = holders;
     let unpacked = report?.unpacked;
     const isBeingPromoted = isReplica && holders.promoting;
     // End any pause that an earlier copy has left on the tasks.
@@ -190,7 +192,7 @@ export class Replicator {
   }
 
   async #mirrorOf(id: string, storage: Storage): Promise<Mirror> {
-    const { disks, place } = await locateVolume({ runtimes: this.#o, dataDir: this.#o.dataDir }, id, storage);
+    const { disks, place } = await locateVolume({ runtimes: this.#options, dataDir: this.#options.dataDir }, id, storage);
     if (disks instanceof ZfsDriver) return new ZfsMirror(place, id, disks);
     if (storage.driver === "drbd") return lvmLeftovers(place, id, disks as DrbdDriver);
     if (disks instanceof LvmDriver) return lvmMirror(place, id, disks);
@@ -202,18 +204,18 @@ export class Replicator {
    * the primary's live data, and not this node's to set aside.
    */
   async #otherWriter(mirror: Mirror): Promise<string | undefined> {
-    return (await notesOf(mirror).values("node")).find((node) => node !== this.#o.node);
+    return (await notesOf(mirror).values("node")).find((node) => node !== this.#options.node);
   }
 
   #writers(id: string) {
-    return this.#o.tasks().flatMap((task) => (volumeIdsOf(task).includes(id) ? this.#o.launcher.locate(task) : []));
+    return this.#options.tasks().flatMap((task) => (volumeIdsOf(task).includes(id) ? this.#options.launcher.locate(task) : []));
   }
 
   /** The spec has no other volume, but a machine that has not been updated yet may. */
   #machineOf(id: string): MachineDisk | undefined {
-    const task = this.#o
+    const task = this.#options
       .tasks()
-      .find((each) => volumeIdsOf(each).includes(id) && this.#o.launcher.locate(each).pid !== undefined);
+      .find((each) => volumeIdsOf(each).includes(id) && this.#options.launcher.locate(each).pid !== undefined);
     if (task?.template.vm?.engine !== "qemu") return undefined;
     const entry = task.template.volumes.find((each) => volumeIdOf(task.workload, task.slot, each) === id);
     return { runFolder: runPath(task), drive: driveOf(task, entry?.name) };

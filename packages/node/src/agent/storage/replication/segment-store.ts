@@ -60,7 +60,9 @@ export class SegmentReceiver {
 
   /** `sample` is as for {@link ChunkStore.inventory}. */
   constructor(store: ChunkStore, committed: Listing, sample: string) {
-    [this.#store, this.#committed, this.#sample] = [store, committed, sample];
+    this.#store = store;
+    this.#committed = committed;
+    this.#sample = sample;
   }
 
   /** The committed listing, in which a damaged large file has no stamp, so that the primary reads it again. */
@@ -81,9 +83,11 @@ export class SegmentReceiver {
   async receive(records: Records, request: Buffer): Promise<void> {
     const { path, at, base } = JSON.parse(request.toString()) as SegmentRequest;
     if (!Number.isSafeInteger(at) || at < 0) throw new Error("the other node has named no segment");
-    const [segment, known] = [segmentOf(this.#store, path, at), fileIn(this.#committed, path)];
+    const segment = segmentOf(this.#store, path, at);
+    const known = fileIn(this.#committed, path);
     await this.#adopt(segment, known?.chunks.slice(at * segmentation.chunks, (at + 1) * segmentation.chunks) ?? []);
-    const [list, held] = [await readList(segment, base), await segment.inventory(this.#sample)];
+    const list = await readList(segment, base);
+    const held = await segment.inventory(this.#sample);
     if (list === null) throw new Error("a list of the replica is damaged; the copy is tried again");
     await records.write("have", JSON.stringify({ list, held } satisfies SegmentAnswer));
     let record = await records.read("chunk", "list");

@@ -44,7 +44,8 @@ export class SegmentSender {
       await this.#records.write("list", text);
     };
     for await (const [index, bytes] of chunks) {
-      const [at, digest] = [Math.floor(index / segmentation.chunks), digestOfChunk(bytes)];
+      const at = Math.floor(index / segmentation.chunks);
+      const digest = digestOfChunk(bytes);
       if (open?.at !== at) await close();
       if (open === undefined && digest === hole && segments[at] === hole) continue;
       open ??= await this.#open({ path, at, base: segments[at] ?? hole });

@@ -43,7 +43,8 @@ export interface DiskVolume {
 
 export async function sendDisk(records: Records, disk: DiskVolume, source: Source, signal: AbortSignal) {
   const { listing, held } = await inventory(records);
-  const [copy, machine] = [new DiskCopy(records, disk, listing, held, signal), source.machine?.()];
+  const copy = new DiskCopy(records, disk, listing, held, signal);
+  const machine = source.machine?.();
   await (machine === undefined ? copy.readStopped(source) : copy.readRunning(machine));
   return copy.commit();
 }
@@ -66,14 +67,19 @@ class DiskCopy {
   #afterMs = 0;
 
   constructor(records: Records, disk: DiskVolume, before: Listing, held: Set<string>, signal: AbortSignal) {
-    [this.#records, this.#disk, this.#before, this.#held, this.#signal] = [records, disk, before, held, signal];
+    this.#records = records;
+    this.#disk = disk;
+    this.#before = before;
+    this.#held = held;
+    this.#signal = signal;
     this.#sender = new SegmentSender(records, held);
     this.#others = disk.hasFiles ? before : new Map([["/", { type: "folder", ...inodeOf("/", 0o700, "") }]]);
   }
 
   async readRunning(machine: MachineDisk): Promise<void> {
     await endDiskCopy(machine.runFolder);
-    const [tracked, known] = [new TrackedDisk(machine, chunkBytes), this.#before.get(this.#disk.path)];
+    const tracked = new TrackedDisk(machine, chunkBytes);
+    const known = this.#before.get(this.#disk.path);
     let state = await tracked.inspect();
     const { sizeBytes, changedBytes } = state;
     const isAlike = known?.type === "file" && known.size === sizeBytes && "segments" in known === this.#sender.takes(sizeBytes);
@@ -104,7 +110,8 @@ class DiskCopy {
 
   /** The replica expects a draft before the listing that it commits. */
   async commit() {
-    const [{ path }, size] = [this.#disk, this.#sizeBytes];
+    const { path } = this.#disk;
+    const size = this.#sizeBytes;
     const content = this.#segments === undefined ? { chunks: this.#chunks } : { chunks: [segmented], segments: this.#segments };
     const entry: Entry = { type: "file", ...inodeOf(path, 0o600, this.#tag), size, ...content, settled: false };
     const listing = new Map(this.#others).set(path, entry);

@@ -68,7 +68,8 @@ export async function sendFiles(records: Records, folder: string, { maxPauseMs, 
 
 /** Reads what the replica has: the digests of its chunks, and its listing without the files of which it lacks a chunk. */
 export async function inventory(records: Records): Promise<{ listing: Listing; held: Set<string> }> {
-  const [listing, held] = [new Map<string, Entry>(), new Set<string>()];
+  const listing = new Map<string, Entry>();
+  const held = new Set<string>();
   for (;;) {
     const { type, content } = await records.read("entry", "have", "done");
     if (type === "done") break;

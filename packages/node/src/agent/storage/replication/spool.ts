@@ -16,7 +16,8 @@ export class Spool {
   }
 
   private constructor(folder: string, file: FileHandle) {
-    [this.#folder, this.#file] = [folder, file];
+    this.#folder = folder;
+    this.#file = file;
   }
 
   /** False when the disk has no room for it. */

@@ -86,7 +86,9 @@ export class ReplicaStore extends ChunkStore {
   }
 
   async listing(): Promise<Listing> {
-    const [listing, sum, file] = [new Map<string, Entry>(), createHash("sha256"), await open(join(this.path, "listing"))];
+    const listing = new Map<string, Entry>();
+    const sum = createHash("sha256");
+    const file = await open(join(this.path, "listing"));
     try {
       for await (const line of file.readLines()) {
         if (line.startsWith("{")) addEntry(listing, line);

@@ -33,7 +33,8 @@ export async function moveAway(place: string): Promise<void> {
  */
 export async function unpack(place: string, index: number, signal: AbortSignal): Promise<void> {
   const store = new ReplicaStore(place);
-  const [tree, done] = [join(store.path, "tree"), join(store.path, `promoted-${index}`)];
+  const tree = join(store.path, "tree");
+  const done = join(store.path, `promoted-${index}`);
   if (existsSync(done) && existsSync(place)) return;
   const entries = [...(await store.listing()).values()];
   const inTree = (path: string): Buffer => Buffer.concat([Buffer.from(tree), bytesOf(path)]);

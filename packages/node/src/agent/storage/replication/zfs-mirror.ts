@@ -44,7 +44,8 @@ export class ZfsMirror implements Mirror {
   hasData = (): Promise<boolean> => this.#exists();
 
   async send(records: Records, _source: Source, signal: AbortSignal) {
-    const [dataset, guid] = [this.#datasetOf(), (await records.read("have")).content.toString()];
+    const dataset = this.#datasetOf();
+    const guid = (await records.read("have")).content.toString();
     const base = (await this.#sentPoints()).find((each) => each.guid === guid)?.name;
     await this.#forgetAllBut(base);
     const snapshot = `${dataset}@${prefix}${timeText()}`;
@@ -95,7 +96,8 @@ export class ZfsMirror implements Mirror {
     const isFull = (await records.read("draft")).content.toString() === "full";
     if (isFull && (await this.#exists("replica"))) await this.#expectRoomForTwo();
     // Read enough of the stream to tell whether it holds a zvol.
-    let [head, next] = [Buffer.alloc(0), await records.read("chunk", "done")];
+    let head = Buffer.alloc(0);
+    let next = await records.read("chunk", "done");
     for (; next.type === "chunk" && head.length < typeAt + 4; next = await records.read("chunk", "done"))
       head = Buffer.concat([head, next.content]);
     async function* chunks(): AsyncIterable<Buffer> {
@@ -122,7 +124,8 @@ export class ZfsMirror implements Mirror {
 
   /** Renames the replica to the volume. The file `promoted-INDEX` marks that the dataset is still only the copy: see `setAside`. */
   async promote(index: number): Promise<void> {
-    const [folder, replica] = [replicaFolder(this.place), this.#datasetOf("replica")];
+    const folder = replicaFolder(this.place);
+    const replica = this.#datasetOf("replica");
     if (existsSync(join(folder, `promoted-${index}`)) && (await this.hasData())) return;
     await this.setAside();
     await this.#adoptIncoming();

@@ -14,8 +14,11 @@ import { execInVolume } from "./exec.ts";
 
 const isRoot = process.getuid?.() === 0;
 const canMount = spawnSync("unshare", ["--mount", ...(isRoot ? [] : ["--map-root-user"]), "true"]).status === 0;
-const [dataDir, id] = [mkdtempSync(join(tmpdir(), "aether-at-rest-")), "db.0.data"];
-const [volume, outside, source] = [volumeFolder(dataDir, id), join(dataDir, "outside"), join(dataDir, "source")];
+const dataDir = mkdtempSync(join(tmpdir(), "aether-at-rest-"));
+const id = "db.0.data";
+const volume = volumeFolder(dataDir, id);
+const outside = join(dataDir, "outside");
+const source = join(dataDir, "source");
 for (const folder of [volume, outside, source]) mkdirSync(folder, { recursive: true });
 for (const file of [join(volume, "rows"), join(outside, "key"), join(source, "item"), join(source, "complete")])
   writeFileSync(file, "content");
@@ -56,7 +59,9 @@ it.skipIf(!canMount)("an upload fails when a migration begins its last pass, and
   const begin = (writes: boolean) => node.work.execInVolume({ id, writes, kind: "container" }, ["cat"]);
   const enter = (phase: string) =>
     node.show({ "volume-migration/0000aaaa": { phase, mode: "cold", roles: [], volumes: [{ id }] } });
-  const [early, late, download] = [await begin(true), await begin(true), await begin(false)];
+  const early = await begin(true);
+  const late = await begin(true);
+  const download = await begin(false);
   enter("copying");
   early.stdin.end();
   expect(await early.exited).toBe(0);

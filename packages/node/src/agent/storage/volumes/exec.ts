@@ -35,7 +35,8 @@ export async function execInVolume(
   if (!(await disks.has(id))) throw new Error(`the data of volume ${id} is missing`);
   const disk = await (writes ? disks.attach(id, order.sizeBytes, "folder") : disks.attachReader(id));
   if (disk.type === "device") throw new Error(`the volume ${id} is a virtual machine's disk, which only that machine can read`);
-  const [isRoot, environment] = [process.getuid?.() === 0, { PATH: systemPath }];
+  const isRoot = process.getuid?.() === 0;
+  const environment = { PATH: systemPath };
   // No confinement without root: such a workload can reach all of the agent's files anyway, and its node may allow no namespaces.
   if (!isRoot && kind === "process") return execute({ command, environment, cwd: disk.path });
   const { uid = 0, gid = 0 } = (kind === "process" ? await resolveAccount(user) : undefined) ?? {};

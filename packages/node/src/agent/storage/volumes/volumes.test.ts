@@ -67,7 +67,8 @@ it("a node that is no longer the primary starts nothing with its stale data", as
 
 it("a migration's copy on shared storage takes a writer on any node once it is sealed and bound, and not before", async () => {
   const { root, start } = setUp("shared");
-  const [notes, bound] = [join(root, "web.0.data@migration-shared"), { "volume/web.0.data": { used: true, driver: "shared" } }];
+  const notes = join(root, "web.0.data@migration-shared");
+  const bound = { "volume/web.0.data": { used: true, driver: "shared" } };
   for (const folder of [notes, join(root, "web.0.data")]) mkdirSync(folder);
   writeFileSync(join(notes, "filling=0000aaaa"), "");
   await expect(start(1, 1, bound)).rejects.toThrow("unfinished copy");
@@ -165,7 +166,8 @@ it("a plugged disk is claimed with the epoch of its order, which a machine that 
 
 it("a new standalone volume neither uses nor deletes what had its name before", async () => {
   const { root, node } = setUp("shared");
-  const [sources, entry] = [node({ things: { "volume/home": { used: false } } }), { driver: "shared", volume: "home" } as const];
+  const sources = node({ things: { "volume/home": { used: false } } });
+  const entry = { driver: "shared", volume: "home" } as const;
   mkdirSync(join(root, "home"));
   const assignment = assignmentOf({ volumes: [{ ...entry, name: "data", path: "d", sizeBytes: 1 }] });
   await expect(attachVolumes(sources, assignment)).rejects.toThrow("of another owner has left its data");

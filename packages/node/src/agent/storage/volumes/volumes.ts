@@ -99,11 +99,14 @@ export async function locateVolume(
 }
 
 async function attachWriter(sources: VolumeSources, assignment: Assignment, entry: Entry): Promise<AttachedDisk> {
-  const [{ workload, slot, template }, epoch] = [assignment, writerEpoch(assignment, entry)];
+  const { workload, slot, template } = assignment;
+  const epoch = writerEpoch(assignment, entry);
   const id = volumeIdOf(workload, slot, entry);
   const { disks, place, files } = await locateVolume(sources, id, entry);
   const order = volumesInView.get(sources.view(), id);
-  const [hasData, notes, { tenant }] = [await disks.has(id), new DataNotes({ place, files }), assignment];
+  const hasData = await disks.has(id);
+  const notes = new DataNotes({ place, files });
+  const { tenant } = assignment;
   if (order?.used === true && !hasData) throw new Error(`the data of volume ${id} is missing`);
   // After a recovery a placement from before a promotion can come back.
   if ((order?.holders?.primary ?? sources.node) !== sources.node)
@@ -160,7 +163,8 @@ async function attachIncoming(sources: VolumeSources, assignment: NodeAssignment
   const { workload, slot, tenant, incoming: { migration } = { migration: "" } } = assignment;
   const id = volumeIdOf(workload, slot, entry);
   const { disks, place, files } = await locateVolume(sources, id, entry);
-  const [hasData, notes] = [await disks.has(id), new DataNotes({ place, files })];
+  const hasData = await disks.has(id);
+  const notes = new DataNotes({ place, files });
   if (isShared(entry.driver)) {
     if (!hasData) throw new Error(`the data of volume ${id} is missing`);
     await refuseForeignData(notes, id, tenant, false);
@@ -182,7 +186,8 @@ async function attachIncoming(sources: VolumeSources, assignment: NodeAssignment
 
 /** It claims no epoch, and changes nothing. */
 async function attachReader(sources: VolumeSources, { workload, slot }: Assignment, entry: Entry): Promise<AttachedDisk> {
-  const [id, disks] = [volumeIdOf(workload, slot, entry), await sources.runtimes.driver(entry)];
+  const id = volumeIdOf(workload, slot, entry);
+  const disks = await sources.runtimes.driver(entry);
   if (!(await disks.has(id))) throw new Error(`the data of volume ${id} is missing`);
   const disk = await disks.attachReader(id);
   if (disk.type === "device") throw new Error(`the volume ${id} is a virtual machine's disk, which only that machine can read`);

@@ -6,7 +6,8 @@ import { ArtifactCache } from "./cache.ts";
 import { ArtifactFolder, NoRoom } from "./folder.ts";
 
 const digestOf = (digit: string): string => `sha256:${digit.repeat(64)}`;
-const [used, unused] = [digestOf("a"), digestOf("b")];
+const used = digestOf("a");
+const unused = digestOf("b");
 
 function setUp() {
   const dir = mkdtempSync(join(tmpdir(), "aether-artifacts-"));

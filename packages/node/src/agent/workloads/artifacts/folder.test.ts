@@ -13,7 +13,9 @@ const digest = `sha256:${hash("sha256", content)}`;
 const { signal } = new AbortController();
 
 function setUp() {
-  const [dir, clock, asked] = [mkdtempSync(join(tmpdir(), "aether-artifacts-")), { now: 0 }, [] as string[]];
+  const dir = mkdtempSync(join(tmpdir(), "aether-artifacts-"));
+  const clock = { now: 0 };
+  const asked: string[] = [];
   onTestFinished(() => rmSync(dir, { recursive: true }));
   const source = (name: string, bytes: Uint8Array): ArtifactSource => ({
     name,

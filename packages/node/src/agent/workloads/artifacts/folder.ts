@@ -219,7 +219,8 @@ export async function* inParts(pieces: AsyncIterable<Uint8Array>): AsyncGenerato
   for await (let piece of pieces) {
     while (filled + piece.length >= partBytes) {
       buffer.set(piece.subarray(0, partBytes - filled), filled);
-      [piece, filled] = [piece.subarray(partBytes - filled), 0];
+      piece = piece.subarray(partBytes - filled);
+      filled = 0;
       yield buffer;
     }
     buffer.set(piece, filled);

@@ -75,7 +75,8 @@ export class Meter {
         () => unknown,
       ),
     };
-    [this.#previous, this.#latest] = [this.#latest, now];
+    this.#previous = this.#latest;
+    this.#latest = now;
   }
 
   /** The size of a volume in the data folder, as `measureFolders` last found it. */

@@ -27,14 +27,14 @@ const labels = { tenants: "allow-unconfined-tenants", member: openLabel } as con
 const foldersOfMember = ["/proc", "/dev", "/etc/aether"];
 
 export class Risks {
-  readonly #p: RiskPorts;
+  readonly #ports: RiskPorts;
 
-  constructor(p: RiskPorts) {
-    this.#p = p;
+  constructor(ports: RiskPorts) {
+    this.#ports = ports;
   }
 
   get allowsUnconfined(): boolean {
-    return this.#p.labels()[labels.tenants] === "yes";
+    return this.#ports.labels()[labels.tenants] === "yes";
   }
 
   /** The lacks of a bid, from those that the probes have found. Labels count at once, so nothing here is remembered. */
@@ -62,11 +62,12 @@ export class Risks {
 
   /** How meeting this need could give a workload the secrets of the member on this machine, as the subject of a sentence; or null. */
   async #wayToMember(need: string): Promise<string | null> {
-    const [{ memberFolder }, [, kind, what = ""]] = [this.#p, /^(user|folder|driver|device|capability):(.*)$/s.exec(need) ?? []];
-    if (memberFolder === undefined || kind === undefined || isOpenLabel(this.#p.labels())) return null;
+    const { memberFolder } = this.#ports;
+    const [, kind, what = ""] = /^(user|folder|driver|device|capability):(.*)$/s.exec(need) ?? [];
+    if (memberFolder === undefined || kind === undefined || isOpenLabel(this.#ports.labels())) return null;
     // No list of harmless ones could be complete: a device may be a link to a disk, and kernels add to what a capability allows.
     if (kind === "device" || kind === "capability") return `the ${kind} ${what}`;
-    if (trustInView(this.#p.things?.() ?? {}).policy !== null && isHostNeed(need))
+    if (trustInView(this.#ports.things?.() ?? {}).policy !== null && isHostNeed(need))
       return `with signers, any ${kind === "user" ? "named user" : kind === "folder" ? "mount" : "volume with a location"}`;
     if (kind === "driver") return null;
     if (kind === "folder") {
@@ -80,7 +81,7 @@ export class Risks {
   }
 
   #refusal(why: string, label: string): string {
-    return `${why}; to accept that: aether node label ${this.#p.node} ${label}=yes`;
+    return `${why}; to accept that: aether node label ${this.#ports.node} ${label}=yes`;
   }
 }
 

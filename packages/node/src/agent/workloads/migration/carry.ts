@@ -27,8 +27,10 @@ export function joinSockets(one: Duplex, other: Duplex): void {
  * afterwards. TLS gives 16 KiB at a time, so all pieces of one turn of the event loop go out in one write.
  */
 export function carry(from: Readable, to: Writable, { batchBytes = batchBytesMax, onBatch }: Pacing = {}): void {
-  let [filling, writing] = [Buffer.allocUnsafeSlow(2 * batchBytes), Buffer.allocUnsafeSlow(2 * batchBytes)];
-  let [filled, isBusy] = [0, false];
+  let filling = Buffer.allocUnsafeSlow(2 * batchBytes);
+  let writing = Buffer.allocUnsafeSlow(2 * batchBytes);
+  let filled = 0;
+  let isBusy = false;
   const flush = (): void => {
     const batch = filling.subarray(0, filled);
     [filling, writing, filled, isBusy] = [writing, filling, 0, filled > 0];

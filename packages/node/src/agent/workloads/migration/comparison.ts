@@ -36,7 +36,8 @@ export async function compareAll(
   digest: DigestBlocks,
   onBatch?: (doneBytes: number, unequal: readonly Block[]) => void,
 ): Promise<Comparison> {
-  const [checksum, unequal] = [createHash("sha256"), new Array<Block>()];
+  const checksum = createHash("sha256");
+  const unequal = new Array<Block>();
   let doneBytes = 0;
   for (const { id: drive, bytes: diskBytes } of disks)
     for (let start = 0; start < diskBytes; start += batchBlocks * blockBytes) {

@@ -7,7 +7,9 @@ import { NbdReader, nbdSocket } from "./nbd.ts";
 
 /** The node's QEMU exports the drives. */
 export function exchangeDigests(control: Control, runFolder: string, signal: AbortSignal): DigestBlocks {
-  const [readers, buffer, zeros] = [new Map<string, NbdReader>(), Buffer.alloc(blockBytes), Buffer.alloc(blockBytes)];
+  const readers = new Map<string, NbdReader>();
+  const buffer = Buffer.alloc(blockBytes);
+  const zeros = Buffer.alloc(blockBytes);
   return async (blocks) => {
     const own: string[] = [];
     for (const { drive, offset, bytes } of blocks) {

@@ -18,21 +18,21 @@ import { sendMachine } from "./send.ts";
 it.skipIf(!has(qemu) || !has("qemu-nbd"))(
   "a verified migration lets go of a write that its target does not answer",
   async () => {
-    const [cwd, attempt] = [mkdtempSync(join(tmpdir(), "aether-held-")), new AbortController()];
+    const cwd = mkdtempSync(join(tmpdir(), "aether-held-"));
+    const attempt = new AbortController();
     for (const name of ["from", "to", seedFile]) writeFileSync(join(cwd, name), Buffer.alloc(name === seedFile ? 0 : MiB, 1));
     const monitors = ["qmp", "guest"].flatMap((name) => ["-qmp", `unix:${name},server=on,wait=off`]);
     const words = ["-machine", "none", "-display", "none", ...monitors, "-drive", "if=none,id=root,format=raw,file=from"];
-    const [source, target] = [
-      spawn(qemu, words, { cwd }),
-      spawn("qemu-nbd", ["-fraw", "-xroot", "-k", join(cwd, "nbd"), "to"], { cwd }),
-    ];
+    const source = spawn(qemu, words, { cwd });
+    const target = spawn("qemu-nbd", ["-fraw", "-xroot", "-k", join(cwd, "nbd"), "to"], { cwd });
     onTestFinished(() => {
       attempt.abort();
       for (const child of [source, target]) child.kill("SIGKILL");
       rmSync(cwd, { recursive: true, force: true });
     });
     const open = (name: string) => vi.waitFor(() => Monitor.open(cwd, name, AbortSignal.timeout(140_000)), 60_000);
-    const [monitor, guest] = [await open("qmp"), await open("guest")];
+    const monitor = await open("qmp");
+    const guest = await open("guest");
     const dialDisk = async () => {
       const socket = connect({ path: join(cwd, "nbd"), signal: attempt.signal }).on("error", () => undefined);
       return once(socket, "connect").then(() => socket);
@@ -43,7 +43,8 @@ it.skipIf(!has(qemu) || !has("qemu-nbd"))(
       await guest.ask("human-monitor-command", { "command-line": 'qemu-io root "aio_write 0 64k"' });
       return Duplex.from({ readable: new PassThrough(), writable: new PassThrough() });
     };
-    const [echo, ignore] = [new PassThrough(), () => undefined];
+    const echo = new PassThrough();
+    const ignore = () => undefined;
     const control = new Control(echo, "a2");
     control.send({ t: "ready", drives: ["root"] });
     const sending = sendMachine({

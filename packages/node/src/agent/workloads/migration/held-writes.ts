@@ -12,7 +12,8 @@ interface Mirror {
 /** Linux gives a SATA or SCSI command 30 s. */
 const heldMsMax = 10_000;
 const pollMs = 500;
-const [bufferBytesMin, bufferBytesMax] = [64 * 1024, 16 * 2 ** 20];
+const bufferBytesMin = 64 * 1024;
+const bufferBytesMax = 16 * 2 ** 20;
 
 /** A mirror with a cap sends a buffer, and then rests for as long as that may take. A second's worth keeps the rest from looking like a stall. */
 export const blockingOptions = (bytesPerSecond: number) => ({
@@ -28,7 +29,9 @@ export async function whileWritesFlow(monitor: Monitor, peer: string, work: () =
   const stalled = Promise.withResolvers<never>();
   /** For each mirror that has work: its offset, and the poll since which it has had that. */
   let waiting = new Map<string, { readonly offset: number; readonly since: number }>();
-  let [polls, answered, isAsking] = [0, 0, false];
+  let polls = 0;
+  let answered = 0;
+  let isAsking = false;
   const note = (mirrors: readonly Mirror[]): void => {
     const busy = mirrors.filter(({ status, len, offset }) => status !== "concluded" && offset < len);
     waiting = new Map(
@@ -37,7 +40,8 @@ export async function whileWritesFlow(monitor: Monitor, peer: string, work: () =
         return [device, before?.offset === offset ? before : { offset, since: polls }];
       }),
     );
-    [answered, isAsking] = [polls, false];
+    answered = polls;
+    isAsking = false;
   };
   const timer = setInterval(() => {
     const since = Math.min(answered, ...Array.from(waiting.values(), (each) => each.since));

@@ -19,7 +19,7 @@ export interface LazyPorts extends NodePorts {
 }
 
 export class LazyMigrations {
-  readonly #p: LazyPorts;
+  readonly #ports: LazyPorts;
   readonly #obeyAgain: (orders: Orders) => void;
   readonly #abandoned = new Set<string>();
   #orders: Orders | undefined;
@@ -29,7 +29,7 @@ export class LazyMigrations {
 
   /** `obeyAgain` is called when the same orders mean something new for the tasks. */
   constructor(ports: LazyPorts, obeyAgain: (orders: Orders) => void) {
-    this.#p = ports;
+    this.#ports = ports;
     this.#obeyAgain = obeyAgain;
   }
 
@@ -38,7 +38,7 @@ export class LazyMigrations {
     const { view } = (this.#orders = orders);
     if (this.#adjusted?.of !== view) {
       const hasMigrations = migrationsOf(view).size > 0;
-      this.#adjusted = { of: view, view: withMigratingPlacements(view, this.#p.node, this.#abandoned), hasMigrations };
+      this.#adjusted = { of: view, view: withMigratingPlacements(view, this.#ports.node, this.#abandoned), hasMigrations };
     }
     return this.#adjusted.view;
   }
@@ -47,22 +47,22 @@ export class LazyMigrations {
     if (this.#orders === undefined) return;
     this.#migrations?.obey(this.#orders);
     if (this.#loading !== undefined || (this.#orders.view.level ?? 0) < 6) return;
-    if (this.#adjusted?.hasMigrations === true || this.#p.tasks().some(({ template }) => template.vm?.engine === "qemu"))
+    if (this.#adjusted?.hasMigrations === true || this.#ports.tasks().some(({ template }) => template.vm?.engine === "qemu"))
       this.#loading = this.#load();
   }
 
   /** Adds receipts and machines' records. A machine on its way here counts as its migration: as a placement it would be a stray. */
   addTo(seen: Observed): Observed {
     if (this.#orders === undefined || this.#loading === undefined) return seen;
-    const [{ view }, states, renamed] = [this.#orders, { ...seen.states }, new Map<string, string>()];
+    const { view } = this.#orders;
+    const states = { ...seen.states };
+    const renamed = new Map<string, string>();
     for (const [id, receipt] of this.#migrations?.receipts ?? []) states[migrationsInView.key(id)] = receipt;
-    for (const { id, incoming } of this.#p.tasks()) {
+    for (const { id, incoming } of this.#ports.tasks()) {
       // A report of `starting` would take the instance out of its routes, and compete with the guest's resumption.
-      if (incoming !== undefined && this.#p.recordOf(id)?.stage === "launched") delete states[placementsInView.key(id)];
-      const [machine, report] = [
-        this.#migrations?.machineOf(id),
-        states[placementsInView.key(id)] as PlacementReport | undefined,
-      ];
+      if (incoming !== undefined && this.#ports.recordOf(id)?.stage === "launched") delete states[placementsInView.key(id)];
+      const machine = this.#migrations?.machineOf(id);
+      const report = states[placementsInView.key(id)] as PlacementReport | undefined;
       if (machine !== undefined && report?.phase === "running") states[placementsInView.key(id)] = { ...report, machine };
     }
     for (const [id, { target }] of migrationsOf(view))
@@ -89,10 +89,10 @@ export class LazyMigrations {
       if (this.#orders !== undefined) this.#obeyAgain(this.#orders);
     };
     try {
-      this.#migrations = await this.#p.load({ ...this.#p, abandon });
+      this.#migrations = await this.#ports.load({ ...this.#ports, abandon });
       this.tasksChanged();
     } catch (error) {
-      this.#p.log.warn("migration-stuck", { why: reasonOf(error) });
+      this.#ports.log.warn("migration-stuck", { why: reasonOf(error) });
       this.#loading = undefined;
     }
   }

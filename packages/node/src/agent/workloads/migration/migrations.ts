@@ -27,7 +27,7 @@ interface Run {
 const readAgainMs = 2_000;
 
 export class Migrations {
-  readonly #p: MigrationPorts;
+  readonly #ports: MigrationPorts;
   readonly #sides = new Map<string, Side>();
   /** By placement. */
   readonly #runs = new Map<string, Run>();
@@ -39,7 +39,7 @@ export class Migrations {
       ports.onChange();
       queueMicrotask(() => this.#orders && this.obey(this.#orders));
     };
-    this.#p = { ...ports, onChange };
+    this.#ports = { ...ports, onChange };
   }
 
   /** By migration. */
@@ -57,8 +57,8 @@ export class Migrations {
     const views = migrationsOf(orders.view);
     for (const [id, { source, target }] of views) {
       if (this.#sides.has(id)) continue;
-      if (source.node === this.#p.node) this.#sides.set(id, new Source(this.#p, id, source.placement, orders));
-      else if (target.node === this.#p.node) this.#sides.set(id, new Target(this.#p, id, target.placement, orders));
+      if (source.node === this.#ports.node) this.#sides.set(id, new Source(this.#ports, id, source.placement, orders));
+      else if (target.node === this.#ports.node) this.#sides.set(id, new Target(this.#ports, id, target.placement, orders));
     }
     this.#followRuns(orders);
     for (const [id, side] of this.#sides)
@@ -81,14 +81,15 @@ export class Migrations {
 
   #followRuns(orders: Orders): void {
     for (const [id, { startAt, cancelTimer }] of this.#runs) {
-      const record = this.#p.recordOf(id);
+      const record = this.#ports.recordOf(id);
       if (record?.stage === "launched" && record.startAt === startAt) continue;
       cancelTimer?.();
       this.#runs.delete(id);
     }
-    for (const task of this.#p.tasks()) {
+    for (const task of this.#ports.tasks()) {
       if (task.template.vm?.engine !== "qemu" || task.incoming !== undefined) continue;
-      const [record, known] = [this.#p.recordOf(task.id), this.#runs.get(task.id)];
+      const record = this.#ports.recordOf(task.id);
+      const known = this.#runs.get(task.id);
       if (record?.stage !== "launched" || (known !== undefined && isDeepStrictEqual(known.disks, record.report.disks))) continue;
       known?.cancelTimer?.();
       // QEMU answers slowly while a guest catches up, and a machine without a record cannot migrate again.
@@ -97,16 +98,16 @@ export class Migrations {
       const run: Run = { startAt: record.startAt, disks: record.report.disks, ...(before && { record: before }) };
       this.#runs.set(task.id, run);
       // An earlier agent may have left a migration that the view no longer has.
-      const left = this.#p.driver.readNote(task);
-      if (left !== "" && !this.#sides.has(left)) this.#sides.set(left, new Source(this.#p, left, task.id, orders));
+      const left = this.#ports.driver.readNote(task);
+      if (left !== "" && !this.#sides.has(left)) this.#sides.set(left, new Source(this.#ports, left, task.id, orders));
       void this.#read(task, run);
     }
   }
 
   async #read(task: Task, run: Run): Promise<void> {
     const read = async (): Promise<MachineRecord> => {
-      run.hardware ??= await this.#p.driver.readHardware(task);
-      const own = await this.#p.driver.findBlockers(task).catch((error: unknown) => [reasonOf(error)]);
+      run.hardware ??= await this.#ports.driver.readHardware(task);
+      const own = await this.#ports.driver.findBlockers(task).catch((error: unknown) => [reasonOf(error)]);
       const blockers = [...own, ...run.hardware.blockers].slice(0, recordLimits.blockers);
       const services = Object.entries(task.serviceAddresses ?? {}).map(([name, { host }]) => ({ name, host }));
       return {
@@ -117,9 +118,9 @@ export class Migrations {
     };
     const record = await read().catch(() => undefined);
     if (this.#runs.get(task.id) !== run) return;
-    if (record === undefined) run.cancelTimer = this.#p.clock.after(readAgainMs, () => void this.#read(task, run));
+    if (record === undefined) run.cancelTimer = this.#ports.clock.after(readAgainMs, () => void this.#read(task, run));
     if (isDeepStrictEqual(record ?? run.record, run.record)) return;
     if (record !== undefined) run.record = record;
-    this.#p.onChange();
+    this.#ports.onChange();
   }
 }

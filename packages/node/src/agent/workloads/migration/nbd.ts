@@ -65,7 +65,8 @@ export class NbdReader {
     into.fill(0);
     for (let isLast = false; !isLast;) {
       const head = await this.#take(20);
-      const [type, bytes] = [head.readUInt16BE(6), head.readUInt32BE(16)];
+      const type = head.readUInt16BE(6);
+      const bytes = head.readUInt32BE(16);
       if (head.readUInt32BE() !== magic.chunk || type >= chunkTypes.firstError || bytes > into.length + 8) throw this.#failure;
       isLast = (head.readUInt16BE(4) & 1) === 1;
       const start = await this.#take(type === chunkTypes.data ? 8 : bytes);
@@ -90,7 +91,8 @@ export class NbdReader {
       if (this.#socket.destroyed) throw this.#failure;
       if (this.#unread.length === 0) await new Promise<void>((resolve) => [(this.#wake = resolve), this.#socket.resume()]);
       const bytes = this.#unread.copy(into, at);
-      [this.#unread, at] = [this.#unread.subarray(bytes), at + bytes];
+      this.#unread = this.#unread.subarray(bytes);
+      at = at + bytes;
     }
     return into;
   }

@@ -2,7 +2,8 @@ import { expect, it } from "vitest";
 import type { MigrationProgress } from "@aether/core/internal/workloads/migration/protocol";
 import { mirrorProgress, watchProgress } from "./progress.ts";
 
-const [MiB, GiB] = [2 ** 20, 2 ** 30];
+const MiB = 2 ** 20;
+const GiB = 2 ** 30;
 
 /** Takes one sample a second. Returns the second in which the migration was given up, and why. */
 function outcome(samples: Iterable<MigrationProgress>): string {
@@ -24,11 +25,7 @@ function outcome(samples: Iterable<MigrationProgress>): string {
 
 /** Up to 1,000 passes, each as large as `next` makes it from the last. */
 function* memory(totalBytes: number, bytesPerSecond: number, next: (bytes: number) => number): Iterable<MigrationProgress> {
-  for (
-    let [passes, bytes] = [0, totalBytes];
-    passes < 1_000 && bytes > bytesPerSecond;
-    [passes, bytes] = [passes + 1, next(bytes)]
-  )
+  for (let passes = 0, bytes = totalBytes; passes < 1_000 && bytes > bytesPerSecond; [passes, bytes] = [passes + 1, next(bytes)])
     for (let remainingBytes = bytes; remainingBytes > 0; remainingBytes -= bytesPerSecond)
       yield { stage: "memory", totalBytes, remainingBytes, bytesPerSecond, throttlePercent: 0 };
 }

@@ -28,7 +28,9 @@ export function mirrorProgress(mirrors: readonly Mirror[], elapsedMs: number): M
  */
 export function watchProgress(onProgress: Report, now = () => performance.now()): Report {
   let lowest = { bytes: Infinity, totalBytes: 0, at: now() };
-  let [lastBytes, smallestPassBytes, mostThrottle] = [Infinity, Infinity, 0];
+  let lastBytes = Infinity;
+  let smallestPassBytes = Infinity;
+  let mostThrottle = 0;
   return (progress) => {
     const { stage, remainingBytes, totalBytes, bytesPerSecond, throttlePercent } = progress;
     const isSmallerPass =
@@ -40,7 +42,10 @@ export function watchProgress(onProgress: Report, now = () => performance.now())
     // A low from before QEMU had counted its work means nothing.
     const isRecounted = totalBytes > 2 * lowest.totalBytes;
     if (isSmallerPass || isLower || isRecounted) lowest = { bytes: remainingBytes, totalBytes, at: now() };
-    if (throttlePercent > mostThrottle) [mostThrottle, lowest.at] = [throttlePercent, now()];
+    if (throttlePercent > mostThrottle) {
+      mostThrottle = throttlePercent;
+      lowest.at = now();
+    }
     lastBytes = remainingBytes;
     const next = stage === "disks" ? "allow more bandwidth" : "allow a longer pause or more bandwidth";
     const cause =

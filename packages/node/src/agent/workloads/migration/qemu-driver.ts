@@ -40,24 +40,24 @@ export interface QemuPorts extends VolumeSources, Pick<AgentPorts, "log"> {
 const monitorMs = { read: 30_000, command: 60_000 };
 
 export class QemuDriver implements MigrationDriver {
-  readonly #p: QemuPorts;
+  readonly #ports: QemuPorts;
 
   constructor(ports: QemuPorts) {
-    this.#p = ports;
+    this.#ports = ports;
   }
 
-  runs = (task: Task): boolean => this.#p.launcher.runs(task);
+  runs = (task: Task): boolean => this.#ports.launcher.runs(task);
   readHardware = (task: Task) =>
-    withMonitor(this.#p.launcher.runFolder(task), "qmp", AbortSignal.timeout(monitorMs.read), readMachine);
-  findBlockers = async (task: Task) => findBlockers(this.#p, task);
+    withMonitor(this.#ports.launcher.runFolder(task), "qmp", AbortSignal.timeout(monitorMs.read), readMachine);
+  findBlockers = async (task: Task) => findBlockers(this.#ports, task);
   readNote = (task: Task): string => textIn(this.#noteOf(task));
   cancelSending = (task: Task): Promise<boolean> => this.#withMonitor(task, cancelSending);
-  deleteVolume = (id: string, storage: Storage) => deleteVolume(this.#p, id, storage);
+  deleteVolume = (id: string, storage: Storage) => deleteVolume(this.#ports, id, storage);
   deleteIncomingVolume = (id: string, storage: Storage, migration: string) =>
-    deleteIncomingVolume(this.#p, id, storage, migration);
+    deleteIncomingVolume(this.#ports, id, storage, migration);
 
   async closeVolume(id: string, storage: Storage, migration: string): Promise<void> {
-    await migrationNotes(await locateVolume(this.#p, id, storage), storage).set("closed", migration);
+    await migrationNotes(await locateVolume(this.#ports, id, storage), storage).set("closed", migration);
   }
 
   writeNote(task: Task, migration: string): void {
@@ -66,12 +66,14 @@ export class QemuDriver implements MigrationDriver {
   }
 
   async send(task: Task, departure: Departure): Promise<never> {
-    const [{ view, signal }, runFolder] = [departure, this.#p.launcher.runFolder(task)];
-    await refuseSnapshots(this.#p, task);
+    const { view, signal } = departure;
+    const runFolder = this.#ports.launcher.runFolder(task);
+    await refuseSnapshots(this.#ports, task);
     const monitor = await Monitor.open(runFolder, migrationMonitor, signal);
     const dial = this.#dialler(departure);
     const control = new Control(await dial("control"), view.target.node);
-    const [{ limits, target }, isMirrored] = [view, isMirroredIn(task)];
+    const { limits, target } = view;
+    const isMirrored = isMirroredIn(task);
     await sendMachine({ ...departure, monitor, runFolder, control, peer: target.node, dial, limits, isMirrored });
     return Promise.race([control.untilBroken(), monitor.closed.then((error) => Promise.reject(error))]);
   }
@@ -82,7 +84,7 @@ export class QemuDriver implements MigrationDriver {
   }
 
   async receive(task: Task, { migration, view: { source, limits }, signal, ...hooks }: Reception): Promise<never> {
-    const runFolder = this.#p.launcher.runFolder(task);
+    const runFolder = this.#ports.launcher.runFolder(task);
     const monitor = await Monitor.open(runFolder, migrationMonitor, signal);
     const { stoppedAt, digest } = await receiveMachine({
       monitor,
@@ -102,20 +104,20 @@ export class QemuDriver implements MigrationDriver {
     throw await monitor.closed;
   }
 
-  #noteOf = (task: Task): string => join(this.#p.launcher.runFolder(task), "migration-id");
+  #noteOf = (task: Task): string => join(this.#ports.launcher.runFolder(task), "migration-id");
 
   #withMonitor<T>(task: Task, work: (monitor: Monitor) => Promise<T>): Promise<T> {
-    return withMonitor(this.#p.launcher.runFolder(task), migrationMonitor, AbortSignal.timeout(monitorMs.command), work);
+    return withMonitor(this.#ports.launcher.runFolder(task), migrationMonitor, AbortSignal.timeout(monitorMs.command), work);
   }
 
   #pairing(migration: string, peerKey: string): Pairing {
-    return { migration, key: this.#p.key, certificate: this.#p.link.certificate(), peerKey };
+    return { migration, key: this.#ports.key, certificate: this.#ports.link.certificate(), peerKey };
   }
 
   /** The same guard as before a start: a guest must not go on with a shared disk that another has written to since. */
   async #refuseLaterWriters({ template, workload, slot, generation, index }: Task): Promise<void> {
     for (const entry of template.volumes.filter((each) => isShared(each.driver) && !isReader(each))) {
-      const { place, files } = await locateVolume(this.#p, volumeIdOf(workload, slot, entry), entry);
+      const { place, files } = await locateVolume(this.#ports, volumeIdOf(workload, slot, entry), entry);
       await refuseOlder(place, writerEpoch({ generation, index }, entry), files);
     }
   }
@@ -132,10 +134,14 @@ export class QemuDriver implements MigrationDriver {
           return connection;
         } catch (error) {
           if (route === "direct" || signal.aborted) throw error;
-          this.#p.log.info("migration-not-direct", { migration, to: `${endpoint.host}:${endpoint.port}`, why: reasonOf(error) });
+          this.#ports.log.info("migration-not-direct", {
+            migration,
+            to: `${endpoint.host}:${endpoint.port}`,
+            why: reasonOf(error),
+          });
         }
       onRoute((route = "members"));
-      return dialThroughMembers((path) => this.#p.link.dialMember(path), { t: "migration", migration, purpose }, signal);
+      return dialThroughMembers((path) => this.#ports.link.dialMember(path), { t: "migration", migration, purpose }, signal);
     };
   }
 }

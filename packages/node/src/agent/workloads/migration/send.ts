@@ -115,7 +115,8 @@ async function mirrorDrives(s: Sending, drives: readonly Drive[]): Promise<void>
   const { monitor, limits } = s;
   const speed = Math.ceil((limits.bytesPerSecond ?? 0) / drives.length);
   for (const { id, bytes, isOverlay } of drives) {
-    const [name, server] = [prefix + id, { type: "unix", path: await offerSocket(s, "disk") }];
+    const name = prefix + id;
+    const server = { type: "unix", path: await offerSocket(s, "disk") };
     // The target's device may be larger, as LVM rounds up to its extents, and a mirror demands equal sizes.
     const file = { driver: "nbd", server, export: id, discard: "unmap" };
     await monitor.ask("blockdev-add", { driver: "raw", "node-name": name, size: bytes, discard: "unmap", file });
@@ -129,7 +130,8 @@ async function mirrorDrives(s: Sending, drives: readonly Drive[]): Promise<void>
       ...(limits.verify && blockingOptions(speed)),
     });
   }
-  const [report, began] = [watchProgress(s.onProgress), performance.now()];
+  const report = watchProgress(s.onProgress);
+  const began = performance.now();
   await monitor.watch<readonly BlockJob[]>("query-block-jobs", (all) => {
     const jobs = checkMirrors(all);
     if (jobs.every(({ status }) => status === "ready")) return true;
@@ -154,11 +156,9 @@ async function compareDisks(s: Sending, drives: readonly Drive[]): Promise<() =>
   };
   await exportDrives(monitor, runFolder, drives, false);
   control.send({ t: "compare", disks: drives.map(({ id, bytes }) => ({ id, bytes })) });
-  const [report, began, totalBytes] = [
-    watchProgress(s.onProgress),
-    performance.now(),
-    drives.reduce((total, { bytes }) => total + bytes, 0),
-  ];
+  const report = watchProgress(s.onProgress);
+  const began = performance.now();
+  const totalBytes = drives.reduce((total, { bytes }) => total + bytes, 0);
   let doneBytes = 0;
   const comparing = compareAll(drives, digest, (bytes, unequal) => [(doneBytes = bytes), refuseUnequal(unequal, unequalMax)]);
   const watching = monitor.watch<readonly BlockJob[]>("query-block-jobs", (all) => {
@@ -227,7 +227,8 @@ function checkMirrors(all: readonly BlockJob[]): readonly BlockJob[] {
 
 /** The path of a socket that takes one connection of QEMU. The target is dialled first, because QEMU stands still while it connects. */
 async function offerSocket({ runFolder, dial, signal }: Sending, purpose: Purpose): Promise<string> {
-  const [remote, path] = [await dial(purpose), join(runFolder, "migration-out")];
+  const remote = await dial(purpose);
+  const path = join(runFolder, "migration-out");
   await rm(path, { force: true });
   const server = createServer({ allowHalfOpen: true }, (local) => {
     server.close();

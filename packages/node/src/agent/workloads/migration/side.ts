@@ -27,7 +27,10 @@ export abstract class Side {
   #running: Promise<void> | undefined;
 
   constructor(ports: MigrationPorts, id: string, placement: string, orders: Orders) {
-    [this.p, this.id, this.placement, this.orders] = [ports, id, placement, orders];
+    this.p = ports;
+    this.id = id;
+    this.placement = placement;
+    this.orders = orders;
   }
 
   get receipt(): MigrationReceipt | undefined {
@@ -40,7 +43,8 @@ export abstract class Side {
 
   /** Call it for new orders, and when a task has changed. */
   update(orders: Orders, view: MigrationView | undefined): void {
-    [this.orders, this.view] = [orders, view];
+    this.orders = orders;
+    this.view = view;
     if (!this.isOpen) this.#attempt.abort(new Error("the migration has ended"));
     this.#running ??= this.#run().catch(() => undefined);
     this.#wake();

@@ -20,7 +20,8 @@ export class Source extends Side {
     // A node that has just booted gets its first lease after half a minute. A transfer before that would fail at the switchover.
     const view = await this.until(() => this.view?.phase === "transferring" && this.orders.leaseUntil > 0 && this.view, ended);
     const task = await this.#awaitTurn(ended);
-    const [{ driver, clock }, late] = [this.p, new AbortController()];
+    const { driver, clock } = this.p;
+    const late = new AbortController();
     const [blocker] = await driver.findBlockers(task);
     if (blocker !== undefined) throw new Error(blocker);
     const signal = AbortSignal.any([ended, late.signal]);
@@ -71,7 +72,8 @@ export class Source extends Side {
   }
 
   async #takeBack(decision: Decision): Promise<void> {
-    const [{ driver }, touched] = [this.p, this.#touchedTask()];
+    const { driver } = this.p;
+    const touched = this.#touchedTask();
     if (touched !== undefined && (await driver.cancelSending(touched))) {
       if (decision !== "aborted") return this.p.abandon(this.placement);
       await driver.continueGuest(touched);

@@ -19,7 +19,8 @@ const pairing = (own: OwnKey, peer: OwnKey, migration = "m1"): Pairing => ({
 });
 
 async function listen(ports = [0]) {
-  const [ending, taken] = [new AbortController(), [] as [string, Duplex][]];
+  const ending = new AbortController();
+  const taken: [string, Duplex][] = [];
   onTestFinished(() => ending.abort());
   const port = await listenDirectly(pairing(target, source), "127.0.0.1", ports, (...one) => taken.push(one), ending.signal);
   const dial = (as: Pairing) => dialDirectly(as, { host: "127.0.0.1", port }, "memory", ending.signal);
@@ -28,7 +29,8 @@ async function listen(ports = [0]) {
 
 describe("a migration's port", () => {
   it("takes its source's bytes, and closes with the migration", async () => {
-    const [{ taken, dial, ending }, bytes] = [await listen(), randomBytes(1_000_000)];
+    const { taken, dial, ending } = await listen();
+    const bytes = randomBytes(1_000_000);
     (await dial(pairing(source, target))).end(bytes);
     await expect.poll(() => taken.map(([purpose]) => purpose)).toEqual(["memory"]);
     expect((await buffer(taken[0]![1])).equals(bytes)).toBe(true);
@@ -63,7 +65,9 @@ describe("joined sockets", () => {
   }
 
   async function join(): Promise<readonly [Socket, Socket, Socket]> {
-    const [{ taken, dial }, [near, atSource], [atTarget, far]] = [await listen(), await socketPair(), await socketPair()];
+    const { taken, dial } = await listen();
+    const [near, atSource] = await socketPair();
+    const [atTarget, far] = await socketPair();
     joinSockets(atSource, await dial(pairing(source, target)));
     await expect.poll(() => taken).toHaveLength(1);
     joinSockets(atTarget, taken[0]![1]);
@@ -71,18 +75,23 @@ describe("joined sockets", () => {
   }
 
   it("pass every byte both ways, up to the last", async () => {
-    const [[near, far], there, back] = [await join(), randomBytes(8_000_001), randomBytes(3_000_001)];
+    const [near, far] = await join();
+    const there = randomBytes(8_000_001);
+    const back = randomBytes(3_000_001);
     const read = (socket: Socket) => buffer(socket.iterator({ destroyOnReturn: false }));
     const received = Promise.all([read(far.end(back)), read(near.end(there))]);
     expect((await received).map((bytes, at) => bytes.equals(at === 0 ? there : back))).toEqual([true, true]);
   });
 
   it("read into one buffer on this version of Node, after what was read already", async () => {
-    const [{ taken, dial }, bytes, out] = [await listen(), randomBytes(4_000_000), new PassThrough()];
+    const { taken, dial } = await listen();
+    const bytes = randomBytes(4_000_000);
+    const out = new PassThrough();
     const near = await dial(pairing(source, target));
     near.write("first");
     await expect.poll(() => taken).toHaveLength(1);
-    const [far, pieces] = [taken[0]![1], new Array<Buffer>()];
+    const far = taken[0]![1];
+    const pieces = new Array<Buffer>();
     await once(far, "readable");
     carry(far, out);
     far.on("data", (piece: Buffer) => pieces.push(piece));

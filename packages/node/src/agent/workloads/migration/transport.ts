@@ -53,7 +53,8 @@ function isPeer({ peerKey }: Pairing, socket: TLSSocket): boolean {
 export function parsePorts(setting = ""): readonly number[] {
   if (setting === "" || setting === "off") return setting === "" ? [0] : [];
   const [, first = "", last = first] = /^(\d+)(?:-(\d+))?$/.exec(setting) ?? [];
-  const [from, to] = [Number(first), Number(last)];
+  const from = Number(first);
+  const to = Number(last);
   if (from < 1 || to < from || to > 65_535)
     throw new Error(`AETHER_MIGRATION_PORTS is ${JSON.stringify(setting)}; write a range such as 49152-49215, or off`);
   return Array.from({ length: to - from + 1 }, (_, at) => from + at);
@@ -113,7 +114,8 @@ export async function dialThroughMembers(
   signal: AbortSignal,
 ): Promise<Duplex> {
   const ws = keepAlive(await dialMember(migrationPath));
-  const [end, opened] = [new StreamEnd(ws), Promise.withResolvers<void>()];
+  const end = new StreamEnd(ws);
+  const opened = Promise.withResolvers<void>();
   const connection = toDuplex(end, ws, signal);
   const timer = setTimeout(() => ws.terminate(), relayedDialMs);
   end.onFrame = (frame) => (frame.t === "fault" ? opened.reject(new Error(frame.message)) : opened.resolve());

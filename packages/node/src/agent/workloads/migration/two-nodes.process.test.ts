@@ -86,7 +86,8 @@ describe.skipIf(!canRunGuests)("a machine between two nodes", { timeout: 300_000
 
   it("runs on neither node before the commit, and on the target after it, with its seed, its holes and its CPU", async () => {
     const seedOf = (): Buffer => readFileSync(join(runPath(nodes.home.placeOf(nodes.placement)), "seed.iso"));
-    const [seed, full] = [seedOf(), await nodes.machine()];
+    const seed = seedOf();
+    const full = await nodes.machine();
     // As if it came from a poorer CPU. No guest uses this flag.
     const machine = { ...full, cpuFlags: full.cpuFlags.filter((flag) => flag !== "arat") };
     await nodes.handOver({ machine });

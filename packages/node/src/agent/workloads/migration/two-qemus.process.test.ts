@@ -20,8 +20,10 @@ import type { Purpose } from "./transport.ts";
 const ignore = (): void => undefined;
 
 async function startQemu(byte: number, ...more: readonly string[]) {
-  const [runFolder, ending] = [mkdtempSync(join(tmpdir(), "aether-qemus-")), new AbortController()];
-  const [disk, { signal }] = [join(runFolder, "disk"), ending];
+  const runFolder = mkdtempSync(join(tmpdir(), "aether-qemus-"));
+  const ending = new AbortController();
+  const disk = join(runFolder, "disk");
+  const { signal } = ending;
   writeFileSync(disk, Buffer.alloc(3.5 * MiB, byte));
   writeFileSync(join(runFolder, seedFile), "");
   const words = ["-machine", "none", "-m", "2", "-display", "none", "-qmp", "unix:qmp,server=on,wait=off"];
@@ -33,9 +35,11 @@ async function startQemu(byte: number, ...more: readonly string[]) {
 /** With checksums. The source waits for `onDial` before each connection. */
 async function migrate(onDial: (purpose: Purpose, copy: string) => unknown, isMirrored = () => true) {
   const [source, target] = await Promise.all([startQemu(1), startQemu(0, "-S", "-incoming", "defer")]);
-  const [prepared, digests] = [Promise.withResolvers<(purpose: Purpose, connection: Duplex) => void>(), new Array<unknown>()];
+  const prepared = Promise.withResolvers<(purpose: Purpose, connection: Duplex) => void>();
+  const digests = new Array<unknown>();
   const dial = async (purpose: Purpose): Promise<Duplex> => {
-    const [[near, far], take] = [duplexPair(), await prepared.promise];
+    const [near, far] = duplexPair();
+    const take = await prepared.promise;
     await onDial(purpose, target.disk);
     take(purpose, far);
     return near;

@@ -62,7 +62,8 @@ export class PortClaims {
   readonly #draw: () => number;
 
   constructor(holds?: PortHolds, draw = () => randomInt(...dynamicPorts)) {
-    [this.#holds, this.#draw] = [holds, draw];
+    this.#holds = holds;
+    this.#draw = draw;
   }
 
   /** Loads the holds, and claims their ports. Call it after the tasks of an earlier agent have got their claims back. */

@@ -16,7 +16,8 @@ const graceMsMax = { halt: 60_000, remove: 10_000, kill: 0 };
 
 /** After `halt` the next agent starts them again. `remove` and `kill` also delete their folders. */
 export async function endWork(folder: AgentFolder, how: keyof typeof graceMsMax): Promise<void> {
-  const [store, runtimes] = [new TaskStore(folder), new Runtimes(folder.path)];
+  const store = new TaskStore(folder);
+  const runtimes = new Runtimes(folder.path);
   const kill = (id: string): Promise<void> => runtimes.launcher.remove(store.placeOf(id));
   const end = async (record: TaskRecord): Promise<void> => {
     const { task, cause } = record;

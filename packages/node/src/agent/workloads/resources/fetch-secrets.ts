@@ -43,7 +43,8 @@ export function secretFetcher(key: string, agent: () => Connected, staleSince?: 
   };
   const fetch: FetchSecrets = async (references) => {
     const failed = ({ message }: { readonly message: string }) => references.map(() => ({ fault: message, isOutage: true }));
-    const [{ session, access }, began] = [agent(), performance.now()];
+    const { session, access } = agent();
+    const began = performance.now();
     if (staleSince !== undefined) {
       const asked = access.addresses.map((address) => ask(address, references));
       const whole = asked.map((answers) =>

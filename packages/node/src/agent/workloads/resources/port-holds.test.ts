@@ -10,7 +10,9 @@ import { PortHolds, type PortUser } from "./port-holds.ts";
 const picks: number[] = [];
 const user = (workload: string, tenant: string | null = "red"): PortUser => ({ tenant, workload, type: "service" });
 const template = (host?: number) => ({ ports: [{ name: "http", protocol: "tcp", host }] }) as unknown as Template;
-let [now, index, disk] = [0, 0, "null"];
+let now = 0;
+let index = 0;
+let disk = "null";
 
 function openHolds(): PortHolds {
   const folder = {

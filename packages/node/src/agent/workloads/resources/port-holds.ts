@@ -35,15 +35,15 @@ interface Hold {
 }
 
 export class PortHolds {
-  readonly #p: HoldPorts;
+  readonly #ports: HoldPorts;
   readonly #holds = new Map<number, Hold>();
   #confirmedAt = -Infinity;
   #lost: Horizon["lost"];
   #isUnsure = false;
   #saving = Promise.resolve();
 
-  constructor(p: HoldPorts) {
-    this.#p = p;
+  constructor(ports: HoldPorts) {
+    this.#ports = ports;
   }
 
   get ports(): readonly number[] {
@@ -59,8 +59,8 @@ export class PortHolds {
   }
 
   async load(): Promise<void> {
-    const stored = await this.#p.folder.read<[number, Owner][]>(heldPortsFile).catch((error: unknown) => {
-      this.#p.log.warn("held-ports-lost", { why: reasonOf(error) });
+    const stored = await this.#ports.folder.read<[number, Owner][]>(heldPortsFile).catch((error: unknown) => {
+      this.#ports.log.warn("held-ports-lost", { why: reasonOf(error) });
     });
     for (const [port, owner] of stored ?? []) this.#holds.set(port, this.#newHold(owner));
   }
@@ -93,12 +93,14 @@ export class PortHolds {
 
   /** Call it with each confirmed heartbeat. Returns whether ports have come free. */
   confirm(horizon: Horizon = { index: 0 }): boolean {
-    const [now, before] = [this.#p.clock.now(), this.#holds.size];
+    const now = this.#ports.clock.now();
+    const before = this.#holds.size;
     // After a gap in confirmations, all waits start again: without a leader no node is declared lost, and a recovery restarts the indexes.
     // So they do while the leader is unsure: each election or stall gives a silent node more time, without any end.
     this.#isUnsure = horizon.unsure === true;
     const hadGap = now - this.#confirmedAt > leaseMs || this.#isUnsure;
-    [this.#confirmedAt, this.#lost] = [now, horizon.lost];
+    this.#confirmedAt = now;
+    this.#lost = horizon.lost;
     for (const [port, hold] of this.#holds) {
       if (hadGap) Object.assign(hold, this.#newHold(hold.owner));
       if (hold.index === Infinity && now - hold.heardSince >= settleMs) hold.index = horizon.index;
@@ -119,20 +121,20 @@ export class PortHolds {
   }
 
   #newHold(owner: Owner): Hold {
-    const now = this.#p.clock.now();
+    const now = this.#ports.clock.now();
     return { owner, heardSince: now, clearSince: now, index: Infinity };
   }
 
   /** It never rejects: a full disk must not keep a workload from ending. */
   #save(): Promise<void> {
     const save = () =>
-      this.#p.folder.save(
+      this.#ports.folder.save(
         heldPortsFile,
         Array.from(this.#holds, ([port, { owner }]) => [port, owner]),
       );
     this.#saving = this.#saving
       .then(save)
-      .catch((error: unknown) => this.#p.log.warn("held-ports-not-saved", { why: reasonOf(error) }));
+      .catch((error: unknown) => this.#ports.log.warn("held-ports-not-saved", { why: reasonOf(error) }));
     return this.#saving;
   }
 }

@@ -45,29 +45,31 @@ interface Sources extends VolumeSources, Pick<LoadSources, "fetchSecrets"> {
 
 export class Resources {
   readonly ports: PortClaims;
-  readonly #s: Sources;
+  readonly #sources: Sources;
   readonly #environments = new Map<string, Inputs["environment"]>();
 
   constructor(sources: Sources) {
-    this.#s = sources;
+    this.#sources = sources;
     this.ports = new PortClaims(sources.holds);
   }
 
   async acquire(id: string, assignment: Assignment, signal: AbortSignal): Promise<Task> {
     const { template } = assignment;
     // Check again, because the bid may not have waited for a slow probe.
-    const lack = (await this.#s.lackOf(runtimeNameOf(assignment))) ?? (await this.#s.findRefusal?.(assignment)) ?? null;
+    const lack =
+      (await this.#sources.lackOf(runtimeNameOf(assignment))) ?? (await this.#sources.findRefusal?.(assignment)) ?? null;
     if (lack !== null) throw new Error(lack);
     const account = await accountFor(assignment);
     const isOpen = account === undefined && (await opensFolder(template));
     const artifacts: Record<string, string> = {};
-    for (const { digest } of artifactsOf(template)) artifacts[digest] = await this.#s.fetchArtifact(digest, signal);
-    const volumes = await attachVolumes(this.#s, assignment);
-    await this.#s.evictSquatters?.(template);
-    const [host, ports] = [await this.#s.address(), await this.ports.assign(id, template, {}, assignment)];
+    for (const { digest } of artifactsOf(template)) artifacts[digest] = await this.#sources.fetchArtifact(digest, signal);
+    const volumes = await attachVolumes(this.#sources, assignment);
+    await this.#sources.evictSquatters?.(template);
+    const host = await this.#sources.address();
+    const ports = await this.ports.assign(id, template, {}, assignment);
     const task: Task = {
       ...assignment,
-      ...this.#s.store.placeOf(id),
+      ...this.#sources.store.placeOf(id),
       host,
       ports,
       artifacts,
@@ -75,44 +77,44 @@ export class Resources {
       ...(account && { account }),
       ...(isOpen && { isOpen }),
     };
-    return withStablePaths(task, this.#s.view(), this.#s.earlierPaths?.() ?? []);
+    return withStablePaths(task, this.#sources.view(), this.#sources.earlierPaths?.() ?? []);
   }
 
   pathsOf = listVolumePaths;
 
   async preload(task: Task, { artifacts: digests, image }: Preload, signal: AbortSignal): Promise<void> {
     const artifacts: Record<string, string> = {};
-    for (const digest of digests) artifacts[digest] = await this.#s.fetchArtifact(digest, signal);
+    for (const digest of digests) artifacts[digest] = await this.#sources.fetchArtifact(digest, signal);
     if (image === undefined) return;
-    const containers = await this.#s.runtimes.containers();
+    const containers = await this.#sources.runtimes.containers();
     await containers.loadImage?.({ ...task, artifacts, template: { image, stay: true } }, signal);
   }
 
-  loadAhead = (id: string, order: LoadOrder, signal: AbortSignal): Promise<void> => loadAhead(this.#s, id, order, signal);
-  awaitedService = (task: Task): string | undefined => this.#s.names.awaitedBy(task);
-  claimVolumes = (task: Task): Promise<Task["volumes"]> => attachVolumes(this.#s, task);
-  discardNewVolumes = (assignment: Assignment): Promise<void> => discardNewVolumes(this.#s, assignment);
+  loadAhead = (id: string, order: LoadOrder, signal: AbortSignal): Promise<void> => loadAhead(this.#sources, id, order, signal);
+  awaitedService = (task: Task): string | undefined => this.#sources.names.awaitedBy(task);
+  claimVolumes = (task: Task): Promise<Task["volumes"]> => attachVolumes(this.#sources, task);
+  discardNewVolumes = (assignment: Assignment): Promise<void> => discardNewVolumes(this.#sources, assignment);
 
   async drain(task: Task, isOver: () => boolean): Promise<void> {
     // A guest that has migrated away finishes no request here.
-    if ((await (await this.#s.runtimes.of(task)).isPaused?.(task)) !== true) await this.#s.names.drain(task, isOver);
+    if ((await (await this.#sources.runtimes.of(task)).isPaused?.(task)) !== true) await this.#sources.names.drain(task, isOver);
   }
 
   async renew(task: Task): Promise<Task> {
-    const host = await this.#s.address().catch(() => task.host);
-    await this.#s.evictSquatters?.(task.template);
+    const host = await this.#sources.address().catch(() => task.host);
+    await this.#sources.evictSquatters?.(task.template);
     const renewed = {
-      ...(await this.#s.names.attach(task)),
+      ...(await this.#sources.names.attach(task)),
       host,
       ports: await this.ports.assign(task.id, task.template, task.ports, task),
-      volumes: await attachVolumes(this.#s, task),
+      volumes: await attachVolumes(this.#sources, task),
     };
-    await this.#s.privatePorts?.beforeStart(renewed);
+    await this.#sources.privatePorts?.beforeStart(renewed);
     return renewed;
   }
 
   async inputsOf(task: Task): Promise<Inputs> {
-    const secrets = await this.#s.secrets.of(task);
+    const secrets = await this.#sources.secrets.of(task);
     const files: Inputs["files"][number][] = [];
     for (const [at, { path, content, mode }] of task.template.files.entries()) {
       const source = this.#sourceOf(task, at, content);
@@ -130,22 +132,20 @@ export class Resources {
       tpmKey: tpmKey && withSecrets(tpmKey, task.tenant, secrets.read),
     };
     await secrets.seal();
-    return { ...inputs, node: this.#s.node };
+    return { ...inputs, node: this.#sources.node };
   }
 
   fetchSecrets(task: Task): Promise<SecretOutage | null> {
-    return this.#s.secrets.fetch(task);
+    return this.#sources.secrets.fetch(task);
   }
 
   async rewriteOf(task: Task): Promise<(() => Promise<void>) | null> {
-    const secrets = await this.#s.secrets.of(task);
+    const secrets = await this.#sources.secrets.of(task);
     const stale: (readonly [source: string, bytes: Buffer])[] = [];
     for (const [at, { content }] of task.template.files.entries()) {
       if (!content.includes("${secrets:")) continue;
-      const [source, bytes] = [
-        this.#sourceOf(task, at, content),
-        fileWithSecrets(fillText(task, content), task.tenant, secrets.read),
-      ];
+      const source = this.#sourceOf(task, at, content);
+      const bytes = fileWithSecrets(fillText(task, content), task.tenant, secrets.read);
       if ((await readFile(source).catch(() => null))?.equals(bytes) !== true) stale.push([source, bytes]);
     }
     const rewrite = async (): Promise<void> => {
@@ -156,27 +156,27 @@ export class Resources {
 
   /** The environment of the task's latest start, if this agent process started it; otherwise a new one. */
   async environmentOf(task: Task): Promise<Inputs["environment"]> {
-    return this.#environments.get(task.id) ?? this.#newEnvironment(task, (await this.#s.secrets.of(task)).read);
+    return this.#environments.get(task.id) ?? this.#newEnvironment(task, (await this.#sources.secrets.of(task)).read);
   }
 
   async release(id: string, task?: Task): Promise<void> {
     if (task !== undefined) await this.ports.hold(task, task.ports);
     this.ports.release(id);
-    this.#s.names.release(id);
-    this.#s.privatePorts?.release(id);
+    this.#sources.names.release(id);
+    this.#sources.privatePorts?.release(id);
     this.#environments.delete(id);
-    this.#s.secrets.forget(id);
-    await this.#s.runtimes.launcher.remove(this.#s.store.placeOf(id));
-    await this.#s.store.trim(id);
+    this.#sources.secrets.forget(id);
+    await this.#sources.runtimes.launcher.remove(this.#sources.store.placeOf(id));
+    await this.#sources.store.trim(id);
   }
 
   async deleteVolume(id: string, storage: Storage): Promise<void> {
-    await deleteVolume(this.#s, id, storage);
+    await deleteVolume(this.#sources, id, storage);
   }
 
   /** A file with a secret is in memory. */
   #sourceOf(task: Task, at: number, content: string): string {
-    return join(content.includes("${secrets:") ? this.#s.runtimes.launcher.runFolder(task) : task.folder, `file-${at}`);
+    return join(content.includes("${secrets:") ? this.#sources.runtimes.launcher.runFolder(task) : task.folder, `file-${at}`);
   }
 
   /** The template's variables override Aether's own. */
@@ -184,7 +184,7 @@ export class Resources {
     const filled = Object.entries(task.template.environment).map(
       ([name, text]) => [name, withSecrets(fillText(task, text), task.tenant, read)] as const,
     );
-    const environment = { ...ownVariables(task, this.#s.node), ...Object.fromEntries(filled) };
+    const environment = { ...ownVariables(task, this.#sources.node), ...Object.fromEntries(filled) };
     this.#environments.set(task.id, environment);
     return environment;
   }

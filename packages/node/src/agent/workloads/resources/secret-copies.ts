@@ -13,7 +13,8 @@ import { textIn } from "../../monitoring/telemetry/reading.ts";
 export type Copy = ReadonlyMap<string, string>;
 
 const algorithm = "aes-256-gcm";
-const [nonceBytes, tagBytes] = [12, 16];
+const nonceBytes = 12;
+const tagBytes = 16;
 const fileOf = (id: string): string => join("tasks", id, "sealed.json");
 
 export class SecretCopies {
@@ -21,7 +22,8 @@ export class SecretCopies {
   readonly #agentKey: string;
 
   constructor(folder: AgentFolder, agentKey: string) {
-    [this.#folder, this.#agentKey] = [folder, agentKey];
+    this.#folder = folder;
+    this.#agentKey = agentKey;
   }
 
   /** Rejects when it is damaged. */

@@ -65,14 +65,14 @@ function noteGiven({ given }: Kept, reference: SecretReference, value: string | 
 }
 
 export class TaskSecrets {
-  readonly #s: SecretSources;
+  readonly #sources: SecretSources;
   readonly #copies: SecretCopies;
   readonly #kept = new Map<string, Promise<Kept>>();
   /** The tasks that wait for secrets: they have no copy, and no member gives them one. */
   readonly #missed = new Set<string>();
 
   constructor(sources: SecretSources) {
-    this.#s = sources;
+    this.#sources = sources;
     this.#copies = new SecretCopies(sources.folder, sources.key);
   }
 
@@ -81,7 +81,7 @@ export class TaskSecrets {
    * it returns why not, and `hasCopy` says that a start need not wait: it uses the copy, or fails for a secret that is gone.
    */
   async fetch(task: Task): Promise<SecretOutage | null> {
-    const { folder, fetchSecrets } = this.#s;
+    const { folder, fetchSecrets } = this.#sources;
     if (fetchSecrets === undefined) return null;
     const all = new Map(referencesOf(task.template, task.tenant).map((reference) => [fetchedKey(reference), reference]));
     const { here, wanted = [] } = Object.groupBy(all.values(), (one) => (hasSecretFile(folder.path, one) ? "here" : "wanted"));
@@ -94,7 +94,8 @@ export class TaskSecrets {
     kept.faults.clear();
     for (const [at, reference] of wanted.entries()) {
       // All or nothing, so that a new certificate never meets its old key.
-      const [key, answer] = [fetchedKey(reference), outage ?? answers[at]];
+      const key = fetchedKey(reference);
+      const answer = outage ?? answers[at];
       if (answer === undefined) continue;
       if ("value" in answer) kept.values.set(key, answer.value);
       else kept.faults.set(key, answer.fault);
@@ -118,7 +119,8 @@ export class TaskSecrets {
    * start.
    */
   async of(task: Task): Promise<{ readonly read: SecretOf; seal(): Promise<void> }> {
-    const [kept, dataDir] = [await this.#keptOf(task), this.#s.folder.path];
+    const kept = await this.#keptOf(task);
+    const dataDir = this.#sources.folder.path;
     const files = new Map<string, string>();
     const read: SecretOf = (path, part) => {
       const key = fetchedKey({ ...part, path });
@@ -147,7 +149,8 @@ export class TaskSecrets {
 
   /** What must be hidden in the task's output. Rejects if one of its secrets cannot be read. */
   async valuesOf(task: Task): Promise<readonly string[]> {
-    const [kept, { read }] = [await this.#keptOf(task), await this.of(task)];
+    const kept = await this.#keptOf(task);
+    const { read } = await this.of(task);
     // An earlier agent may have started it.
     if (kept.isNoted !== true) for (const reference of referencesOf(task.template, task.tenant)) read(reference.path, reference);
     kept.isNoted = true;
@@ -155,13 +158,13 @@ export class TaskSecrets {
   }
 
   forget(id: string): void {
-    if (this.#missed.delete(id)) this.#s.log.info("secrets-not-missing", { task: id });
+    if (this.#missed.delete(id)) this.#sources.log.info("secrets-not-missing", { task: id });
     this.#kept.delete(id);
   }
 
   /** Asks for values that no quorum has confirmed, and keeps them only if all are given. Otherwise it returns the first fault. */
   async #fetchStale(wanted: readonly SecretReference[], { values }: Kept): Promise<string | undefined> {
-    const answers = (await this.#s.fetchStaleSecrets?.(wanted.map(referenceText))) ?? [];
+    const answers = (await this.#sources.fetchStaleSecrets?.(wanted.map(referenceText))) ?? [];
     for (const answer of answers) if ("fault" in answer) return answer.fault;
     for (const [at, answer] of answers.entries()) if ("value" in answer) values.set(fetchedKey(wanted[at]!), answer.value);
     return undefined;
@@ -169,7 +172,7 @@ export class TaskSecrets {
 
   #noteMissing(task: Task, why: string | undefined): void {
     if (why === undefined) {
-      if (this.#missed.delete(task.id)) this.#s.log.info("secrets-not-missing", { task: task.id });
+      if (this.#missed.delete(task.id)) this.#sources.log.info("secrets-not-missing", { task: task.id });
     } else if (!this.#missed.has(task.id)) {
       this.#missed.add(task.id);
       this.#warn("secrets-missing", task, `it waits for its secrets, which are not kept on disk: ${why}`);
@@ -182,7 +185,7 @@ export class TaskSecrets {
     for (const [at, reference] of references.entries()) {
       const answer = answers[at];
       if (answer === undefined || !("value" in answer)) continue;
-      const own = extractSecretText(reference, secretsIn(this.#s.folder.path)(reference.path));
+      const own = extractSecretText(reference, secretsIn(this.#sources.folder.path)(reference.path));
       if (own !== extractSecretText(reference, Buffer.from(answer.value, "base64")))
         this.#warn(
           "secret-hidden",
@@ -214,6 +217,6 @@ export class TaskSecrets {
   }
 
   #warn(event: string, { id }: Task, why: unknown): undefined {
-    this.#s.log.warn(event, { task: id, why: reasonOf(why) });
+    this.#sources.log.warn(event, { task: id, why: reasonOf(why) });
   }
 }

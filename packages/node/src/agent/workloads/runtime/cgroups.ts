@@ -54,7 +54,8 @@ export function confine(dataDir: string, id: string, limits: Limits | null): Con
 
 /** Whether this process has not set up that parent cgroup yet. One that was removed and made again has another inode. */
 function isNew(parent: string): boolean {
-  const [before, inode] = [parentInodes.get(parent), statSync(parent, { throwIfNoEntry: false })?.ino];
+  const before = parentInodes.get(parent);
+  const inode = statSync(parent, { throwIfNoEntry: false })?.ino;
   parentInodes.set(parent, inode);
   return inode !== before;
 }

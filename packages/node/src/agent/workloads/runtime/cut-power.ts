@@ -17,7 +17,8 @@ export const allProcesses = (): readonly ProcessStat[] =>
 
 /** `unconfined` counts tasks without a cgroup, whose processes can hide. */
 export function workIn(dataDir: string): { readonly processes: readonly ProcessStat[]; readonly unconfined: number } {
-  const [all, tasks] = [allProcesses(), tasksIn(dataDir)];
+  const all = allProcesses();
+  const tasks = tasksIn(dataDir);
   const unconfined = tasks.filter(({ cgroups }) => cgroups.length === 0);
   const marks = new Set(unconfined.flatMap(({ mark }) => (mark === "" ? [] : [`AETHER_MARK=${mark}`])));
   const isMarked = (pid: number): boolean => marks.size > 0 && wordsOf(pid, "environ").some((line) => marks.has(line));

@@ -35,7 +35,8 @@ export async function execute(
 
 function wrapChildProcess(child: ChildProcessWithoutNullStreams): Omit<Execution, "resize"> {
   // Node drops what nobody has read of a child's own streams when the child exits.
-  const [stdout, stderr] = [child.stdout.pipe(new PassThrough()), child.stderr.pipe(new PassThrough())];
+  const stdout = child.stdout.pipe(new PassThrough());
+  const stderr = child.stderr.pipe(new PassThrough());
   let closed = false;
   child.once("close", () => (closed = true)).on("error", () => undefined);
   // A program need not read its input.

@@ -41,7 +41,8 @@ interface Watch {
 
 const pollMs = { running: 500, ending: 10 };
 /** A shim that is a child of this process is checked at its exit anyway. So among many, its turn comes at every few polls, up to this many. */
-const [turnsMax, watchesPerTurn] = [10, 4];
+const turnsMax = 10;
+const watchesPerTurn = 4;
 /** How long the shim may take to write the last output. */
 const flushMs = 1_000;
 const tmpfsMagic = 0x01_02_19_94;
@@ -160,7 +161,9 @@ export class Launcher {
     const killAt = performance.now() + graceMs;
     const seen = await this.observe(task);
     if (seen.state !== "running") return;
-    const [{ cgroups }, leader, marker] = [readLaunch(task), leaderOf(task), join(task.folder, "stopping")];
+    const { cgroups } = readLaunch(task);
+    const leader = leaderOf(task);
+    const marker = join(task.folder, "stopping");
     await writeFile(marker, "").catch(() => undefined);
     if (signal !== null) signalGroup(leader, signal);
     for (let polls = 0; ; polls++) {
@@ -187,7 +190,8 @@ export class Launcher {
 
   /** The task's cgroups, that of version 2 first, and the pid and start time of its program while that runs. */
   locate(task: Place): Whereabouts & { readonly pid: number | undefined; readonly start: number } {
-    const [{ cgroups, shim, mark, daemonCgroup }, leader] = [readLaunch(task), leaderOf(task)];
+    const { cgroups, shim, mark, daemonCgroup } = readLaunch(task);
+    const leader = leaderOf(task);
     return {
       cgroups,
       mark,
@@ -202,7 +206,8 @@ export class Launcher {
   #watch(task: Place, launch: Launch): Promise<Exit> {
     const known = this.#watches.get(task.folder);
     if (known !== undefined) return known.exited;
-    const [ended, leader] = [Promise.withResolvers<void>(), leaderOf(task)];
+    const ended = Promise.withResolvers<void>();
+    const leader = leaderOf(task);
     let hasEnded = false;
     const poll = (): void => {
       if (hasEnded || isAlive(leader) || runs(task, launch)) return;
@@ -230,7 +235,8 @@ export class Launcher {
 
 /** A launch of an earlier boot is returned without its process and cgroups. */
 export function readLaunch({ folder }: Place): Launch {
-  const [boot, text] = [bootId(), textIn(join(folder, "launch.json"))];
+  const boot = bootId();
+  const text = textIn(join(folder, "launch.json"));
   return text.includes(`"boot":"${boot}"`)
     ? (JSON.parse(text) as Launch)
     : { boot, shim: null, mark: "", cgroups: [], shimCgroup: "", unenforced: [] };

@@ -4,7 +4,8 @@ import { filterPorts, unfilteredAmong } from "./port-filter.ts";
 import type { Task } from "./runtime.ts";
 
 it("the filter is made again when the host's range of ephemeral ports changes, or it would refuse answers from DNS", async () => {
-  let [range, rules] = ["32768-60999", ""];
+  let range = "32768-60999";
+  let rules = "";
   const host = { ephemeralRange: () => range, nft: async (first = "") => (first === "list" ? rules : (rules = first)) };
   const task = { folder: "/tasks/a", template: { ports: [] }, ports: {} } as unknown as Task;
   const filter = () => filterPorts(task, ["/sys/fs/cgroup/unified/w-a"], host);

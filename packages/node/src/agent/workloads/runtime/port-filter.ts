@@ -53,7 +53,8 @@ export function unfilterPorts(task: Task): Promise<string | null> {
  */
 export async function unfilteredAmong(tasks: readonly Task[], host = thisHost): Promise<readonly Task[]> {
   if (tasks.length === 0) return [];
-  const [tables, range] = [await host.nft("list", "tables", "inet").catch(() => ""), host.ephemeralRange()];
+  const tables = await host.nft("list", "tables", "inet").catch(() => "");
+  const range = host.ephemeralRange();
   return tasks.filter((task) => !tables.includes(tableOf(task)) || writtenRanges.get(tableOf(task)) !== range);
 }
 

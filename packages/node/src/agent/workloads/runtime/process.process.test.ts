@@ -71,7 +71,8 @@ describe.skipIf(!canSwitch)(`as another user${canSwitch ? "" : " (skipped: it ne
   it("a process owns its folder, files, artifact and volume, and cannot enter the agent's folder", async () => {
     const volumes = [{ name: "data", path: "var/data", sizeBytes: 0, driver: "folder" as const }];
     task = taskOf({ command: [], artifact: { digest: "d", name: "app" }, volumes }, { account });
-    const [path, app] = [join(dataDirOf(task), "it's data"), join(dataDirOf(task), "app")];
+    const path = join(dataDirOf(task), "it's data");
+    const app = join(dataDirOf(task), "app");
     execFileSync("install", ["-D", "-m600", "/dev/null", join(path, "old")]);
     const lines = 'id -u; id -G; touch ~/new etc/new; cat ~/etc/conf >>var/data/old; [ -x "$AGENT" ] || echo "$A" >/dev/stderr';
     writeFileSync(app, `#!/bin/sh\n${lines}`, { mode: 0o555 });
@@ -174,7 +175,8 @@ describe.skipIf(!canSwitch)("a tenant's process", () => {
     const etc = mkdtempSync("/opt/aether-test-");
     onTestFinished(() => rmSync(etc, { recursive: true }));
     task = await tenantTask("shop", "echo up; exec sleep 600");
-    const [path, source] = [join(etc, "resolv.conf"), join(dataDirOf(task), "resolv.shop.conf")];
+    const path = join(etc, "resolv.conf");
+    const source = join(dataDirOf(task), "resolv.shop.conf");
     execFileSync("sh", ["-ec", 'umask 022; chmod 755 "$0"; touch "$1" "$1.new"; echo own >"$2"', etc, path, source]);
     task = { ...task, resolver: { address: "", nameservers: [], files: { [path]: source } } };
     const pid = await start(task);

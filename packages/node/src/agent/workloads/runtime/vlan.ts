@@ -14,7 +14,8 @@ const ip = (...words: readonly string[]) => runTool("ip", words);
 export async function tenantBridge(vlan: number | null): Promise<string | null> {
   const uplink = process.env["AETHER_UPLINK"];
   if (vlan === null || !uplink) return null;
-  const [bridge, tagged] = [`aether-br${vlan}`, `aether-vl${vlan}`];
+  const bridge = `aether-br${vlan}`;
+  const tagged = `aether-vl${vlan}`;
   const exists = tolerate(/File exists|already exists/);
   try {
     await ip("link", "set", "dev", uplink, "up");

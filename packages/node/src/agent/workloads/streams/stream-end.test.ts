@@ -21,8 +21,10 @@ async function pair(): Promise<[WebSocket, WebSocket]> {
 
 it("a channel that nobody reads holds back its sender, and nothing else", async () => {
   const [near, far] = await pair();
-  const [sender, receiver] = [new StreamEnd(near), new StreamEnd(far)];
-  const [stalled, other] = [receiver.receive(1), receiver.receive(2)];
+  const sender = new StreamEnd(near);
+  const receiver = new StreamEnd(far);
+  const stalled = receiver.receive(1);
+  const other = receiver.receive(2);
   let taken = 0;
   function* source() {
     for (; taken < 5_000_000; taken += 100_000) yield Buffer.alloc(100_000);

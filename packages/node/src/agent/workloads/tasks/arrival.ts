@@ -43,7 +43,8 @@ export async function superviseIncoming(
   if (!hasLease()) return null;
   // The guest stands still until here, so all else comes afterwards.
   await runtime.resume?.(task);
-  const [arrived, now] = [arrivedTask(task, wanted), ports.clock.now()];
+  const arrived = arrivedTask(task, wanted);
+  const now = ports.clock.now();
   await ports.resources.claimVolumes?.(arrived);
   if (wanted.arrival?.wasReady !== true) return { task: arrived, startAt: now };
   return {

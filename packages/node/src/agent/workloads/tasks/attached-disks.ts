@@ -25,7 +25,7 @@ const pluggedIn = ({ template }: Assignment) => template.volumes.filter(isPlugge
 type Entry = ReturnType<typeof pluggedIn>[number];
 
 export class AttachedDisks {
-  readonly #p: WorkPorts;
+  readonly #ports: WorkPorts;
   readonly #node: Supervision;
   readonly #runner: Runner;
   readonly #save: Save;
@@ -34,7 +34,10 @@ export class AttachedDisks {
   #cancelTimer: (() => void) | undefined;
 
   constructor(ports: WorkPorts, node: Supervision, runner: Runner, save: Save) {
-    [this.#p, this.#node, this.#runner, this.#save] = [ports, node, runner, save];
+    this.#ports = ports;
+    this.#node = node;
+    this.#runner = runner;
+    this.#save = save;
   }
 
   /** Whether `follow` or `followWhileDown` has anything to do. */
@@ -54,7 +57,9 @@ export class AttachedDisks {
   async follow(before: Task, wanted: Assignment): Promise<void> {
     const rebound = reboundTask(before, wanted);
     if (rebound !== undefined)
-      return this.#save({ task: { ...rebound, volumes: (await this.#p.resources.claimVolumes?.(rebound)) ?? rebound.volumes } });
+      return this.#save({
+        task: { ...rebound, volumes: (await this.#ports.resources.claimVolumes?.(rebound)) ?? rebound.volumes },
+      });
     const current = (): Task => this.#runner.record.task ?? before;
     const isWanted = ({ volume, plug }: Entry): boolean =>
       pluggedIn(wanted).some((each) => each.volume === volume && each.plug.slot === plug.slot);
@@ -69,7 +74,7 @@ export class AttachedDisks {
     if (!isDeepStrictEqual(disks, this.#runner.record.report.disks)) await this.#save({}, { disks });
     this.#done = this.#keyOf(wanted);
     this.close();
-    this.#cancelTimer = this.#p.clock.after(
+    this.#cancelTimer = this.#ports.clock.after(
       againMs[disks.some(({ state }) => state === "waiting") ? "waiting" : "plugged"],
       () => {
         this.#done = undefined;
@@ -84,7 +89,7 @@ export class AttachedDisks {
   }
 
   async #unplug(task: Task, volume: string, force: boolean): Promise<void> {
-    await (await this.#p.runtimeOf(task)).unplug?.(task, volume, force);
+    await (await this.#ports.runtimeOf(task)).unplug?.(task, volume, force);
     await this.#save({
       task: withEntries(
         task,
@@ -102,7 +107,7 @@ export class AttachedDisks {
       this.#runner.record.report.disks?.some((each) => isDeepStrictEqual(each, plugged)) === true;
     try {
       const claimed = wasPlugged ? task : await this.#claim(task, entry);
-      await (await this.#p.runtimeOf(task)).plug?.(claimed, volume);
+      await (await this.#ports.runtimeOf(task)).plug?.(claimed, volume);
       return plugged;
     } catch (error) {
       // A monitor that is busy says nothing about the disk.
@@ -115,7 +120,7 @@ export class AttachedDisks {
     const inTheWay = pluggedIn(task).some(({ volume, plug }) => (volume === entry.volume) !== (plug.slot === entry.plug.slot));
     if (inTheWay || this.#node.isBlocked(task.id, alone))
       throw new Error("an earlier machine or disk has not let go of its place");
-    const volumes = { ...task.volumes, ...(await this.#p.resources.claimVolumes?.(alone)) };
+    const volumes = { ...task.volumes, ...(await this.#ports.resources.claimVolumes?.(alone)) };
     const claimed = withEntries({ ...task, volumes }, [
       ...pluggedIn(task).filter(({ volume }) => volume !== entry.volume),
       entry,

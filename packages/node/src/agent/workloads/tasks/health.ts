@@ -79,15 +79,20 @@ function repeatCheck(
   onResult: (status: CheckStatus, fault: string | null, isFatal: boolean) => void,
 ): () => void {
   let status: CheckStatus = { health, message: "" };
-  let [failuresInRow, excused] = [0, 0];
+  let failuresInRow = 0;
+  let excused = 0;
   // While the health is unknown, checks come faster than the interval. They must not use up the allowed failures, so a failure counts only
   // from this time on, once in each interval.
   let countsAt = startAt + Math.max(graceMs, intervalMs);
   // The earliest time at which a new failure text is reported while the health stays the same.
-  let [tellsAt, tellPauseMs] = [Math.min(countsAt, startAt + quietMs), retellMs.min];
+  let tellsAt = Math.min(countsAt, startAt + quietMs);
+  let tellPauseMs = retellMs.min;
 
   const afterFailure = (fault: string, now: number): CheckStatus => {
-    if (status.health !== "unknown" || now >= countsAt) [failuresInRow, countsAt] = [failuresInRow + 1, now + intervalMs];
+    if (status.health !== "unknown" || now >= countsAt) {
+      failuresInRow = failuresInRow + 1;
+      countsAt = now + intervalMs;
+    }
     const next = failuresInRow >= failures ? "unhealthy" : status.health;
     const message = `its ${kind} check ${next === "unhealthy" ? "failed" : "has not passed"}: ${fault}`;
     const hasNothingToTell = next === status.health && (now < tellsAt || message === status.message);
@@ -97,7 +102,8 @@ function repeatCheck(
     return { health: next, message };
   };
   const check = (): void => {
-    const [attempt, wasOutgoing] = [new AbortController(), isOutgoing()];
+    const attempt = new AbortController();
+    const wasOutgoing = isOutgoing();
     const cancelTimeout = clock.after(timeoutMs, () => settle(`no answer within ${timeoutMs / 1_000} s`));
     cancel = () => {
       cancelTimeout();

@@ -17,7 +17,8 @@ export const watchAfterInit: typeof watchHealth = (ports, task, record, onVerdic
   if (!awaitsInit(task.template) || record.readyAt !== null)
     return watchHealth(ports, task, record, onVerdict, onStatus, isOutgoing);
   const { clock } = ports;
-  let [isCancelled, isTold] = [false, false];
+  let isCancelled = false;
+  let isTold = false;
   const poll = async (): Promise<void> => {
     const isInInit = (await ports.runtimeOf(task)).isInInit?.(task) === true;
     if (isCancelled) return;

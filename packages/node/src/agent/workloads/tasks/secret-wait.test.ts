@@ -12,7 +12,8 @@ let source: { outage: SecretOutage | null; fetches: number; value: string; file:
 
 beforeEach(() => {
   vi.useFakeTimers();
-  [node, source] = [new Node(), { outage: null, fetches: 0, value: "one", file: "one" }];
+  node = new Node();
+  source = { outage: null, fetches: 0, value: "one", file: "one" };
   node.secrets = {
     fetchSecrets: async () => (source.fetches++, source.outage),
     rewriteOf: async () => (source.file === source.value ? null : async () => void (source.file = source.value)),

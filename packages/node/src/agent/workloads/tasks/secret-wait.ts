@@ -6,17 +6,18 @@ import { reasonOf } from "./record.ts";
 const pauseMs = { first: 250, last: 5_000 };
 
 export class SecretWait {
-  readonly #p: WorkPorts;
+  readonly #ports: WorkPorts;
   readonly #onWait: (why: string, retryInMs: number) => void;
   #outage: (SecretOutage & { readonly pauseMs: number; readonly until: number }) | null = null;
 
   constructor(ports: WorkPorts, onWait: (why: string, retryInMs: number) => void) {
-    [this.#p, this.#onWait] = [ports, onWait];
+    this.#ports = ports;
+    this.#onWait = onWait;
   }
 
   /** Whether the task has its secrets. It fetches them, unless that has only just failed. With `any`, the values that it had last will do. */
   async has(task: Task, wanted: "newest" | "any"): Promise<boolean> {
-    const { clock, secrets } = this.#p;
+    const { clock, secrets } = this.#ports;
     if (this.#outage === null || this.#outage.until <= clock.now()) {
       const outage = (await secrets?.fetchSecrets(task)) ?? null;
       const pause = Math.min(pauseMs.last, this.#outage === null ? pauseMs.first : 2 * this.#outage.pauseMs);

@@ -32,7 +32,8 @@ it("tells at once that a task has let go of what it held", async () => {
 describe("a new task whose start is quiet", () => {
   let told: unknown[];
   beforeEach(async () => {
-    [node.options, told] = [{ quietStartMs: 2_000 }, []];
+    node.options = { quietStartMs: 2_000 };
+    told = [];
     await node.restartAgent();
     node.onChange = () => void (node.report() && told.push(node.report()?.phase));
   });

@@ -26,7 +26,7 @@ const startsMax = 8;
 const outlastsLease = (template: Assignment["template"]): boolean => template.singleton && !needsLease(template);
 
 export class Supervisor implements Work {
-  readonly #p: WorkPorts;
+  readonly #ports: WorkPorts;
   readonly #runners = new Map<string, TaskRunner>();
   /** By placement. Only a cluster of level 6 orders these. */
   readonly #preloads: Loads<Preload>;
@@ -56,13 +56,13 @@ export class Supervisor implements Work {
     isBlocked: (id, assignment) => this.#isBlocked(id, assignment),
     copyDoubt: (assignment) => this.#copyDoubt(assignment),
     // No report changes, but the source of a migration waits for this before it deletes its copy.
-    onReleased: () => [this.#wakeWaiting(), this.#p.onChange()],
+    onReleased: () => [this.#wakeWaiting(), this.#ports.onChange()],
     onDeleted: (id) => this.#runners.delete(id),
   };
 
   /** It does nothing until the first orders. */
   constructor(ports: WorkPorts, { records, leaseUntil }: StoredWork) {
-    this.#p = ports;
+    this.#ports = ports;
     this.#preloads = new Loads(
       ports,
       (order) => order.revision,
@@ -106,7 +106,7 @@ export class Supervisor implements Work {
       if (placement.wanted === "ended" || this.#runners.has(id)) continue;
       added.push(id);
       const health = hasCheck(placement.template) ? "unknown" : "unchecked";
-      this.#runners.set(id, new TaskRunner(this.#p, this.#supervision, newRecord(id, { run: placement.run, health })));
+      this.#runners.set(id, new TaskRunner(this.#ports, this.#supervision, newRecord(id, { run: placement.run, health })));
     }
     // A recovered cluster must hear of each task before it settles: its row may still say "running".
     if (orders.settled) this.#keepQuiet(added);
@@ -152,12 +152,12 @@ export class Supervisor implements Work {
 
   async #preload(id: string, order: Preload, signal: AbortSignal): Promise<void> {
     const task = this.recordOf(id)?.task;
-    if (task != null) await this.#p.resources.preload?.(task, order, signal);
+    if (task != null) await this.#ports.resources.preload?.(task, order, signal);
   }
 
   /** The last receipt has them too, so the cluster knows them before it places the instance again. */
   #unrecordedPaths({ task, paths = [] }: TaskRecord): { readonly paths?: readonly VolumePaths[] } {
-    const all = task === null ? paths : (this.#p.resources.pathsOf?.(task) ?? []);
+    const all = task === null ? paths : (this.#ports.resources.pathsOf?.(task) ?? []);
     const asked = all.filter(({ volume }) => this.#volumes.get(volume)?.processPaths === null);
     return asked.length === 0 ? {} : { paths: asked };
   }
@@ -168,7 +168,7 @@ export class Supervisor implements Work {
   }
 
   #keepQuiet(ids: readonly string[]): void {
-    const { quietStartMs, clock, onChange } = this.#p;
+    const { quietStartMs, clock, onChange } = this.#ports;
     if (quietStartMs === undefined || ids.length === 0) return;
     for (const id of ids) this.#quiet.add(id);
     clock.after(quietStartMs, () => {
@@ -207,11 +207,11 @@ export class Supervisor implements Work {
   }
 
   #mayRunOnOriginal({ template }: Assignment): boolean {
-    return this.#p.isOtherMachine === true && outlastsLease(template);
+    return this.#ports.isOtherMachine === true && outlastsLease(template);
   }
 
   #takeLease(until: number): void {
-    const { clock, store } = this.#p;
+    const { clock, store } = this.#ports;
     this.#leaseUntil = Math.max(this.#leaseUntil, until);
     this.#ownLeaseUntil = Math.max(this.#ownLeaseUntil, until);
     this.#cancelLeaseTimer?.();
@@ -253,12 +253,12 @@ export class Supervisor implements Work {
   async #deleteVolume(id: string, order: VolumeOrder): Promise<void> {
     this.#deletions.set(id, "under-way");
     try {
-      await this.#p.resources.deleteVolume(id, order);
+      await this.#ports.resources.deleteVolume(id, order);
       this.#deletions.set(id, order.index);
-      this.#p.onChange();
+      this.#ports.onChange();
     } catch (error) {
-      this.#p.log.warn("volume-not-deleted", { volume: id, why: reasonOf(error) });
-      await new Promise<void>((resume) => this.#p.clock.after(retryMs, resume));
+      this.#ports.log.warn("volume-not-deleted", { volume: id, why: reasonOf(error) });
+      await new Promise<void>((resume) => this.#ports.clock.after(retryMs, resume));
       this.#deletions.delete(id);
     }
     this.#wakeWaiting();

@@ -22,7 +22,7 @@ export const retryMs = 5_000;
 const uncoveredRetryMs = 1_000;
 
 export class TaskRunner {
-  readonly #p: WorkPorts;
+  readonly #ports: WorkPorts;
   readonly #node: Supervision;
   readonly #secrets: SecretWait;
   readonly #disks: AttachedDisks;
@@ -47,7 +47,9 @@ export class TaskRunner {
   #fault = "";
 
   constructor(ports: WorkPorts, node: Supervision, record: TaskRecord) {
-    [this.#p, this.#node, this.#record] = [ports, node, record];
+    this.#ports = ports;
+    this.#node = node;
+    this.#record = record;
     this.#disks = new AttachedDisks(ports, node, this, (changes, reported) => this.#save(changes, reported));
     this.#secrets = new SecretWait(ports, (why, retryInMs) => {
       this.#tell({ message: `it waits for its secrets: ${why}` });
@@ -93,10 +95,10 @@ export class TaskRunner {
       try {
         await this.#step();
         if (this.#fault === "" || this.#isDue) continue;
-        this.#p.log.info("task-unstuck", { task: this.#record.id });
+        this.#ports.log.info("task-unstuck", { task: this.#record.id });
         this.#fault = "";
       } catch (error) {
-        if (reasonOf(error) !== this.#fault) this.#p.log.warn("task-stuck", { task: this.#record.id, why: reasonOf(error) });
+        if (reasonOf(error) !== this.#fault) this.#ports.log.warn("task-stuck", { task: this.#record.id, why: reasonOf(error) });
         this.#fault = reasonOf(error);
         if (!isFinal(this.#record.report.phase)) this.#tell({ message: this.#fault });
         this.#wakeAfter(retryMs);
@@ -105,11 +107,12 @@ export class TaskRunner {
     this.#stepping = null;
     this.#cancelTimeout?.();
     const leftMs = this.#isClosed || isFinal(this.#record.report.phase) ? Infinity : this.#leftMs();
-    if (leftMs > 0 && leftMs < Infinity) this.#cancelTimeout = this.#p.clock.after(Math.ceil(leftMs), () => this.wake());
+    if (leftMs > 0 && leftMs < Infinity) this.#cancelTimeout = this.#ports.clock.after(Math.ceil(leftMs), () => this.wake());
   }
 
   #step(): Promise<void> | void {
-    const [{ id, task, stage, report, boot, startAt }, wanted] = [this.#record, this.#wanted()];
+    const { id, task, stage, report, boot, startAt } = this.#record;
+    const wanted = this.#wanted();
     if (task?.incoming !== undefined && isLaunched(this.#record)) return this.#awaitArrival(task, wanted);
     if (task !== null && isLaunched(this.#record)) return this.#supervise(task, wanted);
     if (wanted === "as-is") return;
@@ -127,14 +130,16 @@ export class TaskRunner {
       return this.#save({ task: { ...task, run, dueAt }, restartsInRow: 0, startAt: 0, endsAt: null }, { run });
     if (this.#leftMs() <= 0) return this.#save({}, { phase: "failed", message: timeoutText(task) });
     if (this.#awaitsLease(task)) return this.#tell({ message: "it waits for the node's lease" });
-    if (boot === this.#p.boot && startAt > this.#p.clock.now()) return this.#wakeAfter(startAt - this.#p.clock.now());
-    const service = this.#p.resources.awaitedService?.(task);
+    if (boot === this.#ports.boot && startAt > this.#ports.clock.now()) return this.#wakeAfter(startAt - this.#ports.clock.now());
+    const service = this.#ports.resources.awaitedService?.(task);
     if (service !== undefined) {
       this.#tell({ message: `it waits for a healthy instance of ${service}` });
       return this.#wakeAfter(1_000);
     }
     const start = () => this.#node.starts.run(() => this.#start(task));
-    return this.#p.secrets === undefined ? start() : this.#secrets.has(task, "any").then((has) => (has ? start() : undefined));
+    return this.#ports.secrets === undefined
+      ? start()
+      : this.#secrets.has(task, "any").then((has) => (has ? start() : undefined));
   }
 
   async #prepare(assignment: Assignment): Promise<void> {
@@ -142,11 +147,11 @@ export class TaskRunner {
     // A plain command has nothing to load or to undo, so it waits neither behind images nor for the disk.
     const isPlain = assignment.template.kind === "process" && assignment.template.artifact === undefined;
     const prepare = async (): Promise<void> => {
-      const task = await this.#p.resources.acquire(this.#record.id, assignment, signal);
+      const task = await this.#ports.resources.acquire(this.#record.id, assignment, signal);
       this.#record = { ...this.#record, task };
       this.#tell({ run: task.run });
       if (!isPlain) await this.#save({});
-      await (await this.#p.runtimeOf(task)).prepare(task, signal);
+      await (await this.#ports.runtimeOf(task)).prepare(task, signal);
       this.#record = { ...this.#record, stage: "idle" };
       this.#isDue = true;
     };
@@ -160,8 +165,8 @@ export class TaskRunner {
   }
 
   async #start(prepared: Task): Promise<void> {
-    const { resources, boot, clock } = this.#p;
-    const runtime = await this.#p.runtimeOf(prepared);
+    const { resources, boot, clock } = this.#ports;
+    const runtime = await this.#ports.runtimeOf(prepared);
     const mayStart = (): boolean => !this.#isClosed && isStartable(this.#wanted()) && !this.#awaitsLease(prepared);
     if (!mayStart()) return;
     try {
@@ -189,29 +194,29 @@ export class TaskRunner {
 
   async #refuse(assignment: Assignment, message: string, changes: Partial<TaskRecord> = {}): Promise<void> {
     const warn = (error: unknown): void =>
-      this.#p.log.warn("volume-not-deleted", { task: this.#record.id, why: reasonOf(error) });
-    await this.#p.resources.discardNewVolumes?.(assignment).catch(warn);
+      this.#ports.log.warn("volume-not-deleted", { task: this.#record.id, why: reasonOf(error) });
+    await this.#ports.resources.discardNewVolumes?.(assignment).catch(warn);
     await this.#save(changes, { phase: "refused", message });
   }
 
   async #awaitArrival(task: Task, wanted: Wanted): Promise<void> {
-    const changes = await superviseIncoming(this.#p, this.#record, task, wanted, () => !this.#awaitsLease(task));
+    const changes = await superviseIncoming(this.#ports, this.#record, task, wanted, () => !this.#awaitsLease(task));
     if (changes !== null) await this.#save(changes);
   }
 
   async #supervise(task: Task, wanted: Wanted): Promise<void> {
     const run = this.#run;
-    if (run === null) return this.#adopt(task, await (await this.#p.runtimeOf(task)).observe(task));
+    if (run === null) return this.#adopt(task, await (await this.#ports.runtimeOf(task)).observe(task));
     if (run.exit !== undefined) return this.#handleExit(task, run.exit, this.#deadmanCause(task));
     const cause = this.#record.cause ?? this.#causeToStop(task, wanted);
     // A restart must bring the new values, and must not stop what could not start again.
     const isHealthy = this.#record.cause === null && typeof run.verdict !== "string" && run.eviction === undefined;
-    if (cause?.why === "rerun" && isHealthy && this.#p.secrets !== undefined && !(await this.#secrets.has(task, "newest")))
+    if (cause?.why === "rerun" && isHealthy && this.#ports.secrets !== undefined && !(await this.#secrets.has(task, "newest")))
       return;
     if (cause !== null) {
       // An exit is heard late. A job that has ended by itself must keep its result; its exit wakes the next step.
       const mayBeDone = task.type === "job" && this.#record.cause === null && !isOrdered(cause);
-      if (mayBeDone && (await (await this.#p.runtimeOf(task)).observe(task)).state !== "running") return;
+      if (mayBeDone && (await (await this.#ports.runtimeOf(task)).observe(task)).state !== "running") return;
       run.unwatch?.();
       this.#record = { ...this.#record, cause };
       this.#tell({
@@ -219,15 +224,16 @@ export class TaskRunner {
         message: cause.message,
       });
       // A full disk must not keep it running.
-      await this.#p.store.save(this.#record).catch(() => undefined);
-      if (this.#p.resources.drain !== undefined && isOrdered(cause)) {
-        await this.#p.resources.drain(task, () => this.#isClosed || run.exit !== undefined || this.#lacksLease(task));
+      await this.#ports.store.save(this.#record).catch(() => undefined);
+      if (this.#ports.resources.drain !== undefined && isOrdered(cause)) {
+        await this.#ports.resources.drain(task, () => this.#isClosed || run.exit !== undefined || this.#lacksLease(task));
         // The next agent finds the cause, and drains on.
         if (this.#isClosed) return;
       }
       await this.#stop(task);
-      [this.#run, this.#isDue] = [null, true];
-    } else if (run.verdict === null && this.#record.readyAt === null) await this.#save({ readyAt: this.#p.clock.now() });
+      this.#run = null;
+      this.#isDue = true;
+    } else if (run.verdict === null && this.#record.readyAt === null) await this.#save({ readyAt: this.#ports.clock.now() });
     else if (run.isUnsaved === true) {
       // The next agent begins with the stored health, and must not give traffic to an instance that is not ready.
       run.isUnsaved = false;
@@ -239,11 +245,11 @@ export class TaskRunner {
   /** Rewrites its files, then signals it. One that is not ready may have no handler for the signal yet. */
   async #reload(task: Task, { at, signal }: NonNullable<Assignment["secretsChanged"]>): Promise<void> {
     if (this.#record.secretsAt === at || this.#record.readyAt === null || !(await this.#secrets.has(task, "newest"))) return;
-    const rewrite = (await this.#p.secrets?.rewriteOf(task)) ?? null;
+    const rewrite = (await this.#ports.secrets?.rewriteOf(task)) ?? null;
     if (rewrite !== null) await this.#save({ owesSignal: true }).then(rewrite);
     if (this.#record.owesSignal === true) {
-      (await this.#p.runtimeOf(task)).signal?.(task, signal);
-      this.#p.log.info("task-signalled", { task: task.id, signal });
+      (await this.#ports.runtimeOf(task)).signal?.(task, signal);
+      this.#ports.log.info("task-signalled", { task: task.id, signal });
     }
     await this.#save({ secretsAt: at, owesSignal: false }, { message: this.#run?.status?.message ?? "" });
   }
@@ -260,11 +266,11 @@ export class TaskRunner {
       this.#wasSeenRunning = true;
       this.#watch(task, seen.exited);
       this.#fence();
-      this.#p.onChange();
+      this.#ports.onChange();
       if (cause === null) this.#tell({ phase: "running", message: "", unenforced: seen.unenforced });
       return this.#save({ stage: "launched", readyAt: isReadyAtStart(task.template) ? startAt : readyAt });
     }
-    const hasBooted = boot !== this.#p.boot;
+    const hasBooted = boot !== this.#ports.boot;
     if (seen.state === "absent" && stage === "launching" && !hasBooted) return this.#save({ stage: "idle", cause: null });
     // The runtime shows the exit of the run before until a start has begun.
     const isStale = seen.state === "exited" && stage === "launching" && isDeepStrictEqual(seen.exit, report.exit);
@@ -281,7 +287,7 @@ export class TaskRunner {
   }
 
   #deadmanCause(task: Task): StopCause | null {
-    return this.#p.deadman?.hasEnded(task) === true ? leaseLost : null;
+    return this.#ports.deadman?.hasEnded(task) === true ? leaseLost : null;
   }
 
   #watch(task: Task, exited: Promise<Exit>): void {
@@ -292,11 +298,12 @@ export class TaskRunner {
       this.wake();
     };
     const onStatus = (status: CheckStatus): void => {
-      [run.status, run.isUnsaved] = [status, task.template.readiness !== undefined];
+      run.status = status;
+      run.isUnsaved = task.template.readiness !== undefined;
       this.#tell(status);
       this.wake();
     };
-    run.unwatch = watchAfterInit(this.#p, task, this.#record, onVerdict, onStatus, () => isOutgoing(this.#wanted()));
+    run.unwatch = watchAfterInit(this.#ports, task, this.#record, onVerdict, onStatus, () => isOutgoing(this.#wanted()));
     const onExit = (exit: Exit): void => {
       run.exit = exit;
       run.unwatch?.();
@@ -306,14 +313,15 @@ export class TaskRunner {
   }
 
   async #handleExit(task: Task, exit: Exit, otherCause: StopCause | null): Promise<void> {
-    const { boot, clock } = this.#p;
+    const { boot, clock } = this.#ports;
     const cause = this.#record.cause ?? (this.#isFenced ? leaseLost : otherCause);
     // A time of an earlier boot means nothing.
     if (this.#record.boot !== boot && this.#record.endsAt !== undefined) this.#record = { ...this.#record, endsAt: null };
     await this.#save(
       afterExit({ ...this.#record, cause, boot, ...(this.#record.owesSignal && { owesSignal: false }) }, task, exit, clock.now()),
     );
-    [this.#run, this.#isFenced] = [null, false];
+    this.#run = null;
+    this.#isFenced = false;
   }
 
   /** Stops a singleton that has lost its lease. It runs outside the steps, which may be waiting for a disk or for a long grace period. */
@@ -321,33 +329,33 @@ export class TaskRunner {
     const { task } = this.#record;
     if (task === null || this.#isClosed || this.#isFenced || !isLaunched(this.#record) || !this.#lacksLease(task)) return;
     const stopIfRunning = async (): Promise<void> => {
-      const { state } = await (await this.#p.runtimeOf(task)).observe(task);
+      const { state } = await (await this.#ports.runtimeOf(task)).observe(task);
       if (state !== "running" || this.#isFenced || !this.#lacksLease(task)) return;
       this.#isFenced = true;
       await this.#stop(task);
     };
     stopIfRunning().catch((error: unknown) =>
-      this.#p.log.warn("task-stuck", { task: task.id, why: (this.#fault = reasonOf(error)) }),
+      this.#ports.log.warn("task-stuck", { task: task.id, why: (this.#fault = reasonOf(error)) }),
     );
   }
 
   async #stop(task: Task): Promise<void> {
-    const runtime = await this.#p.runtimeOf(task);
-    if (this.#lacksLease(task)) this.#p.deadman?.markEnded(task);
-    const leftMs = this.#lacksLease(task) ? this.#node.leaseUntil() + killAfterMs - this.#p.clock.now() : Infinity;
+    const runtime = await this.#ports.runtimeOf(task);
+    if (this.#lacksLease(task)) this.#ports.deadman?.markEnded(task);
+    const leftMs = this.#lacksLease(task) ? this.#node.leaseUntil() + killAfterMs - this.#ports.clock.now() : Infinity;
     await runtime.stop(task, Math.max(0, Math.min(task.template.stop.graceMs, leftMs)));
   }
 
   async #release(wanted: Wanted): Promise<void> {
     const { id, task } = this.#record;
     if (task !== null) {
-      await (await this.#p.runtimeOf(task)).remove(task);
-      await this.#p.resources.release(id, task);
-      await this.#save({ task: null, paths: this.#p.resources.pathsOf?.(task) ?? [] });
+      await (await this.#ports.runtimeOf(task)).remove(task);
+      await this.#ports.resources.release(id, task);
+      await this.#save({ task: null, paths: this.#ports.resources.pathsOf?.(task) ?? [] });
       this.#node.onReleased();
     } else if (wanted === "deleted") {
-      await this.#p.resources.release(id);
-      await this.#p.store.delete(id);
+      await this.#ports.resources.release(id);
+      await this.#ports.store.delete(id);
       this.#isClosed = true;
       this.#node.onDeleted(id);
     }
@@ -355,7 +363,7 @@ export class TaskRunner {
 
   /** The changes count only once they are stored. */
   async #save(changes: Partial<TaskRecord>, reported: Partial<PlacementReport> = changes.report ?? {}): Promise<void> {
-    await this.#p.store.save({ ...this.#record, ...changes, report: { ...this.#record.report, ...reported } });
+    await this.#ports.store.save({ ...this.#record, ...changes, report: { ...this.#record.report, ...reported } });
     this.#record = { ...this.#record, ...changes, report: this.#record.report };
     this.#tell(reported);
     this.#isDue = true;
@@ -366,19 +374,19 @@ export class TaskRunner {
     const report = { ...before, ...reported };
     if (isDeepStrictEqual(report, before)) return;
     this.#record = { ...this.#record, report };
-    if (report.phase !== before.phase) this.#p.log.info(`task-${report.phase}`, { task: id, why: report.message });
-    this.#p.onChange();
+    if (report.phase !== before.phase) this.#ports.log.info(`task-${report.phase}`, { task: id, why: report.message });
+    this.#ports.onChange();
   }
 
   #wakeAfter(ms: number): void {
     this.#cancelTimer?.();
-    this.#cancelTimer = this.#p.clock.after(ms, () => this.wake());
+    this.#cancelTimer = this.#ports.clock.after(ms, () => this.wake());
   }
 
   /** The time that is left of a job's time limit. */
   #leftMs(): number {
     const { endsAt, boot } = this.#record;
-    return typeof endsAt === "number" && boot === this.#p.boot ? endsAt - this.#p.clock.now() : Infinity;
+    return typeof endsAt === "number" && boot === this.#ports.boot ? endsAt - this.#ports.clock.now() : Infinity;
   }
 
   #wanted(): Wanted {
@@ -388,10 +396,10 @@ export class TaskRunner {
   #awaitsLease({ id, template }: Task): boolean {
     // A singleton that runs on when cut off needs any lease of this process, even an ended one: that shows that it was not fenced before.
     if (template.singleton && template.whenCutOff === "run") return !this.#wasSeenRunning && this.#node.startsUntil(id) === 0;
-    return needsLease(template) && this.#node.startsUntil(id) <= this.#p.clock.now();
+    return needsLease(template) && this.#node.startsUntil(id) <= this.#ports.clock.now();
   }
 
   #lacksLease({ template }: Task): boolean {
-    return needsLease(template) && this.#node.leaseUntil() <= this.#p.clock.now();
+    return needsLease(template) && this.#node.leaseUntil() <= this.#ports.clock.now();
   }
 }

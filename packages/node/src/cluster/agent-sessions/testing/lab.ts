@@ -146,7 +146,8 @@ export class Lab {
     ca: "the CA",
     readRequest: async (key) => (key === "" ? null : { digest: key, publicKey: key }),
     certify: async (name, key) => {
-      const [from, until] = [this.wall(), this.wall() + certificateDays * 86_400_000];
+      const from = this.wall();
+      const until = this.wall() + certificateDays * 86_400_000;
       return JSON.stringify({
         name,
         clusterId: this.clusterId,

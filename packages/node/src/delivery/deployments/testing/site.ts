@@ -97,7 +97,8 @@ export class Site extends Market {
   }
 
   deployment(id: string): DeploymentShown {
-    const [service, deployment] = [this.world.get(services, serviceOf(id)), this.world.get(deployments, id)];
+    const service = this.world.get(services, serviceOf(id));
+    const deployment = this.world.get(deployments, id);
     if (service === undefined || deployment === undefined) throw new Error(`there is no deployment ${id}`);
     return showDeployment(this.world, service, deployment, this.clock.now());
   }

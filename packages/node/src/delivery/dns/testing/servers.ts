@@ -55,7 +55,8 @@ export async function startServer(
 
 /** The primary of example.test, which the key "aether" may update and transfer, and of closed.test, which it may only transfer. */
 export async function startBind(folder: string, records = "") {
-  const [[port], secret] = [await freePorts(1), randomBytes(32).toString("base64")];
+  const [port] = await freePorts(1);
+  const secret = randomBytes(32).toString("base64");
   const keyFile = `key "aether" {\n\talgorithm hmac-sha256;\n\tsecret "${secret}";\n};\n`;
   const zone = "$TTL 60\n@ SOA ns hostmaster 1 60 60 60 1\n@ NS ns\nns A 127.0.0.1\nwww A 192.0.2.80\n";
   mkdirSync(folder, { recursive: true });
@@ -96,7 +97,8 @@ zone "closed.test" { type primary; file "closed.zone"; };
 
 /** With ACLs that deny everything to others than `token`. */
 export async function startConsul(folder: string) {
-  const [[http, server, lan], token] = [await freePorts(3), randomUUID()];
+  const [http, server, lan] = await freePorts(3);
+  const token = randomUUID();
   const configuration = {
     node_name: "consul",
     bind_addr: "127.0.0.1",

@@ -69,7 +69,8 @@ export abstract class FakeDevice {
   }
 
   protected openSession(): { readonly id: string; readonly token: string } {
-    const [id, token] = [crypto.randomUUID(), crypto.randomUUID()];
+    const id = crypto.randomUUID();
+    const token = crypto.randomUUID();
     this.sessions.set(id, token);
     return { id, token };
   }
@@ -83,7 +84,9 @@ export abstract class FakeDevice {
   }
 
   async #serve(request: IncomingMessage, response: ServerResponse): Promise<void> {
-    const [{ method = "", headers }, url, sent] = [request, new URL(request.url ?? "", this.url), await text(request)];
+    const { method = "", headers } = request;
+    const url = new URL(request.url ?? "", this.url);
+    const sent = await text(request);
     if (sent !== "" && headers["content-type"]?.startsWith("application/json") !== true)
       return void response.writeHead(415).end();
     const path = decodeURIComponent(url.pathname).replace(/\/$/, "");

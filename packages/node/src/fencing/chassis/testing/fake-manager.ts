@@ -43,7 +43,8 @@ export abstract class FakeManager extends FakeDevice {
 
   protected resourceOrPage({ path, query }: Call, items: string, next: string): Response {
     if (path in this.resources) return ok(this.resource(path));
-    const [all, start] = [this.membersOf(path), Number(query.get("start"))];
+    const all = this.membersOf(path);
+    const start = Number(query.get("start"));
     const end = start + pageSize;
     return all.length === 0
       ? { status: 404 }

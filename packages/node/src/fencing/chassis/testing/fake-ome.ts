@@ -53,7 +53,8 @@ export class FakeOme extends FakeManager {
       Params: [{ Key: "operationName", Value: "POWER_CONTROL" }, { Key: "powerState" }],
       Targets: [{ TargetType: { Id: 1000, Name: "DEVICE" } }],
     });
-    const [id, order] = [Number(at(listAt(job, "Targets")[0], "Id")), orders[textAt(listAt(job, "Params")[1], "Value") ?? ""]];
+    const id = Number(at(listAt(job, "Targets")[0], "Id"));
+    const order = orders[textAt(listAt(job, "Params")[1], "Value") ?? ""];
     const Id = this.startTask(() => {
       this.powerOrders.push(`${id - 100} ${order}`);
       // The sleds hang, so none follows the request to shut down.

@@ -45,7 +45,8 @@ export class FakeOneView extends FakeManager {
   }
 
   #power({ path, body }: Call): Response {
-    const [server, powerState] = [this.resource(path.replace("/powerState", "")), textAt(body, "powerState")];
+    const server = this.resource(path.replace("/powerState", ""));
+    const powerState = textAt(body, "powerState");
     const order = orders[`${powerState} ${textAt(body, "powerControl")}`];
     if (order === undefined || (order === "reset") !== (server["powerState"] === powerState)) return { status: 400 };
     return this.#accept(() => {

@@ -5,7 +5,9 @@ import { runToEnd } from "../../../host/run-to-end.ts";
 import { quote } from "../../bmc/quote.ts";
 import { hardwareObeyMs, type PowerReading, type FenceDevice, type ResolveSecret } from "../fence-device.ts";
 
-const [runMs, outputBytesMax, passwordBytesMax] = [30_000, 65_536, 20];
+const runMs = 30_000;
+const outputBytesMax = 65_536;
+const passwordBytesMax = 20;
 
 export async function openIpmi(
   level: Extract<PowerFenceLevel, { type: "ipmi" }>,
@@ -14,7 +16,8 @@ export async function openIpmi(
   searchPath = process.env["PATH"],
 ): Promise<FenceDevice> {
   const { host, port, user, cipher } = level;
-  const [name, password] = [`IPMI at ${host} port ${port}`, await resolveSecret(level.password)];
+  const name = `IPMI at ${host} port ${port}`;
+  const password = await resolveSecret(level.password);
   if (Buffer.byteLength(password) > passwordBytesMax || password.includes("\0"))
     throw new Error(`${name}: ${level.password} must have at most ${passwordBytesMax} bytes, and no NUL`);
   // With -E the password comes from the environment, which other users cannot read. OPERATOR is the least that may switch power.

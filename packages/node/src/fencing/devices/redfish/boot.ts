@@ -35,7 +35,8 @@ export class RedfishBoot implements BootControl {
 
   /** Only reads. Each field goes to the settings resource if that has it (sushy, system.py, set_system_boot_options). */
   async #plan(device: BootDevice, isVirtual: boolean) {
-    const [session, link] = [this.#session, await this.#system()];
+    const session = this.#session;
+    const link = await this.#system();
     const system = await session.get(link);
     const settingsLink = linkAt(system, "@Redfish.Settings", "SettingsObject") ?? link;
     const settings = settingsLink === link ? undefined : await session.get(settingsLink).catch(unlessMissing);

@@ -12,7 +12,9 @@ export interface DellImport {
   readonly managerId: string;
 }
 
-const [pollsMax, pollMs, missingPollsMax] = [90, 2_000, 10];
+const pollsMax = 90;
+const pollMs = 2_000;
+const missingPollsMax = 10;
 
 /** Undefined where the standard override will do. Throws if neither will. */
 export function prepareDellImport(
@@ -28,7 +30,8 @@ export function prepareDellImport(
   if (device !== "cdrom") throw new Error(`${name} boots only an image named .iso`);
   const [, action] =
     Object.entries(objectAt(idrac, "Actions", "Oem")).find(([key]) => key.endsWith(".ImportSystemConfiguration")) ?? [];
-  const [link, managerId] = [textAt(action, "target"), /^[\w.-]+$/.exec(textAt(idrac, "Id") ?? "")?.[0]];
+  const link = textAt(action, "target");
+  const managerId = /^[\w.-]+$/.exec(textAt(idrac, "Id") ?? "")?.[0];
   if (link !== undefined && managerId !== undefined) return { link, managerId };
   throw new Error(
     `${name} offers no ImportSystemConfiguration to choose its virtual drive; update its firmware, or boot from pxe`,

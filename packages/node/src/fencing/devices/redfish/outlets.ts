@@ -6,7 +6,9 @@ import { PoweredResource, redfish } from "./service.ts";
 
 const powerControl = { action: "Outlet.PowerControl", parameter: "PowerState" };
 /** A reset waits for all outlets, and then for the power supplies to drain. */
-const [pollMs, pollsMax, drainMs] = [1_000, 20, 5_000];
+const pollMs = 1_000;
+const pollsMax = 20;
+const drainMs = 5_000;
 
 export async function openOutlets(
   level: Extract<PowerFenceLevel, { type: "outlet" }>,

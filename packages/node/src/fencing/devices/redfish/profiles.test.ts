@@ -39,7 +39,8 @@ describe.each(Object.keys(profiles))("a BMC with the profile %s", (profile) => {
 
   it("boots an image, a second one and the network, each once", async () => {
     const { bmc, power, boot } = await serve(profile);
-    const [first, second] = [image("first.iso"), image("second.iso")];
+    const first = image("first.iso");
+    const second = image("second.iso");
     for (const order of [first, second, { from: "pxe" } as const]) await boot(order);
     await power.set("reset");
     expect(bmc.boots).toEqual([first.image, second.image, "Pxe", "Hdd"]);

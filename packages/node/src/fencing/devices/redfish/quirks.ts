@@ -12,7 +12,8 @@ interface Quirk {
   readonly source: string;
 }
 
-const [base, sushy] = ["DMTF DSP8011, the registry Base", "openstack/sushy, sushy/connector.py"];
+const base = "DMTF DSP8011, the registry Base";
+const sushy = "openstack/sushy, sushy/connector.py";
 
 const quirks: readonly Quirk[] = [
   { of: "all", key: "SessionLimitExceeded", means: "no-sessions", source: base },

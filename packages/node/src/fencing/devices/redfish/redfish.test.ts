@@ -64,7 +64,8 @@ describe("a fence by Redfish fails", () => {
   });
 
   it("when the BMC stays busy, whatever pause it asks for", async () => {
-    const [bmc, pauses] = [await serve(), new Array<number>()];
+    const bmc = await serve();
+    const pauses = new Array<number>();
     bmc.intercept = () => ({ status: 503, headers: { "Retry-After": "3600" } });
     const power = await open(bmc, {}, never, { ...noPauses, sleep: async (ms) => void pauses.push(ms) });
     expect((await fenceWith(power)).evidence).toContain("with 503");
@@ -90,7 +91,8 @@ describe("discovery", () => {
 
   it("reads nothing but Off as off", async () => {
     const bmc = await serve();
-    const [power, readings] = [await open(bmc), new Array<string>()];
+    const power = await open(bmc);
+    const readings = new Array<string>();
     for (const state of ["Paused", "PoweringOff", "PoweringOn", "Reset", null, "Off"]) {
       bmc.resource(systemPath)["PowerState"] = state;
       readings.push((await power.read()).power);
@@ -116,7 +118,8 @@ describe("discovery", () => {
   });
 
   it("follows no link or redirect to another origin", async () => {
-    const [bmc, other] = [await serve(), await serve()];
+    const bmc = await serve();
+    const other = await serve();
     offer(bmc, { target: `${other.url.replace("https:", "")}/reset` });
     await expect((await open(bmc)).set("off")).rejects.toThrow(`not followed: ${other.url}`);
     bmc.intercept = ({ path }) => (path === sessionsPath ? { status: 307, headers: { Location: other.url + path } } : undefined);
@@ -144,7 +147,8 @@ describe("discovery", () => {
 
 describe("the certificate", () => {
   it("is refused before any request, with the fingerprint to pin", async () => {
-    const [bmc, other] = [await serve(), await serve()];
+    const bmc = await serve();
+    const other = await serve();
     const url = bmc.url.replace("127.0.0.1", "localhost");
     for (const trust of [
       { url, fingerprint: undefined },
@@ -169,7 +173,8 @@ describe("the certificate", () => {
 
 describe("a session", () => {
   it.each([sessionsPath, systemPath])("is deleted, and no order goes out, after an abort during %s", async (during) => {
-    const [bmc, abort] = [await serve(), new AbortController()];
+    const bmc = await serve();
+    const abort = new AbortController();
     bmc.intercept = ({ path }) => (path === during ? abort.abort() : undefined);
     const power = await open(bmc, {}, abort.signal);
     await expect(power.set("off")).rejects.toThrow("aborted");
@@ -202,7 +207,8 @@ describe("a session", () => {
 
 describe("the outlets of two PDUs", () => {
   async function feeds(faults: Faults) {
-    const [left, right] = [await serve(), await serve(faults)];
+    const left = await serve();
+    const right = await serve(faults);
     const outlets = [left, right].map(({ access }, index) => ({ ...access, url: `${access.url}${outletPaths[index]}` }));
     const power = await openOutlets({ type: "outlet", outlets }, left.resolveSecret, never, noPauses);
     onTestFinished(() => power.close());
@@ -227,7 +233,8 @@ describe("the outlets of two PDUs", () => {
   });
 
   it("reset only by being off at once, and are switched on again either way", async () => {
-    const [slow, stuck] = [await feeds({ lag: 5 }), await feeds({ ignoresOrders: true })];
+    const slow = await feeds({ lag: 5 });
+    const stuck = await feeds({ ignoresOrders: true });
     await slow.power.set("reset");
     await expect(stuck.power.set("reset")).rejects.toThrow("not all off at once");
     for (const { orders } of [slow.left, slow.right, stuck.left]) expect(orders).toEqual(["Off", "On"]);

@@ -15,7 +15,8 @@ export const linksIn = (resource: unknown, ...path: readonly string[]): readonly
 
 const managersMax = 4;
 /** iDRAC 10 refuses On for up to about a minute after a power-off. */
-const [settlingTriesMax, settlingPauseMs] = [19, 5_000];
+const settlingTriesMax = 19;
+const settlingPauseMs = 5_000;
 
 /** The resources of the BMCs that manage a system. */
 export async function fetchManagers(session: Session, system: unknown): Promise<readonly unknown[]> {
@@ -85,12 +86,15 @@ export class PoweredResource {
   readonly #control: Control;
 
   constructor(session: Session, link: string, control: Control) {
-    [this.session, this.#link, this.#control] = [session, link, control];
+    this.session = session;
+    this.#link = link;
+    this.#control = control;
   }
 
   async read(): Promise<PowerReading> {
     const { resource } = await this.#readWithAction();
-    const [state, serial] = [textAt(resource, "PowerState")?.trim(), textAt(resource, "SerialNumber")];
+    const state = textAt(resource, "PowerState")?.trim();
+    const serial = textAt(resource, "SerialNumber");
     const words = `${serial ? `(serial ${serial}) ` : ""}has ${state === undefined ? "no PowerState" : `PowerState ${state}`}`;
     // The UUID of an outlet or another resource says nothing of the host.
     const systemUuid = this.#control.action.startsWith("ComputerSystem.") ? realUuid(textAt(resource, "UUID") ?? "") : null;
@@ -142,7 +146,8 @@ export class PoweredResource {
    */
   async #allowedBy(action: unknown): Promise<readonly unknown[]> {
     const { parameter } = this.#control;
-    const [listed, link] = [listAt(action, `${parameter}@Redfish.AllowableValues`), textAt(action, "@Redfish.ActionInfo")];
+    const listed = listAt(action, `${parameter}@Redfish.AllowableValues`);
+    const link = textAt(action, "@Redfish.ActionInfo");
     if (listed.length > 0 || link === undefined) return listed;
     const info = await this.session.get(link).catch(() => undefined);
     return listAt(

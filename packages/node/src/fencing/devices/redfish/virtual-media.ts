@@ -10,7 +10,9 @@ interface Drive {
   readonly resource: unknown;
 }
 
-const [drivesMax, pollsMax, pollMs] = [16, 20, 1_000];
+const drivesMax = 16;
+const pollsMax = 20;
+const pollMs = 1_000;
 /** With these statuses a drive says that it takes no URLs. Another drive may, so the next one is tried. */
 const unfitStatuses = [400, 405];
 
@@ -21,7 +23,8 @@ export class VirtualMedia {
   readonly #system: () => Promise<string>;
 
   constructor(session: Session, system: () => Promise<string>) {
-    [this.#session, this.#system] = [session, system];
+    this.#session = session;
+    this.#system = system;
   }
 
   /** Inserts the image at this URL into the first drive that takes it, and returns the kind of device to boot from. */

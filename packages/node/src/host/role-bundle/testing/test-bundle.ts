@@ -38,7 +38,8 @@ export function makeTestBundle(options: TestBundleOptions = {}): TestBundle {
     return { digest: digestOf(bytes), bytes: bytes.length };
   };
   const addFile = (name: string, content: Bytes): BundleFile => {
-    const [bytes, packed] = [Buffer.from(content), zstdCompressSync(content)];
+    const bytes = Buffer.from(content);
+    const packed = zstdCompressSync(content);
     if (packed.length * 2 > bytes.length) return { name, ...store(bytes) };
     return { name, digest: digestOf(bytes), bytes: bytes.length, zstd: store(packed) };
   };

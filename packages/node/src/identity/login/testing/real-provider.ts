@@ -57,7 +57,8 @@ export async function startProvider(accounts: Readonly<Record<string, object>>) 
 /** Follows redirects and submits each form. A `subject` of null cancels the login. */
 async function browse(ca: string, start: URL, subject: string | null, stopAtRedirect: boolean): Promise<string> {
   const cookies = new Map<string, string>();
-  let [url, form]: [URL, string | undefined] = [start, undefined];
+  let url: URL = start;
+  let form: string | undefined = undefined;
   for (let pages = 0; pages < 20; pages++) {
     if (url.hostname !== "127.0.0.1") throw new Error(`${url.href} is not on loopback`);
     if (stopAtRedirect && url.pathname === "/callback") return url.href;

@@ -57,7 +57,8 @@ export class SteppedLeader {
   #changed(): ReadonlySet<string> {
     const rowsOf = (noun: string) =>
       Array.from(this.#parts.world.all(byName(noun)), ({ id, index }) => [`${noun}/${id}`, index] as const);
-    const [before, now] = [this.#indexes, new Map<string, number>(plannedNouns.flatMap(rowsOf))];
+    const before = this.#indexes;
+    const now = new Map<string, number>(plannedNouns.flatMap(rowsOf));
     this.#indexes = now;
     return new Set([...before.keys(), ...now.keys()].filter((thing) => before.get(thing) !== now.get(thing)));
   }

@@ -49,7 +49,11 @@ export function aws(seed: number, options: object = {}): Vendor {
     made: () => fake.instances.size,
     isRunning: (id) => fake.isRunning(id),
     destroy: (name) => {
-      for (const instance of staying()) if (instance.tags[node] === name) [instance.state, instance.next] = ["terminated", []];
+      for (const instance of staying())
+        if (instance.tags[node] === name) {
+          instance.state = "terminated";
+          instance.next = [];
+        }
     },
     violations: () => fake.violations,
   };

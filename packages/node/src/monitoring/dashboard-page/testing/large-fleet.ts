@@ -29,7 +29,9 @@ const lineOf = (number: number, health: NodeHealth): NodeLine => [
 ];
 
 export async function serveLargeFleet(size: number): Promise<LargeFleet> {
-  const [files, readers, answers] = [await pageFiles(), new Set<ServerResponse>(), answersOfLargeFleet(size)];
+  const files = await pageFiles();
+  const readers = new Set<ServerResponse>();
+  const answers = answersOfLargeFleet(size);
   const nodes = Array.from({ length: size }, (_, at) => lineOf(at + 1, "ok"));
   const session: SignInAnswer = {
     token: "t",
@@ -53,10 +55,8 @@ export async function serveLargeFleet(size: number): Promise<LargeFleet> {
     readers.add(response.on("close", () => readers.delete(response)));
     const cluster = { name: "large", provider: "local", size: 1, featureLevel: 5 };
     const status = { member: "box1", leader: "box1", term: 1, stale: false };
-    const [quorum, alerts] = [
-      { voters: 1, needed: 1, answering: 1, holds: true },
-      { critical: 0, warning: 0, silenced: 0 },
-    ];
+    const quorum = { voters: 1, needed: 1, answering: 1, holds: true };
+    const alerts = { critical: 0, warning: 0, silenced: 0 };
     const verdict = withStatus({ index, cluster: "large", member: "box1", leader: "box1", quorum, reasons: [], alerts });
     const rest = { members: [], operations: [], operationsOmitted: 0, verdict, entries: [] };
     response.write(line({ t: "overview", index, now: Date.now(), cluster, status, nodes, ...rest }));

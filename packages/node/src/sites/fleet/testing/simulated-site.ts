@@ -28,7 +28,8 @@ export class SimulatedSite {
   }
 
   change(changes: Partial<Summary>): void {
-    [this.summary, this.index] = [{ ...this.summary, ...changes }, this.index + 1];
+    this.summary = { ...this.summary, ...changes };
+    this.index = this.index + 1;
   }
 
   copy(changes: Partial<SimulatedSite> = {}): SimulatedSite {

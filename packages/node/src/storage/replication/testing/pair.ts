@@ -17,7 +17,9 @@ export async function startPair(
 ) {
   const replicator = (node: string) =>
     new Replicator({ ...optionsOf(node), node, onChange: ignore, log: { info: ignore, warn: ignore } });
-  const [a, b, server] = [replicator("a"), replicator("b"), new WebSocketServer({ host: "127.0.0.1", port: 0 })];
+  const a = replicator("a");
+  const b = replicator("b");
+  const server = new WebSocketServer({ host: "127.0.0.1", port: 0 });
   const wire = { bytes: 0, breaksAt: Infinity, index: 0 };
   server.on("connection", (ws, { url }) => {
     const agent = url === "/a" ? a : b;

@@ -52,7 +52,8 @@ export async function keepsZvols(): Promise<void> {
 
 /** Between two datasets of the pool. Those of a zvol are encrypted. */
 export async function sendsZfsStreams(type: Disk["type"]): Promise<void> {
-  const [dir, parent] = [mkdtempSync(join(tmpdir(), "aether-zfs-")), `tank/${type}`];
+  const dir = mkdtempSync(join(tmpdir(), "aether-zfs-"));
+  const parent = `tank/${type}`;
   const driverOn = (node: string) => new ZfsDriver(`${parent}/${node}`);
   const fileOn = async (node: string): Promise<string> => {
     const { path } = await driverOn(node).attach(id, 32 * MiB, type);

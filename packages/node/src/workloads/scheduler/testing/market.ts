@@ -179,7 +179,8 @@ export class Market {
   }
 
   try(input: Command, actor: Identity = operator): Answer {
-    const [type, at] = [registry.command(input.type), this.clock.now()];
+    const type = registry.command(input.type);
+    const at = this.clock.now();
     const command = type?.parse(input);
     if (type === undefined || command === undefined || "rejected" in command)
       throw new Error(JSON.stringify([input.type, command]));

@@ -75,7 +75,8 @@ export class Agents {
     if (simHost.agent === null || row === undefined) return ["an answer to its join"];
     if (this.#rules.outSince.has(simHost.key)) return ["the news that it is out"];
     const { view, leaseUntil } = simHost.agent.orders;
-    const [{ running }, { states }] = [simHost.observe(), simHost.jobs.observe()];
+    const { running } = simHost.observe();
+    const { states } = simHost.jobs.observe();
     // A copy of its disk may have overwritten a receipt unnoticed.
     const wasCopied = this.#hosts.some((other) => other !== simHost && other.key === simHost.key);
     const readable = Object.entries(states).filter(([thing]) => !wasCopied && !view.refused.includes(thing));

@@ -29,7 +29,7 @@ const joinedTimes = 10;
 const resendMs = 400;
 
 export class Connection implements Link {
-  readonly #p: ConnectionParts;
+  readonly #parts: ConnectionParts;
   readonly #draw: Stream;
   readonly #receivers: Readonly<Record<Way, Process | null>>;
   /** For each direction, when its last frame arrives. The next one leaves no earlier, which keeps their order. */
@@ -43,8 +43,8 @@ export class Connection implements Link {
   /** An injected fault has reset the connection, so no further frame is sent in either direction. */
   #reset = false;
 
-  constructor(p: ConnectionParts) {
-    const { scene, simHost, member, certificate, events } = (this.#p = p);
+  constructor(parts: ConnectionParts) {
+    const { scene, simHost, member, certificate, events } = (this.#parts = parts);
     this.#draw = scene.cluster.stream("agents/connections");
     this.#receivers = { out: member?.process ?? null, in: simHost.process };
     const { boot } = simHost;
@@ -62,7 +62,7 @@ export class Connection implements Link {
   send(text: string): void {
     if (this.#closed) return;
     const frame = JSON.parse(text) as AgentFrame;
-    this.#p.rules.agentSends(frame);
+    this.#parts.rules.agentSends(frame);
     if (this.#passes("out", frame.t))
       this.#carry("out", () => (frame.t === "hello" ? this.#greet(text) : this.#accepted?.onFrame(text)));
   }
@@ -77,7 +77,7 @@ export class Connection implements Link {
    * an older epoch than the agent has. Some members are made to skip the barrier here, because the agent must not depend on it.
    */
   #greet(hello: string): void {
-    const { scene, simHost, member, rules } = this.#p;
+    const { scene, simHost, member, rules } = this.#parts;
     if (member === undefined) return;
     member.skipsBarrier =
       this.#mayFail() && isBehind(member, simHost) && !this.#closed && this.#draw.chance(scene.plan.oldEpochs);
@@ -87,7 +87,7 @@ export class Connection implements Link {
   }
 
   #answer(text: string): void {
-    const { scene, member, rules, events } = this.#p;
+    const { scene, member, rules, events } = this.#parts;
     if (member?.process.alive !== true) return;
     const frame = JSON.parse(text) as MemberFrame;
     scene.cluster.world.mix(text);
@@ -98,17 +98,17 @@ export class Connection implements Link {
   #hangUp(why: string): void {
     this.#carry("in", () => {
       this.#closed = true;
-      this.#p.events.onClose(why);
+      this.#parts.events.onClose(why);
     });
   }
 
   #mayFail(): boolean {
-    return this.#p.scene.hasFaults && !this.#p.simHost.spared;
+    return this.#parts.scene.hasFaults && !this.#parts.simHost.spared;
   }
 
   /** Draws the faults of one frame: it may be held up for as much as 20 s, or reset the connection. False when the frame is lost. */
   #passes(way: Way, kind: string): boolean {
-    const { scene } = this.#p;
+    const { scene } = this.#parts;
     if (this.#reset || !this.#mayFail()) return !this.#reset;
     const odds = scene.plan.frameFaults * (kind === "joined" ? joinedTimes : 1);
     if (this.#draw.chance(odds))
@@ -123,16 +123,16 @@ export class Connection implements Link {
 
   /** Runs `deliver` in the receiving process, after the earlier frames of this direction and after any cut has ended. */
   #carry(way: Way, deliver: () => void): void {
-    const { world, network } = this.#p.scene.cluster;
+    const { world, network } = this.#parts.scene.cluster;
     const receiver = this.#receivers[way];
     if (receiver === null) return;
-    const leavesAt = Math.max(world.now, this.#busyUntil[way], this.#p.simHost.cutUntil[way]);
+    const leavesAt = Math.max(world.now, this.#busyUntil[way], this.#parts.simHost.cutUntil[way]);
     this.#busyUntil[way] = leavesAt + this.#draw.around(network.faults.meanMs);
-    const { jitter } = this.#p.scene.plan;
+    const { jitter } = this.#parts.scene.plan;
     if (jitter !== undefined) this.#busyUntil[way] += retransmissionsMs(jitter.loss, this.#draw);
     const held = this.#held[way];
     const flush = (): void => {
-      if (this.#p.simHost.isUnplugged) return void world.after(resendMs, receiver, "frame", flush);
+      if (this.#parts.simHost.isUnplugged) return void world.after(resendMs, receiver, "frame", flush);
       for (const each of held.splice(0)) if (way === "out" || !this.#closed) each();
     };
     world.after(this.#busyUntil[way] - world.now, receiver, "frame", () => held.push(deliver) === 1 && flush());

@@ -77,7 +77,8 @@ export const spoilDisk: Fault = (scene, simHost, draw) => {
 /** A second machine starts from an image of the disk, and is destroyed later. */
 function copy(scene: Scene, original: SimHost, second: SimHost, draw: Stream): void {
   second.tell(`is a copy of ${original.label}`);
-  [second.key, second.disk] = [original.key, original.disk];
+  second.key = original.key;
+  second.disk = original.disk;
   second.start();
   if (scene.plan.timeStepsPerS > 0 && draw.chance(0.5)) scene.beforeEnd(draw.between(0, 5_000), () => stepTime(scene));
   scene.beforeEnd(draw.between(10_000, 90_000), () => destroy(second));

@@ -15,11 +15,13 @@ export function retransmissionsMs(loss: number, draw: Stream): number {
 
 export function injectJitter(scene: Scene, plan: JitterPlan, simHosts: readonly SimHost[]): void {
   const { cluster } = scene;
-  const [{ world, nodes }, draw] = [cluster, cluster.stream("agents/jitter")];
+  const { world, nodes } = cluster;
+  const draw = cluster.stream("agents/jitter");
   const logUniform = ([low, high]: readonly [number, number]): number => low * (high / low) ** draw.next();
   const restsUntil = new Map<SimHost, number>();
   scene.repeat("stalls", plan.stallsPerS * scene.plan.boxes, () => {
-    const [simHost, ms] = [draw.pick(simHosts.filter(({ retired }) => !retired)), logUniform(plan.stallMs)];
+    const simHost = draw.pick(simHosts.filter(({ retired }) => !retired));
+    const ms = logUniform(plan.stallMs);
     if (simHost.process?.paused !== false || world.now < (restsUntil.get(simHost) ?? plan.restMs)) return;
     if (plan.restMs > 0) restsUntil.set(simHost, world.now + ms + plan.restMs);
     scene.count("stalls");
@@ -28,7 +30,8 @@ export function injectJitter(scene: Scene, plan: JitterPlan, simHosts: readonly 
     else simHost.cutUntil.in = simHost.cutUntil.out = Math.max(simHost.cutUntil.in, world.now + ms);
   });
   scene.repeat("member stalls", plan.memberStallsPerS * nodes.length, () => {
-    const [node, ms] = [draw.pick(nodes), logUniform(plan.memberStallMs)];
+    const node = draw.pick(nodes);
+    const ms = logUniform(plan.memberStallMs);
     const { process } = node;
     if (process?.paused !== false) return;
     scene.count("memberStalls");

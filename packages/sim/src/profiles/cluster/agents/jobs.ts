@@ -13,36 +13,37 @@ export interface JobPorts {
 export class Jobs implements Work {
   /** On the host's clock. */
   leaseUntil = -Infinity;
-  readonly #p: JobPorts;
+  readonly #ports: JobPorts;
   readonly #endsAt = new Map<string, number>();
   #assigned: readonly (readonly [string, unknown])[] = [];
   #progress = 0;
 
-  constructor(p: JobPorts) {
-    this.#p = p;
+  constructor(ports: JobPorts) {
+    this.#ports = ports;
   }
 
   get running(): readonly string[] {
-    return [...this.#endsAt].flatMap(([thing, endsAt]) => (this.#p.now() < endsAt ? [thing] : []));
+    return [...this.#endsAt].flatMap(([thing, endsAt]) => (this.#ports.now() < endsAt ? [thing] : []));
   }
 
   /** Whether it has a lease, or may still be ending what ran under one. */
   get mayRunSingletons(): boolean {
-    return this.#p.now() < this.leaseUntil + stopMs;
+    return this.#ports.now() < this.leaseUntil + stopMs;
   }
 
   obey({ view, carries, settled, leaseUntil }: Orders): void {
     if (leaseUntil > 0) this.leaseUntil = Math.max(this.leaseUntil, leaseUntil);
     this.#assigned = Object.entries(view.things).filter(([thing]) => thing.startsWith("job/"));
     if (!settled) return;
-    const [now, before] = [this.#p.now(), this.running];
+    const now = this.#ports.now();
+    const before = this.running;
     const wanted = carries ? this.#assigned.map(([thing]) => thing) : [];
     for (const [thing, endsAt] of this.#endsAt)
-      if (!wanted.includes(thing)) this.#endsAt.set(thing, Math.min(endsAt, now + this.#p.drawStopMs()));
+      if (!wanted.includes(thing)) this.#endsAt.set(thing, Math.min(endsAt, now + this.#ports.drawStopMs()));
     for (const thing of wanted) {
       if (isSingleton(thing) && now >= leaseUntil) continue;
       this.#endsAt.set(thing, isSingleton(thing) ? leaseUntil + stopMs : Infinity);
-      if (!before.includes(thing)) this.#p.onStart(thing);
+      if (!before.includes(thing)) this.#ports.onStart(thing);
     }
   }
 

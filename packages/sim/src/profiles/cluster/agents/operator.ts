@@ -18,7 +18,9 @@ export class Operator {
   readonly #draw: Stream;
 
   constructor(scene: Scene, simHosts: readonly SimHost[], addHost: (name: string, secret: string) => SimHost) {
-    [this.#scene, this.#hosts, this.#addHost] = [scene, simHosts, addHost];
+    this.#scene = scene;
+    this.#hosts = simHosts;
+    this.#addHost = addHost;
     this.#draw = scene.cluster.stream("agents/operator");
   }
 

@@ -40,7 +40,8 @@ export class AgentRules {
   readonly #ranOn = new Map<string, SimHost>();
 
   constructor(scene: Scene, simHosts: readonly SimHost[]) {
-    [this.#scene, this.#hosts] = [scene, simHosts];
+    this.#scene = scene;
+    this.#hosts = simHosts;
   }
 
   committed(events: readonly DomainEvent[], index: number): void {
@@ -54,10 +55,12 @@ export class AgentRules {
   }
 
   checkOrders(simHost: SimHost, { view }: Orders): void {
-    const [{ index }, before] = [view.epoch, this.#actedOn.get(simHost) ?? 0];
+    const { index } = view.epoch;
+    const before = this.#actedOn.get(simHost) ?? 0;
     hold(index >= before, "the epoch acted on never falls", () => `${simHost.label} acts on ${index} after ${before}`);
     this.#actedOn.set(simHost, index);
-    const [actual, expected] = [formatView(view), this.views.at(simHost.name, index)];
+    const actual = formatView(view);
+    const expected = this.views.at(simHost.name, index);
     hold(
       actual === expected,
       "a view equals a full scan at its epoch",
@@ -68,7 +71,8 @@ export class AgentRules {
   /** Checks what the host runs, and its lease, against the other hosts and its agent's row. */
   checkWork(simHost: SimHost): void {
     const row = this.#scene.rows.get(agents, simHost.name)?.row;
-    const [{ running }, { mayRunSingletons }] = [simHost.observe(), simHost.jobs];
+    const { running } = simHost.observe();
+    const { mayRunSingletons } = simHost.jobs;
     const others = this.#hosts.filter((other) => other !== simHost);
     for (const thing of running.filter(isSingleton)) {
       const second = others.find(({ jobs }) => jobs.running.includes(thing));
@@ -116,7 +120,8 @@ export class AgentRules {
    * Those of different hosts are ordered by the index of their views.
    */
   #receipt(id: string, stamp: Stamp): void {
-    const [sent, before] = [this.#sent.get(keyOf(stamp)), this.#recorded.get(id)];
+    const sent = this.#sent.get(keyOf(stamp));
+    const before = this.#recorded.get(id);
     const why = (): string => `${id} takes ${JSON.stringify(stamp)}`;
     hold(sent !== undefined, "a recorded receipt was sent", why);
     const isNewer =

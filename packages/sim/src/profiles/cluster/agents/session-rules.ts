@@ -16,7 +16,9 @@ export class SessionRules {
   #viewed: number | null = null;
 
   constructor(scene: Scene, rules: AgentRules, simHost: SimHost) {
-    [this.#scene, this.#rules, this.#simHost] = [scene, rules, simHost];
+    this.#scene = scene;
+    this.#rules = rules;
+    this.#simHost = simHost;
   }
 
   agentSends(frame: AgentFrame): void {

@@ -67,7 +67,7 @@ export class SimHost {
   /** It does not start again: destroyed, refused, revoked or gone. */
   retired = false;
   readonly #scene: Scene;
-  readonly #p: HostPorts;
+  readonly #ports: HostPorts;
   /** The secret of its join token. */
   readonly #secret: string;
   readonly #draw: Stream;
@@ -79,7 +79,10 @@ export class SimHost {
 
   constructor(scene: Scene, ports: HostPorts, name: string, secret: string) {
     const number = scene.count("boxes");
-    [this.#scene, this.#p, this.name, this.#secret] = [scene, ports, name, secret];
+    this.#scene = scene;
+    this.#ports = ports;
+    this.name = name;
+    this.#secret = secret;
     this.label = `${name}.${number}`;
     this.spared = scene.plan.calm && number === 1;
     this.key = secretHash(this.label);
@@ -118,7 +121,8 @@ export class SimHost {
 
   /** Stops the agent's process alone. Returns what wakes it. */
   hang(): () => void {
-    const [{ process }, { world }] = [this, this.#scene.cluster];
+    const { process } = this;
+    const { world } = this.#scene.cluster;
     if (process !== null) process.paused = true;
     return () => {
       if (process?.alive !== true) return;
@@ -139,7 +143,8 @@ export class SimHost {
     this.#boots += 1;
     this.kill();
     this.kernel.die();
-    [this.kernel, this.isOn] = [new Process("kernel"), false];
+    this.kernel = new Process("kernel");
+    this.isOn = false;
     this.#bootedAt = this.#scene.cluster.world.now;
     this.jobs = this.#noJobs();
   }
@@ -175,7 +180,7 @@ export class SimHost {
       this.#join(process);
     };
     const cancel = this.#after(joinMs, process, again);
-    const link = this.#p.dial(this, this.#draw.pick(addresses), null, {
+    const link = this.#ports.dial(this, this.#draw.pick(addresses), null, {
       onOpen: () => link.send(JSON.stringify(join)),
       onClose: () => undefined,
       onFrame: (text) => {
@@ -202,18 +207,19 @@ export class SimHost {
       write: (change) => this.#write(process, change),
       onChange: () => void this.#after(0, process, () => agent.report()),
     };
-    const { work, topics = new Map(), ...hooks } = this.#p.workOf?.(this, host) ?? {};
-    [this.#work, this.actsSince] = [work, world.now];
+    const { work, topics = new Map(), ...hooks } = this.#ports.workOf?.(this, host) ?? {};
+    this.#work = work;
+    this.actsSince = world.now;
     // When the agent has ended for good, the host retires, but only after its workloads have stopped.
     const onEnd = (ending: Ending): void => {
       if (work === undefined || work.observe().running.length === 0) this.retire(`ends: ${ending}`);
       else this.#after(reportMs, process, () => onEnd(ending));
     };
     const obey = (orders: Orders): void => {
-      this.#p.onOrders(this, orders);
+      this.#ports.onOrders(this, orders);
       this.jobs.obey(orders);
       work?.obey(orders);
-      this.#p.onObeyed(this);
+      this.#ports.onObeyed(this);
     };
     const ports: AgentPorts = {
       version: "0.0.0",
@@ -221,7 +227,7 @@ export class SimHost {
       systemUuid: this.label,
       ...host,
       random: () => this.#draw.next(),
-      dial: (address, { certificate }, events) => this.#p.dial(this, address, certificate, events),
+      dial: (address, { certificate }, events) => this.#ports.dial(this, address, certificate, events),
       isSignedBy: () => false,
       saveIdentity: (newer) => this.#save(process, { identity: newer }),
       saveView: (view) => this.#save(process, { view }),

@@ -62,7 +62,8 @@ export class ExpectedViews {
       };
       for (const { id, row } of allJobs)
         if (row.node === name) things[`job/${id}`] = row.needs > agentFeatureLevel ? refusal : row.text;
-      const [changes, text] = [this.#changes.get(name) ?? [], toJsonLine(things)];
+      const changes = this.#changes.get(name) ?? [];
+      const text = toJsonLine(things);
       if (changes.at(-1)?.text !== text) this.#changes.set(name, [...changes, { index, text }]);
     }
   }

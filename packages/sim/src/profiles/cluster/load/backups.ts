@@ -183,7 +183,8 @@ export class Backups {
       const { wanted } = await reader.manifest(commit);
       const told = made.get(commit);
       hold(told === undefined || (told.wanted === wanted && told.index === index), "a backup is what was told of it", faults);
-      const [files, expected] = [await this.#filesOf(reader, commit), wantedFiles(world)];
+      const files = await this.#filesOf(reader, commit);
+      const expected = wantedFiles(world);
       const differing = [...new Set([...files.keys(), ...expected.keys()])].find(
         (path) => files.get(path) !== expected.get(path),
       );

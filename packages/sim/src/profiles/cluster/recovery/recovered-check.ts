@@ -113,7 +113,8 @@ function checkWorld(
 ): void {
   const expected = replayed([...diskEntries, ...recoveredEntries.filter(({ index }) => index > made.upTo)], rules);
   for (const { name } of rules.nouns) {
-    const [ours, theirs] = [serialiseRows(expected, name), serialiseRows(store.world, name)];
+    const ours = serialiseRows(expected, name);
+    const theirs = serialiseRows(store.world, name);
     const at = ours.findIndex((row, i) => row !== theirs[i]);
     const differ = (): string => `${ours.length} of ${name}, the recovered have ${theirs.length}: ${ours[at]} / ${theirs[at]}`;
     hold(ours.length === theirs.length && at < 0, "a recovered world is what its entries make", differ);
@@ -141,7 +142,8 @@ function checkReplay(recoveredEntries: readonly Entry[], rules: Registry, { stor
     const next = applyConfigChange(membership, decodeConfigChange(entry.data));
     if (!("reason" in next)) membership = next;
   }
-  const [ours, theirs] = [state.digest().digest, store.stateDigest().digest];
+  const ours = state.digest().digest;
+  const theirs = store.stateDigest().digest;
   hold(ours === theirs, "a recovered log makes the recovered world", () => `${ours} / ${theirs} at ${store.applied}`);
   const same = canonicalJson(membership) === canonicalJson(store.membership);
   hold(same, "a recovered log makes the recovered membership", () => JSON.stringify([membership, store.membership]));

@@ -60,7 +60,8 @@ export class Connection {
 
   /** Where the next request goes, if not where the last one went. Shares count for each request, as at an entrance. */
   #nextInstance(): HostPort | undefined {
-    const [upstream, { sides }] = [this.#upstream, this.#targets];
+    const upstream = this.#upstream;
+    const { sides } = this.#targets;
     if (upstream === undefined || (upstream.sides === sides && sides.length === 1)) return undefined;
     const side = this.#targets.pickSide();
     if (upstream.sides === sides && side?.instances.includes(upstream.instance) === true) return undefined;
@@ -76,7 +77,8 @@ export class Connection {
 
   #leave(): void {
     this.#upstream?.socket.destroy();
-    [this.#upstream, this.#workload] = [undefined, undefined];
+    this.#upstream = undefined;
+    this.#workload = undefined;
     this.#client.resume();
   }
 
@@ -112,7 +114,8 @@ export class Connection {
     const client = this.#client;
     if (client.destroyed) return void socket.destroy();
     for (const bytes of this.#buffered ?? []) socket.write(bytes);
-    [this.#upstream, this.#buffered] = [{ socket, instance, sides }, undefined];
+    this.#upstream = { socket, instance, sides };
+    this.#buffered = undefined;
     this.#workload = sides.find(({ instances }) => instances.includes(instance))?.workload;
     const noteEnd = (): void => this.#noteUnanswered(client.readableEnded || client.destroyed ? "abandoned" : "dropped");
     socket.on("end", noteEnd).on("error", noteEnd);

@@ -34,7 +34,9 @@ const side = (weight: number, ...all: readonly HostPort[]): Side => ({
 });
 
 async function openRelay(protocol: Forward["protocol"], ...first: readonly Side[]) {
-  const [relay, port, agent] = [new Relay(), await freePort(), new Agent({ keepAlive: true, maxSockets: 1 })];
+  const relay = new Relay();
+  const port = await freePort();
+  const agent = new Agent({ keepAlive: true, maxSockets: 1 });
   const set = (...sides: readonly Side[]) =>
     relay.apply([{ service: "api", host, port, relayPort: port, protocol, isDirect: false, subnets: [], sides }]);
   onTestFinished(() => relay.apply([]).then(() => agent.destroy()));
@@ -50,7 +52,8 @@ async function openRelay(protocol: Forward["protocol"], ...first: readonly Side[
 
 describe("a kept-alive connection", () => {
   it("gets its answer from an instance that leaves, lets go of it, and goes on with another", async () => {
-    const [arrived, held] = [Promise.withResolvers<void>(), Promise.withResolvers<void>()];
+    const arrived = Promise.withResolvers<void>();
+    const held = Promise.withResolvers<void>();
     const old = await named("old", () => [arrived.resolve(), held.promise][1]);
     const { set, post, sockets } = await openRelay("http", side(1, old));
     const answer = post();
@@ -130,11 +133,13 @@ it("datagrams follow the service", async () => {
 });
 
 describe("HTTP exchanges, however their bytes are divided", () => {
-  const [get, ok] = ["GET / HTTP/1.1\r\nHost: a\r\n\r\n", "HTTP/1.1 200 OK\r\n"];
+  const get = "GET / HTTP/1.1\r\nHost: a\r\n\r\n";
+  const ok = "HTTP/1.1 200 OK\r\n";
   const chunks = "Transfer-Encoding: chunked\r\n\r\n5;a=b\r\n0\r\n\r\n\r\n0\r\nDigest: a\r\n\r\n";
   /** For each piece, whether the connection was idle after it. */
   function idleAfter(asked: string, answer: string, sizes: readonly number[]): readonly boolean[] {
-    const [exchanges, seen] = [new HttpExchanges(), new Array<boolean>()];
+    const exchanges = new HttpExchanges();
+    const seen = new Array<boolean>();
     for (const [way, whole] of [
       ["sent", asked],
       ["received", answer],

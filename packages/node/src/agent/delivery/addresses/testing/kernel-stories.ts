@@ -105,10 +105,8 @@ const reachedBy = (uid: number): string =>
   [till, db, api, ...resolvers]
     .map(({ host, port }) => spawnSync("bash", ["-c", `: <>/dev/tcp/${host}/${port}`], { uid, gid: uid, timeout: 20_000 }).status)
     .join("");
-const [account, resolver] = [
-  { name: null, uid: tenantUids.from, gid: tenantUids.from },
-  { address: "127.1.1.1:53", nameservers: [], files: {} },
-];
+const account = { name: null, uid: tenantUids.from, gid: tenantUids.from };
+const resolver = { address: "127.1.1.1:53", nameservers: [], files: {} };
 const confined: Partial<Task> = { account, resolver, serviceAddresses: { till: { host: till.host, ports: [] } } };
 assert.equal(await filterTenants([confined as Task], 53), null);
 assert.deepEqual([account.uid, account.uid + 1, 65_534].map(reachedBy), ["011010", "111110", "000000"]);

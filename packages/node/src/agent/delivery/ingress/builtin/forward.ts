@@ -49,7 +49,8 @@ export const answerRaw = (client: Socket, { status, text, location }: OwnAnswer)
 
 export function forwardRequest(request: IncomingMessage, response: ServerResponse, destination: Destination): void {
   const { cookie, url = request.url, limits = defaultLimits } = destination;
-  const [began, settle] = [performance.now(), destination.pool.awaitAnswer()];
+  const began = performance.now();
+  const settle = destination.pool.awaitAnswer();
   const headers = requestHeaders(request, destination.forwarding);
   let outgoing: ClientRequest | undefined;
   const fail = (how: OwnAnswer): void => {
@@ -150,7 +151,8 @@ function discardBody(request: IncomingMessage): void {
 /** Forwards a request for an upgrade, such as to a websocket. `head` is what the client has already sent after the request's header. */
 export function forwardUpgrade(request: IncomingMessage, client: Socket, head: Buffer, destination: Destination): void {
   const { cookie, url = request.url, limits = defaultLimits } = destination;
-  const [began, settle] = [performance.now(), destination.pool.awaitAnswer()];
+  const began = performance.now();
+  const settle = destination.pool.awaitAnswer();
   client.once("close", () => settle(false));
   const headers = [
     ...requestHeaders(request, destination.forwarding),

@@ -52,7 +52,8 @@ export class Pool {
     );
     for (const target of this.#listed) this.#targets.set(keyOf(target), target);
     if (instances.length === 0) return;
-    [this.#serving, this.#concurrency] = [this.#listed, concurrency];
+    this.#serving = this.#listed;
+    this.#concurrency = concurrency;
     this.#serveQueue();
   }
 

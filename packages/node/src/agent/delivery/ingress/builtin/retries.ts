@@ -19,7 +19,11 @@ export class Attempts implements Use {
   isOver = false;
 
   constructor({ pool, fallback }: Destination, what: Use["what"], attempt: (target: Target | null) => void, cut: () => void) {
-    [this.pool, this.#fallback, this.what, this.#attempt, this.cut] = [pool, fallback, what, attempt, cut];
+    this.pool = pool;
+    this.#fallback = fallback;
+    this.what = what;
+    this.#attempt = attempt;
+    this.cut = cut;
   }
 
   begin = (target: Target | null): void => {
@@ -36,7 +40,8 @@ export class Attempts implements Use {
     if (this.#fallback !== undefined && !this.pool.hasUntried(this)) {
       // The fallback will serve the visitor. Count an error for this side, so that the deployment's verdict still sees the failure.
       this.pool.count(true);
-      [this.pool, this.#fallback] = [this.#fallback, undefined];
+      this.pool = this.#fallback;
+      this.#fallback = undefined;
     }
     this.#target = null;
     this.pool.acquire(this);

@@ -131,9 +131,15 @@ class BuiltinServer {
   /** Answers a request that Node could not parse. Node's default answers have no text. */
   #refuse({ code }: NodeJS.ErrnoException, client: Socket, isAnswering: boolean): void {
     const { largeRequest, lateRequest, badRequest } = limitAnswers(this.#limits);
-    let [status, words]: [number, string] = [400, badRequest];
-    if (code === "HPE_HEADER_OVERFLOW") [status, words] = [431, largeRequest];
-    else if (code === "ERR_HTTP_REQUEST_TIMEOUT") [status, words] = [408, lateRequest];
+    let status: number = 400;
+    let words: string = badRequest;
+    if (code === "HPE_HEADER_OVERFLOW") {
+      status = 431;
+      words = largeRequest;
+    } else if (code === "ERR_HTTP_REQUEST_TIMEOUT") {
+      status = 408;
+      words = lateRequest;
+    }
     if (client.writable && !isAnswering) answerRaw(client, { status, text: `${words}\n` });
     else if (!client.writableEnded) client.destroy();
   }

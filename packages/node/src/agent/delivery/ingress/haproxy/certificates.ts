@@ -53,7 +53,8 @@ export class HaproxyCertificates {
   }
 
   async #load(host: string, text: string, isListed: boolean): Promise<string | null> {
-    const [file, parsed] = [fileOf(host), normalPem(text)];
+    const file = fileOf(host);
+    const parsed = normalPem(text);
     if ("fault" in parsed) return parsed.fault;
     if (!isListed) await this.#api.ask(`new ssl cert ${file}`);
     const set = await this.#api.ask(`set ssl cert ${file} <<\n${parsed.chain}${parsed.key}`);

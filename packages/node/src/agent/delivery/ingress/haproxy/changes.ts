@@ -16,10 +16,13 @@ export function changesTo(
   current: WorkerState,
   { servers, maps }: Layout,
 ): { readonly commands: readonly string[]; readonly next: WorkerState } {
-  const [commands, next, wanted] = [new Array<string>(), new Map(current.servers), new Set<string>()];
+  const commands = new Array<string>();
+  const next = new Map(current.servers);
+  const wanted = new Set<string>();
   for (const [name, server] of servers) {
     for (const lane of lanesOf(server)) {
-      const [path, limit] = [`${lane}${server.pool}/${name}`, isRequestLane(lane) ? server.concurrency : 0];
+      const path = `${lane}${server.pool}/${name}`;
+      const limit = isRequestLane(lane) ? server.concurrency : 0;
       const found = current.servers.get(path);
       if (found === undefined) commands.push(`add server ${path} ${serverOptions(lane, server)}`);
       else if (found.limit !== limit) commands.push(`set maxconn server ${path} ${limit}`);

@@ -37,7 +37,8 @@ export const divertedBucket = bucketsPerPool - 1;
 export const reloadingVariable = "proc.reloading";
 const nobody = 65_534;
 /** A buffer holds the largest header, 8 bytes for each of its lines, the forwarding headers, and enough more to answer 431. */
-const [bufferSpareBytes, rewriteBytes] = [16_384, 4_096];
+const bufferSpareBytes = 16_384;
+const rewriteBytes = 4_096;
 
 /** latency.map, which leads from a latency in milliseconds to its bucket in the histogram. */
 export const latencyMap = latencyBoundsMs.map((bound, at) => `${at === 0 ? "" : 0}:${bound} ${at}\n`).join("");

@@ -110,7 +110,8 @@ export class Haproxy implements ProxyProgram {
     // Nothing is left over from earlier tables. HAProxy is still asked, so that this call fails if it does not answer.
     if (servers.size === layout.servers.size && bySide.size === sides.size) return this.#api.workerPid().then(() => []);
     const inUse = new Set([...layout.servers.values()].map(({ pool }) => pool));
-    const [found, remaining] = [new Map<string, Draining>(), new Set<string>()];
+    const found = new Map<string, Draining>();
+    const remaining = new Set<string>();
     for (const { old, stats } of await this.#allStats()) {
       const pending = new Map(
         stats.flatMap((stat) => (stat.server === null ? [[`${stat.lane}${stat.pool}`, stat.open] as const] : [])),
@@ -170,7 +171,8 @@ export class Haproxy implements ProxyProgram {
     table: ProxyTable,
   ): Promise<{ readonly frame: Frame; readonly layout: Layout; readonly faults: readonly string[] }> {
     const pools = this.#pools.assign(table);
-    const [tcpPorts, faults] = [new Array<number>(), new Array<string>()];
+    const tcpPorts = new Array<number>();
+    const faults = new Array<string>();
     for (const route of Object.values(table.routings).flatMap(({ routes }) => routes)) {
       if (isHttp(route)) continue;
       const fault = this.#pools.frame.tcpPorts.includes(route.port) ? null : await obstacleAt(table.settings.address, route.port);
@@ -204,7 +206,8 @@ export class Haproxy implements ProxyProgram {
     await api.run(["experimental-mode on", `set var ${reloadingVariable} bool(1)`]);
     await sleep(noticeMs);
     this.#writeFiles(table, frame, layout);
-    [this.#state, this.#mayHaveOldWorkers] = [null, true];
+    this.#state = null;
+    this.#mayHaveOldWorkers = true;
     await api.askMaster("reload").catch(() => undefined);
     const isOver = async (): Promise<boolean> => {
       const { current, old } = await api.workers();
@@ -213,7 +216,8 @@ export class Haproxy implements ProxyProgram {
     };
     if (!(await waitUntil(() => isOver().catch(() => false), answerMs / 2)))
       throw new Error(`HAProxy does not reload: ${this.#folder.lastWordsOf("proxy")}`);
-    [this.#pools.frame, this.#mayHaveOldWorkers] = [frame, true];
+    this.#pools.frame = frame;
+    this.#mayHaveOldWorkers = true;
     this.#pools.save();
   }
 
@@ -230,7 +234,8 @@ export class Haproxy implements ProxyProgram {
 
   /** Returns whether the server was deleted. HAProxy refuses that while the server has idle connections. */
   async #delete(path: string): Promise<boolean> {
-    const [state, found] = [this.#state, this.#state?.servers.get(path)];
+    const state = this.#state;
+    const found = this.#state?.servers.get(path);
     this.#state = null;
     const isDeleted = (await this.#api.ask(`disable server ${path};del server ${path}`)).includes("Server deleted");
     if (isDeleted) state?.servers.delete(path);

@@ -50,7 +50,8 @@ export class Pools {
   /** Gives each side a pool, and returns how many pools a worker must have. */
   assign({ routings }: ProxyTable): number {
     const taken = new Set(this.bySide.values());
-    let [free, size] = [1, this.frame.pools];
+    let free = 1;
+    let size = this.frame.pools;
     for (const key of sideKeys(routings)) {
       if (this.bySide.has(key)) continue;
       while (taken.has(free)) free++;

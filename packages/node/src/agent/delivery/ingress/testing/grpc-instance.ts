@@ -24,7 +24,8 @@ function framed(text: string): Buffer {
  * Watch sends one message, and joins those that hang.
  */
 export async function startGrpcInstance(id: string): Promise<Instance & { readonly hung: ServerHttp2Stream[]; kill(): void }> {
-  const [sessions, hung] = [new Set<Http2Session>(), new Array<ServerHttp2Stream>()];
+  const sessions = new Set<Http2Session>();
+  const hung = new Array<ServerHttp2Stream>();
   const server = createServer().on("session", (session) => sessions.add(session));
   server.on("stream", (stream: ServerHttp2Stream, { ":path": path }) => {
     const head = { ":status": 200, "content-type": "application/grpc" };

@@ -23,7 +23,9 @@ export interface TestInstance extends Instance {
 
 /** It answers with its id. /echo adds what it was sent, /fail has status 500, /drop closes the connection. Websockets echo. */
 export async function startInstance(id: string, kind: "http" | "tcp" = "http"): Promise<TestInstance> {
-  const [held, seen, sockets] = [new Array<ServerResponse>(), new Array<string>(), new Set<Socket>()];
+  const held = new Array<ServerResponse>();
+  const seen = new Array<string>();
+  const sockets = new Set<Socket>();
   const serve = async (incoming: IncomingMessage, response: ServerResponse): Promise<void> => {
     const { method, url = "", headers } = incoming;
     const body = await text(incoming).catch(() => "");

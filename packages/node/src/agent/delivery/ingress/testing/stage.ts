@@ -27,7 +27,9 @@ export class Stage {
 
   /** Requests on kept-alive connections until `act` is done. Resolves with the answers that were not 200. */
   async underLoad(act: () => Promise<void>): Promise<readonly string[]> {
-    const [agent, lost, load] = [new Agent({ keepAlive: true }), new Array<string>(), { isOver: false }];
+    const agent = new Agent({ keepAlive: true });
+    const lost = new Array<string>();
+    const load = { isOver: false };
     const clients = Array.from({ length: 6 }, async (_, at) => {
       while (!load.isOver) {
         const got = await this.get("/", { agent, method: at % 2 === 0 ? "GET" : "POST" }).catch(String);

@@ -21,7 +21,8 @@ const systemNumbers = { first: 100, last: 999 };
 /** Accounts that only the machine has are kept, and so are its passwords and the members of its groups. */
 export function mergeAccounts(machine: Accounts, image: Accounts): Merged {
   const tables = (file: keyof Accounts) => [parse(machine[file]), parse(image[file])] as const;
-  const [users, groups] = [renumber(...tables("passwd")), renumber(...tables("group"))];
+  const users = renumber(...tables("passwd"));
+  const groups = renumber(...tables("group"));
   const merge = (file: keyof Accounts, change: (theirs: Entry, ours: Entry | undefined) => Entry): string => {
     const [ours, theirs] = tables(file);
     const local = [...ours].filter(([name]) => !theirs.has(name)).map(([, entry]) => entry);
@@ -54,7 +55,8 @@ const parse = (text: string): Table =>
 /** From the image's number to the machine's. A new name whose number is taken gets a free one. */
 function renumber(machine: Table, image: Table): ReadonlyMap<string, string> {
   const numbersOf = (table: Table) => [...table.values()].map((entry) => entry[2]);
-  const [ours, taken] = [new Set(numbersOf(machine)), new Set([...numbersOf(machine), ...numbersOf(image)])];
+  const ours = new Set(numbersOf(machine));
+  const taken = new Set([...numbersOf(machine), ...numbersOf(image)]);
   const free = (name: string): string => {
     for (let number = systemNumbers.first; number <= systemNumbers.last; number++)
       if (!taken.has(String(number)) && taken.add(String(number))) return String(number);

@@ -42,7 +42,9 @@ export class BootFiles {
 
   /** `spareFsck`: for a system that has no fsck.fat. */
   constructor(host: Host, esp: Volume & { readonly sectorBytes: number }, spareFsck: string) {
-    [this.#host, this.#esp, this.#spareFsck] = [host, esp, spareFsck];
+    this.#host = host;
+    this.#esp = esp;
+    this.#spareFsck = spareFsck;
   }
 
   /** The generation that a power cut would bring. */
@@ -70,7 +72,8 @@ export class BootFiles {
     await this.#mounted("rw", (folder) => writeFile(join(folder, espFiles.trial), uki, { flush: true }));
     const variables = new BootVariables(this.#host.root);
     const save = (description: string, file: string) => variables.save({ ...this.#esp, description, file });
-    const [system, trial] = [await save(entryNames.system, espFiles.fallback), await save(entryNames.trial, espFiles.trial)];
+    const system = await save(entryNames.system, espFiles.fallback);
+    const trial = await save(entryNames.trial, espFiles.trial);
     // Some firmware drops a BootNext that is not in BootOrder. Listed after the system's entry, the trial never starts by itself.
     await variables.putLast(trial, system);
     await variables.bootNext(trial);
@@ -85,7 +88,8 @@ export class BootFiles {
    */
   commit = (generation: string, bytes: number): Promise<void> =>
     this.#mounted("rw", async (folder) => {
-      const [trial, fallback] = [join(folder, espFiles.trial), join(folder, espFiles.fallback)];
+      const trial = join(folder, espFiles.trial);
+      const fallback = join(folder, espFiles.fallback);
       const found = existsSync(trial) ? await readParameters(trial) : null;
       // A repair cuts a file whose clusters are wrong.
       if (found?.generation !== generation || (await stat(trial)).size !== bytes)

@@ -71,7 +71,9 @@ export class ImageDriver implements SystemDriver<"image"> {
   #drift = { lines: [] as readonly string[], until: 0 };
 
   constructor(ports: ImagePorts, installation: Installation) {
-    [this.#ports, this.#host, this.#installation] = [ports, ports.host, installation];
+    this.#installation = installation;
+    this.#host = ports.host;
+    this.#ports = ports;
     this.#store = new GenerationStore(ports.host.root, installation);
     this.#boot = new BootFiles(ports.host, installation.esp, this.#store.path(installedGeneration, "fsck"));
     this.#running = installation.booted.generation;
@@ -254,7 +256,8 @@ export class ImageDriver implements SystemDriver<"image"> {
 
   /** A generation that ran before keeps its local changes. Any other starts from its image, whatever a failed trial has written. */
   async #prepare(target: string, hasRun: boolean): Promise<void> {
-    const [{ root }, writable] = [this.#host, this.#store.writable(target)];
+    const { root } = this.#host;
+    const writable = this.#store.writable(target);
     if (hasRun) await carryAccounts(root, join(writable, "etc"), writable);
     else {
       for (const file of ["prepared", "upper", "work"] as const)

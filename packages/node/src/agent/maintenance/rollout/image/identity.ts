@@ -61,10 +61,12 @@ export async function carryIdentity(root: string, own: string, target: string): 
     // In an upper folder, a folder `lib` would hide the image's link to `usr/lib`.
     const parent = await realpath(join(root, dirname(path))).catch(ifMissing(null));
     if (parent === null) continue;
-    const [folder, source] = [relative(realRoot, parent), path === programFolder ? root : own];
+    const folder = relative(realRoot, parent);
+    const source = path === programFolder ? root : own;
     const namesIn = async (base: string) =>
       (await listFolder(join(base, folder))).filter((name) => isCarried([basename(path)], name));
-    const [seen, carried] = [await namesIn(root), await namesIn(source)];
+    const seen = await namesIn(root);
+    const carried = await namesIn(source);
     // Remove from the target what is about to be replaced, and what the running system no longer has.
     for (const name of await namesIn(target))
       if (carried.includes(name) || !seen.includes(name)) await rm(join(target, folder, name), { recursive: true });

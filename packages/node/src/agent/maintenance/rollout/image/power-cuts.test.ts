@@ -11,7 +11,8 @@ describe.each([
   { before: ["a"], old: "a", wanted: "0" },
 ])("a power cut at any change on the way from $old to $wanted", ({ before, old, wanted }) => {
   it("brings the old or the confirmed system, whole, and the rollout can be repeated", { timeout: 600_000 }, async () => {
-    const [ends, order] = [new Array<string>(), orderFor(wanted, { allowOlder: wanted === "0" })];
+    const ends = new Array<string>();
+    const order = orderFor(wanted, { allowOlder: wanted === "0" });
     for (let changes = 0, isCut = true; isCut; changes++) {
       const machine = await rolledOut(...before);
       power.changesLeft = changes;
@@ -19,7 +20,8 @@ describe.each([
       await tryOut(machine, wanted, order)
         .then((trial) => ((wasConfirming = true), trial.confirm(order)))
         .catch((error: unknown) => expect(String(error)).toContain("power cut"));
-      [isCut, power.changesLeft] = [power.changesLeft < 0, Infinity];
+      isCut = power.changesLeft < 0;
+      power.changesLeft = Infinity;
       await machine.boot();
       // The trial may have been armed. Then its watchdog ends it.
       const driver = await (machine.trialSeconds > 0 && !wasConfirming ? machine.boot() : machine.openDriver());

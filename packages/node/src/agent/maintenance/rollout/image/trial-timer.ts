@@ -3,7 +3,8 @@ import { mkdir, rm, symlink, writeFile } from "node:fs/promises";
 import { dirname, join } from "node:path";
 
 export const timerUnit = "aether-trial.service";
-const [unitFile, link] = [`etc/systemd/system/${timerUnit}`, `etc/systemd/system/sysinit.target.wants/${timerUnit}`];
+const unitFile = `etc/systemd/system/${timerUnit}`;
+const link = `etc/systemd/system/sysinit.target.wants/${timerUnit}`;
 
 const unitText = (seconds: number): string => `[Unit]
 Description=Go back to the confirmed system unless this one is confirmed

@@ -167,7 +167,8 @@ code=$(cat fail-$1); rm fail-$1; echo "it broke" >&2; exit $code`,
 describe.skipIf(!hasNix)("the driver nixos", { timeout: 180_000 }, () => {
   it("switches without touching the boot loader until it is confirmed, and can roll back after a garbage collection", async () => {
     const host = new NixosHost();
-    const [{ driver }, two] = [host, host.order("two")];
+    const { driver } = host;
+    const two = host.order("two");
     await driver.stage(two, call);
     host.tool(["bin/nix-store", "--gc"]);
     const wayBack = await driver.wayBack!(two);
@@ -204,7 +205,8 @@ describe.skipIf(!hasNix)("the driver nixos", { timeout: 180_000 }, () => {
 
   it("goes back from a switch that fails, and from a boot loader that fails half way", async () => {
     const host = new NixosHost();
-    const [{ driver }, two] = [host, host.order("two")];
+    const { driver } = host;
+    const two = host.order("two");
     host.put("", { "fail-test": "2" });
     await expect(host.trial(two)).rejects.toThrow("switch-to-configuration test ended with 2: it broke");
     await driver.revert(two, call);
@@ -224,7 +226,8 @@ describe.skipIf(!hasNix)("the driver nixos", { timeout: 180_000 }, () => {
 
   it("boots a system once, and every reset before the confirmation brings the old one", async () => {
     const host = new NixosHost();
-    const [{ driver }, two] = [host, host.order("two", "reboot")];
+    const { driver } = host;
+    const two = host.order("two", "reboot");
     const leftovers = (): readonly string[] =>
       ["boot/loader/entries", "boot/EFI/aether", "etc/systemd/system.attached"].flatMap((folder) => readdirSync(host.at(folder)));
     expect(await host.trial(two)).toBe("needs-reboot");
@@ -275,7 +278,8 @@ describe.skipIf(!hasNix)("the driver nixos", { timeout: 180_000 }, () => {
       host.tool(["bin/nix-store", "--generate-binary-cache-key", `${name}-1`, `${name}.secret`, `${name}.public`]);
       return host.read(`${name}.public`);
     });
-    const [storePath, cache] = [host.build("two"), `file://${host.at("cache")}`];
+    const storePath = host.build("two");
+    const cache = `file://${host.at("cache")}`;
     host.nix("copy", "--to", `${cache}?compression=none`, storePath);
     const order = host.order("two", "switch", { storePath, cache, cacheKeys: [ours!] });
     await expect(host.driver.stage(order, call)).rejects.toThrow("cannot find a signature by a key of cache_keys");
@@ -308,7 +312,9 @@ describe.skipIf(!hasNix)("the driver nixos", { timeout: 180_000 }, () => {
 
   it("with signers takes only what they have signed, nothing that they signed before what runs, and its way back", async () => {
     const host = new NixosHost();
-    const [{ driver }, two, three] = [host, host.order("two"), host.order("three")];
+    const { driver } = host;
+    const two = host.order("two");
+    const three = host.order("three");
     const subjectOf = ({ system }: Order, version: string) =>
       ({ namespace: "aether-system", digest: digestToSign(system), version }) as const;
     const trust = trustInView(signedThings(subjectOf(two, "2026-02-01T00:00:00Z"), subjectOf(three, "2026-01-01T00:00:00Z")));

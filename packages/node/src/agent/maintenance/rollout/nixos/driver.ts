@@ -71,7 +71,8 @@ class NixosDriver implements SystemDriver<"nixos"> {
   }
 
   async stage(order: Order, call: Call): Promise<StageFacts> {
-    const [{ system, activation }, confirmed] = [order, await this.#confirmed()];
+    const { system, activation } = order;
+    const confirmed = await this.#confirmed();
     const signedAt = requireSigned(order, call, confirmed.signedAt);
     const kept = isKeptSystem(system) ? await this.#kept(system.id) : undefined;
     const staged = kept ?? { id: system.id, path: await fetchSystem(this.#host, system, call), signedAt };
@@ -111,7 +112,8 @@ class NixosDriver implements SystemDriver<"nixos"> {
   async confirm(order: Order): Promise<void> {
     const { staged: waiting, current } = await readGenerations(this.#host);
     if (waiting === null && current?.id === order.system.id) return;
-    const [staged, leaving] = [await this.#staged(order), await this.#confirmed()];
+    const staged = await this.#staged(order);
+    const leaving = await this.#confirmed();
     // The backstop is the timer and the watchdog that would reboot an unconfirmed trial.
     await removeBackstop(this.#host);
     // The trial's entry goes before the new default is installed, so that the boot partition need not hold the kernel twice.
@@ -145,7 +147,8 @@ class NixosDriver implements SystemDriver<"nixos"> {
   }
 
   async inspectTrial(): Promise<TrialTraces> {
-    const [text, panic] = [await readIfThere(this.#logFile), await keepPanicLog(this.#host.root, this.#consoleFile)];
+    const text = await readIfThere(this.#logFile);
+    const panic = await keepPanicLog(this.#host.root, this.#consoleFile);
     const evidence = [
       { title: "console", text: panic },
       { title: "switch-to-configuration", text: text ?? "" },
@@ -197,7 +200,8 @@ class NixosDriver implements SystemDriver<"nixos"> {
  */
 async function requireNotOlder(system: string, running: string): Promise<void> {
   const read = async (path: string) => /^(\d\d\.\d\d)\.(\d{8})\./.exec((await readIfThere(join(path, "nixos-version"))) ?? "");
-  const [next, now] = [await read(system), await read(running)];
+  const next = await read(system);
+  const now = await read(running);
   if (next !== null && now !== null && next[0] < now[0])
     throw new Error(
       `NixOS ${next[1]} of ${next[2]} is older than what runs (${now[1]} of ${now[2]}); if that is meant, say --allow-older`,

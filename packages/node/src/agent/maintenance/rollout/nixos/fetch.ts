@@ -29,7 +29,9 @@ export async function fetchSystem(host: DriverHost, system: System, call: Call):
 
 async function buildAndVerify(host: DriverHost, system: System, call: Call): Promise<string> {
   const { id, storePath, cache, cacheKeys = [] } = system;
-  const [nix, link, keys] = [programOf(host, "nix"), buildLinkOf(host, id), cacheKeys.join(" ")];
+  const nix = programOf(host, "nix");
+  const link = buildLinkOf(host, id);
+  const keys = cacheKeys.join(" ");
   // Otherwise Nix remembers for an hour that a cache lacked a path, and for a month how it was signed.
   const settings = [...nixFeatures, "--narinfo-cache-negative-ttl", "0", "--narinfo-cache-positive-ttl", "0"];
   const caches = cache === undefined ? [] : ["--extra-substituters", cache];

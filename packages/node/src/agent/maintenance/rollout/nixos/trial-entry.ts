@@ -125,7 +125,8 @@ export async function removeBackstop(host: DriverHost): Promise<void> {
 
 /** Reboots a trial whose agent never starts, also from the emergency shell. It runs no program of the new system. */
 async function writeBackstop({ root }: DriverHost, afterMs: number): Promise<void> {
-  const [service, timer] = [join(root, unitFolder, `${unit}.service`), join(root, unitFolder, `${unit}.timer`)];
+  const service = join(root, unitFolder, `${unit}.service`);
+  const timer = join(root, unitFolder, `${unit}.timer`);
   const head = "[Unit]\nDescription=End of Aether's trial boot\nDefaultDependencies=no\nIgnoreOnIsolate=yes\n";
   await mkdir(dirname(service), { recursive: true });
   await writeDurably(service, `${head}ConditionPathExists=${service}\nSuccessAction=reboot-force\n`);

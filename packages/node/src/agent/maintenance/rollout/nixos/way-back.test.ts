@@ -6,10 +6,8 @@ import { requireKillMode, requireSoftdog } from "./way-back.ts";
 
 const archive = (...names: string[]): Buffer =>
   Buffer.from(`${[...names, "TRAILER!!!"].map((name) => `070701${"0".repeat(104)}${name}\0`).join("")}\0\0\0`);
-const [microcode, softdog] = [
-  archive("kernel/x86/microcode/GenuineIntel.bin"),
-  "lib/modules/6.6/kernel/drivers/watchdog/softdog.ko",
-];
+const microcode = archive("kernel/x86/microcode/GenuineIntel.bin");
+const softdog = "lib/modules/6.6/kernel/drivers/watchdog/softdog.ko";
 
 it.each([
   ["zstd behind microcode", [microcode, zstdCompressSync(archive(`${softdog}.xz`))], true],

@@ -80,7 +80,8 @@ async function arrange(...installed: string[]) {
 
 describe.skipIf(!hasApt)("the driver packages", { timeout: 180_000 }, () => {
   it("with signers takes only the pins that they have signed", async () => {
-    const [{ driver }, order] = [await arrange(), orderOf({ lib: "1" })];
+    const { driver } = await arrange();
+    const order = orderOf({ lib: "1" });
     const trust = trustInView(signedThings({ namespace: "aether-system", digest: digestToSign(order.system) }));
     const signed = { ...call, trust: () => trust };
     const other = { ...order, system: { ...order.system, packages: { lib: "2" } } };
@@ -185,7 +186,8 @@ describe.skipIf(!hasApt)("the driver packages", { timeout: 180_000 }, () => {
 
   it("lets apt finish when the agent ends in the middle, and the next agent goes on", async () => {
     const { root, driver, open } = await arrange();
-    const [order, stopping] = [orderOf({ "slow-setup": "1" }), new AbortController()];
+    const order = orderOf({ "slow-setup": "1" });
+    const stopping = new AbortController();
     await driver.stage(order, call);
     root.write("stall");
     const first = driver.activate(order, { ...call, signal: stopping.signal }).catch(String);

@@ -36,7 +36,8 @@ class PackagesDriver implements SystemDriver<"packages"> {
   readonly #apt: Apt;
 
   constructor(host: DriverHost, apt: Apt) {
-    [this.#host, this.#apt] = [host, apt];
+    this.#host = host;
+    this.#apt = apt;
   }
 
   /** A host whose pins no longer hold runs another system than the confirmed one, so the next rollout mends it. */
@@ -82,16 +83,16 @@ class PackagesDriver implements SystemDriver<"packages"> {
   }
 
   async activate(order: Order, call: Call): Promise<Change> {
-    const [apt, untilMs, names] = [this.#apt, performance.now() + order.confirmWithinMs, Object.keys(order.system.packages)];
+    const apt = this.#apt;
+    const untilMs = performance.now() + order.confirmWithinMs;
+    const names = Object.keys(order.system.packages);
     const unfinished = [...(await apt.listInstalled())].filter(([, { state }]) => state !== "installed").map(([name]) => name);
     if (unfinished.some(isTakenUpAtBoot)) await this.#save({ rebootIn: this.#host.boot });
     // This also waits for the apt of an earlier agent. It fails on a package that is half unpacked, which is repaired below.
     await apt.configurePending(call, untilMs);
-    const [{ changed, unpacked }, installed, { holds }] = [
-      await planChange(apt, order),
-      await apt.listInstalled(),
-      await this.#read(),
-    ];
+    const { changed, unpacked } = await planChange(apt, order);
+    const installed = await apt.listInstalled();
+    const { holds } = await this.#read();
     // A package that somebody else had put on hold does not become Aether's to release.
     const ownHolds = names.filter((name) => holds.includes(name) || installed.get(name)?.isHeld !== true);
     const reboot = changed.some(isTakenUpAtBoot) && { rebootIn: this.#host.boot };

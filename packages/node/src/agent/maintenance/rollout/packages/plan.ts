@@ -54,7 +54,8 @@ export async function planChange(apt: Apt, order: Order): Promise<Plan> {
   if (!plan.isOk) {
     const listed = (verb: string) =>
       new RegExp(`will be ${verb}:\\n((?:  .*\\n)+)`).exec(plan.output)?.[1]?.trim().replaceAll(/\s+/g, ", ");
-    const [removed, older] = [listed("REMOVED"), listed("DOWNGRADED")];
+    const removed = listed("REMOVED");
+    const older = listed("DOWNGRADED");
     if (removed !== undefined)
       throw new Error(`the pins would remove ${removed}; a rollout removes no package, so do that on the host`);
     if (older !== undefined && !order.allowOlder)

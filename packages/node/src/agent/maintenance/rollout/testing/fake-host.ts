@@ -76,7 +76,9 @@ export class FakeHost {
     this.powerOff();
     const trial = this.trialBoot === "ignored" ? null : this.#next;
     this.#hasStarted ||= trial !== null;
-    [this.#next, this.isDown, this.#bootedAt] = [null, false, this.#clock.now()];
+    this.#next = null;
+    this.isDown = false;
+    this.#bootedAt = this.#clock.now();
     this.#boots += 1;
     this.running = trial !== null && this.trialBoot === "works" ? trial.system.id : this.confirmed;
     if (this.running !== this.confirmed && trial?.rollback === true)
@@ -175,7 +177,8 @@ export class FakeHost {
         write(() => {
           if (this.#timers.has(key)) return;
           const fire = (): void => {
-            [timer.hasFired, this.running] = [true, this.confirmed];
+            timer.hasFired = true;
+            this.running = this.confirmed;
           };
           const timer = { hasFired: false, cancel: this.#clock.after(ms, fire) };
           this.#timers.set(key, timer);

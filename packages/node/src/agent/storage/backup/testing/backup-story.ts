@@ -16,7 +16,8 @@ import { Slots } from "../../../workloads/tasks/slots.ts";
 import { JobRunner, type JobPorts } from "../job-runner.ts";
 import { makeQuickRepository } from "./quick-repository.ts";
 
-const [volume, MiB] = ["story.0.data", 2 ** 20];
+const volume = "story.0.data";
+const MiB = 2 ** 20;
 
 /** `isLimited`: the driver enforces sizes, so the backup is also restored into a volume that is too small. */
 export async function backsUpAndRestores(driver: DiskDriver, name: JobOrder["driver"], isLimited = false): Promise<void> {

@@ -8,7 +8,9 @@ import { join } from "node:path";
 
 export function makeQuickRepository(folder: string, password: string): void {
   for (const name of ["data", "index", "keys", "locks", "snapshots"]) mkdirSync(join(folder, name), { recursive: true });
-  const [master, salt, cost] = [randomBytes(64), randomBytes(64), { N: 128, r: 1, p: 1 }];
+  const master = randomBytes(64);
+  const salt = randomBytes(64);
+  const cost = { N: 128, r: 1, p: 1 };
   const part = (from: number, to: number): string => master.toString("base64", from, to);
   const keys = { encrypt: part(0, 32), mac: { k: part(32, 48), r: part(48, 64) } };
   const data = sealed(scryptSync(password, salt, 64, cost), keys).toString("base64");

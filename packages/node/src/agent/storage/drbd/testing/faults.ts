@@ -9,7 +9,8 @@ import { DrbdReader } from "../../../sites/facts/drbd-reader.ts";
 import { watchEvents, type DrbdHost } from "../kernel.ts";
 import { id, PlayedSite, sh } from "./played-site.ts";
 
-const [blockBytes, blocks] = [4_096, 512];
+const blockBytes = 4_096;
+const blocks = 512;
 const recordOf = (number: number): Buffer => Buffer.alloc(blockBytes, `record ${number}\n`);
 /** The first block is left to `PlayedNode.write`. */
 const offsetOf = (number: number): number => blockBytes * (1 + (number % blocks));
@@ -46,7 +47,8 @@ class Writer {
 }
 
 async function begin(host: DrbdHost, network: number, limits?: SyncLimits) {
-  const [site, writer] = [new PlayedSite(host, network), new Writer()];
+  const site = new PlayedSite(host, network);
+  const writer = new Writer();
   const peers: readonly NodeName[] = site.primary.device.major < 9 ? ["a3"] : ["a2", "a3"];
   function writesGoOn(): Promise<void> {
     const before = writer.acknowledged;
@@ -144,7 +146,8 @@ export async function failover(host: DrbdHost): Promise<void> {
   await a1.setCable(false);
   await site.until("the primary freezes", a1.isFrozen);
   // A fence ends the instance, so nobody hears how the write ends that is under way.
-  const [{ acknowledged }, stopping] = [writer, writer.stop()];
+  const { acknowledged } = writer;
+  const stopping = writer.stop();
   const held = assert.rejects(a1.write("held"), /Input\/output error/);
   site.hasLeader = true;
   await site.until("a3 has noticed", async () => (await a3.device.read())?.connections.every((each) => !each.isPeerPrimary));

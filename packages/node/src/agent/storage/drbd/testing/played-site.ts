@@ -50,7 +50,8 @@ class PlayedNode {
 
   constructor(name: NodeName, host: DrbdHost, network: number) {
     const ownId = `${name}-${network}-${id}`;
-    [this.address, this.resource] = [`127.0.${network}.${name[1]}`, `aether-${ownId}`];
+    this.address = `127.0.${network}.${name[1]}`;
+    this.resource = `aether-${ownId}`;
     this.logicalVolume = `/dev/${name}/aether.${dataOf(ownId)}`;
     this.followers = new Followers(portsOf(name), () => this.device);
     const own = { host: { ...host, address: this.address }, dataDir: `/tmp/${name}.agent`, lvm: new LvmDriver(name) };
@@ -167,7 +168,8 @@ export class PlayedSite extends MigrationBench {
   }
 
   #exchange(name: NodeName): void {
-    const [{ followers }, thing] = [this.hosts[name], volumesInView.key(id)];
+    const { followers } = this.hosts[name];
+    const thing = volumesInView.key(id);
     for (const state of Object.values(followers.states)) this.#send(name, "ReportVolume", id, state);
     const things = viewersOf(this.row).includes(name) ? { [thing]: volumeView.render(this.row, 6, this.world) } : {};
     followers.obey({ view: { ...emptyView, things }, settled: true });

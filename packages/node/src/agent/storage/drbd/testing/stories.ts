@@ -15,13 +15,16 @@ globalThis.require = createRequire(import.meta.url);
 const { portsOf, sh } = await import("./played-site.ts");
 
 Object.assign(process.env, { AETHER_LVM: "a1", AETHER_DRBD: "127.0.0.1", AETHER_DRBD_SECRET: "of-the-test-guest" });
-const [host, dataDir, bytes] = [await openDrbd(), "/tmp/agent", 8 * 2 ** 20];
+const host = await openDrbd();
+const dataDir = "/tmp/agent";
+const bytes = 8 * 2 ** 20;
 const newDriver = () => new DrbdDriver(portsOf("a1"), dataDir, host);
 const deviceOf = (id: string) => new KernelDevice({ host, dataDir, lvm: new LvmDriver(), orderOf: () => undefined }, id);
 const emptying = { do: "prepare", sizeBytes: bytes, type: "folder", trial: undefined } as const;
 
 async function incomplete(): Promise<void> {
-  const [driver, id] = [newDriver(), "half.0.data"];
+  const driver = newDriver();
+  const id = "half.0.data";
   const file = async () => `${(await driver.attach(id, bytes, "folder")).path}/file`;
   writeFileSync(await file(), "whole");
   await driver.takeSnapshot(id, "good");
@@ -43,10 +46,13 @@ async function incomplete(): Promise<void> {
 }
 
 async function strays(): Promise<void> {
-  const [driver, [kept, stray]] = [newDriver(), ["kept.0.data", "stray.0.data"]];
+  const driver = newDriver();
+  const kept = "kept.0.data";
+  const stray = "stray.0.data";
   const [own, peer] = [0, 1].map((slot) => ({ address: `127.0.0.${slot + 1}`, slot }));
   const settings = { port: 17_999, own: own!, peers: [peer!], allowsTwoPrimaries: false, bytesPerSecond: bytes };
-  const [isUp, device] = [async (id: string) => (await readEvents(`aether-${id}`)).length > 1, deviceOf(stray)];
+  const isUp = async (id: string) => (await readEvents(`aether-${id}`)).length > 1;
+  const device = deviceOf(stray);
   await driver.attach(kept, bytes, "device");
   for (const action of [emptying, { do: "attach", slot: 0 }, { do: "connect", slot: 1, settings }] as const)
     await device.perform(action);

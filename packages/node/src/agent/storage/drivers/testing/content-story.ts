@@ -3,7 +3,8 @@ import assert from "node:assert/strict";
 import { readdirSync, readFileSync, writeFileSync } from "node:fs";
 import type { DiskDriver } from "../../../workloads/runtime/runtime.ts";
 
-const [id, bytes] = ["db.0.data", 16 * 2 ** 20];
+const id = "db.0.data";
+const bytes = 16 * 2 ** 20;
 const textsIn = (folder: string) => readdirSync(folder).map((name) => `${name}=${readFileSync(`${folder}/${name}`, "utf8")}`);
 
 export async function keepsSnapshots(driver: DiskDriver): Promise<void> {

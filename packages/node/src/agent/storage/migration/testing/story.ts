@@ -21,7 +21,8 @@ export class PlayedMove {
   #agent = new AbortController();
 
   constructor(dataDir: string, from: Storage, to: Storage, isMachine: boolean) {
-    const [id, node] = [randomBytes(4).toString("hex"), { node: "a1", key: "" }];
+    const id = randomBytes(4).toString("hex");
+    const node = { node: "a1", key: "" };
     const volumes = [{ id: `m${id}.0.data`, from, to, sizeBytes: 32 * MiB, tenant: null, isMachine }];
     const sides = { source: node, target: { ...node, endpoint: null }, roles: ["source", "target"] } as const;
     this.move = { id, phase: "copying", mode: "precopy", ...sides, volumes, bytesPerSecond: null, commit: null };
@@ -110,7 +111,8 @@ export async function moveStory(dataDir: string, from: Storage, to: Storage): Pr
       await played.send(false);
       sh(isMachine ? writeDisk : changeTree, source, "3 5000");
       const digest = await played.commit();
-      const [target, list] = [await played.pathOf("target"), isMachine ? listDisk : listTree];
+      const target = await played.pathOf("target");
+      const list = isMachine ? listDisk : listTree;
       assert.equal(sh(list, target), sh(list, source));
       const usedBlocks = Number(sh(`stat -L -c %b "$1"`, isMachine ? target : `${target}/sparse`));
       assert.ok(usedBlocks * 512 < 4 * MiB, `holes stay holes, but ${usedBlocks} blocks are used`);

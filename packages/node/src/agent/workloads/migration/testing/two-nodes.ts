@@ -135,7 +135,8 @@ export class TwoNodes {
   }
 
   async begin(changes: Partial<MigrationView> = {}): Promise<void> {
-    const [{ home, other }, index] = [this, ++this.#index];
+    const { home, other } = this;
+    const index = ++this.#index;
     const local = this.#assignment.template.volumes.filter(({ driver }) => !isShared(driver));
     this.id = `m${index}`;
     this.#show({
@@ -164,7 +165,8 @@ export class TwoNodes {
 
   /** Resolves with the receipts of source and target, when both have released the migration. */
   async decide(phase: Extract<MigrationPhase, "committed" | "aborted">): Promise<readonly MigrationReceipt[]> {
-    const [{ home, other, id }, ended] = [this, { [`migration/${this.id}`]: { ...this.view, phase, assignment: null } }];
+    const { home, other, id } = this;
+    const ended = { [`migration/${this.id}`]: { ...this.view, phase, assignment: null } };
     if (phase === "committed") {
       this.#assignment = { ...this.#assignment, index: ++this.#index, arrival: { migration: id, wasReady: true } };
       other.show({ ...ended, [`placement/${this.view.target.placement}`]: this.#assignment });

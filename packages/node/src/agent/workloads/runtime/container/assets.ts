@@ -18,7 +18,8 @@ export async function prepareAssets(task: Task, signal?: AbortSignal): Promise<v
   await removeTree(assetsFolder(task));
   await mkdir(assetsFolder(task));
   for (const [at, { file, path, mode }] of assets.entries()) {
-    const [source, copy] = [task.artifacts[file.digest] ?? "", assetPath(task, at)];
+    const source = task.artifacts[file.digest] ?? "";
+    const copy = assetPath(task, at);
     if (isPackedFolder(file.name)) {
       await mkdir(copy);
       const { unpack } = await import("../../archive/unpack.ts");

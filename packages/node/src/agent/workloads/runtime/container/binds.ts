@@ -48,10 +48,8 @@ export function listBinds(task: Task, { files }: Inputs): readonly Bind[] {
 export function findUnkeptVolumes({ template }: Task, declared: readonly string[]): readonly string[] {
   const { files, volumes, mounts, container: { assets = [], tmpfs = [] } = {} } = template;
   const asFolder = (path: string): string => `${absolute(path)}/`.replaceAll(/\/+/g, "/");
-  const [writable, others] = [
-    [...volumes, ...mounts],
-    [...files, ...assets, ...tmpfs],
-  ];
+  const writable = [...volumes, ...mounts];
+  const others = [...files, ...assets, ...tmpfs];
   return declared.filter(
     (volume) =>
       !writable.some(({ path }) => asFolder(path).startsWith(asFolder(volume))) &&

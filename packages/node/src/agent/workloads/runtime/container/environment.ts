@@ -28,7 +28,8 @@ export function checkVariable(name: string, value: string): void {
  */
 export async function environmentOptions(task: Task, { environment }: Inputs, file: string): Promise<readonly string[]> {
   await removeSecrets(task);
-  const [options, lines] = [[`--env-file=${file}`], [] as string[]];
+  const options = [`--env-file=${file}`];
+  const lines: string[] = [];
   for (const [name, value] of Object.entries(environment)) {
     checkVariable(name, value);
     // podman takes no empty secret.
@@ -37,7 +38,8 @@ export async function environmentOptions(task: Task, { environment }: Inputs, fi
       continue;
     }
     // A secret's name has at most 64 characters.
-    const [secret, source] = [`aether-${containerName(task).slice(-15)}-${options.length}`, `${file}.${options.length}`];
+    const secret = `aether-${containerName(task).slice(-15)}-${options.length}`;
+    const source = `${file}.${options.length}`;
     await appendFile(secretList(task), `${secret}\n`);
     await writeFile(source, value, { mode: 0o600 });
     const driver = [`lookup=cat ${source}`, "store=true", "delete=true", "list=true"].map((each) => `--driver-opts=${each}`);

@@ -10,7 +10,8 @@ import { podmanImages } from "./podman-images.ts";
 it("the image of a task that stays is kept as long as the task, also by the next agent", async () => {
   const hex = "a".repeat(64);
   const task = taskOf({ kind: "container", stay: true, image: { digest: `sha256:${hex}`, name: "image.tar" } });
-  const [dataDir, record] = [dataDirOf(task), join(dataDirOf(task), "images", hex)];
+  const dataDir = dataDirOf(task);
+  const record = join(dataDirOf(task), "images", hex);
   onTestFinished(() => rmSync(dataDir, { recursive: true }));
   mkdirSync(dirname(record));
   writeFileSync(record, `${hex} found\n`);

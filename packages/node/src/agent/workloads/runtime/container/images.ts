@@ -33,7 +33,8 @@ export class Images {
   constructor(dataDir: string, store = podmanImages, readLogin: ReadLogin = async () => null) {
     this.#folder = join(dataDir, store.folder);
     this.#tasks = join(dataDir, "tasks");
-    [this.#store, this.#readLogin] = [store, readLogin];
+    this.#store = store;
+    this.#readLogin = readLogin;
   }
 
   /** The id of the task's image. It is loaded if there is no record of it, once for all who ask meanwhile. */
@@ -117,7 +118,8 @@ export class Images {
 
   #recordsOf(id: string): readonly (ImageRecord & { readonly file: string })[] {
     return namesIn(this.#folder, /./).flatMap((name) => {
-      const [file, record] = [join(this.#folder, name), recordIn(join(this.#folder, name))];
+      const file = join(this.#folder, name);
+      const record = recordIn(join(this.#folder, name));
       return record?.id === id ? { ...record, file } : [];
     });
   }

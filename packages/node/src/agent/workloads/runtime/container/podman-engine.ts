@@ -35,7 +35,8 @@ export class PodmanEngine implements Engine {
   #trial: Promise<string | null> | undefined;
 
   constructor(dataDir: string, launcher: Launcher) {
-    [this.#dataDir, this.#launcher] = [dataDir, launcher];
+    this.#dataDir = dataDir;
+    this.#launcher = launcher;
   }
 
   /** It runs a trial container until one has worked, at most once in `retrialMs`. */

@@ -46,7 +46,8 @@ it("assets are read-only copies, with a place for what is mounted inside them", 
     { file: { digest: "file", name: "site.tar" }, path: "/www/get/site.tar", mode: 0o755 },
   ];
   const plain = containerOf({ container: { assets, tmpfs: [{ path: "/www/cache" }] } });
-  const [sources, archive] = [join(plain.folder, "sources"), join(plain.folder, "archive")];
+  const sources = join(plain.folder, "sources");
+  const archive = join(plain.folder, "archive");
   mkdirSync(sources);
   writeFileSync(join(sources, "index.html"), "hello");
   execFileSync("tar", ["-cf", archive, "-C", sources, "."]);
@@ -55,7 +56,8 @@ it("assets are read-only copies, with a place for what is mounted inside them", 
   await prepareAssets(task);
   await prepareAssets(task);
 
-  const [folder, file] = [assetPath(task, 0), assetPath(task, 1)];
+  const folder = assetPath(task, 0);
+  const file = assetPath(task, 1);
   expect(readFileSync(join(folder, "index.html"), "utf8")).toBe("hello");
   expect([statSync(join(folder, "cache")).isDirectory(), statSync(join(folder, "get/site.tar")).size]).toEqual([true, 0]);
   expect([statSync(file).mode & 0o777, readFileSync(file).equals(readFileSync(archive))]).toEqual([0o755, true]);

@@ -20,7 +20,8 @@ async function inIptables(): Promise<void> {
   const exception = `-i podman+ -o podman+ -m conntrack --ctstate DNAT -m comment --comment ${comment} -j ACCEPT`.split(" ");
   // The first line is the chain's policy, so a line's index is its rule's number.
   const rules = (await iptables("-S", "FORWARD")).split("\n");
-  const [jump, own] = [rules.findIndex(isJump), rules.findIndex(isException)];
+  const jump = rules.findIndex(isJump);
+  const own = rules.findIndex(isException);
   if (jump < 0 || (own >= 0 && own < jump)) return;
   if (own >= 0) await iptables("-D", "FORWARD", ...exception);
   await iptables("-I", "FORWARD", String(jump), ...exception);
@@ -29,7 +30,8 @@ async function inIptables(): Promise<void> {
 async function inNftables(): Promise<void> {
   const chain = "inet netavark FORWARD";
   const rules = (await runTool("nft", [`list chain ${chain}`])).split("\n");
-  const [jump, own] = [rules.findIndex(isJump), rules.findIndex(isException)];
+  const jump = rules.findIndex(isJump);
+  const own = rules.findIndex(isException);
   if (jump < 0 || (own >= 0 && own < jump)) return;
   await runTool("nft", [`insert rule ${chain} iifname "podman*" oifname "podman*" ct status dnat accept comment "${comment}"`]);
 }

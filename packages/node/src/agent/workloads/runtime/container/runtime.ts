@@ -33,7 +33,8 @@ export class ContainerRuntime implements Runtime {
   readonly #folders = new Map<string, { readonly pid: number | null; readonly folders: readonly string[] }>();
 
   constructor(dataDir: string, launcher: Launcher, readLogin?: ReadLogin, keptImages?: KeptImages) {
-    [this.#dataDir, this.#launcher] = [dataDir, launcher];
+    this.#dataDir = dataDir;
+    this.#launcher = launcher;
     const withImages = (engine: Engine) => ({ engine, images: new Images(dataDir, engine.images, readLogin) });
     this.#engines = {
       podman: withImages(new PodmanEngine(dataDir, launcher)),
@@ -122,7 +123,8 @@ export class ContainerRuntime implements Runtime {
   isInInit = (task: Task): boolean => isInitShell(this.#engine.pidOf(task));
 
   async foldersOf(task: Task): Promise<readonly string[]> {
-    const [known, pid] = [this.#folders.get(task.id), this.#engine.pidOf(task)];
+    const known = this.#folders.get(task.id);
+    const pid = this.#engine.pidOf(task);
     if (known?.pid === pid) return known.folders;
     const folders = await this.#engine.foldersOf(task);
     this.#folders.set(task.id, { pid, folders });

@@ -46,9 +46,11 @@ export class Channel {
    * closed with output waiting.
    */
   async drain(): Promise<void> {
-    [this.#isDraining, this.#unread] = [true, Buffer.alloc(0)];
+    this.#isDraining = true;
+    this.#unread = Buffer.alloc(0);
     const { promise, resolve } = Promise.withResolvers<void>();
-    const [quiet, limit] = [setTimeout(resolve, drainMs.quiet), setTimeout(resolve, drainMs.max)];
+    const quiet = setTimeout(resolve, drainMs.quiet);
+    const limit = setTimeout(resolve, drainMs.max);
     const discard = (): void => {
       while (this.socket.read() !== null) quiet.refresh();
     };

@@ -40,7 +40,8 @@ interface CopyOptions {
 
 /** Of the job and its target. The bitmaps' names begin with it. */
 const name = "aether-copy";
-const [askMs, pollMs] = [60_000, 50];
+const askMs = 60_000;
+const pollMs = 50;
 /** Each worker takes 1 MiB of the engine's memory limit, at which the machine is killed. QEMU's default is 64 of them. */
 export const tuning = { "x-perf": { "max-workers": 8 } };
 
@@ -56,7 +57,9 @@ export class TrackedDisk {
 
   /** A write marks its whole block of `blockBytes`. */
   constructor({ runFolder, drive }: MachineDisk, blockBytes: number) {
-    [this.#runFolder, this.#drive, this.#blockBytes] = [runFolder, drive, blockBytes];
+    this.#runFolder = runFolder;
+    this.#drive = drive;
+    this.#blockBytes = blockBytes;
   }
 
   async inspect(): Promise<DiskState> {
@@ -86,7 +89,8 @@ export class TrackedDisk {
    */
   async copyInto(image: string, o: CopyOptions) {
     // A migration may have begun since the caller has looked.
-    const [runFolder, { node }] = [this.#runFolder, await this.inspect()];
+    const runFolder = this.#runFolder;
+    const { node } = await this.inspect();
     // `never` leaves the old bitmap as it is: it is needed again if this copy does not reach the replica.
     const extent =
       o.since === undefined ? { sync: "full" } : { sync: "bitmap", bitmap: `${name}-${o.since}`, "bitmap-mode": "never" };

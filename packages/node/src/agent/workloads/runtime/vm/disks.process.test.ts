@@ -71,10 +71,8 @@ describe.skipIf(!has("qemu-img"))("a root disk", () => {
   });
 
   it("is copied to a device that is large enough, once", async () => {
-    const [image, onVolume] = [
-      randomBytes(2 * MiB),
-      (sizeBytes: number) => prepare({ volumes: [{ name: "root", path: "/", sizeBytes, driver: "lvm" }] }),
-    ];
+    const image = randomBytes(2 * MiB);
+    const onVolume = (sizeBytes: number) => prepare({ volumes: [{ name: "root", path: "/", sizeBytes, driver: "lvm" }] });
     writeFileSync(join(folder, "image"), image);
     writeFileSync(join(folder, "device"), Buffer.alloc(2 * MiB));
     await expect(onVolume(MiB)).rejects.toThrow("give it 2 MiB or more");

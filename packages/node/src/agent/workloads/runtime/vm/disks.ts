@@ -57,7 +57,8 @@ export const scratchDisk = (task: Task): string => join(task.folder, "root.disk"
 
 /** Only QEMU reads qcow2. A volume is a full copy, because it outlives the image. */
 export function rootDisk(task: Task): DiskFile | null {
-  const [{ image, vm, resources }, volume] = [task.template, rootVolume(task)];
+  const { image, vm, resources } = task.template;
+  const volume = rootVolume(task);
   if (volume !== undefined) return { file: volume.file, format: volume.format };
   if (image === undefined && (vm?.cdrom === undefined || resources.diskBytes === 0)) return null;
   return { file: scratchDisk(task), format: vm?.engine === "firecracker" ? "raw" : "qcow2" };
@@ -74,7 +75,8 @@ export async function prepareDisks(task: Task, signal: AbortSignal): Promise<voi
 
 /** Before each start. Only the task's own root disk has a backing file, which is its image. */
 export async function refuseChangedDisks(task: Task): Promise<void> {
-  const [{ image }, root] = [task.template, rootDisk(task)];
+  const { image } = task.template;
+  const root = rootDisk(task);
   if (rootVolume(task) === undefined && root?.format === "qcow2")
     await refuseChangedHeader(root.file, image !== undefined && "digest" in image ? task.artifacts[image.digest] : undefined);
   for (const disk of listVolumes(task)) if (disk.format === "qcow2") await refuseChangedHeader(disk.file);
@@ -106,7 +108,8 @@ async function prepareMounted(disk: Volume, signal: AbortSignal): Promise<void> 
 
 /** A file gets its name when it is complete. */
 async function format(disk: Volume, signal: AbortSignal): Promise<void> {
-  const [raw, unlimited] = [disk.isDevice ? disk.file : `${disk.file}.raw`, { signal, timeout: 0 }];
+  const raw = disk.isDevice ? disk.file : `${disk.file}.raw`;
+  const unlimited = { signal, timeout: 0 };
   if (!disk.isDevice)
     await runTool("install", ["-m", "600", "/dev/null", raw]).then(() => grow({ file: raw, format: "raw" }, disk.sizeBytes));
   await runTool("mke2fs", ["-q", "-F", "-t", "ext4", raw], unlimited);
@@ -122,7 +125,9 @@ async function grow({ file, format: type }: DiskFile, bytes: number): Promise<vo
 }
 
 async function prepareRoot(task: Task, signal: AbortSignal): Promise<void> {
-  const [{ image, vm }, root, volume] = [task.template, rootDisk(task), rootVolume(task)];
+  const { image, vm } = task.template;
+  const root = rootDisk(task);
+  const volume = rootVolume(task);
   if (root === null || (volume === undefined ? await isFile(root.file) : !(await isNew(volume)))) return;
   if (image === undefined && vm?.cdrom === undefined)
     throw new Error(`the volume ${volume?.name} at "/" needs an image to copy, or a cdrom to install from: name one`);

@@ -18,7 +18,8 @@ const user = await findEngineUser({ id: "db.0.1" });
 it("machines whose ids give one number get different users, and keep them", async () => {
   const node = mkdtempSync(join(tmpdir(), "aether-node-"));
   onTestFinished(() => rmSync(node, { recursive: true }));
-  const [task, folders] = [{ id: "db.0.1" }, ["a", "b", "c"].map((name) => join(node, `aether-${name}`))];
+  const task = { id: "db.0.1" };
+  const folders = ["a", "b", "c"].map((name) => join(node, `aether-${name}`));
   for (const folder of folders) mkdirSync(folder);
   const uids = await Promise.all(folders.map((folder) => claimEngineUid(task, folder)));
   expect(new Set(uids).size).toBe(3);
@@ -32,7 +33,8 @@ describe.skipIf(user === null)("an engine without root", () => {
   const asEngine = (script: string, path: string) => runTool("setpriv", [...asUser(user!).slice(1), "sh", "-c", script, path]);
 
   async function arrange(): Promise<readonly [string, string]> {
-    const [runFolder, volume] = [mkdtempSync(join(tmpdir(), "aether-run-")), mkdtempSync(join(tmpdir(), "aether-volume-"))];
+    const runFolder = mkdtempSync(join(tmpdir(), "aether-run-"));
+    const volume = mkdtempSync(join(tmpdir(), "aether-volume-"));
     onTestFinished(() => [runFolder, volume].forEach((folder) => rmSync(folder, { recursive: true })));
     await admitEngine(runFolder, user);
     writeFileSync(join(volume, "disk.raw"), "", { mode: 0o600 });

@@ -36,7 +36,8 @@ export const engineUidOf = ({ id }: Pick<Task, "id">): number =>
  * want one uid at least one gives way.
  */
 export async function claimEngineUid(task: Pick<Task, "id">, runFolder: string): Promise<number> {
-  const [parent, claim] = [dirname(runFolder), join(runFolder, claimName)];
+  const parent = dirname(runFolder);
+  const claim = join(runFolder, claimName);
   const readClaim = (folder: string): Promise<number | null> => readlink(join(folder, claimName)).then(Number, () => null);
   let uid = (await readClaim(runFolder)) ?? engineUidOf(task);
   for (let tries = 0; tries < claimsTriedMax; tries++) {

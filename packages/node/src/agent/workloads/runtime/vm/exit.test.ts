@@ -2,7 +2,8 @@ import { templateOf } from "@aether/core/internal/workloads/spec/testing/specs";
 import { expect, it } from "vitest";
 import { guestExit, startLine } from "./exit.ts";
 
-const [off, reset] = ["[ 2.1] reboot: Power down\r\n", "[ 2.1] reboot: Restarting system\r\n"];
+const off = "[ 2.1] reboot: Power down\r\n";
+const reset = "[ 2.1] reboot: Restarting system\r\n";
 
 it.each([
   ["a command's exit code", "qemu", ["job"], `no line endaether: exit code 3\r\n${off}`, 3],

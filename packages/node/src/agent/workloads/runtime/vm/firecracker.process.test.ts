@@ -101,7 +101,8 @@ describe.skipIf(!canRunGuests)("Firecracker, as its published API describes it",
 
   it("starts over when an agent died before the guest booted", async () => {
     const task = guest({ vm });
-    const [dying, died] = [new Firecracker(dataDirOf(task)), Promise.withResolvers<void>()];
+    const dying = new Firecracker(dataDirOf(task));
+    const died = Promise.withResolvers<void>();
     dying.ping = () => new Promise(() => died.resolve());
     void boot(newAgent(task, dying), task);
     await died.promise;

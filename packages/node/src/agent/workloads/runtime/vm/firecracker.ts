@@ -50,7 +50,8 @@ export class Firecracker implements Engine {
     call(runFolder, "/actions", { action_type: "SendCtrlAltDel" }, signal);
 
   async plan(task: Task, runFolder: string, tap: string | null): Promise<Plan> {
-    const [forwards, files] = [portForwards(task), listFiles(task)];
+    const forwards = portForwards(task);
+    const files = listFiles(task);
     const requests = bootRequests(task, files, tap);
     const engine = await engineCommand(task, runFolder, files, ["--api-sock", "api", "--level", "Warning"]);
     // Any user of the guest can reach its vsock ports, so the shell asks for a key.

@@ -23,7 +23,8 @@ it.skipIf(user === null || lack !== null).each([
 ] as const)("after %s on %s, swtpm runs as the owner of its state", async (_, driver, isIncoming, uid) => {
   const made = taskOf({ kind: "vm", vm: { ...linux, tpm: true }, volumes: [{ name: "root", path: "/", sizeBytes: 1, driver }] });
   onTestFinished(() => disposeTask(made));
-  const [cwd, path] = [makeRunFolder(made), join(made.folder, "volume")];
+  const cwd = makeRunFolder(made);
+  const path = join(made.folder, "volume");
   const task = { ...made, volumes: { root: { type: "folder", path } }, ...(isIncoming && { incoming: {} }) } as Task;
   const state = join(path, firmwareFiles.tpm);
   mkdirSync(path, 0o700);

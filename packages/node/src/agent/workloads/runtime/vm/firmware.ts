@@ -39,7 +39,8 @@ export async function listUefi(isSecure: boolean, folders = descriptorFolders): 
   const found = [...files.keys()].toSorted().flatMap((name): Uefi[] => {
     const parsed = parseJson(textIn(files.get(name) ?? ""));
     const { mapping, targets, features = [], "interface-types": types }: Descriptor = isRecord(parsed) ? parsed : {};
-    const [code, template] = [mapping?.executable, mapping?.["nvram-template"]];
+    const code = mapping?.executable;
+    const template = mapping?.["nvram-template"];
     const isForQ35 = targets?.some((to) => to.architecture === "x86_64" && to.machines?.includes("pc-q35-*"));
     if (types?.includes("uefi") !== true || isForQ35 !== true || features.includes("enrolled-keys") !== isSecure) return [];
     if (code?.format !== "raw" || template?.format !== "raw") return [];
@@ -76,7 +77,8 @@ export const variablesFile = (task: Task): string =>
 /** Makes the variables at the first start. Later ones get a build with the same size of flash, which alone can read them. */
 export async function prepareUefi(task: Task): Promise<Uefi | undefined> {
   if (task.template.vm?.firmware !== "uefi") return undefined;
-  const [isSecure, file] = [task.template.vm.secureBoot === true, variablesFile(task)];
+  const isSecure = task.template.vm.secureBoot === true;
+  const file = variablesFile(task);
   const builds = await listUefi(isSecure);
   if (builds[0] === undefined) throw new Error(lackOfUefi(isSecure));
   if (!(await isFile(file))) {
@@ -112,7 +114,8 @@ export const explainTpmFault = (log: string): string | undefined =>
 /** Shell commands that start swtpm at the socket `tpm`. It gets its state by a descriptor, since `user` cannot walk the folders above that. */
 export function tpmCommands(task: Task, user: EngineUser | null): string[] {
   if (task.template.vm?.tpm !== true) return [];
-  const [state, folder] = [quoted(join(stateFolder(task), firmwareFiles.tpm)), user === null ? "." : "swtpm"];
+  const state = quoted(join(stateFolder(task), firmwareFiles.tpm));
+  const folder = user === null ? "." : "swtpm";
   // An NFS server checks each write, so another owner would lock out the source's swtpm, also after an abort.
   const keepsOwner = task.incoming !== undefined && isShared(stateVolume(task)?.driver ?? "");
   const giveUpRoot = ({ uid, gid }: EngineUser): string => `uid=${keepsOwner ? `$(stat -c %u -- ${state})` : uid}

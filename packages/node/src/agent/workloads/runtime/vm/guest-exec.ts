@@ -70,7 +70,8 @@ exec 3<&- </dev/null
 const sizeWords = ({ rows, columns }: TerminalSize): string => `rows ${Math.trunc(rows)} cols ${Math.trunc(columns)}`;
 
 function wrapChannels(data: Channel, control: Channel, marker: string, session: AbortController): Execution {
-  const [stdout, stderr] = [new PassThrough(), new PassThrough()];
+  const stdout = new PassThrough();
+  const stderr = new PassThrough();
   const copy = (from: Channel, to: PassThrough) => pipeline(from.until(marker), to, { end: false });
   const finished = Promise.all([copy(data, stdout), copy(control, stderr)]).then(async () => {
     const code = await data.line();

@@ -114,7 +114,8 @@ export async function whileHeld(
   maxPauseMs: number,
   work: (over: AbortSignal) => Promise<void>,
 ): Promise<VmCapture> {
-  const [{ child, exited }, over] = [startProgram(guest, { maxPauseMs }), new AbortController()];
+  const { child, exited } = startProgram(guest, { maxPauseMs });
+  const over = new AbortController();
   const lines = createInterface({ input: child.stdout })[Symbol.asyncIterator]();
   const nextLine = async (): Promise<Line | undefined> => {
     const { value } = await lines.next();

@@ -17,7 +17,8 @@ async function start(...devices: readonly string[]) {
   onTestFinished(() => void [child.kill("SIGKILL"), rmSync(cwd, { recursive: true, force: true })]);
   const ask = (command: string, parameters = {}) => askMonitor(cwd, command, AbortSignal.timeout(60_000), parameters);
   await vi.waitFor(() => ask("query-status"), 60_000);
-  const [file, volume] = [join(cwd, "disk.raw"), "pvc-0f8fad5b-d9cb-469f-a165-70867728950e"];
+  const file = join(cwd, "disk.raw");
+  const volume = "pvc-0f8fad5b-d9cb-469f-a165-70867728950e";
   const disk = {
     drive: "plug24",
     format: "raw",

@@ -43,7 +43,8 @@ export const staysInPlace = (entry: Entry): boolean => migratesInPlace(entry.dri
 
 export async function prepareEmptyDisks(task: Task, machine: MachineRecord, signal: AbortSignal): Promise<void> {
   const { template, volumes } = task;
-  const [rootEntry, root] = [template.volumes.find(({ path }) => path === "/"), rootDisk(task)];
+  const rootEntry = template.volumes.find(({ path }) => path === "/");
+  const root = rootDisk(task);
   // An overlay on the image is empty anyway.
   if (rootEntry === undefined) await prepareDisks({ ...task, template: { ...template, volumes: [] } }, signal);
   const disks = [

@@ -9,7 +9,8 @@ export function iso9660(label: string, files: Readonly<Record<string, string>>):
   const entries = Object.entries(files)
     .toSorted(([a], [b]) => (a < b ? -1 : 1))
     .map(([name, text]) => {
-      const [start, bytes] = [next, Buffer.from(text)];
+      const start = next;
+      const bytes = Buffer.from(text);
       next += Math.ceil(bytes.length / sectorBytes);
       return { start, bytes, record: record(`${name.toUpperCase()}.;1`, start, bytes.length) };
     });

@@ -77,7 +77,8 @@ async function prepareJail(runFolder: string, uid: number, files: readonly Engin
 
 /** Mounts reach across file systems, as hard links do not. They exist only in the engine's namespace, and end with it. */
 function showFile({ path, use }: EngineFile, target: string, uid: number): string {
-  const [source, chown] = [quoted(path), `chown +${uid}:+${uid} --`];
+  const source = quoted(path);
+  const chown = `chown +${uid}:+${uid} --`;
   if (use === "device") return `mknod -m 600 ${target} b $(stat -Lc '0x%t 0x%T' -- ${source}); ${chown} ${target}`;
   const mount = `touch ${target}; mount -n -o bind${use === "write" ? "" : ",ro"} -- ${source} ${target}`;
   return use === "secret" ? `${chown} ${source}; ${mount}` : mount;

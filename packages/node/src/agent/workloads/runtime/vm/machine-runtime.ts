@@ -141,7 +141,8 @@ export class MachineRuntime implements Runtime {
         // One that stands still for a migration cannot obey it.
         .then(async () => (await this.isPaused(task)) && paused.resolve())
         .catch(() => undefined);
-    const [asking, grace] = [setInterval(ask, askAgainMs), new AbortController()];
+    const asking = setInterval(ask, askAgainMs);
+    const grace = new AbortController();
     ask();
     try {
       await Promise.race([seen.exited, paused.promise, sleep(graceMs, null, { signal: grace.signal })]);

@@ -10,7 +10,8 @@ import { freePort } from "../../../../testing/cluster-harness.ts";
 import { relayCommands, type RelayPlan } from "./port-relay.ts";
 
 async function startRelay(target: RelayPlan["target"], guest: (socket: Socket) => void, connectionsMax = 1_000) {
-  const [cwd, from] = [mkdtempSync(join(tmpdir(), "aether-relay-")), await freePort()];
+  const cwd = mkdtempSync(join(tmpdir(), "aether-relay-"));
+  const from = await freePort();
   // As libslirp does, the forward has a backlog of 1. As Firecracker does, vsock ends both directions at the end of one.
   const server = createServer({ allowHalfOpen: "loopback" in target }, (socket) => guest(socket.on("error", () => undefined)));
   server.listen("vsock" in target ? { path: join(cwd, target.vsock) } : { host: target.loopback, port: from, backlog: 1 });

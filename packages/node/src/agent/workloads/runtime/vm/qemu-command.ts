@@ -100,7 +100,8 @@ export function relayedAddress(task: Task, host: QemuHost): string | null {
 }
 
 function networkOptions(task: Task, host: QemuHost): string[] {
-  const [{ tap }, { nic }] = [host, task];
+  const { tap } = host;
+  const { nic } = task;
   const nicArguments = (id: "user" | "tenant" | "lan", backend: string): string[] => [
     "-netdev",
     `${backend},id=${id}`,

@@ -67,7 +67,8 @@ export const attachmentOptions = (task: Task): string[] =>
 /** The root disk boots before the CD, so an installer runs only until it has done its work. */
 export function diskOptions(task: Task): string[] {
   const { diskBus, cdrom } = task.template.vm ?? {};
-  const [root, readOnly] = [rootDisk(task), "format=raw,readonly=on"];
+  const root = rootDisk(task);
+  const readOnly = "format=raw,readonly=on";
   const [disk, seed] = diskBus === "sata" ? ["ide-hd", "ide-cd"] : ["virtio-blk", "virtio-blk"];
   const drives = [
     root === null ? [] : { id: "root", file: root.file, drive: `format=${root.format},discard=unmap`, model: disk, boot: 1 },
@@ -86,8 +87,10 @@ export function diskOptions(task: Task): string[] {
   const onSata = drives.filter(({ model }) => model !== "virtio-blk");
   return drives.flatMap((each) => {
     const { id, file, drive, model, boot } = each;
-    const [at, options] = [onSata.indexOf(each), `drive=${id}${boot === 0 ? "" : `,bootindex=${boot}`}`];
-    const [controller, port] = [Math.floor(at / sataPorts), at % sataPorts];
+    const at = onSata.indexOf(each);
+    const options = `drive=${id}${boot === 0 ? "" : `,bootindex=${boot}`}`;
+    const controller = Math.floor(at / sataPorts);
+    const port = at % sataPorts;
     return [
       ["-drive", `if=none,id=${id},file=${escaped(file)},werror=report,${drive}`],
       port === 0 ? ["-device", `ich9-ahci,id=sata${controller},addr=${slots.sata[controller]}`] : [],

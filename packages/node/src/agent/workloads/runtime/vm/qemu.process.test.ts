@@ -139,7 +139,8 @@ describe.skipIf(!canRunGuests)("QEMU", () => {
   it("gives a machine the lasting address of a service, and as root its names", async () => {
     const server = createServer((_asked, answer) => answer.end("the api\n")).listen(0, "127.0.0.1");
     await once(server, "listening");
-    const [dataDir, isRoot] = [folder("agent"), process.getuid?.() === 0];
+    const dataDir = folder("agent");
+    const isRoot = process.getuid?.() === 0;
     const rig = new Rig(dataDir);
     const log = { info: () => undefined, warn: () => undefined };
     const resolver = new NodeResolver({
@@ -219,7 +220,8 @@ describe.skipIf(!canRunGuests)("QEMU", () => {
   });
 
   it("is lacking without its program", async () => {
-    const [runtime, path] = [newAgent(guest()), process.env["PATH"]];
+    const runtime = newAgent(guest());
+    const path = process.env["PATH"];
     expect(await runtime.probe()).toBeNull();
     onTestFinished(() => void vi.stubEnv("PATH", path));
     vi.stubEnv("PATH", scratch);

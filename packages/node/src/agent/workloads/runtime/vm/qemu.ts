@@ -81,7 +81,8 @@ export class Qemu implements Engine {
     const uefi = await prepareUefi(task);
     const network = process.env["AETHER_VM_NETWORK"];
     const host = { hasKvm, cpuKilohertz, tap, isIsolated: network === "isolated", isRelayed: network === "relayed", uefi };
-    const [loopback, forwards] = [relayedAddress(task, host), portForwards(task).filter(({ protocol }) => protocol === "tcp")];
+    const loopback = relayedAddress(task, host);
+    const forwards = portForwards(task).filter(({ protocol }) => protocol === "tcp");
     const inGroup = task.engineGid === undefined ? [] : ["setpriv", `--regid=${task.engineGid}`, "--keep-groups"];
     const command = [...qemuCommand(task, host), ...identityOptions(task, node), ...migrationOptions(task, hasKvm)];
     if (task.incoming !== undefined) command.push(...(await incomingOptions(this.#dataDir, command, task.incoming.machine)));

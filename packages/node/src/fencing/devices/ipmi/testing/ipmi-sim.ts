@@ -16,7 +16,8 @@ esac
 `;
 
 export async function startIpmiSim(user: string, password: string) {
-  const [folder, host] = [mkdtempSync(join(tmpdir(), "aether-ipmi-")), randomLoopback()];
+  const folder = mkdtempSync(join(tmpdir(), "aether-ipmi-"));
+  const host = randomLoopback();
   const probe = createSocket("udp4").bind(0, host);
   await once(probe, "listening");
   const { port } = probe.address();

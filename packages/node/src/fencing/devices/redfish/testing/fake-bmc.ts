@@ -23,10 +23,8 @@ function whole(text: string, least: number): number {
 }
 
 try {
-  const [number, flag] = [
-    { type: "string", default: "0" },
-    { type: "boolean", default: false },
-  ] as const;
+  const number = { type: "string", default: "0" } as const;
+  const flag = { type: "boolean", default: false } as const;
   const { values } = parseArgs({
     options: {
       port: number,

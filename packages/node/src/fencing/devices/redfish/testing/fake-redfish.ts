@@ -65,7 +65,8 @@ export class FakeRedfish extends FakeDevice {
 
   constructor(faults: Faults = {}) {
     super();
-    [this.faults, this.vendor] = [faults, faults.vendor];
+    this.vendor = faults.vendor;
+    this.faults = faults;
   }
 
   /** It may be changed, and is made if it is missing. */
@@ -95,7 +96,8 @@ export class FakeRedfish extends FakeDevice {
     }
     if (method === "POST") return this.#act(call);
     if (method === "PATCH") return this.#patch(call);
-    const [resource, stale] = [this.#resources[path], this.#stale.get(path)?.pop()];
+    const resource = this.#resources[path];
+    const stale = this.#stale.get(path)?.pop();
     if (method !== "GET" || resource === undefined) return refusal(404, "ResourceMissingAtURI");
     const shown = ok({ "@odata.id": path, ...resource, ...(stale !== undefined && { PowerState: stale }) });
     return { ...shown, headers: { ETag: this.#etag } };
@@ -106,13 +108,12 @@ export class FakeRedfish extends FakeDevice {
   }
 
   #patch({ path, headers, body }: Call): Response {
-    const [sent, wanted] = [
-      headers["if-match"],
-      { weak: this.#etag, strong: this.#etag.slice(2), none: undefined }[this.ifMatch],
-    ];
+    const sent = headers["if-match"];
+    const wanted = { weak: this.#etag, strong: this.#etag.slice(2), none: undefined }[this.ifMatch];
     if (sent !== wanted) return sent === undefined ? refusal(428, "PreconditionRequired") : refusal(412, "PreconditionFailed");
     if (at(body, "Boot") === undefined) return this.#load(path, at(body, "Image"));
-    const [system, boot] = [this.resource(path), objectAt(body, "Boot")];
+    const system = this.resource(path);
+    const boot = objectAt(body, "Boot");
     system["Boot"] = { ...objectAt(system, "Boot"), ...boot };
     this.nextBoot = { ...this.nextBoot, ...boot };
     this.orders.push(Object.values(boot).join(" "));
@@ -146,7 +147,8 @@ export class FakeRedfish extends FakeDevice {
       if (action === undefined) continue;
       if (path.endsWith("Media")) return this.#load(owner, at(body, "Image"));
       const parameter = owner === systemPath ? "ResetType" : "PowerState";
-      const [value, allowed] = [at(body, parameter), listAt(action, `${parameter}@Redfish.AllowableValues`)];
+      const value = at(body, parameter);
+      const allowed = listAt(action, `${parameter}@Redfish.AllowableValues`);
       if (typeof value !== "string" || Object.keys(objectAt(body)).length > 1) return refusal(400, "ActionParameterUnknown");
       if (allowed.length > 0 && !allowed.includes(value)) return refusal(400, "ActionParameterNotSupported");
       return this.#applyPowerOrder(owner, value);
@@ -156,7 +158,8 @@ export class FakeRedfish extends FakeDevice {
 
   #applyPowerOrder(path: string, value: string): Response {
     const resource = this.resource(path);
-    const [before, after] = [resource["PowerState"], /Off|Shutdown/.test(value) ? "Off" : "On"];
+    const before = resource["PowerState"];
+    const after = /Off|Shutdown/.test(value) ? "Off" : "On";
     if (before === after && value.endsWith(after)) return this.#refusals.alreadySo;
     this.orders.push(value);
     if (this.faults.ignoresOrders === true) return { status: 204 };

@@ -13,8 +13,11 @@ const sushy = (file: string) => `github.com/openstack/sushy, sushy/${file}`;
 const ironic = (file: string) => `github.com/openstack/ironic, ironic/drivers/modules/${file}`;
 const bmclib = "github.com/bmc-toolbox/bmclib, providers/lenovo/virtual_media.go";
 
-const [managerPath, settingsPath, mediaPath] = ["/redfish/v1/Managers/1", `${systemPath}/Settings`, `${systemPath}/VirtualMedia`];
-const [target, targets] = ["BootSourceOverrideTarget", "BootSourceOverrideTarget@Redfish.AllowableValues"];
+const managerPath = "/redfish/v1/Managers/1";
+const settingsPath = `${systemPath}/Settings`;
+const mediaPath = `${systemPath}/VirtualMedia`;
+const target = "BootSourceOverrideTarget";
+const targets = "BootSourceOverrideTarget@Redfish.AllowableValues";
 const bootOf = (bmc: FakeRedfish) => bmc.resource(systemPath)["Boot"] as Record<string, unknown>;
 const isInsert = ({ path }: Call) => path.endsWith("InsertMedia");
 const has = ({ body }: Call, key: string) => at(body, key) !== undefined;
@@ -66,14 +69,13 @@ const dellFirstBootDevice: Quirk = {
   does: "takes Cd for the physical drive; the virtual one boots after an imported configuration, when its task has ended",
   source: `${ironic("drac/boot.py")}; ${sushy("oem/dell/resources/manager/manager.py")}`,
   apply(bmc) {
-    const [action, task] = [
-      `${managerPath}/Actions/Oem/EID_674_Manager.ImportSystemConfiguration`,
-      "/redfish/v1/TaskService/Tasks/1",
-    ];
+    const action = `${managerPath}/Actions/Oem/EID_674_Manager.ImportSystemConfiguration`;
+    const task = "/redfish/v1/TaskService/Tasks/1";
     const wanted =
       '<SystemConfiguration><Component FQDD="iDRAC.Embedded.1"><Attribute Name="ServerBoot.1#BootOnce">Enabled</Attribute>' +
       '<Attribute Name="ServerBoot.1#FirstBootDevice">VCD-DVD</Attribute></Component></SystemConfiguration>';
-    let [polls, isValid] = [0, false];
+    let polls = 0;
+    let isValid = false;
     bmc.virtualCd = "VCD-DVD";
     bmc.resource(managerPath)["Actions"] = {
       Oem: { "OemManager.v1_0_0#OemManager.ImportSystemConfiguration": { target: action } },

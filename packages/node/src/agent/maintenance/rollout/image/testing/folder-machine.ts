@@ -134,7 +134,8 @@ export class FolderMachine {
   #mount(generation: string, hasTrials: boolean): void {
     const folder = join(this.partition, "aether/systems", generation);
     if (hasTrials && !existsSync(join(folder, "started"))) put(folder, { started: "its-boot\n", console: "Linux version\n" });
-    [this.root, this.upper] = [this.partition, this.partition];
+    this.root = this.partition;
+    this.upper = this.partition;
     if (generation === installedGeneration) return;
     [this.root, this.upper] = [join(this.folder, "overlay"), join(folder, "upper")];
     rmSync(this.root, { recursive: true, force: true });

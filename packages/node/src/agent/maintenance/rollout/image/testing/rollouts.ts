@@ -6,7 +6,8 @@ import { power } from "./power.ts";
 
 function newMachine(): FolderMachine {
   const machine = new FolderMachine();
-  [power.changesLeft, power.freeBytes] = [Infinity, 2 ** 30];
+  power.changesLeft = Infinity;
+  power.freeBytes = 2 ** 30;
   onTestFinished(machine.remove);
   return machine;
 }

@@ -24,7 +24,8 @@ function write(file: string, text: string, mode = 0o644): void {
 /** Each package has /usr/share/NAME/version, and the configuration file /etc/NAME.conf. */
 export function buildRepository(folder: string, packages: readonly TinyPackage[]): void {
   const entries = packages.map(({ name, version, control = [], ...scripts }) => {
-    const [tree, file] = [join(folder, "tree"), `${name}_${version}.deb`];
+    const tree = join(folder, "tree");
+    const file = `${name}_${version}.deb`;
     const fields = [
       `Package: ${name}`,
       `Version: ${version}`,

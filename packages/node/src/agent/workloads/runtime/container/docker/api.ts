@@ -74,7 +74,8 @@ async function send(method: string, path: string, { json, tar, headers, signal, 
   if (socketPath === "") throw new DockerError("DOCKER_HOST names no Unix socket; unset it for the agent", null);
   const type = json ? { "content-type": "application/json" } : tar ? { "content-type": "application/x-tar" } : {};
   const ending = AbortSignal.any([AbortSignal.timeout(timeoutMs), ...(signal ? [signal] : [])]);
-  let [status, text] = [0, ""];
+  let status = 0;
+  let text = "";
   try {
     const answer = await new Promise<IncomingMessage>((resolve, reject) => {
       const options = { socketPath, method, path, headers: { ...type, ...headers }, agent: false, signal: ending };

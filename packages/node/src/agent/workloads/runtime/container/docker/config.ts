@@ -71,7 +71,8 @@ export function buildConfig(task: Task, inputs: Inputs, parts: Parts): object {
 }
 
 function findCommand(task: Task, { Entrypoint, Cmd }: ImageConfig): readonly string[] {
-  const [own, args] = [startCommand(task), taskArguments(task)];
+  const own = startCommand(task);
+  const args = taskArguments(task);
   const command = own.length > 0 ? own : [...(Entrypoint ?? []), ...(args.length > 0 ? args : (Cmd ?? []))];
   if (command.length === 0) throw new Error("the image has neither ENTRYPOINT nor CMD; give the workload a command");
   return command;

@@ -54,7 +54,8 @@ export class DockerEngine implements Engine {
   readonly #launcher: Launcher;
 
   constructor(dataDir: string, launcher: Launcher) {
-    [this.#dataDir, this.#launcher] = [dataDir, launcher];
+    this.#dataDir = dataDir;
+    this.#launcher = launcher;
   }
 
   async probe(): Promise<string | null> {
@@ -72,7 +73,9 @@ export class DockerEngine implements Engine {
   async run(task: Task, inputs: Inputs, imageId: string): Promise<void> {
     await this.remove(task);
     await this.prepare(task);
-    const [name, { CgroupDriver }, image] = [containerName(task), await readDaemon(), await readImageConfig(imageId)];
+    const name = containerName(task);
+    const { CgroupDriver } = await readDaemon();
+    const image = await readImageConfig(imageId);
     const binds = [...listBinds(task, inputs), ...(await this.#writeSecrets(task, inputs, image))];
     await this.#launcher.startThroughDaemon(task, async () => {
       const { path: cgroup, parent: cgroupParent } = await makeCgroup(this.#dataDir, task, CgroupDriver);

@@ -29,7 +29,8 @@ const architecture = ({ x64: "amd64", ppc64: "ppc64le" } as Partial<Record<strin
 
 /** `written` rejects with what is wrong with the file. Destroy `tar` to end early. */
 export function rewriteArchive(file: string): { readonly tar: Readable; readonly written: Promise<void> } {
-  const [packer, documents] = [pack(), new Map<string, unknown>()];
+  const packer = pack();
+  const documents = new Map<string, unknown>();
   let room = documentBytesMax.all;
   const write = async (): Promise<void> => {
     await readArchive(file, async ({ path: name, type, bytes: size, target: linkname, content }) => {

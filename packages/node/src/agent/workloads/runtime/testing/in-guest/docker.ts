@@ -71,7 +71,8 @@ export async function denied(): Promise<void> {
 }
 
 export async function built(): Promise<void> {
-  const [image, tag] = [{ digest: `sha256:${"e".repeat(64)}`, name: "app-image.tar" }, "localhost/aether-build:0123456789abcdef"];
+  const image = { digest: `sha256:${"e".repeat(64)}`, name: "app-image.tar" };
+  const tag = "localhost/aether-build:0123456789abcdef";
   sh(`mkdir /tmp/app; cd /tmp/app; echo built here >word
     printf 'FROM %s AS app\\nARG TO\\nCOPY word $TO\\n' $(cat /payload/reference) >Appfile
     docker build --tag=${tag} --file=/tmp/app/Appfile --target=app --build-arg=TO=/said /tmp/app

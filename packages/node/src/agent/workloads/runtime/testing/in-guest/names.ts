@@ -35,7 +35,9 @@ async function attached(resolver: NodeResolver, plain: Task, runtime: Runtime): 
 
 export async function names(): Promise<void> {
   sh("echo nameserver 127.0.0.9 >/etc/resolv.conf");
-  const [first, second, processes] = [newResolver(), newResolver(), new ProcessRuntime(launcher)];
+  const first = newResolver();
+  const second = newResolver();
+  const processes = new ProcessRuntime(launcher);
   const container = await attached(first, taskNamed("asker", {}, { tenant: "shop" }), containers);
   const program = await attached(first, taskNamed("sleeper", { kind: "process", command: ["sleep", "600"] }), processes);
   await first.close();

@@ -32,7 +32,8 @@ export const logOf = (task: Task): string => textIn(`${task.folder}/output.log`)
 
 /** By default a container of the example's image. */
 export function taskNamed(name: string, template: Partial<Template> = {}, changes: Partial<Task> = {}): Task {
-  const [id, digest] = [`${name}.0.00000000`, archiveDigest];
+  const id = `${name}.0.00000000`;
+  const digest = archiveDigest;
   const folder = `${dataDir}/tasks/${id}`;
   mkdirSync(folder, { recursive: true });
   const resources = { cpuMillis: 900, memoryBytes: 32 * MiB, diskBytes: 0 };

@@ -36,7 +36,9 @@ export async function vlans(): Promise<void> {
   const bridged = () => readdirSync("/sys/class/net/aether-br20/brif").toSorted();
   assert.deepEqual(bridged(), [tap, "aether-vl20"]);
 
-  const [first, second, other] = [await containerIn(20, 1), await containerIn(20, 2), await containerIn(30, 3)];
+  const first = await containerIn(20, 1);
+  const second = await containerIn(20, 2);
+  const other = await containerIn(30, 3);
   assert.match(sh(`${inside(first)} ip link show eth1`), new RegExp(macAddress(first, "tenant")));
   const behindNat = /inet ([\d.]+)/.exec(logOf(first))?.[1] ?? "";
   for (const address of ["192.0.2.1", "192.0.2.20", behindNat]) {

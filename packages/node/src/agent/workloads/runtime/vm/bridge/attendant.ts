@@ -24,7 +24,7 @@ export interface AttendantPorts extends Pick<AgentPorts, "clock" | "log"> {
 const ask = { everyMs: 30_000, eagerForMs: 300_000, timeoutMs: 3_000 };
 
 export class Attendant {
-  readonly #p: AttendantPorts;
+  readonly #ports: AttendantPorts;
   readonly #task: Task;
   readonly #finder: AddressFinder;
   readonly #since: number;
@@ -49,19 +49,21 @@ export class Attendant {
   }
 
   constructor(ports: AttendantPorts, task: Task) {
-    [this.#p, this.#task] = [ports, task];
+    this.#ports = ports;
+    this.#task = task;
     this.#since = this.#askedAt = ports.clock.now();
     this.#finder = new AddressFinder(this.#port.nic, this.#port.isConfined, this.#since);
     this.#told = this.findAddress();
   }
 
   findAddress(): FoundAddress | undefined {
-    return this.#finder.findAddress(this.#p.clock.now());
+    return this.#finder.findAddress(this.#ports.clock.now());
   }
 
   sync(): void {
     this.#work = this.#work.then(async () => {
-      const [why, { log }] = [this.#isClosed ? null : await failureMessage(this.#attend()), this.#p];
+      const why = this.#isClosed ? null : await failureMessage(this.#attend());
+      const { log } = this.#ports;
       if (why !== null && why !== this.#fault && !this.#isClosed) log.warn("task-stuck", { task: this.#task.id, why });
       if (why === null && this.#fault !== null) log.info("task-unstuck", { task: this.#task.id });
       this.#fault = why;
@@ -74,7 +76,7 @@ export class Attendant {
   }
 
   get #port(): Port {
-    return portOf(this.#task, this.#p.nic());
+    return portOf(this.#task, this.#ports.nic());
   }
 
   async #attend(): Promise<void> {
@@ -82,15 +84,17 @@ export class Attendant {
     if (!isDeepStrictEqual(this.#applied, port)) await applyRules(port);
     this.#applied = port;
     if (this.#socket?.destroyed === false) return;
-    this.#socket = await openFrames(this.#p.runFolder, port.dhcpTap, (frame) => this.#takeFrame(frame));
+    this.#socket = await openFrames(this.#ports.runFolder, port.dhcpTap, (frame) => this.#takeFrame(frame));
     if (this.#isClosed) this.#socket.destroy();
   }
 
   #takeFrame(frame: Buffer): Buffer | null {
-    const [message, nic, { workload, slot }] = [parseDhcp(frame), this.#p.nic(), this.#task];
+    const message = parseDhcp(frame);
+    const nic = this.#ports.nic();
+    const { workload, slot } = this.#task;
     if (message === null) return null;
     if (nic.address !== undefined) return answerDhcp(message, nic, `${workload}-${slot}`.replaceAll(".", "-").slice(0, 63));
-    this.#finder.snoop(message, this.#p.clock.now());
+    this.#finder.snoop(message, this.#ports.clock.now());
     this.#tell();
     return null;
   }
@@ -99,11 +103,13 @@ export class Attendant {
     const found = this.findAddress();
     if (isDeepStrictEqual(found, this.#told)) return;
     this.#told = found;
-    this.#p.onChange();
+    this.#ports.onChange();
   }
 
   async #askGuest(): Promise<void> {
-    const [{ runFolder }, { address, found }, now] = [this.#p, this.#p.nic(), this.#p.clock.now()];
+    const { runFolder } = this.#ports;
+    const { address, found } = this.#ports.nic();
+    const now = this.#ports.clock.now();
     const isEager = now < this.#since + ask.eagerForMs && (address ?? found) === undefined;
     if (!isEager && now < this.#askedAt + ask.everyMs) return;
     this.#askedAt = now;

@@ -6,7 +6,10 @@ const codes = { pad: 0, mask: 1, router: 3, dns: 6, hostName: 12, requested: 50,
 /** Offsets in a BOOTP message. */
 const at = { xid: 4, flags: 10, ciaddr: 12, yiaddr: 16, chaddr: 28, cookie: 236, options: 240 };
 const cookie = 0x63_82_53_63;
-const [ethernetBytes, ipBytes, udpBytes, bootpBytesMin] = [14, 20, 8, 300];
+const ethernetBytes = 14;
+const ipBytes = 20;
+const udpBytes = 8;
+const bootpBytesMin = 300;
 export const noAddress = "0.0.0.0";
 export const broadcast = "255.255.255.255";
 export const infiniteLease = 0xff_ff_ff_ff;
@@ -37,7 +40,8 @@ export function parseDhcp(frame: Buffer): DhcpMessage | null {
   if (bootp.length < at.options || bootp.readUInt32BE(at.cookie) !== cookie) return null;
   const options = readOptions(bootp.subarray(at.options));
   const word = (code: number): Buffer | undefined => (options.get(code)?.length === 4 ? options.get(code) : undefined);
-  const [type, requested] = [options.get(codes.type)?.[0], word(codes.requested)];
+  const type = options.get(codes.type)?.[0];
+  const requested = word(codes.requested);
   if (type === undefined) return null;
   return {
     isReply: bootp[0] === 2,
@@ -71,7 +75,8 @@ export function answerDhcp(request: DhcpMessage, nic: Nic, hostName: string): Bu
   const [base = "", prefix] = subnet.split("/");
   // A client sends its release to the server's address. The port's rules catch it, whichever host has that address.
   const server = gateway ?? base;
-  const [isRefusal, isLease] = [type === messageTypes.nak, type !== messageTypes.nak && request.type !== messageTypes.inform];
+  const isRefusal = type === messageTypes.nak;
+  const isLease = type !== messageTypes.nak && request.type !== messageTypes.inform;
   const option = (code: number, ...values: readonly Buffer[]): Buffer => {
     const value = Buffer.concat(values);
     return value.length === 0 ? value : Buffer.concat([Buffer.of(code, value.length), value]);
@@ -117,7 +122,8 @@ function wordBytes(value: number): Buffer {
 
 /** IPv4 allows UDP without a checksum. */
 function frameReply(bootp: Buffer, source: string, destination: string, mac: string): Buffer {
-  const [ip, udp] = [Buffer.alloc(ipBytes), Buffer.alloc(udpBytes)];
+  const ip = Buffer.alloc(ipBytes);
+  const udp = Buffer.alloc(udpBytes);
   ip.writeUInt32BE(0x45_00_00_00 + ipBytes + udpBytes + bootp.length);
   ip.set([64, 17, 0, 0, ...addressBytes(source), ...addressBytes(destination)], 8);
   let sum = 0;

@@ -17,13 +17,15 @@ export class AddressFinder {
 
   /** It begins with what the log has. Nobody here has heard the last renewal, so that lease runs from now. */
   constructor(nic: Nic, isConfined: boolean, now: number) {
-    [this.#nic, this.#isConfined] = [nic, isConfined];
+    this.#nic = nic;
+    this.#isConfined = isConfined;
     if (nic.found?.by === "dhcp") this.#startLease(nic.found.address, nic.found.leaseSeconds, now);
     else if (nic.found !== undefined) this.#listed = [nic.found.address];
   }
 
   findAddress(now: number): FoundAddress | undefined {
-    const [given, listed] = [this.#nic.address, this.#listed];
+    const given = this.#nic.address;
+    const listed = this.#listed;
     const lease = this.#lease !== undefined && now < this.#lease.endsAt ? this.#lease.found : undefined;
     if (given !== undefined && listed.includes(given)) return undefined;
     if (lease !== undefined && (this.#isConfined || listed.length === 0 || listed.includes(lease.address))) return lease;

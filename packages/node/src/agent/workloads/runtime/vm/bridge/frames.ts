@@ -37,7 +37,8 @@ export async function openFrames(runFolder: string, tap: string, onFrame: (frame
 
 /** Each frame follows its length, in four bytes. */
 function serveFrames(socket: Socket, onFrame: (frame: Buffer) => Buffer | null): void {
-  let [unread, count] = [Buffer.alloc(0), 0];
+  let unread = Buffer.alloc(0);
+  let count = 0;
   const timer = setInterval(() => {
     count = 0;
     if (!socket.writableNeedDrain) socket.resume();

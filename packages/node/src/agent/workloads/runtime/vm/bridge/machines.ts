@@ -18,14 +18,14 @@ interface Options extends Pick<AgentPorts, "clock" | "log"> {
 }
 
 export class BridgedMachines {
-  readonly #o: Options;
+  readonly #options: Options;
   readonly #attendants = new Map<string, Attendant>();
   #Attendant: typeof Attendant | undefined;
   #loading: Promise<void> | undefined;
   #isClosed = false;
 
   constructor(options: Options) {
-    this.#o = options;
+    this.#options = options;
   }
 
   /** Call it when tasks or the view have changed. */
@@ -41,7 +41,10 @@ export class BridgedMachines {
     for (const task of tasks) {
       const attendant =
         this.#attendants.get(task.id) ??
-        new this.#Attendant({ ...this.#o, runFolder: this.#o.launcher.runFolder(task), nic: () => this.#nicOf(task) }, task);
+        new this.#Attendant(
+          { ...this.#options, runFolder: this.#options.launcher.runFolder(task), nic: () => this.#nicOf(task) },
+          task,
+        );
       this.#attendants.set(task.id, attendant);
       attendant.sync();
     }
@@ -67,7 +70,7 @@ export class BridgedMachines {
 
   /** The supervisor's receipts, with each bridged machine's own address in place of the node's. */
   amendReports(states: Readonly<Record<string, unknown>>): Readonly<Record<string, unknown>> {
-    const amended = this.#o.supervisor().tasks.flatMap((task) => {
+    const amended = this.#options.supervisor().tasks.flatMap((task) => {
       const report = task.nic && (states[placementsInView.key(task.id)] as PlacementReport | undefined);
       return report === undefined ? [] : [[placementsInView.key(task.id), this.#amendReport(task, report)] as const];
     });
@@ -75,7 +78,8 @@ export class BridgedMachines {
   }
 
   #amendReport(task: Task, report: PlacementReport): PlacementReport {
-    const [{ host, ports }, attendant] = [this.locate(task), this.#attendants.get(task.id)];
+    const { host, ports } = this.locate(task);
+    const attendant = this.#attendants.get(task.id);
     const found = attendant === undefined ? this.#nicOf(task).found : attendant.findAddress();
     const isWaiting = host === "" && report.phase === "running" && task.template.ports.length > 0;
     return {
@@ -88,7 +92,7 @@ export class BridgedMachines {
   }
 
   #listTasks(): readonly Task[] {
-    const supervisor = this.#o.supervisor();
+    const supervisor = this.#options.supervisor();
     return this.#isClosed
       ? []
       : supervisor.tasks.filter(({ id, nic }) => nic && supervisor.recordOf(id)?.report.phase === "running");
@@ -96,7 +100,7 @@ export class BridgedMachines {
 
   /** A task has the NIC of its first view, without the addresses found since. */
   #nicOf(task: Task): Nic {
-    const placement = placementsInView.get(this.#o.view(), task.id);
+    const placement = placementsInView.get(this.#options.view(), task.id);
     return (placement?.wanted === "ended" ? undefined : placement?.nic) ?? task.nic!;
   }
 

@@ -85,7 +85,8 @@ ${renderChain("from_agent", "ingress", dhcpTap, [`fwd to "${tap}"`])}
  */
 export function guardCommands({ tap, nic, isConfined }: Port): readonly string[] {
   if (!isConfined) return [];
-  const [{ frames, rest, toGuest }, table] = [confinement(nic.mac, nic.address, "accept"), `netdev aether-guard-${tap}`];
+  const { frames, rest, toGuest } = confinement(nic.mac, nic.address, "accept");
+  const table = `netdev aether-guard-${tap}`;
   const rules = `table ${table} {
 flags owner;
 ${renderChain("from_guest", "ingress", tap, [`meta mark ${passed} meta mark set 0 accept`, ...frames, ...rest], 1)}

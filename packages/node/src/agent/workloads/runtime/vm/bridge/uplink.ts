@@ -55,7 +55,8 @@ const bridgeOfPort = (port: string): string =>
 
 /** It changes nothing, and throws why this node cannot have the network. */
 export function planBridge(node: Interfaces, segment: Segment, uplink: string | undefined): BridgePlan {
-  const [name, { vlan }] = [segment.interface ?? uplink, segment];
+  const name = segment.interface ?? uplink;
+  const { vlan } = segment;
   if (!name) throw new Error("the network names no interface, and the agent has no AETHER_UPLINK");
   const find = (ifname: string | undefined) => node.links.find((each) => each.ifname === ifname);
   const link = find(name);

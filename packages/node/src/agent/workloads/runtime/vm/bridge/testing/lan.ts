@@ -42,7 +42,8 @@ export class Lan {
       await once(holder.stdout, "data");
       return holder;
     };
-    const [nodes, site] = [await hold(), await hold()];
+    const nodes = await hold();
+    const site = await hold();
     const lan = new Lan({ nodes, site });
     lan.run(
       "nodes",
@@ -82,7 +83,8 @@ export class Lan {
 
   /** The site's DHCP server. It leases 192.0.2.200 to 192.0.2.249. */
   serveDhcp(folder: string): void {
-    const [file, leases] = [join(folder, "udhcpd.conf"), join(folder, "udhcpd.leases")];
+    const file = join(folder, "udhcpd.conf");
+    const leases = join(folder, "udhcpd.leases");
     const settings = ["interface eth0", "start 192.0.2.200", "end 192.0.2.249", `lease_file ${leases}`];
     writeFileSync(leases, "");
     writeFileSync(file, [...settings, "option subnet 255.255.255.0", "option lease 3600", ""].join("\n"));
