@@ -2,6 +2,7 @@
 import { dirname, join } from "node:path";
 import { domainOrder, isDeclaration, partOf } from "./domains.js";
 import { circleThrough, folderGraph, folderOf, isTest } from "./folders.js";
+import { oneValueAStatementRule } from "./readability.js";
 
 /** A package may import those listed and nothing else of ours. */
 const floors = {
@@ -300,5 +301,6 @@ export default {
     "no-copies": noCopiesRule,
     purity: purityRule,
     "deep-effect": deepEffectRule,
+    "one-value-a-statement": oneValueAStatementRule,
   },
 };
