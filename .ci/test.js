@@ -8,5 +8,6 @@ install();
 // The type check reads them.
 run("writing the stubs of released modules", ["packages/compat/src/stubs.ts"]);
 if (mode === "tools") run("installing the tools", [".ci/tools/install.ts"]);
+else if (mode === "merge") run("merging the results", [".ci/suites/merge.ts", ...rest]);
 else if (mode === "quick" && rest.length > 0) run("the tests", [...vitest, ...rest]);
 else run("the tests", [".ci/suites/main.ts", mode, ...rest]);

@@ -1,6 +1,6 @@
 /** A job is one child process: a check, the build of an image, one process test file, or a batch of unit test files. */
 import type { Suite } from "./suite.ts";
-import { kindOf } from "./tree.ts";
+import { kindOf, listTests } from "./tree.ts";
 
 export interface Job {
   readonly suite: string;
@@ -38,6 +38,12 @@ export const checks: Readonly<Record<string, readonly string[]>> = {
     "!**/bin/aether.js",
   ],
 };
+
+/** The names of the suite's checks, and its test files. */
+export function listParts(suite: Suite, files: readonly string[]): readonly string[] {
+  const ownChecks = suite.when === "first" ? Object.keys(checks) : [];
+  return [...ownChecks, ...listTests(suite, files)];
+}
 
 /** For what the record does not know. An image is not recorded, because it is cached on the computer that writes the record. */
 const guessedSeconds = { check: 30, image: 150, openzfs: 750, unit: 2, process: 60 };

@@ -1,5 +1,5 @@
 /** The end of table.ts: suites that run whole systems under emulation. */
-import { domains, type Suite } from "./suite.ts";
+import { domains, operations, type Suite } from "./suite.ts";
 
 export const longSuites: readonly Suite[] = [
   {
@@ -28,12 +28,12 @@ export const longSuites: readonly Suite[] = [
     image: "lab",
     process: ["packages/cli/src/maintenance/rollout/in-lab.process.test.ts"],
     covers: [
-      "packages/node/src/agent/maintenance/rollout",
+      ...operations,
+      ...["core/src", "node/src/agent", "cli/src"].map((place) => `packages/${place}/maintenance/rollout`),
       "packages/node/src/agent/maintenance/system-transfer",
       "packages/node/src/host/boot",
       "packages/cli/src/metal/image",
       "packages/cli/src/base/tools",
-      "packages/cli/src/maintenance/rollout/testing",
       "docs/start/break-a-release.md",
     ],
   },
@@ -72,7 +72,9 @@ export const longSuites: readonly Suite[] = [
     image: "drbd",
     process: ["packages/cli/src/sites/site.process.test.ts"],
     covers: [
+      ...operations,
       ...["core/src", "node/src/agent"].flatMap((at) => [`packages/${at}/storage/drbd`, `packages/${at}/sites`]),
+      "packages/core/src/maintenance/volume-migration",
       "packages/cli/src/sites/testing",
     ],
   },
@@ -82,7 +84,7 @@ export const longSuites: readonly Suite[] = [
     cost: "alone",
     image: "drbd",
     process: ["packages/cli/src/sites/bond-flip"],
-    covers: ["core/src", "node/src/agent", "cli/src"].map((at) => `packages/${at}/sites/bond-flip`),
+    covers: [...operations, ...["core/src", "node/src/agent", "cli/src"].map((at) => `packages/${at}/sites/bond-flip`)],
   },
   {
     name: "bundles",
@@ -93,6 +95,7 @@ export const longSuites: readonly Suite[] = [
     image: "debian",
     process: ["packages/cli/src/bundles/guests.process.test.ts"],
     covers: [
+      ...operations,
       ...domains("bundles"),
       "packages/node/src/host/role-bundle",
       "packages/cli/src/cluster/claim",

@@ -6,13 +6,13 @@ import type { Suite } from "./suite.ts";
 
 export interface SuiteRun {
   readonly suite: Suite;
-  /** The hash of its subject when the run began. */
-  readonly subject: string;
   /** Empty if it is not due. */
   readonly jobs: readonly Job[];
   /** Files that are left out, each with the program that it lacks. */
   readonly lacking: ReadonlyMap<string, string>;
 }
+
+type Section = readonly [heading: string, lines: readonly string[]];
 
 export const listUnacceptedSkips = ({ skipped }: PartResult): readonly string[] =>
   skipped.filter((title) => !Object.keys(acceptedSkips).some((accepted) => title.includes(accepted)));
@@ -33,7 +33,7 @@ export function formatSummary(mode: string, runs: readonly SuiteRun[], results: 
     return open.length === 0 ? [] : [`${suite.name}: ${open.length} of ${parts.length} files`];
   });
   const notDue = runs.filter(({ suite, jobs }) => suite.when !== "first" && jobs.length === 0).map(({ suite }) => suite);
-  const sections: readonly (readonly [string, readonly string[]])[] = [
+  const sections: readonly Section[] = [
     [
       "Other suites, not run. `npm run test:all -- SUITE` runs one",
       mode === "quick" ? notDue.map(({ name, about }) => `${name.padEnd(19)}${about}`) : [],
@@ -50,15 +50,18 @@ export function formatSummary(mode: string, runs: readonly SuiteRun[], results: 
     ],
     [
       mode === "all"
-        ? "Left. `npm run test:all -- --resume` goes on"
+        ? "Left. The same command with --resume goes on"
         : "Left for lack of time. `npm run test:all -- SUITE` runs one",
       left,
     ],
     ["Failed. `npm run test:all -- NAME` runs one again", failed],
   ];
-  const text = sections
+  return { text: formatSections(sections), hasFailed: failed.length > 0 || (mode === "all" && skipped.length > 0) };
+}
+
+/** A section without lines is left out. */
+export const formatSections = (sections: readonly Section[]): string =>
+  sections
     .filter(([, lines]) => lines.length > 0)
     .map(([heading, lines]) => `${heading}:\n${lines.map((line) => `  ${line}\n`).join("")}`)
     .join("\n");
-  return { text, hasFailed: failed.length > 0 || (mode === "all" && skipped.length > 0) };
-}

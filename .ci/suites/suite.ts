@@ -24,3 +24,9 @@ export interface Suite {
 /** Their folders in the packages that hold their rules, the leader's part, the node's part and the commands. */
 export const domains = (...names: readonly string[]): readonly string[] =>
   ["core/src", "node/src", "node/src/agent", "cli/src"].flatMap((place) => names.map((name) => `packages/${place}/${name}`));
+
+/** The mechanism that runs every kind of operation, with its budgets and gates. Each suite that runs an operation covers it. */
+export const operations: readonly string[] = [
+  ...["core/src", "node/src/agent", "cli/src"].map((place) => `packages/${place}/maintenance/operation`),
+  ...["disruption", "nodes", "protection", "restart"].map((noun) => `packages/core/src/maintenance/${noun}`),
+];

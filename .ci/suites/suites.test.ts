@@ -2,14 +2,16 @@ import { mkdirSync, mkdtempSync, rmSync, writeFileSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { dirname, join } from "node:path";
 import { describe, expect, it, onTestFinished } from "vitest";
-import { makeJobs, type Job } from "./jobs.ts";
+import { listParts, makeJobs, type Job } from "./jobs.ts";
+import { readRecord } from "./record.ts";
 import { formatSummary } from "./report.ts";
 import { evaluateParts, type PartResult } from "./run-job.ts";
-import { runSchedule } from "./schedule.ts";
+import { estimateSeconds, runSchedule } from "./schedule.ts";
+import { listPartsOfShard } from "./shard.ts";
 import { programsNeeded } from "./skips.ts";
 import type { Suite } from "./suite.ts";
 import { suites } from "./table.ts";
-import { findOwners, hashSubject, isTest, isWithin, listFiles, listTests, root } from "./tree.ts";
+import { findOwners, hashSubject, isTest, isWithin, listFiles, listTests, readTree, root } from "./tree.ts";
 
 const suite: Suite = { name: "one", about: "", process: ["a"], covers: ["a", ".ci"] };
 const job = (name: string, seconds: number, more: Partial<Job> = {}): Job => ({
@@ -36,13 +38,42 @@ describe("the table of suites", () => {
     expect([...named].filter((path) => !files.some((file) => isWithin(file, path)))).toEqual([]);
     expect(suites.filter((one) => listTests(one, files).length === 0)).toEqual([]);
   });
+
+  it.for([
+    ["maintenance/rollout", ["rollouts", "hosts"]],
+    ["maintenance/operation", ["rollouts", "migrations", "flips", "sites", "bundles", "hosts", "old-releases", "workloads"]],
+    ["maintenance/migration", ["migrations"]],
+    ["maintenance/volume-migration", ["migrations", "sites"]],
+    ["workloads/migration", ["migrations"]],
+    ["storage/migration", ["migrations"]],
+  ] as const)("makes suites due when the rules in %s change", ([folder, due]) => {
+    const rules = `packages/core/src/${folder}/new-rule.ts`;
+    const covering = suites.filter(({ covers }) => covers.some((path) => isWithin(rules, path)));
+    expect(covering.map(({ name }) => name)).toEqual(expect.arrayContaining([...due]));
+  });
+
+  it.for([2, 4])("falls into %i shards that hold each file once and take about equally long", (count) => {
+    const { seconds } = readRecord();
+    const jobs = suites.flatMap((one) => makeJobs(one, listParts(one, files), seconds, false));
+    const shares = Array.from({ length: count }, (_, index) => listPartsOfShard(jobs, { number: index + 1, count }));
+    const allParts = suites.flatMap((one) => listParts(one, files));
+    expect(shares.flatMap((share) => [...share]).toSorted()).toEqual(allParts.toSorted());
+    const jobsOf = (share: ReadonlySet<string>) => jobs.filter(({ parts }) => parts.some((part) => share.has(part)));
+    const times = shares.map((share) =>
+      estimateSeconds(
+        jobsOf(share).toSorted((a, b) => a.cost - b.cost || b.seconds - a.seconds),
+        3,
+      ),
+    );
+    expect(Math.max(...times) / Math.min(...times)).toBeLessThan(1.4);
+  });
 });
 
 it("a subject changes with what the suite covers and with its own tests, and with nothing else", () => {
   const top = mkdtempSync(join(tmpdir(), "aether-subject-"));
   onTestFinished(() => rmSync(top, { recursive: true }));
   writeFileSync(join(top, ".gitignore"), "dist/\n");
-  const hash = (): string => hashSubject(suite, listFiles(top), top, [suite]);
+  const hash = (): string => hashSubject(suite, readTree(top), [suite]);
   const changesIt = (file: string): boolean => {
     const before = hash();
     mkdirSync(dirname(join(top, file)), { recursive: true });
@@ -143,7 +174,7 @@ describe("the verdict", () => {
   const summarize = (mode: string, result?: Partial<PartResult>) =>
     formatSummary(
       mode,
-      [{ suite, subject: "", jobs: [job("a", 1)], lacking: new Map() }],
+      [{ suite, jobs: [job("a", 1)], lacking: new Map() }],
       new Map(result === undefined ? [] : [["a", { passed: true, seconds: 1, skipped: [], ...result }]]),
     );
 

@@ -4,7 +4,7 @@
  */
 import { kubernetesSuites } from "./kubernetes-suites.ts";
 import { longSuites } from "./long-suites.ts";
-import { domains, type Suite } from "./suite.ts";
+import { domains, operations, type Suite } from "./suite.ts";
 
 export const suites: readonly Suite[] = [
   {
@@ -292,6 +292,8 @@ export const suites: readonly Suite[] = [
       "packages/cli/src/bundles/bootstrap",
     ],
     covers: [
+      ...operations,
+      ...["rollout", "agent-upgrade"].map((noun) => `packages/core/src/maintenance/${noun}`),
       "packages/cli/src/bundles/bootstrap",
       "packages/cli/src/cluster/claim",
       "packages/node/src/bundles/claim",
@@ -338,8 +340,9 @@ export const suites: readonly Suite[] = [
     short: 0.4,
     process: ["packages/cli/src/workloads/migration", "packages/node/src/agent/workloads/migration"],
     covers: [
-      ...["workloads/migration", "maintenance/migration", "maintenance/volume-migration"].map((at) => `packages/core/src/${at}`),
-      "packages/node/src/workloads/migration",
+      ...operations,
+      ...["workloads/migration", "storage/migration"].flatMap((at) => [`packages/core/src/${at}`, `packages/node/src/${at}`]),
+      ...["maintenance/migration", "maintenance/volume-migration"].map((at) => `packages/core/src/${at}`),
       ...["workloads/migration", "workloads/runtime/vm", "storage/migration"].map((at) => `packages/node/src/agent/${at}`),
       "packages/node/src/agent/workloads/tasks",
       "packages/cli/src/workloads/migration",
@@ -367,6 +370,9 @@ export const suites: readonly Suite[] = [
     about: "upgrades that are refused or interrupted, and upgrades from older releases",
     process: ["packages/cli/src/cluster/upgrade"],
     covers: [
+      ...operations,
+      "packages/core/src/maintenance/agent-upgrade",
+      "packages/node/src/agent/maintenance/upgrade",
       "packages/core/src/cluster/upgrade",
       "packages/node/src/cluster/upgrade",
       "packages/node/src/cluster/transport",

@@ -1,5 +1,5 @@
-/** The files of the checkout, which suite each test file belongs to, and the hash of a suite's subject. None of it needs git. */
-import { createHash } from "node:crypto";
+/** The files of the checkout, which suite each test file belongs to, and the hashes of the tree and of a suite's subject. None of it needs git. */
+import { createHash, hash } from "node:crypto";
 import { readdirSync, readFileSync } from "node:fs";
 import { join, resolve } from "node:path";
 import ignore from "ignore";
@@ -37,14 +37,38 @@ export function findOwners(file: string, table = suites): readonly Suite[] {
 export const listTests = (suite: Suite, files: readonly string[], table = suites): readonly string[] =>
   files.filter((file) => isTest(file) && findOwners(file, table)[0] === suite);
 
-/** Of names and contents. Tests of other suites are no part of it, and neither is the record that holds it. */
-export function hashSubject(suite: Suite, files: readonly string[], top = root, table = suites): string {
-  const own = new Set(listTests(suite, files, table));
-  const isCovered = (file: string): boolean => file !== recordPath && suite.covers.some((path) => isWithin(file, path));
-  const hash = createHash("sha256");
-  for (const file of files.filter((one) => (isTest(one) ? own.has(one) : isCovered(one)))) {
-    const contents = readFileSync(join(top, file));
-    hash.update(`${file}\0${contents.length}\0`).update(contents);
-  }
-  return hash.digest("hex").slice(0, 16);
+/** The checkout at one moment, without the record, which cannot hold its own hash. */
+export interface Tree {
+  readonly files: readonly string[];
+  /** Of each file's contents. */
+  readonly digests: ReadonlyMap<string, string>;
+  /** Of all names and contents. */
+  readonly hash: string;
+}
+
+export function readTree(top = root): Tree {
+  // The record is written under another name first.
+  const files = listFiles(top).filter((file) => !file.startsWith(recordPath));
+  const digests = new Map(files.map((file) => [file, hash("sha256", readFileSync(join(top, file)))]));
+  return { files, digests, hash: hashFiles(files, digests) };
+}
+
+/** The files that were added, changed or removed. */
+export function listChanges(before: Tree, after: Tree): readonly string[] {
+  const files = new Set([...before.files, ...after.files]);
+  return [...files].filter((file) => before.digests.get(file) !== after.digests.get(file));
+}
+
+/** Of the suite's own tests and of what it covers. Tests of other suites are no part of a subject. */
+export function hashSubject(suite: Suite, tree: Tree, table = suites): string {
+  const own = new Set(listTests(suite, tree.files, table));
+  const isCovered = (file: string): boolean => suite.covers.some((path) => isWithin(file, path));
+  const subject = tree.files.filter((file) => (isTest(file) ? own.has(file) : isCovered(file)));
+  return hashFiles(subject, tree.digests);
+}
+
+function hashFiles(files: readonly string[], digests: Tree["digests"]): string {
+  const sum = createHash("sha256");
+  for (const file of files) sum.update(`${file}\0${digests.get(file)}\0`);
+  return sum.digest("hex").slice(0, 16);
 }

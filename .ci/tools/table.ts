@@ -24,7 +24,7 @@ export const tools: readonly Tool[] = [
   { for: "wrong clocks", apt: ["faketime"] },
   { for: "the Debian package, and rollouts of packages", apt: ["dpkg", "apt"] },
   { for: "the packages of role bundles", bare: ["gpg", "gpg-agent"] },
-  { for: "the scripts that cloud machines boot with", bare: ["shellcheck"] },
+  { for: "the scripts that cloud machines boot with", bare: ["shellcheck", "wget"] },
   { for: "completions", apt: ["zsh"] },
   { for: "the dashboard and the deploy trial", apt: ["chromium"] },
   { for: "the dashboard in a second browser", bare: ["firefox-esr"] },
