@@ -264,8 +264,8 @@ describe("the start script", () => {
     expect((await run(startScript(null))).status).toBe(0);
   });
 
-  it.each([["wget"], ["python3"]])("fetches with %s where there is no curl", async (tool) => {
-    if (spawnSync(tool, ["--version"]).status !== 0) return;
+  it.for(["wget", "python3"])("fetches with %s where there is no curl", async (tool, { skip }) => {
+    skip(spawnSync(tool, ["--version"]).status !== 0, `${tool} is not installed`);
     const { bytes, sha256 } = tarball(tool);
     answers = [bytes];
     const { status, said } = await run(startScript({ url, sha256 }), [tool]);

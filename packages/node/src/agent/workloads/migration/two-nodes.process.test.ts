@@ -211,7 +211,7 @@ describe.skipIf(!canRunGuests)("a machine between two nodes", { timeout: 300_000
 const [uefi] = await listUefi(false);
 const hasFirmware = canRunGuests && uefi !== undefined && (await probeTpm()) === null;
 
-it.skipIf(!hasFirmware)("a machine takes its UEFI variables and its TPM along", { timeout: 400_000 }, async () => {
+it.skipIf(!hasFirmware)("a machine takes its UEFI variables and its TPM along", { timeout: 400_000 }, async ({ skip }) => {
   buildImage();
   vi.stubEnv("AETHER_VM_NETWORK", "isolated");
   const resources = { cpuMillis: 1000, memoryBytes: 256 * MiB, diskBytes: 0 };
@@ -242,7 +242,7 @@ it.skipIf(!hasFirmware)("a machine takes its UEFI variables and its TPM along", 
   expect(secrets.filter((run) => onBoth(firmwareFiles.tpm).some((state) => state.includes(run)))).toEqual([]);
   await nodes.decide("committed");
   expect(await nodes.home.stateOf(nodes.placement)).toBe("running");
-  if (process.getuid?.() !== 0) return;
+  skip(process.getuid?.() !== 0, "only root can run QEMU and swtpm as a user of their own, so that was not checked");
   const statuses = readdirSync("/proc").map((pid) => textIn(`/proc/${pid}/status`));
   const uid = await claimEngineUid({ id: nodes.placement }, runPath(nodes.home.placeOf(nodes.placement)));
   const ofUser = statuses.filter((status) => status.includes(`Uid:${`\t${uid}`.repeat(4)}`));
