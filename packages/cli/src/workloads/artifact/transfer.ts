@@ -41,16 +41,20 @@ const isOfOneMember = ({ code, reason, message }: Failure): boolean =>
 /** To one member. */
 export async function transferTo(api: Api, transfer: Transfer): Promise<readonly Copy[]> {
   const { digest, bytes, tag, proof, say } = transfer;
-  for (let most = -1, since = 0; ;) {
+  // The first answer counts as progress, even with no bytes copied.
+  let mostCopiedBytes = -1;
+  let lastProgressAt = 0;
+  for (;;) {
     const call = { body: { bytes, tag, proof }, idempotencyKey: digest, timeoutMs };
     const { state, received, copies } = await clientOf(api).artifacts.upload(digest, call);
     if (state === "stored") return copies;
-    const done = copies.reduce((sum, copy) => sum + copy.received, received);
-    if (done > most) {
-      most = done;
-      since = performance.now();
+    const copiedBytes = copies.reduce((sum, copy) => sum + copy.received, received);
+    if (copiedBytes > mostCopiedBytes) {
+      mostCopiedBytes = copiedBytes;
+      lastProgressAt = performance.now();
     }
-    if (performance.now() - since > patienceMs(bytes)) throw new Failure(exit.notReady, "the members make no progress", "");
+    if (performance.now() - lastProgressAt > patienceMs(bytes))
+      throw new Failure(exit.notReady, "the members make no progress", "");
     const copying = copies.filter((copy) => copy.state === "copying" && copy.received < bytes).map((copy) => copy.received);
     if (state === "receiving") await sendParts(api, transfer, received);
     else if (copying.length === 0) say("verifying", received);
