@@ -29,12 +29,18 @@ export async function main(words: readonly string[], shell: Shell): Promise<numb
     const { run } = await command.load();
     return await run(parsed.call, shell);
   } catch (thrown) {
-    const error =
-      thrown instanceof Failure ? thrown : thrown instanceof InvalidCommand ? refused(thrown.rejection) : machineFault(thrown);
+    const error = asFailure(thrown);
     if (error === null) throw thrown;
     const hint = error.hint === "" ? "" : `${shell.paintErr("bold", "hint:")} ${typableHint(error.hint, command)}\n`;
     // On a terminal a line of progress may still stand there.
     shell.err(`${shell.errIsTerminal ? "\r\u001B[2K" : ""}${shell.paintErr("red", "error:")} ${error.message}\n${hint}`);
     return error.code;
   }
+}
+
+/** Null for an unexpected error. */
+function asFailure(thrown: unknown): Failure | null {
+  if (thrown instanceof Failure) return thrown;
+  if (thrown instanceof InvalidCommand) return refused(thrown.rejection);
+  return machineFault(thrown);
 }

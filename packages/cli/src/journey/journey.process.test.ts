@@ -158,7 +158,8 @@ function operations(): void {
 
   step("a drain moves all that can move", async () => {
     const cache = await journey.nodeOf("cache");
-    const node = cache === home ? (home === "n1" ? "n2" : "n1") : cache;
+    const awayFromHome = home === "n1" ? "n2" : "n1";
+    const node = cache === home ? awayFromHome : cache;
     await journey.aether(`node drain ${node}`);
     expect(await journey.nodeOf("cache")).not.toBe(node);
     await nextVisits(10);

@@ -9,8 +9,10 @@ export async function currentClient(home: string) {
   const { contexts, current } = await readContexts(home);
   const context = contexts.find(({ name }) => name === current);
   if (context === undefined) throw new Error("there is no current context");
-  const [ca, certificate, key] = [context.ca, context.certificate, context.key].map((path) => readFileSync(path, "utf8"));
-  const tls = clientTls({ ca: ca ?? "", certificate: certificate ?? "", key: key ?? "" }, { clusterId: context.cluster.id });
+  const ca = readFileSync(context.ca, "utf8");
+  const certificate = readFileSync(context.certificate, "utf8");
+  const key = readFileSync(context.key, "utf8");
+  const tls = clientTls({ ca, certificate, key }, { clusterId: context.cluster.id });
   return { endpoints: context.endpoints, tls };
 }
 

@@ -10,7 +10,8 @@ export class ShiftedClock {
   readonly #file: string;
 
   constructor(operator: Operator) {
-    [this.#operator, this.#file] = [operator, join(operator.folder, "clock")];
+    this.#operator = operator;
+    this.#file = join(operator.folder, "clock");
   }
 
   /** Such as "+7d". All that `restart` has started follows within a second. */

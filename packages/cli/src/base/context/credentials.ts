@@ -87,12 +87,12 @@ export function checkDates(person: Person, ca: X509Certificate, now: number): vo
   throw new NoAccess(message, `set the clock; if it is right, ${cureFor(person)}`);
 }
 
-const cureFor = ({ name, role, issue }: Person): string =>
-  loginIdOf(name) !== undefined
-    ? "run aether login"
-    : issue === 0
-      ? "issue it again where the cluster was made, with the cluster secret at hand: aether cluster bootstrap FILE"
-      : `ask an operator for a new access file (${addLine(name, role)}), then: aether context import FILE`;
+function cureFor({ name, role, issue }: Person): string {
+  if (loginIdOf(name) !== undefined) return "run aether login";
+  if (issue === 0)
+    return "issue it again where the cluster was made, with the cluster secret at hand: aether cluster bootstrap FILE";
+  return `ask an operator for a new access file (${addLine(name, role)}), then: aether context import FILE`;
+}
 
 export function isKeyOf(certificate: X509Certificate, key: string): boolean {
   try {

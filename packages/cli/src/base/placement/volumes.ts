@@ -21,8 +21,12 @@ export function stateText({ deleting, inUse, replication, standalone, workload }
   const { attachment = null } = standalone ?? {};
   if (attachment !== null) return `${attachment.state} ${prepositions[attachment.state]} ${attachment.instance}`;
   if (inUse && standalone !== undefined) return `in use by ${workload}`;
-  return deleting ? "deleting" : replication?.promoting === true ? "promoting" : inUse ? "in use" : "idle";
+  if (deleting) return "deleting";
+  if (replication?.promoting === true) return "promoting";
+  return inUse ? "in use" : "idle";
 }
 
-export const lossText = (ms: number | null): string =>
-  ms === null ? "everything" : ms === 0 ? "nothing" : `up to ${spanText(ms)} of writes`;
+export function lossText(ms: number | null): string {
+  if (ms === null) return "everything";
+  return ms === 0 ? "nothing" : `up to ${spanText(ms)} of writes`;
+}

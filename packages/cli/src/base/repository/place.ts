@@ -23,7 +23,8 @@ export function parsePlace(text: string): BackupPlace {
   const end = text.slice(at + 1);
   // A path that exists with its "@" is taken as a whole, and the "@" of user@host begins no commit.
   const splits = at > 0 && !end.includes("/") && !(isPath(text) && existsSync(resolveLocalPath(text)));
-  const [where, commit] = splits ? [text.slice(0, at), commitName(end)] : [text, null];
+  const where = splits ? text.slice(0, at) : text;
+  const commit = splits ? commitName(end) : null;
   if (where === "") throw usage("a repository is expected: REPO or REPO@COMMIT", "a path, or an https URL");
   if (!isPath(where)) return { repository: checkedUrl(where), commit };
   const path = resolveLocalPath(where);

@@ -17,7 +17,9 @@ export function parseMoment(text: string, nowMs: number, ofSecond: "start" | "en
   );
   if (match === null) return null;
   const [, day = "", minutes = "00:00", second, digits, zone = "Z"] = match;
-  const [seconds, fraction] = second === undefined ? ["00", "0"] : [second, digits ?? (ofSecond === "end" ? "999" : "0")];
+  const seconds = second ?? "00";
+  const meansEndOfSecond = second !== undefined && ofSecond === "end";
+  const fraction = digits ?? (meansEndOfSecond ? "999" : "0");
   // Date.parse takes 31 February for 3 March.
   const there = Date.parse(`${day}T00:00:00Z`);
   if (Number.isNaN(there) || new Date(there).toISOString().slice(0, 10) !== day) return null;

@@ -2,10 +2,15 @@
 import { editDistance } from "@aether/core/internal/kernel/nearest";
 
 export function suggest(word: string, known: readonly string[]): string | undefined {
-  const limit = word.length <= 3 ? 1 : word.length <= 7 ? 2 : 3;
+  const limit = typosAllowedIn(word);
   const near = known
     .map((candidate) => ({ candidate, distance: editDistance(word, candidate) }))
     .filter(({ candidate, distance: far }) => far <= limit || (word.length >= 3 && candidate.startsWith(word)))
     .toSorted((a, b) => a.distance - b.distance);
   return near[0]?.candidate;
+}
+
+function typosAllowedIn(word: string): number {
+  if (word.length <= 3) return 1;
+  return word.length <= 7 ? 2 : 3;
 }

@@ -104,7 +104,8 @@ describe("the command on a terminal", () => {
 
   it.each([["NO_COLOR"], ["--no-color"], ["TERM"]])("prints no colour with %s", async (how) => {
     const words = ["context", "use", "nothing", ...(how === "--no-color" ? [how] : [])];
-    const plain = run(words, how === "NO_COLOR" ? { NO_COLOR: "1" } : how === "TERM" ? { TERM: "dumb" } : {});
+    const environments: Record<string, Record<string, string>> = { NO_COLOR: { NO_COLOR: "1" }, TERM: { TERM: "dumb" } };
+    const plain = run(words, environments[how] ?? {});
     expect(await plain.ended).toBe(exit.notFound);
     expect(plain.text()).toContain("error: there is no context");
     expect(plain.text()).not.toContain("\u001B[31m");

@@ -23,13 +23,7 @@ export const run: Run = (call, shell) =>
       const held = new Set(listBlobs(older.index).map(({ digest }) => digest));
       const missing = listBlobs(newer.index).filter(({ digest }) => !held.has(digest));
       const newBytes = missing.reduce((sum, { bytes }) => sum + bytes, 0);
-      const lines = changes.map(({ what, old, new: now }) =>
-        old === null
-          ? `+ ${what} ${shorten(now)}`
-          : now === null
-            ? `- ${what} ${shorten(old)}`
-            : `~ ${what} ${shorten(old)} → ${shorten(now)}`,
-      );
+      const lines = changes.map((change) => formatChange(change.what, change.old, change.new));
       const isSame = older.id === newer.id;
       const summary = isSame ? "they are the same bundle" : `${counted(missing.length, "new blob")}, ${bytesText(newBytes)}`;
       const words = [...lines.map((line) => printable(line.trimEnd())), summary].join("\n");
@@ -78,4 +72,10 @@ function flatten(at: string, value: unknown): readonly Fact[] {
     const { [key]: name, ...rest } = one;
     return [[`${at}[${String(name)}]`, ""], ...flatten(`${at}[${String(name)}]`, rest)];
   });
+}
+
+function formatChange(what: string, before: string | null, after: string | null): string {
+  if (before === null) return `+ ${what} ${shorten(after)}`;
+  if (after === null) return `- ${what} ${shorten(before)}`;
+  return `~ ${what} ${shorten(before)} → ${shorten(after)}`;
 }

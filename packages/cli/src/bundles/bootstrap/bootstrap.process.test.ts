@@ -32,11 +32,9 @@ describe.skipIf(obstacle !== null)(
 
     beforeAll(async () => {
       site = new Site(await HostsLab.open([{ name: "alpha" }, { name: "beta" }, { name: "gamma" }, { name: "delta" }]));
-      [alpha, beta, gamma] = [
-        labHost(site.lab, "alpha", "192.0.2.11"),
-        labHost(site.lab, "beta", "192.0.2.12"),
-        labHost(site.lab, "gamma", "192.0.2.13"),
-      ];
+      alpha = labHost(site.lab, "alpha", "192.0.2.11");
+      beta = labHost(site.lab, "beta", "192.0.2.12");
+      gamma = labHost(site.lab, "gamma", "192.0.2.13");
       site.writeSpec("gnb", 1, { files: [{ path: "/etc/gnb.conf", content: "band 78\n" }], aether: { mode: "agent" } });
       site.writeSpec("plain", 1, { files: [{ path: "/etc/plain.conf", content: "plain\n" }] });
       site.writeSpec("management", 1, {

@@ -1,6 +1,6 @@
 /** `aether bundle build`. */
 import { resolve } from "node:path";
-import type { Run } from "../../base/terminal/command.ts";
+import type { Invocation, Run } from "../../base/terminal/command.ts";
 import { exit, usage } from "../../base/terminal/failure.ts";
 import { untilInterrupted } from "../../base/terminal/interrupt.ts";
 import { follow } from "../../base/terminal/progress.ts";
@@ -9,12 +9,11 @@ import { homePath } from "../../base/terminal/text-file.ts";
 import { bundleCache, formatSaved, signerWith } from "../archive/save.ts";
 import { buildRoles } from "./build-role.ts";
 import { packLauncher } from "./launcher.ts";
+import type { LockMode } from "./lock.ts";
 import { readSpecFiles } from "./spec-file.ts";
 
 export const run: Run = async (call, shell) => {
-  const isLocked = call.switched("locked");
-  const isUpdate = call.switched("update");
-  if (isLocked && isUpdate) throw usage("--locked keeps the lock, and --update replaces it", "give one of the two");
+  const lockMode = readLockMode(call);
   const roles = await readSpecFiles(call.text("spec") ?? "");
   const sign = signerWith(call.texts("key"), shell);
   if (call.switched("dry-run")) {
@@ -33,7 +32,7 @@ export const run: Run = async (call, shell) => {
     return buildRoles(roles, {
       to: resolve(homePath(call.text("to") ?? ".")),
       cache,
-      lockMode: isLocked ? "locked" : isUpdate ? "update" : "reuse",
+      lockMode,
       launcher: await packLauncher(cache),
       sign,
       env: shell.env,
@@ -45,3 +44,11 @@ export const run: Run = async (call, shell) => {
   printResult(call, shell, { bundles }, bundles.map(formatSaved).join("\n"));
   return exit.done;
 };
+
+function readLockMode(call: Invocation): LockMode {
+  const isLocked = call.switched("locked");
+  const isUpdate = call.switched("update");
+  if (isLocked && isUpdate) throw usage("--locked keeps the lock, and --update replaces it", "give one of the two");
+  if (isLocked) return "locked";
+  return isUpdate ? "update" : "reuse";
+}

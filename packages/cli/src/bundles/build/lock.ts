@@ -85,4 +85,7 @@ const compare = <A>(before: Readonly<Record<string, A>>, now: Readonly<Record<st
   Object.keys({ ...before, ...now })
     .filter((name) => JSON.stringify(before[name]) !== JSON.stringify(now[name]))
     .toSorted()
-    .map((name) => `${name} ${name in before ? (name in now ? "has changed" : "is gone") : "is new"}`);
+    .map((name) => {
+      if (!(name in before)) return `${name} is new`;
+      return name in now ? `${name} has changed` : `${name} is gone`;
+    });

@@ -93,9 +93,10 @@ function imagesIn(value: unknown, appVersion: string): readonly string[] {
 /** A text; `{ registry, repository, tag, digest }`; or SD-Core's `{ repository: PREFIX, tags: { part: NAME:TAG } }`. */
 function imagesNamedBy(value: unknown, appVersion: string): readonly string[] {
   if (!isRecord(value)) return /^(?:true|false|)$/.test(trimScalar(value)) ? [] : [trimScalar(value)];
-  const [registry = "", repository = "", tag = "", digest = ""] = ["registry", "repository", "tag", "digest"].map((key) =>
-    trimScalar(value[key]),
-  );
+  const registry = trimScalar(value["registry"]);
+  const repository = trimScalar(value["repository"]);
+  const tag = trimScalar(value["tag"]);
+  const digest = trimScalar(value["digest"]);
   const hasHost = (name: string): boolean => /^[^/]*[.:][^/]*\//.test(name);
   if (isRecord(value["tags"]))
     return Object.values(value["tags"]).flatMap((one) =>

@@ -103,8 +103,12 @@ store: {image: {repository: new/db}}`,
 it("all images that are gone are told at once, except those that a name or a pattern excludes", async () => {
   const server = await serveFiles();
   onTestFinished(server.close);
-  const [a, b, c, d] = ["team/a:1", "team/b:1", "team/c:1", "old/d:1"].map((name) => `${new URL(server.url).host}/${name}`);
-  const lists = { list: [a, b, c, d], exclude: [c, `${new URL(server.url).host}/old/*`] };
+  const { host } = new URL(server.url);
+  const a = `${host}/team/a:1`;
+  const b = `${host}/team/b:1`;
+  const c = `${host}/team/c:1`;
+  const d = `${host}/old/d:1`;
+  const lists = { list: [a, b, c, d], exclude: [c, `${host}/old/*`] };
   await expect(makeGatherBench().gather("images", `docker: {}\nimages: ${JSON.stringify(lists)}`)).rejects.toMatchObject({
     message: `their registries do not have these images:\n  ${a}\n  ${b}`,
   });

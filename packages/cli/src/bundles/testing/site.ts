@@ -22,7 +22,8 @@ export class Site {
   constructor(lab: HostsLab) {
     this.lab = lab;
     this.operator = operatorIn(lab, "none", 1, []);
-    [this.stick, this.specs] = [join(this.#builder.folder, "stick"), join(this.#builder.folder, "specs")];
+    this.stick = join(this.#builder.folder, "stick");
+    this.specs = join(this.#builder.folder, "specs");
     for (const folder of [this.stick, this.specs]) mkdirSync(folder);
     execFileSync("ssh-keygen", ["-q", "-t", "ed25519", "-N", "", "-f", this.#key]);
     writeFileSync(join(this.stick, "allowed_signers"), `release ${readFileSync(`${this.#key}.pub`, "utf8")}`);

@@ -8,7 +8,7 @@ import { readCredentials } from "../../base/context/credentials.ts";
 import { viewCluster, type MemberView } from "../../base/members/members.ts";
 import { parseProfileFlags } from "../../base/nodes/profile.ts";
 import { withAgents } from "../../base/nodes/with-agents.ts";
-import type { Run } from "../../base/terminal/command.ts";
+import type { Invocation, Run } from "../../base/terminal/command.ts";
 import { counted } from "../../base/terminal/counted.ts";
 import { exit, Failure } from "../../base/terminal/failure.ts";
 import { momentText } from "../../base/terminal/moment.ts";
@@ -41,13 +41,19 @@ export const run: Run = (call, shell) => {
     const [first = "HOST:PORT"] = addresses;
     const command = `aether agent join ${first.startsWith("[") ? `'${first}'` : first} --token ${token}`;
     const words = `token ${id} allows ${counted(uses, "join")} until ${momentText(expires)} UTC. On the host:\n\n  ${command}\n`;
-    const bare = call.switched("command") ? command : call.switched("quiet") ? token : null;
+    const bare = chooseBareOutput(call, command, token);
     printResult(call, shell, { id, token, expires, uses, addresses, command }, bare ?? words);
     if (bare === null && call.output !== "json" && addresses.every((address) => isLoopback(parseAddress(address)?.host ?? "")))
       shell.err("note: the members listen on loopback only, so only this computer can join\n");
     return exit.done;
   });
 };
+
+/** For scripts, --command prints only the command line and --quiet only the token. Null without either flag. */
+function chooseBareOutput(call: Invocation, command: string, token: string): string | null {
+  if (call.switched("command")) return command;
+  return call.switched("quiet") ? token : null;
+}
 
 /** Lower is better. The log's contact lags behind a death, and says nothing of the port for agents. */
 function rank({ name, contact, duty }: NodeAnswer, views: readonly MemberView[]): number {

@@ -24,8 +24,11 @@ export function changeText(change: Change, { wanted }: Pick<Difference, "wanted"
   return change === "restart" ? "restarts members, one at a time" : "at once";
 }
 
-export const valueText = (value: Difference["now"]): string =>
-  value === null ? "-" : Array.isArray(value) ? (value.length === 0 ? "none" : value.join(", ")) : String(value);
+export function valueText(value: Difference["now"]): string {
+  if (value === null) return "-";
+  if (!Array.isArray(value)) return String(value);
+  return value.length === 0 ? "none" : value.join(", ");
+}
 
 /** Key by key, for people. */
 export const differenceTable = (differences: readonly Difference[]): string =>

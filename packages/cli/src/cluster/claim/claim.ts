@@ -61,17 +61,16 @@ export const run: Run = async (call, shell) => {
   return exit.done;
 };
 
-async function readCode(call: Invocation, shell: Shell): Promise<string> {
+async function readCodeText(call: Invocation, shell: Shell): Promise<string> {
   const given = call.text("code");
-  if (given === undefined && !shell.inIsTerminal)
-    throw usage("the code is missing", "add --code CODE, or --code - for standard input");
-  const typed =
-    given === undefined || (given === "-" && shell.inIsTerminal)
-      ? await shell.ask("code on the host's console: ")
-      : given === "-"
-        ? await readTextFile("-", { what: "the code", bytesMax: 256 })
-        : given;
-  const code = parseCode(typed);
+  if (given !== undefined && given !== "-") return given;
+  if (shell.inIsTerminal) return shell.ask("code on the host's console: ");
+  if (given === undefined) throw usage("the code is missing", "add --code CODE, or --code - for standard input");
+  return readTextFile("-", { what: "the code", bytesMax: 256 });
+}
+
+async function readCode(call: Invocation, shell: Shell): Promise<string> {
+  const code = parseCode(await readCodeText(call, shell));
   if (code === null)
     throw usage("that is no claim code", `it has four groups of five letters and digits; for a new one, ${newCode}`);
   return code;

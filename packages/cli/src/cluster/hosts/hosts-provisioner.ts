@@ -56,7 +56,9 @@ async function provision(b: Bootstrap, hosts: HostInstances, { nodes }: Identity
   const places = await sideBySide(nodes, async (node) => {
     const host = hostOfNode(hosts.options.settings, node);
     const isNew = await installer.install(node);
-    return `${node.name} on ${host.name}${host.login === null ? ` (${pasteHint(host)})` : isNew ? "" : " (already there)"}`;
+    const place = `${node.name} on ${host.name}`;
+    if (host.login === null) return `${place} (${pasteHint(host)})`;
+    return isNew ? place : `${place} (already there)`;
   });
   return { result: null, detail: places.join(", ") };
 }

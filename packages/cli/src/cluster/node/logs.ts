@@ -56,11 +56,14 @@ export const run: Run = async (call, shell) => {
 };
 
 /** Each line begins with its time, ISO 8601 in UTC: equal lengths, so that their order is that of texts. */
-const byTime = (a: LogLine, b: LogLine): number => {
-  const [one, other] = [a, b].map(({ line }) => line.slice(0, line.indexOf(" ")));
-  if (one === other) return 0;
-  return (one ?? "") < (other ?? "") ? -1 : 1;
-};
+const timeOf = ({ line }: LogLine): string => line.slice(0, line.indexOf(" "));
+
+function byTime(a: LogLine, b: LogLine): number {
+  const timeOfA = timeOf(a);
+  const timeOfB = timeOf(b);
+  if (timeOfA === timeOfB) return 0;
+  return timeOfA < timeOfB ? -1 : 1;
+}
 
 /** A member's last lines, from its daemon or else from its log file on this computer. Null when neither can be read. */
 async function newestLines(

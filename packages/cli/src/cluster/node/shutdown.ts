@@ -109,7 +109,8 @@ export async function refuseLastCopies(api: Api, name: string): Promise<void> {
       () => false,
       (error: unknown) => error instanceof Failure && error.code === exit.notFound,
     );
-  const [what, see] = isBlob ? ["a role bundle's blob", "aether cluster status"] : ["artifact", `aether artifact show ${first}`];
+  const what = isBlob ? "a role bundle's blob" : "artifact";
+  const see = isBlob ? "aether cluster status" : `aether artifact show ${first}`;
   const hint = `run this again when another member has fetched it; see: ${see}`;
   throw new Failure(exit.rejected, `only ${name} holds ${what} ${first}`, hint);
 }

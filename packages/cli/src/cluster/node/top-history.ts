@@ -44,7 +44,8 @@ export function historyText(series: Series, columns: number): string {
       figures.map((value) => valueText(name, value)),
     );
   });
-  const [from, to] = [series.times[first], series.times.at(-1)].map((time) => momentText(time ?? 0));
+  const from = momentText(series.times[first] ?? 0);
+  const to = momentText(series.times.at(-1) ?? 0);
   const step = series.stepMs < 60_000 ? `${series.stepMs / 1_000} s` : `${series.stepMs / 60_000} min`;
   return [
     `${series.node} from ${from} to ${to} UTC, in steps of ${step}\n`,
@@ -55,7 +56,8 @@ export function historyText(series: Series, columns: number): string {
 
 function sparkline(values: readonly (number | null)[], width: number, top: number): string {
   return Array.from({ length: width }, (_, at) => {
-    const [from, to] = [at, at + 1].map((edge) => Math.floor((edge * values.length) / width));
+    const from = Math.floor((at * values.length) / width);
+    const to = Math.floor(((at + 1) * values.length) / width);
     const known = values.slice(from, to).filter((value) => value !== null);
     return known.length === 0
       ? " "

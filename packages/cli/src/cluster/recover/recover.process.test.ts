@@ -242,7 +242,8 @@ describe("a cluster of which one disk is left", () => {
       );
       return said.finally(() => api.close());
     };
-    const [n2 = "", n3] = [operator.journal().identity?.nodes[0]?.address, config.advertise];
+    const n2 = operator.journal().identity?.nodes[0]?.address ?? "";
+    const n3 = config.advertise;
     const ours = join(operator.clusterFolder, "pki");
     try {
       // It has nobody to vouch for its disk: who is at n2's address is of another cluster, and says nothing to it.

@@ -25,7 +25,8 @@ export async function checkBundle(file: string, call: Invocation, shell: Shell):
     const reasons = misfits(view, [release], true);
     const members = membersToUpgrade(view, id);
     const isOlder = members.some(({ version = "" }) => compareVersions(version, id) > 0);
-    const how = members.length === 0 ? ", which runs it already" : isOlder ? " as a way back, with --back" : "";
+    const wayBack = isOlder ? " as a way back, with --back" : "";
+    const how = members.length === 0 ? ", which runs it already" : wayBack;
     const unasked = awayIn(view);
     const lines = [
       `aether ${id} for ${platform}${node === "" ? "" : `, node ${node}`}, feature levels ${levels.oldest} to ${levels.newest}`,

@@ -100,7 +100,8 @@ export function progressLines(isTerminal: boolean): (all: readonly DeploymentSum
     if (isTerminal)
       return `${lines[0]}${all.length > 1 ? ` (${all.filter(({ state }) => isFinal(state)).length} of ${all.length} done)` : ""}`;
     const changed = all.map(formatDeployment).filter((line) => !told.has(line));
-    [told, last] = [new Set(lines), changed.pop() ?? last];
+    told = new Set(lines);
+    last = changed.pop() ?? last;
     for (const line of changed) tell(line);
     return last;
   };

@@ -30,7 +30,8 @@ export function jobsTable(services: readonly ServiceShown[], { paint, columns }:
   const stateText = ({ state, overdueSince, changesWith, schedule }: JobShown): string => {
     if (overdueSince !== null) return paint("red", "overdue");
     if (state !== "stopped") return state === "failed" ? paint("red", state) : state;
-    return changesWith.length > 0 ? `waits for ${changesWith.join(", ")}` : schedule === null ? "idle" : state;
+    if (changesWith.length > 0) return `waits for ${changesWith.join(", ")}`;
+    return schedule === null ? "idle" : state;
   };
   const table = renderTable<(typeof rows)[number]>(
     [

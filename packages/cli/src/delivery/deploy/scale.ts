@@ -19,7 +19,8 @@ const patienceMs = 600_000;
 /** `aether app scale SERVICE --instances N`. */
 export const run: Run = (call, shell) =>
   withApplications(call, shell, async (connection) => {
-    const [{ api }, total = 0] = [connection, call.integer("instances")];
+    const { api } = connection;
+    const total = call.integer("instances") ?? 0;
     if (total > totalMax) throw usage(`a service has at most ${totalMax} instances`, "give each instance more cpu and memory");
     const name = await serviceMeant(api, call.arg("service"));
     const body = { total, floor: total, cause: call.text("reason") ?? "set by hand" };

@@ -1,7 +1,7 @@
 import type { DeploymentSummary } from "@aether/core/internal/delivery/application/shapes";
 import { clientOf, once } from "../../base/context/api.ts";
-import type { Run } from "../../base/terminal/command.ts";
-import { followToConclusion } from "./follow.ts";
+import type { Invocation, Run } from "../../base/terminal/command.ts";
+import { followToConclusion, type Goal } from "./follow.ts";
 import { deploymentsNamed, ofOneApplication, withApplications } from "./targets.ts";
 
 type Verb = "promote" | "rollback" | "complete" | "pause" | "resume";
@@ -17,14 +17,20 @@ export const run: Run = (call, shell) =>
       ...(verb === "promote" && { full: call.switched("full"), force: call.switched("force") }),
     };
     for (const { id } of addressed(all, verb)) await clientOf(api).deployments[verb](id, once({ body }));
-    const waits = verb === "complete" || (verb !== "pause" && verb !== "rollback" && call.switched("wait"));
-    const goal = verb === "rollback" ? "back" : waits ? "end" : "rest";
     return followToConclusion(
       { connection, call, shell },
       all.map(({ id }) => id),
-      goal,
+      goalOf(verb, call),
     );
   });
+
+/** How far the command follows the deployments after the verb. */
+function goalOf(verb: Verb, call: Invocation): Goal {
+  if (verb === "rollback") return "back";
+  if (verb === "complete") return "end";
+  if (verb === "pause") return "rest";
+  return call.switched("wait") ? "end" : "rest";
+}
 
 /**
  * The deployments to send the verb to, in order. Of services that are released together some may be at 100 % already, and `promote` skips

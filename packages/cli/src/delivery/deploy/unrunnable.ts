@@ -84,8 +84,8 @@ async function oversized(api: Api, reason: string, { spec }: WorkloadShown): Pro
   const { samples = [] } = (await orNull(clientOf(api).agents.telemetry({ query: { names: names.join(",") } }))) ?? {};
   const { cpuMillis, memoryBytes } = spec.template.resources;
   const tooSmall = samples.filter(({ telemetry }) => {
-    const [has, asked] =
-      reason === "cpu" ? [telemetry?.cpu.count, cpuMillis / 1_000] : [telemetry?.memory.totalBytes, memoryBytes];
+    const has = reason === "cpu" ? telemetry?.cpu.count : telemetry?.memory.totalBytes;
+    const asked = reason === "cpu" ? cpuMillis / 1_000 : memoryBytes;
     return typeof has === "number" && has < asked;
   });
   return tooSmall.length === names.length

@@ -9,7 +9,10 @@ export function routeUrl(route: Route, entrances: readonly EntranceShown[]): str
   const address = entrance?.settings.virtual?.address ?? entrance?.host ?? anyHost;
   if (!isHttp(route)) return `tcp://${addressText({ host: address, port: route.port })}`;
   const { httpPort = 80, httpsPort = 443 } = entrance?.settings ?? {};
-  const [scheme, port, usual] = route.tls === undefined ? ["http", httpPort, 80] : ["https", httpsPort, 443];
+  const hasTls = route.tls !== undefined;
+  const scheme = hasTls ? "https" : "http";
+  const port = hasTls ? httpsPort : httpPort;
+  const usualPort = hasTls ? 443 : 80;
   const place = addressText({ host: route.host === anyHost ? address : route.host, port });
-  return `${scheme}://${port === usual ? place.replace(/:\d+$/, "") : place}${route.path}`;
+  return `${scheme}://${port === usualPort ? place.replace(/:\d+$/, "") : place}${route.path}`;
 }

@@ -19,14 +19,21 @@ export function chart(past: readonly (number | null)[], forecast: readonly numbe
   const lines = Array.from({ length: rows }, (_, fromTop) => {
     const floor = rows - 1 - fromTop;
     const filled = (need: number): number => Math.min(8, Math.max(0, Math.round(8 * ((need / top) * rows - floor))));
-    const known = before.map((need) =>
-      need < 0 ? (floor === 0 ? "·" : " ") : eighths[Math.max(floor === 0 ? 1 : 0, filled(need))],
-    );
-    const label = fromTop === 0 ? String(top) : floor === 0 ? "0" : "";
+    const known = before.map((need) => {
+      if (need < 0) return floor === 0 ? "·" : " ";
+      return eighths[Math.max(floor === 0 ? 1 : 0, filled(need))];
+    });
+    const label = axisLabel(floor, top);
     return `${label.padStart(gutter - 2)} │${known.join("")}│${after.map((need) => (filled(need) >= 4 ? "░" : " ")).join("")}`.trimEnd();
   });
   const axis = `${" ".repeat(gutter)}${"-2h".padEnd(before.length - 1)}now${after.length === 0 ? "" : " +15m".padStart(after.length - 1)}`;
   return ["instances needed", ...lines, axis];
+}
+
+/** Only the highest and the lowest row have a label. `floor` counts rows from the bottom. */
+function axisLabel(floor: number, top: number): string {
+  if (floor === rows - 1) return String(top);
+  return floor === 0 ? "0" : "";
 }
 
 /** The maximum of each group of `perColumn` minutes; -1 for a group without data. */

@@ -53,12 +53,7 @@ export const show: Run = (call, shell) =>
       chassis: `${chassis.name} (${chassis.state})`,
       manager: printable(`${vendor} at ${url}, enclosure ${enclosure}`),
       login: printable(`${user} with ${password}`),
-      trust:
-        fingerprint === undefined
-          ? ca === undefined
-            ? "the system's authorities"
-            : "its own authority"
-          : "a pinned certificate",
+      trust: trustText(fingerprint, ca),
       ports: printable(ports.join(", ")) || "none",
     });
     printResult(call, shell, chassis, [facts, slotTable(chassis, shell), ...formatFaults(chassis)].filter(Boolean).join("\n"));
@@ -73,4 +68,9 @@ export function formatFaults(chassis: ChassisShown): readonly string[] {
     fault === null ? [] : `slot ${rangesText(slots.map(({ slot }) => slot))}: ${fault}`,
   );
   return (chassis.fault === null ? ofSlots : [chassis.fault]).map(printable);
+}
+
+function trustText(fingerprint: string | undefined, ca: string | undefined): string {
+  if (fingerprint !== undefined) return "a pinned certificate";
+  return ca === undefined ? "the system's authorities" : "its own authority";
 }

@@ -15,11 +15,15 @@ function unverifiedText({ node, levels, unverified = [] }: FenceLevelsShown): st
   return names.length === 0 ? "" : `not verified: ${names.join(", ")}; verify by a reboot: aether node power ${node} reset`;
 }
 
+function levelsSourceText({ declared, outdated }: FenceLevelsShown): string {
+  if (outdated) return "default; those declared belong to an earlier host";
+  return declared ? "declared" : "default";
+}
+
 export function levelsFacts(shown: FenceLevelsShown) {
-  const { levels, declared, outdated, lock, watchdog } = shown;
-  const source = outdated ? "default; those declared belong to an earlier host" : declared ? "declared" : "default";
+  const { levels, lock, watchdog } = shown;
   return {
-    levels: `${levels.map(({ type }) => type).join(", ") || "none"} (${source})`,
+    levels: `${levels.map(({ type }) => type).join(", ") || "none"} (${levelsSourceText(shown)})`,
     devices: unverifiedText(shown),
     watchdog: watchdog === null ? "none" : `${watchdog.virtual ? "virtual" : "hardware"}, ${watchdog.timeoutMs / 1_000} s`,
     locked: lock === null ? "" : `by ${lock.by}: ${lock.because}`,

@@ -32,7 +32,12 @@ function submit(api: Api, id: string, call: Invocation): Promise<unknown> {
   if (verb === "approve") return operations.approve(id, once({ body: { digest: call.arg("digest").toLowerCase() } }));
   if (verb === "pause") return operations.pause(id, once({ body: { reason: call.text("reason") } }));
   if (verb === "cancel") return operations.cancel(id, once());
-  const failed = call.switched("retry") ? "retry" : call.switched("skip-failed") ? "skip" : undefined;
+  const failed = choiceForFailedNodes(call);
   const skip = call.texts("skip").map((node) => node.toLowerCase());
   return operations.resume(id, once({ body: { failed, skip, maxUnavailable: call.integer("max-unavailable") } as const }));
+}
+
+function choiceForFailedNodes(call: Invocation): "retry" | "skip" | undefined {
+  if (call.switched("retry")) return "retry";
+  return call.switched("skip-failed") ? "skip" : undefined;
 }

@@ -26,7 +26,9 @@ describe("aether node reboot", { timeout: 120_000 }, () => {
     await says(`cluster bootstrap --config ${operator.file}`);
     const { token, addresses } = await json<{ token: string; addresses: string[] }>("agent token create --uses 3 --pool batch");
     const join = (name: string) => StandInBox.join(operator.folder, addresses, token, name);
-    [a, b, c] = [await join("a"), await join("b"), await join("c")];
+    a = await join("a");
+    b = await join("b");
+    c = await join("c");
     a.boot();
     b.boot();
     c.boot("off");

@@ -56,9 +56,13 @@ describe.skipIf(!hasApt)("a rollout of packages", { timeout: 300_000 }, () => {
       const { token, addresses } = await json<{ token: string; addresses: string[] }>(`agent token create --pool ${pool}`);
       return StandInBox.join(operator.folder, addresses, token, name);
     };
-    [a, b, shared] = [await joinBox("a", "batch"), await joinBox("b", "batch"), await joinBox("shared", "desks")];
+    a = await joinBox("a", "batch");
+    b = await joinBox("b", "batch");
+    shared = await joinBox("shared", "desks");
     const diskOf = ({ root }: StandInBox): DebianRoot => new DebianRoot(root, repository);
-    [diskA, diskB, diskShared] = [diskOf(a), diskOf(b), diskOf(shared)];
+    diskA = diskOf(a);
+    diskB = diskOf(b);
+    diskShared = diskOf(shared);
     a.boot();
     b.boot();
     shared.boot("off");

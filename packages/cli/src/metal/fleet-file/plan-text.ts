@@ -24,7 +24,8 @@ export function shownChange({ kind, name, before, after }: Change): ShownChange 
     .filter((each) => each.before !== each.after)
     // An empty table that gains a key is told by that key.
     .filter((each) => (each.before ?? each.after) !== "{}" || !all.some((key) => key.startsWith(`${each.key}.`)));
-  return { noun, name, action: before === null ? "add" : keys.length === 0 ? "consent" : "change", keys };
+  if (before === null) return { noun, name, action: "add", keys };
+  return { noun, name, action: keys.length === 0 ? "consent" : "change", keys };
 }
 
 const signs = { add: "+", change: "~", remove: "-", consent: "~" } as const;

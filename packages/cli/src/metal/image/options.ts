@@ -26,7 +26,8 @@ export const debianOptions = (call: Invocation, shell: Pick<Shell, "env">): Debi
 });
 
 export function partOptions(call: Invocation, shell: Pick<Shell, "env">): PartOptions {
-  const [kernel = "full", console] = [call.text("kernel"), call.text("console")];
+  const kernel = call.text("kernel") ?? "full";
+  const console = call.text("console");
   if (kernel !== "full" && kernel !== "lab") throw wrongFlag("kernel", kernel, "full or lab");
   if (console !== undefined && !/^(?:tty|ttyS|hvc)\d{1,2}(?:,\d{4,7}(?:[noe][78]r?)?)?$/.test(console))
     throw wrongFlag("console", console, "a device such as tty0, ttyS0 or ttyS1,115200");

@@ -40,7 +40,9 @@ export function makeUki({ stub, kernel, commandLine, initramfs }: UkiParts): Buf
       head.writeUInt32LE(value, at + 8 + 4 * field);
     head.writeUInt32LE(readOnlyData, at + 36);
     parts.push(data);
-    [count, address, offset] = [count + 1, roundUp(address + data.length, inMemory), offset + data.length];
+    count += 1;
+    address = roundUp(address + data.length, inMemory);
+    offset += data.length;
   }
   head.writeUInt16LE(count, coff + 2);
   head.writeUInt32LE(address, optional + 56);

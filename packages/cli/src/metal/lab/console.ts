@@ -22,7 +22,8 @@ export const run: Run = async (call, shell) => {
     const more = unfinished + (size > start ? await text(createReadStream(file, { start, end: size - 1 })) : "");
     const end = call.switched("follow") && size > start ? more.lastIndexOf("\n") + 1 : more.length;
     shell.out(consoleLines(more.slice(0, end)));
-    [offset, unfinished] = [size, more.slice(end)];
+    offset = size;
+    unfinished = more.slice(end);
     await (call.switched("follow") ? sleep(250) : null);
   } while (call.switched("follow") && existsSync(files.lab));
   return exit.done;

@@ -27,7 +27,10 @@ export class Machine {
   #qemu: { readonly process: ChildProcess; readonly ended: Promise<void>; restarts: boolean } | null = null;
 
   constructor(box: Box, lab: Lab, labFolder: string, ethernet: EthernetSwitch) {
-    [this.box, this.#folder, this.#lab, this.#switch] = [box, join(labFolder, box.name), lab, ethernet];
+    this.box = box;
+    this.#folder = join(labFolder, box.name);
+    this.#lab = lab;
+    this.#switch = ethernet;
     this.ports = box.macs.map((_, at) => ({
       name: `${box.name}/${at + 1}`,
       vlan: lab.vlan,

@@ -85,7 +85,10 @@ async function watch(read: () => Promise<readonly MachineShown[]>, call: Invocat
 /** When not all fit, those that wait for a person come first, then those on their way. */
 function renderScreen(machines: readonly MachineShown[], call: Invocation, shell: Shell): string {
   const room = rowsOnScreen(shell);
-  const rank = ({ held, waits }: MachineShown) => (held ? 0 : waits === null ? 2 : 1);
+  const rank = ({ held, waits }: MachineShown): number => {
+    if (held) return 0;
+    return waits === null ? 2 : 1;
+  };
   const shown = machines.length <= room ? machines : machines.toSorted((a, b) => rank(a) - rank(b)).slice(0, room);
   const active = machines.filter(({ phase }) => phase === "active");
   const held = machines.filter((machine) => machine.held);

@@ -6,9 +6,11 @@ import { factLines } from "../../workloads/workload/spec-text.ts";
 
 export const titleOf = ({ name, node }: MachineShown): string => (node === null || node === name ? name : `${name} (${node})`);
 
+const verbsBeforePhase: Partial<Record<MachineShown["phase"], string>> = { failed: "has", rescue: "is in" };
+
 export function statusText(machine: MachineShown): string {
   const { phase, waits } = machine;
-  const verb = phase === "failed" ? "has" : phase === "rescue" ? "is in" : "is";
+  const verb = verbsBeforePhase[phase] ?? "is";
   return printable(`${titleOf(machine)} ${verb} ${phase}${waits === null ? "" : `, and waits for ${waits.for}`}`);
 }
 

@@ -348,7 +348,8 @@ it.each(stories)("%s: %s", (alert, command, wrong, well) => {
 it("log-time-ahead ends when the clock has caught up", () => {
   const bench = newBench();
   bench.apply(LogTimeAhead.of("home", { clock: now - minutes(5) }));
-  [bench.now, bench.stepped] = [now - minutes(5), -minutes(5)];
+  bench.now = now - minutes(5);
+  bench.stepped = -minutes(5);
   bench.wait(minutes(2));
   expectOnly(bench, "log-time-ahead:home warning");
   bench.wait(minutes(4));

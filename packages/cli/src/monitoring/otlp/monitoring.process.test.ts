@@ -82,8 +82,9 @@ describe.skipIf(!hasPrometheus)("Prometheus", () => {
   });
 
   it("answers the query of every panel, and has every metric that a panel or a rule names", async () => {
-    const [board, rules] = ["grafana.json", "rules.yml"].map((name) => readFileSync(at(`docs/monitoring/${name}`), "utf8"));
-    for (const { targets } of (JSON.parse(board!) as { panels: { targets: { expr: string }[] }[] }).panels)
+    const board = readFileSync(at("docs/monitoring/grafana.json"), "utf8");
+    const rules = readFileSync(at("docs/monitoring/rules.yml"), "utf8");
+    for (const { targets } of (JSON.parse(board) as { panels: { targets: { expr: string }[] }[] }).panels)
       for (const { expr } of targets) await valuesOf(expr.replaceAll("$job", "aether").replaceAll("$__rate_interval", "1m"));
     // These need a second member, a backup or a deployment.
     const later = /peer_lag|backup_|traffic_ratio/;

@@ -60,8 +60,15 @@ export const remove = command(async (api, call, shell) => {
   return [{ index }, `the sink ${name} is removed`];
 });
 
-const targetText = (target: SinkTarget): string =>
-  target.type === "file" ? target.folder : target.type === "syslog" ? `tls://${target.address}` : target.url;
+function targetText(target: SinkTarget): string {
+  if (target.type === "file") return target.folder;
+  return target.type === "syslog" ? `tls://${target.address}` : target.url;
+}
+
+function gateText({ gate, state }: SinkAnswer): string {
+  if (!gate) return "-";
+  return state === "lagging" ? "closed" : "open";
+}
 
 const noteText = ({ behindSince, fault, gap }: SinkAnswer): string =>
   [
@@ -78,16 +85,23 @@ const columns: readonly Column<SinkAnswer>[] = [
   { title: "STATE", cell: ({ state }) => state },
   { title: "CURSOR", cell: ({ cursor }) => String(cursor), right: true },
   { title: "MAX LAG", cell: ({ maxLagMs }) => humanDuration(maxLagMs), spare: 1 },
-  { title: "GATE", cell: ({ gate, state }) => (gate ? (state === "lagging" ? "closed" : "open") : "-") },
+  { title: "GATE", cell: gateText },
   { title: "NOTE", cell: (sink) => printable(noteText(sink)), long: "wrap" },
 ];
+
+/** Null for a text that names no kind of sink. */
+function targetTypeOf(given: string, url: URL | null): SinkTarget["type"] | null {
+  if (given.startsWith("/")) return "file";
+  if (url?.protocol === "tls:") return "syslog";
+  return url?.protocol === "https:" ? "https" : null;
+}
 
 /** No message repeats the target: it may hold a password. */
 function parseTarget(call: Invocation): SinkTarget {
   const given = call.arg("target");
   const caFile = call.text("ca");
   const url = URL.parse(given);
-  const type = given.startsWith("/") ? "file" : url?.protocol === "tls:" ? "syslog" : url?.protocol === "https:" ? "https" : null;
+  const type = targetTypeOf(given, url);
   if (type === null)
     throw usage(
       "the target must be the absolute path of a folder on the members, tls://HOST[:PORT] for syslog, or https://HOST/PATH",

@@ -41,7 +41,10 @@ async function addAtHub(site: Connection, hub: string, call: Invocation, shell: 
   const { name } = site.context.cluster;
   const envelope = await clientOf(site.api).siteHub.export();
   // `--context` and `--endpoint` are the site's.
-  const text = (flag: string) => (flag === "context" ? hub : flag === "endpoint" ? undefined : call.text(flag));
+  const text = (flag: string): string | undefined => {
+    if (flag === "context") return hub;
+    return flag === "endpoint" ? undefined : call.text(flag);
+  };
   const add = async ({ api, context }: Connection) => {
     if (context.cluster.id === site.context.cluster.id)
       throw usage(`${hub} is the site itself`, "name the site too: aether --context SITE site connect HUB");

@@ -11,7 +11,7 @@ import { exit } from "../../base/terminal/failure.ts";
 import { momentText } from "../../base/terminal/moment.ts";
 import { printable } from "../../base/terminal/printable.ts";
 import { printResult } from "../../base/terminal/result.ts";
-import type { Paint } from "../../base/terminal/shell.ts";
+import type { Color, Paint } from "../../base/terminal/shell.ts";
 import { readQuery } from "../../base/terminal/stale.ts";
 import { humanDuration, renderTable, type Column } from "../../base/terminal/table.ts";
 
@@ -36,9 +36,12 @@ export const list: Run = async (call, shell) => {
 };
 
 const ageText = (asOf: number | null, now: number): string => {
-  const ms = Math.max(0, now - (asOf ?? 0));
-  return asOf === null ? "-" : ms < 60_000 ? `${Math.floor(ms / 1_000)}s` : humanDuration(ms);
+  if (asOf === null) return "-";
+  const ms = Math.max(0, now - asOf);
+  return ms < 60_000 ? `${Math.floor(ms / 1_000)}s` : humanDuration(ms);
 };
+
+const healthColors: Partial<Record<SiteListed["health"], Color>> = { healthy: "green", critical: "red" };
 
 const operationText = ({ kind, state, done, total }: Summary["operations"][number]): string =>
   `${kind} ${state} ${done}/${total}`;
@@ -62,7 +65,7 @@ const columns = (now: number, paint: Paint): readonly Column<SiteListed>[] => [
   { title: "SITE", cell: ({ name }) => name },
   {
     title: "HEALTH",
-    cell: ({ health }) => paint(health === "healthy" ? "green" : health === "critical" ? "red" : "yellow", health),
+    cell: ({ health }) => paint(healthColors[health] ?? "yellow", health),
   },
   { title: "CONTACT", cell: ({ contact }) => contact },
   { title: "AGE", cell: ({ asOf }) => ageText(asOf, now), right: true },

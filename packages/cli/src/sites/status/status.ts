@@ -58,9 +58,14 @@ function rowsOf(node: Node): readonly Row[] {
 }
 
 function bondText({ mode, ports, active, lacp }: Bond): string {
-  const partner = lacp === null ? "partner unknown" : lacp.partner === null ? "no partner" : `partner ${lacp.partner}`;
+  const partner = partnerText(lacp);
   const up = `${ports.filter((port) => port.up).length} of ${ports.length} ports up`;
   return [mode, up, ...(active === null ? [] : [`on ${active}`]), ...(mode === "802.3ad" ? [partner] : [])].join(", ");
+}
+
+function partnerText(lacp: Bond["lacp"]): string {
+  if (lacp === null) return "partner unknown";
+  return lacp.partner === null ? "no partner" : `partner ${lacp.partner}`;
 }
 
 function deviceText({ outOfSyncBytes }: Node, device: DrbdDevice): string {

@@ -174,10 +174,11 @@ describe.skipIf(!canRunGuests || !has("swtpm"))("a machine with three disks and 
 
   it("has a clone with its TPM only when asked", async () => {
     await aether("workload", "clone", "pc", "twin", "--snapshot", "one", "--keep-tpm", "--stopped");
-    const [kept, copied] = ["pc.0.root@snapshots/one/data", "twin.0.root"].map((folder) => onNode(`${folder}/disk.tpm`)[0] ?? "");
-    expect(readFileSync(copied!)).toEqual(readFileSync(kept!));
+    const kept = onNode("pc.0.root@snapshots/one/data/disk.tpm")[0] ?? "";
+    const copied = onNode("twin.0.root/disk.tpm")[0] ?? "";
+    expect(readFileSync(copied)).toEqual(readFileSync(kept));
     await aether("workload", "snapshot", "remove", "pc", "one", "--yes");
-    expect([existsSync(dirname(kept!)), await aether("workload", "snapshot", "list", "pc")]).toEqual([
+    expect([existsSync(dirname(kept)), await aether("workload", "snapshot", "list", "pc")]).toEqual([
       false,
       "pc has no snapshots",
     ]);

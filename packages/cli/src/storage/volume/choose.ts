@@ -12,8 +12,7 @@ export const run: Run = (call, shell) =>
     const id = call.arg("volume");
     const node = call.arg("node");
     const { node: recorded, rival, copies } = await requireVolume(api, id);
-    // After a recovery two nodes may claim the data: `recorded` and `rival`. `other` is the one that the user does not choose.
-    const other = rival === undefined ? undefined : node === rival ? recorded : node === recorded ? rival : undefined;
+    const other = otherClaimant(node, recorded, rival);
     const aside = other === undefined ? "" : `; ${other} sets its data aside`;
     if (other !== undefined)
       await confirmByName(shell, `${id} would go on with the data on ${node}${aside}`, id, call.switched("yes"));
@@ -24,3 +23,13 @@ export const run: Run = (call, shell) =>
     printResult(call, shell, { id, node, index }, `${id} goes on with the data on ${node}${aside}`);
     return exit.done;
   });
+
+/**
+ * After a recovery two nodes may claim the data: `recorded` and `rival`. Returns the node that the user does not choose. Undefined if
+ * there is no rival, or if the chosen node is neither of the two.
+ */
+function otherClaimant(chosen: string, recorded: string, rival: string | undefined): string | undefined {
+  if (rival === undefined) return undefined;
+  if (chosen === rival) return recorded;
+  return chosen === recorded ? rival : undefined;
+}

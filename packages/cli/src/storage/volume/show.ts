@@ -57,10 +57,16 @@ export const run: Run = (call, shell) =>
     return exit.done;
   });
 
-function copyText({ id, node, handover }: VolumeShown, copy: NonNullable<VolumeShown["copies"]>[number]): string {
+function copyRole(copyNode: string, { node, handover }: VolumeShown): string | undefined {
+  if (copyNode === node) return "primary";
+  return copyNode === handover ? "next primary" : undefined;
+}
+
+function copyText(volume: VolumeShown, copy: NonNullable<VolumeShown["copies"]>[number]): string {
+  const { id, node } = volume;
   const isOdd = copy.node !== node && (copy.state === "diverged" || copy.link === "differs");
   return [
-    copy.node === node ? "primary" : copy.node === handover ? "next primary" : [],
+    copyRole(copy.node, volume) ?? [],
     copy.onTrial ? "not verified yet" : copy.state,
     copy.link === "syncing" ? `syncing (${copy.percent ?? 0} %)` : (copy.link ?? []),
     copy.fault ?? [],

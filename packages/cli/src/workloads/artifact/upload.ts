@@ -1,7 +1,7 @@
 import { shortDigest, tagNamePattern, tagText, tagWord } from "@aether/core/internal/workloads/artifact/names";
 import { bytesText } from "../../base/nodes/profile.ts";
 import { withAgents } from "../../base/nodes/with-agents.ts";
-import type { Run } from "../../base/terminal/command.ts";
+import type { Invocation, Run } from "../../base/terminal/command.ts";
 import { exit, usage } from "../../base/terminal/failure.ts";
 import { printable } from "../../base/terminal/printable.ts";
 import { printResult } from "../../base/terminal/result.ts";
@@ -9,11 +9,8 @@ import { uploadFile, withUploadFile } from "./artifacts.ts";
 
 /** `aether artifact upload FILE`. */
 export const run: Run = async (call, shell) => {
-  const [name, version] = ["name", "version"].map((flag) => {
-    const word = call.text(flag);
-    if (word === undefined || (flag === "name" ? tagNamePattern : tagWord.pattern).test(word)) return word;
-    throw usage(`--${flag} ${JSON.stringify(word)} is not possible`, `use ${tagWord.expected}`);
-  });
+  const name = readTagFlag(call, "name", tagNamePattern);
+  const version = readTagFlag(call, "version", tagWord.pattern);
   const done = await withAgents(call, shell, (connection) =>
     withUploadFile(call.arg("file"), (file) => uploadFile(connection, shell, file, { name, version, temporary: false })),
   );
@@ -28,3 +25,9 @@ export const run: Run = async (call, shell) => {
   );
   return exit.done;
 };
+
+function readTagFlag(call: Invocation, flag: string, pattern: RegExp): string | undefined {
+  const word = call.text(flag);
+  if (word === undefined || pattern.test(word)) return word;
+  throw usage(`--${flag} ${JSON.stringify(word)} is not possible`, `use ${tagWord.expected}`);
+}

@@ -71,8 +71,9 @@ export async function openDisk(part: Part, find: FindPart, scratch: string): Pro
   const text = head.toString("latin1");
   if (head.length >= sector && text.startsWith("KDMV")) {
     await checkSparseExtent(part);
-    const [at, sectors] = [head.readBigUInt64LE(28), head.readBigUInt64LE(36)].map(Number) as [number, number];
-    const descriptor = text.slice(at * sector, (at + sectors) * sector);
+    const descriptorStart = Number(head.readBigUInt64LE(28));
+    const descriptorSectors = Number(head.readBigUInt64LE(36));
+    const descriptor = text.slice(descriptorStart * sector, (descriptorStart + descriptorSectors) * sector);
     if (hasParent(descriptor)) throw needsParent(part);
     if (!/createType\s*=\s*"(?:streamOptimized|monolithicSparse)"/i.test(descriptor))
       throw cannotImport(`${part.name} is only a piece of a disk`, "name the small .vmdk file that lists the pieces");

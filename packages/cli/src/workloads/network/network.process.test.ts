@@ -13,11 +13,13 @@ const cluster = '[cluster]\nname = "{name}"\nsize = 1\n[cloud]\nprovider = "loca
 const patience = { timeout: 120_000, interval: 1_000 };
 
 describe.skipIf(!canRunGuests || !canMakeLan)("bridged machines", { timeout: 500_000 }, () => {
-  let [lan, operator] = [] as unknown as [Lan, Operator];
+  let lan: Lan;
+  let operator: Operator;
 
   beforeAll(async () => {
     buildImage();
-    [lan, operator] = [await Lan.open(), new Operator("lan", cluster)];
+    lan = await Lan.open();
+    operator = new Operator("lan", cluster);
     lan.admit(operator);
     lan.serveDhcp(operator.folder);
     await aether("cluster", "bootstrap", "--config", operator.file);

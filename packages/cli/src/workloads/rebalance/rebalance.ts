@@ -18,11 +18,13 @@ const columns: readonly Column<Move>[] = [
   { title: "TO", cell: ({ to }) => to },
   { title: "BIDS", cell: ({ bid, gain }) => `${bid} → ${bid + gain}`, right: true, spare: 1 },
   { title: "GAIN", cell: ({ gain }) => `${gain > 0 ? "+" : ""}${gain}`, right: true },
-  {
-    title: "FOR",
-    cell: ({ reason, interrupts, live }) => `${reason}${live ? "; migrates live" : interrupts ? "; stops first" : ""}`,
-  },
+  { title: "FOR", cell: purposeText },
 ];
+
+function purposeText({ reason, interrupts, live }: Move): string {
+  if (live) return `${reason}; migrates live`;
+  return interrupts ? `${reason}; stops first` : reason;
+}
 
 /** `aether workload rebalance`. */
 export const run: Run = (call, shell) =>

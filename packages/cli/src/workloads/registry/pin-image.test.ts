@@ -134,7 +134,8 @@ describe("pinning at other servers", () => {
   it("asks by HEAD, which Docker Hub does not count as a pull", async () => {
     const digest = `sha256:${"a".repeat(64)}`;
     const host = await serve(({ method, headers }, response) => {
-      const status = method === "GET" ? 429 : headers.authorization ? 200 : 401;
+      const statusOfHead = headers.authorization ? 200 : 401;
+      const status = method === "GET" ? 429 : statusOfHead;
       const manifest = { "content-type": "application/vnd.oci.image.index.v1+json", "content-length": 900 };
       response.writeHead(status, status === 200 ? { ...manifest, "docker-content-digest": digest } : {}).end();
     });

@@ -34,7 +34,8 @@ export const instanceOf = (placement: string): string => placement.slice(0, plac
 
 export function describeAuction({ index, at }: Pick<EntryAnswer, "index" | "at">, event: Decided) {
   const { id: workload, n, formula, revision, resources, asked, others } = event;
-  const [placement, bids] = event.type === "AuctionWon" ? [event.placement, event.bids.map(bidOf)] : [null, []];
+  const placement = event.type === "AuctionWon" ? event.placement : null;
+  const bids = event.type === "AuctionWon" ? event.bids.map(bidOf) : [];
   return {
     id: `${index}-${n}`,
     at,

@@ -47,13 +47,18 @@ const columns = (list: List, paint: Paint): readonly Column<WorkloadSummary>[] =
     wide: list.every((one) => lastRun(one) === null),
   },
   { title: "READY", cell: readyText, right: true },
-  { title: "NODE", cell: ({ node, desired }) => (node === null ? "-" : desired > 1 ? `${node}, …` : node), spare: 2 },
+  { title: "NODE", cell: nodeText, spare: 2 },
   { title: "ADDRESS", cell: ({ address, isAddressPrivate }) => (isAddressPrivate ? `${address} (private)` : (address ?? "-")) },
   { title: "CHANGED", cell: ({ since }) => ageText(since), right: true, wide: true },
   { title: "TENANT", cell: ({ tenant }) => tenant ?? "-", wide: true },
   { title: "LABELS", cell: ({ labels }) => labelsText(labels), wide: true },
   { title: "WAITING", cell: ({ waiting }) => (waiting === null ? "" : reasonsText(waiting)), wide: true },
 ];
+
+function nodeText({ node, desired }: List[number]): string {
+  if (node === null) return "-";
+  return desired > 1 ? `${node}, …` : node;
+}
 
 const table = (list: List, call: Invocation, shell: Shell): string =>
   renderTable(columns(list, shell.paint), list, call.output === "wide", shell.columns);

@@ -12,7 +12,9 @@ import { withWorkloads } from "./with-workloads.ts";
 /** `aether workload scale NAME --instances N`. */
 export const run: Run = (call, shell) =>
   withWorkloads(call, shell, async (connection) => {
-    const [{ api }, name, replicas = 0] = [connection, call.arg("workload"), call.integer("instances")];
+    const { api } = connection;
+    const name = call.arg("workload");
+    const replicas = call.integer("instances") ?? 0;
     if (replicas > replicasMax) throw usage(`a workload has at most ${replicasMax} instances`, "give each more cpu and memory");
     const { spec, state, version } = await readWorkload(api, name);
     if (spec.type === "daemon")

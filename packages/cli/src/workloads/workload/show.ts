@@ -78,8 +78,10 @@ export function migrationText({ spec: { onDrain }, instances }: WorkloadShown): 
     const stop = `stops it${rootDisk === "lost" ? ", and its root disk is lost" : ""}`;
     if (operation !== null) return `under way; see: aether operation show ${operation}`;
     if (blocker !== null) return `not possible: ${blocker}; a drain ${holdsUpDrain ? "waits" : stop}`;
-    const otherwise = onDrain === "stop" ? `, but a drain ${stop}` : holdsUpDrain ? "" : `; if it fails, a drain ${stop}`;
-    return `possible${otherwise}${fault === null ? "" : `; the last one has failed: ${fault}`}`;
+    const lastFailure = fault === null ? "" : `; the last one has failed: ${fault}`;
+    if (onDrain === "stop") return `possible, but a drain ${stop}${lastFailure}`;
+    if (holdsUpDrain) return `possible${lastFailure}`;
+    return `possible; if it fails, a drain ${stop}${lastFailure}`;
   });
   return groupText(groups);
 }

@@ -35,7 +35,9 @@ export function convertImage(c: Conversion, take: Take, service: Node): Table {
     `a git source refuses ${build.place.key}`,
     "for one, build the image in CI and write its name as image",
   );
-  const [dockerfile, target, platform] = [field("dockerfile"), field("target"), take("platform")].map(literalOf);
+  const dockerfile = literalOf(field("dockerfile"));
+  const target = literalOf(field("target"));
+  const platform = literalOf(take("platform"));
   return { build: { context: c.pathOf(context), dockerfile, target, platform, args: unlessEmpty(textTable(field("args"))) } };
 }
 
@@ -101,7 +103,9 @@ export function convertPrivileges(c: Conversion, take: Take): Table {
   const names = (key: string) => unlessEmpty(textsOf(take(key)).map((name) => name.toUpperCase().replace(/^CAP_/, "")));
   const devices = itemsOf(take("devices")).map((entry) => {
     const field = c.open(entry, "device");
-    const [source, path, permissions = "rwm"] = ["source", "target", "permissions"].map((key) => scalarText(field(key)));
+    const source = scalarText(field("source"));
+    const path = scalarText(field("target"));
+    const permissions = scalarText(field("permissions")) ?? "rwm";
     return { source, path: path === source ? undefined : path, read_only: !permissions.includes("w") || undefined };
   });
   return {
@@ -141,9 +145,10 @@ export function convertCheck(c: Conversion, take: Take, hasTcp: boolean): Table 
   const check = take("healthcheck");
   const field = c.open(check, "healthcheck");
   const [kind, ...words] = textsOf(field("test")).map(literal);
-  const [interval, timeout = "30s", grace, retries] = ["interval", "timeout", "start_period", "retries"].map((key) =>
-    scalarText(field(key)),
-  );
+  const interval = scalarText(field("interval"));
+  const timeout = scalarText(field("timeout")) ?? "30s";
+  const grace = scalarText(field("start_period"));
+  const retries = scalarText(field("retries"));
   const isDisabled = isTrue(field("disable")) || kind === "NONE";
   if (check !== undefined && kind === undefined && !isDisabled)
     c.note("changed", check.place, `${check.place.key} has no test, and the image's own is never run`, "copy that into test");

@@ -95,11 +95,14 @@ export class Dependencies {
   }
 
   #shareNetwork(a: string, b: string): boolean {
-    const [own = [], others = []] = [a, b].map((name) => {
-      const service = this.#conversion.project.services.get(name);
-      const networks = [...entriesOf(child(service, "networks")).keys()];
-      return networks.length > 0 || textAt(service, "network_mode") !== undefined ? networks : ["default"];
-    });
+    const own = this.#networksOf(a);
+    const others = this.#networksOf(b);
     return own.some((network) => others.includes(network));
+  }
+
+  #networksOf(name: string): readonly string[] {
+    const service = this.#conversion.project.services.get(name);
+    const networks = [...entriesOf(child(service, "networks")).keys()];
+    return networks.length > 0 || textAt(service, "network_mode") !== undefined ? networks : ["default"];
   }
 }

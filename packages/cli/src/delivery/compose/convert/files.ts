@@ -38,16 +38,19 @@ export function convertGrants(c: Conversion, take: Take, shown: Shown, applicati
   for (const list of ["secrets", "configs"] as const)
     for (const entry of itemsOf(take(list))) {
       const field = c.open(entry, "granted");
-      const [name = "", path = "", mode] = [scalarText(field("source")), scalarText(field("target")), modeOf(field("mode"))];
+      const name = scalarText(field("source")) ?? "";
+      const path = scalarText(field("target")) ?? "";
+      const mode = modeOf(field("mode"));
       const declared = child(child(c.project.root, list), name);
       if (declared === undefined) {
         c.note("refused", entry.place, `${name} is not among the ${list} at the top of the file`, "add it there");
         continue;
       }
       const source = c.open(declared, list.slice(0, -1));
-      const [file, variable, content, realName] = ["file", "environment", "content", "name"].map((key) =>
-        scalarText(source(key)),
-      );
+      const file = scalarText(source("file"));
+      const variable = scalarText(source("environment"));
+      const content = scalarText(source("content"));
+      const realName = scalarText(source("name"));
       if (file !== undefined && c.computer.inspect(file)?.isFolder !== false)
         c.note("refused", declared.place, `there is no file ${c.pathOf(file)}`, "make it, or correct the path");
       else if (file !== undefined && isEncrypted(c, file))

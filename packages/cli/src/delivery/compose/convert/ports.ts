@@ -91,9 +91,12 @@ function convertAccess({ host, isPublished }: Port): Table {
 
 function readPublished(c: Conversion, entry: Node): Port {
   const field = c.open(entry, "port");
-  const [to, published = "", ip = "", protocol = "tcp"] = ["target", "published", "host_ip", "protocol", "mode"].map((key) =>
-    scalarText(field(key)),
-  );
+  const to = scalarText(field("target"));
+  const published = scalarText(field("published")) ?? "";
+  const ip = scalarText(field("host_ip")) ?? "";
+  const protocol = scalarText(field("protocol")) ?? "tcp";
+  // The mode has no effect. Reading it keeps it from being reported as a leftover, and refuses a list or a mapping.
+  scalarText(field("mode"));
   const changed = (message: string, remedy: string) => c.note("changed", entry.place, message, remedy);
   const port = { to: Number(to), protocol };
   if (!/^(?:|0\.0\.0\.0|::)$/.test(ip)) {

@@ -142,7 +142,8 @@ const plainOptions = new Set(["ro", "rw", "cached", "delegated", "consistent", "
 
 function volume(short: Node, origin: Origin): Node {
   const node = isTable(short) ? short : longVolume(short);
-  const [source = "", target] = [textAt(node, "source"), textAt(node, "target")];
+  const source = textAt(node, "source") ?? "";
+  const target = textAt(node, "target");
   if (!target) throw new ComposeFault(node.place, `an entry of ${node.place.key} has no target`, "write SOURCE:TARGET");
   const cleaned = withFields(node, { target: posix.normalize(target).replace(/(?<=.)\/$/, "") });
   if (textAt(node, "type") !== "bind") return cleaned;

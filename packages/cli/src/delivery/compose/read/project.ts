@@ -183,7 +183,8 @@ class Reader {
   #extend(service: Node, root: Node, variables: Computer["env"], seen: readonly Node[] = []): Node {
     const order = child(service, "extends");
     if (order === undefined) return service;
-    const [file, name = ""] = [textAt(order, "file"), scalarText(child(order, "service"))];
+    const file = textAt(order, "file");
+    const name = scalarText(child(order, "service")) ?? "";
     const home = file === undefined ? root : this.#readFile(file, this.#originAt(dirname(file)), variables, order.place);
     const base = child(child(home, "services"), name);
     if (base === undefined || seen.includes(base))

@@ -95,7 +95,9 @@ export class Load {
 
   /** A proxy may send a GET again, which would hide a loss. So the long request is a POST. */
   #ask(kind: Kind, at: Entrance, path: string): Promise<void> {
-    const [method, body] = kind === "POST" || kind === "long" ? ["POST", "basket=1"] : ["GET"];
+    const isPost = kind === "POST" || kind === "long";
+    const method = isPost ? "POST" : "GET";
+    const body = isPost ? "basket=1" : undefined;
     return this.#record(kind, at, async (seen) => {
       const response = await send({ agent: this.#agent, port: at.port, method, path, headers: { host: this.#host } }, body);
       seen.instance = response.headers["x-instance"]?.toString();

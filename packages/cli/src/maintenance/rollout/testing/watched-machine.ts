@@ -27,7 +27,8 @@ export class WatchedMachine {
   #consoleStart = 0;
 
   constructor(page: Tutorial) {
-    [this.#page, this.#home] = [page, join(page.shell.folder, "home/.aether")];
+    this.#page = page;
+    this.#home = join(page.shell.folder, "home/.aether");
   }
 
   /** Since {@link clearConsole}. */

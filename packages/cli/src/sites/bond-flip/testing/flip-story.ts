@@ -184,7 +184,9 @@ async function replaceLeader(site: EmulatedSite): Promise<void> {
  * the other copy, which has got them over the bond.
  */
 export async function writersBoxDies(site: EmulatedSite): Promise<void> {
-  const [dying, other] = (await writersNode(site)) === "a" ? [site.a, site.b] : [site.b, site.a];
+  const writesOnA = (await writersNode(site)) === "a";
+  const dying = writesOnA ? site.a : site.b;
+  const other = writesOnA ? site.b : site.a;
   const { starts } = site.writes;
   await beforeSwitch(dying, killAgent);
   const flip = await SiteFlip.start(site, tried, { linkTimeout: "20s" });
