@@ -54,7 +54,7 @@ async function beat(sessions: readonly Accepted[], rounds: number): Promise<void
     const frame = Buffer.from(beatText(Math.floor(tick / phases)));
     for (let at = tick % phases; at < count; at += phases) sessions[at]!.onFrame(frame.toString());
     await lab.clock.advance(relayMs);
-    lab.told.length = 0;
+    lab.reported.length = 0;
   }
   // The last confirmations leave in slices.
   await lab.clock.advance(relayMs);

@@ -7,7 +7,7 @@ import type { Fleet } from "./fleet.ts";
 import { latency } from "./meters.ts";
 
 interface Change {
-  readonly n: number;
+  readonly sequence: number;
   readonly submitted: number;
   acknowledged: number;
   viewed: number;
@@ -25,21 +25,21 @@ export async function viewTimes(fleet: Fleet, perSecond: number, ms: number): Pr
     const awaited: Change[] = [];
     // One view may bring several changes.
     host.onLabels = (labels) => {
-      while ((awaited[0]?.n ?? Infinity) <= Number(labels[label])) awaited.shift()!.viewed = performance.now();
+      while ((awaited[0]?.sequence ?? Infinity) <= Number(labels[label])) awaited.shift()!.viewed = performance.now();
     };
     return { name: host.name, awaited };
   });
   const answers: Promise<unknown>[] = [];
   const began = performance.now();
-  for (let n = 0; n < (perSecond * ms) / 1_000; n++) {
-    const earlyMs = began + (1_000 * n) / perSecond - performance.now();
+  for (let sequence = 0; sequence < (perSecond * ms) / 1_000; sequence++) {
+    const earlyMs = began + (1_000 * sequence) / perSecond - performance.now();
     if (earlyMs > 0) await pause(earlyMs);
     const { name, awaited } = targets[Math.floor(Math.random() * targets.length)]!;
-    const change = { n, submitted: performance.now(), acknowledged: 0, viewed: 0 };
+    const change = { sequence, submitted: performance.now(), acknowledged: 0, viewed: 0 };
     changes.push(change);
     awaited.push(change);
-    const submit = (): Promise<void> => fleet.submit(LabelAgent.of(name, { labels: { [label]: String(n) } }));
-    answers[n] = (answers[n - unansweredMax]?.then(submit) ?? submit()).then(
+    const submit = (): Promise<void> => fleet.submit(LabelAgent.of(name, { labels: { [label]: String(sequence) } }));
+    answers[sequence] = (answers[sequence - unansweredMax]?.then(submit) ?? submit()).then(
       () => (change.acknowledged = performance.now()),
       (error: Error) => refusals.push(error),
     );

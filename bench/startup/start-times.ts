@@ -21,7 +21,7 @@ import type { StartTimes } from "./figures.ts";
 export interface Trial {
   readonly template: Partial<Template>;
   /** How often it looks whether a round can go on. Looks take CPU from the start; the times do not come from them. */
-  readonly lookMs: number;
+  readonly pollMs: number;
   /** The file of an artifact. */
   readonly fetch?: (digest: string) => string;
   /** After one that warms up. No further one begins after `withinMs`, once one has counted. */
@@ -74,7 +74,7 @@ async function round(trial: Trial, work: NodeWork, dataDir: string, id: string):
   const folder = join(dataDir, "tasks", id);
   const kill = trial.kill ?? killGroup;
   const until = async (holds: (phase: string | undefined) => boolean): Promise<void> => {
-    for (const endAt = performance.now() + stepMsMax; ; await sleep(trial.lookMs)) {
+    for (const endAt = performance.now() + stepMsMax; ; await sleep(trial.pollMs)) {
       const report = work.observe().states[thing] as PlacementReport | undefined;
       if (holds(report?.phase)) return;
       if (report?.phase === "refused" || performance.now() > endAt)

@@ -11,9 +11,9 @@ const resources = { cpuMillis: 1_000, memoryBytes: 192 * MiB, diskBytes: 0 };
 const file = (name: string) => ({ digest: name, name });
 
 const trials: Readonly<Record<string, Omit<Trial, "rounds" | "withinMs">>> = {
-  process: { lookMs: 50, template: { resources } },
+  process: { pollMs: 50, template: { resources } },
   vm: {
-    lookMs: 200,
+    pollMs: 200,
     template: {
       kind: "vm",
       resources,
@@ -24,7 +24,7 @@ const trials: Readonly<Record<string, Omit<Trial, "rounds" | "withinMs">>> = {
   },
   // Only for the test guest: it removes all containers.
   container: {
-    lookMs: 500,
+    pollMs: 500,
     template: { kind: "container", resources, image: { digest: `sha256:${"a".repeat(64)}`, name: "image.tar" } },
     fetch: () => join(images, "image.tar"),
     kill: (_, folder) => void process.kill(Number.parseInt(textIn(pidFile({ folder }))), "SIGKILL"),

@@ -252,7 +252,7 @@ describe("the loops", () => {
       log,
       now,
     });
-    fleet.say({ type: "ScaleCluster", id: cluster.name, size: 5 });
+    fleet.submitAs({ type: "ScaleCluster", id: cluster.name, size: 5 });
     for (let looks = 0; looks < 15; looks += 1) {
       await hand.look();
       await hand.idle();

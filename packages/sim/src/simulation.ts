@@ -46,7 +46,7 @@ export async function simulate(options: RunOptions): Promise<RunReport> {
     const { message, stack } = error as Error;
     const known = error instanceof Violation;
     violation = { rule: known ? error.rule : "the simulator itself", message: known ? message : (stack ?? message) };
-    simulation.cluster.world.tell("VIOLATION", message.split("\n", 1)[0] ?? "");
+    simulation.cluster.world.record("VIOLATION", message.split("\n", 1)[0] ?? "");
   } finally {
     simulation.end();
   }
@@ -219,7 +219,7 @@ class Simulation {
       if (chance.chance(0.8) && cluster.sparesQuorum(new Set([...frozen, node]))) frozen.add(node);
     }
     let core = nodes.filter((node) => !frozen.has(node));
-    world.tell("world", `heals ${core.map(({ name }) => name).join()}; the others are still`);
+    world.record("world", `heals ${core.map(({ name }) => name).join()}; the others are still`);
     network.heal();
     network.faults = { ...calm };
     for (const one of core) {
@@ -242,13 +242,13 @@ class Simulation {
     insist(cluster, probe, () => (committed = true));
     await this.#must("a healed quorum works again", limits.elect, () => {
       if (needsAll()) {
-        world.tell("world", "the membership has changed: all come back");
+        world.record("world", "the membership has changed: all come back");
         thaw();
       }
       this.#restart(core);
       return committed;
     });
-    world.tell("world", "the healed part has committed");
+    world.record("world", "the healed part has committed");
     thaw();
   }
 
@@ -269,7 +269,7 @@ class Simulation {
       upgrade.resting = true;
     }
     const settle = (rule: string, wrong: () => readonly string[]): Promise<void> => {
-      cluster.world.tell("world", `waits until: ${rule}`);
+      cluster.world.record("world", `waits until: ${rule}`);
       const settled = every(500, cluster.world, () => met() && wrong().length === 0);
       return this.#must(rule, limits.agents, settled, () => wrong().join("; "));
     };

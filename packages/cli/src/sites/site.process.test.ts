@@ -14,7 +14,8 @@ describe.skipIf(guestObstacle() !== null)("a site of two boxes", { timeout: 1_80
   beforeAll(() => (site = new EmulatedSite()).start(), 1_800_000);
   afterAll(() => site.dispose(), 120_000);
   afterEach(async ({ task }) => {
-    if (task.result?.state === "fail") for (const box of [site.a, site.b]) console.log(await box.agentLog().catch(String));
+    if (task.result?.state === "fail")
+      for (const box of [site.hostA, site.hostB]) console.log(await box.agentLog().catch(String));
   }, 120_000);
 
   it("begins with one copy, and is healthy", () => drbd.oneCopy(site));

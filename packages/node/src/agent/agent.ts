@@ -49,8 +49,8 @@ export class Agent {
   readonly #ports: AgentPorts;
   readonly #uplink: Uplink;
   readonly #receipts: Receipts;
-  /** `#told` is the newest knowledge, and `#stored` is what has reached the disk. The agent acts only on `#stored`. */
-  #told: Knowledge;
+  /** `#newest` is the newest knowledge, and `#stored` is what has reached the disk. The agent acts only on `#stored`. */
+  #newest: Knowledge;
   #stored: Knowledge;
   /** Since when it has been trying to store the same update. */
   #savingSince: number | null = null;
@@ -76,12 +76,12 @@ export class Agent {
   /** `view`: the one that was saved last, if any. */
   constructor(ports: AgentPorts, identity: AgentIdentity, view: View = emptyView) {
     this.#ports = ports;
-    this.#told = this.#stored = { identity, view, leaseUntil: 0 };
+    this.#newest = this.#stored = { identity, view, leaseUntil: 0 };
     this.#claimedAt = ports.clock.now();
     this.#receipts = new Receipts(ports);
     this.#uplink = new Uplink(ports, {
-      identity: () => this.#told.identity,
-      addresses: () => dialAddresses(this.#told.identity.addresses, this.#told.view),
+      identity: () => this.#newest.identity,
+      addresses: () => dialAddresses(this.#newest.identity.addresses, this.#newest.view),
       onFrame: (frame, clusterId) => this.#receive(frame, clusterId),
       fault: () => this.#storageFault(),
       needsLease: () => this.#needsLease(),
@@ -98,7 +98,7 @@ export class Agent {
     const { boot = null, handover } = ownView(view, identity.name) ?? {};
     const mayHaveCopy = handover === true || (boot !== null && boot !== this.#ports.boot);
     const copy = this.#isShared() ? "seen" : mayHaveCopy ? "possible" : undefined;
-    return this.#told.identity.ended === undefined
+    return this.#newest.identity.ended === undefined
       ? { ...deriveOrders(view, identity.name, leaseUntil), ...(copy && { copy }) }
       : { view, carries: false, settled: true, leaseUntil: 0 };
   }
@@ -110,14 +110,14 @@ export class Agent {
 
   /** During an upgrade, the previous release reads this to decide whether the new one works. */
   get contact(): Contact {
-    const { view } = this.#told;
-    const needsRenewal = this.#needsLease() || entrancesInView.has(view, this.#told.identity.name);
+    const { view } = this.#newest;
+    const needsRenewal = this.#needsLease() || entrancesInView.has(view, this.#newest.identity.name);
     return { heardAt: this.#uplink.heardAt, hasReported: this.#hasClaimed, needsLease: needsRenewal };
   }
 
   /** The identity and the members' addresses, for connections other than the session. */
   get access(): AgentIdentity {
-    const { identity, view } = this.#told;
+    const { identity, view } = this.#newest;
     return { ...identity, addresses: dialAddresses(identity.addresses, view) };
   }
 
@@ -145,7 +145,7 @@ export class Agent {
 
   /** Stores more addresses of members, and dials them from the next attempt on. */
   addAddresses(more: readonly string[]): void {
-    const { identity } = this.#told;
+    const { identity } = this.#newest;
     if (more.every((address) => identity.addresses.includes(address))) return;
     this.#learn({ identity: { ...identity, addresses: addedAddresses(identity.addresses, more) } });
   }
@@ -213,7 +213,7 @@ export class Agent {
     else if (frame.t === "refused" && (frame.reason === "left" || frame.reason === "revoked"))
       this.#end(frame.reason, frame.message);
     else if (frame.t === "recorded") {
-      if (!this.#hasClaimed && frame.things.includes(agentsInView.key(this.#told.identity.name))) {
+      if (!this.#hasClaimed && frame.things.includes(agentsInView.key(this.#newest.identity.name))) {
         this.#hasClaimed = true;
         this.#claimedAt = this.#ports.clock.now();
       }
@@ -223,7 +223,7 @@ export class Agent {
   }
 
   #takeView(frame: Frame<"view">): void {
-    const { view } = this.#told;
+    const { view } = this.#newest;
     if (compareEpochs(frame.epoch, view.epoch) < 0)
       return this.#uplink.drop(
         `its epoch ${epochText(frame.epoch)} is older than ${epochText(view.epoch)}, which this agent has seen`,
@@ -237,7 +237,7 @@ export class Agent {
     const next = nextView(view, frame);
     const hasLostName = this.#hasName(view) && !this.#hasName(next);
     this.#contested ||= hasLostName;
-    const { boot = null, shared } = ownView(next, this.#told.identity.name) ?? {};
+    const { boot = null, shared } = ownView(next, this.#newest.identity.name) ?? {};
     // A recovery can bring back the row of an earlier boot.
     const isTaken = hasLostName && boot !== null && next.epoch.generation === view.epoch.generation;
     if (isTaken || (shared === true && !this.#hasName(next))) this.#noteCopy();
@@ -251,7 +251,7 @@ export class Agent {
   }
 
   #needsLease(): boolean {
-    return assignmentsOf(this.#told.view).some(({ template }) => needsLease(template));
+    return assignmentsOf(this.#newest.view).some(({ template }) => needsLease(template));
   }
 
   #isShared(): boolean {
@@ -259,12 +259,12 @@ export class Agent {
   }
 
   #hasName(view: View): boolean {
-    return ownView(view, this.#told.identity.name)?.boot === this.#ports.boot;
+    return ownView(view, this.#newest.identity.name)?.boot === this.#ports.boot;
   }
 
   /** Takes a renewed certificate. One of another cluster id is taken only if this agent's CA has signed that cluster as a later generation. */
   #takeCertificate({ certificate, ca, succession }: Frame<"certificate">, clusterId: string): void {
-    const { identity, view } = this.#told;
+    const { identity, view } = this.#newest;
     if (clusterId === identity.clusterId) {
       this.#ports.log.info("certificate-renewed", {});
       return this.#learn({ identity: { ...identity, certificate, ca: ca ?? identity.ca } });
@@ -281,7 +281,7 @@ export class Agent {
 
   #confirmed(leaseUntil: number): void {
     const now = this.#ports.clock.now();
-    if (this.#hasName(this.#told.view) && !this.#contested) this.#claimedAt = now;
+    if (this.#hasName(this.#newest.view) && !this.#contested) this.#claimedAt = now;
     // The name has not been this boot's for `claimMs`. Forgetting the receipts sends them all again, which claims it.
     if (now - this.#claimedAt >= claimMs) {
       // If the name is contested, `#takeView` has already seen its loss. Without a claim, this is the first contact since the boot.
@@ -314,20 +314,20 @@ export class Agent {
   #end(ended: Ending, why: string): void {
     this.#ports.log.warn(ended, { why });
     this.#uplink.stop();
-    this.#learn({ identity: { ...this.#told.identity, ended } });
+    this.#learn({ identity: { ...this.#newest.identity, ended } });
     this.#ports.work?.obey(this.orders);
   }
 
   #learn(update: Partial<Knowledge>): void {
-    this.#told = { ...this.#told, ...update };
+    this.#newest = { ...this.#newest, ...update };
     if (this.#savingSince === null) void this.#save();
   }
 
-  /** Saves `#told`, then acts on it. While the disk refuses writes, the orders stay as they are. */
+  /** Saves `#newest`, then acts on it. While the disk refuses writes, the orders stay as they are. */
   async #save(): Promise<void> {
     this.#savingSince = this.#ports.clock.now();
-    while (this.#stored !== this.#told && !this.#stopped) {
-      const next = this.#told;
+    while (this.#stored !== this.#newest && !this.#stopped) {
+      const next = this.#newest;
       try {
         if (next.identity !== this.#stored.identity) await this.#ports.saveIdentity(next.identity);
         if (next.view !== this.#stored.view) await this.#ports.saveView(next.view);

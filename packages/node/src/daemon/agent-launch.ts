@@ -84,5 +84,5 @@ async function supervise(
   const ask = () => Promise.race([askAgent(dataDir, { t: "status" }), sleep(askMs, null)]);
   const monitor = { look: async () => rules.evaluate(await ask(), clock.now()), canBeSpared: () => Promise.resolve(true) };
   const commandLine = await programs.commandLineOf(trial.id);
-  return superviseTrial({ ...parts, role: "agent", folder: programs.folder, commandLine, judge: monitor }, selection, trial);
+  return superviseTrial({ ...parts, role: "agent", folder: programs.folder, commandLine, evaluator: monitor }, selection, trial);
 }

@@ -31,14 +31,14 @@ if (noDisk !== null) console.warn(`SKIPPED, needs root: daemons on a disk that h
 
 /** A cluster of three, a load that never stops, and what tests ask of them. */
 class Patient {
-  readonly h: ClusterHarness;
+  readonly harness: ClusterHarness;
   readonly operator: TestClient;
   readonly stream: StreamClient;
   #load: WriteLoad;
   #loads = 0;
 
   private constructor(h: ClusterHarness, operator: TestClient) {
-    this.h = h;
+    this.harness = h;
     this.operator = operator;
     this.stream = openStreamClient({ endpoints: h.nodes.map((n) => n.address), tls: operator.tls, deadlineMs: settlesMs });
     this.#load = startWriteLoad(operator, "load0", 2, gentlePauseMs);
@@ -50,8 +50,8 @@ class Patient {
   }
 
   async follower(): Promise<TestNode> {
-    const leader = await leaderOf(this.h, this.operator, settlesMs);
-    return this.h.nodes.find((node) => node !== leader && node.process !== null) as TestNode;
+    const leader = await leaderOf(this.harness, this.operator, settlesMs);
+    return this.harness.nodes.find((node) => node !== leader && node.process !== null) as TestNode;
   }
 
   /** So many acknowledged writes, as quickly as they go. */
@@ -79,7 +79,7 @@ class Patient {
   /** All take part with the same world at the same index, and every acknowledged write is in it. */
   async isWhole(): Promise<void> {
     await this.#load.stop();
-    const [first = "", ...others] = await sameDigests(this.operator, this.h.nodes, settlesMs);
+    const [first = "", ...others] = await sameDigests(this.operator, this.harness.nodes, settlesMs);
     expect(others).toEqual([first, first]);
     for (const [key, value] of this.#load.acknowledged) {
       const read = await this.operator.any("GET", `/v1/settings/${encodeURIComponent(key)}`);
@@ -90,9 +90,9 @@ class Patient {
 
   /** Waits for its end and gives the log's lines since its last start. */
   async lastWords(node: TestNode, code: number): Promise<string> {
-    const exit = await this.h.ended(node, endsMs);
+    const exit = await this.harness.ended(node, endsMs);
     const log = await eventually("its log is written out", settlesMs, () => {
-      const text = this.h.logOf(node);
+      const text = this.harness.logOf(node);
       return / error fatal | info ended /.test(text.slice(text.lastIndexOf(" info starting "))) ? text : undefined;
     });
     expect({ ...exit, log: log.split("\n").slice(-4) }).toMatchObject({ code, signal: null });
@@ -102,7 +102,7 @@ class Patient {
   async dispose(): Promise<void> {
     await this.#load.stop();
     this.stream.close();
-    await this.h.dispose();
+    await this.harness.dispose();
   }
 }
 

@@ -87,7 +87,7 @@ describe.skipIf(!hasDiskTools)("an installation", () => {
       expect(modes.map((path) => (statSync(path).mode & 0o777).toString(8))).toEqual(["700", "600", "700", "755"]);
       const hostKey = join(folder, "etc/ssh/ssh_host_ed25519_key");
       expect(host.tool(["ssh-keygen", "-y", "-f", hostKey]).trim()).toBe(text("etc/ssh/ssh_host_ed25519_key.pub").trim());
-      expect(host.said.join("\n")).toContain(host.tool(["ssh-keygen", "-l", "-f", hostKey]).split(" ")[1]);
+      expect(host.printed.join("\n")).toContain(host.tool(["ssh-keygen", "-l", "-f", hostKey]).split(" ")[1]);
       expect(text("root/.ssh/authorized_keys")).toBe(`${plan.sshKeys[0]}\n`);
       expect(JSON.parse(text("etc/aether/machine.json"))).toMatchObject({ machine: "box-1", plan: plan.digest });
       expect([text("etc/os-release"), text("etc/hostname"), text("etc/resolv.conf")]).toEqual([

@@ -65,14 +65,14 @@ it("follows its orders, waits by their tags, and announces itself again when it 
     "announce, announce, order, facts, order, order after 2, announce, order after 2, " +
       "shells true, order after 3, shells false, order after 4, order after 5",
   );
-  expect(box.said.slice(0, 5)).toEqual([
+  expect(box.printed.slice(0, 5)).toEqual([
     "waiting: no rule matches; next: aether fleet enrollment explain box-1",
     expect.stringContaining("root shell"),
     "waiting: it is active, but no disk holds a system to start",
     expect.stringContaining("boot a newer image"),
     "error: forbidden",
   ]);
-  expect(box.said.at(-1)).toContain("no order for 30 minutes");
+  expect(box.printed.at(-1)).toContain("no order for 30 minutes");
   expect(log.length).toBeLessThan(80);
 });
 

@@ -79,7 +79,7 @@ export class RoomMachine {
   }
 
   #then(work: () => Promise<void>): Promise<void> {
-    this.#queue = this.#queue.then(work).catch((error: unknown) => this.#say(`the machine broke: ${String(error)}`));
+    this.#queue = this.#queue.then(work).catch((error: unknown) => this.#appendToLog(`the machine broke: ${String(error)}`));
     return this.#queue;
   }
 
@@ -94,7 +94,7 @@ export class RoomMachine {
     }
     for (const command of config.runcmd) {
       const code = await this.#run(command.map((word) => this.#onDisk(word)));
-      if (code !== 0) await this.#say(`${command.join(" ")} ended with ${String(code)}`);
+      if (code !== 0) await this.#appendToLog(`${command.join(" ")} ended with ${String(code)}`);
     }
     await this.#startUnits("start");
   }
@@ -124,7 +124,7 @@ export class RoomMachine {
     for (const command of unit.before) {
       const code = await this.#run(command.map((word) => this.#onDisk(word)));
       if (code === 0) continue;
-      await this.#say(`${command.join(" ")} ended with ${String(code)}`);
+      await this.#appendToLog(`${command.join(" ")} ended with ${String(code)}`);
       return this.#startLater(unit, file);
     }
     if (!this.#isOn) return;
@@ -135,7 +135,7 @@ export class RoomMachine {
     const given = parseEnv(unit.environmentFiles.map((path) => readFileSync(join(this.root, path), "utf8")).join("\n"));
     const env = { ...this.#environment(), ...given, AETHER_BIND: this.address, STATE_DIRECTORY: state };
     const daemon = spawn(program, args, { cwd: this.root, env, detached: true, stdio: ["ignore", log.fd, log.fd] });
-    daemon.once("error", (error) => void this.#say(`cannot start ${program}: ${error.message}`));
+    daemon.once("error", (error) => void this.#appendToLog(`cannot start ${program}: ${error.message}`));
     daemon.once("exit", (code, signal) => {
       this.#daemons.delete(file);
       const isFailure = code === null ? signal !== "SIGTERM" : code !== 0 && !unit.restart.notOn.has(code);
@@ -210,7 +210,7 @@ export class RoomMachine {
     }
   }
 
-  async #say(line: string): Promise<void> {
+  async #appendToLog(line: string): Promise<void> {
     await writeFile(this.logFile, `${line}\n`, { flag: "a" }).catch(() => undefined);
   }
 }

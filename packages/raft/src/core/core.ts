@@ -17,50 +17,50 @@ export function makeCore(options: CoreOptions, boot: Boot, log: LogView): RaftCo
 }
 
 class Core implements RaftCore {
-  private readonly r: RaftState;
+  private readonly state: RaftState;
   private readonly marks: Marks;
   private readonly whole: WholeChecks | null;
 
-  constructor(r: RaftState) {
-    becomeFollower(r, r.term, 0);
-    this.r = r;
-    this.marks = marksOf(r);
-    this.whole = r.options.checks === "full" ? new WholeChecks() : null;
+  constructor(state: RaftState) {
+    becomeFollower(state, state.term, 0);
+    this.state = state;
+    this.marks = marksOf(state);
+    this.whole = state.options.checks === "full" ? new WholeChecks() : null;
   }
 
   step(i: Input): Outcome | undefined {
-    const outcome = step(this.r, i);
-    checkStep(this.r, this.marks);
-    this.whole?.check(this.r);
+    const outcome = step(this.state, i);
+    checkStep(this.state, this.marks);
+    this.whole?.check(this.state);
     return outcome;
   }
 
   pending(): boolean {
-    return hasReady(this.r);
+    return hasReady(this.state);
   }
 
   take(): Ready {
-    return collect(this.r);
+    return collect(this.state);
   }
 
   status(): CoreStatus {
-    const { r } = this;
+    const { state } = this;
     const progress = new Map<NodeId, Progress>();
-    if (r.state === "leader") for (const peer of r.tracker.peers) progress.set(peer.id, peer.view());
+    if (state.state === "leader") for (const peer of state.tracker.peers) progress.set(peer.id, peer.view());
     return {
-      id: r.id,
-      role: { state: r.state, term: r.term, leader: r.leader },
-      hard: { term: r.term, vote: r.vote, commit: r.log.committed },
-      applied: r.log.applied,
-      last: r.log.last(),
-      membership: r.membership(),
+      id: state.id,
+      role: { state: state.state, term: state.term, leader: state.leader },
+      hard: { term: state.term, vote: state.vote, commit: state.log.committed },
+      applied: state.log.applied,
+      last: state.log.last(),
+      membership: state.membership(),
       progress,
-      transferee: r.transferee,
-      rejectedMessages: r.rejectedMessages,
+      transferee: state.transferee,
+      rejectedMessages: state.rejectedMessages,
     };
   }
 
   digest(): string {
-    return digestState(this.r);
+    return digestState(this.state);
   }
 }

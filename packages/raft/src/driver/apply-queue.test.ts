@@ -22,26 +22,26 @@ const run = (first: number, last: number): Entry[] => Array.from({ length: last 
 const meta = (index: number): SnapMeta => ({ id: { term: 1, index }, membership: after, digest: "", bytes: 0 });
 
 /** A counter behind a queue; `calls` are the runs it was handed, as "first-last:voters". */
-function setUp(): { queue: ApplyQueue; machine: Counter; calls: string[]; told: number[] } {
+function setUp(): { queue: ApplyQueue; machine: Counter; calls: string[]; reported: number[] } {
   const calls: string[] = [];
-  const told: number[] = [];
+  const reported: number[] = [];
   const machine = new Counter();
   const apply = machine.apply.bind(machine);
   machine.apply = (entries, membership) => {
     calls.push(`${entries[0]?.index}-${entries.at(-1)?.index}:${membership.voters.join("")}`);
     apply(entries, membership);
   };
-  const queue = new ApplyQueue(machine, 0, before, { configReached: () => after, applied: (index) => told.push(index) });
-  return { queue, machine, calls, told };
+  const queue = new ApplyQueue(machine, 0, before, { configReached: () => after, applied: (index) => reported.push(index) });
+  return { queue, machine, calls, reported };
 }
 
 describe("the apply queue", () => {
   it("hands a change over alone, and everything behind it with the new membership", () => {
-    const { queue, calls, told } = setUp();
+    const { queue, calls, reported } = setUp();
     queue.add([entry(1), entry(2), configEntry(3), entry(4)]);
     queue.run(() => false);
     expect(calls).toEqual(["1-2:1", "3-3:12", "4-4:12"]);
-    expect(told).toEqual([2, 3, 4]);
+    expect(reported).toEqual([2, 3, 4]);
     expect(queue.membership).toBe(after);
   });
 

@@ -25,97 +25,97 @@ function setUp(stallMs = 250): {
   clock: ReturnType<typeof makeManualClock>;
   log: GatedLog;
   writer: GroupCommit;
-  told: (number | string)[];
+  reported: (number | string)[];
 } {
   const clock = makeManualClock();
   const log = new GatedLog(makeMemoryLog(), clock);
-  const told: (number | string)[] = [];
+  const reported: (number | string)[] = [];
   const writer = new GroupCommit(log, clock, stallMs, hard, {
     durable: (batches) => {
       for (const { token, last } of batches) {
         expect(log.view.last().index).toBeGreaterThanOrEqual(last.index);
-        told.push(token);
+        reported.push(token);
       }
     },
-    sick: (sick) => told.push(sick ? "sick" : "healthy"),
-    failed: (e) => told.push(e.message),
+    sick: (sick) => reported.push(sick ? "sick" : "healthy"),
+    failed: (e) => reported.push(e.message),
   });
-  return { clock, log, writer, told };
+  return { clock, log, writer, reported };
 }
 
 describe("group commit", () => {
   it("goes to the disk at once when nothing is being written, and gathers while something is", async () => {
-    const { clock, log, writer, told } = setUp();
+    const { clock, log, writer, reported } = setUp();
     log.writeMs = 5;
     writer.push(entryBatch(1));
     expect(log.groupSizes).toEqual([1]);
     for (let index = 2; index <= 100; index += 1) writer.push(entryBatch(index));
     await clock.advance(4);
-    expect(told).toEqual([]);
+    expect(reported).toEqual([]);
     await clock.advance(10);
     expect(log.groupSizes).toEqual([1, 99]);
-    expect(told).toEqual(Array.from({ length: 100 }, (_, n) => n + 1));
+    expect(reported).toEqual(Array.from({ length: 100 }, (_, n) => n + 1));
     expect(writer.groups).toBe(2);
   });
 
   it("writes nothing for a batch that only answers, yet keeps its place behind the writes before it", async () => {
-    const { clock, log, writer, told } = setUp();
+    const { clock, log, writer, reported } = setUp();
     writer.push(answerBatch(1, 0));
-    expect(told).toEqual([1]);
+    expect(reported).toEqual([1]);
     log.writeMs = 5;
     writer.push({ ...entryBatch(1), token: 2 });
     writer.push(answerBatch(3, 1));
     await clock.advance(4);
-    expect(told).toEqual([1]);
+    expect(reported).toEqual([1]);
     await clock.advance(1);
-    expect(told).toEqual([1, 2, 3]);
+    expect(reported).toEqual([1, 2, 3]);
     expect(log.groupSizes).toEqual([1]);
   });
 
   it("bounds the bytes of one write", async () => {
-    const { clock, log, writer, told } = setUp();
+    const { clock, log, writer, reported } = setUp();
     log.writeMs = 5;
     const mebibyte = 1024 * 1024;
     for (let index = 1; index <= 41; index += 1) writer.push(entryBatch(index, mebibyte));
     await clock.advance(100);
     expect(log.groupSizes).toEqual([1, 16, 16, 8]);
-    expect(told).toHaveLength(41);
+    expect(reported).toHaveLength(41);
   });
 
   it("stops for good at the first failure: nothing is told durable, nothing written again", async () => {
-    const { clock, log, writer, told } = setUp();
+    const { clock, log, writer, reported } = setUp();
     log.failure = new Error("input/output error");
     writer.push(entryBatch(1));
     writer.push(entryBatch(2));
     await clock.advance(0);
-    expect(told).toEqual(["input/output error"]);
+    expect(reported).toEqual(["input/output error"]);
     writer.push(entryBatch(3));
     await clock.advance(10);
     expect(log.groupSizes).toEqual([1]);
-    expect(told).toEqual(["input/output error"]);
+    expect(reported).toEqual(["input/output error"]);
   });
 
   it("turns sick while a write hangs and healthy again after ten quick ones, made by itself if nobody writes", async () => {
-    const { clock, log, writer, told } = setUp();
+    const { clock, log, writer, reported } = setUp();
     log.held = true;
     writer.push(entryBatch(1));
     await clock.advance(250);
     writer.watch();
-    expect(told).toEqual([]);
+    expect(reported).toEqual([]);
     await clock.advance(1);
     writer.watch();
     writer.watch();
-    expect(told).toEqual(["sick"]);
+    expect(reported).toEqual(["sick"]);
     log.release();
     await clock.advance(0);
     for (let tick = 0; tick < 9; tick += 1) {
       writer.watch();
       await clock.advance(0);
     }
-    expect(told).toEqual(["sick", 1]);
+    expect(reported).toEqual(["sick", 1]);
     writer.watch();
     await clock.advance(0);
-    expect(told).toEqual(["sick", 1, "healthy"]);
+    expect(reported).toEqual(["sick", 1, "healthy"]);
     const writes = log.groupSizes.length;
     writer.watch();
     await clock.advance(0);
@@ -123,7 +123,7 @@ describe("group commit", () => {
   });
 
   it("counts from one again when a slow write comes among the quick ones", async () => {
-    const { clock, log, writer, told } = setUp();
+    const { clock, log, writer, reported } = setUp();
     const write = async (index: number, ms: number): Promise<void> => {
       log.writeMs = ms;
       writer.push(entryBatch(index));
@@ -137,9 +137,9 @@ describe("group commit", () => {
     for (let index = 2; index <= 9; index += 1) await write(index, 1);
     await write(10, 400);
     for (let index = 11; index <= 19; index += 1) await write(index, 1);
-    expect(told).not.toContain("healthy");
+    expect(reported).not.toContain("healthy");
     await write(20, 1);
-    expect(told).toContain("healthy");
+    expect(reported).toContain("healthy");
   });
 });
 

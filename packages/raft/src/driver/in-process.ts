@@ -70,7 +70,7 @@ class Network implements InProcessNetwork {
     // A kernel closes the connections of a process that ends. Likewise, whoever is connected is told here, and nobody across a cut.
     for (const other of this.#members.values()) {
       const noticesEnd = (): boolean => this.linked(id, other.id) && !this.#members.has(id);
-      if (noticesEnd()) this.#options.clock.immediate(() => noticesEnd() && other.lostSight(id));
+      if (noticesEnd()) this.#options.clock.immediate(() => noticesEnd() && other.noticeGone(id));
     }
   }
 
@@ -186,7 +186,7 @@ class Endpoint implements Transport {
   }
 
   /** The process of `id` has ended. */
-  lostSight(id: NodeId): void {
+  noticeGone(id: NodeId): void {
     if (!this.#closed && this.#peers.has(id)) this.onGone(id);
   }
 

@@ -17,7 +17,7 @@ export class PeerBook {
   readonly #addressOf: (id: NodeId) => string | undefined;
   #members: readonly NodeId[] = [];
   readonly #guests = new Map<NodeId, number>();
-  #told = "";
+  #announced = "";
 
   constructor(self: NodeId, transport: Transport, addressOf: (id: NodeId) => string | undefined) {
     this.#self = self;
@@ -56,9 +56,9 @@ export class PeerBook {
       const address = id === this.#self ? undefined : this.#addressOf(id);
       if (address !== undefined) peers.push({ id, address });
     }
-    const told = peers.map((peer) => `${peer.id}=${peer.address}`).join(" ");
-    if (told === this.#told) return;
-    this.#told = told;
+    const announced = peers.map((peer) => `${peer.id}=${peer.address}`).join(" ");
+    if (announced === this.#announced) return;
+    this.#announced = announced;
     this.#transport.setPeers(peers);
   }
 }

@@ -66,7 +66,7 @@ export class Daemons implements ChaosCluster {
     for (const node of this.nodes) await this.takesPart(node, 60_000);
   }
 
-  tell(who: string, what: string): void {
+  record(who: string, what: string): void {
     this.timeline.push(`${((performance.now() - this.#began) / 1000).toFixed(3).padStart(9)} ${who.padEnd(12)} ${what}`);
   }
 
@@ -98,14 +98,14 @@ export class Daemons implements ChaosCluster {
 
   start(node: TestNode, environment: Readonly<Record<string, string>> = {}): void {
     if (this.#ending) return;
-    this.tell(node.name, ["starts", ...Object.entries(environment).map(([name, value]) => `${name}=${value}`)].join(" "));
+    this.record(node.name, ["starts", ...Object.entries(environment).map(([name, value]) => `${name}=${value}`)].join(" "));
     this.harness.start(node, environment);
     this.#watch(node);
   }
 
   async kill(node: TestNode, signal: NodeJS.Signals = "SIGKILL"): Promise<void> {
     if (node.process === null) return;
-    this.tell(node.name, signal);
+    this.record(node.name, signal);
     this.#doomed.add(node.process);
     this.#paused.delete(node);
     await this.harness.kill(node, signal);
@@ -114,14 +114,14 @@ export class Daemons implements ChaosCluster {
   /** Freezes the process until `resume`. `isPaused` is about this, and not about `pause`. */
   stop(node: TestNode): void {
     if (node.process === null || this.#paused.has(node)) return;
-    this.tell(node.name, "SIGSTOP");
+    this.record(node.name, "SIGSTOP");
     this.#paused.add(node);
     node.process.kill("SIGSTOP");
   }
 
   resume(node: TestNode): void {
     if (!this.#paused.delete(node)) return;
-    this.tell(node.name, "SIGCONT");
+    this.record(node.name, "SIGCONT");
     node.process?.kill("SIGCONT");
   }
 
@@ -184,7 +184,7 @@ export class Daemons implements ChaosCluster {
       this.#paused.delete(node);
       const how = signal ?? `code ${code}`;
       if (this.#doomed.delete(child)) return;
-      this.tell(node.name, `ended by itself: ${how}`);
+      this.record(node.name, `ended by itself: ${how}`);
       if (!this.#held.has(node)) this.unexpected.push(`${node.name} ended by itself with ${how}`);
     });
   }

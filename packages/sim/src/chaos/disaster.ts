@@ -32,7 +32,7 @@ export interface ChaosCluster {
   /** Asks members directly, past the proxies between them. */
   readonly operator: TestClient;
   /** A line of the run's timeline: `who` is a node's name or what is at work, `what` is what happened. */
-  tell(who: string, what: string): void;
+  record(who: string, what: string): void;
   /**
    * A running node that nobody holds, or null when there is none. Until giveBack() nothing else touches its process, and how it
    * ends is no violation.

@@ -147,14 +147,14 @@ export class Faults {
     this.#count("delay");
     const links = this.#pickLinks(share, pick);
     await this.#linksFor(forMs, `${links.length} links delay ${leastMs.toFixed(0)}+${jitterMs.toFixed(0)} ms`, () => {
-      for (const link of links) link.set({ m: "delay", leastMs, jitterMs });
+      for (const link of links) link.set({ kind: "delay", leastMs, jitterMs });
     });
   }
 
   async #breakLinks(h: Of<"cut"> | Of<"half-close">): Promise<void> {
     this.#count(h.kind);
     const links = this.#pickLinks(h.share, h.pick);
-    this.#cluster.tell(
+    this.#cluster.record(
       "links",
       `${links.length} ${h.kind === "cut" ? `cut after ${h.afterBytes} bytes` : `half-close ${h.way}`}`,
     );
@@ -170,12 +170,12 @@ export class Faults {
     this.#linkState += 1;
     const mine = this.#linkState;
     this.#cluster.net.heal();
-    this.#cluster.tell("links", what);
+    this.#cluster.record("links", what);
     set();
     await this.#cluster.pause(forMs);
     if (this.#linkState !== mine) return;
     this.#cluster.net.heal();
-    this.#cluster.tell("links", "healed");
+    this.#cluster.record("links", "healed");
   }
 
   async #disaster({ name, forMs, atMs }: Of<"disaster">): Promise<void> {
@@ -194,14 +194,14 @@ export class Faults {
   }
 
   async #strike(disaster: Disaster, forMs: number, stream: Stream): Promise<void> {
-    this.#cluster.tell(disaster.name, "begins");
+    this.#cluster.record(disaster.name, "begins");
     this.#count(disaster.name);
     try {
       await disaster.begin(this.#cluster, stream);
       await this.#cluster.pause(forMs);
     } finally {
       await disaster.end(this.#cluster);
-      this.#cluster.tell(disaster.name, "ended");
+      this.#cluster.record(disaster.name, "ended");
     }
   }
 

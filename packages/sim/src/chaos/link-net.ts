@@ -34,13 +34,13 @@ export class LinkNet {
    * dialled. Call it for both directions to partition the two nodes fully.
    */
   silence(from: string, to: string, how: "drop" | "blackhole" | "hold"): void {
-    if (how === "drop") return this.link(from, to).set({ m: "drop" });
+    if (how === "drop") return this.link(from, to).set({ kind: "drop" });
     this.#add(this.link(from, to), how, "forth");
     this.#add(this.link(to, from), how, "back");
   }
 
   heal(): void {
-    for (const proxy of this.#links.values()) proxy.set({ m: "open" });
+    for (const proxy of this.#links.values()) proxy.set({ kind: "open" });
   }
 
   counts(): LinkCounts {
@@ -57,8 +57,8 @@ export class LinkNet {
 
   #add(proxy: LinkProxy, how: "blackhole" | "hold", way: "forth" | "back"): void {
     const { mode } = proxy;
-    const before = mode.m === how ? mode.ways : [];
-    const next: LinkMode = { m: how, ways: [...new Set([...before, way])] };
+    const before = mode.kind === how ? mode.ways : [];
+    const next: LinkMode = { kind: how, ways: [...new Set([...before, way])] };
     proxy.set(next);
   }
 }

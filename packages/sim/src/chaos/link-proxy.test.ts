@@ -78,11 +78,11 @@ describe("a link between two members", () => {
 
   it("resets what there is and what comes, once it drops", async () => {
     const [near, far] = await pair();
-    proxy.set({ m: "drop" });
+    proxy.set({ kind: "drop" });
     expect(await closes(near)).toBe("ECONNRESET");
     expect(await closes(far)).toBe("ECONNRESET");
     expect(await closes(dial())).toBe("ECONNRESET");
-    proxy.set({ m: "open" });
+    proxy.set({ kind: "open" });
     served.length = 0;
     await pair();
     expect(proxy.counts.broken).toBe(2);
@@ -90,7 +90,7 @@ describe("a link between two members", () => {
 
   it("delays, and keeps the order", async () => {
     const [near, far] = await pair();
-    proxy.set({ m: "delay", leastMs: 100, jitterMs: 30 });
+    proxy.set({ kind: "delay", leastMs: 100, jitterMs: 30 });
     const began = performance.now();
     const words = Array.from({ length: 20 }, (_, n) => `${n} `);
     for (const word of words) {
@@ -104,12 +104,12 @@ describe("a link between two members", () => {
 
   it("swallows one direction and carries the other; after that this connection stays dumb and a new one works", async () => {
     const [near, far] = await pair();
-    proxy.set({ m: "blackhole", ways: ["forth"] });
+    proxy.set({ kind: "blackhole", ways: ["forth"] });
     near.socket.write("lost");
     await until("it is swallowed", () => proxy.counts.swallowedBytes === 4);
     far.socket.write("heard");
     await hears(near, "welcome heard");
-    proxy.set({ m: "open" });
+    proxy.set({ kind: "open" });
     near.socket.write("too late");
     await until("that as well", () => proxy.counts.swallowedBytes === 12);
     expect(far.heard).toBe("hello ");
@@ -119,7 +119,7 @@ describe("a link between two members", () => {
 
   it("swallows the ends too: nobody hears that the other has gone, until both have", async () => {
     const [near, far] = await pair();
-    proxy.set({ m: "blackhole", ways: ["forth", "back"] });
+    proxy.set({ kind: "blackhole", ways: ["forth", "back"] });
     near.socket.end();
     far.socket.write("anybody?");
     await until("it is swallowed", () => proxy.counts.swallowedBytes === 8);
@@ -130,13 +130,13 @@ describe("a link between two members", () => {
 
   it("holds bytes back and delivers them late, all of them", async () => {
     const [near, far] = await pair();
-    proxy.set({ m: "hold", ways: ["forth"] });
+    proxy.set({ kind: "hold", ways: ["forth"] });
     near.socket.write("old ");
     await until("it waits", () => proxy.counts.delayedBytes === 4);
     far.socket.write("meanwhile");
     await hears(near, "welcome meanwhile");
     expect(far.heard).toBe("hello ");
-    proxy.set({ m: "open" });
+    proxy.set({ kind: "open" });
     near.socket.write("news");
     await hears(far, "hello old news");
   });
@@ -146,13 +146,13 @@ describe("a link between two members", () => {
     far.heard = "";
     let heard = 0;
     far.socket.removeAllListeners("data").on("data", (bytes: Buffer) => (heard += bytes.length));
-    proxy.set({ m: "hold", ways: ["forth"] });
+    proxy.set({ kind: "hold", ways: ["forth"] });
     const bytes = 64 * 1024 * 1024;
     near.socket.write(Buffer.alloc(bytes));
     await until("the proxy is full", () => proxy.counts.delayedBytes > 4 * 1024 * 1024);
     const held = proxy.counts.delayedBytes;
     expect(held).toBeLessThan(bytes / 2);
-    proxy.set({ m: "open" });
+    proxy.set({ kind: "open" });
     await until("all of it arrives", () => heard === bytes);
   });
 
@@ -168,7 +168,7 @@ describe("a link between two members", () => {
   it("leaves nothing behind when a connection whose end is just being sent is dropped", async () => {
     const [near, far] = await pair();
     proxy.halfClose("forth");
-    proxy.set({ m: "drop" });
+    proxy.set({ kind: "drop" });
     await closes(near);
     await until("the other end finds out when it speaks", () => {
       if (far.closed === null) far.socket.write("is anybody there?");

@@ -11,15 +11,15 @@ export type Direction = "forth" | "back";
 const directions: readonly Direction[] = ["forth", "back"];
 
 export type LinkMode =
-  | { readonly m: "open" }
+  | { readonly kind: "open" }
   /** Existing connections are reset, new ones too. */
-  | { readonly m: "drop" }
+  | { readonly kind: "drop" }
   /** Every piece waits this long, exponentially distributed beyond `leastMs`; the order is kept. */
-  | { readonly m: "delay"; readonly leastMs: number; readonly jitterMs: number }
+  | { readonly kind: "delay"; readonly leastMs: number; readonly jitterMs: number }
   /** Connections are taken, and bytes of these directions are swallowed. */
-  | { readonly m: "blackhole"; readonly ways: readonly Direction[] }
+  | { readonly kind: "blackhole"; readonly ways: readonly Direction[] }
   /** Bytes of these directions wait, and arrive after the end of it: late, old messages. */
-  | { readonly m: "hold"; readonly ways: readonly Direction[] };
+  | { readonly kind: "hold"; readonly ways: readonly Direction[] };
 
 export interface LinkCounts {
   /** Connections taken. */
@@ -41,7 +41,7 @@ export class LinkProxy {
   readonly #stream: Stream;
   readonly #pairs = new Set<Pair>();
   readonly #server: Server;
-  #mode: LinkMode = { m: "open" };
+  #mode: LinkMode = { kind: "open" };
 
   private constructor(target: string, stream: Stream) {
     const at = target.lastIndexOf(":");
@@ -77,7 +77,7 @@ export class LinkProxy {
 
   set(mode: LinkMode): void {
     this.#mode = mode;
-    if (mode.m === "drop") for (const pair of this.#pairs) this.#break(pair);
+    if (mode.kind === "drop") for (const pair of this.#pairs) this.#break(pair);
     for (const pair of this.#pairs) for (const lane of pair.lanes) lane.applyMode(mode);
   }
 
@@ -101,7 +101,7 @@ export class LinkProxy {
 
   #take(near: Socket): void {
     this.counts.connections += 1;
-    if (this.#mode.m === "drop") {
+    if (this.#mode.kind === "drop") {
       this.counts.broken += 1;
       reset(near.on("error", () => undefined));
       return;
@@ -117,7 +117,7 @@ export class LinkProxy {
   }
 
   #waitMs(): number {
-    return this.#mode.m === "delay" ? this.#mode.leastMs + this.#stream.around(this.#mode.jitterMs) : 0;
+    return this.#mode.kind === "delay" ? this.#mode.leastMs + this.#stream.around(this.#mode.jitterMs) : 0;
   }
 
   #break(pair: Pair): void {
@@ -234,8 +234,8 @@ class Lane {
   }
 
   applyMode(mode: LinkMode): void {
-    if (mode.m === "blackhole" && mode.ways.includes(this.way)) this.swallows = true;
-    this.#held = mode.m === "hold" && mode.ways.includes(this.way);
+    if (mode.kind === "blackhole" && mode.ways.includes(this.way)) this.swallows = true;
+    this.#held = mode.kind === "hold" && mode.ways.includes(this.way);
     this.#flow();
   }
 

@@ -128,7 +128,7 @@ export class RecordedClient {
     }
     this.#seen.set(asked.key, state.version);
     this.counts.acknowledged += 1;
-    this.#note(asked, { result: { told: "saw", state } });
+    this.#note(asked, { result: { outcome: "saw", state } });
   }
 
   async #write(asked: Asked): Promise<void> {
@@ -140,7 +140,7 @@ export class RecordedClient {
       const { reason, message } = answer.rejection;
       if (reason === "stale") {
         this.counts.refused += 1;
-        return this.#note(asked, { result: { told: "stale" }, refused: reason });
+        return this.#note(asked, { result: { outcome: "stale" }, refused: reason });
       }
       mayHaveEffect ||= reason === "ambiguous";
       if (reason !== "ambiguous" && !withoutEffect.has(reason)) {
@@ -150,12 +150,12 @@ export class RecordedClient {
       // A refusal is final only if no earlier try may have taken effect. `refused` then tells the checks that the write never happened.
       if (reason !== "ambiguous" && !mayHaveEffect) {
         this.counts.refused += 1;
-        return this.#note(asked, { result: { told: "unknown" }, refused: reason });
+        return this.#note(asked, { result: { outcome: "unknown" }, refused: reason });
       }
       this.#move();
     }
     this.counts.open += 1;
-    this.#note(asked, { result: { told: "unknown" } });
+    this.#note(asked, { result: { outcome: "unknown" } });
   }
 
   #acknowledged(asked: Asked, answer: StreamAnswer & { readonly ok: true }): void {
@@ -164,11 +164,11 @@ export class RecordedClient {
     if (!changed) this.incidents.push(`${asked.request}: a value that nobody had written was already there, says entry ${index}`);
     this.#seen.set(asked.key, version);
     this.counts.acknowledged += 1;
-    this.#note(asked, { result: { told: "done", version }, index });
+    this.#note(asked, { result: { outcome: "done", version }, index });
   }
 
   #note(asked: Asked, told: Pick<RecordedOperation, "result"> & Partial<Pick<RecordedOperation, "index" | "refused">>): void {
-    const answeredAt = told.result.told === "unknown" ? Infinity : performance.now();
+    const answeredAt = told.result.outcome === "unknown" ? Infinity : performance.now();
     this.operations.push({ index: null, refused: null, client: this.#parts.name, ...asked, ...told, answeredAt });
   }
 

@@ -121,10 +121,10 @@ class Round {
     await this.#startLoad();
     const warmPerS = await this.#warmUp();
     if (warmPerS < this.#options.floorPerS) return { verdict: "inconclusive", findings: [], warmPerS, evidence: null };
-    this.#cluster.tell("round", `faults begin, ${warmPerS.toFixed(0)} operations/s`);
+    this.#cluster.record("round", `faults begin, ${warmPerS.toFixed(0)} operations/s`);
     print(`${this.#options.members} members, seed ${this.#options.seed}: ${warmPerS.toFixed(0)} operations/s, faults begin`);
     await this.#faults.run(this.#options.forMs);
-    this.#cluster.tell("round", "faults are over");
+    this.#cluster.record("round", "faults are over");
     print("faults are over, everybody comes back");
     try {
       await this.#recover();

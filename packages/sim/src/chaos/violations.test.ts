@@ -12,7 +12,7 @@ const write = (id: string, value: number, at: readonly [number, number], index: 
   ...asked,
   request: `operator:c1/${id}`,
   call: { op: "write", value },
-  result: { told: "done", version },
+  result: { outcome: "done", version },
   calledAt: at[0],
   answeredAt: at[1],
   index,
@@ -21,20 +21,20 @@ const read = (at: readonly [number, number], version: number, value: number): Re
   ...asked,
   request: null,
   call: { op: "read" },
-  result: { told: "saw", state: { version, value } },
+  result: { outcome: "saw", state: { version, value } },
   calledAt: at[0],
   answeredAt: at[1],
 });
 const refused: RecordedOperation = {
   ...write("late", 9, [30, 31], 0, 0),
-  result: { told: "unknown" },
+  result: { outcome: "unknown" },
   answeredAt: Infinity,
   index: null,
   refused: "deadline",
 };
 const open = (id: string, value: number, calledAt: number): RecordedOperation => ({
   ...write(id, value, [calledAt, Infinity], 0, 0),
-  result: { told: "unknown" },
+  result: { outcome: "unknown" },
   index: null,
 });
 

@@ -64,7 +64,7 @@ function theRequests({ operations, log }: Evidence, effects: ReadonlyMap<string,
   return operations.flatMap(({ request, index, refused, result, call, key }) => {
     if (request === null) return [];
     const effect = effects.get(request);
-    if (result.told === "done") {
+    if (result.outcome === "done") {
       if (effect === undefined || effect !== index) {
         const detail = `${request}: ${call.op} of ${key} was acknowledged at entry ${index}, took effect at ${effect ?? "none"}`;
         return [{ rule: "what is acknowledged is in the log", detail }];
@@ -135,13 +135,13 @@ function checkSeenEntry(seen: SeenEntry, next: number, entry: LogEntry | undefin
  */
 function theHistory({ operations, watched, readAt }: Evidence, effects: ReadonlyMap<string, number>): readonly Finding[] {
   const closed = operations.flatMap((operation): RecordedOperation[] => {
-    if (operation.result.told !== "unknown") return [operation];
+    if (operation.result.outcome !== "unknown") return [operation];
     const effect = operation.request === null ? undefined : effects.get(operation.request);
     return effect === undefined ? [] : [{ ...operation, answeredAt: firstSeen(watched, effect) ?? readAt }];
   });
   const outcome = checkLinearizable(closed);
-  if (outcome.v === "linearizable") return [];
-  if (outcome.v === "unknown") {
+  if (outcome.verdict === "linearizable") return [];
+  if (outcome.verdict === "unknown") {
     return [{ rule: "linearizability", detail: `${outcome.key}: given up after ${outcome.tried} configurations` }];
   }
   const stuck = outcome.stuck.map(({ call, result }) => `${JSON.stringify(call)} → ${JSON.stringify(result)}`);

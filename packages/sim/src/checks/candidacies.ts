@@ -17,7 +17,7 @@ export class Candidacies {
    */
   readonly #asked = new Map<string, readonly Membership[]>();
   /** Who was told to take over, as "candidate/term". */
-  readonly #told = new Set<string>();
+  readonly #askedToTakeOver = new Set<string>();
 
   /** Who voted, by "candidate/term". */
   readonly #votes = new Map<string, Set<NodeId>>();
@@ -31,7 +31,7 @@ export class Candidacies {
    * candidate.
    */
   sends({ from, to, term, m }: Envelope, memberships: () => readonly Membership[], process: unknown = null): void {
-    if (m.t === "timeoutNow") this.#told.add(`${to}/${term + 1}`);
+    if (m.t === "timeoutNow") this.#askedToTakeOver.add(`${to}/${term + 1}`);
     else if (m.t === "preVote") this.#asked.set(`${from}/${term}`, memberships());
     else if (m.t === "preVoteResp" && m.granted) {
       const name = `${to}/${term}`;
@@ -48,7 +48,7 @@ export class Candidacies {
     } else if (m.t === "vote") {
       const granted = this.#granted.get(`${from}/${term}`) ?? new Set([from]);
       const chosen = m.transfer
-        ? this.#told.has(`${from}/${term}`)
+        ? this.#askedToTakeOver.has(`${from}/${term}`)
         : [...memberships(), ...(this.#asked.get(`${from}/${term}`) ?? [])].some((membership) =>
             isQuorum(membership, (id) => granted.has(id)),
           );

@@ -17,28 +17,30 @@ export type KeyCall =
 
 /** What the caller was told. `unknown`: nothing, or that the outcome is open. */
 export type KeyResult =
-  | { readonly told: "done"; readonly version: number }
-  | { readonly told: "stale" }
-  | { readonly told: "missing" }
-  | { readonly told: "saw"; readonly state: KeyState }
-  | { readonly told: "unknown" };
+  | { readonly outcome: "done"; readonly version: number }
+  | { readonly outcome: "stale" }
+  | { readonly outcome: "missing" }
+  | { readonly outcome: "saw"; readonly state: KeyState }
+  | { readonly outcome: "unknown" };
 
 /** The state after the call, or null when it cannot have been answered so in this state. */
 export function stepKey(state: KeyState, call: KeyCall, result: KeyResult): KeyState | null {
   const after = applyCall(state, call);
   // Null is harmless here: the search need not place an unanswered call that had no effect.
-  if (result.told === "unknown") return after;
+  if (result.outcome === "unknown") return after;
   switch (call.op) {
     case "read":
-      return result.told === "saw" && result.state.version === state.version && result.state.value === state.value ? state : null;
+      return result.outcome === "saw" && result.state.version === state.version && result.state.value === state.value
+        ? state
+        : null;
     case "swap":
-      if (after === null) return result.told === "stale" ? state : null;
-      return result.told === "done" && result.version === after.version ? after : null;
+      if (after === null) return result.outcome === "stale" ? state : null;
+      return result.outcome === "done" && result.version === after.version ? after : null;
     case "remove":
-      if (after === null) return result.told === "missing" ? state : null;
-      return result.told === "done" && result.version === 0 ? after : null;
+      if (after === null) return result.outcome === "missing" ? state : null;
+      return result.outcome === "done" && result.version === 0 ? after : null;
     case "write":
-      return result.told === "done" && result.version === after?.version ? after : null;
+      return result.outcome === "done" && result.version === after?.version ? after : null;
   }
 }
 

@@ -16,11 +16,11 @@ export interface Operation {
 }
 
 export type LinearizabilityResult =
-  | { readonly v: "linearizable" }
+  | { readonly verdict: "linearizable" }
   /** At most `placed` operations could be put in order; `stuck` are the ones that could not follow them. */
-  | { readonly v: "violated"; readonly key: string; readonly placed: number; readonly stuck: readonly Operation[] }
+  | { readonly verdict: "violated"; readonly key: string; readonly placed: number; readonly stuck: readonly Operation[] }
   /** The search was given up. Never a pass. */
-  | { readonly v: "unknown"; readonly key: string; readonly tried: number };
+  | { readonly verdict: "unknown"; readonly key: string; readonly tried: number };
 
 /** Configurations tried for one key before the search is given up. */
 export const triedMax = 2_000_000;
@@ -31,9 +31,9 @@ export function checkLinearizable(history: readonly Operation[], limit = triedMa
   for (const [key, operations] of byKey) {
     const inOrder = operations.toSorted((one, other) => one.calledAt - other.calledAt);
     const outcome = new Search(key, inOrder, limit).run();
-    if (outcome.v !== "linearizable") return outcome;
+    if (outcome.verdict !== "linearizable") return outcome;
   }
-  return { v: "linearizable" };
+  return { verdict: "linearizable" };
 }
 
 /** The call or the answer of an operation, in a doubly linked list by time. */
@@ -85,7 +85,7 @@ class Search {
     while (this.#required > 0) {
       if (at !== null && at.isCall) {
         tried += 1;
-        if (tried > this.#limit) return { v: "unknown", key: this.#key, tried };
+        if (tried > this.#limit) return { verdict: "unknown", key: this.#key, tried };
         const after = stepKey(state, at.operation.call, at.operation.result);
         if (after !== null && this.#enter(at.id, after)) {
           this.#placed.push({ call: at, before: state });
@@ -99,14 +99,14 @@ class Search {
       // Backtrack: the list has ended, or has reached the answer of a call that could not be placed before it.
       this.#noteStuck();
       const last = this.#placed.pop();
-      if (last === undefined) return { v: "violated", key: this.#key, placed: this.#best, stuck: this.#stuck };
+      if (last === undefined) return { verdict: "violated", key: this.#key, placed: this.#best, stuck: this.#stuck };
       state = last.before;
       this.#flip(last.call.id);
       if (last.call.operation.answeredAt !== Infinity) this.#required += 1;
       unlift(last.call);
       at = last.call.next;
     }
-    return { v: "linearizable" };
+    return { verdict: "linearizable" };
   }
 
   /** False when this set with this state was tried before. */

@@ -231,7 +231,7 @@ export class Cluster {
 
   stateRebuilt(node: SimNode, why: string): void {
     this.counts.rebuilt += 1;
-    this.world.tell(node.name, `builds its rows anew: ${why}`);
+    this.world.record(node.name, `builds its rows anew: ${why}`);
     const deserved = node.stateRotten || this.plan.defect === "lyingDisk";
     if (!deserved) this.failed(new Violation("whole rows open", `${node.name}: ${why}`));
   }
@@ -239,7 +239,7 @@ export class Cluster {
   /** A file that has the name of a snapshot was whole when it got it. */
   snapshotDamaged(node: SimNode, file: string): void {
     this.counts.damagedSnapshots += 1;
-    this.world.tell(node.name, `sets the damaged snapshot ${file} aside`);
+    this.world.record(node.name, `sets the damaged snapshot ${file} aside`);
     const deserved = node.stateRotten || this.plan.defect === "lyingDisk";
     if (!deserved) this.failed(new Violation("a whole snapshot opens", `${node.name}: ${file}`));
   }
@@ -258,7 +258,7 @@ export class Cluster {
 
   /** From all others, in both directions, until the network heals. */
   cutOff(node: SimNode): void {
-    this.world.tell("network", `${node.name} is cut off`);
+    this.world.record("network", `${node.name} is cut off`);
     for (const { name } of this.nodes) {
       if (name === node.name) continue;
       this.network.cut(node.name, name);

@@ -26,7 +26,7 @@ export function startControllers(parts: StartParts, running: Running): void {
     cluster.plan.short === true || ["rollouts", "migrations", "replication", "flips"].includes(cluster.plan.profile);
   const line = (text: string): void => {
     const told = /^\S+ \w+ ((?:membership |fleet|backup).*)/.exec(text)?.[1];
-    if (told !== undefined) world.tell(node.name, told);
+    if (told !== undefined) world.record(node.name, told);
     if (told?.startsWith("fleet-failed") === true) cluster.failed(new Error(told));
   };
   const options: LeaderDutiesOptions = {

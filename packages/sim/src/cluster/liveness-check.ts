@@ -48,7 +48,7 @@ export class LivenessCheck {
   /** Sees every message as it reaches a process that takes part. */
   arrives(node: SimNode, running: Running, { from, term, m }: Envelope): void {
     const { role } = running.store;
-    if ((m.t === "app" || m.t === "hb") && term < role.term) this.#mustTell(node, running, from, term);
+    if ((m.t === "app" || m.t === "hb") && term < role.term) this.#mustAnswerStaleLeader(node, running, from, term);
     // A candidate may be leader by the time it comes to this, if votes have come before it.
     const mayLead = role.state === "leader" || role.state === "candidate";
     if (isOfElection(m) && !mayLead) this.#mustKnow(node, running, from, m.commit);
@@ -100,7 +100,7 @@ export class LivenessCheck {
    * A member must answer a leader of an older term, or that leader never learns of the newer one. Removed members are exempt: they are told
    * once, and then ignored.
    */
-  #mustTell(node: SimNode, { member, driver }: Running, from: NodeId, term: number): void {
+  #mustAnswerStaleLeader(node: SimNode, { member, driver }: Running, from: NodeId, term: number): void {
     if (!isMember(driver.status().membership, from)) return;
     const why = (): string => `member ${member} has heard ${from} of term ${term}, and says nothing`;
     // One answer is let go when the member's own term ends in the same turn.

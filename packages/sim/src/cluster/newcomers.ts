@@ -68,7 +68,7 @@ export function joinCluster(cluster: Cluster, node: SimNode, done: () => void): 
     const begin = (adopted: boolean): void => {
       formatting = false;
       if (!adopted) return;
-      world.tell(node.name, `joins as member ${member}`);
+      world.record(node.name, `joins as member ${member}`);
       node.start();
     };
     const self = { name: node.name, member, address: addressOf(node.name) };

@@ -166,7 +166,7 @@ export class SimNode {
   /** Kills its process at once, if it has one. `why` goes into the timeline. */
   crash(why: string): void {
     if (this.process === null) return;
-    this.#cluster.world.tell(this.name, why);
+    this.#cluster.world.record(this.name, why);
     this.process.die();
   }
 
@@ -197,7 +197,7 @@ export class SimNode {
 
   /** Gives up the member number and its data. Only the watermarks stay on the disk. */
   retire(why: string, verdict = "lost"): void {
-    this.#cluster.world.tell(this.name, `${why}: member ${this.member} is lost`);
+    this.#cluster.world.record(this.name, `${why}: member ${this.member} is lost`);
     this.process?.die();
     this.disk = this.disk.retired();
     this.member = null;

@@ -175,7 +175,7 @@ export function observedStore(cluster: Cluster, node: SimNode, store: EventStore
     restore: async (m, src: SnapshotStore) => {
       await inner.restore(m, src);
       history.counts.restores += 1;
-      world.tell(node.name, `restores the snapshot at ${m.id.index}`);
+      world.record(node.name, `restores the snapshot at ${m.id.index}`);
       cluster.observe(compareDigest);
       scan();
     },
@@ -183,7 +183,7 @@ export function observedStore(cluster: Cluster, node: SimNode, store: EventStore
     onRole: (role) => {
       cluster.observe(() => {
         if (!history.leads(member, role)) return;
-        world.tell(node.name, `leads term ${role.term}`);
+        world.record(node.name, `leads term ${role.term}`);
         if (node.running !== null) cluster.elected(node, node.running, role.term);
       });
       inner.onRole(role);

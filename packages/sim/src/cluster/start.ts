@@ -96,7 +96,7 @@ export async function startOn(parts: StartParts): Promise<void> {
   const gateway = node.build.makeGateway({ store, link, now: () => clock.now(), random, timers: clock });
   const running = { ...opened, driver, endpoint, gateway };
   node.running = running;
-  world.tell(node.name, `runs as member ${member}, log ${view.first()}..${view.last().index}, applied ${store.applied}`);
+  world.record(node.name, `runs as member ${member}, log ${view.first()}..${view.last().index}, applied ${store.applied}`);
   node.heard = [];
   startControllers(parts, running);
   startRounds(cluster, node, process, running, watermarks);

@@ -84,7 +84,7 @@ export class Device {
       this.#world.after(end - this.#world.now, this.#process, lane, () => {
         if (this.#faults().full === true && takesRoom) {
           this.counts.full += 1;
-          this.#world.tell(this.#process.name, `no room for a write of the ${lane}`);
+          this.#world.record(this.#process.name, `no room for a write of the ${lane}`);
           reject(Object.assign(new Error(`ENOSPC: no space left for a write of the ${lane}`), { code: "ENOSPC" }));
           return;
         }
@@ -97,7 +97,7 @@ export class Device {
           return;
         }
         this.counts.errors += 1;
-        this.#world.tell(this.#process.name, `disk error on ${lane}`);
+        this.#world.record(this.#process.name, `disk error on ${lane}`);
         reject(new Error(`EIO: the disk failed a write of the ${lane}`));
       });
     });

@@ -42,7 +42,7 @@ export class DiskFaultInjector {
     if (chance.chance(0.4) && node.disk.snapshots.rot(".snap", chance)) {
       node.stateRotten = true;
       this.counts.rottenSnapshots += 1;
-      world.tell(node.name, "one of its snapshots rots");
+      world.record(node.name, "one of its snapshots rots");
       return;
     }
     const rows = chance.chance(0.4);
@@ -61,7 +61,7 @@ export class DiskFaultInjector {
     if (rows) node.stateRotten = true;
     else node.rotten = node.member;
     this.counts[rows ? "rottenRows" : "rot"] += 1;
-    world.tell(node.name, `something of its ${rows ? "rows" : "log"} rots`);
+    world.record(node.name, `something of its ${rows ? "rows" : "log"} rots`);
   }
 
   /** One bit of a snapshot that is being received changes on the disk: nobody has counted on it yet, so any node's may. */
@@ -70,7 +70,7 @@ export class DiskFaultInjector {
     const chance = this.#cluster.stream("faults/rot of what is received");
     if (!chance.chance(plan.rotReceived) || !node.disk.snapshots.rot(".part", chance)) return;
     this.counts.rottenSnapshots += 1;
-    world.tell(node.name, "what it receives of a snapshot rots");
+    world.record(node.name, "what it receives of a snapshot rots");
   }
 
   /** No room on the disk, until space is made: for one write, or for seconds. */
@@ -79,7 +79,7 @@ export class DiskFaultInjector {
     const { world } = this.#cluster;
     const ms = 3 * 1_000 ** this.#cluster.stream("faults/full disk").next();
     this.counts.fullDisks += 1;
-    world.tell(node.name, `has a full disk for ${ms.toFixed(0)} ms`);
+    world.record(node.name, `has a full disk for ${ms.toFixed(0)} ms`);
     node.fullUntil = world.now + ms;
   }
 }

@@ -124,7 +124,7 @@ export class FaultInjector {
     // From a tenth of an election timeout to twenty of them, spread evenly on a logarithmic scale.
     const ms = electionMs * 0.1 * 200 ** this.#cluster.stream("faults/pause").next();
     this.#ownCounts.pauses += 1;
-    world.tell(node.name, `is stopped for ${ms.toFixed(0)} ms`);
+    world.record(node.name, `is stopped for ${ms.toFixed(0)} ms`);
     process.paused = true;
     world.after(ms, null, "goes on", () => {
       // Once the faults have stopped, a paused process stays paused until all nodes are brought back.
@@ -155,7 +155,7 @@ export class FaultInjector {
     const other = chance.pick(running.filter((node) => node !== one));
     const ms = chance.around(500);
     this.#ownCounts.resets += 1;
-    world.tell("network", `${one.name} and ${other.name} are reset and refused each other for ${ms.toFixed(0)} ms`);
+    world.record("network", `${one.name} and ${other.name} are reset and refused each other for ${ms.toFixed(0)} ms`);
     network.reset((one.running as Running).endpoint, (other.running as Running).endpoint);
     world.after(ms, null, "mend", () => {
       if (!this.#stopped) network.reconnect(one.name, other.name);
@@ -235,7 +235,7 @@ export class FaultInjector {
     }
     this.#ownCounts.partitions += 1;
     const joined = bridge === "" ? "" : `, ${bridge} sees both`;
-    world.tell("network", `${side.join() || "nobody"} ${oneWay ? "is not heard by" : "is cut off from"} the others${joined}`);
+    world.record("network", `${side.join() || "nobody"} ${oneWay ? "is not heard by" : "is cut off from"} the others${joined}`);
   }
 }
 

@@ -63,7 +63,7 @@ export class MemberFaultInjector {
     if (nodes.length >= nodesMax || nodes.some(({ member, gone }) => member === null && !gone)) return;
     this.counts.growths += 1;
     const node = this.#cluster.add();
-    this.#cluster.world.tell(node.name, "is wanted");
+    this.#cluster.world.record(node.name, "is wanted");
     insist(this.#cluster, { type: "ScaleCluster", id: clusterName, size: nodes.length });
     this.comeBack(node);
   }
@@ -89,7 +89,7 @@ export class MemberFaultInjector {
     if (![changes, [...changes, ...promoted]].every((some) => this.#keepsIntactQuorum(membership, some))) return;
     node.leaving = true;
     this.counts.leaves += 1;
-    this.#cluster.world.tell(node.name, `is told to leave${force ? ", by force" : ""}`);
+    this.#cluster.world.record(node.name, `is told to leave${force ? ", by force" : ""}`);
     this.#cluster.order({ type: "ShutDownNode", id: node.name, ...(force ? { force, reason: "simulated" } : {}) });
   }
 
@@ -110,7 +110,7 @@ export class MemberFaultInjector {
     const up = learners.map((id) => ({ op: "addVoter", id }) as const);
     if (voters.length < 3 || !this.#keepsIntactQuorum(leader.driver.status().membership, [...down, ...up])) return;
     this.counts.joints += 1;
-    world.tell(leader.node.name, `is asked for ${[...down, ...up].map(({ op, id }) => `${op} ${id}`).join(", ")} at once`);
+    world.record(leader.node.name, `is asked for ${[...down, ...up].map(({ op, id }) => `${op} ${id}`).join(", ")} at once`);
     leader.driver.change([...down, ...up], new Uint8Array(0), 5_000).catch(() => undefined);
     this.hurry(leader);
   }
@@ -147,7 +147,7 @@ export class MemberFaultInjector {
   #ask(leader: Leader, changes: readonly Change[]): void {
     if (!this.#keepsIntactQuorum(leader.driver.status().membership, changes)) return;
     this.counts.changes += 1;
-    this.#cluster.world.tell(leader.node.name, `is asked to ${changes.map(({ op, id }) => `${op} ${id}`).join(", ")}`);
+    this.#cluster.world.record(leader.node.name, `is asked to ${changes.map(({ op, id }) => `${op} ${id}`).join(", ")}`);
     leader.driver.change(changes, new Uint8Array(), 1_000).catch((error: Error) => {
       if (error.name === "ChangeRefused") this.counts.refusedChanges += 1;
       else this.#cluster.failed(error);

@@ -50,7 +50,7 @@ describe("a mutant's trial", () => {
 
   it("does not take a program that does not load for a mutant that was noticed", { timeout: 90_000 }, async () => {
     copy ??= makeCopy();
-    const cut = parseMutant("no-program", patch(['-await tell({ told: "loaded" });', '+await tell({ told: "loaded"']));
+    const cut = parseMutant("no-program", patch(['-await send({ kind: "loaded" });', '+await send({ kind: "loaded"']));
     const mutant = { ...cut, file: "packages/sim/src/mutants/run-seeds.ts" };
     copy.put(mutant);
     expect(await runSeeds(copy.program, [1])).toMatchObject({ how: "broken" });

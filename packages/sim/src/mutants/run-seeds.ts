@@ -4,15 +4,15 @@ import { simulate } from "../simulation.ts";
 import type { FromRuns } from "./trial.ts";
 
 const { seeds, ...options } = JSON.parse(process.argv[2] ?? "") as { seeds: number[] } & Omit<RunOptions, "seed">;
-const tell = (told: FromRuns): Promise<void> =>
+const send = (message: FromRuns): Promise<void> =>
   new Promise((resolve, reject) => {
-    process.send?.(told, (error: Error | null) => (error === null ? resolve() : reject(error)));
+    process.send?.(message, (error: Error | null) => (error === null ? resolve() : reject(error)));
   });
 
-await tell({ told: "loaded" });
+await send({ kind: "loaded" });
 for (const seed of seeds) {
   const { violation } = await simulate({ seed, ...options });
-  await tell({ told: "simulated", seed, violation });
+  await send({ kind: "simulated", seed, violation });
   if (violation !== null) break;
 }
 process.disconnect();

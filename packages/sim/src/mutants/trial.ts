@@ -5,8 +5,8 @@ import type { Mutant } from "./patch.ts";
 
 /** The messages of the child process that runs the seeds. */
 export type FromRuns =
-  | { readonly told: "loaded" }
-  | { readonly told: "simulated"; readonly seed: number; readonly violation: Violated | null };
+  | { readonly kind: "loaded" }
+  | { readonly kind: "simulated"; readonly seed: number; readonly violation: Violated | null };
 
 interface Violated {
   readonly rule: string;
@@ -61,11 +61,11 @@ export function runSeeds(
     // Counted by a timer, not read from a clock, so that time in which both processes are stopped does not count.
     const limit = setInterval(() => (seconds += 1) > runSecondsMax && hung(), 1_000);
     child.stderr?.on("data", (data: Buffer) => (stderr = `${stderr}${data.toString()}`.slice(0, stderrCharsMax)));
-    child.on("message", (told: FromRuns) => {
+    child.on("message", (message: FromRuns) => {
       seconds = 0;
-      if (told.told === "loaded") loaded = true;
-      else if (told.violation === null) simulated += 1;
-      else outcome ??= classifyViolation(told.seed, told.violation);
+      if (message.kind === "loaded") loaded = true;
+      else if (message.violation === null) simulated += 1;
+      else outcome ??= classifyViolation(message.seed, message.violation);
     });
     child.on("close", (code) => {
       clearInterval(limit);

@@ -209,7 +209,7 @@ export class Network {
     const decoded = build.decodeFrame(bytes, build.clusterMark(clusterId));
     hold(!decoded.ok, "a frame that was cut is refused", () => `${envelope.m.t} from ${from.id} with ${bytes.length} bytes`);
     link.connection += 1;
-    this.world.tell(
+    this.world.record(
       from.node,
       `${envelope.m.t} to ${envelope.to} is cut short (${decoded.ok ? "" : decoded.why}): a new connection`,
     );

@@ -77,7 +77,7 @@ export class World {
   }
 
   /** A line of the timeline. */
-  tell(who: string, what: string): void {
+  record(who: string, what: string): void {
     this.mix(who, what);
     if (this.lines.length >= linesMax) this.lines.shift();
     this.lines.push(`${(this.now / 1000).toFixed(3).padStart(9)}  ${who.padEnd(8)} ${what}`);

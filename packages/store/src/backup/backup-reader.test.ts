@@ -27,25 +27,25 @@ async function all<T>(some: AsyncIterable<T>): Promise<T[]> {
 }
 
 /** A cluster with three commits. */
-async function storied(): Promise<{ b: BackedUp; reader: BackupReader; commits: string[] }> {
-  const b = await BackedUp.start();
-  open.push(b);
+async function storied(): Promise<{ backedUp: BackedUp; reader: BackupReader; commits: string[] }> {
+  const backedUp = await BackedUp.start();
+  open.push(backedUp);
   const commits: string[] = [];
-  const back = async (cause: string): Promise<void> => void commits.push((await b.writer.backup(cause))?.commit ?? "");
-  await b.set("app/x", 1);
+  const back = async (cause: string): Promise<void> => void commits.push((await backedUp.writer.backup(cause))?.commit ?? "");
+  await backedUp.set("app/x", 1);
   await back("one");
-  await b.set("app/x", { deep: [1, "ü"] }, "why");
-  await b.set("app/y", 2);
-  await b.ask({ type: "RecordContact", id: "n3", contact: "lost" }, memberOf("n1"));
+  await backedUp.set("app/x", { deep: [1, "ü"] }, "why");
+  await backedUp.set("app/y", 2);
+  await backedUp.ask({ type: "RecordContact", id: "n3", contact: "lost" }, memberOf("n1"));
   await back("two");
-  await b.ask({ type: "RemoveSetting", id: "app/y" });
+  await backedUp.ask({ type: "RemoveSetting", id: "app/y" });
   await back("three");
-  return { b, reader: await b.reader(), commits };
+  return { backedUp, reader: await backedUp.reader(), commits };
 }
 
 /** A commit on top of the newest in which some files are others, as somebody with git could make it. */
-async function edited(b: BackedUp, files: Readonly<Record<string, string | null>>): Promise<string> {
-  const { repository } = b.writer;
+async function edited(backedUp: BackedUp, files: Readonly<Record<string, string | null>>): Promise<string> {
+  const { repository } = backedUp.writer;
   const parent = (await repository.head()) ?? "";
   const { tree, message, at } = await repository.commit(parent);
   const folders = new Folders(repository, tree);
@@ -62,8 +62,8 @@ const paths = ({ faults }: Verified): string[] => faults.map(({ path }) => path)
 
 describe("a backup's reader", () => {
   it("lists the newest first, as their messages tell", async () => {
-    const { b, reader, commits } = await storied();
-    const { index, at } = b.member.store.moment();
+    const { backedUp, reader, commits } = await storied();
+    const { index, at } = backedUp.member.store.moment();
     const listed = await all(reader.list(10));
     expect(listed.map(({ commit, cause, message, changed }) => [commit, cause, message, changed])).toEqual([
       [commits[2], "three", "setting app/y", 1],
@@ -77,12 +77,12 @@ describe("a backup's reader", () => {
   });
 
   it("gives what is wanted, and whole rows, as they were", async () => {
-    const { b, reader, commits } = await storied();
+    const { backedUp, reader, commits } = await storied();
     const rows = await all(reader.rows(commits[2] ?? ""));
     const now: BackedUpRow[] = registry.nouns
       .filter(({ backup }) => backup !== undefined)
-      .flatMap(({ name }) => [...b.member.store.world.all(byName(name))].map((stored) => ({ noun: name, stored })));
-    const { index, at } = b.member.store.moment();
+      .flatMap(({ name }) => [...backedUp.member.store.world.all(byName(name))].map((stored) => ({ noun: name, stored })));
+    const { index, at } = backedUp.member.store.moment();
     const known = ({ noun, stored }: BackedUpRow): BackedUpRow =>
       noun === "setting" ? { noun, stored: { ...stored, version: 1, index, at } } : { noun, stored };
     const named = (some: readonly BackedUpRow[]): Map<string, BackedUpRow> =>
@@ -113,13 +113,13 @@ describe("a backup's reader", () => {
   });
 
   it("brings what an older version wrote into today's form, and refuses what a newer one did", async () => {
-    const { b, commits } = await storied();
+    const { backedUp, commits } = await storied();
     const newer = (v: number, upcast: Readonly<Record<number, (old: unknown) => unknown>>): BackupReader => {
       const nouns = registry.nouns.map((noun): Noun => {
         const { backup } = noun;
         return noun.name === "setting" && backup !== undefined ? { ...noun, backup: { ...backup, v, upcast } } : noun;
       });
-      return new BackupReader(b.writer.repository, makeRegistry(nouns));
+      return new BackupReader(backedUp.writer.repository, makeRegistry(nouns));
     };
     const upcast = {
       1: (old: unknown) => ({ ...(old as object), colour: "red" }),
@@ -134,23 +134,23 @@ describe("a backup's reader", () => {
 
 describe("verifying a backup", () => {
   it("finds nothing in what Aether wrote, and says how much it looked at", async () => {
-    const { b, reader, commits } = await storied();
+    const { backedUp, reader, commits } = await storied();
     for (const commit of commits) expect(await reader.verify(commit)).toMatchObject({ sound: true, faults: [], commit });
-    const { index, chain } = b.member.store.moment();
+    const { index, chain } = backedUp.member.store.moment();
     const verified = await reader.verify();
     expect(verified).toMatchObject({ commit: commits[2], manifest: { index, chain }, files: 11 + 4 });
-    const listed = git(b.dir, "ls-tree", "-r", "-t", "HEAD").trim().split("\n");
+    const listed = git(backedUp.dir, "ls-tree", "-r", "-t", "HEAD").trim().split("\n");
     expect(verified.objects, "commit and root are not listed").toBe(listed.length + 2);
   });
 
   it("names what was edited, file by file", async () => {
-    const { b, reader } = await storied();
+    const { backedUp, reader } = await storied();
     const x = pathOf("settings", "app/x");
     const n1 = pathOf("nodes", "n1");
-    const there = (path: string): string => git(b.dir, "show", `HEAD:${path}`);
-    const manifest = await reader.manifest((await b.writer.repository.head()) ?? "");
+    const there = (path: string): string => git(backedUp.dir, "show", `HEAD:${path}`);
+    const manifest = await reader.manifest((await backedUp.writer.repository.head()) ?? "");
     const found = async (files: Readonly<Record<string, string | null>>): Promise<string[]> => {
-      const verified = await reader.verify(await edited(b, files));
+      const verified = await reader.verify(await edited(backedUp, files));
       expect(verified.sound).toBe(false);
       return paths(verified);
     };
@@ -172,14 +172,14 @@ describe("verifying a backup", () => {
   });
 
   it("names what is damaged, and goes on past it", async () => {
-    const { b } = await storied();
-    const packs = join(b.dir, "objects/pack");
+    const { backedUp } = await storied();
+    const packs = join(backedUp.dir, "objects/pack");
     const x = pathOf("settings", "app/x");
-    const oid = hashObject(blobOf(git(b.dir, "show", `HEAD:${x}`)));
-    git(b.dir, "gc", "--quiet", "--prune=now");
+    const oid = hashObject(blobOf(git(backedUp.dir, "show", `HEAD:${x}`)));
+    git(backedUp.dir, "gc", "--quiet", "--prune=now");
     const pack = readdirSync(packs).find((name) => name.endsWith(".pack")) ?? "";
     const at = Number(
-      git(b.dir, "verify-pack", "-v", join(packs, pack))
+      git(backedUp.dir, "verify-pack", "-v", join(packs, pack))
         .split("\n")
         .find((line) => line.startsWith(oid))
         ?.split(/ +/)[4],
@@ -188,7 +188,7 @@ describe("verifying a backup", () => {
     bytes[at + 12] = (bytes[at + 12] ?? 0) ^ 0xff;
     rmSync(join(packs, pack));
     writeFileSync(join(packs, pack), bytes);
-    const reader = await b.reader();
+    const reader = await backedUp.reader();
     const verified = await reader.verify();
     expect(verified.sound).toBe(false);
     expect(paths(verified)).toContain(`objects/pack/${pack}`);
@@ -198,17 +198,17 @@ describe("verifying a backup", () => {
       rmSync(join(packs, name));
       writeFileSync(join(packs, name), "nothing");
     }
-    const broken = await (await b.reader()).verify();
+    const broken = await (await backedUp.reader()).verify();
     expect(broken.faults.map(({ what }) => what).join("\n")).toMatch(/not a pack's index[^]*cannot be read: pack-/);
     expect(broken.manifest).toBeNull();
   });
 
   it("of a tree that names what is not there says what", async () => {
-    const { b, reader } = await storied();
-    const { repository } = b.writer;
+    const { backedUp, reader } = await storied();
+    const { repository } = backedUp.writer;
     const head = (await repository.head()) ?? "";
     const { tree, at, message } = await repository.commit(head);
-    const entries = git(b.dir, "ls-tree", tree).trim().split("\n");
+    const entries = git(backedUp.dir, "ls-tree", tree).trim().split("\n");
     const root = entries.map((line) => {
       const [, kind = "", oid = "", name = ""] = /^\d+ (\w+) (\w+)\t(.*)$/.exec(line) ?? [];
       return { name, kind: kind as "blob" | "tree", oid: name === "nodes" ? "1".repeat(40) : oid };

@@ -102,8 +102,8 @@ export class MemberEventStore implements EventStore {
     this.turns = new Turns(timing);
     this.reader = new LogReader({ registry, log, state, disk, turns: this.turns });
     const applied = (): Index => this.state.applied.index;
-    const tells: WatchParts["tells"] = (thing, from, limit) => this.tells(thing, from, limit);
-    this.watches = new Watches({ registry, reader: this.reader, applied, first: () => log.first(), tells, timing });
+    const indexesAbout: WatchParts["tells"] = (thing, from, limit) => this.indexesAbout(thing, from, limit);
+    this.watches = new Watches({ registry, reader: this.reader, applied, first: () => log.first(), tells: indexesAbout, timing });
     const rows = (): number => this.state.rows.size;
     this.horizon = new Horizon({ options, log, disk, snapshots: parts.snapshots, applied, rows });
     this.stateMachine = this.makeStateMachine();
@@ -316,7 +316,7 @@ export class MemberEventStore implements EventStore {
   }
 
   /** The indexes of the entries about a thing. Null if the history does not reach back to `from`. */
-  private async tells(thing: string, from: Index, limit: number): Promise<readonly Index[] | null> {
+  private async indexesAbout(thing: string, from: Index, limit: number): Promise<readonly Index[] | null> {
     if (from < this.historyFirst()) return null;
     return this.reading(this.disk.history(this.state, thing, from, limit));
   }

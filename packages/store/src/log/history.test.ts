@@ -57,39 +57,39 @@ class Model {
 
 type Act = {
   readonly kind: "append" | "truncate" | "vote" | "commit" | "install" | "catchUp" | "compact";
-  readonly a: number;
-  readonly b: number;
+  readonly firstDraw: number;
+  readonly secondDraw: number;
 };
 
 /** The next batch that a core could issue in the model's state, or null when the act does not apply. */
-function batchFor(model: Model, { kind, a, b }: Act): AppendBatch | null {
+function batchFor(model: Model, { kind, firstDraw, secondDraw }: Act): AppendBatch | null {
   const last = model.last();
   const { commit, term, vote } = model.hard;
-  const newer = hardState(term + 1, b % 3, commit);
+  const newer = hardState(term + 1, secondDraw % 3, commit);
   if (kind === "append")
     return batchOf({
       prev: last,
-      entries: entriesAfter(last, Array<number>(1 + (a % 4)).fill(term)),
+      entries: entriesAfter(last, Array<number>(1 + (firstDraw % 4)).fill(term)),
       hard: { term, vote, commit: Math.max(commit, last.index) },
     });
   if (kind === "vote") return batchOf({ hard: newer, last });
-  if (kind === "commit") return batchOf({ hard: { term, vote, commit: commit + (a % (last.index - commit + 1)) }, last });
+  if (kind === "commit") return batchOf({ hard: { term, vote, commit: commit + (firstDraw % (last.index - commit + 1)) }, last });
   if (kind === "truncate") {
     if (last.index === commit) return null;
-    const prev = model.at(commit + (a % (last.index - commit)));
-    return batchOf({ prev, entries: entriesAfter(prev, Array<number>(b % 3).fill(term + 1)), hard: newer });
+    const prev = model.at(commit + (firstDraw % (last.index - commit)));
+    return batchOf({ prev, entries: entriesAfter(prev, Array<number>(secondDraw % 3).fill(term + 1)), hard: newer });
   }
   if (kind === "install") {
-    const id = { term: term + 1, index: commit + 1 + (a % 6) };
+    const id = { term: term + 1, index: commit + 1 + (firstDraw % 6) };
     const hard = { ...newer, commit: id.index };
-    if (b % 2 === 0) return batchOf({ snap: snapAt(id), hard });
+    if (secondDraw % 2 === 0) return batchOf({ snap: snapAt(id), hard });
     return batchOf({ snap: snapAt(id), prev: id, entries: entriesAfter(id, [term + 1, term + 1]), hard });
   }
   if (kind === "catchUp") {
     // A snapshot of an entry that the log itself holds: what is above it may stay.
     if (last.index === commit) return null;
-    const id = model.at(commit + 1 + (a % (last.index - commit)));
-    return batchOf({ snap: snapAt(id), hard: { term, vote, commit: id.index }, last: b % 2 === 0 ? last : id });
+    const id = model.at(commit + 1 + (firstDraw % (last.index - commit)));
+    return batchOf({ snap: snapAt(id), hard: { term, vote, commit: id.index }, last: secondDraw % 2 === 0 ? last : id });
   }
   return null;
 }
@@ -107,8 +107,8 @@ const acts = fc.array(
       "catchUp",
       "compact",
     ),
-    a: fc.nat(50),
-    b: fc.nat(50),
+    firstDraw: fc.nat(50),
+    secondDraw: fc.nat(50),
   }),
   { minLength: 1, maxLength: 14 },
 );
@@ -148,7 +148,7 @@ describe("any history", () => {
         await log.append([batchOf({ hard: model.hard, last: zero })]);
         for (const [at, act] of history.entries()) {
           if (act.kind === "compact" && group.length === 0 && model.hard.commit > model.floor.index) {
-            const upTo = model.floor.index + 1 + (act.a % (model.hard.commit - model.floor.index));
+            const upTo = model.floor.index + 1 + (act.firstDraw % (model.hard.commit - model.floor.index));
             model.floor = model.at(upTo);
             model.entries = model.entries.filter((e) => e.index > upTo);
             await log.compact(upTo);
@@ -168,7 +168,7 @@ describe("any history", () => {
             boot: { hard: { term: model.hard.term, vote: model.hard.vote }, snap: model.snap },
           });
           expect(shown(storage as LogStorage)).toEqual(model.shown());
-          if (act.b % 3 === 0) {
+          if (act.secondDraw % 3 === 0) {
             await log.close();
             log = await open(disk, { cacheBytes: 64 });
           }
@@ -192,9 +192,9 @@ describe("any history", () => {
           const batch = batchFor(model, act);
           if (batch === null) continue;
           // Time passes before a write, or while it is under way.
-          clock.pass(act.b % 2);
+          clock.pass(act.secondDraw % 2);
           disk.refuse = (step) => {
-            if (step.on === "batch") clock.pass(act.a % 2);
+            if (step.on === "batch") clock.pass(act.firstDraw % 2);
             return false;
           };
           model.take(batch);

@@ -50,7 +50,7 @@ export function planAppend(log: LogView, hard: HardState, batches: readonly Appe
   const last = sketch.last();
   invariant(now.commit <= last.index, `commit ${now.commit} is at most the last entry ${last.index}`);
   invariant(now.term >= last.term, `term ${now.term} is at least the last entry's term ${last.term}`);
-  return { hard: now, snap, anew: sketch.anew, keep: sketch.keep, entries: sketch.entries, write };
+  return { hard: now, snap, anew: sketch.startsOver, keep: sketch.keep, entries: sketch.entries, write };
 }
 
 function checkHard(before: HardState, after: HardState): void {
@@ -66,7 +66,7 @@ class Sketch {
   /** The last entry that is compacted away, or covered by a snapshot of this group. */
   #floor: EntryId;
   keep: EntryId;
-  anew = false;
+  startsOver = false;
   entries: readonly Entry[] = [];
 
   constructor(log: LogView) {
@@ -115,7 +115,7 @@ class Sketch {
   }
 
   #startAfter(id: EntryId, entries: readonly Entry[]): void {
-    this.anew = true;
+    this.startsOver = true;
     this.keep = id;
     this.entries = entries;
   }

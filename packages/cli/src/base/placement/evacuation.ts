@@ -19,14 +19,14 @@ export class Evacuation {
   readonly volumes = new Set<string>();
   readonly #api: Api;
   readonly #node: string;
-  readonly #tell: (line: string) => void;
+  readonly #report: (line: string) => void;
   /** What was last told of each instance that has not arrived. */
   readonly #open = new Map<InstanceShown, Move>();
 
-  constructor(api: Api, node: string, tell: (line: string) => void) {
+  constructor(api: Api, node: string, report: (line: string) => void) {
     this.#api = api;
     this.#node = node;
-    this.#tell = tell;
+    this.#report = report;
   }
 
   /** Call it before the drain is requested: a quick move would be over before the first poll. */
@@ -48,7 +48,7 @@ export class Evacuation {
       for (const volume of workload?.volumes ?? []) this.volumes[tiesTo(this.#node, volume) ? "add" : "delete"](volume.id);
       for (const instance of instances) {
         const move = workload === null ? resting("cannot be read") : describeMove(instance, workload);
-        if (move.text !== this.#open.get(instance)?.text) this.#tell(`${instance.name} ${move.text}`);
+        if (move.text !== this.#open.get(instance)?.text) this.#report(`${instance.name} ${move.text}`);
         if (move.busy || here.has(instance.placement)) this.#open.set(instance, move);
         else this.#open.delete(instance);
       }

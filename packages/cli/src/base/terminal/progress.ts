@@ -46,7 +46,7 @@ export function stepProgress(names: readonly string[], out: Out): StepProgress {
     say: (detail) => {
       if (running === undefined || running.detail === detail) return;
       running.detail = detail;
-      view.said();
+      view.updated();
     },
     done: (detail) => end("done", detail),
     failed: (detail) => end("failed", detail),
@@ -55,7 +55,7 @@ export function stepProgress(names: readonly string[], out: Out): StepProgress {
 
 interface View {
   began(step: Drawn): void;
-  said(): void;
+  updated(): void;
   ended(step: Drawn): void;
 }
 
@@ -64,7 +64,7 @@ function lineView(steps: readonly Drawn[], out: Out): View {
   const number = (step: Drawn): string => String(steps.indexOf(step) + 1).padStart(String(steps.length).length);
   return {
     began: (step) => out.err(`[${number(step)}/${steps.length}] ${step.name} … `),
-    said: () => undefined,
+    updated: () => undefined,
     ended: (step) => {
       const verdict = step.state === "failed" ? "FAILED: " : "";
       out.err(`${verdict}${step.detail} (${humanDuration(step.tookMs)})\n`);
@@ -87,7 +87,7 @@ function listView(steps: readonly Drawn[], out: Out): View {
     questionsAtLastDraw = questions;
     out.err(up + steps.map((step) => `\u001B[2K${cut(formatStep(step, steps, out.paintErr), step, out.columns)}\n`).join(""));
   };
-  return { began: draw, said: draw, ended: draw };
+  return { began: draw, updated: draw, ended: draw };
 }
 
 function formatStep(step: Drawn, steps: readonly Drawn[], paint: Paint): string {

@@ -35,7 +35,7 @@ interface Order {
   readonly token: Token | undefined;
   readonly observeOnly: boolean;
   readonly withinMs: number;
-  readonly say: (text: string) => void;
+  readonly report: (text: string) => void;
 }
 
 /** The longest delay that Node's timers take. */
@@ -48,7 +48,7 @@ export const run = hostCommand(async (host, call, shell) => {
     token: await readToken(call, shell),
     observeOnly: call.switched("observe-only") || checkedObserveOnly(variable(shell, "AETHER_OBSERVE_ONLY")),
     withinMs: Math.min(timerMsMax, Math.ceil(call.duration("timeout") ?? 30_000)),
-    say: (text) => progress.say(printable(text)),
+    report: (text) => progress.say(printable(text)),
   };
   return untilInterrupted(shell, async () => {
     // A second pass is for an agent that learns only now that it was revoked or shut down.
@@ -92,7 +92,7 @@ async function readToken(call: Invocation, shell: Shell): Promise<Token | undefi
 
 async function joinWithNewIdentity(
   host: AgentHost,
-  { addresses, token, observeOnly, withinMs, say: report }: Order,
+  { addresses, token, observeOnly, withinMs, report }: Order,
   ended: AgentIdentity | null,
 ): Promise<AgentIdentity> {
   const { folder, name } = host;
@@ -140,7 +140,7 @@ function requireSameAgent({ spell, name }: AgentHost, { token }: Pick<Order, "to
 /** Starts the agent, or restarts it if it runs another version than it should, and waits until it has joined or has ended for good. */
 async function bringOnDuty(
   host: AgentHost,
-  { addresses, withinMs, say: report }: Order,
+  { addresses, withinMs, report }: Order,
   identity: AgentIdentity,
 ): Promise<AgentStatus | Ending> {
   const running = await askAgent(host.folder.path, { t: "status" });

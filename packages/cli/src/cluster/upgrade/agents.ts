@@ -88,7 +88,7 @@ export async function upgradeAgents(
 const oldAgentWork = (u: AgentUpgrade): OldAgentWork => ({
   ...u,
   version: versionOf(u.release),
-  say: (text) => u.progress.say(text),
+  report: (text) => u.progress.say(text),
 });
 
 /** Follows an open operation to this release, which an interrupted command has left. Cancels one to another release. */

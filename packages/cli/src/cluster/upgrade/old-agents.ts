@@ -40,7 +40,7 @@ import { bundleFor } from "./route.ts";
 export interface OldAgentWork {
   readonly shell: Pick<Shell, "home" | "env">;
   readonly connection: Connection;
-  readonly say: (text: string) => void;
+  readonly report: (text: string) => void;
   readonly version: string;
   readonly bundles: readonly Bundle[];
   /** --login: the user for ssh on machines that the leader made or installed. */
@@ -130,7 +130,7 @@ async function ownAgents(w: OldAgentWork): Promise<ReadonlyMap<string, Omit<Rein
   const members = (journal.identity?.nodes ?? []).map(({ address }) => agentAddressOf(address));
   const { compute } = localAgentProvider(cluster, folder, members);
   const restart = async ({ id, name }: Instance): Promise<void> => {
-    w.say(`${name}: restarting its agent`);
+    w.report(`${name}: restarting its agent`);
     await withClusterLock(folder, "cluster upgrade", () => provider(compute.power(id, "reboot")));
     if (!(await hasReported(w, name)))
       throw new NotReported(exit.failed, `the agent of ${name} has not reported`, `its log is in ${folder.root}/agents/${name}`);
@@ -149,7 +149,7 @@ async function replaceOverSsh(w: OldAgentWork, name: string, host: Host): Promis
   };
   const platform = /aarch64|arm64/.test(await run(inspectScript)) ? "linux-arm64" : "linux-x64";
   const { file, sha256 } = await bundleFor(w.bundles, name, platform).archive();
-  w.say(`${name}: sending the bundle over ssh, and restarting its agent`);
+  w.report(`${name}: sending the bundle over ssh, and restarting its agent`);
   await run(stageScript, [sha256], file);
   const hint = "its log is on its host: sudo journalctl -u aetherd -u aether-agent";
   try {
@@ -169,8 +169,8 @@ async function replaceOverSsh(w: OldAgentWork, name: string, host: Host): Promis
 }
 
 /** Whether the agent reports within `reportMs` that it is new enough to take orders to upgrade. */
-async function hasReported({ connection, say }: OldAgentWork, name: string): Promise<boolean> {
-  const reported = waitFor({ what: `the agent of ${name} reports`, withinMs: reportMs, say }, async () => {
+async function hasReported({ connection, report }: OldAgentWork, name: string): Promise<boolean> {
+  const reported = waitFor({ what: `the agent of ${name} reports`, withinMs: reportMs, say: report }, async () => {
     const node = await orNull(clientOf(connection.api).nodes.get(name));
     return (node?.agent?.level ?? 0) >= agentUpgradeLevel ? { ready: true } : { waiting: `${name}: waiting for its agent` };
   });

@@ -35,7 +35,7 @@ interface Upgrading {
   readonly shell: Shell;
   readonly connection: Connection;
   readonly progress: Follow;
-  readonly say: (text: string) => void;
+  readonly report: (text: string) => void;
   readonly view: ClusterView;
   /** The newest upgrade in the log. */
   readonly row: UpgradeRow | null;
@@ -67,7 +67,7 @@ export const run: Run = async (call, shell) => {
         shell,
         connection,
         progress,
-        say: report,
+        report,
         view,
         row: await readUpgrade(connection.api, "linearizable"),
         withinMs,
@@ -120,7 +120,7 @@ async function upgrade(u: Upgrading): Promise<void> {
 }
 
 /** The release of `--to`; else that of an unfinished upgrade; else, with `--back`, the one before; else this command's own. */
-async function chooseTarget({ call, shell, connection, say: report, view, row }: Upgrading): Promise<Target> {
+async function chooseTarget({ call, shell, connection, report, view, row }: Upgrading): Promise<Target> {
   const source = new Bundles(connection, shell.env, report);
   const named = call.texts("to");
   const resumed = named.length === 0 && !call.switched("back") && row?.state === "running" ? row : null;
@@ -177,7 +177,7 @@ async function routeTo({ call, shell, connection, view }: Upgrading, member: Mem
 }
 
 async function upgradeMembers(u: Upgrading, { to, bundles, back }: Target, hasWork: boolean): Promise<void> {
-  const { connection, shell, view, row, say: report, withinMs } = u;
+  const { connection, shell, view, row, report, withinMs } = u;
   // Nothing goes into the log below the feature level that has these events, or when there is neither work nor an unfinished upgrade.
   const isRecorded = (view.featureLevel ?? 1) >= UpgradeStarted.level && (hasWork || (row !== null && row.state !== "completed"));
   const record = async (command: () => Command): Promise<void> => {

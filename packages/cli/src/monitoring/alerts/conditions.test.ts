@@ -377,7 +377,7 @@ it.each([
   const bench = newBench();
   const says = (some: object): void => {
     bench.pass();
-    bench.judge.takeReports(new Map([["n2", faultsOfMember({ node: "n2", ...some }, now)]]), bench.now);
+    bench.evaluator.takeReports(new Map([["n2", faultsOfMember({ node: "n2", ...some }, now)]]), bench.now);
     bench.wait(minutes(2));
   };
   says(facts);

@@ -32,15 +32,15 @@ export const run: Run = async (call, shell) => {
       "see: aether workload list",
     );
   const connection = await connectContext(context);
-  const { view, told } = await fetchHealth(connection, shell.home).finally(() => connection.close());
-  const facts = told ?? seenFromHere(view);
+  const { view, memberVerdict } = await fetchHealth(connection, shell.home).finally(() => connection.close());
+  const facts = memberVerdict ?? seenFromHere(view);
   const verdict = withStatus({ ...facts, reasons: [...facts.reasons, ...ownReasons(view)] });
-  const isStale = told !== null && !told.quorum.holds;
+  const isStale = memberVerdict !== null && !memberVerdict.quorum.holds;
   printResult(call, shell, { ...verdict, ...(isStale && { stale: true }) }, render(verdict, shell.paint));
   if (isStale) shell.err(staleNote);
   if ((view.featureLevel ?? alertsFeatureLevel) < alertsFeatureLevel)
     shell.err(`note: only members are judged; alerts need feature level ${alertsFeatureLevel}\n`);
-  for (const note of told?.notes ?? []) shell.err(`note: ${printable(note)}\n`);
+  for (const note of memberVerdict?.notes ?? []) shell.err(`note: ${printable(note)}\n`);
   if (verdict.status === "down") return exit.notReady;
   const isToleratedWarning = verdict.status === "warning" && call.text("fail-on") === "critical";
   return verdict.status === "healthy" || isToleratedWarning ? exit.done : exit.failed;
@@ -50,11 +50,11 @@ export const run: Run = async (call, shell) => {
 async function fetchHealth(
   connection: Connection,
   home: string,
-): Promise<{ readonly view: ClusterView; readonly told: Verdict | null }> {
+): Promise<{ readonly view: ClusterView; readonly memberVerdict: Verdict | null }> {
   for (const until = performance.now() + noticeMs; ; await sleep(250)) {
     const view = await viewCluster(connection, home);
-    const told = await askVerdict(connection, view);
-    if (told === null || performance.now() > until || agrees(told, view)) return { view, told };
+    const memberVerdict = await askVerdict(connection, view);
+    if (memberVerdict === null || performance.now() > until || agrees(memberVerdict, view)) return { view, memberVerdict };
   }
 }
 

@@ -16,7 +16,7 @@ const peersIn = ({ nodes }: SiteStatus) =>
   nodes.flatMap(({ drbd }) => ("unknown" in drbd ? [] : drbd.flatMap(({ peers }) => peers)));
 
 export async function boxesOf(site: EmulatedSite): Promise<readonly [primary: Box, secondary: Box]> {
-  return (await showVolume(site)).node === "a" ? [site.a, site.b] : [site.b, site.a];
+  return (await showVolume(site)).node === "a" ? [site.hostA, site.hostB] : [site.hostB, site.hostA];
 }
 
 const untilCopy = (site: EmulatedSite, { name }: Box, state: string) =>

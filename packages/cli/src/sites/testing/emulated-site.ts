@@ -33,11 +33,11 @@ export class EmulatedSite {
       .on("error", () => {});
   });
 
-  get a(): Box {
+  get hostA(): Box {
     return this.#boxes[0] ?? assert.fail("the site has not started");
   }
 
-  get b(): Box {
+  get hostB(): Box {
     return this.#boxes[1] ?? assert.fail("the site has not started");
   }
 

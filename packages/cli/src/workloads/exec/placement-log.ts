@@ -37,7 +37,7 @@ export class PlacementLog {
   #end: StreamEnd | undefined;
   #partialLine = "";
   #finished = false;
-  #toldFault = false;
+  #hasReportedFault = false;
 
   constructor(context: Context, instance: InstanceShown, lines: number | undefined, output: LogOutput) {
     this.#context = context;
@@ -55,7 +55,7 @@ export class PlacementLog {
       (position) => (this.#from = position),
     );
     this.#end = end;
-    this.#toldFault = false;
+    this.#hasReportedFault = false;
     if (this.#finished) this.finish();
     for await (const bytes of stdout) {
       this.#write(bytes as Buffer);
@@ -74,9 +74,9 @@ export class PlacementLog {
       } catch (error) {
         // Not found: its node has not begun with it yet.
         if (!(error instanceof Failure) || (error.code !== exit.notReady && error.code !== exit.notFound)) throw error;
-        if (error.code === exit.notReady && !this.#toldFault)
+        if (error.code === exit.notReady && !this.#hasReportedFault)
           this.#output.shell.err(`${error.message}${isLast ? "" : "; still trying"}\n`);
-        this.#toldFault = true;
+        this.#hasReportedFault = true;
       }
       if (isLast) return;
       await sleep(againMs);

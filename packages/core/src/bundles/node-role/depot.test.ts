@@ -66,7 +66,7 @@ class DepotBench extends RolloutBench {
     return command.id;
   }
 
-  tell(node: string, state: Partial<RoleReceipt>): readonly string[] {
+  reportRole(node: string, state: Partial<RoleReceipt>): readonly string[] {
     const idle = { state: "installing", why: "", installed: null, drift: [], driftCount: 0, run: "a", steps: [] } as const;
     const report = ReportNodeRole.of(node, { stamp: this.stamp(node), state: { ...idle, ...state } });
     return this.must(report, { name: node, role: "agent" }).events.map((event) =>
@@ -164,10 +164,10 @@ describe("a node's role", () => {
     bench.install("a", gnb);
     bench.offered("a");
     const steps = ["fetch", "debs", "files"].map((step) => ({ step, text: "" }));
-    expect(bench.tell("a", { steps: steps.slice(0, 1) })).toEqual(["NodeRoleReported", "fetch"]);
-    expect(bench.tell("a", { steps, state: "failed" })).toEqual(["debs", "files", "NodeRoleReported"]);
-    expect(bench.tell("a", { steps, state: "failed" })).toEqual([]);
-    expect(bench.tell("a", { steps: steps.slice(0, 1), run: "b" })).toEqual(["NodeRoleReported", "fetch"]);
+    expect(bench.reportRole("a", { steps: steps.slice(0, 1) })).toEqual(["NodeRoleReported", "fetch"]);
+    expect(bench.reportRole("a", { steps, state: "failed" })).toEqual(["debs", "files", "NodeRoleReported"]);
+    expect(bench.reportRole("a", { steps, state: "failed" })).toEqual([]);
+    expect(bench.reportRole("a", { steps: steps.slice(0, 1), run: "b" })).toEqual(["NodeRoleReported", "fetch"]);
   });
 
   it("keeps a rollout from nodes of another role and from those that pull, and gives new ones no version that has failed", () => {
@@ -177,7 +177,7 @@ describe("a node's role", () => {
     bench.install("core", { "role-bundle": "sdcore" });
     bench.install("pulls", gnb);
     bench.offered("a");
-    bench.tell("a", { state: "installed", installed: { id: first, role: "gnb", version: "1.1" } });
+    bench.reportRole("a", { state: "installed", installed: { id: first, role: "gnb", version: "1.1" } });
     const second = bench.push(2, ["new"]);
     bench.host("a").faults.set(second, "unhealthy");
     bench.deploy('system = { driver = "bundle", role = "gnb" }');

@@ -87,7 +87,7 @@ class Model {
   }
 
   /** One look of the leader, and everything that comes of it. */
-  look(): readonly Action[] {
+  poll(): readonly Action[] {
     const facts = this.facts();
     const { actions, memory } = reconcile(this.world, facts, this.memory);
     this.memory = memory;
@@ -118,7 +118,7 @@ class Model {
 
   /** Looks until nothing is left to do; fails if that does not happen soon. */
   settle(): void {
-    for (let look = 0; look < 100; look++) if (this.look().length === 0 && this.learnersSettled()) return;
+    for (let look = 0; look < 100; look++) if (this.poll().length === 0 && this.learnersSettled()) return;
     throw new Error(`it does not settle: ${JSON.stringify(reconcile(this.world, this.facts(), this.memory).actions)}`);
   }
 
@@ -142,15 +142,15 @@ describe("the membership follows the rows", () => {
     const m = new Model(3);
     expect(m.rows().map(({ duty, contact }) => `${duty} ${contact}`)).toEqual(Array(3).fill("on-duty reachable"));
     expect(m.world.get(clusters, "c")?.row).toMatchObject({ leader: { node: "n1", member: 1, term: 2 } });
-    expect(m.look()).toEqual([]);
+    expect(m.poll()).toEqual([]);
   });
 
   it("takes new nodes in as learners, and lets them vote only once they have caught up", () => {
     const m = new Model(3);
     m.ask({ type: "ScaleCluster", id: "c", size: 5 });
-    expect(m.look()).toEqual([]);
+    expect(m.poll()).toEqual([]);
     m.ask({ type: "JoinNode", id: "n4", address: "127.0.0.1:7004" }, "n4");
-    m.look();
+    m.poll();
     expect(m.learners).toEqual([4]);
     m.settle();
     expect(m.voters).toEqual([1, 2, 3]);
@@ -164,7 +164,7 @@ describe("the membership follows the rows", () => {
     const m = new Model(1);
     m.ask({ type: "ScaleCluster", id: "c", size: 3 });
     m.ask({ type: "JoinNode", id: "n2", address: "127.0.0.1:7002" }, "n2");
-    m.look();
+    m.poll();
     const at = (match: number, memory: Memory) =>
       reconcile(
         m.world,
@@ -296,7 +296,7 @@ describe("from any world", () => {
         m.settle();
         expect(sorted(m.voters)).toEqual(m.wanted());
         expect(m.learners).toEqual([]);
-        expect(m.look()).toEqual([]);
+        expect(m.poll()).toEqual([]);
       }),
       { numRuns: 300 },
     );
@@ -322,7 +322,7 @@ function disturb(m: Model, kind: string, n: number): void {
   if (kind === "undrain") m.ask({ type: "UndrainNode", id });
   if (kind === "shutdown") m.ask({ type: "ShutDownNode", id });
   if (kind === "force") m.ask({ type: "ShutDownNode", id, force: true, reason: "test" });
-  if (kind === "look") m.look();
+  if (kind === "look") m.poll();
 }
 
 const keepsQuorum = (m: Model, without: number): boolean =>

@@ -44,7 +44,7 @@ describe("a fleet that is as it should be", () => {
 describe("scaling", () => {
   it("up makes a machine for each node that is expected, in the emptiest zones", () => {
     const cloud = new ModelledCloud(3);
-    cloud.say({ type: "ScaleCluster", id: "home", size: 5 });
+    cloud.submit({ type: "ScaleCluster", id: "home", size: 5 });
     expect(words(plan(cloud))).toEqual(["WantInstance n4", "WantInstance n5"]);
     settled(cloud);
     expect(["n4", "n5"].map((node) => cloud.rowOf(node)?.zone)).toEqual(["a", "b"]);
@@ -54,26 +54,26 @@ describe("scaling", () => {
 
   it("down removes the machine of the node that has left, and forgets the node when the machine is gone", () => {
     const cloud = new ModelledCloud(3);
-    cloud.say({ type: "DrainNode", id: "n3" });
-    cloud.say({ type: "CompleteDrain", id: "n3" });
-    cloud.say({ type: "ShutDownNode", id: "n3" });
+    cloud.submit({ type: "DrainNode", id: "n3" });
+    cloud.submit({ type: "CompleteDrain", id: "n3" });
+    cloud.submit({ type: "ShutDownNode", id: "n3" });
     expect(plan(cloud)).toEqual([]);
-    cloud.say({ type: "RecordNodeLeft", id: "n3", member: 3 });
+    cloud.submit({ type: "RecordNodeLeft", id: "n3", member: 3 });
     expect(settled(cloud)).toEqual(["RemoveInstance n3", "delete n3", "ForgetNode n3"]);
     expect(cloud.livingOf("n3")).toEqual([]);
     // a later node of that name is another attempt
-    cloud.say({ type: "ScaleCluster", id: "home", size: 3 });
+    cloud.submit({ type: "ScaleCluster", id: "home", size: 3 });
     settled(cloud);
     expect(cloud.rowOf("n3")).toMatchObject({ attempt: 2, state: "enrolled" });
   });
 
   it("up again tries what was refused again", () => {
     const cloud = new ModelledCloud(3);
-    cloud.say({ type: "ScaleCluster", id: "home", size: 4 });
+    cloud.submit({ type: "ScaleCluster", id: "home", size: 4 });
     run(cloud, (act) => (act.do === "call" && act.call === "ensure" ? "Quota" : "none"), 400);
     expect(cloud.rowOf("n4")).toMatchObject({ state: "refused", held: true, attempt: 1 });
     expect(plan(cloud)).toEqual([]);
-    cloud.say({ type: "ScaleCluster", id: "home", size: 4 });
+    cloud.submit({ type: "ScaleCluster", id: "home", size: 4 });
     settled(cloud);
     expect(cloud.rowOf("n4")).toMatchObject({ state: "enrolled", attempt: 2 });
   });
@@ -82,7 +82,7 @@ describe("scaling", () => {
 describe("a place without room", () => {
   it("is followed by the next zone, then the next size; when all were tried, by a while of waiting", () => {
     const cloud = new ModelledCloud(3);
-    cloud.say({ type: "ScaleCluster", id: "home", size: 4 });
+    cloud.submit({ type: "ScaleCluster", id: "home", size: 4 });
     const places: string[] = [];
     const times: number[] = [];
     run(
@@ -164,7 +164,7 @@ describe.each([
     for (const change of [
       (cloud: ModelledCloud) => Object.assign(cloud.settings, { healAfterMs: null }),
       (cloud: ModelledCloud) => cloud.cutOff.add("n1"),
-      (cloud: ModelledCloud) => cloud.say({ type: "DrainNode", id: "n2" }),
+      (cloud: ModelledCloud) => cloud.submit({ type: "DrainNode", id: "n2" }),
     ]) {
       const cloud = new ModelledCloud(3, level);
       change(cloud);
@@ -230,7 +230,7 @@ describe.each([
 
 it("a locked member is not replaced, even if its machine is gone, and keeps no other waiting", () => {
   const cloud = new ModelledCloud(7);
-  for (const id of ["n1", "n2"]) cloud.say({ type: "LockFencing", id, because: "under study" });
+  for (const id of ["n1", "n2"]) cloud.submit({ type: "LockFencing", id, because: "under study" });
   cloud.cutOff.add("n1");
   for (const name of ["n2", "n3"]) loseMachine(cloud, name);
   expect(settled(cloud).filter((word) => /Want|Replace/.test(word))).toEqual(["WantInstance n3"]);
@@ -254,40 +254,40 @@ it("the proof for one machine does not count for the next", () => {
 describe("a machine that never becomes a node", () => {
   it("is removed and made anew, thrice at most", () => {
     const cloud = new ModelledCloud(3);
-    cloud.say({ type: "ScaleCluster", id: "home", size: 4 });
+    cloud.submit({ type: "ScaleCluster", id: "home", size: 4 });
     const isEnrolling = (act: Act): boolean => act.do === "call" && act.call === "enrol";
     const done = run(cloud, (act) => (isEnrolling(act) ? "before" : "none"), 500, 31_000);
     expect(done.filter((word) => word === "RemoveInstance n4")).toHaveLength(3);
     expect(cloud.rowOf("n4")).toMatchObject({ state: "gone", held: true, fruitless: 3, attempt: 3 });
     expect(cloud.livingOf("n4")).toEqual([]);
-    cloud.say({ type: "RetryInstance", id: "n4" });
+    cloud.submit({ type: "RetryInstance", id: "n4" });
     settled(cloud);
     expect(cloud.rowOf("n4")).toMatchObject({ state: "enrolled", attempt: 4 });
   });
 });
 
 type Step =
-  | { readonly k: "looks"; readonly mishaps: readonly Mishap[]; readonly ms: number }
-  | { readonly k: "lose" | "cut" | "reconnect" | "leave" | "retry"; readonly node: string }
-  | { readonly k: "scale"; readonly size: number }
-  | { readonly k: "leader" };
+  | { readonly kind: "looks"; readonly mishaps: readonly Mishap[]; readonly ms: number }
+  | { readonly kind: "lose" | "cut" | "reconnect" | "leave" | "retry"; readonly node: string }
+  | { readonly kind: "scale"; readonly size: number }
+  | { readonly kind: "leader" };
 const node = fc.constantFrom("n1", "n2", "n3", "n4", "n5");
 const step: fc.Arbitrary<Step> = fc.oneof(
   {
     weight: 6,
     arbitrary: fc.record({
-      k: fc.constant("looks" as const),
+      kind: fc.constant("looks" as const),
       mishaps: fc.array(fc.constantFrom<Mishap>("none", "none", "before", "after", "Capacity", "Quota"), { maxLength: 6 }),
       ms: fc.constantFrom(1_000, 5_000, windowMs, 130_000, roomAgainMs),
     }),
   },
-  { weight: 3, arbitrary: fc.record({ k: fc.constantFrom("lose", "cut", "reconnect", "leave", "retry"), node }) },
-  { weight: 1, arbitrary: fc.record({ k: fc.constant("scale" as const), size: fc.integer({ min: 3, max: 5 }) }) },
-  { weight: 1, arbitrary: fc.record({ k: fc.constant("leader" as const) }) },
+  { weight: 3, arbitrary: fc.record({ kind: fc.constantFrom("lose", "cut", "reconnect", "leave", "retry"), node }) },
+  { weight: 1, arbitrary: fc.record({ kind: fc.constant("scale" as const), size: fc.integer({ min: 3, max: 5 }) }) },
+  { weight: 1, arbitrary: fc.record({ kind: fc.constant("leader" as const) }) },
 );
 
 function take(cloud: ModelledCloud, one: Step): void {
-  switch (one.k) {
+  switch (one.kind) {
     case "looks": {
       const left = [...one.mishaps];
       for (const act of plan(cloud)) cloud.carryOut(act, act.do === "call" ? (left.shift() ?? "none") : "none");
@@ -302,14 +302,14 @@ function take(cloud: ModelledCloud, one: Step): void {
     case "reconnect":
       return void cloud.cutOff.delete(one.node);
     case "retry":
-      return void cloud.say({ type: "RetryInstance", id: one.node });
+      return void cloud.submit({ type: "RetryInstance", id: one.node });
     case "leave":
-      cloud.say({ type: "ShutDownNode", id: one.node, force: true, reason: "test" });
+      cloud.submit({ type: "ShutDownNode", id: one.node, force: true, reason: "test" });
       for (const { name, member, duty } of cloud.nodes())
-        if (duty === "shutting-down") cloud.say({ type: "RecordNodeLeft", id: name, member });
+        if (duty === "shutting-down") cloud.submit({ type: "RecordNodeLeft", id: name, member });
       return;
     case "scale":
-      return void cloud.say({ type: "ScaleCluster", id: "home", size: one.size });
+      return void cloud.submit({ type: "ScaleCluster", id: "home", size: one.size });
     case "leader":
       cloud.seen = new Map();
       cloud.leadingSince = cloud.now;
@@ -325,7 +325,7 @@ describe("whatever happens, in whatever order", () => {
         for (const one of steps) take(cloud, one);
         expect(cloud.faults).toEqual([]);
         cloud.cutOff.clear();
-        for (const { name } of cloud.nodes()) cloud.say({ type: "RetryInstance", id: name });
+        for (const { name } of cloud.nodes()) cloud.submit({ type: "RetryInstance", id: name });
         run(cloud, undefined, 150, 31_000);
         expect(cloud.faults).toEqual([]);
         for (const { name, address, contact } of cloud.nodes()) {

@@ -57,14 +57,14 @@ class Bench extends MigrationBench {
     return planWorkload(this.world, this.world.get(workloads, "db")!, this.now);
   }
 
-  refusalOf(command: Command): string {
+  rejectionOf(command: Command): string {
     const decision = this.try(command);
     return "rejected" in decision ? `${decision.message}; ${decision.hint}` : "";
   }
 
   redeclare(template: Partial<Template>, spec: Partial<WorkloadSpec> = {}): string {
     const next = specOf(spec, { ...this.world.get(workloads, "db")?.row.spec.template, ...template });
-    return this.refusalOf({ type: "DeclareWorkload", id: "db", spec: next });
+    return this.rejectionOf({ type: "DeclareWorkload", id: "db", spec: next });
   }
 
   /** Makes a volume that has data. */
@@ -74,7 +74,7 @@ class Bench extends MigrationBench {
 
   /** The refusal, or "". */
   request(fields: Partial<MoveRequest>, lacks: Record<string, string> = {}): string {
-    const refusal = this.refusalOf({ type: "MigrateVolume", id, volume, ...fields });
+    const refusal = this.rejectionOf({ type: "MigrateVolume", id, volume, ...fields });
     this.step();
     const answers = Object.fromEntries(nodeNames.map((name) => [name, { v: bidVersion, offer, bids: [], lacks }]));
     const selection = { nodes: nodeNames, others: [] };
@@ -83,7 +83,7 @@ class Bench extends MigrationBench {
     return refusal;
   }
 
-  say(role: MoveRole, receipt: SideReceipt): void {
+  sendReceipt(role: MoveRole, receipt: SideReceipt): void {
     const epoch = { generation: currentGeneration(this.world)?.generation, index: 1 };
     const stamp = { epoch, boot: "boot", sequence: ++this.#sequence };
     this.try(
@@ -100,17 +100,17 @@ class Bench extends MigrationBench {
   /** From the request until both sides have sealed. */
   seal(fields: Partial<MoveRequest>, targetsDigest = digest): void {
     expect(this.request(fields)).toBe("");
-    this.say("source", { state: "copied" });
+    this.sendReceipt("source", { state: "copied" });
     this.deliver("a1");
     this.report("a1");
     this.step();
-    this.say("source", { state: "sealed", digest });
-    this.say("target", { state: "sealed", digest: targetsDigest });
+    this.sendReceipt("source", { state: "sealed", digest });
+    this.sendReceipt("target", { state: "sealed", digest: targetsDigest });
   }
 
   verify(): void {
-    for (const role of ["source", "target"] as const) this.say(role, { state: "verified", digest });
-    this.say("target", { state: "released" });
+    for (const role of ["source", "target"] as const) this.sendReceipt(role, { state: "verified", digest });
+    this.sendReceipt("target", { state: "released" });
     this.step();
   }
 }
@@ -120,21 +120,21 @@ describe("a volume's migration", () => {
     const bench = new Bench();
     bench.request({ to: "a2", cold: true });
     expect(sumAccount(bench.world, "node", "a2").reserved).toMatchObject({ memoryBytes: 2 * GiB, diskBytes: 11 * GiB });
-    bench.say("source", { state: "copied" });
+    bench.sendReceipt("source", { state: "copied" });
     bench.step();
     expect(bench.move?.phase).toBe("stopping");
     bench.deliver("a1");
     bench.report("a1");
     bench.step();
-    bench.say("source", { state: "sealed", digest });
+    bench.sendReceipt("source", { state: "sealed", digest });
     expect([bench.move?.phase, bench.volume?.node, bench.plan.obstacles]).toMatchObject([
       "sealing",
       "a1",
       [{ reason: "volume" }],
     ]);
-    bench.say("target", { state: "sealed", digest });
+    bench.sendReceipt("target", { state: "sealed", digest });
     expect([bench.volume?.node, bench.plan.vacancies]).toMatchObject(["a2", [{ node: "a2" }]]);
-    expect(bench.refusalOf({ type: "CancelOperation", id })).toContain("has moved already");
+    expect(bench.rejectionOf({ type: "CancelOperation", id })).toContain("has moved already");
   });
 
   it("names what a restore has kept, which the source keeps for a day and the volume no longer lists", () => {
@@ -153,7 +153,7 @@ describe("a volume's migration", () => {
     const bench = new Bench();
     bench.seal({ to: "a2", cold: true }, other);
     bench.step();
-    for (const role of ["source", "target"] as const) bench.say(role, { state: "released" });
+    for (const role of ["source", "target"] as const) bench.sendReceipt(role, { state: "released" });
     bench.step();
     expect([bench.volume?.node, bench.plan.vacancies]).toMatchObject(["a1", [{ node: "a1" }]]);
     expect([holderOfThing(bench.world, `volume/${volume}`), sumAccount(bench.world, "node", "a2").reserved.diskBytes]).toEqual([
@@ -166,8 +166,8 @@ describe("a volume's migration", () => {
     const bench = new Bench();
     bench.seal({ to: "a2", cold: true, keepMs: 1_000 });
     const phaseAfter = (act: () => unknown) => [act(), (bench.now += 600), bench.step(), bench.move?.phase][3];
-    expect(phaseAfter(() => bench.say("source", { state: "verified", digest }))).toBe("committed");
-    expect(phaseAfter(() => bench.say("target", { state: "verified", digest }))).toBe("verified");
+    expect(phaseAfter(() => bench.sendReceipt("source", { state: "verified", digest }))).toBe("committed");
+    expect(phaseAfter(() => bench.sendReceipt("target", { state: "verified", digest }))).toBe("verified");
     expect(phaseAfter(() => bench.contact("a2", "suspected"))).toBe("verified");
     expect(phaseAfter(() => bench.contact("a2", "reachable"))).toBe("discarding");
   });
@@ -189,14 +189,14 @@ describe("a volume's migration", () => {
     const bench = new Bench();
     bench.seal({ to: "a2", cold: true });
     bench.verify();
-    const refusal = bench.refusalOf({ type: "MigrateVolume", id: "0000bbbb", volume, to: "a1" });
+    const refusal = bench.rejectionOf({ type: "MigrateVolume", id: "0000bbbb", volume, to: "a1" });
     expect([refusal, bench.move?.phase]).toEqual([expect.stringContaining(`volume remove ${volume} --kept-copy`), "verified"]);
   });
 
   it("keeps the source for a person if the full verification finds other data", () => {
     const bench = new Bench();
     bench.seal({ to: "a2", cold: true, keepMs: 0 });
-    bench.say("target", { state: "verified", digest: other });
+    bench.sendReceipt("target", { state: "verified", digest: other });
     bench.now += 86_400_000;
     bench.step();
     expect([bench.move?.phase, bench.world.get(operations, id)?.row.ended?.as]).toEqual(["disputed", "needs-operator"]);
@@ -215,7 +215,7 @@ describe("a volume's migration", () => {
     bench.review();
     bench.step();
     expect(bench.move?.phase).toBe("sealing");
-    bench.say("target", { state, digest });
+    bench.sendReceipt("target", { state, digest });
     expect([bench.move?.phase, bench.volume?.node]).toEqual([phase, node]);
   });
 
@@ -259,7 +259,7 @@ describe("a volume's migration", () => {
     (phase) => {
       const bench = new Bench({ singleton: true, volumes: [{ ...localVolume, driver: "shared" }] });
       expect(bench.request({ to: "a2", storage: { driver: "folder" }, cold: true })).toBe("");
-      bench.say("source", { state: "copied" });
+      bench.sendReceipt("source", { state: "copied" });
       if (phase === "sealing") for (const step of ["deliver", "report"] as const) bench[step]("a1");
       bench.contact("a1", "suspected");
       bench.step();
@@ -336,7 +336,7 @@ describe("a volume's migration", () => {
     expect([bench.world.get(volumes, "scratch")?.row.node, bench.guests]).toEqual(["a3", ["a1 running"]]);
     bench.apply([VolumeReleased.of("scratch", {})]);
     const again = { type: "CreateVolume", id: "scratch", sizeBytes: GiB };
-    expect(bench.refusalOf(again)).toContain("the name scratch is taken");
+    expect(bench.rejectionOf(again)).toContain("the name scratch is taken");
   });
 
   it("waits for a node that is still checking a need", () => {

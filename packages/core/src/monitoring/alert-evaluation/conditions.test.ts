@@ -86,7 +86,7 @@ it("a condition that throws raises its own alert, and stops no other", () => {
     forMs: 0,
     check: () => JSON.parse("") as null,
   } as const;
-  bench.judge = new AlertEvaluator(bench.world, new Map(collectConditions(registry.nouns)).set("broken", broken));
+  bench.evaluator = new AlertEvaluator(bench.world, new Map(collectConditions(registry.nouns)).set("broken", broken));
   bench.join(["a1"]);
   bench.lose("a1");
   bench.pass();

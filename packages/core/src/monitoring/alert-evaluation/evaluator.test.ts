@@ -68,7 +68,7 @@ describe("a threshold", () => {
     const bench = benchOf("a1");
     bench.wait(minutes(4), disk(95));
     bench.apply(AgentRevoked.of("a1", { reason: "" }));
-    bench.judge.notice({ changed: new Set(["agent/a1"]), sweep: false }, bench.now, bench.now);
+    bench.evaluator.notice({ changed: new Set(["agent/a1"]), sweep: false }, bench.now, bench.now);
     bench.join(["a1"]);
     const after = (ms: number) => (bench.wait(ms, disk(95)), bench.firing);
     expect([after(minutes(2)), after(minutes(4))]).toEqual([[], ["disk:a1 critical"]]);
@@ -158,7 +158,7 @@ describe("other rules", () => {
     const bench = new AlertBench();
     const says = (reports: Record<string, number>) => {
       bench.pass();
-      bench.judge.takeReports(
+      bench.evaluator.takeReports(
         new Map(Object.entries(reports).map(([node, clockOffMs]) => [node, faultsOfMember({ node, clockOffMs }, 0)])),
         bench.now,
       );

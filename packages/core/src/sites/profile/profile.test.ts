@@ -57,12 +57,12 @@ class Site extends OperationBench {
   }
 
   /** The agent's own report, with these changes. */
-  says(node: string, state: object): void {
+  reports(node: string, state: object): void {
     this.apply([AgentReported.of(node, { stamp: this.stamp(node), state: { ...this.agent(node).report!.state, ...state } })]);
   }
 
   hasBond(node: string, mode: string, ports: readonly boolean[]): void {
-    this.says(node, { hasFacts: true });
+    this.reports(node, { hasFacts: true });
     const bond = { name: "bond0", mode, up: true, mtu: 1500, primary: null, active: null, lacp: null };
     const bonds = [{ ...bond, ports: ports.map((up, at) => ({ name: `eth${at}`, up })) }];
     const facts = { bonds, drbd: [], tools: [] };
@@ -143,7 +143,7 @@ describe("a site adopts a profile", () => {
     expect(site.adopt(text, undefined, { lacks: ["a lacks qemu"] })).toMatch(/lacks what profile boxes needs: a lacks qemu/);
     site.hasBond("a", "active-backup", [true]);
     expect(site.adopt(bonded)).toMatch(/the bonds of b are unknown/);
-    site.says("b", { hasFacts: false });
+    site.reports("b", { hasFacts: false });
     expect(site.adopt(bonded)).toMatch(/b has no bond0/);
     site.hasBond("b", "active-backup", [true]);
     expect(site.adopt(bonded)).toBe("adopted");
@@ -165,8 +165,8 @@ describe("a site adopts a profile", () => {
 describe("each key does something", () => {
   it("topology, bonds and versions are compared with the site", () => {
     const site = new Site();
-    site.says("a", { version: "0.6.0" });
-    site.says("b", { version: "0.7.1" });
+    site.reports("a", { version: "0.6.0" });
+    site.reports("b", { version: "0.7.1" });
     site.hasBond("a", "balance-rr", [true, false]);
     site.hasBond("b", "active-backup", [true, true]);
     const bonds = (keys: string) => `network.bonds = [{ name = "bond0", ${keys} }]`;

@@ -22,7 +22,7 @@ class Site extends MigrationBench {
     super();
     this.apply([VolumeBound.of(id, { node: "a2", driver: "drbd", sizeBytes: GiB, tenant: null }), VolumeUsed.of(id, {})]);
     this.addCopy("a3");
-    this.tell("a2", "usable");
+    this.reportDisk("a2", "usable");
   }
 
   get row() {
@@ -59,7 +59,7 @@ class Site extends MigrationBench {
   }
 
   /** The node reports its disk, and the leader reviews the volume. */
-  tell(node: NodeName, disk: DrbdReport["disk"]): void {
+  reportDisk(node: NodeName, disk: DrbdReport["disk"]): void {
     const links = nodeNames.flatMap((other) => (other === node ? [] : ({ node: other, state: "in-sync" } as const)));
     const state = {
       index: this.row.index,
@@ -98,7 +98,7 @@ describe("a silent node's copy", () => {
   });
 
   it.for([
-    ["has a failed disk", (site: Site) => site.tell("a2", "missing")],
+    ["has a failed disk", (site: Site) => site.reportDisk("a2", "missing")],
     ["is silent too", (site: Site) => site.contact("a2", "lost")],
   ] as const)("stays while the primary %s", ([, harm]) => {
     const site = new Site();
@@ -112,7 +112,7 @@ describe("a silent node's copy", () => {
 describe("the only current copy", () => {
   it("keeps its node from being shut down", () => {
     const site = new Site();
-    site.tell("a2", "missing");
+    site.reportDisk("a2", "missing");
     site.ask("DrainAgent", "a3", {});
     const obeys = site.world.get(agents, "a3")!.row.since.index;
     const state = { version: "0.6.0", level: 6, running: 0, strays: [], refused: [], obeys };
@@ -123,7 +123,7 @@ describe("the only current copy", () => {
 
   it("stays in the row after its node has left, until a person accepts the loss", () => {
     const site = new Site();
-    site.tell("a2", "missing");
+    site.reportDisk("a2", "missing");
     site.giveUp("a3");
     expect(site.copies).toEqual(["a2 outdated", "a3 current"]);
     expect([site.ask("RemoveVolumeCopy", id, { node: "a3" }), site.copies]).toEqual(["ok", undefined]);

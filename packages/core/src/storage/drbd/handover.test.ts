@@ -31,7 +31,7 @@ class Site extends MigrationBench {
       events.DrbdCopyAdopted.of(id, { node: "a2" }),
     ]);
     this.mark("a2", "current");
-    this.tell("a1", { isPrimary: true, type });
+    this.reportState("a1", { isPrimary: true, type });
   }
 
   get row() {
@@ -42,7 +42,7 @@ class Site extends MigrationBench {
     this.apply([events.DrbdCopyMarked.of(id, { node, state })]);
   }
 
-  tell(node: "a1" | "a2", changes: Partial<DrbdReport> = {}): void {
+  reportState(node: "a1" | "a2", changes: Partial<DrbdReport> = {}): void {
     const links = [{ node: node === "a1" ? "a2" : "a1", state: "in-sync" }] as const;
     const state = { index: this.row.index, isPrimary: false, needsToBeAlone: false, disk: "usable", type: null, links } as const;
     const stamp = { epoch: { generation: 1, index: 1 }, boot: "boot", sequence: ++this.#sequence };
@@ -112,14 +112,14 @@ describe("a drain", () => {
 
   it("waits until the primary has demoted itself, and only then is the other copy promoted", () => {
     const site = drained();
-    site.tell("a2");
-    site.tell("a1", { isPrimary: true });
+    site.reportState("a2");
+    site.reportState("a1", { isPrimary: true });
     expect([site.guests, site.row.node, whyDrainWaits(site.world, "a1")]).toEqual([
       [],
       "a1",
       `${id} is moving to its copy on a2`,
     ]);
-    site.tell("a1");
+    site.reportState("a1");
     expect([site.row.node, whyDrainWaits(site.world, "a1")]).toEqual(["a2", null]);
   });
 
@@ -147,7 +147,7 @@ describe("a drain", () => {
   it("of a secondary waits while the primary, whose disk has failed, writes through it", () => {
     const site = new Site("device");
     expect(whyDrainWaits(site.world, "a2")).toBeNull();
-    site.tell("a1", { isPrimary: true, disk: "missing" });
+    site.reportState("a1", { isPrimary: true, disk: "missing" });
     site.try({ type: "DrainAgent", id: "a2" });
     expect(site.world.get(agents, "a2")?.row.evacuating).toBe(true);
     expect(whyDrainWaits(site.world, "a2")).toContain("the only current copy");

@@ -35,7 +35,9 @@ export class InstanceStream {
     this.opened = opened.promise;
     this.exited = exited.promise;
     socket.binaryType = "arraybuffer";
-    socket.addEventListener("open", () => this.tell({ ...request, ...(state.live?.status.stale === true && { stale: true }) }));
+    socket.addEventListener("open", () =>
+      this.sendFrame({ ...request, ...(state.live?.status.stale === true && { stale: true }) }),
+    );
     socket.addEventListener("close", () => {
       exited.reject(refusal(broken));
       this.#wake();
@@ -45,7 +47,7 @@ export class InstanceStream {
         const channel = new Uint8Array(data)[0]!;
         const bytes = new Uint8Array(data, 1);
         if (bytes.length > 0)
-          void Promise.resolve(consume(bytes, channel)).then(() => this.tell({ t: "credit", channel, bytes: bytes.length }));
+          void Promise.resolve(consume(bytes, channel)).then(() => this.sendFrame({ t: "credit", channel, bytes: bytes.length }));
         return;
       }
       const frame = JSON.parse(data) as Frame;
@@ -72,7 +74,7 @@ export class InstanceStream {
     this.#sending = this.#sending.then(() => this.opened).then(() => this.#send(new Uint8Array()));
   }
 
-  tell(frame: object): void {
+  sendFrame(frame: object): void {
     if (this.#socket.readyState === WebSocket.OPEN) this.#socket.send(JSON.stringify(frame));
   }
 

@@ -28,7 +28,7 @@ export const connect: Connect<ShellControls> = (box, { placement }, open) => {
   );
   terminal.onData((text) => void stream.write(new TextEncoder().encode(text)));
   terminal.onBinary((text) => void stream.write(Uint8Array.from(text, (byte) => byte.charCodeAt(0))));
-  terminal.onResize(() => void stream.opened.then(() => stream.tell({ t: "resize", ...size() })));
+  terminal.onResize(() => void stream.opened.then(() => stream.sendFrame({ t: "resize", ...size() })));
   const resizes = new ResizeObserver(() => requestAnimationFrame(() => box.isConnected && fit.fit()));
   resizes.observe(box);
   return {

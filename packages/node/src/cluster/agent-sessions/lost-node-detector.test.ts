@@ -61,9 +61,9 @@ describe("heartbeats", () => {
   it("write nothing, and cost the leader one message a second for each member", async () => {
     for (const name of ["b", "c", "d"]) await joinBox(lab, name);
     const entries = lab.entries.length;
-    const told = lab.told.length;
+    const told = lab.reported.length;
     expect(await timeUntil(() => !box.hasLease, 59_750)).toBe(Infinity);
-    expect([lab.entries.length - entries, lab.told.length - told]).toEqual([0, 120]);
+    expect([lab.entries.length - entries, lab.reported.length - told]).toEqual([0, 120]);
   });
 
   it.each(["cut", "lagging"] as const)(

@@ -67,7 +67,7 @@ export class Liveness implements NodeController {
 
   start(context: ControllerContext): Reconciler {
     const term = (this.#term = new Term(this.#ports, context, this.#outage.end()));
-    return { reconcile: (wakeup) => term.judge(wakeup), stop: () => void (this.#term = null) };
+    return { reconcile: (wakeup) => term.evaluate(wakeup), stop: () => void (this.#term = null) };
   }
 }
 
@@ -149,7 +149,7 @@ class Term {
   }
 
   /** One pass of the controller: returns the commands that record changes of contact and complete handovers. */
-  judge(wakeup: Wakeup): readonly Command[] {
+  evaluate(wakeup: Wakeup): readonly Command[] {
     const now = this.#ports.timers.now();
     // A leader whose process stalled could hear nobody, so that time does not count as silence.
     if (now - (this.#evaluatedAt ?? now) > confirmMs) this.#grantGrace(now - (this.#evaluatedAt ?? now));

@@ -12,7 +12,7 @@ const roundsMax = 5;
 const slices = { sizeMin: 32, countMax: 16, gapMs: 10 };
 
 export class Relay {
-  readonly #tellLeader: SessionPorts["tellLeader"];
+  readonly #reportToLeader: SessionPorts["tellLeader"];
   readonly #timers: SessionPorts["timers"];
   readonly #name: string;
   readonly #confirm: (session: Session, n: number, granted: boolean) => void;
@@ -25,7 +25,7 @@ export class Relay {
   isUnsure = false;
 
   constructor(p: SessionPorts, confirm: (session: Session, n: number, granted: boolean) => void) {
-    this.#tellLeader = p.tellLeader;
+    this.#reportToLeader = p.tellLeader;
     this.#timers = p.timers;
     this.#name = p.relay;
     this.#viewed = p.store.applied;
@@ -44,7 +44,7 @@ export class Relay {
     const beats = [...this.#beats];
     const unfit = new Set(beats.flatMap(([{ name, fault }]) => (fault === undefined ? [] : [name])));
     const names = beats.map(([{ name }]) => name).filter((name) => !unfit.has(name));
-    const confirmation = await this.#tellLeader({ relay: this.#name, names });
+    const confirmation = await this.#reportToLeader({ relay: this.#name, names });
     if (confirmation === null) return;
     this.isUnsure = confirmation.unsure === true;
     this.#rounds = [...this.#rounds, { index: confirmation.index, withheld: [...confirmation.withheld, ...unfit], beats }].slice(

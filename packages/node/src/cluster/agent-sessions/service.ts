@@ -42,9 +42,9 @@ export interface AgentServiceParts extends Omit<SessionPorts, "relay" | "tellLea
 }
 
 const connectionsMax = 20_000;
-const tellMs = 3_000;
+const reportWithinMs = 3_000;
 const listenAgainMs = 5_000;
-const toldMs = 60_000;
+const warnEveryMs = 60_000;
 const repliesBytesMax = 16 * 1024 * 1024;
 
 export class AgentService {
@@ -62,7 +62,7 @@ export class AgentService {
   #close: () => void;
   readonly #installs: ReturnType<NonNullable<AgentServiceParts["installs"]>> | undefined;
   #stopped = false;
-  #toldAt = -Infinity;
+  #warnedAt = -Infinity;
 
   constructor(parts: AgentServiceParts) {
     this.#parts = parts;
@@ -85,7 +85,7 @@ export class AgentService {
       ...parts,
       gateway,
       relay: `${parts.member}/${Date.now()}`,
-      tellLeader: (heard) => this.#tellLeader(heard),
+      tellLeader: (heard) => this.#reportToLeader(heard),
       authority: (duty) => authorities[duty ?? "signs"](),
     };
     this.hub = new Hub(ports);
@@ -131,12 +131,12 @@ export class AgentService {
     for (const http of Object.values(this.#http)) http.close();
   }
 
-  async #tellLeader(heard: Heard): Promise<Confirmation | null> {
+  async #reportToLeader(heard: Heard): Promise<Confirmation | null> {
     const { state, leader } = this.#parts.store.role;
     if (state === "leader") return this.liveness.confirm(heard);
     const address = this.#parts.addressOf(leader);
     if (address === undefined) return null;
-    const reply = await this.#http.heard.ask("POST", address, agentRoutes.routes.heard.path, tellMs, heard);
+    const reply = await this.#http.heard.ask("POST", address, agentRoutes.routes.heard.path, reportWithinMs, heard);
     return reply.ok && reply.status === 200 ? (reply.body as Confirmation) : null;
   }
 
@@ -146,8 +146,8 @@ export class AgentService {
     const port = agentPortOf(listen.port);
     const max = Math.min(connectionsMax, Math.floor((readOpenFilesMax() ?? Infinity) / 2));
     const onFull = (): void => {
-      if (timers.now() - this.#toldAt < toldMs) return;
-      this.#toldAt = timers.now();
+      if (timers.now() - this.#warnedAt < warnEveryMs) return;
+      this.#warnedAt = timers.now();
       log.warn("agent-port-full", {
         connections_max: max,
         next: "add members, or raise the limit of open files (LimitNOFILE, ulimit -n)",

@@ -19,7 +19,7 @@ import { planRestoration } from "./restore-operations.ts";
 class Lagging {
   readonly n1: BackedUp;
   readonly home: RepositoryHome;
-  readonly d: BackupDeps;
+  readonly deps: BackupDeps;
   /** Of n1's: files that were read. */
   fetched = 0;
   answers = true;
@@ -50,7 +50,7 @@ class Lagging {
       },
       patience: () => this.late,
     });
-    this.d = {
+    this.deps = {
       registry,
       node: "n2",
       cluster,
@@ -139,15 +139,15 @@ describe("a member that lacks what the cluster has recorded", () => {
   afterEach(() => n2.end());
 
   it("fetches it once for everybody who asks at that time, and answers each", async () => {
-    const { d } = n2;
+    const { deps } = n2;
     const asked = { commit: last.slice(0, 12) };
     const answers = await Promise.all([
-      showBackup(d, last.slice(0, 8)),
-      diffBackup(d, first, { to: last }),
-      verifyBackup(d),
-      planRestoration(d, asked),
-      planRestoration(d, {}),
-      listBackups(d),
+      showBackup(deps, last.slice(0, 8)),
+      diffBackup(deps, first, { to: last }),
+      verifyBackup(deps),
+      planRestoration(deps, asked),
+      planRestoration(deps, {}),
+      listBackups(deps),
     ]);
     expect(answers).toMatchObject([
       { commit: last, parent: first, changesTotal: 1 },
@@ -164,80 +164,80 @@ describe("a member that lacks what the cluster has recorded", () => {
   it("has a backup itself when it says that it was made", async () => {
     await n2.n1.set("app/a", 3);
     const asked = { caller: operator, requestKey: null, ifMatch: null };
-    const made = await triggerBackup(n2.d, asked, "asked for");
+    const made = await triggerBackup(n2.deps, asked, "asked for");
     expect(made).toMatchObject({ new: true, holders: ["n1", "n3"] });
     expect(await n2.home.head()).toBe((made as { commit: string }).commit);
     n2.answers = false;
     await n2.n1.set("app/a", 4);
-    expect(await triggerBackup(n2.d, asked, "asked for")).toMatchObject({ new: true });
+    expect(await triggerBackup(n2.deps, asked, "asked for")).toMatchObject({ new: true });
   });
 
   it("answers what it has without asking anybody", async () => {
-    const { d } = n2;
-    await verifyBackup(d);
+    const { deps } = n2;
+    await verifyBackup(deps);
     await n2.n1.set("app/a", 3);
     await n2.backUp();
     [n2.answers, n2.quorum] = [false, reject("no_leader", "no leader is known")];
-    expect(await showBackup(d, first.slice(0, 8))).toMatchObject({ commit: first });
-    expect(await verifyBackup(d, last)).toMatchObject({ commit: last, sound: true });
-    expect(await listBackups(d)).toMatchObject({ head: last });
+    expect(await showBackup(deps, first.slice(0, 8))).toMatchObject({ commit: first });
+    expect(await verifyBackup(deps, last)).toMatchObject({ commit: last, sound: true });
+    expect(await listBackups(deps)).toMatchObject({ head: last });
   });
 
   it("says who holds it when it cannot be had, and knows again what nobody has once it can", async () => {
-    const { d } = n2;
+    const { deps } = n2;
     n2.answers = false;
     const lacking = { reason: "not_ready", hint: expect.stringMatching(/^n1, n3 hold it: ask there/) as string };
-    expect(await showBackup(d, last.slice(0, 8))).toMatchObject(lacking);
-    expect(await verifyBackup(d)).toMatchObject(lacking);
-    expect(await planRestoration(d, { commit: last })).toMatchObject(lacking);
+    expect(await showBackup(deps, last.slice(0, 8))).toMatchObject(lacking);
+    expect(await verifyBackup(deps)).toMatchObject(lacking);
+    expect(await planRestoration(deps, { commit: last })).toMatchObject(lacking);
     // it may be the name of what is lacking
-    expect(await planRestoration(d, { commit: "fffffff" })).toMatchObject(lacking);
-    expect(await pushBackup(d, true)).toMatchObject(lacking);
+    expect(await planRestoration(deps, { commit: "fffffff" })).toMatchObject(lacking);
+    expect(await pushBackup(deps, true)).toMatchObject(lacking);
     expect(n2.pushed).toBe(0);
     // whoever wants what is here gets it off this machine
-    expect(await pushBackup(d, false)).toMatchObject({ forced: false });
-    expect(await listBackups(d)).toMatchObject({ head: null, backups: [], last: { commit: last } });
+    expect(await pushBackup(deps, false)).toMatchObject({ forced: false });
+    expect(await listBackups(deps)).toMatchObject({ head: null, backups: [], last: { commit: last } });
     n2.answers = true;
     // not at once again after one in vain
-    expect(await showBackup(d, last)).toMatchObject(lacking);
+    expect(await showBackup(deps, last)).toMatchObject(lacking);
     n2.now += 5_000;
-    expect(await showBackup(d, last)).toMatchObject({ commit: last });
-    expect(await planRestoration(d, { commit: "fffffff" })).toMatchObject({ reason: "not_found" });
+    expect(await showBackup(deps, last)).toMatchObject({ commit: last });
+    expect(await planRestoration(deps, { commit: "fffffff" })).toMatchObject({ reason: "not_found" });
   });
 
   it("lets nobody wait for ever for a fetch that goes on", async () => {
-    const { d } = n2;
+    const { deps } = n2;
     let come: () => void = () => undefined;
     n2.slow = new Promise((resolve) => (come = resolve));
     n2.late = Promise.resolve();
-    expect(await showBackup(d, last)).toMatchObject({
+    expect(await showBackup(deps, last)).toMatchObject({
       reason: "not_ready",
       message: expect.stringContaining("it is being fetched") as string,
     });
-    expect(await listBackups(d)).toMatchObject({ head: null });
+    expect(await listBackups(deps)).toMatchObject({ head: null });
     n2.late = new Promise(() => undefined);
-    const waiting = showBackup(d, last);
+    const waiting = showBackup(deps, last);
     come();
     expect(await waiting).toMatchObject({ commit: last });
     expect(n2.fetched).toBe((await n2.home.packs.list()).length);
   });
 
   it("fetches what leads to an index that its own log does not reach back to", async () => {
-    const shown = await showBackup({ ...n2.d, backups: { ...n2.d.backups, newest: () => Promise.resolve(null) } }, last);
+    const shown = await showBackup({ ...n2.deps, backups: { ...n2.deps.backups, newest: () => Promise.resolve(null) } }, last);
     expect(shown).toMatchObject({ reason: "not_found" });
     const { index } = (await (await n2.n1.reader()).manifest(last)) as { index: number };
     n2.logFrom = index + 1;
-    expect(await planRestoration(n2.d, { atIndex: index })).toMatchObject({ source: { index } });
-    expect(await planRestoration(n2.d, { atIndex: index - 1 })).toMatchObject({ reason: "compacted" });
+    expect(await planRestoration(n2.deps, { atIndex: index })).toMatchObject({ source: { index } });
+    expect(await planRestoration(n2.deps, { atIndex: index - 1 })).toMatchObject({ reason: "compacted" });
   });
 
   it("does not say that there is no such commit when nobody can be asked", async () => {
-    const { d } = n2;
-    await verifyBackup(d);
+    const { deps } = n2;
+    await verifyBackup(deps);
     n2.quorum = reject("no_leader", "no leader is known", "an election is short");
-    expect(await showBackup(d, "fffffff")).toMatchObject({ reason: "not_ready", hint: "an election is short" });
-    expect(await verifyBackup(d)).toMatchObject({ commit: last, sound: true });
+    expect(await showBackup(deps, "fffffff")).toMatchObject({ reason: "not_ready", hint: "an election is short" });
+    expect(await verifyBackup(deps)).toMatchObject({ commit: last, sound: true });
     n2.quorum = null;
-    expect(await showBackup(d, "fffffff")).toMatchObject({ reason: "not_found" });
+    expect(await showBackup(deps, "fffffff")).toMatchObject({ reason: "not_found" });
   });
 });

@@ -40,7 +40,7 @@ class Fleet {
   now = 0;
   dirty = true;
   /** Whether entries change what is wanted. */
-  news = true;
+  changesDesiredState = true;
   /** What members see of the world while they have not caught up. */
   behind: RulesBench["world"] | null = null;
   onPause: () => void = () => undefined;
@@ -121,7 +121,7 @@ class Fleet {
         const commit = await commitOn(member.home, `${cause} ${index}`);
         return { commit, index, at: 0, tookMs: 5, bytes: 100, things: 9, changed: 1, wanted: commit };
       },
-      takeNews: () => this.news,
+      takeNews: () => this.changesDesiredState,
       reset: () => undefined,
       close: () => undefined,
     };
@@ -195,7 +195,7 @@ describe("the leader", () => {
 
   it("does not wait for entries that change nothing wanted", async () => {
     const fleet = new Fleet();
-    fleet.news = false;
+    fleet.changesDesiredState = false;
     for (let at = 0; at < 32; at += 1) {
       fleet.set(at);
       await fleet.pass(1_000);

@@ -91,7 +91,7 @@ export function openHttpClient(o: HttpClientOptions): HttpClient {
     const limits = { timeoutMs: call.timeoutMs ?? o.timeoutMs ?? answerMs(method), connectMs: o.connectMs ?? connectMsDefault };
     for (const endpoint of order) {
       const attempt = await ask(through, endpoint, method, path, { ...call, ...limits });
-      if (attempt.a === "answer") {
+      if (attempt.kind === "answer") {
         const reached = { message: attempt.message, endpoint };
         o.onHeaders?.(attempt.message.headers, endpoint);
         if (elsewhereStatuses.has(attempt.message.statusCode)) {
@@ -103,8 +103,9 @@ export function openHttpClient(o: HttpClientOptions): HttpClient {
         return reached;
       }
       failures.push(`${endpoint} ${attempt.why}`);
-      refused ||= attempt.a === "refused";
-      if (attempt.a === "unknown" && !isRepeatable(method, call)) return unanswered(ambiguous(`${method} ${path}`, attempt.why));
+      refused ||= attempt.kind === "refused";
+      if (attempt.kind === "unknown" && !isRepeatable(method, call))
+        return unanswered(ambiguous(`${method} ${path}`, attempt.why));
     }
     return declined ?? unanswered(noMemberAnswers(failures, refused));
   };
@@ -160,9 +161,9 @@ interface Limits {
 type Refused = Extract<HttpAnswer, { ok: false }>;
 type Declined = Refused & { readonly retryAfterMs?: number };
 type Attempt =
-  | { readonly a: "answer"; readonly message: IncomingMessage }
+  | { readonly kind: "answer"; readonly message: IncomingMessage }
   /** `unsent`: no TLS connection came up. `refused`: one side rejected the other's certificate. `unknown`: sent, but not answered. */
-  | { readonly a: "unsent" | "refused" | "unknown"; readonly why: string };
+  | { readonly kind: "unsent" | "refused" | "unknown"; readonly why: string };
 
 /** Connections whose handshake is done. `reusedSocket` does not tell: it is false for a request that has waited in the agent's queue. */
 const secured = new WeakSet<object>();
@@ -207,13 +208,13 @@ function ask(agent: Agent, endpoint: string, method: string, path: string, call:
         sent = true;
       });
     });
-    req.on("response", (message) => settle({ a: "answer", message }));
+    req.on("response", (message) => settle({ kind: "answer", message }));
     req.on("error", (error: NodeJS.ErrnoException) => {
       // In TLS 1.3 the server checks the client's certificate after the client considers itself connected. An alert means that it read no
       // request.
       const refused = error instanceof ServerRefused || (error.code ?? "").includes("ALERT");
       const fate = sent ? "unknown" : "unsent";
-      settle({ a: refused ? "refused" : fate, why: error.code ?? error.message });
+      settle({ kind: refused ? "refused" : fate, why: error.code ?? error.message });
     });
     req.end(body ?? undefined);
   });

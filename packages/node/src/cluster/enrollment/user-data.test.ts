@@ -144,12 +144,12 @@ describe("the start script", () => {
     const file = join(root, "start.sh");
     writeFileSync(file, script);
     const PATH = tools.length === 0 ? process.env["PATH"] : toolbox(tools);
-    return new Promise<{ readonly status: number | null; readonly said: string }>((resolve) => {
+    return new Promise<{ readonly status: number | null; readonly output: string }>((resolve) => {
       const child = execFile(
         "/bin/sh",
         [file, "bundle"],
         { env: { PATH, AETHER_ROOT: root, AETHER_RETRY_S: "0" } },
-        (error, _out, said) => resolve({ status: error === null ? 0 : (child.exitCode ?? 1), said }),
+        (error, _out, output) => resolve({ status: error === null ? 0 : (child.exitCode ?? 1), output }),
       );
     });
   };
@@ -197,9 +197,9 @@ describe("the start script", () => {
   it("fetches again after a refusal and after another file than was promised, and unpacks what has the digest", async () => {
     const { bytes, sha256 } = tarball("one");
     answers = [null, Buffer.from("<html>welcome to the hotel"), bytes.subarray(0, 100), bytes];
-    const { status, said } = await run(startScript({ url, sha256 }));
+    const { status, output } = await run(startScript({ url, sha256 }));
     expect([status, installed(), asked]).toEqual([0, "one", 4]);
-    expect(said).toContain("try 3 of 30");
+    expect(output).toContain("try 3 of 30");
     expect(statSync(join(root, "opt/aether/bin/node")).mode & 0o111).not.toBe(0);
     expect((await run(startScript({ url, sha256 }))).status).toBe(0);
     expect(asked, "what is there is not fetched again").toBe(4);
@@ -257,7 +257,7 @@ describe("the start script", () => {
 
   it("needs no URL where the image has the bundle, and says so where it has not", async () => {
     const none = await run(startScript(null));
-    expect([none.status, none.said]).toEqual([1, expect.stringContaining("no bundle in")]);
+    expect([none.status, none.output]).toEqual([1, expect.stringContaining("no bundle in")]);
     mkdirSync(join(root, "opt/aether/bin"), { recursive: true });
     writeFileSync(join(root, "opt/aether/bin/node"), "", { mode: 0o755 });
     writeFileSync(join(root, "opt/aether/aetherd.js"), "");
@@ -268,8 +268,8 @@ describe("the start script", () => {
     skip(spawnSync(tool, ["--version"]).status !== 0, `${tool} is not installed`);
     const { bytes, sha256 } = tarball(tool);
     answers = [bytes];
-    const { status, said } = await run(startScript({ url, sha256 }), [tool]);
-    expect([said, status, installed()]).toEqual(["", 0, tool]);
+    const { status, output } = await run(startScript({ url, sha256 }), [tool]);
+    expect([output, status, installed()]).toEqual(["", 0, tool]);
   });
 
   it.skipIf(spawnSync("shellcheck", ["--version"]).status !== 0)(

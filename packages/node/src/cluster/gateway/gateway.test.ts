@@ -15,18 +15,18 @@ const submission = (id: string | null): Submission => ({
 
 /** A store and a leader that answer from scripts, and record what they were asked. */
 const arrange = (role: Role, here: Answer[], there: Answer[] = []) => {
-  const asked: { where: string; s: Submission }[] = [];
+  const asked: { where: string; submitted: Submission }[] = [];
   const store = {
     role,
-    submit: (s: Submission, f: (a: Answer) => void) => {
-      asked.push({ where: "here", s });
+    submit: (submitted: Submission, f: (a: Answer) => void) => {
+      asked.push({ where: "here", submitted });
       f(here.shift() ?? done);
     },
     barrier: () => Promise.reject(new ReadFailed("deadline")),
   } as unknown as EventStore;
   const link: LeaderLink = {
-    submit: (leader, s, f) => {
-      asked.push({ where: `member ${leader}`, s });
+    submit: (leader, submitted, f) => {
+      asked.push({ where: `member ${leader}`, submitted });
       f(there.shift() ?? done);
     },
   };
@@ -43,13 +43,13 @@ describe("the gateway", () => {
     const b = arrange(follower, []);
     expect(await b.gateway.settle(submission(null), 1000)).toEqual(done);
     expect(b.asked.map((x) => x.where)).toEqual(["member 2"]);
-    expect(b.asked[0]?.s.actor).toEqual({ name: "ops", role: "operator" });
+    expect(b.asked[0]?.submitted.actor).toEqual({ name: "ops", role: "operator" });
   });
 
   it("carries a write with a request id over a leader change, with the same id", async () => {
     const t = arrange(follower, [], [refused("ambiguous"), refused("no_leader"), done]);
     expect(await t.gateway.settle(submission("k1"), 2000)).toEqual(done);
-    expect(t.asked.map((x) => x.s.request?.id)).toEqual(["k1", "k1", "k1"]);
+    expect(t.asked.map((x) => x.submitted.request?.id)).toEqual(["k1", "k1", "k1"]);
   });
 
   it("never says `not taken` of a write whose earlier try may have been done", async () => {

@@ -26,10 +26,10 @@ const submission = (id: string): Submission => ({
 const ok: Answer = { ok: true, index: 12, version: 3, changed: true, replayed: false, answer: { member: 9 } };
 
 const ask = (
-  link: { submit: (m: number, s: Submission, f: (a: Answer) => void) => void },
-  s: Submission,
+  link: { submit: (m: number, submitted: Submission, f: (a: Answer) => void) => void },
+  submitted: Submission,
   to = 1,
-): Promise<Answer> => new Promise((resolve) => link.submit(to, s, resolve));
+): Promise<Answer> => new Promise((resolve) => link.submit(to, submitted, resolve));
 const until = async (what: () => boolean): Promise<void> => {
   for (let n = 0; n < 400 && !what(); n++) await new Promise((resume) => setTimeout(resume, 5));
   expect(what()).toBe(true);
@@ -44,8 +44,10 @@ describe("a follower's link to the leader", () => {
   });
   /** A leader that holds what it is asked until the test answers. */
   const leader = async () => {
-    const held: { s: Submission; done: (a: Answer) => void }[] = [];
-    const gateway = { submit: (s: Submission, done: (a: Answer) => void) => void held.push({ s, done }) } as unknown as Gateway;
+    const held: { submitted: Submission; done: (a: Answer) => void }[] = [];
+    const gateway = {
+      submit: (submitted: Submission, done: (a: Answer) => void) => void held.push({ submitted, done }),
+    } as unknown as Gateway;
     const upgrades = makeUpgrades();
     const store = {} as EventStore;
     const server = await openHttpsServer({
@@ -85,7 +87,7 @@ describe("a follower's link to the leader", () => {
     const a = ask(t.link, submission("a"));
     const b = ask(t.link, submission("b"));
     await until(() => t.held.length === 2);
-    expect(t.held[0]?.s).toEqual(submission("a"));
+    expect(t.held[0]?.submitted).toEqual(submission("a"));
     t.held[1]?.done({ ok: false, rejection: { rejected: true, reason: "stale", message: "m", hint: "h" }, leader: 1 });
     t.held[0]?.done(ok);
     expect(await a).toEqual(ok);

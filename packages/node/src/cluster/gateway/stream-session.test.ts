@@ -29,7 +29,7 @@ const member: Identity = { name: "n2", role: "member" };
 
 const arrange = (caller: Identity = operator, row?: object) => {
   const sent: unknown[][] = [];
-  const held: { s: Submission; done: (a: Answer) => void }[] = [];
+  const held: { submission: Submission; done: (a: Answer) => void }[] = [];
   const denied: string[] = [];
   const unread: (() => void)[] = [];
   const state = { buffered: 0, paused: false, closed: 0, commandMs: 0 };
@@ -53,7 +53,7 @@ const arrange = (caller: Identity = operator, row?: object) => {
     get: (noun: string, id: string) => (noun === "setting" && id === "a" ? { id, version: 3, ...(row && { row }) } : undefined),
   };
   const gateway: Gateway = {
-    submit: (s, done) => void held.push({ s, done }),
+    submit: (submission, done) => void held.push({ submission, done }),
     settle: () => Promise.reject(new Error("not used")),
     barrier: () => Promise.resolve(77),
   };
@@ -86,7 +86,7 @@ describe("a command stream", () => {
       [2, { type: "SetSetting", id: "a", value: 2n ** 53n + 1n }, null],
     );
     await settled();
-    expect(t.held.map(({ s }) => s.command["value"])).toEqual([5]);
+    expect(t.held.map(({ submission }) => submission.command["value"])).toEqual([5]);
   });
 
   it("greets with who it is, who leads and what it takes", async () => {
@@ -113,8 +113,8 @@ describe("a command stream", () => {
       [2, 1, 11, 1, true, false],
       [1, 0, "stale", "is 4", "read again"],
     ]);
-    expect(t.held[0]?.s.request).toBeNull();
-    expect(t.held[1]?.s.request).toEqual({ client: "operator:ops", id: "k2" });
+    expect(t.held[0]?.submission.request).toBeNull();
+    expect(t.held[1]?.submission.request).toEqual({ client: "operator:ops", id: "k2" });
   });
 
   it("reads linearizably: all reads of a message share one read point", async () => {
@@ -145,7 +145,7 @@ describe("a command stream", () => {
     for (let at = 0; at < frames.length; at += 10) t.send(...frames.slice(at, at + 10));
     expect(t.held).toHaveLength(20);
     await settled();
-    expect(t.held.map(({ s }) => s.command["value"])).toEqual([...frames.keys()]);
+    expect(t.held.map(({ submission }) => submission.command["value"])).toEqual([...frames.keys()]);
   });
 
   it("stops reading from a client that does not read its answers", async () => {
@@ -182,7 +182,7 @@ describe("a command stream", () => {
       { client: "operator:ops", id: "k" },
       { name: "ops", role: "operator" },
     ]);
-    expect(m.held[0]?.s).toMatchObject({ actor: operator, request: { client: "operator:ops", id: "k" } });
+    expect(m.held[0]?.submission).toMatchObject({ actor: operator, request: { client: "operator:ops", id: "k" } });
     const o = arrange();
     o.send([1, { type: "SetSetting", id: "a", value: 1 }, null, { name: "root", role: "operator" }]);
     await settled();

@@ -29,7 +29,7 @@ const clientsMin = 4;
 /** Open files are counted again after so many connections, and after so long. */
 const countedEvery = 8;
 const countedMs = 500;
-const toldMs = 60_000;
+const warnEveryMs = 60_000;
 /** How long a client for which there is no room may take to send a request, so that it can be told why it is refused. */
 const lastWordMs = 2_000;
 
@@ -50,7 +50,7 @@ export class Connections {
   #max = connectionsMax;
   #countedAt = Number.NEGATIVE_INFINITY;
   #arrivals = 0;
-  #toldAt = Number.NEGATIVE_INFINITY;
+  #warnedAt = Number.NEGATIVE_INFINITY;
 
   constructor(options: ConnectionsOptions) {
     this.#options = options;
@@ -140,8 +140,8 @@ export class Connections {
 
   #reportFull(): void {
     const { now, onFull, openFilesMax } = this.#options;
-    if (now() - this.#toldAt < toldMs) return;
-    this.#toldAt = now();
+    if (now() - this.#warnedAt < warnEveryMs) return;
+    this.#warnedAt = now();
     onFull({ clients: this.#clients.size, clients_max: this.clientsMax, open_files_max: openFilesMax() ?? 0 });
   }
 }

@@ -231,7 +231,7 @@ describe("the handshake between members", () => {
   });
 
   it("tells a removed member so, and believes no member under another's name", async () => {
-    const one = await start({ id: 1, standing: nineIsGone });
+    const one = await start({ id: 1, admission: nineIsGone });
     expect(await dial(one, await material("n9"), greeting())).toBe("frame removed");
     expect(await dial(one, await material("n3"), greeting({ from: 2 }))).toBe("impostor");
     const nine = await start({ id: 9 });

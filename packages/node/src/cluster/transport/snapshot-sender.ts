@@ -11,8 +11,12 @@ import { encodeChunk, encodeWord, type SnapshotWord } from "./snapshot-words.ts"
 
 export type SnapshotOutcome = "installed" | "refused" | "broken";
 
-type Happening = { readonly h: "word"; readonly word: SnapshotWord } | { readonly h: "up" } | { readonly h: "down" } | Ending;
-type Ending = { readonly h: "stopped" } | { readonly h: "late" };
+type Happening =
+  | { readonly kind: "word"; readonly word: SnapshotWord }
+  | { readonly kind: "up" }
+  | { readonly kind: "down" }
+  | Ending;
+type Ending = { readonly kind: "stopped" } | { readonly kind: "late" };
 
 export interface SenderOptions {
   readonly link: Link;
@@ -28,7 +32,7 @@ export interface SenderOptions {
 export class SnapshotSender {
   readonly #options: SenderOptions;
   #inbox: Happening[] = [];
-  #wake: ((h: Happening) => void) | null = null;
+  #wake: ((happening: Happening) => void) | null = null;
   #stopped = false;
 
   constructor(options: SenderOptions) {
@@ -37,17 +41,17 @@ export class SnapshotSender {
 
   /** What the receiver says. Words of an earlier attempt are dropped where they are read. */
   word(word: SnapshotWord): void {
-    this.#tell({ h: "word", word });
+    this.#notify({ kind: "word", word });
   }
 
   linkChanged(up: boolean): void {
-    this.#tell({ h: up ? "up" : "down" });
+    this.#notify({ kind: up ? "up" : "down" });
   }
 
   /** Ends the stream: the transport closes, or the peer is not wanted any more. */
   stop(): void {
     this.#stopped = true;
-    this.#tell({ h: "stopped" });
+    this.#notify({ kind: "stopped" });
   }
 
   /**
@@ -72,9 +76,9 @@ export class SnapshotSender {
     const until = performance.now() + limits.snapshotPatienceMs;
     while (!link.open) {
       const happening = await this.#next(until - performance.now());
-      if (happening.h === "stopped" || happening.h === "late") return false;
+      if (happening.kind === "stopped" || happening.kind === "late") return false;
     }
-    this.#inbox = this.#inbox.filter(({ h }) => h === "stopped");
+    this.#inbox = this.#inbox.filter(({ kind }) => kind === "stopped");
     return !this.#stopped;
   }
 
@@ -106,13 +110,13 @@ export class SnapshotSender {
         continue;
       }
       const happening = await this.#next(limits.snapshotPatienceMs);
-      if (happening.h === "stopped") return ended("broken");
-      if (happening.h === "down") return ended("cut");
-      if (happening.h === "late") {
+      if (happening.kind === "stopped") return ended("broken");
+      if (happening.kind === "down") return ended("cut");
+      if (happening.kind === "late") {
         link.reset("the receiver of a snapshot fell silent");
         return ended("cut");
       }
-      if (happening.h === "up" || happening.word.stream !== stream) continue;
+      if (happening.kind === "up" || happening.word.stream !== stream) continue;
       const { word } = happening;
       if (word.t === "done") return { outcome: "installed", reached };
       if (word.t === "refuse") return { outcome: "refused", reached };
@@ -122,29 +126,29 @@ export class SnapshotSender {
     }
   }
 
-  #tell(h: Happening): void {
+  #notify(happening: Happening): void {
     const wake = this.#wake;
     this.#wake = null;
-    if (wake === null) this.#inbox.push(h);
-    else wake(h);
+    if (wake === null) this.#inbox.push(happening);
+    else wake(happening);
   }
 
   /** The next thing that happens, or "late". The receiver says little: an offer's answer and one word per chunk. */
   #next(patienceMs: number): Promise<Happening> {
     const first = this.#inbox.shift();
     if (first !== undefined) return Promise.resolve(first);
-    if (this.#stopped) return Promise.resolve({ h: "stopped" });
+    if (this.#stopped) return Promise.resolve({ kind: "stopped" });
     return new Promise((resolve) => {
       const timer = setTimeout(
         () => {
           this.#wake = null;
-          resolve({ h: "late" });
+          resolve({ kind: "late" });
         },
         Math.max(0, patienceMs),
       );
-      this.#wake = (h) => {
+      this.#wake = (happening) => {
         clearTimeout(timer);
-        resolve(h);
+        resolve(happening);
       };
     });
   }

@@ -20,7 +20,7 @@ export interface Supervision {
   readonly folder: ReleaseFolder;
   /** Of the release on trial. Null when its files are gone. */
   readonly commandLine: CommandLine | null;
-  readonly judge: TrialEvaluator;
+  readonly evaluator: TrialEvaluator;
   readonly log: Log;
   /** The node is asked to stop. */
   readonly stopped: AbortSignal;
@@ -49,17 +49,17 @@ export async function superviseTrial(s: Supervision, selection: Selection, trial
     await folder.select({ ...selection, current: trial.id, previous, trial: null, failed: null });
     log.info("trial-passed", { release: trial.id });
     // The child keeps serving until it can be stopped safely, however long another member is away.
-    while (child.ending() === null && !s.stopped.aborted && !(await s.judge.canBeSpared())) await sleep(5 * pollMs);
+    while (child.ending() === null && !s.stopped.aborted && !(await s.evaluator.canBeSpared())) await sleep(5 * pollMs);
   } finally {
     await child.stop("SIGTERM");
   }
 }
 
-async function awaitVerdict({ role, judge, stopped }: Supervision, child: TrialProcess, withinMs: number): Promise<Verdict> {
+async function awaitVerdict({ role, evaluator, stopped }: Supervision, child: TrialProcess, withinMs: number): Promise<Verdict> {
   const until = performance.now() + withinMs;
   for (;;) {
     await sleep(pollMs);
-    const verdict = await judge.look();
+    const verdict = await evaluator.look();
     if (verdict.v === "differs") return verdict;
     const ending = stopped.aborted ? `the ${role} was stopped during its trial` : child.ending();
     if (ending !== null) return { v: "failed", why: ending };

@@ -23,5 +23,5 @@ export async function runTrial(p: TrialParts, selection: Selection, trial: Trial
   const release = await p.folder.find(trial.id);
   const commandLine = release && commandLineOf(p.folder.folderOf(trial.id), release, p.args);
   const onDiffers = (): Promise<void> => setAside(join(p.dataDir, "state")).catch(orMissing);
-  return superviseTrial({ ...p, role: "member", commandLine, onDiffers }, selection, trial);
+  return superviseTrial({ ...p, evaluator: p.judge, role: "member", commandLine, onDiffers }, selection, trial);
 }

@@ -38,21 +38,21 @@ async function lead(world: FleetWorld, turns = 30): Promise<void> {
     timers: { now: clock.now, after, immediate: setImmediate },
     gateway: { barrier: async () => 1 },
     openSwitch: async (node) => switchOf(world, node),
-    submit: async (command) => world.say(command),
+    submit: async (command) => world.submitAs(command),
   };
   for (let turn = 0; turn < turns; turn++) {
     await settle(world, leader, 1);
     for (const node of world.cutOff) if (world.rowOf(node)?.attempt === 2) world.cutOff.delete(node);
     for (const { id } of world.world.all(fences)) {
-      world.say({ type: "ReviewFences", id, names: [id] });
-      const started = world.say({ type: "StartFenceLevel", id });
+      world.submitAs({ type: "ReviewFences", id, names: [id] });
+      const started = world.submitAs({ type: "StartFenceLevel", id });
       if (started.ok && started.answer !== undefined) await new FenceLevelRun(ports, id, started.answer as Step, never).run();
     }
   }
 }
 
 async function withAgents(world: FleetWorld, ...names: readonly string[]): Promise<FleetWorld> {
-  world.say({ type: "ScaleAgents", id: cluster.name, count: names.length });
+  world.submitAs({ type: "ScaleAgents", id: cluster.name, count: names.length });
   await lead(world, 20);
   for (const name of names) expect(world.joinAgent(name)).toBe(true);
   return world;
@@ -60,7 +60,7 @@ async function withAgents(world: FleetWorld, ...names: readonly string[]): Promi
 
 function lose(world: FleetWorld, ...names: string[]): void {
   for (const contact of ["suspected", "lost"])
-    world.say({ type: "RecordAgentContact", id: "a1", contact, names, asOf: world.world.index });
+    world.submitAs({ type: "RecordAgentContact", id: "a1", contact, names, asOf: world.world.index });
 }
 
 describe.each(vendors)("at %s", (_name, vendorOf, zones) => {
@@ -114,9 +114,9 @@ describe("healing", () => {
   it("leaves the machine that has a volume's only copy", async () => {
     const world = await lostAgent();
     apply(world, volume);
-    expect(world.say({ type: "ConfirmFence", id: "a1", because: "unplugged" }).ok).toBe(true);
+    expect(world.submitAs({ type: "ConfirmFence", id: "a1", because: "unplugged" }).ok).toBe(true);
     await lead(world);
-    expect(world.say({ type: "ReplaceFencedMachine", id: "a1", attempt: 1 }).ok).toBe(false);
+    expect(world.submitAs({ type: "ReplaceFencedMachine", id: "a1", attempt: 1 }).ok).toBe(false);
     expect(world.rowOf("a1")).toMatchObject({ state: "enrolled", attempt: 1 });
     apply(world, VolumeReleased.of(volume.id, {}));
     await lead(world);
@@ -125,13 +125,13 @@ describe("healing", () => {
 
   it("takes no lease for a proof, but an operator's word", async () => {
     const world = await lostAgent();
-    world.say({ type: "SetFenceLevels", id: "a1", levels: [{ type: "lease", by: "epochs" }] });
+    world.submitAs({ type: "SetFenceLevels", id: "a1", levels: [{ type: "lease", by: "epochs" }] });
     const { incarnation } = world.world.get(agents, "a1")!.row;
     apply(world, FenceRequested.of("a1", { cause: "silence", because: "it is silent", incarnation, notBefore: 0 }));
     apply(world, FenceProven.of("a1", { by: "lease", evidence: "no lease" }));
     await lead(world);
     expect([fenceOf(world, "a1")?.proof, world.rowOf("a1")?.attempt]).toEqual([null, 1]);
-    world.say({ type: "ConfirmFence", id: "a1", because: "unplugged" });
+    world.submitAs({ type: "ConfirmFence", id: "a1", because: "unplugged" });
     await lead(world);
     expect(world.rowOf("a1")?.attempt).toBe(2);
   });
@@ -145,12 +145,12 @@ describe("healing", () => {
 
   it("leaves a member that is locked, and one whose daemon answers by the time it is unlocked", async () => {
     const world = await worldOf(hetzner(7), ["fsn1"]);
-    world.say({ type: "LockFencing", id: "n2", because: "under study" });
+    world.submitAs({ type: "LockFencing", id: "n2", because: "under study" });
     world.cutOff.add("n2");
     await lead(world);
     expect(fenceOf(world, "n2")?.hold?.hold).toBe("lock");
     world.isAwake = true;
-    world.say({ type: "UnlockFencing", id: "n2" });
+    world.submitAs({ type: "UnlockFencing", id: "n2" });
     await lead(world);
     expect(fenceOf(world, "n2")?.failures[0]?.evidence).toContain("its daemon answers");
     expect([runs(world, "n2"), world.vendor.made()]).toEqual([true, 3]);
@@ -161,7 +161,7 @@ describe("healing", () => {
     const world = await lostAgent({ ...vendor, machine: { ...vendor.machine, spot: true } }, "eu-central-1");
     await expect(switchOf(world, "a1").set("off")).rejects.toThrow("to delete it: aether fence a1");
     apply(world, volume);
-    world.say({ type: "RequestFence", id: "a1", because: "it hangs" });
+    world.submitAs({ type: "RequestFence", id: "a1", because: "it hangs" });
     await lead(world, 2);
     expect(fenceOf(world, "a1")?.failures[0]?.evidence).toContain("the only copy of volume db.0.data");
     apply(world, VolumeReleased.of(volume.id, {}));

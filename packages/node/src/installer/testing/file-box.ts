@@ -31,7 +31,7 @@ export class FileBox extends FakeRoot implements Host {
   afterEach = (): void => undefined;
   readonly calls: { readonly name: string; readonly request: Record<string, unknown> }[] = [];
   readonly reported: Bench["reported"] = [];
-  readonly said: string[] = [];
+  readonly printed: string[] = [];
   readonly variables = new BootVariables(this.root);
 
   /** Disks vda and vdb, with the serial numbers A and B. */
@@ -142,7 +142,7 @@ export class FileBox extends FakeRoot implements Host {
       const third = Math.ceil(artifact.length / 3);
       for (let at = 0; at < artifact.length; at += third, afterEach()) yield artifact.subarray(at, at + third);
     }
-    const say = (line: string): void => void this.said.push(line);
+    const say = (line: string): void => void this.printed.push(line);
     return {
       box: this,
       cluster: { call: call as Bench["cluster"]["call"], download },

@@ -17,8 +17,8 @@ import { hetzner, nodesAt, settle, vendors, worldOf } from "./testing/vendors.ts
 import { ask } from "../../cluster/provider/ask.ts";
 import { atOnce } from "./executor.ts";
 
-const scale = (world: FleetWorld, count: number) => world.say({ type: "ScaleAgents", id: cluster.name, count });
-const shutDown = (world: FleetWorld, id: string) => world.say({ type: "ShutDownAgent", id, force: true, reason: "test" });
+const scale = (world: FleetWorld, count: number) => world.submitAs({ type: "ScaleAgents", id: cluster.name, count });
+const shutDown = (world: FleetWorld, id: string) => world.submitAs({ type: "ShutDownAgent", id, force: true, reason: "test" });
 const members = ["n1", "n2", "n3"];
 
 describe.each(vendors)("the machines of agents at %s", (_name, vendorOf, zones) => {
@@ -29,12 +29,12 @@ describe.each(vendors)("the machines of agents at %s", (_name, vendorOf, zones) 
     await settle(world, leader, 20);
     expect([world.joinAgent("a1"), world.joinAgent("a2")]).toEqual([true, true]);
     for (const contact of ["suspected", "lost"])
-      world.say({ type: "RecordAgentContact", id: "a1", contact, names: ["a1"], asOf: world.world.index });
+      world.submitAs({ type: "RecordAgentContact", id: "a1", contact, names: ["a1"], asOf: world.world.index });
     await settle(world, leader, 20);
     expect(nodesAt(world.vendor)).toEqual(["a1", "a2", ...members]);
     expect(world.rowOf("a1")).toMatchObject({ state: "enrolled", attempt: 1 });
     shutDown(world, "a1");
-    world.say({ type: "RevokeAgent", id: "a2" });
+    world.submitAs({ type: "RevokeAgent", id: "a2" });
     await settle(world, leader, 20);
     expect(nodesAt(world.vendor)).toEqual(members);
   });
@@ -42,11 +42,13 @@ describe.each(vendors)("the machines of agents at %s", (_name, vendorOf, zones) 
   it("are found again by the next leader, although the members have changed", async () => {
     const world = await worldOf(vendorOf(2), zones);
     scale(world, 1);
-    await world.executor(1).look();
+    await world.executor(1).poll();
     const intent = world.rowOf("a1");
     if (intent?.state !== "wanted") throw new Error("the first look writes the intent");
     await ask(world.vendor.client().compute.ensure(world.joins.specOf(intent)), new AbortController().signal);
-    expect(world.say({ type: "RejoinNode", id: "n3", member: 3, verdict: "wiped", address: "10.0.0.77:7600" }).ok).toBe(true);
+    expect(world.submitAs({ type: "RejoinNode", id: "n3", member: 3, verdict: "wiped", address: "10.0.0.77:7600" }).ok).toBe(
+      true,
+    );
     world.leader = 2;
     world.term = 2;
     await settle(world, world.executor(2), 20);
@@ -78,7 +80,7 @@ describe("the machine of an agent", () => {
     }
     expect(world.rowOf("a1")).toMatchObject({ state: "gone", attempt: 3, held: true });
     expect(nodesAt(world.vendor)).toEqual(members);
-    world.say({ type: "RetryInstance", id: "a1" });
+    world.submitAs({ type: "RetryInstance", id: "a1" });
     await settle(world, leader, 20);
     expect([world.joinAgent("a1", 3), world.joinAgent("a1", 4)]).toEqual([false, true]);
   });
@@ -87,7 +89,7 @@ describe("the machine of an agent", () => {
     const world = await worldOf(hetzner(4), ["fsn1"]);
     const leader = world.executor(1);
     scale(world, 500);
-    await leader.look();
+    await leader.poll();
     for (let n = 1; n <= 500; n++) shutDown(world, `a${n}`);
     expect([world.rowOf("a1")?.state, world.joinAgent("a1")]).toEqual(["wanted", false]);
     await settle(world, leader, 20);
@@ -133,7 +135,7 @@ describe("while the vendor does not show an agent's machine", () => {
     await settle(world, leader, 5);
     expect(nodesAt(world.vendor)).toContain("a1");
     const removal = { type: "RemoveInstance", id: "a1", attempt: 1, instance: world.rowOf("a1")?.id, why: "planned before" };
-    expect(world.say(removal)).toMatchObject({ rejection: { reason: "stale" } });
+    expect(world.submitAs(removal)).toMatchObject({ rejection: { reason: "stale" } });
     outage.isOver = true;
     await settle(world, leader, 20);
     expect(world.rowOf("a1")).toMatchObject({ state: "enrolled", attempt: 1 });
@@ -155,9 +157,9 @@ it("a member's call does not wait behind those of agents", async () => {
   const ensure: typeof client.compute.ensure = (spec) => (asked.push(spec.name), client.compute.ensure(spec));
   const leader = world.executor(1, undefined, undefined, { ...client, compute: { ...client.compute, ensure } });
   scale(world, 20);
-  await leader.look();
-  world.say({ type: "ScaleCluster", id: cluster.name, size: 4 });
-  await leader.look();
+  await leader.poll();
+  world.submitAs({ type: "ScaleCluster", id: cluster.name, size: 4 });
+  await leader.poll();
   await settle(world, leader, 2);
   expect(asked.slice(0, 2 * atOnce)).toContain("n4");
 });

@@ -31,7 +31,9 @@ it("a cloud's load balancer holds the entrances on duty that name it, and none a
     command: { type: string; id: string },
     role: "operator" | "member" = "operator",
   ): Promise<readonly string[]> => {
-    expect(role === "member" ? world.say(command, { name: "n1", role }) : world.say(command)).toMatchObject({ ok: true });
+    expect(role === "member" ? world.submitAs(command, { name: "n1", role }) : world.submitAs(command)).toMatchObject({
+      ok: true,
+    });
     await settle(world, leader, 6);
     const behind = fake.balancers.get(id)?.targets.map(({ server }) => String(server.id));
     return ["n1", "a1", "a2"].filter((node) => behind?.includes(world.rowOf(node)?.id ?? ""));
@@ -41,13 +43,13 @@ it("a cloud's load balancer holds the entrances on duty that name it, and none a
     id: node,
     settings: { ...defaultSettings, loadBalancers },
   });
-  world.say({ type: "ScaleAgents", id: cluster.name, count: 2 });
+  world.submitAs({ type: "ScaleAgents", id: cluster.name, count: 2 });
   await settle(world, leader, 20);
   for (const name of ["a1", "a2"]) {
     world.joinAgent(name);
     const state = { version: "0.4.0", level: 4, running: 0, strays: [], refused: [], obeys: null };
     const stamp = { epoch: { generation: 1, index: world.world.index }, boot: "boot", sequence: 1 };
-    world.say({ type: "ReportAgent", id: name, stamp, state }, { name, role: "agent" });
+    world.submitAs({ type: "ReportAgent", id: name, stamp, state }, { name, role: "agent" });
   }
   expect(await after(open("a1", "front"))).toEqual(["a1"]);
   expect(await after(open("a2", "front"))).toEqual(["a1", "a2"]);

@@ -12,14 +12,14 @@ describe.each(vendors)("the leader's executor on %s", (_, vendorOf, zones) => {
     const executor = world.executor(1, () => ((calls += 1), undefined));
     await settle(world, executor, 10);
     expect(calls).toBe(0);
-    world.say({ type: "ScaleCluster", id: "conform", size: 5 });
+    world.submitAs({ type: "ScaleCluster", id: "conform", size: 5 });
     await settle(world, executor, 30);
     expect(onDuty(world)).toEqual(["n1", "n2", "n3", "n4", "n5"].map((name) => `${name} on-duty reachable`));
     expect(nodesAt(vendor)).toEqual(["n1", "n2", "n3", "n4", "n5"]);
     for (const name of ["n4", "n5"]) {
       const { member } = world.nodes().find((one) => one.name === name) ?? { member: 0 };
-      world.say({ type: "ShutDownNode", id: name, force: true, reason: "test" });
-      world.say({ type: "RecordNodeLeft", id: name, member });
+      world.submitAs({ type: "ShutDownNode", id: name, force: true, reason: "test" });
+      world.submitAs({ type: "RecordNodeLeft", id: name, member });
     }
     await settle(world, executor, 30);
     expect(nodesAt(vendor)).toEqual(["n1", "n2", "n3"]);
@@ -79,18 +79,18 @@ describe("a leader's executor", () => {
   it("that was deposed and does not know it calls nobody; one that learns of it in the middle breaks off and writes nothing", async () => {
     const world = await worldOf(hetzner(7), ["fsn1"]);
     let calls = 0;
-    world.say({ type: "ScaleCluster", id: "conform", size: 4 });
+    world.submitAs({ type: "ScaleCluster", id: "conform", size: 4 });
     const unaware = world.executor(
       1,
       () => ((calls += 1), undefined),
       () => false,
     );
-    await unaware.look();
+    await unaware.poll();
     await unaware.idle();
     expect(world.rowOf("n4")?.state).toBe("wanted");
     world.leader = 2;
     world.term = 2;
-    await unaware.look();
+    await unaware.poll();
     await unaware.idle();
     expect(calls).toBe(0);
 
@@ -102,9 +102,9 @@ describe("a leader's executor", () => {
       }
       return undefined;
     });
-    await aware.look();
+    await aware.poll();
     while (calls === 0) await turn();
-    await aware.look();
+    await aware.poll();
     const begun = calls;
     await aware.idle();
     expect([world.vendor.made(), world.rowOf("n4")?.state]).toEqual([3, "wanted"]);
@@ -115,13 +115,13 @@ describe("a leader's executor", () => {
   it("makes no call that was planned on rows which are others by now", async () => {
     const world = await worldOf(hetzner(8), ["fsn1"]);
     const executor = world.executor(1);
-    world.say({ type: "ScaleCluster", id: "conform", size: 4 });
-    await executor.look();
+    world.submitAs({ type: "ScaleCluster", id: "conform", size: 4 });
+    await executor.poll();
     world.onCaughtUp = () => {
       if (world.rowOf("n4")?.state === "wanted")
-        world.say({ type: "RecordGone", id: "n4", attempt: 1, how: "as an earlier leader saw" });
+        world.submitAs({ type: "RecordGone", id: "n4", attempt: 1, how: "as an earlier leader saw" });
     };
-    await executor.look();
+    await executor.poll();
     await executor.idle();
     expect([world.vendor.made(), world.rowOf("n4")?.state]).toEqual([3, "gone"]);
   });
@@ -142,12 +142,12 @@ describe("a leader's executor", () => {
   it("waits for the end of a call before it says more of the same node", async () => {
     const world = await worldOf(hetzner(10), ["fsn1"]);
     const executor = world.executor(1);
-    world.say({ type: "ScaleCluster", id: "conform", size: 4 });
+    world.submitAs({ type: "ScaleCluster", id: "conform", size: 4 });
     while (world.rowOf("n4")?.state !== "running") await settle(world, executor, 1);
-    await executor.look();
-    world.say({ type: "ShutDownNode", id: "n4", force: true, reason: "test" });
-    world.say({ type: "RecordNodeLeft", id: "n4", member: 4 });
-    await executor.look();
+    await executor.poll();
+    world.submitAs({ type: "ShutDownNode", id: "n4", force: true, reason: "test" });
+    world.submitAs({ type: "RecordNodeLeft", id: "n4", member: 4 });
+    await executor.poll();
     await settle(world, executor, 10);
     expect([world.rowOf("n4")?.state, nodesAt(world.vendor)]).toEqual(["gone", ["n1", "n2", "n3"]]);
     expect(world.lines.filter((line) => line.includes("fleet-refused"))).toEqual([]);
@@ -156,11 +156,11 @@ describe("a leader's executor", () => {
   it("makes four calls at once and no more", async () => {
     const world = await worldOf(hetzner(11), ["fsn1"]);
     const executor = world.executor(1);
-    world.say({ type: "ScaleCluster", id: "conform", size: 7 });
+    world.submitAs({ type: "ScaleCluster", id: "conform", size: 7 });
     for (const node of ["n8", "n9"]) world.world.apply([{ type: "NodeExpected", v: 1, id: node, member: Number(node.slice(1)) }]);
-    await executor.look();
+    await executor.poll();
     expect(["n4", "n5", "n6", "n7", "n8", "n9"].map((name) => world.rowOf(name)?.state)).toEqual(Array(6).fill("wanted"));
-    await executor.look();
+    await executor.poll();
     expect(executor.calling.toSorted()).toEqual(["n4", "n5", "n6", "n7"]);
     await settle(world, executor, 20);
     expect(nodesAt(world.vendor)).toHaveLength(9);
@@ -172,7 +172,7 @@ describe("what the vendor refuses", () => {
     const vendor = hetzner(3, { room: { fsn1: 3, nbg1: 5 } });
     const world = await worldOf(vendor, ["fsn1", "nbg1"]);
     const executor = world.executor(1);
-    world.say({ type: "ScaleCluster", id: "conform", size: 7 });
+    world.submitAs({ type: "ScaleCluster", id: "conform", size: 7 });
     await settle(world, executor, 60);
     expect(nodesAt(vendor)).toHaveLength(7);
     expect(["n4", "n5", "n6", "n7"].map((name) => world.rowOf(name)?.zone)).toEqual(["nbg1", "nbg1", "nbg1", "nbg1"]);
@@ -182,13 +182,13 @@ describe("what the vendor refuses", () => {
     const vendor = hetzner(4, { serversMax: 3 });
     const world = await worldOf(vendor, ["fsn1"]);
     const executor = world.executor(1);
-    world.say({ type: "ScaleCluster", id: "conform", size: 4 });
+    world.submitAs({ type: "ScaleCluster", id: "conform", size: 4 });
     await settle(world, executor, 60);
     expect(world.rowOf("n4")).toMatchObject({ state: "refused", held: true, attempt: 1, fault: { tag: "Quota" } });
     expect(world.rowOf("n4")?.fault?.code).toBe("resource_limit_exceeded");
     expect(vendor.made()).toBe(3);
     vendor.destroy("n3");
-    world.say({ type: "RetryInstance", id: "n4" });
+    world.submitAs({ type: "RetryInstance", id: "n4" });
     await settle(world, executor, 20);
     expect(world.rowOf("n4")).toMatchObject({ attempt: 2, state: "enrolled" });
   });
@@ -197,7 +197,7 @@ describe("what the vendor refuses", () => {
     const vendor = hetzner(4, { serversMax: 3 });
     const world = await worldOf(vendor, ["fsn1", "nbg1"]);
     const executor = world.executor(1);
-    world.say({ type: "ScaleCluster", id: "conform", size: 4 });
+    world.submitAs({ type: "ScaleCluster", id: "conform", size: 4 });
     await settle(world, executor, 60);
     expect(world.rowOf("n4")).toMatchObject({ state: "refused", held: true, attempt: 2, fault: { tag: "Quota" } });
     expect(world.rowOf("n4")?.tried.map(({ code }) => code)).toEqual(["resource_limit_exceeded"]);
@@ -207,7 +207,7 @@ describe("what the vendor refuses", () => {
     const vendor = hetzner(5);
     const world = await worldOf(vendor, ["fsn1"]);
     const executor = world.executor(1, undefined, undefined, vendor.stranger());
-    world.say({ type: "ScaleCluster", id: "conform", size: 4 });
+    world.submitAs({ type: "ScaleCluster", id: "conform", size: 4 });
     await settle(world, executor, 40);
     expect(world.rowOf("n4")).toMatchObject({ state: "wanted", attempt: 1 });
     expect(conditionsOf(world.world).troubles).toMatchObject([{ area: "credentials", tag: "Auth" }]);
@@ -222,7 +222,7 @@ describe("what the vendor refuses", () => {
     const vendor = hetzner(6);
     const world = await worldOf(vendor, ["fsn1"]);
     const executor = world.executor(1, () => ({ kind: "refuse-before", status: 400, headers: {} }));
-    world.say({ type: "ScaleCluster", id: "conform", size: 4 });
+    world.submitAs({ type: "ScaleCluster", id: "conform", size: 4 });
     await settle(world, executor, 3);
     const token = reveal(world.joins.joinFileOf({ node: "n4", attempt: 1 }).token);
     const shown = JSON.stringify([world.rowOf("n4"), conditionsOf(world.world), world.lines]);

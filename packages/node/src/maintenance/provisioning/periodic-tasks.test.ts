@@ -34,7 +34,7 @@ async function place() {
 
 async function looks(world: FleetWorld, executor: SteppedLeader, count: number, everyMs = 5_000): Promise<void> {
   for (let at = 0; at < count; at += 1) {
-    await executor.look();
+    await executor.poll();
     await executor.idle();
     world.live();
     world.vendor.clock.advance(everyMs);
@@ -71,10 +71,10 @@ describe("the load balancer", () => {
     expect(behind()).toEqual(ids("n1", "n2", "n3"));
     expect(intents()).toBe(1);
     expect(conditionsOf(world.world).targets).toMatchObject({ balancer: "front", done: { added: 3, removed: 0 } });
-    world.say({ type: "DrainNode", id: "n3" });
+    world.submitAs({ type: "DrainNode", id: "n3" });
     await looks(world, executor, 3);
     expect(behind()).toEqual(ids("n1", "n2"));
-    world.say({ type: "UndrainNode", id: "n3" });
+    world.submitAs({ type: "UndrainNode", id: "n3" });
     await looks(world, executor, 3);
     expect([behind(), intents()]).toEqual([ids("n1", "n2", "n3"), 3]);
   });
@@ -82,7 +82,7 @@ describe("the load balancer", () => {
   it("holds no agent on duty, and loses one that was put in", async () => {
     const { world, fake, behind, ids, balancer } = await balanced();
     const executor = world.executor(1);
-    world.say({ type: "ScaleAgents", id: cluster.name, count: 1 });
+    world.submitAs({ type: "ScaleAgents", id: cluster.name, count: 1 });
     await looks(world, executor, 20);
     world.joinAgent("a1");
     await looks(world, executor, 3);
@@ -112,7 +112,7 @@ describe("the load balancer", () => {
   it("loses one of ours that was put in though it is off duty; and while no machine of a node on duty is known, stays as it is", async () => {
     const { world, fake, behind, ids, balancer } = await balanced();
     const executor = world.executor(1);
-    world.say({ type: "DrainNode", id: "n3" });
+    world.submitAs({ type: "DrainNode", id: "n3" });
     await looks(world, executor, 3);
     const front = fake.balancers.get(balancer);
     if (front === undefined) throw new Error("it was made");
@@ -121,7 +121,7 @@ describe("the load balancer", () => {
     expect(behind()).toHaveLength(3);
     await looks(world, executor, 2, pollEveryMs);
     expect(behind()).toEqual(ids("n1", "n2"));
-    for (const node of ["n1", "n2", "n3"]) world.say({ type: "RecordGone", id: node, attempt: 1, how: "test" });
+    for (const node of ["n1", "n2", "n3"]) world.submitAs({ type: "RecordGone", id: node, attempt: 1, how: "test" });
     await looks(world, executor, 2, pollEveryMs);
     expect(behind()).toHaveLength(2);
   });
@@ -129,7 +129,7 @@ describe("the load balancer", () => {
   it("goes on with an intent that an earlier leader left without a receipt", async () => {
     const { world, behind, ids } = await balanced();
     const targets = ["n1", "n2", "n3"].map((node) => ({ node, instance: world.rowOf(node)?.id ?? "" }));
-    world.say({ type: "WantTargets", id: cluster.name, balancer: "front", targets });
+    world.submitAs({ type: "WantTargets", id: cluster.name, balancer: "front", targets });
     world.leader = 2;
     world.term = 2;
     await looks(world, world.executor(2), 3);

@@ -51,7 +51,7 @@ class Schedule {
       case "look":
         for (const id of [1, 2]) {
           if (this.#dead.delete(id)) this.#executors[id - 1] = this.#start(id);
-          await this.#executors[id - 1]?.look();
+          await this.#executors[id - 1]?.poll();
         }
         for (let turns = 0; turns < 12; turns += 1) await turn();
         world.live();
@@ -69,7 +69,7 @@ class Schedule {
       case "reconnect":
         return void world.cutOff.delete(one.node);
       case "scale":
-        return void world.say({ type: "ScaleCluster", id: "conform", size: one.size });
+        return void world.submitAs({ type: "ScaleCluster", id: "conform", size: one.size });
     }
   }
 

@@ -13,11 +13,11 @@ const atStake = (node: string) => ({
 async function withVolumeOn(node: string) {
   const world = await worldOf(hetzner(1), ["fsn1"], undefined, 7);
   const leader = world.executor(1);
-  world.say({ type: "ScaleAgents", id: cluster.name, count: 1 });
+  world.submitAs({ type: "ScaleAgents", id: cluster.name, count: 1 });
   await settle(world, leader, 20);
   world.joinAgent("a1");
   // A lost agent leaves without a receipt.
-  world.say({ type: "RecordAgentContact", id: "a1", contact: "lost", names: ["a1"], asOf: world.world.index });
+  world.submitAs({ type: "RecordAgentContact", id: "a1", contact: "lost", names: ["a1"], asOf: world.world.index });
   const bound = VolumeBound.of("db.0.data", { node, driver: "folder", sizeBytes: 2 ** 30, tenant: null });
   world.world.apply([bound, VolumeUsed.of("db.0.data", {})], { at: world.vendor.clock.now(), actor: operator });
   return { world, leader };
@@ -29,25 +29,25 @@ it.each([
   { type: "ShutDownNode", id: "n3", force: true, reason: "old" },
 ])("$type deletes a machine with a volume only if it names that volume", async (command) => {
   const { world, leader } = await withVolumeOn(command.id);
-  expect(world.say(command)).toMatchObject(atStake(command.id));
-  expect(world.say({ ...command, confirmVolumes: ["other.0.data"] })).toMatchObject(atStake(command.id));
+  expect(world.submitAs(command)).toMatchObject(atStake(command.id));
+  expect(world.submitAs({ ...command, confirmVolumes: ["other.0.data"] })).toMatchObject(atStake(command.id));
   await settle(world, leader, 20);
   expect(nodesAt(world.vendor)).toContain(command.id);
 
-  expect(world.say({ ...command, confirmVolumes }).ok).toBe(true);
+  expect(world.submitAs({ ...command, confirmVolumes }).ok).toBe(true);
   // The leader says this once the member is out of the membership.
-  if (command.type === "ShutDownNode") world.say({ type: "RecordNodeLeft", id: "n3", member: 3 });
+  if (command.type === "ShutDownNode") world.submitAs({ type: "RecordNodeLeft", id: "n3", member: 3 });
   await settle(world, leader, 20);
   expect(nodesAt(world.vendor)).not.toContain(command.id);
 });
 
 it("an agent cannot leave by itself while its machine, which would be deleted, has a volume", async () => {
   const { world, leader } = await withVolumeOn("a1");
-  const leave = () => world.say({ type: "LeaveAgent", id: "a1" }, { name: "a1", role: "agent" });
+  const leave = () => world.submitAs({ type: "LeaveAgent", id: "a1" }, { name: "a1", role: "agent" });
   expect(leave()).toMatchObject({ rejection: { message: expect.stringContaining("volume db.0.data is deleted") } });
   await settle(world, leader, 20);
   expect(nodesAt(world.vendor)).toContain("a1");
 
-  world.say({ type: "DeleteVolume", id: "db.0.data" });
+  world.submitAs({ type: "DeleteVolume", id: "db.0.data" });
   expect(leave().ok).toBe(true);
 });

@@ -44,7 +44,7 @@ export function failpointKills(): Disaster {
     end: async (cluster) => {
       try {
         await restarts?.end();
-        if (restarts !== null) cluster.tell("failpoints", `${restarts.deaths} deaths`);
+        if (restarts !== null) cluster.record("failpoints", `${restarts.deaths} deaths`);
       } finally {
         restarts = null;
         giveBack();

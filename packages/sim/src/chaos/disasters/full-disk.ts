@@ -60,10 +60,10 @@ export function fullDisk(): Disaster {
 async function runFull(cluster: ChaosCluster, { node, disk }: Struck, stream: Stream): Promise<void> {
   for (const leaving of [0, stream.below(256) * 1_024]) {
     disk.fill(leaving);
-    cluster.tell(node.name, `has ${leaving} bytes left on its disk`);
+    cluster.record(node.name, `has ${leaving} bytes left on its disk`);
     if (node.process === null) cluster.start(node);
     const exit = await cluster.ended(node, endsMs).catch(() => null);
-    if (exit === null) cluster.tell(node.name, "holds back");
+    if (exit === null) cluster.record(node.name, "holds back");
     else if (exit.code !== fatalCode)
       throw new Error(`${node.name} ended with ${exit.signal ?? `code ${exit.code}`} on a full disk`);
   }

@@ -17,7 +17,7 @@ export function newDisk(): Disaster {
       await cluster.kill(struck);
       await rm(struck.dataDir, { recursive: true, force: true });
       await mkdir(struck.dataDir);
-      cluster.tell(struck.name, "has an empty disk");
+      cluster.record(struck.name, "has an empty disk");
       cluster.start(struck);
     },
     end: async (cluster) => {

@@ -30,7 +30,7 @@ export function oldDisk(): Disaster {
       await cluster.kill(node);
       await rm(node.dataDir, { recursive: true });
       await rename(copyOf(node), node.dataDir);
-      cluster.tell(node.name, "has its old disk");
+      cluster.record(node.name, "has its old disk");
       const before = cluster.harness.logOf(node).length;
       cluster.start(node);
       await eventually(`${node.name} finds out that its disk is old`, foundOutMs, () =>

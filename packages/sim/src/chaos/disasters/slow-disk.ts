@@ -32,7 +32,7 @@ export function slowDisk(): Disaster {
         restarts = null;
         giveBack();
         giveBack = () => undefined;
-        cluster.tell("slow-disk", "quick again");
+        cluster.record("slow-disk", "quick again");
       }
     },
   };

@@ -19,10 +19,10 @@ export async function strike(cluster: LocalCluster, network: Network, daemon: Da
       signalAll([cluster.pidOf(daemon)], "SIGSTOP");
       return signalAll(cluster.processesOf(daemon.node, how === "hang" ? "deadman" : "all"), "SIGSTOP");
     case "drop":
-      return network.cut(daemon, { m: how });
+      return network.cut(daemon, { kind: how });
     case "blackhole":
     case "hold":
-      return network.cut(daemon, { m: how, ways: ["forth", "back"] });
+      return network.cut(daemon, { kind: how, ways: ["forth", "back"] });
   }
 }
 

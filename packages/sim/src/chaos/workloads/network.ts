@@ -52,7 +52,7 @@ export class Network {
   cut(daemon: Daemon, mode: LinkMode | null): void {
     if (mode === null) this.#cuts.delete(keyOf(daemon));
     else this.#cuts.set(keyOf(daemon), mode);
-    for (const { from, to, proxy } of this.#links) proxy.set(this.#cuts.get(from) ?? this.#cuts.get(to) ?? { m: "open" });
+    for (const { from, to, proxy } of this.#links) proxy.set(this.#cuts.get(from) ?? this.#cuts.get(to) ?? { kind: "open" });
   }
 
   async close(): Promise<void> {

@@ -164,7 +164,7 @@ export class Round {
     await Promise.all(daemons.map((daemon) => strike(this.#cluster, this.#network, daemon, how)));
     await wait();
     for (const daemon of daemons) await bringBack(this.#cluster, this.#network, daemon);
-    for (const { node } of daemons) if (this.#held.delete(node)) this.#tell(node, "is back");
+    for (const { node } of daemons) if (this.#held.delete(node)) this.#record(node, "is back");
   }
 
   #buildReport(): Report {
@@ -223,14 +223,14 @@ export class Round {
 
   #note(node: string, what: string): void {
     this.#count(what);
-    this.#tell(node, what);
+    this.#record(node, what);
   }
 
   #count(what: string): void {
     this.#counts[what] = (this.#counts[what] ?? 0) + 1;
   }
 
-  #tell(node: string, what: string): void {
+  #record(node: string, what: string): void {
     appendFileSync(join(this.#cluster.folder, "faults.log"), `${new Date().toISOString()} ${node} ${what}\n`);
   }
 }

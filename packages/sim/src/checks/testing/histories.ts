@@ -5,10 +5,10 @@ import type { Operation } from "../linearizability.ts";
 
 /** What one key's true behaviour answers. */
 export function answerOf(state: KeyState, call: KeyCall): KeyResult {
-  if (call.op === "read") return { told: "saw", state };
-  const after = stepKey(state, call, { told: "unknown" });
-  if (after !== null) return { told: "done", version: after.version };
-  return call.op === "remove" ? { told: "missing" } : { told: "stale" };
+  if (call.op === "read") return { outcome: "saw", state };
+  const after = stepKey(state, call, { outcome: "unknown" });
+  if (after !== null) return { outcome: "done", version: after.version };
+  return call.op === "remove" ? { outcome: "missing" } : { outcome: "stale" };
 }
 
 export function drawCall(chance: Stream, value: number, version: number): KeyCall {
@@ -32,15 +32,15 @@ export function rightHistory(chance: Stream, count: number, key = "k"): Operatio
     const lost = chance.chance(0.1) && call.op !== "read";
     const happens = !lost || chance.chance(0.5);
     if (happens) state = stepKey(state, call, result) ?? state;
-    if (lost) operations.push({ key, call, result: { told: "unknown" }, calledAt, answeredAt: Infinity });
+    if (lost) operations.push({ key, call, result: { outcome: "unknown" }, calledAt, answeredAt: Infinity });
     else operations.push({ key, call, result, calledAt, answeredAt: effectAt + chance.around(1) });
   }
   return operations;
 }
 
 type Step = readonly [call: KeyCall, result: KeyResult];
-const done = (version: number): KeyResult => ({ told: "done", version });
-const saw = (version: number, value: number): KeyResult => ({ told: "saw", state: { version, value } });
+const done = (version: number): KeyResult => ({ outcome: "done", version });
+const saw = (version: number, value: number): KeyResult => ({ outcome: "saw", state: { version, value } });
 const read: KeyCall = { op: "read" };
 
 /** Of each kind of wrong behaviour, what clients hear one after the other once the key is at `v` with value `x`. */
@@ -64,14 +64,14 @@ const wrongEndings: Readonly<Record<string, (v: number, x: number) => readonly S
   ],
   "a value from nowhere": (v) => [[read, saw(v, 999)]],
   "a swap against the wrong version": (v) => [[{ op: "swap", value: 900, ifVersion: v + 3 }, done(v + 1)]],
-  "a swap refused for no reason": (v) => [[{ op: "swap", value: 900, ifVersion: v }, { told: "stale" }]],
+  "a swap refused for no reason": (v) => [[{ op: "swap", value: 900, ifVersion: v }, { outcome: "stale" }]],
   "a removal that did not happen": (v, x) => [
     [{ op: "remove" }, done(0)],
     [read, saw(v, x)],
   ],
-  "a removal refused for no reason": () => [[{ op: "remove" }, { told: "missing" }]],
+  "a removal refused for no reason": () => [[{ op: "remove" }, { outcome: "missing" }]],
   "a read that goes back in time": (v, x) => [
-    [{ op: "write", value: 900 }, { told: "unknown" }],
+    [{ op: "write", value: 900 }, { outcome: "unknown" }],
     [read, saw(v + 1, 900)],
     [read, saw(v, x)],
   ],
@@ -85,7 +85,7 @@ export function wrongHistory(kind: string, before: number): Operation[] {
   for (let v = 1; v <= before; v++) steps.push([{ op: "write", value: v }, done(v)], [read, saw(v, v)]);
   steps.push(...(wrongEndings[kind] as (typeof wrongEndings)[string])(before, before));
   return steps.map(([call, result], at) => {
-    const answeredAt = result.told === "unknown" ? Infinity : 2 * at + 1;
+    const answeredAt = result.outcome === "unknown" ? Infinity : 2 * at + 1;
     return { key: "k", call, result, calledAt: 2 * at, answeredAt };
   });
 }

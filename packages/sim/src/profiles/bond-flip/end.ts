@@ -163,7 +163,7 @@ export class End {
     const { simHost } = this;
     const { link, scene } = this.#parts;
     const sleep = (ms: number) => new Promise<void>((resolve) => void clock.after(ms, resolve));
-    const tell = (event: string, fields: object): void => simHost.tell(`${event} ${Object.values(fields).join(" ")}`);
+    const record = (event: string, fields: object): void => simHost.record(`${event} ${Object.values(fields).join(" ")}`);
     const write = async (change: () => void): Promise<void> => {
       await sleep(this.#draw.around(simHost.diskFault === "slow" ? 2_000 : 10));
       if (simHost.diskFault === "full") throw new Error("ENOSPC");
@@ -173,7 +173,7 @@ export class End {
     return {
       clock,
       boot: simHost.boot,
-      log: { info: tell, warn: tell },
+      log: { info: record, warn: record },
       socket: {
         send: (text) => this.#send(text),
         listen: (onText, onRefused) => void Object.assign(process, { onText, onRefused }),

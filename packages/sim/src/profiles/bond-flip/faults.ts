@@ -35,7 +35,7 @@ export function strike(scene: Scene, link: Link, chance: number, phase: string):
     if (!scene.hasFaults || simHost.process?.paused !== false) return;
     scene.count(name);
     scene.count(`struck.${phase}`);
-    simHost.tell(`is struck after ${phase}: ${name}`);
+    simHost.record(`is struck after ${phase}: ${name}`);
     fault();
   });
 }
@@ -45,7 +45,7 @@ export function strikeParticipant(scene: Scene, link: Link, chance: number): voi
   const end = link.ends.find(({ note }) => note?.order.role === "participant" && note.phase === "verified");
   if (end === undefined || !scene.hasFaults || !scene.cluster.stream("flips/participant").chance(chance)) return;
   scene.count("killedParticipant");
-  end.simHost.tell("loses its trial's process during the confirmation");
+  end.simHost.record("loses its trial's process during the confirmation");
   end.trial = null;
 }
 

@@ -121,7 +121,7 @@ export class Flips {
     const draw = scene.cluster.stream("flips/flaws");
     const kind = (event["step"] ?? event["outcome"] ?? event["as"]) as string | undefined;
     scene.count(kind === undefined ? type : `${type}.${kind}`);
-    scene.cluster.world.tell("log", `${index} ${type} ${id} ${kind ?? ""} ${(event["why"] as string | undefined) ?? ""}`);
+    scene.cluster.world.record("log", `${index} ${type} ${id} ${kind ?? ""} ${(event["why"] as string | undefined) ?? ""}`);
     if (/^(OperationApproved|TargetPrepared)$/.test(type) && draw.chance(this.#plan.closedGates / 3))
       degradeReplication(scene, link, draw);
     if (type !== "OperationRequested") return;

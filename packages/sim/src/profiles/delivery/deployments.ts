@@ -79,7 +79,7 @@ export class Deployments {
       onEntry(events, index);
       for (const event of events.filter(({ type }) => /^(Deployment|Routing|Service)/.test(type))) {
         this.#scene.count(event.type);
-        cluster.world.tell(
+        cluster.world.record(
           "log",
           `${index} ${event.type} ${event.id} ${JSON.stringify(event["trigger"] ?? event["revision"] ?? event["state"] ?? "")}`,
         );

@@ -66,7 +66,7 @@ export class Proxy {
   }
 
   crash(): void {
-    this.simHost.tell("its proxy crashes");
+    this.simHost.record("its proxy crashes");
     this.#scene.count("proxyCrashes");
     this.#crashedLasting = this.lasts;
     this.#run = null;

@@ -43,7 +43,7 @@ export function injectSilences(scene: Scene, plan: FencesPlan, machines: readonl
     const machine = draw.pick(busy);
     const [kind, silence] = draw.pick(Object.entries(silences).filter(([name]) => mayBefall(machine, name)));
     scene.count(kind);
-    machine.simHost.tell(`falls silent: ${kind}`);
+    machine.simHost.record(`falls silent: ${kind}`);
     const end = silence(machine, scene);
     if (draw.chance(0.3)) lasting.push(end);
     else scene.beforeEnd(draw.between(8_000, draw.pick([25_000, 80_000])), end);
@@ -53,7 +53,7 @@ export function injectSilences(scene: Scene, plan: FencesPlan, machines: readonl
     const ms = draw.between(12_000, 45_000);
     scene.count("massSilences");
     for (const { simHost } of exposed().filter(() => draw.chance(share))) {
-      simHost.tell("is cut off with others");
+      simHost.record("is cut off with others");
       simHost.cutUntil.in = simHost.cutUntil.out = Math.min(cluster.world.now + ms + draw.around(3_000), cluster.faultsEndAt);
     }
   });
@@ -78,7 +78,7 @@ export function strikeLeader(scene: Scene, { leaderFaults }: Pick<FencesPlan, "l
     scene.count(`leaders.at${step}`);
     if (fate === "killed") return node.crash(`is killed after ${step}`);
     if (fate === "cutOff") return cluster.cutOff(node);
-    world.tell(node.name, `freezes after ${step}`);
+    world.record(node.name, `freezes after ${step}`);
     process.paused = true;
     scene.beforeEnd(draw.between(2_000, 30_000), () => world.resume(process));
   });

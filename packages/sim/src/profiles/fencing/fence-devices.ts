@@ -93,7 +93,7 @@ export class FenceDevices {
     if (!simHost.isOn) return;
     const comesBack = this.#scene.hasFaults && this.#draw.chance(this.#plan.comebacks);
     this.#scene.count(comesBack ? "comebacks" : "powerOffs");
-    simHost.tell("is switched off");
+    simHost.record("is switched off");
     simHost.powerOff();
     if (this.#scene.hasFaults)
       simHost.at(comesBack ? this.#draw.between(0, 7_000) : this.#draw.between(10_000, 40_000), () => simHost.start());

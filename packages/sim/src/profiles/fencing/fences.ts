@@ -75,7 +75,10 @@ export class Fences {
     for (const event of events) {
       const { type, id } = event;
       const kind = kindOf(event);
-      this.#scene.cluster.world.tell("log", `${index} ${type} ${id} ${kind ?? ""} ${"evidence" in event ? event.evidence : ""}`);
+      this.#scene.cluster.world.record(
+        "log",
+        `${index} ${type} ${id} ${kind ?? ""} ${"evidence" in event ? event.evidence : ""}`,
+      );
       this.#scene.count(kind === undefined ? type : `${type}.${kind}`);
       this.#rules.committed(event, events);
       strikeLeader(this.#scene, this.#plan, type);

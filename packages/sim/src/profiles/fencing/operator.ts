@@ -105,7 +105,7 @@ export class FenceOperator {
     const row = this.#scene.rows.get(agents, node)?.row;
     for (const { simHost } of this.#machines) {
       if (simHost.name !== node || !simHost.isOn || (simHost.key === row?.key && !isSilent(row))) continue;
-      simHost.tell("is unplugged");
+      simHost.record("is unplugged");
       simHost.powerOff();
       if (this.#scene.hasFaults) simHost.at(this.#draw.between(5_000, 40_000), () => simHost.start());
     }

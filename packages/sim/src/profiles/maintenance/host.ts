@@ -99,7 +99,7 @@ export class Host implements HostSystem {
   }
 
   reset(why: string): void {
-    this.simHost.tell(why);
+    this.simHost.record(why);
     this.simHost.powerOff();
     this.simHost.at(this.#draw.between(1_000, 9_000), () => this.simHost.start());
   }
@@ -181,7 +181,7 @@ export class Host implements HostSystem {
     scene.count(`cuts.${isOpen(this.note) ? this.note.phase : "idle"}`);
     if (this.#draw.chance(0.7)) this.reset("loses power in a step");
     else {
-      simHost.tell("is killed in a step");
+      simHost.record("is killed in a step");
       simHost.kill();
       simHost.at(simHost.now() + this.#draw.around(3_000), () => simHost.start());
     }
@@ -233,7 +233,7 @@ export class Host implements HostSystem {
     const timers = this.#timers;
     const fire = (key: string): void => {
       if (timers.get(key) !== "armed") return;
-      simHost.tell("goes back by its timer");
+      simHost.record("goes back by its timer");
       this.#parts.scene.count("timersFired");
       timers.set(key, "fired");
       this.running = this.confirmed;

@@ -68,7 +68,7 @@ export class Rollouts {
     cluster.history.onEntry = (events, index) => {
       onEntry(events, index);
       for (const event of events)
-        if (/^(Operation|Target|Rollout|Power|Node(?!System))/.test(event.type)) this.#tell(event, index);
+        if (/^(Operation|Target|Rollout|Power|Node(?!System))/.test(event.type)) this.#recordEvent(event, index);
       if (events.some(({ type }) => /^Target(?!Reported)/.test(type))) strikeLeader(this.#scene, this.#parts.plan, "Target");
       cluster.observe(() => this.#rules.committed(events));
     };
@@ -155,11 +155,11 @@ export class Rollouts {
     };
   }
 
-  #tell(event: DomainEvent, index: number): void {
+  #recordEvent(event: DomainEvent, index: number): void {
     const { type, id } = event;
     const kind = (event["step"] ?? event["outcome"] ?? event["as"] ?? event["direction"]) as string | undefined;
     this.#scene.count(type);
     if (kind !== undefined) this.#scene.count(`${type}.${kind}`);
-    this.#scene.cluster.world.tell("log", `${index} ${type} ${id} ${kind ?? ""} ${(event["why"] as string | undefined) ?? ""}`);
+    this.#scene.cluster.world.record("log", `${index} ${type} ${id} ${kind ?? ""} ${(event["why"] as string | undefined) ?? ""}`);
   }
 }

@@ -52,7 +52,7 @@ export class Computer {
   }
 
   powerOff(why: string): void {
-    this.#lab.scene.cluster.world.tell(this.label, why);
+    this.#lab.scene.cluster.world.record(this.label, why);
     this.#process.die();
     this.#process = new Process(this.label);
     this.runs = null;

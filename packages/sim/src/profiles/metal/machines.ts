@@ -144,7 +144,7 @@ export class Machines {
 
   #jump(ms: number): void {
     const { cluster } = this.#lab.scene;
-    cluster.world.tell("world", `all members' clocks are set ${ms / minute} minutes ahead`);
+    cluster.world.record("world", `all members' clocks are set ${ms / minute} minutes ahead`);
     for (const node of cluster.nodes) node.stepClock(ms);
   }
 
@@ -187,7 +187,7 @@ export class Machines {
     for (const event of events.filter(({ type }) => /^(?:Machine|Install|Wipe|Agent|ImageToken)/.test(type))) {
       const detail = event.type === "MachineFailed" ? `.${event.reason}` : "";
       scene.count(event.type + detail);
-      if (!event.type.endsWith("Reported")) cluster.world.tell("log", `${index} ${event.type}${detail} ${event.id}`);
+      if (!event.type.endsWith("Reported")) cluster.world.record("log", `${index} ${event.type}${detail} ${event.id}`);
       if (context !== undefined) cluster.observe(() => this.#rules.committed(event, context));
     }
     const draw = cluster.stream("machines/leaders");

@@ -62,7 +62,7 @@ export class Guest {
     if (state === "running") this.#beforeRun(this);
     this.program.isPaused = state !== "running";
     this.#state = state;
-    this.machine.simHost.tell(`has ${this.program.task.id} ${state}`);
+    this.machine.simHost.record(`has ${this.program.task.id} ${state}`);
     this.write();
   }
 

@@ -61,7 +61,7 @@ export class Hypervisor {
   guestOf = (placement: string): Guest | undefined => this.guests.find(({ program }) => program.task.id === placement);
 
   deleteDisk(id: string): void {
-    this.machine.simHost.tell(`deletes ${id}`);
+    this.machine.simHost.record(`deletes ${id}`);
     this.disks.delete(id);
     this.machine.volumes.delete(id);
     this.#parts.onDeleted();

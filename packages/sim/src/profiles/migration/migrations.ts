@@ -92,7 +92,7 @@ export class Migrations {
     const { type, id } = event;
     const scene = this.#scene;
     const detail = [event["role"], (event["state"] as { state?: string } | undefined)?.state, event["as"], event["why"]];
-    scene.cluster.world.tell("log", `${index} ${type} ${id} ${(detail.filter(Boolean) as string[]).join(" ")}`);
+    scene.cluster.world.record("log", `${index} ${type} ${id} ${(detail.filter(Boolean) as string[]).join(" ")}`);
     scene.count(type);
     const { cause = "" } = (scene.rows.get(operations, id)?.row.spec ?? {}) as { readonly cause?: string };
     if (type === "MigrationCommitted") scene.count(`committed.${cause}`);

@@ -50,7 +50,7 @@ export class Alerts {
       const own = events.filter(({ type }) => /^(Alert|Notification|Receiver|Silence)/.test(type));
       for (const { type, id } of own) {
         this.#scene.count(type);
-        cluster.world.tell("log", `${index} ${type} ${id}`);
+        cluster.world.record("log", `${index} ${type} ${id}`);
       }
       if (own.length > 0) this.#strikeLeader();
       cluster.observe(() => this.#rules.committed(events, index));
@@ -68,7 +68,7 @@ export class Alerts {
     this.#scene.repeat("alert orders", 0.04, () => this.#order());
     this.#scene.repeat("clocks back", this.#scene.plan.timeStepsPerS, () => {
       this.#scene.count("stepsBack");
-      cluster.world.tell("world", "all members' clocks are set a minute back");
+      cluster.world.record("world", "all members' clocks are set a minute back");
       for (const node of cluster.nodes) node.stepClock(-60_000);
     });
   }

@@ -27,7 +27,7 @@ interface History {
 }
 
 /** What a receiver has heard of an alert. `index` is the entry that ordered the message. */
-interface Told {
+interface Notified {
   readonly index: number;
   readonly as: "firing" | "resolved";
 }
@@ -44,7 +44,7 @@ export class AlertRules {
   /** The keys of the messages that have reached their receiver. */
   readonly #arrived = new Set<string>();
   /** By receiver and alert. */
-  readonly #told = new Map<string, Told[]>();
+  readonly #notified = new Map<string, Notified[]>();
 
   constructor(scene: Scene, telemetry: Telemetry) {
     this.#scene = scene;
@@ -141,12 +141,12 @@ export class AlertRules {
     for (const group of message.groups)
       for (const as of ["firing", "resolved"] as const)
         for (const id of group[as].subjects.map((subject) => `${group.rule}:${subject}`)) {
-          const told = this.#told.get(`${receiver} ${id}`) ?? [];
-          const before = Math.max(0, ...told.map((one) => (one.index < index ? one.index : 0)));
+          const notified = this.#notified.get(`${receiver} ${id}`) ?? [];
+          const before = Math.max(0, ...notified.map((one) => (one.index < index ? one.index : 0)));
           const { firings = [], ends = [] } = this.#histories.get(id) ?? {};
           const isNew = (as === "firing" ? firings : ends).some((at) => at > before && at < index);
           hold(isNew, "nothing is told twice", () => `${receiver} hears again that ${id} is ${as}, in ${key}`);
-          this.#told.set(`${receiver} ${id}`, [...told, { index, as }]);
+          this.#notified.set(`${receiver} ${id}`, [...notified, { index, as }]);
         }
   }
 
@@ -175,7 +175,7 @@ export class AlertRules {
   untold(): readonly string[] {
     return [...this.#histories].flatMap(([id, { due }]) =>
       Object.keys(receiverSeverities).flatMap((receiver) => {
-        const last = this.#told
+        const last = this.#notified
           .get(`${receiver} ${id}`)
           ?.toSorted((a, b) => a.index - b.index)
           .at(-1);

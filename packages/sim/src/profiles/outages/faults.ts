@@ -43,7 +43,7 @@ export function loseQuorum(scene: Scene, ms: number): void {
   const struck = shuffled.slice(kind === "mostDead" ? Math.floor((nodes.length - 1) / 2) : 0).map(({ node }) => node);
   const until = Math.min(world.now + ms, cluster.faultsEndAt);
   scene.count(kind);
-  world.tell("world", `the quorum is lost for ${(ms / 1_000).toFixed(0)} s: ${kind}`);
+  world.record("world", `the quorum is lost for ${(ms / 1_000).toFixed(0)} s: ${kind}`);
   // Other faults end by healing, waking and starting, so this one is made again and again.
   const strike = (): void => {
     const isOver = world.now >= until;
@@ -70,7 +70,7 @@ function crashWithAgent(scene: Scene, machines: readonly Machine[]): void {
     const program = programs.running.find(({ template }) => "TOKEN" in template.environment);
     if (program === undefined || simHost.process?.paused !== false) continue;
     scene.count("doubleCrashes");
-    simHost.tell("is killed");
+    simHost.record("is killed");
     simHost.kill();
     programs.crash(program.id);
     return scene.beforeEnd(500, () => simHost.start());
@@ -84,7 +84,7 @@ function exile(scene: Scene, proxies: readonly Proxy[], found?: Proxy): void {
   if (proxy !== undefined) proxy.simHost.cutUntil.in = proxy.simHost.cutUntil.out = scene.cluster.faultsEndAt;
   if (proxy !== found) {
     scene.count("exiles");
-    proxy?.simHost.tell("is cut off until the faults end");
+    proxy?.simHost.record("is cut off until the faults end");
     if (scene.cluster.plan.short === true) handOnPorts(scene);
   }
   scene.beforeEnd(1_000, () => exile(scene, proxies, proxy));

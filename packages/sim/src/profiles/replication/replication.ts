@@ -72,7 +72,7 @@ export class Replication {
       onEntry(events, index);
       for (const event of events.filter(({ type }) => /^(Drbd|Operation|Target|Step)/.test(type))) {
         const { type, id, stamp: _stamp, v: _v, ...fields } = event;
-        cluster.world.tell("log", `${index} ${type} ${id} ${JSON.stringify(fields)}`);
+        cluster.world.record("log", `${index} ${type} ${id} ${JSON.stringify(fields)}`);
         const detail = [event["state"], event["as"]].find((each) => typeof each === "string");
         scene.count(detail === undefined ? type : `${type}.${detail}`);
         if (type.startsWith("Drbd") && type !== "DrbdCopyReported") this.#strike(id);
@@ -165,7 +165,7 @@ export class Replication {
   #pullCable(host: StorageHost): void {
     const { cluster } = this.#scene;
     const ms = this.#draw.between(200, this.#draw.pick([3_000, 30_000]));
-    host.machine.simHost.tell(`loses its storage link for ${ms.toFixed(0)} ms`);
+    host.machine.simHost.record(`loses its storage link for ${ms.toFixed(0)} ms`);
     host.cutUntil = Math.min(cluster.world.now + ms, cluster.faultsEndAt);
   }
 
@@ -176,7 +176,7 @@ export class Replication {
         const [own, primary] = [node, row.node].map((each) => this.#rules.hostOf(row, each)?.resources.get(id));
         const isBehind = (own?.disk?.writes.length ?? Infinity) < (primary?.disk?.writes.length ?? 0);
         if (state !== "outdated" || own?.isUsable !== true || own.links.size > 0 || !isBehind) continue;
-        this.#scene.cluster.world.tell(node, `is promoted by hand for ${id}`);
+        this.#scene.cluster.world.record(node, `is promoted by hand for ${id}`);
         this.#requests.forced.add(id);
         own.append(0);
       }

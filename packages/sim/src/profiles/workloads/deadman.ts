@@ -49,7 +49,7 @@ export class Deadman {
     simHost.at(simHost.now() + this.#watchdog.timeoutMs, () => {
       if (this.leaseUntil !== until || this.#programs.leased.length === 0) return;
       this.#scene.count("watchdogResets");
-      simHost.tell("is reset by its watchdog");
+      simHost.record("is reset by its watchdog");
       simHost.powerOff();
       simHost.at(10_000, () => simHost.start());
     });

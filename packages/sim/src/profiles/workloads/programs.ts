@@ -114,7 +114,7 @@ export class Programs {
     const hangs = this.#fails(0.5);
     const program: Program = { task, boot, hangs, exited: Promise.withResolvers(), exit: null, signalled: false };
     this.latest.set(task.id, program);
-    this.#simHost.tell(`starts ${task.id}`);
+    this.#simHost.record(`starts ${task.id}`);
     this.onStart(program);
     if (this.#fails(1)) this.#endIn(this.#draw.between(0, this.#draw.pick([20, 10_000])), program, 1);
     else if (task.type === "job") this.#endIn(this.#draw.between(0, 5_000), program, 0);
@@ -126,7 +126,7 @@ export class Programs {
 
   #end(program: Program, code: number): void {
     if (!this.#runs(program)) return;
-    this.#simHost.tell(`${program.task.id} exits with ${code}`);
+    this.#simHost.record(`${program.task.id} exits with ${code}`);
     this.#scene.count(`exit.${code}`);
     program.exited.resolve((program.exit = exitOf(code)));
   }

@@ -95,7 +95,7 @@ export class Workloads {
     const { world } = this.scene.cluster;
     for (const event of events) {
       this.#lastWrite = { at: world.now, what: `${index} ${event.type} ${event.id} ${describeEvent(event)}` };
-      world.tell("log", this.#lastWrite.what);
+      world.record("log", this.#lastWrite.what);
       this.scene.count(event.type);
       this.#programRules.committed(event);
       if (event.type === "PlacementMade") this.#strikeWinner(event.node);
@@ -135,7 +135,7 @@ export class Workloads {
       const fate = draw.pick(["killed", "frozen"]);
       scene.count(`leaders.${fate}`);
       if (fate === "killed") return node.crash("is killed in an auction");
-      world.tell(node.name, "freezes in an auction");
+      world.record(node.name, "freezes in an auction");
       process.paused = true;
       scene.beforeEnd(draw.between(2_000, 6_000), () => world.resume(process));
     });

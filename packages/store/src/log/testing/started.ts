@@ -11,11 +11,11 @@ export const zero: EntryId = { term: 0, index: 0 };
 /** Time that stands still until told; timers fire when it passes them. */
 export function handClock(): LogClock & { pass(ms: number): void } {
   let now = 0;
-  let timers: { at: number; f: () => void }[] = [];
+  let timers: { at: number; callback: () => void }[] = [];
   return {
     now: () => now,
-    after(ms, f) {
-      const timer = { at: now + ms, f };
+    after(ms, callback) {
+      const timer = { at: now + ms, callback };
       timers.push(timer);
       return () => (timers = timers.filter((other) => other !== timer));
     },
@@ -23,7 +23,7 @@ export function handClock(): LogClock & { pass(ms: number): void } {
       now += ms;
       const due = timers.filter(({ at }) => at <= now);
       timers = timers.filter(({ at }) => at > now);
-      for (const { f } of due) f();
+      for (const { callback } of due) callback();
     },
   };
 }

@@ -49,13 +49,13 @@ const patienceMs = 150_000;
 export class Site {
   readonly operator = new Operator("deploy", clusterFile);
   readonly entrances: Entrance[] = [];
-  readonly #lookMs: number;
+  readonly #pollMs: number;
   #client: HttpClient | undefined;
   #isStopped = false;
 
-  /** `lookMs`: between two looks at something that is awaited. */
-  constructor(lookMs: number) {
-    this.#lookMs = lookMs;
+  /** `pollMs`: between two looks at something that is awaited. */
+  constructor(pollMs: number) {
+    this.#pollMs = pollMs;
   }
 
   /** n2 has the built-in proxy. */
@@ -106,7 +106,7 @@ routes = [{ host = "${hostOf(service)}" }]`;
   }
 
   async until<A>(what: string, look: () => Promise<A | undefined> | A | undefined): Promise<A> {
-    for (const end = performance.now() + patienceMs; performance.now() < end && !this.#isStopped; await sleep(this.#lookMs)) {
+    for (const end = performance.now() + patienceMs; performance.now() < end && !this.#isStopped; await sleep(this.#pollMs)) {
       const found = await look();
       if (found !== undefined) return found;
     }

@@ -36,7 +36,7 @@ export interface Story {
   /** Keys of `[deployment]` for its first release. */
   readonly first?: string;
   /** Resolves with a few words for the report. */
-  readonly tell: (scene: Scene) => Promise<string>;
+  readonly play: (scene: Scene) => Promise<string>;
 }
 
 export const strategies: readonly Strategy[] = ["immediate", "rolling", "canary", "blue-green", "ab"];
@@ -48,7 +48,7 @@ export const storiesOf = (form: Form): readonly Story[] => [
     service: strategy,
     instances: form.instances,
     pace: { perSecond: 20_000 / form.longMs, longMs: form.longMs, tailMs },
-    tell: (scene: Scene) => forwardsAndBack(scene, strategy),
+    play: (scene: Scene) => forwardsAndBack(scene, strategy),
   })),
   ...Object.entries(faultsOf(form)).map(([service, fault]) => ({
     service,
@@ -58,9 +58,9 @@ export const storiesOf = (form: Form): readonly Story[] => [
       // Beside a slow release the stable side's long requests must stay well under 5 %, or they are its 95th percentile.
       ...(service === "slow" ? { longMs: 12_000 } : { longMs: 4_000, tailMs }),
     },
-    tell: (scene: Scene) => badRelease(scene, fault),
+    play: (scene: Scene) => badRelease(scene, fault),
   })),
-  { service: control, instances: 1, pace: { perSecond: 3, longMs: 15_000 }, first: undrained, tell: withoutDrain },
+  { service: control, instances: 1, pace: { perSecond: 3, longMs: 15_000 }, first: undrained, play: withoutDrain },
 ];
 
 async function forwardsAndBack(scene: Scene, strategy: Strategy): Promise<string> {

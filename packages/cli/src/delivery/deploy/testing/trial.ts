@@ -49,7 +49,7 @@ export async function runTrial(site: Site, form: Form, browser: Browser | undefi
 
   const arrivals = new Map(strategies.map((service) => [service as string, Promise.withResolvers<void>()]));
   const together = Promise.all([...arrivals.values()].map(({ promise }) => promise));
-  const tell = async ({ service, pace, tell: act }: Story) => {
+  const playStory = async ({ service, pace, play }: Story) => {
     const turn = strategies.findIndex((each) => each === service);
     const entrance = site.entrances[turn % site.entrances.length];
     const endVisits = browser && entrance && (await visit(browser, service, entrance));
@@ -60,7 +60,7 @@ export async function runTrial(site: Site, form: Form, browser: Browser | undefi
       arrive();
       await together;
     };
-    const told = await act({ site, form, service, load, kills, awaitOthers }).then(
+    const told = await play({ site, form, service, load, kills, awaitOthers }).then(
       (words) => ({ words, hasFailed: false }),
       (error: Error) => ({ words: error.message, hasFailed: true }),
     );
@@ -70,12 +70,12 @@ export async function runTrial(site: Site, form: Form, browser: Browser | undefi
     return { service, ...told, exchanges, kills };
   };
   const early = stories.filter(({ service }) => form.hasCalmRound && !arrivals.has(service));
-  const toldEarly = await Promise.all(early.map(tell));
+  const playedEarly = await Promise.all(early.map(playStory));
   const [shared, told] = await Promise.all([
     together.then(() => killShared(site, form, say)),
-    Promise.all(stories.filter((story) => !early.includes(story)).map(tell)),
+    Promise.all(stories.filter((story) => !early.includes(story)).map(playStory)),
   ]);
-  return [...toldEarly, ...told].map(({ kills, ...story }): Outcome => {
+  return [...playedEarly, ...told].map(({ kills, ...story }): Outcome => {
     const all = story.exchanges.filter(({ lost }) => lost !== undefined);
     const isExplained = (each: Exchange): boolean => [...kills, ...shared].some((kill) => explains(kill, each));
     return { ...story, killed: all.filter(isExplained), lost: all.filter((each) => !isExplained(each)) };

@@ -15,7 +15,8 @@ const tried = "balance-rr";
 const wrapper = "/usr/local/sbin/ip";
 const killAgent = "kill -9 $(cat /payload/agent.pid)";
 
-const onBoth = <A>({ a, b }: EmulatedSite, work: (box: Box) => Promise<A>): Promise<A[]> => Promise.all([a, b].map(work));
+const onBoth = <A>({ hostA, hostB }: EmulatedSite, work: (box: Box) => Promise<A>): Promise<A[]> =>
+  Promise.all([hostA, hostB].map(work));
 const writersNode = async ({ operator }: EmulatedSite) =>
   (await operator.json<VolumeShown>("volume", "show", "writer.0.data")).node;
 const switchesOf = async (box: Box): Promise<readonly string[]> => (await readSwitches(box)).map(({ mode }) => mode);
@@ -62,14 +63,16 @@ export async function twoCopies(site: EmulatedSite): Promise<void> {
 
 /** A bond that goes down loses its routes, its addresses of IPv6, and with its last port its MAC address. Returns the check that a has them. */
 async function addSetup(site: EmulatedSite): Promise<() => Promise<unknown>> {
-  await site.a.run(`
-    ip route replace 10.88.0.0/24 via ${site.b.address}
+  await site.hostA.run(`
+    ip route replace 10.88.0.0/24 via ${site.hostB.address}
     ip address replace fd77::1/64 dev bond0 nodad; ip route replace fd88::/64 via fd77::2`);
   const read = () =>
-    site.a.run("ip route; ip -6 route show fd88::/64; ip -o address show bond0 scope global; cat /sys/class/net/bond0/address");
+    site.hostA.run(
+      "ip route; ip -6 route show fd88::/64; ip -o address show bond0 scope global; cat /sys/class/net/bond0/address",
+    );
   const before = await read();
   return async () => {
-    await site.a.run(`until grep -q '"isClosed":true' ${flipFolder}/note.json; do sleep 1; done`);
+    await site.hostA.run(`until grep -q '"isClosed":true' ${flipFolder}/note.json; do sleep 1; done`);
     assert.equal(await read(), before);
   };
 }
@@ -83,10 +86,10 @@ async function expectBoot(site: EmulatedSite, mode: FlipMode): Promise<void> {
 
 export async function oneEndNeverFlips(site: EmulatedSite): Promise<void> {
   const expectSetup = await addSetup(site);
-  await beforeSwitch(site.b, "exit");
+  await beforeSwitch(site.hostB, "exit");
   const causes = await expectEnd(site, await SiteFlip.start(site, tried), "rolled-back", old);
   assert.match(causes, /does not take the mode balance-rr/);
-  assert.deepEqual(await switchesOf(site.a), [tried, old]);
+  assert.deepEqual(await switchesOf(site.hostA), [tried, old]);
   await expectSetup();
   await untilWhole(site);
 }
@@ -101,13 +104,13 @@ export async function cableIsPulled(site: EmulatedSite): Promise<void> {
   });
   assert.match(await expectEnd(site, await early.approve(), "failed", old), /has no link at eth1/);
   await site.setCable(1, true);
-  await beforeSwitch(site.a, "touch /run/switching; until [ -e /run/pulled ]; do sleep 0.2; done");
+  await beforeSwitch(site.hostA, "touch /run/switching; until [ -e /run/pulled ]; do sleep 0.2; done");
   const flip = await SiteFlip.start(site, tried, { linkTimeout: "15s" });
-  await site.a.run("until [ -e /run/switching ]; do sleep 0.2; done");
+  await site.hostA.run("until [ -e /run/switching ]; do sleep 0.2; done");
   await site.setCable(1, false);
-  await site.a.run("touch /run/pulled");
+  await site.hostA.run("touch /run/pulled");
   assert.match(await expectEnd(site, flip, "rolled-back", old), /has no link at eth1|was not heard in the new mode/);
-  await site.a.run(`rm /run/switching /run/pulled; ping -c 1 -w 30 ${site.b.address}`);
+  await site.hostA.run(`rm /run/switching /run/pulled; ping -c 1 -w 30 ${site.hostB.address}`);
   await site.writesGoOn();
   await site.setCable(1, true);
   await untilWhole(site);
@@ -119,7 +122,7 @@ export async function agentsStayDead(site: EmulatedSite): Promise<void> {
   const flip = await SiteFlip.start(site, tried, { linkTimeout: "19s", confirmWithin: "20s" });
   await onBoth(site, (box) => flip.untilNoted(box));
   assert.deepEqual(await onBoth(site, readMode), [`${old}/${old}`, `${old}/${old}`]);
-  assert.match(await site.a.run(`cat ${flipFolder}/note.json`), /no confirmation has come within 20 s/);
+  assert.match(await site.hostA.run(`cat ${flipFolder}/note.json`), /no confirmation has come within 20 s/);
   await onBoth(site, (box) => box.startAgent());
   await expectEnd(site, flip, "rolled-back", old);
   await untilWhole(site);
@@ -127,7 +130,10 @@ export async function agentsStayDead(site: EmulatedSite): Promise<void> {
 
 /** In the new mode the ends hear each other, and b does not reach the members. The time for the confirmation is 8 minutes. */
 export async function membersAreLost(site: EmulatedSite): Promise<void> {
-  await beforeSwitch(site.b, "if [ $mode = new ]; then $ip route add blackhole 10.0.2.100; else $ip route del 10.0.2.100; fi");
+  await beforeSwitch(
+    site.hostB,
+    "if [ $mode = new ]; then $ip route add blackhole 10.0.2.100; else $ip route del 10.0.2.100; fi",
+  );
   const causes = await expectEnd(site, await SiteFlip.start(site, tried, { linkTimeout: "20s" }), "rolled-back", old);
   assert.match(causes, /has lost the members/);
   await untilWhole(site);
@@ -146,7 +152,7 @@ export async function killedAtEachStep(site: EmulatedSite): Promise<void> {
       await box.startAgent();
     }
   };
-  await Promise.all([killAt(site.a, ["arm", "confirm"]), killAt(site.b, ["stage", "flip", "persist"])]);
+  await Promise.all([killAt(site.hostA, ["arm", "confirm"]), killAt(site.hostB, ["stage", "flip", "persist"])]);
   await expectEnd(site, flip, "completed", tried);
   await expectSetup();
   await expectBoot(site, tried);
@@ -185,8 +191,8 @@ async function replaceLeader(site: EmulatedSite): Promise<void> {
  */
 export async function writersBoxDies(site: EmulatedSite): Promise<void> {
   const writesOnA = (await writersNode(site)) === "a";
-  const dying = writesOnA ? site.a : site.b;
-  const other = writesOnA ? site.b : site.a;
+  const dying = writesOnA ? site.hostA : site.hostB;
+  const other = writesOnA ? site.hostB : site.hostA;
   const { starts } = site.writes;
   await beforeSwitch(dying, killAgent);
   const flip = await SiteFlip.start(site, tried, { linkTimeout: "20s" });

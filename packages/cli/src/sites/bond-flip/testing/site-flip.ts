@@ -111,7 +111,7 @@ export class SiteFlip {
 
   /** Waits for the operation's end, and resolves with the causes that it names. */
   async endsAs(wanted: string): Promise<string> {
-    const { operator, a, b } = this.#site;
+    const { operator, hostA, hostB } = this.#site;
     const show = () => operator.json<OperationAnswer>("operation", "show", this.id);
     await this.#site.until(`flip ${this.id} ends`, async () => {
       await operator.run("operation", "show", this.id, "--watch");
@@ -120,7 +120,7 @@ export class SiteFlip {
     const { state, targets } = await show();
     const causes = targets.map(({ node, why }) => `${node}: ${why}`).join("\n");
     if (state === wanted) return causes;
-    const logs = [a, b].map((box) => box.run(`tail -n 15 /data/agent.log ${flipFolder}/boots/*/trial/output || :`));
+    const logs = [hostA, hostB].map((box) => box.run(`tail -n 15 /data/agent.log ${flipFolder}/boots/*/trial/output || :`));
     return assert.fail([`the flip has ended as ${state}, not ${wanted}`, causes, ...(await Promise.all(logs))].join("\n"));
   }
 }
@@ -131,12 +131,12 @@ export class SiteFlip {
  */
 export async function measureGap(site: EmulatedSite, to: FlipMode): Promise<number> {
   const flip = await SiteFlip.start(site, to);
-  await flip.untilNoted(site.a, '"phase"');
-  await site.a.run(`ping -nD -i 0.02 -w 300 ${site.b.address} >pings 2>&1 & echo $! >ping.pid`);
-  await flip.untilNoted(site.a);
-  const pings = await site.a.run("kill -INT $(cat ping.pid); sleep 1; cat pings");
+  await flip.untilNoted(site.hostA, '"phase"');
+  await site.hostA.run(`ping -nD -i 0.02 -w 300 ${site.hostB.address} >pings 2>&1 & echo $! >ping.pid`);
+  await flip.untilNoted(site.hostA);
+  const pings = await site.hostA.run("kill -INT $(cat ping.pid); sleep 1; cat pings");
   await flip.endsAs("completed");
-  const [{ at } = assert.fail("a has not changed its mode")] = await readSwitches(site.a);
+  const [{ at } = assert.fail("a has not changed its mode")] = await readSwitches(site.hostA);
   const times = [...pings.matchAll(/^\[([\d.]+)\] \d+ bytes/gm)].map(([, seconds]) => 1_000 * Number(seconds));
   const first = times.findLastIndex((time) => time < at - 1_000);
   assert.ok(first >= 0 && times.some((time) => time > at + 1_000), `the pings do not span the flip:\n${pings.slice(-400)}`);

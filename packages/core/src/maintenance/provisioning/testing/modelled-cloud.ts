@@ -50,18 +50,18 @@ export class ModelledCloud {
   constructor(size: number, level = 3) {
     this.#level = level;
     const members = firstMembers(size);
-    this.say({ type: "InitialiseCluster", id: "home", clusterId, size, provider: "gcp", configuration: {}, members });
-    for (const { name, member } of members) this.say({ type: "AdmitNode", id: name, member });
-    this.say({ type: "MarkClusterReady", id: "home" });
+    this.submit({ type: "InitialiseCluster", id: "home", clusterId, size, provider: "gcp", configuration: {}, members });
+    for (const { name, member } of members) this.submit({ type: "AdmitNode", id: name, member });
+    this.submit({ type: "MarkClusterReady", id: "home" });
     for (const [at, { name, address }] of members.entries()) {
       const zone = this.settings.zones[at % 3] ?? "a";
       this.#make({ node: name, attempt: 1, zone }).isEnrolled = true;
-      this.say({ type: "AdoptInstance", id: name, attempt: 1, zone, size: "s", instance: `m-${name}-1`, address });
+      this.submit({ type: "AdoptInstance", id: name, attempt: 1, zone, size: "s", instance: `m-${name}-1`, address });
     }
   }
 
   /** As the store would; the refusal's reason, or null. Only an operator or the node itself may be meant. */
-  say(input: Command): string | null {
+  submit(input: Command): string | null {
     const type = registry.command(input.type);
     if (type === undefined) throw new Error(`there is no command ${input.type}`);
     const command = type.parse(input);
@@ -91,14 +91,14 @@ export class ModelledCloud {
       const command = act.command.type === "WantInstance" ? { ...act.command, spec: "d" } : act.command;
       if (command.type === "WantInstance" && this.livingOf(command.id).length > 0)
         this.faults.push(`${command.id}: another machine is wanted while one lives`);
-      const refused = this.say(command);
+      const refused = this.submit(command);
       if (refused !== null) this.faults.push(`${command.type} ${command.id}: ${refused}`);
       return;
     }
     if (mishap === "before") return;
     const receipt = this.#call(act, mishap);
     if (mishap === "after" || receipt === null) return;
-    const refused = this.say(receipt);
+    const refused = this.submit(receipt);
     if (refused !== null) this.faults.push(`${receipt.type} ${receipt.id}: ${refused}`);
   }
 
@@ -109,24 +109,24 @@ export class ModelledCloud {
       const machine = this.livingOf(name).find(({ state }) => state === "running");
       const isUp = machine?.isEnrolled === true && !this.cutOff.has(name);
       const isFresh = machine !== undefined && machine.attempt > 1;
-      if (isUp && address === null) this.say({ type: "JoinNode", id: name, address: "10.0.0.1:7400" });
+      if (isUp && address === null) this.submit({ type: "JoinNode", id: name, address: "10.0.0.1:7400" });
       else if (isUp && contact === "lost" && isFresh && duty !== "draining")
-        this.say({ type: "RejoinNode", id: name, member, verdict: "wiped", address: "10.0.0.1:7400" });
+        this.submit({ type: "RejoinNode", id: name, member, verdict: "wiped", address: "10.0.0.1:7400" });
       const current = this.nodes().find((node) => node.name === name);
-      if (isUp && current?.duty === "joining") this.say({ type: "AdmitNode", id: name, member: current.member });
-      if (current?.address !== null) this.say({ type: "RecordContact", id: name, contact: isUp ? "reachable" : "lost" });
+      if (isUp && current?.duty === "joining") this.submit({ type: "AdmitNode", id: name, member: current.member });
+      if (current?.address !== null) this.submit({ type: "RecordContact", id: name, contact: isUp ? "reachable" : "lost" });
     }
     for (const { id } of this.world.all(fences)) this.#fence(id);
   }
 
   /** One step of the controller of fences. */
   #fence(id: string): void {
-    this.say({ type: "ReviewFences", id, names: [id] });
+    this.submit({ type: "ReviewFences", id, names: [id] });
     const row = this.world.get(fences, id)?.row;
-    if (row === undefined || row.trying === null) return void this.say({ type: "StartFenceLevel", id });
+    if (row === undefined || row.trying === null) return void this.submit({ type: "StartFenceLevel", id });
     const running = this.livingOf(id).find(({ state }) => state === "running");
     if (running !== undefined && row.trying.ordered) running.state = "stopped";
-    else this.say({ type: running === undefined ? "RecordFenceOff" : "OrderFencePowerOff", id, step: row.step, evidence: "" });
+    else this.submit({ type: running === undefined ? "RecordFenceOff" : "OrderFencePowerOff", id, step: row.step, evidence: "" });
   }
 
   #make(o: { readonly node: string; readonly attempt: number; readonly zone: string }): Machine {
@@ -170,14 +170,14 @@ export class ModelledCloud {
         return { type: "RecordStopped", ...about };
       case "delete":
         if (row?.state !== "removing") this.faults.push(`${node} is deleted without an intent`);
-        this.#judgeDeletion(machine);
+        this.#checkDeletion(machine);
         machine.state = "gone";
         return { type: "RecordGone", ...about, how: "deleted" };
     }
   }
 
   /** A member's machine goes only when the member has left, or when the machine was stopped before. */
-  #judgeDeletion({ node, state, isEnrolled }: Machine): void {
+  #checkDeletion({ node, state, isEnrolled }: Machine): void {
     const row = this.nodes().find(({ name }) => name === node);
     if (row !== undefined && !row.left && isEnrolled && state === "running")
       this.faults.push(`${node} is deleted while it may run`);

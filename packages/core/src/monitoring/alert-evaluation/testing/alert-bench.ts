@@ -26,13 +26,13 @@ export class AlertBench {
   readonly written: (readonly DomainEvent[])[] = [];
   /** How often the evaluator has read a row by its id. */
   reads = 0;
-  judge = this.#newJudge();
+  evaluator = this.#newEvaluator();
   #changed = new Set<string>();
   #sweep = true;
 
   /** As after a restart of all members. */
   forget(): void {
-    this.judge = this.#newJudge();
+    this.evaluator = this.#newEvaluator();
     this.#sweep = true;
   }
 
@@ -84,12 +84,12 @@ export class AlertBench {
     const due = this.world.due(this.now).filter(({ noun }) => alertExpiry.watches.includes(noun));
     for (const command of alertExpiry.reconcile(this.world, { changed: new Set(), sweep: false, due }, this.now))
       this.do(command, memberOf("n1"));
-    for (let passes = 0; passes === 0 || this.#changed.size > 0 || this.judge.dueAt(true) <= now; passes++) {
+    for (let passes = 0; passes === 0 || this.#changed.size > 0 || this.evaluator.dueAt(true) <= now; passes++) {
       if (passes > 100) throw new Error("the judge does not come to rest");
-      this.judge.notice({ changed: this.#changed, sweep: this.#sweep }, now, this.now);
+      this.evaluator.notice({ changed: this.#changed, sweep: this.#sweep }, now, this.now);
       this.#changed = new Set();
       this.#sweep = false;
-      for (const command of this.judge.commands(now)) this.written.push(this.do(command, memberOf("n1")));
+      for (const command of this.evaluator.commands(now)) this.written.push(this.do(command, memberOf("n1")));
     }
   }
 
@@ -101,7 +101,7 @@ export class AlertBench {
     this.pass();
     for (const until = this.now + ms; this.now < until; this.pass()) {
       this.now += Math.min(roundMs, until - this.now);
-      if (measured !== undefined) this.judge.takeRound({ at: this.now, samples, complete }, this.now - this.stepped);
+      if (measured !== undefined) this.evaluator.takeRound({ at: this.now, samples, complete }, this.now - this.stepped);
     }
   }
 
@@ -115,7 +115,7 @@ export class AlertBench {
     for (const { type, id } of events) this.#changed.add(`${registry.nounOf(type)?.name}/${id}`);
   }
 
-  #newJudge(): AlertEvaluator {
+  #newEvaluator(): AlertEvaluator {
     const counting: World = { ...this.world, get: (table, id) => (this.reads++, this.world.get(table, id)) };
     return new AlertEvaluator(counting, collectConditions(registry.nouns));
   }

@@ -83,8 +83,8 @@ export class FirstPull implements Reporter {
     const { host, refusal } = this.#ports;
     if (refusal !== null) throw new Error(refusal);
     const installed = await host.readInstalled();
-    if (installed !== null) this.#tellInstalled(role, installed, await host.findDrift(installed));
-    else if (typeof offer === "string") this.#tell("waiting", offer);
+    if (installed !== null) this.#reportInstalled(role, installed, await host.findDrift(installed));
+    else if (typeof offer === "string") this.#reportState("waiting", offer);
     else return this.#install(offer, call, woken).then(() => 0);
     return reportEveryMs;
   }
@@ -92,15 +92,15 @@ export class FirstPull implements Reporter {
   /** A new offer ends the download and the wait for inputs. Once the host is being changed, that goes on to its end. */
   async #install(offer: OfferedBundle, call: RoleCall, woken: AbortSignal): Promise<void> {
     const { host } = this.#ports;
-    const preparing = { ...call, signal: woken, waits: (why: string) => this.#tell("waiting", why) };
+    const preparing = { ...call, signal: woken, waits: (why: string) => this.#reportState("waiting", why) };
     this.#attempt = { run: randomBytes(4).toString("hex"), steps: [] };
-    this.#tell("installing", "");
+    this.#reportState("installing", "");
     const source = await host.open(offer, call.signal);
     await host.run({ verb: "stage", source }, preparing);
     const { blobs, bytes } = source.fetched;
     this.#step("fetch", `${offer.version}: ${blobs} of ${listBlobs(source.index).length} blobs, ${bytesText(bytes)}`);
     const inputs = await host.awaitInputs(source, preparing);
-    this.#tell("installing", "");
+    this.#reportState("installing", "");
     let changes: string[] = [];
     const onEvent = (event: LauncherEvent): void => {
       if (event.type === "step") changes.push(event.text);
@@ -118,22 +118,23 @@ export class FirstPull implements Reporter {
   #fail(error: unknown): number {
     // `node bootstrap` starts the agent from within a run of the launcher.
     if (error instanceof LauncherFault && error.reason === "busy") {
-      this.#tell("waiting", error.message);
+      this.#reportState("waiting", error.message);
       return busyMs;
     }
     const why = error instanceof LauncherFault && error.hint !== "" ? `${error.message}; ${error.hint}` : errorText(error);
     this.#ports.log.warn("role-failed", { why });
-    this.#tell("failed", why);
+    this.#reportState("failed", why);
     return backoffMs(retryMs.first, this.#failures++, retryMs.most);
   }
 
-  #tellInstalled(wanted: string, { id, index: { role, version } }: Installed, drift: readonly string[]): void {
+  #reportInstalled(wanted: string, { id, index: { role, version } }: Installed, drift: readonly string[]): void {
     const facts = { installed: { id, role, version }, drift: formatDrift(drift), driftCount: drift.length };
-    if (role === wanted) this.#tell("installed", "", facts);
-    else this.#tell("failed", `its host has the role ${role}; on it, run: aetherd bundle install FILE --replace-role`, facts);
+    if (role === wanted) this.#reportState("installed", "", facts);
+    else
+      this.#reportState("failed", `its host has the role ${role}; on it, run: aetherd bundle install FILE --replace-role`, facts);
   }
 
-  #tell(state: RoleReport["state"], why: string, facts: Partial<RoleReport> = {}): void {
+  #reportState(state: RoleReport["state"], why: string, facts: Partial<RoleReport> = {}): void {
     this.#report = { state, why: oneLine(why, 500), installed: null, drift: [], driftCount: 0, ...facts };
     this.#ports.onChange();
   }

@@ -37,7 +37,7 @@ class Site extends Stage {
   plain = (...args: readonly string[]) => curl(this.rig.settings.httpPort, ...args);
   secure = (...args: readonly string[]) => curl(this.rig.settings.httpsPort, "--cacert", caFile, ...args);
   /** "STATUS BODY". */
-  told = async (...args: readonly string[]) =>
+  statusAndBody = async (...args: readonly string[]) =>
     (await this.plain("-w", "%{http_code}", ...args)).replace(/^(.*?)\n?(\d{3})$/s, "$2 $1");
   traffic = async (routing: string, side: string) =>
     (await this.rig.entrance.traffic([routing])).find((one) => one.side === side) ?? noTraffic;
@@ -116,10 +116,10 @@ function routeOptions(s: Site, proxy: ProxyKind): void {
     for (const [from, to] of Object.entries(moves)) expect(await s.plain("-g", "-d", "x", ...where, from)).toBe(`308 ${to}`);
     expect(await s.secure(...where, "https://www.shop.test:8443/x?y")).toBe("308 https://shop.test:8443/x?y");
     expect(await s.secure("https://shop.test/x")).toContain('"url":"/x"');
-    expect(await s.told("-H", "X-Forwarded-Proto: https", "http://shop.test/")).toBe("308 ");
-    expect(await s.told("-H", "Host: a.test/b", "http://shop.test/")).toMatch(/^400 /);
-    expect(await s.told("http://www.shop.test/.well-known/acme-challenge/t0")).toBe("200 proof");
-    expect(await s.told("http://shop.test/.well-known/aether/entrance")).toBe("200 serving");
+    expect(await s.statusAndBody("-H", "X-Forwarded-Proto: https", "http://shop.test/")).toBe("308 ");
+    expect(await s.statusAndBody("-H", "Host: a.test/b", "http://shop.test/")).toMatch(/^400 /);
+    expect(await s.statusAndBody("http://www.shop.test/.well-known/acme-challenge/t0")).toBe("200 proof");
+    expect(await s.statusAndBody("http://shop.test/.well-known/aether/entrance")).toBe("200 serving");
   });
 
   it("takes a name's own routes, then a wildcard's of one label, then those of any host", async () => {
@@ -176,7 +176,7 @@ function answers(s: Site, proxy: ProxyKind): void {
   it("passes on an answer that comes while the body is being sent", async () => {
     await s.serve(({ socket }, response) => response.writeHead(413, { connection: "close" }).end("no", () => socket.destroy()));
     const got = [];
-    for (let at = 0; at < 10; at++) got.push(await s.told("-T", upload, "-H", "Expect:", "http://shop.test/"));
+    for (let at = 0; at < 10; at++) got.push(await s.statusAndBody("-T", upload, "-H", "Expect:", "http://shop.test/"));
     // HAProxy closes at once, and curl may meet the reset before the answer.
     const other = got.filter((one) => one !== "413 no" && (proxy === "builtin" || !/^(?:000|413) /.test(one)));
     expect([other, got.includes("413 no")]).toEqual([[], true]);
@@ -285,7 +285,10 @@ function limits(s: Site, proxy: ProxyKind): void {
     if (url !== "/silent") response.end("ok");
   };
   const sending = (lines: number, bytes: number) =>
-    s.told(...withHeaders(Array.from({ length: lines }, (_, at) => `x-${at}: ${"x".repeat(bytes)}`)), "http://shop.test/");
+    s.statusAndBody(
+      ...withHeaders(Array.from({ length: lines }, (_, at) => `x-${at}: ${"x".repeat(bytes)}`)),
+      "http://shop.test/",
+    );
 
   it("passes headers of up to 32 KiB and 256 lines, and says what is wrong with larger ones", async () => {
     await s.serve(sized);
@@ -294,28 +297,28 @@ function limits(s: Site, proxy: ProxyKind): void {
       [1, 32_500],
       [245, 1],
     ] as const)
-      expect([await sending(lines, bytes), await s.told(`http://x/${lines}x${bytes}`)]).toEqual(["200 ok", "200 ok"]);
+      expect([await sending(lines, bytes), await s.statusAndBody(`http://x/${lines}x${bytes}`)]).toEqual(["200 ok", "200 ok"]);
     for (const [lines, bytes] of [
       [1, 32_800],
       [260, 1],
     ] as const)
-      expect([await sending(lines, bytes), await s.told(`http://x/${lines}x${bytes}`)]).toEqual([
+      expect([await sending(lines, bytes), await s.statusAndBody(`http://x/${lines}x${bytes}`)]).toEqual([
         `431 the header of the request ${limit}`,
         `502 the header of the instance's answer ${limit}`,
       ]);
     // HAProxy 2.6 has fixed words for what it cannot read to its end.
     expect(await sending(1, 50_000)).toMatch(proxy === "haproxy" ? /^(?:400|431) / : `431 the header of the request ${limit}`);
-    expect(await s.told("http://x/1x60000")).toMatch(new RegExp(`^502 .*${limit}$`));
+    expect(await s.statusAndBody("http://x/1x60000")).toMatch(new RegExp(`^502 .*${limit}$`));
   });
 
   it("keeps to the limits that it is given", async () => {
     s.set({ limits: { headerBytes: 65_536, silenceMs: 2_000, headerMs: 1_500, tunnelMs: 1_500 } });
     await s.serve(sized);
     await s.rig.route("ws", routingOf([sideOf("r1", 10_000, await s.start("b"))], { routes: [{ host: "*", path: "/socket" }] }));
-    expect([await sending(1, 65_000), await s.told("http://x/1x65000")]).toEqual(["200 ok", "200 ok"]);
+    expect([await sending(1, 65_000), await s.statusAndBody("http://x/1x65000")]).toEqual(["200 ok", "200 ok"]);
     const slow = connect(s.rig.settings.httpPort, "127.0.0.1");
     slow.write("GET / HTTP/1.1\r\n");
-    const [late, silent] = await Promise.all([text(slow), s.told("http://x/silent"), once(await s.socket(), "close")]);
+    const [late, silent] = await Promise.all([text(slow), s.statusAndBody("http://x/silent"), once(await s.socket(), "close")]);
     expect(late).toMatch(/^HTTP\/1.1 408 .* in time/s);
     expect(silent).toBe("504 the instance did not answer in time");
   });
@@ -328,7 +331,7 @@ function limits(s: Site, proxy: ProxyKind): void {
     idle.write("GET /hold HTTP/1.1\r\nHost: x\r\n\r\n");
     await expect.poll(() => a.held.length).toBe(1);
     // The defaults are longer than curl is given.
-    expect(await s.told("http://x/")).toBe("503 no instance of this service took the request");
+    expect(await s.statusAndBody("http://x/")).toBe("503 no instance of this service took the request");
     a.held[0]?.end("late");
     expect(await Promise.race([text(idle), sleep(20_000, "still open", { ref: false })])).toMatch(/^HTTP\/1.1 200 .*late$/s);
   });
@@ -457,7 +460,7 @@ function builtinAlone(s: Site): void {
       routingOf([{ ...sideOf("r1", 10_000, a), http2: true }], { routes: [{ host: "rpc.test", path: "/" }] }),
     );
     const words = "the built-in proxy cannot serve gRPC or HTTP/2 to instances";
-    expect([s.rig.report?.message, await s.told("http://rpc.test/"), await s.told("http://x/")]).toEqual([
+    expect([s.rig.report?.message, await s.statusAndBody("http://rpc.test/"), await s.statusAndBody("http://x/")]).toEqual([
       `rpc: ${words}; install HAProxy`,
       `502 ${words}`,
       "200 a",

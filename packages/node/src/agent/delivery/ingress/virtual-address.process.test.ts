@@ -16,7 +16,10 @@ const ip = (space: ChildProcess, ...lines: string[]): string =>
   execFileSync("nsenter", [...within(space), "ip", "-batch", "-"], { input: `${lines.join("\n")}\n`, encoding: "utf8" });
 
 /** Its standard input keeps it alive. */
-async function start(command: string, args: readonly string[]): Promise<{ readonly child: ChildProcess; readonly said: string }> {
+async function start(
+  command: string,
+  args: readonly string[],
+): Promise<{ readonly child: ChildProcess; readonly output: string }> {
   const child = spawn(command, args, { stdio: ["pipe", "pipe", "inherit"] });
   const ended = once(child, "exit");
   onTestFinished(async () => {
@@ -24,7 +27,7 @@ async function start(command: string, args: readonly string[]): Promise<{ readon
     child.kill("SIGCONT");
     await ended;
   });
-  return { child, said: String((await once(child.stdout, "data"))[0]) };
+  return { child, output: String((await once(child.stdout, "data"))[0]) };
 }
 
 const namespace = async (): Promise<ChildProcess> => (await start("unshare", ["--net", "sh", "-c", "echo; exec cat"])).child;
@@ -45,7 +48,7 @@ it.skipIf(!canRun)(
           join(import.meta.dirname, "testing/rig-main.ts"),
           JSON.stringify({ ...defaultSettings, virtual }),
         ];
-        const { child: agent, said: folder } = await start("nsenter", [...within(space), ...main]);
+        const { child: agent, output: folder } = await start("nsenter", [...within(space), ...main]);
         const pidIn = (file: string): number => Number.parseInt(readFileSync(join(folder, file), "utf8"), 10);
         return { last, space, agent, folder, pidIn };
       }),

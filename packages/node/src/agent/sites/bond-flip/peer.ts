@@ -57,7 +57,7 @@ export class Peer {
 
   is = (...wanted: readonly EndState[]): boolean => wanted.some((state) => state === this.status?.state);
 
-  tell(status: Status): void {
+  announce(status: Status): void {
     this.#send({ ...status, why: status.why.slice(0, whyCharsMax) });
   }
 

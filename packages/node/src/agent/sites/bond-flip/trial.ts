@@ -69,7 +69,7 @@ export class Trial {
     if (!this.#note.isSettled) await this.#settle(await this.#decide());
     await Promise.all([this.#outlastPeer(), this.#restoring]);
     await this.#retry(() => this.#save({ isClosed: true }));
-    for (let left = 10; left > 0; left--) await this.#sleep(tickMs).then(() => this.#tell());
+    for (let left = 10; left > 0; left--) await this.#sleep(tickMs).then(() => this.#announce());
   }
 
   async #decide(): Promise<Outcome> {
@@ -114,7 +114,7 @@ export class Trial {
     } else await this.#until("the other end did not get ready", deadline, () => peer.flipAt < Infinity);
     const leftMs = (): number => (role === "coordinator" ? this.#flipAt : peer.flipAt) - this.#now;
     while (leftMs() > 0) {
-      this.#tell();
+      this.#announce();
       await this.#sleep(Math.min(tickMs, leftMs()));
     }
     this.#state = "switching";
@@ -128,7 +128,7 @@ export class Trial {
     if ((await this.#ports.readBond())?.mode !== to) throw new Error(`${bond} does not take the mode ${to}`);
     await this.#untilFaultless(linkDeadline);
     this.#state = "probing";
-    this.#tell();
+    this.#announce();
     // A moment longer, in which a peer that has a fault can tell it.
     const heardBy = Math.min(deadline, linkDeadline + 2 * beatMs);
     await this.#until("the other end was not heard in the new mode", heardBy, () => this.#peer.is("probing", "verified"));
@@ -201,7 +201,7 @@ export class Trial {
     this.#state = outcome.phase;
     this.#record(outcome);
     // The peer should go back at the same moment, and may not hear this end afterwards.
-    for (let left = 4; left > 0; left--) this.#tell();
+    for (let left = 4; left > 0; left--) this.#announce();
     await this.#retry(async () => {
       const isMode = async () => (await this.#ports.readBond())?.mode === mode;
       // A change that has failed half-way leaves the mode, and may have taken the ports.
@@ -239,7 +239,7 @@ export class Trial {
    */
   async #restore(): Promise<void> {
     const sinceMs = (): number => this.#now - this.#switchedAt;
-    for (; sinceMs() < beatMs * 2; await this.#sleep(tickMs)) this.#tell();
+    for (; sinceMs() < beatMs * 2; await this.#sleep(tickMs)) this.#announce();
     for (; sinceMs() < this.#note.order.linkTimeoutMs; await this.#sleep(beatMs)) {
       const lost = await this.#findLostRoutes().catch(() => this.#note.routes);
       if (lost.length > 0) await this.#ports.addRoutes(lost).catch(() => undefined);
@@ -319,15 +319,15 @@ export class Trial {
   }
 
   async #beat(): Promise<void> {
-    for (; !this.#note.isClosed; await this.#sleep(beatMs)) this.#tell();
+    for (; !this.#note.isClosed; await this.#sleep(beatMs)) this.#announce();
   }
 
-  #tell(): void {
+  #announce(): void {
     const { why, isSettled, isClosed } = this.#note;
     // A participant that has missed the countdown flips as soon as it hears that the moment has passed.
     const countdown = this.#flipAt < Infinity && { flipInMs: Math.round(this.#flipAt - this.#now) };
     const asksBack = this.#state === "verified" && (this.#ports.isCutOff() || this.#ports.command() === "revert");
-    this.#peer.tell({ state: this.#state, why, asksBack, isSettled, isClosed, ...countdown });
+    this.#peer.announce({ state: this.#state, why, asksBack, isSettled, isClosed, ...countdown });
   }
 
   #sleep(ms: number): Promise<void> {

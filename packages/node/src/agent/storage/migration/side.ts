@@ -16,7 +16,7 @@ const verificationsMax = 3;
 
 export abstract class Side {
   receipt: SideReceipt | undefined;
-  protected readonly p: MovePorts;
+  protected readonly ports: MovePorts;
   protected move: Move;
   protected orders: Orders;
   readonly #role: MoveRole;
@@ -25,7 +25,7 @@ export abstract class Side {
   #running: Promise<void> | undefined;
 
   constructor(ports: MovePorts, role: MoveRole, move: Move, orders: Orders) {
-    this.p = ports;
+    this.ports = ports;
     this.#role = role;
     this.move = move;
     this.orders = orders;
@@ -56,9 +56,9 @@ export abstract class Side {
   protected abstract conclude(): Promise<void>;
 
   /** Sets the receipt that the agent sends to the leader. */
-  protected tell(receipt: SideReceipt): void {
+  protected report(receipt: SideReceipt): void {
     this.receipt = receipt;
-    this.p.onChange();
+    this.ports.onChange();
   }
 
   /** Resolves with the first answer that is neither undefined, null nor false. It asks again at each update. */
@@ -88,7 +88,7 @@ export abstract class Side {
 
   protected async sleep(ms: number, signal = this.#closing.signal): Promise<void> {
     let isDue = false;
-    const cancel = this.p.clock.after(ms, () => [(isDue = true), this.wake()]);
+    const cancel = this.ports.clock.after(ms, () => [(isDue = true), this.wake()]);
     await this.until(() => isDue, signal).finally(cancel);
   }
 
@@ -100,7 +100,7 @@ export abstract class Side {
       } catch (error) {
         signal.throwIfAborted();
         if (reasonOf(error) !== last)
-          this.p.log.warn("volume-migration-stuck", { migration: this.move.id, why: reasonOf(error) });
+          this.ports.log.warn("volume-migration-stuck", { migration: this.move.id, why: reasonOf(error) });
         last = reasonOf(error);
         onFault?.(error);
         await this.sleep(backoffMs(retryMs, faults, retryMsMax), signal);
@@ -112,13 +112,13 @@ export abstract class Side {
   protected async verify(): Promise<void> {
     let faults = 0;
     const read = async (signal: AbortSignal): Promise<string> =>
-      this.move.mode === "mirror" ? (this.move.commit?.digest ?? "") : this.p.copier.verify(this.move, this.#role, signal);
+      this.move.mode === "mirror" ? (this.move.commit?.digest ?? "") : this.ports.copier.verify(this.move, this.#role, signal);
     const count = (error: unknown): void => {
       if (++faults >= verificationsMax) throw error;
     };
     await this.#reportFailure(
       () => this.move.phase === "committed",
-      async (signal) => this.tell({ state: "verified", digest: await this.persist(() => read(signal), count, signal) }),
+      async (signal) => this.report({ state: "verified", digest: await this.persist(() => read(signal), count, signal) }),
     );
   }
 
@@ -126,7 +126,7 @@ export abstract class Side {
     if (!holds()) return;
     await this.while(holds, work).catch((error: unknown) => {
       this.#closing.signal.throwIfAborted();
-      if (holds()) this.tell({ state: "failed", why: reasonOf(error) });
+      if (holds()) this.report({ state: "failed", why: reasonOf(error) });
     });
   }
 
@@ -138,7 +138,7 @@ export abstract class Side {
     });
     await this.until(() => this.orders.settled && !isOpen());
     await (this.move.phase === "aborted" ? this.persist(() => this.undo()) : this.conclude());
-    this.p.log.info("volume-migration-released", { migration: this.move.id, role: this.#role, phase: this.move.phase });
-    this.tell({ state: "released" });
+    this.ports.log.info("volume-migration-released", { migration: this.move.id, role: this.#role, phase: this.move.phase });
+    this.report({ state: "released" });
   }
 }

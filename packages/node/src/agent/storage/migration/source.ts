@@ -36,13 +36,13 @@ export class Source extends Side {
   }
 
   protected async undo(): Promise<void> {
-    if (this.move.mode === "mirror") await this.p.copier.endMirror(this.move, "source");
-    await this.p.copier.tidy(this.move, "source");
-    await this.p.copier.setClosed(this.move, false);
+    if (this.move.mode === "mirror") await this.ports.copier.endMirror(this.move, "source");
+    await this.ports.copier.tidy(this.move, "source");
+    await this.ports.copier.setClosed(this.move, false);
   }
 
   protected async conclude(): Promise<void> {
-    const { copier } = this.p;
+    const { copier } = this.ports;
     // The guest must not write to a copy that an abort after a recovery could still delete.
     if (this.move.mode === "mirror")
       await this.persist(() => copier.adopt(this.move).then(() => copier.endMirror(this.move, "target")));
@@ -52,7 +52,7 @@ export class Source extends Side {
   }
 
   async #copy(signal: AbortSignal): Promise<void> {
-    const { copier, clock } = this.p;
+    const { copier, clock } = this.ports;
     const send = (isLast: boolean) =>
       this.#withTarget(signal, async (reach) => {
         if (await copier.isComplete(this.move, reach)) return;
@@ -67,28 +67,28 @@ export class Source extends Side {
       if (tookMs < shortPassMs || tookMs > 0.8 * before) break;
       before = tookMs;
     }
-    this.tell({ state: "copied" });
+    this.report({ state: "copied" });
     await this.until(() => this.move.phase === "sealing", signal);
     await copier.setClosed(this.move, true);
     this.#pass += 1;
     // Another receipt would only compete with the commit, unless the pass is long.
     this.#reportAt = clock.now() + reportEveryMs;
     await send(true);
-    this.tell({ state: "sealed", digest: await copier.seal(this.move, "source", signal) });
+    this.report({ state: "sealed", digest: await copier.seal(this.move, "source", signal) });
   }
 
   async #mirror(signal: AbortSignal): Promise<void> {
-    const { copier, clock } = this.p;
+    const { copier, clock } = this.ports;
     // The guest may stand still, and comparing the disks again would take long.
     if (await copier.isClosed(this.move)) throw new Error("its agent has restarted during the switch");
     this.#pass = 1;
     await this.persist(() => copier.mirror(this.move, this.#onProgress, signal), this.#faultCounter(), signal);
-    this.tell({ state: "copied" });
+    this.report({ state: "copied" });
     // Once it is sealed, only the log can let the guest run again.
     await this.until(() => this.move.phase === "sealing" && this.orders.leaseUntil - clock.now() >= leaseLeftMsMin, signal);
     await copier.setClosed(this.move, true);
     this.mirrored = await copier.sealMirror(this.move, signal);
-    this.tell({ state: "sealed", digest: this.mirrored.source });
+    this.report({ state: "sealed", digest: this.mirrored.source });
     await this.sleep(pausedMs, signal);
     throw new Error(`the guest has stood still for ${pausedMs / 1_000} s without a commit`);
   }
@@ -108,7 +108,7 @@ export class Source extends Side {
 
   /** Tells each fault, and throws the one that is too many. */
   #faultCounter(): (error: unknown) => void {
-    const { clock } = this.p;
+    const { clock } = this.ports;
     let faults = 0;
     let faultsInRow = 0;
     let lastAt = clock.now();
@@ -127,14 +127,14 @@ export class Source extends Side {
         reachedAt = lastAt;
       }
       if (faults >= faultsMax || faultsInRow >= faultsInRowMax || (isStopped && lastAt - reachedAt > unreachableMs)) throw error;
-      this.tell({ state: "working", why: `it tries again: ${reasonOf(error)}`.slice(0, 500).toWellFormed() });
+      this.report({ state: "working", why: `it tries again: ${reasonOf(error)}`.slice(0, 500).toWellFormed() });
     };
   }
 
   readonly #onProgress: Pass["onProgress"] = (progress) => {
     const isNewStage = this.move.phase === "copying" && progress.stage !== this.receipt?.progress?.stage;
-    if (this.p.clock.now() < this.#reportAt && !isNewStage) return;
-    this.#reportAt = this.p.clock.now() + reportEveryMs;
-    this.tell({ state: "working", progress: { ...progress, pass: this.#pass } });
+    if (this.ports.clock.now() < this.#reportAt && !isNewStage) return;
+    this.#reportAt = this.ports.clock.now() + reportEveryMs;
+    this.report({ state: "working", progress: { ...progress, pass: this.#pass } });
   };
 }

@@ -7,31 +7,31 @@ export class Target extends Side {
   mirrored: () => string | undefined = () => undefined;
 
   protected async attempt(signal: AbortSignal): Promise<void> {
-    const { copier } = this.p;
+    const { copier } = this.ports;
     // A recovery may have lost the commit that this node has obeyed. The log waits for this receipt.
     const adopted = await copier.readAdopted(this.move);
-    if (adopted !== null) return this.tell({ state: "adopted", digest: adopted });
-    if (!this.orders.settled) this.tell({ state: "working" });
+    if (adopted !== null) return this.report({ state: "adopted", digest: adopted });
+    if (!this.orders.settled) this.report({ state: "working" });
     await this.until(() => this.orders.settled, signal);
     if (this.move.mode === "mirror")
-      return this.tell({ state: "sealed", digest: await this.until(() => this.mirrored(), signal) });
+      return this.report({ state: "sealed", digest: await this.until(() => this.mirrored(), signal) });
     let at: { endpoint?: MoveEndpoint } = {};
-    await copier.receive(this.move, (endpoint) => this.tell({ state: "prepared", ...(at = { endpoint }) }), signal);
+    await copier.receive(this.move, (endpoint) => this.report({ state: "prepared", ...(at = { endpoint }) }), signal);
     // A source that restarts must still find it, to learn that it has had the last pass.
-    this.tell({ state: "sealed", digest: await copier.seal(this.move, "target", signal), ...at });
+    this.report({ state: "sealed", digest: await copier.seal(this.move, "target", signal), ...at });
   }
 
   protected async undo(): Promise<void> {
-    const { copier } = this.p;
+    const { copier } = this.ports;
     if (this.move.mode === "mirror") await this.until(() => !this.move.roles.includes("source"));
     await copier.tidy(this.move, "target");
     await copier.discard(this.move, "target");
   }
 
   protected async conclude(): Promise<void> {
-    await this.persist(() => this.p.copier.adopt(this.move));
+    await this.persist(() => this.ports.copier.adopt(this.move));
     await this.verify();
     await this.until(() => this.move.phase === "verified" || this.move.phase === "discarding");
-    await this.persist(() => this.p.copier.tidy(this.move, "target"));
+    await this.persist(() => this.ports.copier.tidy(this.move, "target"));
   }
 }

@@ -16,7 +16,7 @@ export abstract class Side {
   readonly id: string;
   /** This node's placement. */
   readonly placement: string;
-  protected readonly p: MigrationPorts;
+  protected readonly ports: MigrationPorts;
   protected orders: Orders;
   /** Undefined when it has left the view. */
   protected view: MigrationView | undefined;
@@ -27,7 +27,7 @@ export abstract class Side {
   #running: Promise<void> | undefined;
 
   constructor(ports: MigrationPorts, id: string, placement: string, orders: Orders) {
-    this.p = ports;
+    this.ports = ports;
     this.id = id;
     this.placement = placement;
     this.orders = orders;
@@ -73,17 +73,17 @@ export abstract class Side {
   }
 
   protected get record(): TaskRecord | undefined {
-    return this.p.recordOf(this.placement);
+    return this.ports.recordOf(this.placement);
   }
 
   /** Calls `f` in `ms`, unless `signal` aborts before. */
   protected after(ms: number, signal: AbortSignal, f: () => void): void {
-    if (!signal.aborted) signal.addEventListener("abort", this.p.clock.after(ms, f));
+    if (!signal.aborted) signal.addEventListener("abort", this.ports.clock.after(ms, f));
   }
 
-  protected tell(receipt: MigrationReceipt): void {
+  protected report(receipt: MigrationReceipt): void {
     this.#receipt = receipt;
-    this.p.onChange();
+    this.ports.onChange();
   }
 
   /** Resolves with the first answer that is neither undefined nor false. It asks again at each update. */
@@ -101,7 +101,7 @@ export abstract class Side {
     await this.until(() => !this.record?.task && this.record?.report.phase !== "starting");
     for (const volume of this.view?.volumes ?? []) {
       const order = volumesInView.get(this.orders.view, volume.id);
-      if (order === undefined || (order.holders?.primary ?? this.p.node) !== this.p.node) await drop(volume.id, volume);
+      if (order === undefined || (order.holders?.primary ?? this.ports.node) !== this.ports.node) await drop(volume.id, volume);
     }
   }
 
@@ -115,8 +115,8 @@ export abstract class Side {
     const why = this.isOpen ? await this.attempt(signal).catch(reasonOf) : "";
     this.#attempt.abort(new Error(why));
     if (this.isOpen && !this.#closing.signal.aborted) {
-      this.p.log.warn("migration-failed", { migration: this.id, why });
-      this.tell({ state: "failed", why });
+      this.ports.log.warn("migration-failed", { migration: this.id, why });
+      this.report({ state: "failed", why });
     }
     await this.#persist(() => this.giveUp());
     const result = await this.#persist(async () => {
@@ -124,8 +124,8 @@ export abstract class Side {
       const phase = this.view?.phase;
       return this.finish(phase === "committed" || phase === "aborted" ? phase : "forgotten");
     });
-    this.p.log.info("migration-released", { migration: this.id, phase: this.view?.phase ?? "forgotten" });
-    this.tell({ ...result, state: "released" });
+    this.ports.log.info("migration-released", { migration: this.id, phase: this.view?.phase ?? "forgotten" });
+    this.report({ ...result, state: "released" });
   }
 
   async #persist<T>(step: () => Promise<T>): Promise<T> {
@@ -134,10 +134,10 @@ export abstract class Side {
         return await step();
       } catch (error) {
         this.#closing.signal.throwIfAborted();
-        if (reasonOf(error) !== fault) this.p.log.warn("migration-stuck", { migration: this.id, why: reasonOf(error) });
+        if (reasonOf(error) !== fault) this.ports.log.warn("migration-stuck", { migration: this.id, why: reasonOf(error) });
         fault = reasonOf(error);
         let isDue = false;
-        const cancel = this.p.clock.after(retryMs, () => [(isDue = true), this.#wake()]);
+        const cancel = this.ports.clock.after(retryMs, () => [(isDue = true), this.#wake()]);
         await this.until(() => isDue).finally(cancel);
       }
     }

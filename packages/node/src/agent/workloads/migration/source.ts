@@ -20,7 +20,7 @@ export class Source extends Side {
     // A node that has just booted gets its first lease after half a minute. A transfer before that would fail at the switchover.
     const view = await this.until(() => this.view?.phase === "transferring" && this.orders.leaseUntil > 0 && this.view, ended);
     const task = await this.#awaitTurn(ended);
-    const { driver, clock } = this.p;
+    const { driver, clock } = this.ports;
     const late = new AbortController();
     const [blocker] = await driver.findBlockers(task);
     if (blocker !== undefined) throw new Error(blocker);
@@ -36,17 +36,17 @@ export class Source extends Side {
         // A receipt at the end would compete with the commit, inside the guest's pause.
         if (clock.now() < reportAt) return;
         reportAt = clock.now() + reportEveryMs;
-        this.tell({ state: "working", progress, ...(this.#route && { route: this.#route }) });
+        this.report({ state: "working", progress, ...(this.#route && { route: this.#route }) });
       },
       onSwitchover: () => {
         // Once all is sent, only the log can let the guest run again.
-        if (this.orders.leaseUntil - this.p.clock.now() < leaseLeftMsMin)
+        if (this.orders.leaseUntil - this.ports.clock.now() < leaseLeftMsMin)
           throw new Error("the node has no contact with a leader");
         const waitMs = view.limits.pauseMs + switchoverMs;
         const giveUp = (): void => late.abort(new Error(`the guest has stood still for ${waitMs / 1_000} s without a commit`));
         this.after(waitMs, signal, giveUp);
       },
-      onChecksum: (digest) => this.tell({ state: "working", digest }),
+      onChecksum: (digest) => this.report({ state: "working", digest }),
     });
     return sending.catch((error: unknown) => {
       signal.throwIfAborted();
@@ -56,11 +56,11 @@ export class Source extends Side {
 
   protected async giveUp(): Promise<void> {
     const task = this.#touchedTask();
-    if (task !== undefined && this.view?.phase !== "committed") await this.p.driver.cancelSending(task);
+    if (task !== undefined && this.view?.phase !== "committed") await this.ports.driver.cancelSending(task);
   }
 
   protected async finish(decision: Decision): Promise<Omit<MigrationReceipt, "state">> {
-    const { driver } = this.p;
+    const { driver } = this.ports;
     if (decision !== "committed") await this.#takeBack(decision);
     else if (this.view?.limits.keepMs) await this.dropVolumes((id, storage) => driver.closeVolume(id, storage, this.id));
     else await this.dropVolumes((id, storage) => driver.deleteVolume(id, storage));
@@ -72,10 +72,10 @@ export class Source extends Side {
   }
 
   async #takeBack(decision: Decision): Promise<void> {
-    const { driver } = this.p;
+    const { driver } = this.ports;
     const touched = this.#touchedTask();
     if (touched !== undefined && (await driver.cancelSending(touched))) {
-      if (decision !== "aborted") return this.p.abandon(this.placement);
+      if (decision !== "aborted") return this.ports.abandon(this.placement);
       await driver.continueGuest(touched);
     }
     const task = this.record?.task;
@@ -86,13 +86,13 @@ export class Source extends Side {
   #awaitTurn(signal: AbortSignal): Promise<Task> {
     return this.until(() => {
       const task = this.record?.task;
-      if (!task || !this.p.driver.runs(task)) throw new Error("the machine does not run");
-      return this.p.driver.readNote(task) === "" && task;
+      if (!task || !this.ports.driver.runs(task)) throw new Error("the machine does not run");
+      return this.ports.driver.readNote(task) === "" && task;
     }, signal);
   }
 
   #touchedTask(): Task | undefined {
     const task = this.record?.task;
-    return task && this.p.driver.runs(task) && this.p.driver.readNote(task) === this.id ? task : undefined;
+    return task && this.ports.driver.runs(task) && this.ports.driver.readNote(task) === this.id ? task : undefined;
   }
 }

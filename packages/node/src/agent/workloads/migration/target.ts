@@ -34,20 +34,20 @@ export class Target extends Side {
   }
 
   protected async attempt(ended: AbortSignal): Promise<never> {
-    if (this.p.inherited.has(this.placement)) throw new Error("its agent has restarted");
+    if (this.ports.inherited.has(this.placement)) throw new Error("its agent has restarted");
     const task = await this.until(() => this.#launchedTask(), ended);
-    const receiving = this.p.driver.receive(task, {
+    const receiving = this.ports.driver.receive(task, {
       migration: this.id,
       view: await this.until(() => this.view, ended),
       signal: this.#connections.signal,
       onPrepared: (endpoint, accept) => {
         ended.throwIfAborted();
         this.#accept = accept;
-        this.tell({ state: "prepared", facts: endpoint });
+        this.report({ state: "prepared", facts: endpoint });
       },
       onReceived: (digest) => {
         ended.throwIfAborted();
-        this.tell({ state: "received", ...(digest !== undefined && { digest }) });
+        this.report({ state: "received", ...(digest !== undefined && { digest }) });
       },
       onResumed: (pauseMs) => void (this.#pauseMs ??= pauseMs),
     });
@@ -61,7 +61,8 @@ export class Target extends Side {
   }
 
   protected async finish(decision: Decision): Promise<Omit<MigrationReceipt, "state">> {
-    if (decision === "aborted") await this.dropVolumes((id, storage) => this.p.driver.deleteIncomingVolume(id, storage, this.id));
+    if (decision === "aborted")
+      await this.dropVolumes((id, storage) => this.ports.driver.deleteIncomingVolume(id, storage, this.id));
     if (decision === "committed") await this.until(() => this.record?.task?.incoming === undefined);
     this.after(lingerMs, this.#connections.signal, () => this.#connections.abort());
     return this.#pauseMs === undefined ? {} : { pauseMs: this.#pauseMs };
@@ -77,7 +78,7 @@ export class Target extends Side {
     const { task, stage, report } = this.record ?? {};
     if (report !== undefined && isFinal(report.phase)) throw new Error(report.message || "its task has ended");
     if (stage === "launched" && task) return task;
-    if (report?.message && report.message !== super.receipt?.why) this.tell({ state: "working", why: report.message });
+    if (report?.message && report.message !== super.receipt?.why) this.report({ state: "working", why: report.message });
     return undefined;
   }
 }

@@ -52,7 +52,7 @@ export class TaskRunner {
     this.#record = record;
     this.#disks = new AttachedDisks(ports, node, this, (changes, reported) => this.#save(changes, reported));
     this.#secrets = new SecretWait(ports, (why, retryInMs) => {
-      this.#tell({ message: `it waits for its secrets: ${why}` });
+      this.#updateReport({ message: `it waits for its secrets: ${why}` });
       this.#wakeAfter(retryInMs);
     });
   }
@@ -100,7 +100,7 @@ export class TaskRunner {
       } catch (error) {
         if (reasonOf(error) !== this.#fault) this.#ports.log.warn("task-stuck", { task: this.#record.id, why: reasonOf(error) });
         this.#fault = reasonOf(error);
-        if (!isFinal(this.#record.report.phase)) this.#tell({ message: this.#fault });
+        if (!isFinal(this.#record.report.phase)) this.#updateReport({ message: this.#fault });
         this.#wakeAfter(retryMs);
       }
     }
@@ -118,22 +118,22 @@ export class TaskRunner {
     if (wanted === "as-is") return;
     if (isFinal(report.phase)) return this.#release(wanted);
     if (typeof wanted === "string") return this.#save({}, { phase: "stopped", message: "" });
-    if (wanted.isOutgoing === true) return this.#tell({ message: "it waits for the end of its migration" });
+    if (wanted.isOutgoing === true) return this.#updateReport({ message: "it waits for the end of its migration" });
     if (task?.incoming !== undefined && wanted.incoming === undefined) return this.#save({ task: arrivedTask(task, wanted) });
     if (task !== null && this.#disks.isDue(task, wanted)) return this.#disks.followWhileDown(task, wanted);
-    if (this.#node.isBlocked(id, wanted)) return this.#tell({ message: "it waits for an earlier placement to end" });
+    if (this.#node.isBlocked(id, wanted)) return this.#updateReport({ message: "it waits for an earlier placement to end" });
     const doubt = this.#wasSeenRunning ? undefined : this.#node.copyDoubt?.(wanted);
-    if (doubt !== undefined) return this.#tell({ message: doubt });
+    if (doubt !== undefined) return this.#updateReport({ message: doubt });
     if (task === null || stage === "new") return this.#prepare(wanted);
     const { run, dueAt } = wanted;
     if (run !== task.run)
       return this.#save({ task: { ...task, run, dueAt }, restartsInRow: 0, startAt: 0, endsAt: null }, { run });
     if (this.#leftMs() <= 0) return this.#save({}, { phase: "failed", message: timeoutText(task) });
-    if (this.#awaitsLease(task)) return this.#tell({ message: "it waits for the node's lease" });
+    if (this.#awaitsLease(task)) return this.#updateReport({ message: "it waits for the node's lease" });
     if (boot === this.#ports.boot && startAt > this.#ports.clock.now()) return this.#wakeAfter(startAt - this.#ports.clock.now());
     const service = this.#ports.resources.awaitedService?.(task);
     if (service !== undefined) {
-      this.#tell({ message: `it waits for a healthy instance of ${service}` });
+      this.#updateReport({ message: `it waits for a healthy instance of ${service}` });
       return this.#wakeAfter(1_000);
     }
     const start = () => this.#node.starts.run(() => this.#start(task));
@@ -149,7 +149,7 @@ export class TaskRunner {
     const prepare = async (): Promise<void> => {
       const task = await this.#ports.resources.acquire(this.#record.id, assignment, signal);
       this.#record = { ...this.#record, task };
-      this.#tell({ run: task.run });
+      this.#updateReport({ run: task.run });
       if (!isPlain) await this.#save({});
       await (await this.#ports.runtimeOf(task)).prepare(task, signal);
       this.#record = { ...this.#record, stage: "idle" };
@@ -219,7 +219,7 @@ export class TaskRunner {
       if (mayBeDone && (await (await this.#ports.runtimeOf(task)).observe(task)).state !== "running") return;
       run.unwatch?.();
       this.#record = { ...this.#record, cause };
-      this.#tell({
+      this.#updateReport({
         phase: cause.why === "ordered" || cause.why === "evicted" ? "stopping" : "restarting",
         message: cause.message,
       });
@@ -267,7 +267,7 @@ export class TaskRunner {
       this.#watch(task, seen.exited);
       this.#fence();
       this.#ports.onChange();
-      if (cause === null) this.#tell({ phase: "running", message: "", unenforced: seen.unenforced });
+      if (cause === null) this.#updateReport({ phase: "running", message: "", unenforced: seen.unenforced });
       return this.#save({ stage: "launched", readyAt: isReadyAtStart(task.template) ? startAt : readyAt });
     }
     const hasBooted = boot !== this.#ports.boot;
@@ -300,7 +300,7 @@ export class TaskRunner {
     const onStatus = (status: CheckStatus): void => {
       run.status = status;
       run.isUnsaved = task.template.readiness !== undefined;
-      this.#tell(status);
+      this.#updateReport(status);
       this.wake();
     };
     run.unwatch = watchAfterInit(this.#ports, task, this.#record, onVerdict, onStatus, () => isOutgoing(this.#wanted()));
@@ -365,11 +365,11 @@ export class TaskRunner {
   async #save(changes: Partial<TaskRecord>, reported: Partial<PlacementReport> = changes.report ?? {}): Promise<void> {
     await this.#ports.store.save({ ...this.#record, ...changes, report: { ...this.#record.report, ...reported } });
     this.#record = { ...this.#record, ...changes, report: this.#record.report };
-    this.#tell(reported);
+    this.#updateReport(reported);
     this.#isDue = true;
   }
 
-  #tell(reported: Partial<PlacementReport>): void {
+  #updateReport(reported: Partial<PlacementReport>): void {
     const { id, report: before } = this.#record;
     const report = { ...before, ...reported };
     if (isDeepStrictEqual(report, before)) return;

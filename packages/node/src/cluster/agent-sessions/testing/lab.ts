@@ -62,7 +62,7 @@ export class Lab {
   readonly leader = new Replica();
   readonly members: readonly [LabMember, LabMember];
   /** Messages that reached the leader. */
-  readonly told: Heard[] = [];
+  readonly reported: Heard[] = [];
   clusterId = clusterId;
   wallAheadMs = 1_798_000_000_000;
   hasQuorum = true;
@@ -176,7 +176,7 @@ export class Lab {
       },
       tellLeader: async (heard) => {
         if (!reaches()) return null;
-        this.told.push(heard);
+        this.reported.push(heard);
         return this.#liveness.confirm(heard);
       },
       authority: async () => this.authority,

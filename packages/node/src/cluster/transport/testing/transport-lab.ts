@@ -34,7 +34,7 @@ export interface LabStart {
   readonly incarnation?: number;
   readonly port?: number;
   readonly limits?: Partial<TransportLimits>;
-  readonly standing?: (id: NodeId, name: string) => PeerAdmission;
+  readonly admission?: (id: NodeId, name: string) => PeerAdmission;
   readonly snapshots?: MemorySnapshots;
   /** Hears whole messages and pings only, and sends no pong unasked, as version 0.1.0 does. */
   readonly wholeMessagesOnly?: boolean;
@@ -120,7 +120,7 @@ async function startMember(o: LabStart, tls: TlsMaterial): Promise<LabMember> {
     self: { id: o.id, incarnation: o.incarnation ?? 1, build: "test", features: [] },
     tls,
     snapshots,
-    standing: o.standing ?? (() => "welcome"),
+    standing: o.admission ?? (() => "welcome"),
     limits: o.limits ?? {},
     onEvent: (e) => events.push(e),
   });

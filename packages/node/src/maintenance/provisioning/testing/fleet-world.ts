@@ -79,7 +79,7 @@ export class FleetWorld {
     const { provider, machine } = this.vendor;
     const client = this.vendor.client();
     const members = names.map((name, at) => ({ name, member: at + 1, address: `10.0.0.${at + 1}:7600` }));
-    this.say({
+    this.submitAs({
       type: "InitialiseCluster",
       id: cluster.name,
       clusterId: cluster.id,
@@ -88,20 +88,20 @@ export class FleetWorld {
       configuration: {},
       members,
     });
-    for (const { name, member } of members) this.say({ type: "AdmitNode", id: name, member });
-    this.say({ type: "MarkClusterReady", id: cluster.name });
+    for (const { name, member } of members) this.submitAs({ type: "AdmitNode", id: name, member });
+    this.submitAs({ type: "MarkClusterReady", id: cluster.name });
     const place = { zone: this.settings.zones[0] ?? "", size: machine.size };
     for (const { name, address } of members) {
       const asked = await ask(client.compute.ensure(this.joins.specOf({ node: name, attempt: 1, ...place })), never);
       if (!asked.ok) throw new Error(asked.error.message);
       this.#enrolled.add(`${name}/1`);
       const instance = asked.value.instance.id;
-      this.say({ type: "AdoptInstance", id: name, attempt: 1, ...place, instance, address });
+      this.submitAs({ type: "AdoptInstance", id: name, attempt: 1, ...place, instance, address });
     }
     this.vendor.clock.advance(runningMs);
   }
 
-  say(input: Command, actor = memberOf("n1")): Answer {
+  submitAs(input: Command, actor = memberOf("n1")): Answer {
     const type = registry.command(input.type);
     if (type === undefined) throw new Error(`there is no command ${input.type}`);
     const command = type.parse(input);
@@ -117,7 +117,7 @@ export class FleetWorld {
 
   /** Taken while member `id` leads. */
   submit(command: Command, id: number): Answer {
-    if (this.leader === id) return this.say(command, memberOf(`n${id}`));
+    if (this.leader === id) return this.submitAs(command, memberOf(`n${id}`));
     return { ok: false, rejection: reject("no_leader", "deposed", "wait"), leader: this.leader };
   }
 
@@ -166,10 +166,10 @@ export class FleetWorld {
   /** With the token of that machine's user data. Says whether it is on duty then. */
   joinAgent(node: string, attempt = this.rowOf(node)?.attempt ?? 1): boolean {
     const hash = this.joins.agentTokenHash({ node, attempt });
-    if (!this.say({ type: "JoinAgent", id: node, hash, key: hash, address: "10.0.1.1" }).ok) return false;
+    if (!this.submitAs({ type: "JoinAgent", id: node, hash, key: hash, address: "10.0.1.1" }).ok) return false;
     const stamp = { epoch: { generation: 1, index: this.world.index }, boot: "first", sequence: 1 };
     const state = { version: "0.3.0", level: 3, running: 0, strays: [], refused: [], obeys: null };
-    return this.say({ type: "ReportAgent", id: node, stamp, state }, { role: "agent", name: node }).ok;
+    return this.submitAs({ type: "ReportAgent", id: node, stamp, state }, { role: "agent", name: node }).ok;
   }
 
   /** What is wrong at the vendor's, at any moment. */
@@ -193,12 +193,12 @@ export class FleetWorld {
       if (left || row === undefined) continue;
       const runs = row.id !== null && this.vendor.isRunning(row.id) && this.#enrolled.has(`${name}/${row.attempt}`);
       const isUp = runs && !this.cutOff.has(name);
-      if (isUp && address === null) this.say({ type: "JoinNode", id: name, address: "10.0.0.9:7600" });
+      if (isUp && address === null) this.submitAs({ type: "JoinNode", id: name, address: "10.0.0.9:7600" });
       else if (isUp && contact === "lost" && row.attempt > 1)
-        this.say({ type: "RejoinNode", id: name, member, verdict: "wiped", address: "10.0.0.9:7600" });
+        this.submitAs({ type: "RejoinNode", id: name, member, verdict: "wiped", address: "10.0.0.9:7600" });
       const current = this.nodes().find((node) => node.name === name);
-      if (isUp && current?.duty === "joining") this.say({ type: "AdmitNode", id: name, member: current.member });
-      if (current?.address !== null) this.say({ type: "RecordContact", id: name, contact: isUp ? "reachable" : "lost" });
+      if (isUp && current?.duty === "joining") this.submitAs({ type: "AdmitNode", id: name, member: current.member });
+      if (current?.address !== null) this.submitAs({ type: "RecordContact", id: name, contact: isUp ? "reachable" : "lost" });
     }
   }
 

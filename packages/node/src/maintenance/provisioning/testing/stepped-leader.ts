@@ -22,7 +22,7 @@ export class SteppedLeader {
     return this.#started?.executor.calling ?? [];
   }
 
-  async look(): Promise<void> {
+  async poll(): Promise<void> {
     const term = this.#termLed();
     if (term !== this.#started?.term) this.#end();
     if (term === null) return;

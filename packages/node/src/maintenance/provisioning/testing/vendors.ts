@@ -133,7 +133,7 @@ export const turn = (): Promise<void> => new Promise((resolve) => setImmediate(r
 /** One leader that nothing happens to, for so many looks. */
 export async function settle(world: FleetWorld, executor: SteppedLeader, looks = 80): Promise<void> {
   for (let at = 0; at < looks; at += 1) {
-    await executor.look();
+    await executor.poll();
     await executor.idle();
     world.live();
     expect(world.wrongs()).toEqual([]);

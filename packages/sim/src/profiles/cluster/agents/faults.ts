@@ -37,13 +37,13 @@ const lengthMs = (draw: Stream): number =>
   draw.pick([draw.between(50, 3_000), draw.between(22_000, 32_000), draw.between(3_000, 60_000)]);
 
 export const kill: Fault = (scene, simHost, draw) => {
-  simHost.tell("is killed");
+  simHost.record("is killed");
   simHost.kill();
   scene.beforeEnd(draw.chance(0.7) ? draw.between(50, 2_000) : lengthMs(draw), () => simHost.start());
 };
 
 export const reboot: Fault = (scene, simHost, draw) => {
-  simHost.tell("loses power");
+  simHost.record("loses power");
   simHost.powerOff();
   scene.beforeEnd(lengthMs(draw), () => simHost.start());
 };
@@ -55,7 +55,7 @@ export function destroy(simHost: SimHost): void {
 
 export const suspend: Fault = (scene, simHost, draw) => {
   const ms = lengthMs(draw);
-  simHost.tell(`is suspended for ${ms.toFixed(0)} ms`);
+  simHost.record(`is suspended for ${ms.toFixed(0)} ms`);
   scene.beforeEnd(ms, simHost.hang());
 };
 
@@ -63,20 +63,20 @@ export const cut =
   (...ways: readonly ("in" | "out")[]): Fault =>
   ({ cluster }, simHost, draw) => {
     const ms = lengthMs(draw);
-    simHost.tell(`is cut off (${ways.join()}) for ${ms.toFixed(0)} ms`);
+    simHost.record(`is cut off (${ways.join()}) for ${ms.toFixed(0)} ms`);
     for (const way of ways) simHost.cutUntil[way] = Math.min(cluster.world.now + ms, cluster.faultsEndAt);
   };
 
 export const spoilDisk: Fault = (scene, simHost, draw) => {
   const ms = lengthMs(draw);
   simHost.diskFault = draw.pick(["slow", "full"] as const);
-  simHost.tell(`has a ${simHost.diskFault} disk for ${ms.toFixed(0)} ms`);
+  simHost.record(`has a ${simHost.diskFault} disk for ${ms.toFixed(0)} ms`);
   scene.beforeEnd(ms, () => (simHost.diskFault = null));
 };
 
 /** A second machine starts from an image of the disk, and is destroyed later. */
 function copy(scene: Scene, original: SimHost, second: SimHost, draw: Stream): void {
-  second.tell(`is a copy of ${original.label}`);
+  second.record(`is a copy of ${original.label}`);
   second.key = original.key;
   second.disk = original.disk;
   second.start();
@@ -90,13 +90,13 @@ function hangDisks(scene: Scene): void {
   const draw = scene.cluster.stream("agents/hanging disks");
   scene.count("hangingDisks");
   for (const node of draw.chance(0.15) ? nodes : [draw.pick(nodes)]) {
-    world.tell(node.name, "has a disk that hangs");
+    world.record(node.name, "has a disk that hangs");
     node.hangsUntil = world.now + 1_000;
   }
 }
 
 function stepTime(scene: Scene): void {
   scene.count("timeSteps");
-  scene.cluster.world.tell("world", "all members' clocks are set a minute ahead");
+  scene.cluster.world.record("world", "all members' clocks are set a minute ahead");
   for (const node of scene.cluster.nodes) node.stepClock(60_000);
 }

@@ -32,7 +32,7 @@ export interface Serving {
 }
 
 /** How long a member waits for the leader to confirm what it has heard from its agents. */
-const tellMs = 3_000;
+const reportWithinMs = 3_000;
 const lifeMs = certificateDays * 86_400_000;
 
 export class Hubs {
@@ -59,7 +59,7 @@ export class Hubs {
       store,
       gateway: { ...gateway, barrier: (ms) => (serving.skipsBarrier ? Promise.resolve(store.applied) : gateway.barrier(ms)) },
       tellLeader: (heard) =>
-        store.role.state === "leader" ? liveness.confirm(heard) : this.#tell(node, store.role.leader, heard),
+        store.role.state === "leader" ? liveness.confirm(heard) : this.#reportToLeader(node, store.role.leader, heard),
       authority: () => Promise.resolve(authority),
       timers: clock,
       clock: { now: () => clock.wall() },
@@ -102,8 +102,8 @@ export class Hubs {
     return askMembers(question, (asked) => own.hub.questions.ask(asked), others.map(through));
   }
 
-  #tell(node: SimNode, leader: number, heard: Heard): Promise<Confirmation | null> {
-    return this.#request(node, leader, tellMs, ({ liveness }) => liveness.confirm(heard));
+  #reportToLeader(node: SimNode, leader: number, heard: Heard): Promise<Confirmation | null> {
+    return this.#request(node, leader, reportWithinMs, ({ liveness }) => liveness.confirm(heard));
   }
 
   /** Runs `serve` at the member `other`, over the network there and back. Null without an answer within `ms`. */

@@ -25,7 +25,7 @@ export function injectJitter(scene: Scene, plan: JitterPlan, simHosts: readonly 
     if (simHost.process?.paused !== false || world.now < (restsUntil.get(simHost) ?? plan.restMs)) return;
     if (plan.restMs > 0) restsUntil.set(simHost, world.now + ms + plan.restMs);
     scene.count("stalls");
-    simHost.tell(`stalls for ${ms.toFixed(0)} ms`);
+    simHost.record(`stalls for ${ms.toFixed(0)} ms`);
     if (draw.chance(0.5)) scene.beforeEnd(ms, simHost.hang());
     else simHost.cutUntil.in = simHost.cutUntil.out = Math.max(simHost.cutUntil.in, world.now + ms);
   });
@@ -35,7 +35,7 @@ export function injectJitter(scene: Scene, plan: JitterPlan, simHosts: readonly 
     const { process } = node;
     if (process?.paused !== false) return;
     scene.count("memberStalls");
-    world.tell(node.name, `stalls for ${ms.toFixed(0)} ms`);
+    world.record(node.name, `stalls for ${ms.toFixed(0)} ms`);
     process.paused = true;
     scene.beforeEnd(ms, () => world.resume(process));
   });

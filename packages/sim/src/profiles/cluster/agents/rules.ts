@@ -96,7 +96,7 @@ export class AgentRules {
     const { type, id } = event;
     const key = this.#scene.rows.get(agents, id)?.row.key ?? "";
     this.#scene.count(type);
-    this.#scene.cluster.world.tell("log", `${index} ${type} ${id} ${JSON.stringify(event["node"] ?? event["state"]) ?? ""}`);
+    this.#scene.cluster.world.record("log", `${index} ${type} ${id} ${JSON.stringify(event["node"] ?? event["state"]) ?? ""}`);
     if (type === "AgentReported" || type === "JobReported") this.#receipt(id, event["stamp"] as Stamp);
     else if (type === "AgentTokenCreated") this.#usesLeft.set(id, Number(event["uses"]));
     else if (type === "AgentJoined") this.#use(String(event["token"]));

@@ -101,8 +101,8 @@ export class SimHost {
     return (this.#work ?? this.jobs).observe();
   }
 
-  tell(what: string): void {
-    this.#scene.cluster.world.tell(this.label, what);
+  record(what: string): void {
+    this.#scene.cluster.world.record(this.label, what);
   }
 
   /** Runs `f` at this time of the host's clock, unless it loses power before. The clock begins at 0 with each loss of power. */
@@ -150,7 +150,7 @@ export class SimHost {
   }
 
   retire(why: string): void {
-    this.tell(why);
+    this.record(why);
     this.retired = true;
     this.kill();
   }
@@ -159,7 +159,7 @@ export class SimHost {
     return new Jobs({
       now: this.now,
       drawStopMs: () => this.#draw.between(0, 6_000),
-      onStart: (thing) => this.tell(`starts ${thing}`),
+      onStart: (thing) => this.record(`starts ${thing}`),
     });
   }
 
@@ -199,11 +199,11 @@ export class SimHost {
 
   #run(process: Process, identity: AgentIdentity): void {
     const { world } = this.#scene.cluster;
-    const tell = (event: string, fields: object): void => this.tell(`${event} ${Object.values(fields).join(" ")}`);
+    const record = (event: string, fields: object): void => this.record(`${event} ${Object.values(fields).join(" ")}`);
     const host: WorkHost = {
       boot: this.boot,
       clock: { now: this.now, after: (ms, f) => this.#after(ms, process, f) },
-      log: { info: tell, warn: tell },
+      log: { info: record, warn: record },
       write: (change) => this.#write(process, change),
       onChange: () => void this.#after(0, process, () => agent.report()),
     };

@@ -92,7 +92,7 @@ export class WrongClocks {
       node.stepClock(stepMs);
       this.#offsets.set(node, offsetMs);
       this.counts.set += 1;
-      this.#cluster.world.tell(node.name, `has a clock that is ${Math.round(offsetMs / hourMs)} h ahead`);
+      this.#cluster.world.record(node.name, `has a clock that is ${Math.round(offsetMs / hourMs)} h ahead`);
     }
   }
 

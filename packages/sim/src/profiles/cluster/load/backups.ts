@@ -89,7 +89,7 @@ export class Backups {
       const { commit, index, wanted } = made;
       this.#madeOn(backups).push({ commit, index, wanted });
       this.counts.backups += 1;
-      this.#cluster.world.tell(node.name, `backs up entry ${index} as ${commit.slice(0, 7)}`);
+      this.#cluster.world.record(node.name, `backs up entry ${index} as ${commit.slice(0, 7)}`);
     } catch (error) {
       if (!process.alive) return;
       const known = this.#newest(backups)?.index ?? 0;

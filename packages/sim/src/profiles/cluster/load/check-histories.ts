@@ -7,7 +7,7 @@ import { Violation } from "../../../checks/violation.ts";
 
 /** Settles an unanswered operation by the log. Either it never happened (null), or it took effect before the first member applied it. */
 export function closed(history: History, operation: RequestedOperation): RequestedOperation | null {
-  if (operation.result.told !== "unknown") return operation;
+  if (operation.result.outcome !== "unknown") return operation;
   const index = history.effects.get(operation.request);
   if (index === undefined) return null;
   return { ...operation, answeredAt: history.committed.get(index)?.appliedAt ?? Infinity };
@@ -22,15 +22,15 @@ export function restoreOperations(history: History, { id, calledAt, answeredAt }
   // Only the clients' settings (k0, k1, …) have a complete history to check against.
   const theirs = applied.settings.filter((setting) => /^k\d+$/.test(setting.id));
   return theirs.map(({ id: key, version, value }): Operation => {
-    const result = { told: "done", version } as const;
+    const result = { outcome: "done", version } as const;
     return version === 0
       ? { key, call: { op: "remove" }, result, ...when }
       : { key, call: { op: "write", value: value as number }, result, ...when };
   });
 }
 
-export function describe(outcome: Exclude<LinearizabilityResult, { v: "linearizable" }>): string {
-  if (outcome.v === "unknown") return `${outcome.key}: given up after ${outcome.tried} configurations`;
+export function describe(outcome: Exclude<LinearizabilityResult, { verdict: "linearizable" }>): string {
+  if (outcome.verdict === "unknown") return `${outcome.key}: given up after ${outcome.tried} configurations`;
   const stuck = outcome.stuck.map(({ call, result }) => `${JSON.stringify(call)} → ${JSON.stringify(result)}`);
   return `${outcome.key}: after ${outcome.placed} operations none of these can follow: ${stuck.join(" | ")}`;
 }
@@ -40,5 +40,5 @@ export function checkHistories(history: History, clients: readonly Client[], res
   const asked = clients.flatMap(({ operations }) => operations.map((operation) => closed(history, operation)));
   const restored = restorers.flatMap(({ calls }) => calls.flatMap((call) => restoreOperations(history, call)));
   const outcome = checkLinearizable([...asked.filter((operation) => operation !== null), ...restored]);
-  if (outcome.v !== "linearizable") throw new Violation("linearizability", describe(outcome));
+  if (outcome.verdict !== "linearizable") throw new Violation("linearizability", describe(outcome));
 }

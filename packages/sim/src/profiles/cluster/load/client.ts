@@ -77,7 +77,7 @@ export class Client {
     const once = this.#draw.chance(plan.onceShare) && call.op !== "read";
     const current = { key, call, request: `r${this.#sent}`, calledAt: world.now, once, open: 0, doneAtTry: 0, over: false };
     this.#current = current;
-    world.after(patienceMs, null, "patience", () => this.#end(current, { told: "unknown" }));
+    world.after(patienceMs, null, "patience", () => this.#end(current, { outcome: "unknown" }));
     this.#try(current);
   }
 
@@ -101,7 +101,7 @@ export class Client {
     const settle = (result: KeyResult | null): void => {
       if (answered || current.over) return;
       answered = true;
-      if (result !== null || current.once) this.#end(current, result ?? { told: "unknown" });
+      if (result !== null || current.once) this.#end(current, result ?? { outcome: "unknown" });
       else world.after(this.#draw.around(50), null, "again", () => this.#try(current));
     };
     world.after(tryMs, null, "no answer", () => {
@@ -124,7 +124,7 @@ export class Client {
           this.#cluster.observe(() => hold(stale || store.applied >= before, "a read sees what was committed before it", late));
           const stored = store.world.get(settings, current.key);
           const state = stored === undefined ? absent : { version: stored.version, value: stored.row.value as number };
-          back(() => settle({ told: "saw", state }));
+          back(() => settle({ outcome: "saw", state }));
         },
         () => back(() => settle(null)),
       );
@@ -164,13 +164,13 @@ export class Client {
       const right = forgets || (answer.changed && where === answer.index);
       const rule = "what is answered has taken effect";
       hold(right, rule, () => `${this.name}/${current.request}: told entry ${answer.index}, took effect at ${where ?? "none"}`);
-      return { told: "done", version: answer.version };
+      return { outcome: "done", version: answer.version };
     }
     const { reason, message } = answer.rejection;
     // A refusal is of this try; another that was under way at the same time may be decided later, and otherwise.
-    if ((reason === "stale" || reason === "not_found") && hasRival) return { told: "unknown" };
-    if (reason === "stale") return { told: "stale" };
-    if (reason === "not_found") return { told: "missing" };
+    if ((reason === "stale" || reason === "not_found") && hasRival) return { outcome: "unknown" };
+    if (reason === "stale") return { outcome: "stale" };
+    if (reason === "not_found") return { outcome: "missing" };
     hold(tryAgain.has(reason), "no unasked refusal", () => `${current.call.op} is refused as ${reason}: ${message}`);
     if (current.once) this.#deny(current, reason);
     return null;
@@ -199,8 +199,8 @@ export class Client {
     const { key, call, calledAt } = current;
     current.over = true;
     this.#current = null;
-    if (result.told === "unknown") this.counts.open += 1;
-    else if (result.told === "stale" || result.told === "missing") {
+    if (result.outcome === "unknown") this.counts.open += 1;
+    else if (result.outcome === "stale" || result.outcome === "missing") {
       this.counts.refused += 1;
       const effect = history.effects.get(`${this.name}/${current.request}`);
       hold(
@@ -209,13 +209,13 @@ export class Client {
         () => `${this.name}/${current.request} took effect at ${effect}`,
       );
     } else this.counts.done += 1;
-    if (result.told === "saw") this.#seen.set(key, result.state);
-    else if (result.told === "done") this.#seen.set(key, { version: result.version, value: 0 });
+    if (result.outcome === "saw") this.#seen.set(key, result.state);
+    else if (result.outcome === "done") this.#seen.set(key, { version: result.version, value: 0 });
     world.mix(this.name, key, JSON.stringify(result));
-    const answeredAt = result.told === "unknown" ? Infinity : world.now;
+    const answeredAt = result.outcome === "unknown" ? Infinity : world.now;
     const request = `${this.name}/${current.request}`;
     // An unanswered read has no effect and no result, so it is left out of the history.
-    if (call.op !== "read" || result.told !== "unknown")
+    if (call.op !== "read" || result.outcome !== "unknown")
       this.operations.push({ key, call, result, calledAt, answeredAt, request });
     this.start();
   }

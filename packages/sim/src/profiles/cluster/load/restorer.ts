@@ -175,7 +175,7 @@ export class Restorer {
     this.#cluster.observe(() => hold(where === result.index, "what is answered has taken effect", wrong));
     this.calls.push({ id, calledAt, answeredAt: world.now });
     this.counts.restored += 1;
-    world.tell(this.name, `has restored entry ${id} at ${result.index}`);
+    world.record(this.name, `has restored entry ${id} at ${result.index}`);
   }
 
   #submit(input: Command, request: string): Promise<Submitted | Rejection> {

@@ -72,7 +72,7 @@ export class LastDisk {
   recover(): void {
     const { world } = this.#cluster;
     const { name, member, last } = this.#left;
-    world.tell("world", `all disks are lost but ${name}'s (${member}), which ends at ${last.index}/${last.term}`);
+    world.record("world", `all disks are lost but ${name}'s (${member}), which ends at ${last.index}/${last.term}`);
     const chance = this.#cluster.stream("last disk");
     if (!chance.chance(0.3)) return this.#attempt();
     const doomed = this.#work(this.#image.clone());

@@ -31,7 +31,7 @@ export class FeatureLevelRules {
     const behind = nodes.find(({ member, build }) => member !== null && members.includes(member) && build.featureLevel < level);
     const why = (): string => `it rises to ${level} while ${behind?.name} has build ${behind?.build.name}`;
     hold(behind === undefined, "the level rises only when all members read it", why);
-    world.tell("cluster", `is at feature level ${level}`);
+    world.record("cluster", `is at feature level ${level}`);
     this.level = level;
     this.counts.rises += 1;
     if (world.now < faultsEndAt) this.counts.risesUnderFaults += 1;

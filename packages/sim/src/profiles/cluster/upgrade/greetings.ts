@@ -40,7 +40,7 @@ export class Greetings {
       else hold(verdict === null, "a build that reads the cluster's level is welcome", why);
     });
     if (verdict === null) return true;
-    if (!this.refused.has(from.node)) cluster.world.tell("network", why());
+    if (!this.refused.has(from.node)) cluster.world.record("network", why());
     this.refused.add(from.node);
     this.counts.refusedGreetings += 1;
     return false;

@@ -65,7 +65,7 @@ export class RollingUpgrade {
     if (node.member === null) insist(cluster, { type: "ScaleCluster", id: clusterName, size: cluster.nodes.length });
     else node.wipe("is replaced");
     node.build = oldBuild();
-    cluster.world.tell(node.name, `comes with build ${node.build.name}`);
+    cluster.world.record(node.name, `comes with build ${node.build.name}`);
     return node;
   }
 
@@ -92,7 +92,7 @@ export class RollingUpgrade {
     if (node.gone) return;
     const { process } = node;
     this.#own[build === presentBuild ? "upgraded" : "takenBack"] += 1;
-    this.#cluster.world.tell(node.name, `gets build ${build.name}`);
+    this.#cluster.world.record(node.name, `gets build ${build.name}`);
     process?.die();
     node.build = build;
     if (process !== null) node.start();

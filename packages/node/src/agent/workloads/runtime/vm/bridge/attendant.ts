@@ -29,7 +29,7 @@ export class Attendant {
   readonly #finder: AddressFinder;
   readonly #since: number;
   #askedAt: number;
-  #told: FoundAddress | undefined;
+  #reported: FoundAddress | undefined;
   #socket: Socket | undefined;
   /** The port whose rules the kernel has. */
   #applied: Port | undefined;
@@ -45,7 +45,7 @@ export class Attendant {
       each.sync();
     }
     await Promise.allSettled(all.map((each) => each.#askGuest()));
-    for (const each of all) each.#tell();
+    for (const each of all) each.#report();
   }
 
   constructor(ports: AttendantPorts, task: Task) {
@@ -53,7 +53,7 @@ export class Attendant {
     this.#task = task;
     this.#since = this.#askedAt = ports.clock.now();
     this.#finder = new AddressFinder(this.#port.nic, this.#port.isConfined, this.#since);
-    this.#told = this.findAddress();
+    this.#reported = this.findAddress();
   }
 
   findAddress(): FoundAddress | undefined {
@@ -95,14 +95,14 @@ export class Attendant {
     if (message === null) return null;
     if (nic.address !== undefined) return answerDhcp(message, nic, `${workload}-${slot}`.replaceAll(".", "-").slice(0, 63));
     this.#finder.snoop(message, this.#ports.clock.now());
-    this.#tell();
+    this.#report();
     return null;
   }
 
-  #tell(): void {
+  #report(): void {
     const found = this.findAddress();
-    if (isDeepStrictEqual(found, this.#told)) return;
-    this.#told = found;
+    if (isDeepStrictEqual(found, this.#reported)) return;
+    this.#reported = found;
     this.#ports.onChange();
   }
 
