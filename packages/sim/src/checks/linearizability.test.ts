@@ -19,7 +19,7 @@ describe("the linearizability checker", () => {
     it(`finds ${kind}, wherever in a history it stands`, () => {
       for (let before = 1; before <= 8; before++) {
         const wrong = wrongHistory(kind, before);
-        expect({ before, v: checkLinearizable(wrong).verdict }).toEqual({ before, verdict: "violated" });
+        expect({ before, verdict: checkLinearizable(wrong).verdict }).toEqual({ before, verdict: "violated" });
         // It is the ending that is wrong, not what comes before it.
         expect(checkLinearizable(wrong.slice(0, 2 * before)).verdict).toBe("linearizable");
         const besides = rightHistory(makeStream(before, kind), 30, "other");
