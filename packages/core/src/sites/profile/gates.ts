@@ -1,7 +1,15 @@
 /**
- * Holds people's commands to the risk classes and the versions of the site's profile. Like the admins' guard it looks at the events that a
- * rule decides, so one line covers every command that leads to an operation. What the cluster does by itself, such as a drain's migration
- * or a scheduled snapshot, passes.
+ * Holds people's commands to the risk classes and the versions of the site's profile (docs/internals/sites/profiles.md).
+ *
+ * The gates look at the events that a rule decides, and not at the command, so one line covers every command that leads to an operation.
+ * The rule runs first, and its own refusal stands. Then each of its events goes through these steps:
+ *
+ * 1. `findGatedOperation` names the operation that the event starts. An event that starts none passes unchanged.
+ * 2. `versionRefusal` refuses an upgrade to a version that the profile does not allow.
+ * 3. `applyRiskClass` refuses the event, lets it pass, or adds approvals or windows to its policy.
+ *
+ * One refused event refuses the whole command. Work that the cluster begins by itself, such as a drain's migration or a scheduled
+ * snapshot, is not gated. The exception is the leader's start of a rollout, because a person has asked for that rollout.
  */
 import { UpgradeStarted } from "../../cluster/upgrade/events.ts";
 import { compareVersions, versionOf } from "../../cluster/upgrade/versions.ts";
@@ -13,7 +21,6 @@ import { spanText } from "../../kernel/text/span-text.ts";
 import type { World } from "../../kernel/world.ts";
 import { agentUpgradeKind, type AgentUpgradeOrder } from "../../maintenance/agent-upgrade/order.ts";
 import { OperationApproved, OperationRequested } from "../../maintenance/operation/events.ts";
-import type { Policy } from "../../maintenance/operation/policy.ts";
 import { operations } from "../../maintenance/operation/state.ts";
 import { singleOperatorRefusal, twoPeopleFields } from "../../maintenance/operation/two-people.ts";
 import { nextOpening } from "../../maintenance/operation/windows.ts";
@@ -30,37 +37,22 @@ import { nodesByVersion } from "./deviations.ts";
 import { gatedEntries, gatedOperations, type GatedOperation } from "./risk-classes.ts";
 import { profileOf, riskClassOf } from "./state.ts";
 
-export const withSiteGates = (noun: Noun): Noun => ({
-  ...noun,
-  commands: noun.commands.map((type) => (type.roles.includes("operator") || isOnRequest(type) ? gated(type) : type)),
-});
+/** `event` is the event as it may be written. A gate may have changed its policy, but the digest stays that of the plan which the person saw. */
+type Verdict =
+  | { readonly kind: "passed"; readonly event: DomainEvent }
+  | { readonly kind: "refused"; readonly rejection: Rejection };
 
-/** The leader starts a rollout, but only under a person's request. */
-const isOnRequest = ({ type }: CommandType): boolean => type === AdvanceRollout.type;
+interface RequestedUpgrade {
+  readonly targetVersion: string;
+  /** The operator has given `--back`. The flag permits an older version, and does not show that the target is one. */
+  readonly allowsDowngrade: boolean;
+}
 
-const gated = (type: CommandType): CommandType => ({
-  ...type,
-  decide: (world, command, context) => {
-    const decision = type.decide(world, command, context);
-    const isPerson = context.actor.role === "operator";
-    if ("rejected" in decision || !(isPerson || isOnRequest(type))) return decision;
-    const events: DomainEvent[] = [];
-    for (const event of decision.events) {
-      const operation = operationOf(world, event);
-      const passed =
-        operation === undefined ? event : (versionRefusal(world, event) ?? passGate(world, operation, event, context));
-      // A controller would repeat a refused command for ever.
-      if ("rejected" in passed) return isPerson ? (passed as Rejection) : nothing;
-      events.push(passed);
-    }
-    return { ...decision, events };
-  },
-});
+const gatesHint = "see the classes and windows: aether site gate list";
+const versionsHint = "first adopt a profile that allows it; see: aether site profile show";
 
-const is = <E>(defined: { readonly type: string; readonly Type: E }, event: unknown): event is E =>
-  (event as DomainEvent).type === defined.type;
-
-const ofEvent = new Map<string, GatedOperation>([
+/** The events whose type alone tells the operation. */
+const operationByEventType = new Map<string, GatedOperation>([
   [WorkloadRestarted.type, "restart"],
   [VolumeOriginSet.type, "restoreNew"],
   [RebootRequested.type, "reboot"],
@@ -68,75 +60,191 @@ const ofEvent = new Map<string, GatedOperation>([
   [RolloutRequested.type, "rollout"],
 ]);
 
-function operationOf(world: World, event: DomainEvent): GatedOperation | undefined {
-  if (is(OperationRequested, event)) return operationOfRequest(event);
-  if (is(OperationApproved, event)) {
-    // A request can wait for weeks, and a profile that has come since must be able to keep it from beginning.
-    const row = world.get(operations, event.id)?.row;
-    const operation = row && operationOfRequest(row);
-    return operation && riskClassOf(world, operation) === "disabled" ? operation : undefined;
-  }
-  if (!is(VolumeJobRequested, event)) return ofEvent.get(event.type);
-  const { kind } = event.task;
-  if (kind === "restore") return world.get(volumes, parentOf(event.id))?.row.used === true ? "restore" : "restoreNew";
-  return ({ snapshot: "snapshot", clone: "restoreNew", rollback: "restore" } as Record<string, GatedOperation>)[kind];
-}
-
-function operationOfRequest({ kind, spec }: { readonly kind: string; readonly spec: unknown }): GatedOperation | undefined {
-  // A rollback is a person's answer to a fault, and waits for nothing.
-  if (kind === "rollout" && (spec as RolloutSpec).direction === "back") return undefined;
-  return gatedEntries.find(([, { kinds }]) => kinds?.includes(kind))?.[0];
-}
-
-const gateRefusal = (gate: string, why: string, hint: string): Rejection => ({
-  ...reject("forbidden", `gate ${gate}: ${why}`, hint),
-  gate,
+/** Puts the gates behind each rule of the noun that operators may use, and behind the rule by which the leader starts a rollout. */
+export const withSiteGates = (noun: Noun): Noun => ({
+  ...noun,
+  commands: noun.commands.map((rule) => (rule.roles.includes("operator") || advancesRollout(rule) ? withGates(rule) : rule)),
 });
-const gatesHint = "see the classes and windows: aether site gate list";
 
-/** The event as it may be written. */
-function passGate(world: World, operation: GatedOperation, event: DomainEvent, context: DecideContext): DomainEvent | Rejection {
+const advancesRollout = (rule: CommandType): boolean => rule.type === AdvanceRollout.type;
+
+const withGates = (rule: CommandType): CommandType => ({
+  ...rule,
+  decide: (world, command, context) => {
+    const decision = rule.decide(world, command, context);
+    if ("rejected" in decision) return decision;
+
+    // A tenant's people have the role `operator` too. The leader has the role `member`.
+    const isPerson = context.actor.role === "operator";
+    if (!isPerson && !advancesRollout(rule)) return decision;
+
+    const events: DomainEvent[] = [];
+    for (const event of decision.events) {
+      const verdict = checkEvent(world, event, context);
+      // The leader gets an empty decision instead of the refusal, because its controller would repeat a refused command for ever.
+      if (verdict.kind === "refused") return isPerson ? verdict.rejection : nothing;
+      events.push(verdict.event);
+    }
+    return { ...decision, events };
+  },
+});
+
+function checkEvent(world: World, event: DomainEvent, context: DecideContext): Verdict {
+  const operation = findGatedOperation(world, event);
+  if (operation === undefined) return pass(event);
+  return versionRefusal(world, event) ?? applyRiskClass(world, operation, event, context);
+}
+
+// Step 1: which operation an event starts.
+
+function findGatedOperation(world: World, event: DomainEvent): GatedOperation | undefined {
+  if (isEvent(OperationRequested, event)) return operationOfRequest(event);
+  if (isEvent(OperationApproved, event)) return disabledOperationOfApproval(world, event.id);
+  if (isEvent(VolumeJobRequested, event)) return operationOfVolumeJob(world, event);
+  return operationByEventType.get(event.type);
+}
+
+/** Migrations, upgrades of agents, rollouts, bond flips and replication upgrades are requested as operations of a `kind`. */
+function operationOfRequest({ kind, spec }: { readonly kind: string; readonly spec: unknown }): GatedOperation | undefined {
+  // A rollout's rollback is a person's answer to a fault, so no class holds it back, not even `disabled`.
+  const isRollback = kind === "rollout" && (spec as RolloutSpec).direction === "back";
+  if (isRollback) return undefined;
+  const [operation] = gatedEntries.find(([, { kinds }]) => kinds?.includes(kind)) ?? [];
+  return operation;
+}
+
+/**
+ * An approval is held only to the class `disabled`. A request can wait for weeks, and a profile that was adopted meanwhile must be able
+ * to keep the operation from beginning.
+ */
+function disabledOperationOfApproval(world: World, operationId: string): GatedOperation | undefined {
+  const request = world.get(operations, operationId)?.row;
+  if (request === undefined) return undefined;
+  const operation = operationOfRequest(request);
+  const isDisabled = operation !== undefined && riskClassOf(world, operation) === "disabled";
+  return isDisabled ? operation : undefined;
+}
+
+function operationOfVolumeJob(world: World, { id: jobId, task }: typeof VolumeJobRequested.Type): GatedOperation | undefined {
+  switch (task.kind) {
+    case "snapshot":
+      return "snapshot";
+    case "clone":
+      return "restoreNew";
+    case "rollback":
+      return "restore";
+    case "restore": {
+      const volumeHasData = world.get(volumes, parentOf(jobId))?.row.used === true;
+      return volumeHasData ? "restore" : "restoreNew";
+    }
+    default:
+      // Backups, verifications, lists and the removal of a snapshot have no risk class.
+      return undefined;
+  }
+}
+
+// Step 2: the profile's versions.
+
+/**
+ * A step towards the allowed versions is allowed, even if it does not reach them. So a target below `min` is refused only with `--back`,
+ * and a target above `max` is allowed if it is a downgrade.
+ */
+function versionRefusal(world: World, event: DomainEvent): Verdict | null {
+  const upgrade = findRequestedUpgrade(event);
+  if (upgrade === undefined) return null;
+  const { targetVersion, allowsDowngrade } = upgrade;
+  const { min, max } = profileOf(world)?.versions ?? {};
+
+  const goesBackBelowMin = allowsDowngrade && min !== undefined && compareVersions(targetVersion, min) < 0;
+  if (goesBackBelowMin)
+    return refuse(
+      "versions",
+      `the site's profile allows no version below ${min}, such as ${versionOf(targetVersion)}`,
+      versionsHint,
+    );
+
+  const isAboveMax = max !== undefined && compareVersions(targetVersion, max) > 0;
+  if (!isAboveMax) return null;
+  const isDowngrade = allowsDowngrade && someNodeRunsNewer(world, targetVersion);
+  if (isDowngrade) return null;
+  return refuse(
+    "versions",
+    `the site's profile allows no version above ${max}, such as ${versionOf(targetVersion)}`,
+    versionsHint,
+  );
+}
+
+/** An upgrade of the members, or one of agents alone. */
+function findRequestedUpgrade(event: DomainEvent): RequestedUpgrade | undefined {
+  if (isEvent(UpgradeStarted, event)) return { targetVersion: event.to, allowsDowngrade: event.back };
+  if (isEvent(OperationRequested, event) && event.kind === agentUpgradeKind) {
+    const order = event.spec as AgentUpgradeOrder;
+    return { targetVersion: order.release, allowsDowngrade: order.allowOlder };
+  }
+  return undefined;
+}
+
+const someNodeRunsNewer = (world: World, version: string): boolean =>
+  [...nodesByVersion(world).keys()].some((runningVersion) => compareVersions(runningVersion, version) > 0);
+
+// Step 3: the operation's risk class.
+
+/**
+ * The class is the one that the profile gives the operation, or else the operation's default in risk-classes.ts.
+ *
+ * | class        | a tenant's person        | the site's operator, or the leader |
+ * |--------------|--------------------------|------------------------------------|
+ * | self-service | passes                   | passes                             |
+ * | window       | passes in an open window | passes at any time                 |
+ * | operator     | refused                  | passes                             |
+ * | two-people   | refused                  | needs the approval of two people   |
+ * | disabled     | refused                  | refused                            |
+ */
+function applyRiskClass(world: World, operation: GatedOperation, event: DomainEvent, context: DecideContext): Verdict {
   const riskClass = riskClassOf(world, operation);
   const { title } = gatedOperations[operation];
-  const profile = profileOf(world);
+  if (riskClass === "disabled")
+    return refuse("disabled", `the site's profile ${profileOf(world)?.name} forbids ${title}`, gatesHint);
+
   const isTenant = tenantOf(context.actor) !== undefined;
-  if (riskClass === "disabled") return gateRefusal("disabled", `the site's profile ${profile?.name} forbids ${title}`, gatesHint);
-  if (isTenant && (riskClass === "operator" || riskClass === "two-people"))
-    return gateRefusal(riskClass, `only the site's operators may start ${title}`, `ask an operator; ${gatesHint}`);
-  if (riskClass === "two-people")
-    return singleOperatorRefusal(world, operation) === null
-      ? withTwoPeople(world, event)
-      : gateRefusal(riskClass, `${title} needs two people, and the site has one operator`, "first: aether operator add NAME");
-  if (!isTenant || riskClass !== "window") return event;
-  const windows = profile?.operations.windows ?? [];
+  if (!isTenant) return riskClass === "two-people" ? requireTwoPeople(world, operation, event) : pass(event);
+
+  if (riskClass === "operator" || riskClass === "two-people")
+    return refuse(riskClass, `only the site's operators may start ${title}`, `ask an operator; ${gatesHint}`);
+  return riskClass === "window" ? requireOpenWindow(world, title, event, context.at) : pass(event);
+}
+
+function requireTwoPeople(world: World, operation: GatedOperation, event: DomainEvent): Verdict {
+  // An operation that nobody could approve would hold its nodes until it is cancelled.
+  const lacksSecondPerson = singleOperatorRefusal(world, operation) !== null;
+  if (lacksSecondPerson) {
+    const { title } = gatedOperations[operation];
+    return refuse("two-people", `${title} needs two people, and the site has one operator`, "first: aether operator add NAME");
+  }
+  // Only an operation has a policy. A person's request for a rollout passes as it is, and the operation that the leader starts for it waits.
+  if (!isEvent(OperationRequested, event)) return pass(event);
+  return pass({ ...event, ...twoPeopleFields(world, event.policy) });
+}
+
+function requireOpenWindow(world: World, title: string, event: DomainEvent, now: number): Verdict {
+  const windows = profileOf(world)?.operations.windows ?? [];
   const rule = `a tenant's people may start ${title} only in a window`;
-  if (windows.length === 0) return gateRefusal("window", `${rule}, and the site has none`, "ask an operator");
-  const opensAt = nextOpening(windows, context.at);
-  if (opensAt <= context.at) return withPolicy(event, { windows });
-  return gateRefusal("window", `${rule}; the next opens in ${spanText(opensAt - context.at)}`, gatesHint);
+  if (windows.length === 0) return refuse("window", `${rule}, and the site has none`, "ask an operator");
+
+  const opensAt = nextOpening(windows, now);
+  if (opensAt > now) return refuse("window", `${rule}; the next opens in ${spanText(opensAt - now)}`, gatesHint);
+
+  if (!isEvent(OperationRequested, event)) return pass(event);
+  // The operation gets the windows, so that a migration which has waited for its turn does not begin after its window has closed.
+  return pass({ ...event, policy: { ...event.policy, windows } });
 }
 
-/** The digest stays that of the plan which the person has seen. */
-const withPolicy = (event: DomainEvent, policy: Partial<Policy>): DomainEvent =>
-  is(OperationRequested, event) ? { ...event, policy: { ...event.policy, ...policy } } : event;
+const pass = (event: DomainEvent): Verdict => ({ kind: "passed", event });
 
-const withTwoPeople = (world: World, event: DomainEvent): DomainEvent =>
-  is(OperationRequested, event) ? { ...event, ...twoPeopleFields(world, event.policy) } : event;
+const refuse = (gate: string, why: string, hint: string): Verdict => ({
+  kind: "refused",
+  rejection: { ...reject("forbidden", `gate ${gate}: ${why}`, hint), gate },
+});
 
-/** A step towards the allowed versions is allowed, even if it does not reach them. */
-function versionRefusal(world: World, event: DomainEvent): Rejection | null {
-  const isOfAgents = is(OperationRequested, event) && event.kind === agentUpgradeKind;
-  const order = isOfAgents ? (event.spec as AgentUpgradeOrder) : undefined;
-  const [to, isBack] = is(UpgradeStarted, event) ? [event.to, event.back] : [order?.release, order?.allowOlder];
-  const { min, max } = profileOf(world)?.versions ?? {};
-  if (to === undefined) return null;
-  const hint = "first adopt a profile that allows it; see: aether site profile show";
-  if (isBack === true && min !== undefined && compareVersions(to, min) < 0)
-    return gateRefusal("versions", `the site's profile allows no version below ${min}, such as ${versionOf(to)}`, hint);
-  if (max === undefined || compareVersions(to, max) <= 0 || (isBack === true && runsNewer(world, to))) return null;
-  return gateRefusal("versions", `the site's profile allows no version above ${max}, such as ${versionOf(to)}`, hint);
-}
-
-/** `--back` only permits an older version, so it alone does not show that this one is. */
-const runsNewer = (world: World, version: string): boolean =>
-  [...nodesByVersion(world).keys()].some((running) => compareVersions(running, version) > 0);
+const isEvent = <E>(definition: { readonly type: string; readonly Type: E }, event: unknown): event is E =>
+  (event as DomainEvent).type === definition.type;
