@@ -1,64 +1,116 @@
-/** Tracks how long a subject has been at each severity, for a rule's `forMs` and `clearMs`. Times are monotonic. */
+/**
+ * Decides when the alert of one subject changes its severity. A streak is the time for which every observation of the subject has been at
+ * least, or at most, at some severity. An alert rises when a streak has lasted the rule's `forMs`, and falls when one has lasted its
+ * `clearMs`. One observation that does not fit ends a streak, and the next that fits begins a new one. All times are monotonic.
+ *
+ * | the alert is | it becomes | when the subject has been                             |
+ * |--------------|------------|-------------------------------------------------------|
+ * | not firing   | critical   | critical for `forMs`                                  |
+ * |              | warning    | warning or critical for `forMs`                       |
+ * | warning      | critical   | critical for `forMs`                                  |
+ * |              | resolved   | healthy for `clearMs`                                 |
+ * | critical     | resolved   | healthy for `clearMs`                                 |
+ * |              | warning    | warning or healthy for `clearMs`, and is warning now  |
+ *
+ * If two lines are due, the upper one wins.
+ */
 import type { Statement } from "../alert/events.ts";
 import type { Finding, Severity } from "../../kernel/condition.ts";
 
-/** Well, warning, critical. */
+/** Healthy, warning, critical. An alert that does not fire has the rank healthy. */
 export type Rank = 0 | 1 | 2;
 
-export const rankSeverity = (severity: Severity | undefined): Rank =>
-  severity === undefined ? 0 : severity === "warning" ? 1 : 2;
+const healthy = 0;
+const warning = 1;
+const critical = 2;
 
-/** What was seen of a subject that is not well. */
+/** An observation of a subject that is not healthy. */
 export interface Breach {
   readonly level: 1 | 2;
   /** Describes the breach at its own severity, or at a lower one. */
   readonly finding: (severity: Severity) => Finding;
 }
 
+/** The alert gets this level at `dueAt`, unless an observation ends the streak before. */
+interface Transition {
+  readonly level: Rank;
+  readonly dueAt: number;
+}
+
+/** When a streak began, or null while the newest observation does not fit it. */
+type StreakStart = number | null;
+
 export class Streaks {
-  /** Null: it is well. */
+  /** The newest observation. Null if the subject was healthy. */
   breach: Breach | null = null;
+  /** The time of the newest observation. */
   seenAt: number;
-  /** `#atLeast`: since when its rank has been at least [1, 2]. `#atMost`: since when at most [0, 1]. Infinity while it is not. */
-  #atLeast = [Infinity, Infinity];
-  #atMost = [Infinity, Infinity];
+  #criticalSince: StreakStart = null;
+  #atLeastWarningSince: StreakStart = null;
+  #atMostWarningSince: StreakStart = null;
+  #healthySince: StreakStart = null;
 
   constructor(now: number) {
     this.seenAt = now;
   }
 
+  /** Records an observation. `breach` is null for a healthy subject. */
   see(breach: Breach | null, now: number): void {
-    const level = breach?.level ?? 0;
+    const level = breach?.level ?? healthy;
     this.breach = breach;
     this.seenAt = now;
-    this.#atLeast = this.#atLeast.map((since, at) => (level > at ? Math.min(since, now) : Infinity));
-    this.#atMost = this.#atMost.map((since, at) => (level <= at ? Math.min(since, now) : Infinity));
+    this.#criticalSince = level === critical ? beginOrContinue(this.#criticalSince, now) : null;
+    this.#atLeastWarningSince = level >= warning ? beginOrContinue(this.#atLeastWarningSince, now) : null;
+    this.#atMostWarningSince = level <= warning ? beginOrContinue(this.#atMostWarningSince, now) : null;
+    this.#healthySince = level === healthy ? beginOrContinue(this.#healthySince, now) : null;
   }
 
-  /** The level that follows `current` by the evidence up to `upTo`, and when that would be another one. */
-  next(current: Rank, upTo: number, forMs: number, clearMs: number): { readonly level: Rank; readonly dueAt: number } {
-    const moves = ([2, 0, 1] as const).flatMap((level) => {
-      if (level > current) return { level, at: (this.#atLeast[level - 1] ?? Infinity) + forMs };
-      // One that is well is on its way to be resolved, and does not stop at warning.
-      return level === current || (level === 1 && this.breach === null)
-        ? []
-        : { level, at: (this.#atMost[level] ?? Infinity) + clearMs };
-    });
-    const level = moves.find(({ at }) => at <= upTo)?.level ?? current;
-    return { level, dueAt: Math.min(...moves.map(({ at }) => (at > upTo ? at : Infinity))) };
+  /**
+   * Gives the `level` that an alert at `current` should have, if the newest observation has held until `evidenceUntil`. It is `current`
+   * if no transition is due by then. `dueAt` is the earliest later time at which a transition from `current` is due, and Infinity if no
+   * streak leads to one.
+   */
+  next(current: Rank, evidenceUntil: number, forMs: number, clearMs: number): { readonly level: Rank; readonly dueAt: number } {
+    const transitions = this.#transitionsFrom(current, forMs, clearMs);
+    const due = transitions.find(({ dueAt }) => dueAt <= evidenceUntil);
+    const laterTimes = transitions.map(({ dueAt }) => dueAt).filter((dueAt) => dueAt > evidenceUntil);
+    return { level: due?.level ?? current, dueAt: Math.min(Infinity, ...laterTimes) };
+  }
+
+  /** The lines of the table above whose streak has begun, in the table's order. */
+  #transitionsFrom(current: Rank, forMs: number, clearMs: number): readonly Transition[] {
+    const riseTo = (level: Rank, since: StreakStart) => (since === null ? [] : [{ level, dueAt: since + forMs }]);
+    const fallTo = (level: Rank, since: StreakStart) => (since === null ? [] : [{ level, dueAt: since + clearMs }]);
+
+    if (current === healthy) return [...riseTo(critical, this.#criticalSince), ...riseTo(warning, this.#atLeastWarningSince)];
+    if (current === warning) return [...riseTo(critical, this.#criticalSince), ...fallTo(healthy, this.#healthySince)];
+    // A critical alert whose subject is healthy now stays critical until it is resolved, and does not stop at warning on the way.
+    if (this.breach === null) return fallTo(healthy, this.#healthySince);
+    return fallTo(warning, this.#atMostWarningSince);
   }
 }
 
-const cut = (text: string, charsMax: number): string => {
-  const line = text.replaceAll(/[\p{Cc}\p{Zl}\p{Zp}\p{Bidi_Control}]+/gu, " ");
-  return (line.length > charsMax ? `${line.slice(0, charsMax - 1)}…` : line).toWellFormed();
-};
+const beginOrContinue = (since: StreakStart, now: number): number => Math.min(since ?? now, now);
 
-/** Findings quote programs and vendors. A statement is one line, of limited length. */
+/** `severity` is undefined for an alert that does not fire. */
+export function rankSeverity(severity: Severity | undefined): Rank {
+  if (severity === undefined) return healthy;
+  return severity === "warning" ? warning : critical;
+}
+
+/** Findings quote programs and vendors, so they may hold any text. Each text of a statement is one line of limited length. */
 export const statementFrom = ({ summary, next, needsPerson = false, action }: Finding, severity: Severity): Statement => ({
   severity,
-  summary: cut(summary, 400),
-  next: { when: cut(next.when, 200), command: cut(next.command, 400) },
+  summary: toShortLine(summary, 400),
+  next: { when: toShortLine(next.when, 200), command: toShortLine(next.command, 400) },
   needsPerson,
   action: action ?? null,
 });
+
+/** Each run of control characters, line breaks and marks of text direction becomes one space. A line that is too long ends in "…". */
+function toShortLine(text: string, charsMax: number): string {
+  const line = text.replaceAll(/[\p{Cc}\p{Zl}\p{Zp}\p{Bidi_Control}]+/gu, " ");
+  const shortLine = line.length > charsMax ? `${line.slice(0, charsMax - 1)}…` : line;
+  // The cut may have split a surrogate pair.
+  return shortLine.toWellFormed();
+}
