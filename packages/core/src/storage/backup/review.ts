@@ -1,8 +1,19 @@
 /**
- * The next step for a volume's jobs and schedules that follows from the rows alone (docs/internals/storage/volume-backups.md).
+ * Decides the next step for one volume's jobs and schedules that follows from the rows alone (docs/internals/storage/volume-backups.md).
+ * The leader asks again after each step, so a review gives only the first of these that has something to do:
+ *
+ * 1. Advance an open job, the oldest first: fail it, end its cancellation, order its swap, or order it on its node.
+ * 2. Forget old jobs, and stale lines of the catalog.
+ * 3. Remove a snapshot, if the volume's storage pool is low.
+ * 4. Remove the data that a restore has replaced, once its day is over.
+ * 5. Follow the schedule of backups.
+ * 6. Follow the schedule of snapshots.
+ *
+ * A job that only waits holds up none of the later steps.
  *
  * Invariant: a restore replaces data only after it is staged (verified, beside the volume), and no instance can still write or read
- * the volume. A restore that was requested before a recovery fails, since it may have run already.
+ * the volume. A restore that was requested before a recovery fails, since it may have run already. A restore that is swapping goes on,
+ * because its node's epoch mark refuses a second swap.
  */
 import { isProven } from "../../fencing/fence/state.ts";
 import { currentGeneration, generationId, generations, isSettled } from "../../cluster/generation/state.ts";
@@ -13,13 +24,15 @@ import { snapshotPolicyOf } from "../../sites/profile/state.ts";
 import { findCandidate } from "../../workloads/scheduler/eligibility.ts";
 import { isResponding, userOfVolume, workloadOfVolume } from "../../workloads/scheduler/volume-failover.ts";
 import { readerRefusal } from "../../workloads/scheduler/volume-claims.ts";
-import * as jobEvents from "../job/events.ts";
+import { VolumeJobEnded, VolumeJobForgotten, VolumeJobRequested, VolumeJobSwapOrdered, type Terms } from "../job/events.ts";
 import { faultCharsMax } from "../job/limits.ts";
 import type { JobTask } from "../job/shapes.ts";
 import { VolumeBound, VolumeLocated, VolumeReplicaDropped, VolumeRestored } from "../volume/events.ts";
-import { copyTargetsOf, isOpen, parentOf, replacedBy, usesRepository, volumeJobs, type VolumeJob } from "../job/state.ts";
+import { copyTargetsOf, isOpen, parentOf, replacedBy, usesRepository, volumeJobs } from "../job/state.ts";
+import type { VolumeJob, VolumeJobRow } from "../job/state.ts";
 import { entryOfVolume, specOfVolume } from "../volume/replicas.ts";
 import { volumes } from "../volume/state.ts";
+import type { BackupPolicy } from "../../workloads/spec/backup.ts";
 import { nextDueTime } from "../../workloads/spec/schedule.ts";
 import { workloads } from "../../workloads/workload/state.ts";
 import { isRemoved } from "../../workloads/workload/transitions.ts";
@@ -33,31 +46,39 @@ import { declarationOf, isBeingDeletedOn, needsData, resolveBackupPolicy, listSn
 import { isVmJob, vmCommitEvents, vmEndEvents, vmJobFault } from "./vm-jobs.ts";
 
 type Events = readonly DomainEvent[];
+type JobEnd = typeof VolumeJobEnded.Type;
+type Schedule = NonNullable<BackupPolicy["schedule"]>;
+type ScheduledKind = "backup" | "snapshot";
+/** Where a restore has staged the data of one volume. */
+type Place = Pick<Terms, "node" | "driver" | "sizeBytes" | "location" | "options">;
 
-const endedKept = 12;
-/** Due times further behind are merged into one job. */
+/** What the steps of one review share. */
+interface Review {
+  readonly world: World;
+  readonly volume: string;
+  /** The volume's jobs, open or ended, the oldest first. */
+  readonly jobs: readonly VolumeJob[];
+  readonly now: number;
+  /** The id for a job that this review requests. */
+  readonly newJobId: string;
+}
+
+const endedJobsKept = 12;
+/** A schedule that has fallen behind catches up on the due times of this last span. All earlier due times are merged into one job. */
 const backlogMs = 3_600_000;
 
-export const jobId = (volume: string, bits: string): string => `${volume}.${bits.slice(0, 8)}`;
-
-/** Oldest first. */
-export const jobsOf = (world: World, volume: string): readonly VolumeJob[] =>
-  world.by(volumeJobs, "volume", volume).toSorted((a, b) => a.row.requested.index - b.row.requested.index);
-
-/**
- * The events of the first step that has any, or none. Nothing is done after a recovery until all agents have reported. `bits` name a new
- * job.
- */
+/** The events of the first step that has any, or none. `bits` are random, and name a new job. */
 export function reviewVolume(world: World, volume: string, now: number, bits: string): Events {
+  // After a recovery nothing is done until all agents have reported.
   if (!isSettled(world)) return [];
-  const jobs = jobsOf(world, volume);
+  const review: Review = { world, volume, jobs: jobsOf(world, volume), now, newJobId: jobId(volume, bits) };
   const steps = [
-    ...jobs.map((job) => () => planJobStep(world, job)),
-    () => tidy(world, volume, jobs),
-    () => relievePool(world, volume, jobs, now, bits),
-    () => expireKeptData(world, volume, jobs, now, bits),
-    () => advanceSchedule(world, volume, "backup", now, bits),
-    () => advanceSchedule(world, volume, "snapshot", now, bits),
+    ...review.jobs.map((job) => () => advanceJob(world, job)),
+    () => [...forgetOldJobs(review), ...pruneCatalog(review)],
+    () => relievePool(review),
+    () => expireKeptData(review),
+    () => followSchedule(review, "backup"),
+    () => followSchedule(review, "snapshot"),
   ];
   for (const step of steps) {
     const events = step();
@@ -66,181 +87,282 @@ export function reviewVolume(world: World, volume: string, now: number, bits: st
   return [];
 }
 
-type Ended = typeof jobEvents.VolumeJobEnded.Type;
+// Step 1: an open job. A job is `queued`, then `running`; one that replaces data is then `staged` and `swapping`. A job has an `order` from
+// the moment that a node gets it.
 
-export const failure = (id: string, fault: string): Ended =>
-  jobEvents.VolumeJobEnded.of(id, { state: "failed", outcome: { fault: fault.slice(0, faultCharsMax) } });
-export const cancellation = (id: string): Ended => jobEvents.VolumeJobEnded.of(id, { state: "cancelled", outcome: {} });
-
-/** The end of a job, with what follows from it for a machine. */
-export const endJob = (world: World, { row }: VolumeJob, ended: Ended): Events => [
-  ended,
-  ...(isVmJob(row) ? vmEndEvents(world, row, ended.outcome, ended.state === "succeeded") : []),
-];
-
-function planJobStep(world: World, job: VolumeJob): Events {
+function advanceJob(world: World, job: VolumeJob): Events {
   const { id, row } = job;
   if (!isOpen(row)) return [];
-  // A snapshot that is being taken is checked with its receipt. Given up earlier, it could stay on the disks and in no catalog.
-  const isTaking = row.task.kind === "snapshot" && row.order !== null;
-  const findDataFault = () => volumeFault(world, job) ?? (isVmJob(row) && !isTaking ? vmJobFault(world, row) : null);
-  const fault = nodeFault(world, job) ?? (row.state === "swapping" ? null : findDataFault());
+
+  // A fault comes first, so a job that is being cancelled can still end as failed.
+  const fault = findFault(world, row);
   if (fault !== null) return endJob(world, job, failure(id, fault));
-  if (row.cancelling) return isResponding(world, row.node ?? "") ? [] : endJob(world, job, cancellation(id));
-  if (row.state === "staged") return swapObstacle(world, job) === null ? swap(world, job) : [];
-  const dispatch = row.state === "queued" ? planDispatch(world, job) : {};
-  if (!("node" in dispatch)) return [];
-  const excess = row.task.kind === "snapshot" ? snapshotExcess(world, row.volume, row.dueAt !== null, row.vm?.disks) : null;
-  return excess === null ? [orderOn(world, job, String(dispatch.node))] : endJob(world, job, failure(id, excess));
+
+  if (row.cancelling) {
+    // A node that responds ends the job by its receipt. The leader does without that receipt only if the node is silent.
+    const awaitsReceipt = isResponding(world, row.node ?? "");
+    return awaitsReceipt ? [] : endJob(world, job, cancellation(id));
+  }
+  if (row.state === "staged") return swapObstacle(world, job) === null ? orderSwap(world, job) : [];
+  if (row.state === "queued") return dispatchJob(world, job);
+  // A job that is running or swapping goes on by its node's receipts.
+  return [];
 }
 
-/** Why the job's node will never finish it, or null. A node that is only silent may still finish. */
-function nodeFault(world: World, { row: { order, state } }: VolumeJob): string | null {
+function dispatchJob(world: World, job: VolumeJob): Events {
+  const { id, row } = job;
+  // `planDispatch` names the volume's node if the job can run there now. Otherwise the job waits, or needs bids, which another rule awards.
+  const dispatch = planDispatch(world, job);
+  if (!("node" in dispatch)) return [];
+
+  if (row.task.kind === "snapshot") {
+    // A snapshot counts against its tenant's disk quota. A job that would exceed the quota fails, and does not wait.
+    const isScheduled = row.dueAt !== null;
+    const overQuota = snapshotExcess(world, row.volume, isScheduled, row.vm?.disks);
+    if (overQuota !== null) return endJob(world, job, failure(id, overQuota));
+  }
+  return [orderOn(world, job, dispatch.node)];
+}
+
+/** Why the job must fail, or null. */
+function findFault(world: World, job: VolumeJobRow): string | null {
+  const ofNode = nodeFault(world, job);
+  if (ofNode !== null) return ofNode;
+  // The order to swap is the commit point. After it only the loss of its node fails the job, and even a recovery does not.
+  if (job.state === "swapping") return null;
+  return volumeFault(world, job) ?? machineFault(world, job);
+}
+
+/** Why the job's node will never finish it, or null. A node that is only silent may still finish, so silence fails no job. */
+function nodeFault(world: World, { order, state }: VolumeJobRow): string | null {
   if (order === null) return null;
   const { node, incarnation } = order;
   const advice = state === "swapping" ? "; the data may be the old or the new: restore again" : "";
+  // A host that has joined under the same name has another incarnation, and does not know the job.
   if (findCandidate(world, node)?.incarnation !== incarnation) return `${node} is no node any more${advice}`;
   return isProven(world, node, incarnation) ? `${node} is fenced${advice}` : null;
 }
 
-function volumeFault(world: World, job: VolumeJob): string | null {
-  const { volume, task, requested, order } = job.row;
-  const row = world.get(volumes, volume)?.row;
+/** Why the volume or its workload no longer allows the job, or null. */
+function volumeFault(world: World, job: VolumeJobRow): string | null {
+  const { volume, task, requested, order } = job;
   const workload = world.get(workloads, workloadOfVolume(world, volume))?.row;
+  // `isOfWorkload` is false if the workload is gone, or if the job is older than the present workload of that name.
   if (!isOfWorkload(world, volume, requested.index) || workload?.wanted === "purged") return "its workload is purged";
-  // The restore may have completed in the entries that the recovery lost. Running it again would replace what has been written since.
-  if (replacedBy(job.row).length > 0 && requested.index < (world.get(generations, generationId)?.index ?? 0))
+
+  // A restore, rollback or clone may have completed in the entries that a recovery lost. A second run would replace what was written since.
+  const writesData = replacedBy(job).length > 0;
+  if (writesData && predatesRecovery(world, requested.index))
     return "the cluster was recovered meanwhile; look at the data before you restore again";
+
+  // An order holds a copy of the policy, so only a queued job needs the workload's present repository.
   if (order === null && usesRepository(task) && resolveBackupPolicy(world, volume, task).repository === undefined)
     return "its workload has no repository any more";
-  if (task.kind === "restore") {
-    const declared = declarationOf(world, volume);
-    if (declared === undefined) return "its workload no longer has this volume";
-    if (order !== null && isBeingDeletedOn(world, volume, order.node)) return `${volume} is removed`;
-    return order !== null && order.driver !== declared.driver ? "the volume's driver has changed" : null;
-  }
-  if (!needsData(task)) return null;
-  for (const into of copyTargetsOf(task)) {
-    const target = world.get(volumes, into)?.row;
-    if (target?.wanted !== "kept" || (target.created ?? 0) > requested.index) return `${into} is removed`;
-  }
-  if (row?.wanted !== "kept") return `${volume} is removed`;
-  if (order === null && findCandidate(world, row.node) === undefined)
-    return `${volume} is on ${row.node}, which is no node any more`;
-  return order !== null && order.node !== row.node ? `${volume} has moved to ${row.node}` : null;
+
+  if (task.kind === "restore") return restoreFault(world, job);
+  // A verification and a list need only the repository, so they go on when the volume is removed or has moved.
+  return needsData(task) ? dataFault(world, job) : null;
 }
 
-/** What a staged restore waits for. */
-export function swapObstacle(world: World, { row }: VolumeJob): string | null {
-  const [obstacle] = replacedBy(row).flatMap((volume) => explainVolumeInUse(world, volume) ?? []);
-  return obstacle ?? (isResponding(world, row.node ?? "") ? null : `${row.node} does not answer`);
+const predatesRecovery = (world: World, logIndex: number): boolean =>
+  logIndex < (world.get(generations, generationId)?.index ?? 0);
+
+/** A restore from a backup can make its volume, so it needs only the volume's declaration. */
+function restoreFault(world: World, { volume, order }: VolumeJobRow): string | null {
+  const declaration = declarationOf(world, volume);
+  if (declaration === undefined) return "its workload no longer has this volume";
+  if (order === null) return null;
+  // A deletion on the job's node would also remove the restored data.
+  if (isBeingDeletedOn(world, volume, order.node)) return `${volume} is removed`;
+  return order.driver === declaration.driver ? null : "the volume's driver has changed";
 }
 
-function explainVolumeInUse(world: World, volume: string): string | null {
+/** For a job that must run where the volume's data is: a backup, a rollback, a clone, and the taking or removal of a snapshot. */
+function dataFault(world: World, { volume, task, requested, order }: VolumeJobRow): string | null {
+  // A clone may fill a standalone volume. A volume of that name which was created after the request is another volume.
+  for (const targetId of copyTargetsOf(task)) {
+    const target = world.get(volumes, targetId)?.row;
+    if (target?.wanted !== "kept" || (target.created ?? 0) > requested.index) return `${targetId} is removed`;
+  }
   const row = world.get(volumes, volume)?.row;
-  const writer = userOfVolume(world, volume)?.row.node;
-  if (writer !== undefined)
-    return isResponding(world, writer)
-      ? `its instance on ${writer} is stopping`
-      : `nothing proves that ${writer} has stopped writing; first: aether fence start ${writer} --reason TEXT`;
-  const read = readerRefusal(world, [world.get(volumes, volume) ?? []].flat());
-  if (read !== null) return `${read.message}; ${read.hint}`;
-  return row?.promotion == null ? null : `the replica of ${volume} is being promoted`;
+  if (row?.wanted !== "kept") return `${volume} is removed`;
+  if (order !== null) return order.node === row.node ? null : `${volume} has moved to ${row.node}`;
+  return findCandidate(world, row.node) === undefined ? `${volume} is on ${row.node}, which is no node any more` : null;
+}
+
+/** A job on all disks of a virtual machine also fails if one of the disks, the workload's revision or the job's snapshot is gone. */
+function machineFault(world: World, job: VolumeJobRow): string | null {
+  if (!isVmJob(job)) return null;
+  // A snapshot that is being taken is checked with its receipt. If it were given up earlier, it could stay on the disks and in no catalog.
+  const isTakingSnapshot = job.task.kind === "snapshot" && job.order !== null;
+  return isTakingSnapshot ? null : vmJobFault(world, job);
+}
+
+/** What a staged restore waits for, or null if its data can be swapped in. No time limit ends this wait. */
+export function swapObstacle(world: World, { row }: VolumeJob): string | null {
+  const [volumeInUse] = replacedBy(row).flatMap((volume) => explainVolumeInUse(world, volume) ?? []);
+  if (volumeInUse !== undefined) return volumeInUse;
+  return isResponding(world, row.node ?? "") ? null : `${row.node} does not answer`;
+}
+
+/** A volume is in use while a placement may write to it, another workload reads it, or its replica is being promoted. */
+function explainVolumeInUse(world: World, id: string): string | null {
+  const writerNode = userOfVolume(world, id)?.row.node;
+  if (writerNode !== undefined) {
+    if (isResponding(world, writerNode)) return `its instance on ${writerNode} is stopping`;
+    return `nothing proves that ${writerNode} has stopped writing; first: aether fence start ${writerNode} --reason TEXT`;
+  }
+  const volume = world.get(volumes, id);
+  if (volume === undefined) return null;
+  const reader = readerRefusal(world, [volume]);
+  if (reader !== null) return `${reader.message}; ${reader.hint}`;
+  return volume.row.promotion == null ? null : `the replica of ${id} is being promoted`;
 }
 
 /**
- * Orders the node to swap the staged data in. It becomes the volume's primary first, so that it never holds restored data that its view
- * tells it to set aside.
+ * Orders the node to swap the staged data in. The node becomes the primary of each volume first, so that it never holds restored data which
+ * its view tells it to set aside.
  */
-function swap(world: World, { id, row }: VolumeJob): Events {
+function orderSwap(world: World, { id, row }: VolumeJob): Events {
   const { tenant, order } = row;
   if (order === null) return [];
-  return [
-    ...replacedBy(row).flatMap((volume, at) =>
-      makePrimary(world, volume, tenant, { ...(order.disks?.[at] ?? order), node: order.node }),
-    ),
-    ...(isVmJob(row) ? vmCommitEvents(world, row) : []),
-    jobEvents.VolumeJobSwapOrdered.of(id, { generation: currentGeneration(world)?.generation ?? 1 }),
-  ];
+  const primaryEvents = replacedBy(row).flatMap((volume, diskIndex) => {
+    // The order of a clone, or of a job on a whole machine, has the storage of each disk. Any other order has that of its only volume.
+    const storage = order.disks?.[diskIndex] ?? order;
+    return makePrimary(world, volume, tenant, { ...storage, node: order.node });
+  });
+  // The revert of a machine is recorded as begun, and brings the snapshot's definition back unless the caller keeps the present one.
+  const machineEvents = isVmJob(row) ? vmCommitEvents(world, row) : [];
+  const swapOrder = VolumeJobSwapOrdered.of(id, { generation: currentGeneration(world)?.generation ?? 1 });
+  return [...primaryEvents, ...machineEvents, swapOrder];
 }
-
-type Place = Pick<jobEvents.Terms, "node" | "driver" | "sizeBytes" | "location" | "options">;
 
 function makePrimary(world: World, volume: string, tenant: string | null, place: Place): Events {
   const row = world.get(volumes, volume)?.row;
   const { node, driver, sizeBytes, location, options } = place;
-  return [
-    ...(row === undefined ? [VolumeBound.of(volume, { node, driver, sizeBytes, tenant })] : []),
-    ...(row === undefined && location !== undefined ? [VolumeLocated.of(volume, { location, ...(options && { options }) })] : []),
-    ...(row?.replica == null ? [] : [VolumeReplicaDropped.of(volume, { unwanted: false })]),
-    VolumeRestored.of(volume, { node }),
-  ];
-}
-
-/**
- * Forgets old ended jobs, and what is left of an earlier workload of this name. The newest job of each kind stays, because it says whether
- * that kind fails.
- */
-function tidy(world: World, volume: string, jobs: readonly VolumeJob[]): Events {
-  const ended = jobs.filter(({ row }) => !isOpen(row));
-  const newest = new Map(ended.map((job) => [job.row.task.kind, job]));
-  const kept = [...ended.slice(-endedKept), ...newest.values()].filter(({ row }) =>
-    isOfWorkload(world, volume, row.requested.index),
-  );
-  const events: DomainEvent[] = ended
-    .filter((job) => !kept.includes(job))
-    .map(({ id }) => jobEvents.VolumeJobForgotten.of(id, {}));
-  const catalog = world.get(catalogs, volume)?.row;
-  if (catalog === undefined) return events;
-  if (!isOfWorkload(world, volume, catalog.created)) events.push(VolumeBackupsForgotten.of(volume, {}));
-  else if (catalog.snapshots.length > listSnapshots(world, volume).length)
-    events.push(VolumeSnapshotsListed.of(volume, { node: null, snapshots: [] }));
+  const events: DomainEvent[] = [];
+  if (row === undefined) {
+    events.push(VolumeBound.of(volume, { node, driver, sizeBytes, tenant }));
+    if (location !== undefined) events.push(VolumeLocated.of(volume, { location, ...(options && { options }) }));
+  } else if (row.replica != null) {
+    // The replica has the old data.
+    events.push(VolumeReplicaDropped.of(volume, { unwanted: false }));
+  }
+  events.push(VolumeRestored.of(volume, { node }));
   return events;
 }
 
-function relievePool(world: World, volume: string, jobs: readonly VolumeJob[], now: number, bits: string): Events {
-  const name = snapshotToDrop(world, volume, jobs, now);
-  return name === undefined ? [] : [request(world, jobId(volume, bits), { kind: "remove-snapshot", name })];
+// Step 2: old jobs, and the catalog, which lists the volume's backups and snapshots.
+
+/**
+ * The last ended jobs stay, and so does the newest of each kind however old it is, because it says whether that kind fails. The ended jobs of
+ * an earlier workload of this name are all forgotten.
+ */
+function forgetOldJobs({ world, volume, jobs }: Review): Events {
+  const endedJobs = jobs.filter(({ row }) => !isOpen(row));
+  const newestByKind = new Map(endedJobs.map((job) => [job.row.task.kind, job]));
+  const recentJobs = [...endedJobs.slice(-endedJobsKept), ...newestByKind.values()];
+  const keptJobs = recentJobs.filter(({ row }) => isOfWorkload(world, volume, row.requested.index));
+  return endedJobs.filter((job) => !keptJobs.includes(job)).map(({ id }) => VolumeJobForgotten.of(id, {}));
 }
 
-function expireKeptData(world: World, volume: string, jobs: readonly VolumeJob[], now: number, bits: string): Events {
+function pruneCatalog({ world, volume }: Review): Events {
+  const catalog = world.get(catalogs, volume)?.row;
+  if (catalog === undefined) return [];
+  if (!isOfWorkload(world, volume, catalog.created)) return [VolumeBackupsForgotten.of(volume, {})];
+  // `listSnapshots` gives none once the volume is removed, or has moved away from the node that has its snapshots.
+  const hasLostSnapshots = catalog.snapshots.length > listSnapshots(world, volume).length;
+  return hasLostSnapshots ? [VolumeSnapshotsListed.of(volume, { node: null, snapshots: [] })] : [];
+}
+
+// Steps 3 and 4: snapshots that the cluster removes by itself.
+
+/**
+ * `snapshotToDrop` names one snapshot at a time while room is short: the oldest scheduled one, and then the oldest data that a restore has
+ * kept. It never names a snapshot that a person has taken.
+ */
+function relievePool({ world, volume, jobs, now, newJobId }: Review): Events {
+  const name = snapshotToDrop(world, volume, jobs, now);
+  return name === undefined ? [] : [request(world, newJobId, { kind: "remove-snapshot", name })];
+}
+
+/** The event `postponed` puts the snapshot's expiry off by an hour, so a removal that has failed is requested again then. */
+function expireKeptData({ world, volume, jobs, now, newJobId }: Review): Events {
   const expired = findExpired(world, volume, now);
   if (expired === undefined) return [];
-  const task = { kind: "remove-snapshot", name: expired.name } as const;
-  const isRequested = jobs.some(({ row }) => isOpen(row) && isSameJson(row.task, task));
-  return isRequested ? [expired.postponed] : [expired.postponed, request(world, jobId(volume, bits), task)];
+  const removal = { kind: "remove-snapshot", name: expired.name } as const;
+  const isRemovalOpen = jobs.some(({ row }) => isOpen(row) && isSameJson(row.task, removal));
+  return isRemovalOpen ? [expired.postponed] : [expired.postponed, request(world, newJobId, removal)];
 }
 
-/** One entry requests the job of a due time and names the next, so no leader can skip or repeat one. */
-function advanceSchedule(world: World, volume: string, kind: "backup" | "snapshot", now: number, bits: string): Events {
+// Steps 5 and 6: the schedules.
+
+/** One entry both requests the job of a due time and records the next due time, so no leader can skip or repeat one. */
+function followSchedule({ world, volume, jobs, now, newJobId }: Review, kind: ScheduledKind): Events {
   const schedule = findSchedule(world, volume, kind);
-  const known = catalogOf(world, volume).next[kind];
-  const advance = (after: number): DomainEvent => {
-    const at = schedule && nextDueTime(schedule, after);
-    return VolumeScheduleAdvanced.of(volume, { kind, next: schedule && at != null ? { schedule, at } : null });
-  };
-  if (!isSameJson(schedule, known?.schedule)) return [advance(now)];
-  if (known === null || now < known.at) return [];
-  if (jobsOf(world, volume).some(({ row }) => isOpen(row) && row.dueAt !== null && row.task.kind === kind)) return [];
-  return [request(world, jobId(volume, bits), { kind }, known.at), advance(Math.max(known.at, now - backlogMs))];
+  const recorded = catalogOf(world, volume).next[kind];
+
+  // A schedule that is new or has changed counts from now, and requests no job yet. A schedule that is gone clears the due time.
+  if (!isSameJson(schedule, recorded?.schedule)) return [recordNextDueTime(volume, kind, schedule, now)];
+  if (recorded === null || now < recorded.at) return [];
+
+  // The due time waits while the schedule's previous job is open. A job that a person has requested has no `dueAt`, and does not count.
+  const isPreviousJobOpen = jobs.some(({ row }) => isOpen(row) && row.dueAt !== null && row.task.kind === kind);
+  if (isPreviousJobOpen) return [];
+
+  const coveredUntil = Math.max(recorded.at, now - backlogMs);
+  return [request(world, newJobId, { kind }, recorded.at), recordNextDueTime(volume, kind, schedule, coveredUntil)];
 }
 
-function findSchedule(world: World, volume: string, kind: "backup" | "snapshot") {
-  const row = world.get(volumes, volume)?.row;
+function recordNextDueTime(volume: string, kind: ScheduledKind, schedule: Schedule | undefined, after: number): DomainEvent {
+  if (schedule === undefined) return VolumeScheduleAdvanced.of(volume, { kind, next: null });
+  const dueAt = nextDueTime(schedule, after);
+  return VolumeScheduleAdvanced.of(volume, { kind, next: dueAt === null ? null : { schedule, at: dueAt } });
+}
+
+/** The schedule that applies to the volume now. A workload that is only stopped keeps its schedules. */
+function findSchedule(world: World, volume: string, kind: ScheduledKind): Schedule | undefined {
   const workload = world.get(workloads, workloadOfVolume(world, volume))?.row;
-  const policy = workload?.spec.backup;
-  const name = declarationOf(world, volume)?.name;
-  if (workload === undefined || isRemoved(workload.wanted) || row?.wanted !== "kept" || !row.used) return undefined;
+  if (workload === undefined || isRemoved(workload.wanted)) return undefined;
+
+  const row = world.get(volumes, volume)?.row;
+  const hasData = row?.wanted === "kept" && row.used;
+  if (!hasData) return undefined;
+  // The workload must still have the volume: attached to one of its machines, or as an entry of its file.
   if (row.attachedTo === undefined && entryOfVolume(world, volume) === undefined) return undefined;
+  const name = declarationOf(world, volume)?.name;
   if (name === undefined) return undefined;
+
+  const policy = workload.spec.backup;
+  // The site's profile covers all volumes of a workload without a snapshot schedule, even those that the policy's `volumes` leaves out.
   if (kind === "snapshot" && policy?.snapshotSchedule === undefined) return snapshotPolicyOf(world)?.snapshotSchedule;
-  if (policy?.volumes?.includes(name) === false) return undefined;
+  const isLeftOut = policy?.volumes?.includes(name) === false;
+  if (isLeftOut) return undefined;
   return kind === "backup" ? policy?.schedule : policy?.snapshotSchedule;
 }
 
-export const request = (world: World, id: string, task: JobTask, dueAt: number | null = null): DomainEvent =>
-  jobEvents.VolumeJobRequested.of(id, {
-    task,
-    tenant: specOfVolume(world, parentOf(id))?.tenant ?? world.get(volumes, parentOf(id))?.row.tenant ?? null,
-    dueAt,
-  });
+// The ids and events of jobs, which other rules use too.
+
+export const jobId = (volume: string, bits: string): string => `${volume}.${bits.slice(0, 8)}`;
+
+/** The volume's jobs, the oldest first. */
+export const jobsOf = (world: World, volume: string): readonly VolumeJob[] =>
+  world.by(volumeJobs, "volume", volume).toSorted((a, b) => a.row.requested.index - b.row.requested.index);
+
+/** The event that queues the job `id`. `dueAt` is the due time of a scheduled job. */
+export function request(world: World, id: string, task: JobTask, dueAt: number | null = null): DomainEvent {
+  const volume = parentOf(id);
+  const tenant = specOfVolume(world, volume)?.tenant ?? world.get(volumes, volume)?.row.tenant ?? null;
+  return VolumeJobRequested.of(id, { task, tenant, dueAt });
+}
+
+export const failure = (id: string, fault: string): JobEnd =>
+  VolumeJobEnded.of(id, { state: "failed", outcome: { fault: fault.slice(0, faultCharsMax) } });
+
+export const cancellation = (id: string): JobEnd => VolumeJobEnded.of(id, { state: "cancelled", outcome: {} });
+
+/** The end of a job. For a job on a whole machine its consequences follow, such as the purge of a clone that has failed. */
+export function endJob(world: World, { row }: VolumeJob, end: JobEnd): Events {
+  if (!isVmJob(row)) return [end];
+  return [end, ...vmEndEvents(world, row, end.outcome, end.state === "succeeded")];
+}

@@ -1,4 +1,15 @@
-/** The rules of snapshots of whole machines. Each requests one job for all disks (docs/internals/storage/vm-snapshots.md). */
+/**
+ * Decides whether a snapshot of a whole virtual machine is taken, removed, reverted to or cloned (docs/internals/storage/vm-snapshots.md).
+ * A command that is accepted requests one job for all disks, and answers with that job's id. The checks come in three stages, and the first
+ * refusal is the answer:
+ *
+ * 1. `withMachine` and `withSnapshot`: the caller can see the workload, the cluster has feature level 6, and the caller is not revoked.
+ *    Except for a new snapshot, the snapshot must exist.
+ * 2. The command's own checks, in `takeSnapshot`, `removeSnapshot`, `revertMachine` and `cloneMachine`.
+ * 3. `requestJob`: each disk allows the task.
+ *
+ * None of the commands needs the machine to be stopped.
+ */
 import { actorRefusal } from "../../cluster/cluster/access.ts";
 import { agents } from "../../cluster/agent/state.ts";
 import { featureLevelOf } from "../../cluster/cluster/state.ts";
@@ -14,7 +25,7 @@ import { isReader, volumeIdOf } from "../../workloads/spec/storage.ts";
 import { declareWorkload } from "../../workloads/workload/decide.ts";
 import { WorkloadStopped } from "../../workloads/workload/events.ts";
 import { workloads } from "../../workloads/workload/state.ts";
-import { queueRefusal, taskRefusal } from "../backup/decide.ts";
+import { queueRefusal, taskRefusal } from "../backup/request-refusals.ts";
 import { jobId } from "../backup/review.ts";
 import { snapshotExcess } from "../backup/snapshot-quota.ts";
 import { cloneExcess, disksWith, explainUnusable, templateOfSnapshot } from "../backup/vm-jobs.ts";
@@ -23,178 +34,253 @@ import type { JobTask, VmTask } from "../job/shapes.ts";
 import { parentOf, restoreOf, volumeJobs } from "../job/state.ts";
 import { volumes, writerOf } from "../volume/state.ts";
 import { cloneSpec } from "./clone-spec.ts";
-import * as commands from "./commands.ts";
+import { CloneVm, RemoveVmSnapshot, RevertVm, TakeVmSnapshot } from "./commands.ts";
 import { VmSnapshotForgotten } from "./events.ts";
 import { snapshotNameOf, vmSnapshots, type VmSnapshot } from "./state.ts";
 
-/** What a command's id names. */
+/** What a command is about. Its id is WORKLOAD.SLOT.NAME. */
 interface Subject {
   readonly world: World;
   readonly context: DecideContext;
   readonly workload: Workload;
+  /** WORKLOAD.SLOT. */
   readonly instance: string;
   readonly slot: string;
-  readonly name: string;
+  readonly snapshotName: string;
 }
 
-/** Also those whose disks have lost them. */
+/** Of one workload. Snapshots that their disks have lost count too, until they are removed. */
 const snapshotsMax = 1_000;
+const requiredLevel = 6;
 
 export const vmSnapshotRules = [
-  commands.TakeVmSnapshot.decidedBy(
-    withSubject((subject, { id }) => {
-      const { world, workload, instance, slot, name } = subject;
-      const { template } = workload.row.spec;
-      const disks = ownVolumes(workload.id, slot, template);
-      if (world.get(vmSnapshots, id) !== undefined)
-        return reject("conflict", `${instance} has a snapshot ${name} already`, "choose another name");
-      const refusal = templateRefusal(workload.id, template, disks) ?? stateRefusal(subject, disks);
-      if (refusal !== null) return refusal;
-      const excess = snapshotExcess(world, disks[0] ?? "", false, disks);
-      return excess === null ? request(subject, { kind: "snapshot", name }, { disks }) : reject("conflict", excess);
-    }),
-  ),
-  commands.RemoveVmSnapshot.decidedBy(
-    withSnapshot((subject, snapshot) => {
-      const disks = disksWith(subject.world, snapshot);
-      const restore = restoreOf(subject.world, subject.instance);
-      if (restore !== undefined) return comesFirst(restore.id);
-      if (disks.length === 0) return { events: [VmSnapshotForgotten.of(snapshot.id, {})], answer: { job: null } };
-      return request(subject, { kind: "remove-snapshot", name: subject.name }, { disks });
-    }),
-  ),
-  commands.RevertVm.decidedBy(
-    withSnapshot((subject, snapshot, { keepDefinition }) => {
-      const refusal =
-        unusableRefusal(subject, snapshot) ?? (keepDefinition === true ? null : definitionRefusal(subject, snapshot));
-      const vm = { disks: snapshot.row.disks, ...(keepDefinition === true && { keepsDefinition: true as const }) };
-      return refusal ?? request(subject, { kind: "rollback", name: subject.name }, vm);
-    }),
-  ),
-  commands.CloneVm.decidedBy(
-    withSnapshot((subject, snapshot, { workload, keepTpm, stopped }) => {
-      const { world, context, name } = subject;
-      const unusable = unusableRefusal(subject, snapshot);
-      if (unusable !== null) return unusable;
-      if (world.get(workloads, workload) !== undefined || world.countBy(volumes, "name", workload) > 0)
-        return reject("conflict", `the name ${workload} is taken`, "choose another");
-      const spec = cloneSpec(subject.workload.row.spec, templateOfSnapshot(world, snapshot));
-      const declared = declareWorkload(world, workload, spec, context);
-      if ("rejected" in declared) return declared;
-      const copies = ownVolumes(workload, "0", spec.template);
-      const vm = { disks: snapshot.row.disks, clone: { workload, disks: copies, keepsTpm: keepTpm === true } };
-      const excess = cloneExcess(world, snapshot.row.tenant, vm.disks);
-      if (excess !== null) return reject("conflict", excess, `see: aether tenant show ${snapshot.row.tenant}`);
-      const before = [...declared.events, ...(stopped === true ? [WorkloadStopped.of(workload, {})] : [])];
-      return request(subject, { kind: "clone", name }, vm, before);
-    }),
-  ),
+  TakeVmSnapshot.decidedBy(withMachine(takeSnapshot)),
+  RemoveVmSnapshot.decidedBy(withSnapshot(removeSnapshot)),
+  RevertVm.decidedBy(withSnapshot(revertMachine)),
+  CloneVm.decidedBy(withSnapshot(cloneMachine)),
 ];
 
-const ownVolumes = (workload: string, slot: string, template: Template): readonly string[] =>
-  template.volumes.flatMap((entry) => (isReader(entry) ? [] : volumeIdOf(workload, slot, entry)));
+// Stage 1: what all commands share.
 
-/** A snapshot holds volumes, so all of the machine's state must be in them. */
-function templateRefusal(name: string, template: Template, disks: readonly string[]): Rejection | null {
+function withMachine<C extends Command>(rule: (subject: Subject, command: C) => Decision): Decide<C> {
+  return (world, command, context) => {
+    const [workloadName = "", slot = ""] = command.id.split(".");
+    // Another tenant's workload gets the same answer as a workload that does not exist.
+    const workload = visibleWorkload(world, context.actor, workloadName);
+    if (workload === undefined) return noWorkload(workloadName);
+    if (featureLevelOf(world) < requiredLevel)
+      return reject("feature_level", "snapshots of machines need feature level 6", "see: aether cluster upgrade --help");
+    const revokedRefusal = actorRefusal(world, context);
+    if (revokedRefusal !== null) return revokedRefusal;
+
+    const instance = parentOf(command.id);
+    const snapshotName = snapshotNameOf(command.id);
+    return rule({ world, context, workload, instance, slot, snapshotName }, command);
+  };
+}
+
+function withSnapshot<C extends Command>(rule: (subject: Subject, snapshot: VmSnapshot, command: C) => Decision): Decide<C> {
+  return withMachine((subject, command) => {
+    const { world, workload, instance, snapshotName } = subject;
+    const snapshot = world.get(vmSnapshots, command.id);
+    if (snapshot === undefined)
+      return reject(
+        "not_found",
+        `${instance} has no snapshot ${snapshotName}`,
+        `see: aether workload snapshot list ${workload.id}`,
+      );
+    return rule(subject, snapshot, command);
+  });
+}
+
+// Stage 2: taking a snapshot.
+
+function takeSnapshot(subject: Subject, { id }: typeof TakeVmSnapshot.Type): Decision {
+  const { world, workload, instance, slot, snapshotName } = subject;
+  if (world.get(vmSnapshots, id) !== undefined)
+    return reject("conflict", `${instance} has a snapshot ${snapshotName} already`, "choose another name");
+
+  const { template } = workload.row.spec;
+  const disks = ownVolumes(workload.id, slot, template);
+  const refusal = templateRefusal(workload.id, template, disks) ?? stateRefusal(subject, disks);
+  if (refusal !== null) return refusal;
+
+  // A snapshot counts against its tenant's disk quota with the full size of each disk.
+  const isScheduled = false;
+  const overQuota = snapshotExcess(world, disks[0] ?? "", isScheduled, disks);
+  if (overQuota !== null) return reject("conflict", overQuota);
+  return requestJob(subject, { kind: "snapshot", name: snapshotName }, { disks });
+}
+
+/** The ids of the instance's volumes, without those of other workloads that it only reads. */
+const ownVolumes = (workload: string, slot: string, template: Template): readonly string[] =>
+  template.volumes.filter((entry) => !isReader(entry)).map((entry) => volumeIdOf(workload, slot, entry));
+
+/** A snapshot holds only volumes, so all of the machine's state must be in volumes. */
+function templateRefusal(workload: string, template: Template, disks: readonly string[]): Rejection | null {
   const { vm, image, resources } = template;
-  if (vm === undefined) return reject("conflict", `${name} is no virtual machine`, "see: aether volume snapshot --help");
-  const hasRootState = (image ?? vm.firmware ?? vm.tpm) !== undefined || (vm.cdrom !== undefined && resources.diskBytes > 0);
-  if (template.volumes.some(({ path }) => path === "/") || (!hasRootState && disks.length > 0)) return null;
+  if (vm === undefined) return reject("conflict", `${workload} is no virtual machine`, "see: aether volume snapshot --help");
+
+  const hasRootVolume = template.volumes.some(({ path }) => path === "/");
+  if (hasRootVolume) return null;
+  // Without a root volume, a machine passes only if it has some other volume, and keeps no state on a root disk, in its firmware or in a TPM.
+  const installsFromCdrom = vm.cdrom !== undefined && resources.diskBytes > 0;
+  const hasRootState = image !== undefined || vm.firmware !== undefined || vm.tpm !== undefined || installsFromCdrom;
+  if (!hasRootState && disks.length > 0) return null;
   return reject(
     "conflict",
-    `the root disk of ${name} is no volume, so it is lost at a stop and has no snapshots`,
+    `the root disk of ${workload} is no volume, so it is lost at a stop and has no snapshots`,
     'add [[volumes]] with path = "/" to its file. That disk begins as the image, so first save what you need with: aether workload cp',
   );
 }
 
 /** The snapshot must hold disks of one moment, and the template that ran with them. */
 function stateRefusal({ world, workload, instance }: Subject, disks: readonly string[]): Rejection | null {
-  const see = `see: aether workload show ${workload.id}`;
-  const isBehind = world
-    .by(placements, "instance", instance)
-    .some(({ row }) => row.ended === null && row.revision !== workload.row.revision);
-  if (isBehind) return reject("conflict", `${instance} is being updated`, see);
-  if (world.countBy(vmSnapshots, "reverting", instance) > 0 || restoreOf(world, instance) !== undefined)
-    return reject("conflict", `${instance} is being reverted or restored`, see);
+  const hint = `see: aether workload show ${workload.id}`;
+  const livePlacements = world.by(placements, "instance", instance).filter(({ row }) => row.ended === null);
+  const runsOtherRevision = livePlacements.some(({ row }) => row.revision !== workload.row.revision);
+  if (runsOtherRevision) return reject("conflict", `${instance} is being updated`, hint);
+
+  // A revert that was cut short may have reverted only some of the disks. It counts as under way until another revert has succeeded.
+  const hasUnfinishedRevert = world.countBy(vmSnapshots, "reverting", instance) > 0;
+  if (hasUnfinishedRevert || restoreOf(world, instance) !== undefined)
+    return reject("conflict", `${instance} is being reverted or restored`, hint);
+
   if (world.countBy(vmSnapshots, "workload", workload.id) >= snapshotsMax)
     return reject("too_large", `${workload.id} has ${snapshotsMax} snapshots`, "see: aether workload snapshot remove --help");
-  const foreign = disks.find((id) => [world.get(volumes, id) ?? []].flat().every((volume) => writerOf(volume) !== workload.id));
-  return foreign === undefined ? null : reject("conflict", `${instance} has not run with the volume ${foreign}`, see);
+
+  const diskNotRunWith = disks.find((id) => {
+    const volume = world.get(volumes, id);
+    return volume === undefined || writerOf(volume) !== workload.id;
+  });
+  if (diskNotRunWith !== undefined) return reject("conflict", `${instance} has not run with the volume ${diskNotRunWith}`, hint);
+  return null;
 }
 
-function unusableRefusal({ world, instance, name }: Subject, snapshot: VmSnapshot): Rejection | null {
-  const why = explainUnusable(world, snapshot);
-  const hint = `to forget it: aether workload snapshot remove ${instance} ${name}`;
-  return why === null ? null : reject("conflict", `snapshot ${name} cannot be used: ${why}`, hint);
+// Stage 2: the commands about a snapshot that exists. A disk loses its snapshots when it is removed, or gets another primary.
+
+function removeSnapshot(subject: Subject, snapshot: VmSnapshot): Decision {
+  const { world, instance, snapshotName } = subject;
+  // `restoreOf` finds an open revert, restore or clone that writes to one of the instance's volumes, whichever snapshot it uses.
+  const restore = restoreOf(world, instance);
+  if (restore !== undefined) return comesFirst(restore.id);
+
+  // The job is only for the disks that still have the snapshot. If none has, the snapshot is forgotten at once, without a job.
+  const disks = disksWith(world, snapshot);
+  if (disks.length === 0) return { events: [VmSnapshotForgotten.of(snapshot.id, {})], answer: { job: null } };
+  return requestJob(subject, { kind: "remove-snapshot", name: snapshotName }, { disks });
 }
 
-/** Whoever brings a definition back must be allowed to declare it. */
-function definitionRefusal({ world, context, workload: { id, row } }: Subject, snapshot: VmSnapshot): Rejection | null {
-  const { spec } = row;
+/** A revert brings back the disks, and also the snapshot's definition (its template) unless the caller gives `--keep-definition`. */
+function revertMachine(subject: Subject, snapshot: VmSnapshot, { keepDefinition }: typeof RevertVm.Type): Decision {
+  const unusable = unusableRefusal(subject, snapshot);
+  if (unusable !== null) return unusable;
+
+  const task: JobTask = { kind: "rollback", name: subject.snapshotName };
+  const { disks } = snapshot.row;
+  if (keepDefinition === true) return requestJob(subject, task, { disks, keepsDefinition: true });
+  return definitionRefusal(subject, snapshot) ?? requestJob(subject, task, { disks });
+}
+
+function definitionRefusal({ world, context, workload }: Subject, snapshot: VmSnapshot): Rejection | null {
+  const { spec } = workload.row;
+  // `templateOfSnapshot` takes each volume's present size and storage, so a disk that has grown or migrated since is no difference.
   const template = templateOfSnapshot(world, snapshot);
   if (isSameJson(template, spec.template)) return null;
+
   const hint = "to revert only the disks, add --keep-definition";
-  if (spec.replicas > 1 || spec.type === "daemon" || (spec.service ?? spec.application) !== undefined)
-    return reject("conflict", `the snapshot has another definition, and that of ${id} is not this machine's alone`, hint);
-  const declared = declareWorkload(world, id, { ...spec, template }, context);
-  return "rejected" in declared
-    ? reject(declared.reason, `the snapshot's definition is refused: ${declared.message}`, hint)
-    : null;
+  const hasOtherInstances = spec.replicas > 1 || spec.type === "daemon";
+  const belongsToApplication = spec.service !== undefined || spec.application !== undefined;
+  if (hasOtherInstances || belongsToApplication)
+    return reject(
+      "conflict",
+      `the snapshot has another definition, and that of ${workload.id} is not this machine's alone`,
+      hint,
+    );
+
+  // A caller who brings a definition back must be allowed to declare it. This is only a trial: the job declares it when it swaps the disks.
+  const declaration = declareWorkload(world, workload.id, { ...spec, template }, context);
+  if ("rejected" in declaration)
+    return reject(declaration.reason, `the snapshot's definition is refused: ${declaration.message}`, hint);
+  return null;
+}
+
+/** The new workload is declared in the entry that requests the job, and waits until the job has made its disks. */
+function cloneMachine(subject: Subject, snapshot: VmSnapshot, command: typeof CloneVm.Type): Decision {
+  const { world, context, workload: source, snapshotName } = subject;
+  const { workload: cloneName, keepTpm, stopped } = command;
+  const unusable = unusableRefusal(subject, snapshot);
+  if (unusable !== null) return unusable;
+
+  const isNameTaken = world.get(workloads, cloneName) !== undefined || world.countBy(volumes, "name", cloneName) > 0;
+  if (isNameTaken) return reject("conflict", `the name ${cloneName} is taken`, "choose another");
+
+  // The clone has the snapshot's template and one replica, without what two machines cannot share, such as fixed addresses.
+  const spec = cloneSpec(source.row.spec, templateOfSnapshot(world, snapshot));
+  const declaration = declareWorkload(world, cloneName, spec, context);
+  if ("rejected" in declaration) return declaration;
+
+  const { disks, tenant } = snapshot.row;
+  const overQuota = cloneExcess(world, tenant, disks);
+  if (overQuota !== null) return reject("conflict", overQuota, `see: aether tenant show ${tenant}`);
+
+  const workloadEvents = [...declaration.events];
+  if (stopped === true) workloadEvents.push(WorkloadStopped.of(cloneName, {}));
+  const clone = { workload: cloneName, disks: ownVolumes(cloneName, "0", spec.template), keepsTpm: keepTpm === true };
+  return requestJob(subject, { kind: "clone", name: snapshotName }, { disks, clone }, workloadEvents);
+}
+
+/** A snapshot can be neither reverted to nor cloned once any of its disks has lost it, or belongs to another workload. */
+function unusableRefusal({ world, instance, snapshotName }: Subject, snapshot: VmSnapshot): Rejection | null {
+  const why = explainUnusable(world, snapshot);
+  if (why === null) return null;
+  const hint = `to forget it: aether workload snapshot remove ${instance} ${snapshotName}`;
+  return reject("conflict", `snapshot ${snapshotName} cannot be used: ${why}`, hint);
+}
+
+// Stage 3: the job.
+
+/** `precedingEvents` go into the same entry, before the request. They are not written if the job is refused. */
+function requestJob(
+  { world, context, workload, instance }: Subject,
+  task: JobTask,
+  machineTask: Omit<VmTask, "instance" | "revision">,
+  precedingEvents: readonly DomainEvent[] = [],
+): Decision {
+  // Each disk must allow the task as if it were asked alone: `taskRefusal` checks the disk's state and its own snapshots, and `queueRefusal`
+  // refuses a full queue, and a revert while another revert or a restore of the disk is open.
+  for (const disk of machineTask.disks) {
+    const refusal = taskRefusal(world, workload, disk, task) ?? queueRefusal(world, disk, task) ?? oldAgentRefusal(world, disk);
+    if (refusal !== null) return refusal;
+  }
+
+  // A revert goes ahead of the jobs that wait. If it were cut short, a removal behind it could delete its snapshot while only some of the
+  // disks are reverted. So a revert is refused while the removal of any snapshot of this machine is open.
+  if (task.kind === "rollback") {
+    const openJobs = world.by(volumeJobs, "instance", instance);
+    const removal = openJobs.find(({ row }) => row.vm !== undefined && row.task.kind === "remove-snapshot");
+    if (removal !== undefined) return comesFirst(removal.id);
+  }
+
+  // The job is named after the first disk. It records the workload's revision, and a snapshot or a revert fails if that changes meanwhile.
+  const job = jobId(machineTask.disks[0] ?? "", context.bits);
+  const { revision, spec } = workload.row;
+  const vm = { instance, revision, ...machineTask };
+  const request = VolumeJobRequested.of(job, { task, tenant: spec.tenant ?? null, dueAt: null, vm });
+  return { events: [...precedingEvents, request], answer: { job } };
+}
+
+/** An older agent would not get the job in its view. An agent whose level is not known is not refused. */
+function oldAgentRefusal(world: World, disk: string): Rejection | null {
+  const node = world.get(volumes, disk)?.row.node ?? "";
+  const level = world.get(agents, node)?.row.report?.state.level;
+  if (level === undefined || level >= requiredLevel) return null;
+  return reject(
+    "feature_level",
+    `snapshots of machines need release 0.6.0, and the agent of ${node} is older`,
+    "upgrade that agent",
+  );
 }
 
 const comesFirst = (job: string): Rejection =>
   reject("conflict", `job ${job} comes first`, `wait, or: aether volume job cancel ${job}`);
-
-/** Each disk must allow the task, as if it were asked alone. */
-function request(
-  { world, context, workload, instance }: Subject,
-  task: JobTask,
-  vm: Omit<VmTask, "instance" | "revision">,
-  before: readonly DomainEvent[] = [],
-): Decision {
-  for (const disk of vm.disks) {
-    const refusal = taskRefusal(world, workload, disk, task) ?? queueRefusal(world, disk, task) ?? agentRefusal(world, disk);
-    if (refusal !== null) return refusal;
-  }
-  // A revert passes the queue, and so could use a snapshot that is then removed while its disks are of two moments.
-  const removal = world.by(volumeJobs, "instance", instance).find(({ row }) => row.vm && row.task.kind === "remove-snapshot");
-  if (removal !== undefined && task.kind === "rollback") return comesFirst(removal.id);
-  const job = jobId(vm.disks[0] ?? "", context.bits);
-  const { revision, spec } = workload.row;
-  const requested = VolumeJobRequested.of(job, {
-    task,
-    tenant: spec.tenant ?? null,
-    dueAt: null,
-    vm: { instance, revision, ...vm },
-  });
-  return { events: [...before, requested], answer: { job } };
-}
-
-function agentRefusal(world: World, disk: string): Rejection | null {
-  const node = world.get(volumes, disk)?.row.node ?? "";
-  return (world.get(agents, node)?.row.report?.state.level ?? 6) < 6
-    ? reject("feature_level", `snapshots of machines need release 0.6.0, and the agent of ${node} is older`, "upgrade that agent")
-    : null;
-}
-
-function withSubject<C extends Command>(rule: (subject: Subject, command: C) => Decision): Decide<C> {
-  return (world, command, context) => {
-    const [owner = "", slot = ""] = command.id.split(".");
-    const workload = visibleWorkload(world, context.actor, owner);
-    if (workload === undefined) return noWorkload(owner);
-    if (featureLevelOf(world) < 6)
-      return reject("feature_level", "snapshots of machines need feature level 6", "see: aether cluster upgrade --help");
-    const subject = { world, context, workload, slot, instance: parentOf(command.id), name: snapshotNameOf(command.id) };
-    return actorRefusal(world, context) ?? rule(subject, command);
-  };
-}
-
-function withSnapshot<C extends Command>(rule: (subject: Subject, snapshot: VmSnapshot, command: C) => Decision): Decide<C> {
-  return withSubject((subject, command) => {
-    const snapshot = subject.world.get(vmSnapshots, command.id);
-    const { instance, name, workload } = subject;
-    return snapshot === undefined
-      ? reject("not_found", `${instance} has no snapshot ${name}`, `see: aether workload snapshot list ${workload.id}`)
-      : rule(subject, snapshot, command);
-  });
-}

@@ -1,0 +1,116 @@
+/**
+ * Decides the events of the entry in which a node's last receipt ends a job. Their order is:
+ *
+ * 1. The job's end, and for a job on a whole machine what follows for that machine.
+ * 2. After a swap, the loss of the replica.
+ * 3. The changes to the volume's catalog: first its snapshots, then its backups. A new backup also queues its upkeep.
+ * 4. The snapshot in which a restore or a rollback has kept the data that it replaced.
+ *
+ * A job can have made something and still have a fault, such as that of its second hook. So steps 2 to 4 do not ask whether the job succeeded.
+ */
+import type { DecideContext } from "../../kernel/command.ts";
+import type { DomainEvent } from "../../kernel/event.ts";
+import type { World } from "../../kernel/world.ts";
+import { isShared, isStandalone } from "../../workloads/spec/storage.ts";
+import { VolumeJobEnded } from "../job/events.ts";
+import { snapshotsMax } from "../job/limits.ts";
+import type { Outcome, Snapshot } from "../job/shapes.ts";
+import { replacedBy, type VolumeJob, type VolumeJobRow } from "../job/state.ts";
+import { VolumeReplicaDropped } from "../volume/events.ts";
+import { volumes } from "../volume/state.ts";
+import { listSnapshotsOn } from "./blank-snapshots.ts";
+import { inOrderOfAge } from "./dates.ts";
+import { VolumeBackedUp, VolumeBackupsListed, VolumeBackupsVerified } from "./events.ts";
+import { listKeptData } from "./replaced-data.ts";
+import { endJob, jobId, jobsOf, request } from "./review.ts";
+import { catalogOf } from "./state.ts";
+import { listSnapshots } from "./target.ts";
+import { isVmJob, vmJobFault } from "./vm-jobs.ts";
+import { noteWorkingPassword } from "./working-password.ts";
+
+type Events = readonly DomainEvent[];
+
+export function recordOutcome(world: World, job: VolumeJob, reported: Outcome, { at: now, bits }: DecideContext): Events {
+  const { row } = job;
+  const outcome = completeOutcome(world, row, reported, now);
+  // For a job on a whole machine, `endJob` updates the catalogs of all its disks.
+  const catalogEvents = isVmJob(row)
+    ? []
+    : [...recordSnapshots(world, row, outcome), ...recordBackups(world, row, outcome, bits)];
+  return [
+    ...endJob(world, job, endEvent(job, outcome)),
+    ...dropReplicasAfterSwap(world, row),
+    ...catalogEvents,
+    ...listKeptData(world, row, outcome, now),
+  ];
+}
+
+/** The node's outcome, with what only the leader knows. */
+function completeOutcome(world: World, job: VolumeJobRow, reported: Outcome, now: number): Outcome {
+  // review.ts lets a machine's snapshot run on although its workload or a disk has changed, so that its parts reach the catalogs. The job
+  // fails for such a change here instead. A fault that the node reports takes precedence.
+  const leaderFault = isVmJob(job) && job.task.kind === "snapshot" ? vmJobFault(world, job) : null;
+  const outcome: Outcome = leaderFault === null ? reported : { fault: leaderFault, ...reported };
+  if (reported.backups === undefined) return outcome;
+  // All readers take the last backup of a list for the newest, and the dates in a repository can be wrong.
+  return { ...outcome, backups: inOrderOfAge(reported.backups, catalogOf(world, job.volume).backups, now) };
+}
+
+/** Only a `list` job keeps the lists of backups and snapshots in its own row, because they are its answer. */
+function endEvent({ id, row }: VolumeJob, outcome: Outcome): typeof VolumeJobEnded.Type {
+  const { backups: _backups, snapshots: _snapshots, ...withoutLists } = outcome;
+  return VolumeJobEnded.of(id, { state: endState(row, outcome), outcome: row.task.kind === "list" ? outcome : withoutLists });
+}
+
+/** A job whose node has finished without a fault has succeeded, even if it was being cancelled. */
+function endState({ cancelling }: VolumeJobRow, { fault }: Outcome): "succeeded" | "cancelled" | "failed" {
+  if (fault === undefined) return "succeeded";
+  return cancelling ? "cancelled" : "failed";
+}
+
+/** A replica that was assigned during the swap may have copied the old data. */
+function dropReplicasAfterSwap(world: World, job: VolumeJobRow): Events {
+  if (job.state !== "swapping") return [];
+  const replicatedVolumes = replacedBy(job).filter((volume) => world.get(volumes, volume)?.row.replica != null);
+  return replicatedVolumes.map((volume) => VolumeReplicaDropped.of(volume, { unwanted: false }));
+}
+
+/** Adds the snapshot that the job took to the catalog, and takes out the snapshots that the node no longer has. */
+function recordSnapshots(world: World, job: VolumeJobRow, outcome: Outcome): Events {
+  const { snapshot: taken, snapshots: namesOnNode } = outcome;
+  if (namesOnNode === undefined) return [];
+  const { volume, order } = job;
+
+  const snapshots: Snapshot[] = listSnapshots(world, volume).filter(({ name }) => name !== taken?.name);
+  if (taken !== undefined) {
+    // A standalone volume can grow, and a volume that is made from the snapshot needs the size at which the snapshot was taken.
+    const size = order !== null && isStandalone(volume) ? { sizeBytes: order.sizeBytes } : {};
+    snapshots.push({ ...taken, at: job.startedAt ?? 0, scheduled: job.dueAt !== null, ...size });
+  }
+  // A blank snapshot is on no node, so it stays although the node does not list it.
+  const present = snapshots.filter(({ name, blank }) => blank === true || namesOnNode.includes(name));
+  // The snapshots of a shared volume are tied to no node.
+  const holder = isShared(order?.driver ?? "") ? null : job.node;
+  return [listSnapshotsOn(volume, holder, present.slice(-snapshotsMax))];
+}
+
+/** Records what the job has found or made in the repository. */
+function recordBackups(world: World, job: VolumeJobRow, outcome: Outcome, bits: string): Events {
+  const { volume, task } = job;
+  const { backup, backups, verifiedPercent } = outcome;
+  const location = job.order?.policy.repository?.location;
+  if (location === undefined) return [];
+
+  const events = [...noteWorkingPassword(world, job, outcome)];
+  const listsOtherVolume = task.kind === "list" && task.from !== volume;
+  if (backups !== undefined && !listsOtherVolume) events.push(VolumeBackupsListed.of(volume, { location, backups }));
+  if (verifiedPercent !== undefined) events.push(VolumeBackupsVerified.of(volume, { percent: verifiedPercent }));
+  if (backup === undefined) return events;
+
+  const { addedBytes: _addedBytes, ...newBackup } = backup;
+  events.push(VolumeBackedUp.of(volume, { location, backup: { ...newBackup, at: job.startedAt ?? 0 } }));
+  // Upkeep reads a part of the repository back, and applies the retention rules. An upkeep that is still queued will cover this backup too.
+  const isUpkeepQueued = jobsOf(world, volume).some(({ row }) => row.state === "queued" && "upkeep" in row.task);
+  if (!isUpkeepQueued) events.push(request(world, jobId(volume, bits), { kind: "verify", upkeep: true }));
+  return events;
+}

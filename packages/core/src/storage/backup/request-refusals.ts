@@ -1,0 +1,281 @@
+/**
+ * Decides whether a person's request for a job on a volume is refused. Each function gives a refusal or null, and the first refusal in the
+ * order of `requestRefusal` is the answer.
+ *
+ * A volume's id is WORKLOAD.SLOT.NAME, and `parentOf` gives its instance, WORKLOAD.SLOT. A standalone volume's id has no dot; its workload
+ * is the one that used it last, if any. The kinds of task fall into three overlapping groups:
+ *
+ * - `replacesData`: restore (from a backup) and rollback (to a snapshot).
+ * - `usesRepository`: backup, verify, list and restore.
+ * - `needsData`: snapshot, remove-snapshot, rollback, clone and backup. The other kinds can do without the volume's present data.
+ */
+import { agents } from "../../cluster/agent/state.ts";
+import { actorRefusal } from "../../cluster/cluster/access.ts";
+import { isSettled, unsettledRefusal } from "../../cluster/generation/state.ts";
+import { reject, type DecideContext, type Rejection } from "../../kernel/command.ts";
+import type { World } from "../../kernel/world.ts";
+import { noReservation, plus } from "../../workloads/bid/protocol.ts";
+import { placements } from "../../workloads/placement/state.ts";
+import { findCandidate, ineligibility, mismatch } from "../../workloads/scheduler/eligibility.ts";
+import { listInstances, unlistedInstances, type Workload } from "../../workloads/scheduler/instances.ts";
+import { sumAccount } from "../../workloads/scheduler/ledger.ts";
+import { quotaExcess } from "../../workloads/scheduler/tenant-quota.ts";
+import { noVolume, visibleWorkload } from "../../workloads/scheduler/tenant-visibility.ts";
+import { readerRefusal } from "../../workloads/scheduler/volume-claims.ts";
+import { isResponding, workloadOfVolume } from "../../workloads/scheduler/volume-failover.ts";
+import { isShared, isStandalone } from "../../workloads/spec/storage.ts";
+import { specRefusal } from "../../workloads/tenant/policy.ts";
+import { peersOf } from "../drbd/state.ts";
+import { ownSnapshotsMax } from "../job/limits.ts";
+import type { JobTask } from "../job/shapes.ts";
+import { isOpen, parentOf, replacedBy, replacesData, usesRepository, volumeJobs } from "../job/state.ts";
+import { snapshotNameOf, vmSnapshots } from "../vm-snapshot/state.ts";
+import { volumes } from "../volume/state.ts";
+import { isBlankVolume } from "./blank-snapshots.ts";
+import { isTooOld } from "./dispatch.ts";
+import { jobsOf } from "./review.ts";
+import { declarationOf, listSnapshots, needsData, resolveBackupPolicy } from "./target.ts";
+import { disksWith } from "./vm-jobs.ts";
+
+/** Of one instance, over all its volumes. */
+const openJobsMax = 16;
+
+/** The checks go from the caller's rights, over the task and the volume, to the queue. `actorRefusal` refuses an operator who is revoked. */
+export function requestRefusal(world: World, context: DecideContext, id: string, task: JobTask): Rejection | null {
+  const workload = visibleWorkload(world, context.actor, workloadOfVolume(world, id));
+  return (
+    actorRefusal(world, context) ??
+    foreignBackupRefusal(world, context, workload, id, task) ??
+    wholeMachineRefusal(world, id, task) ??
+    taskRefusal(world, workload, id, task) ??
+    queueRefusal(world, id, task)
+  );
+}
+
+/** A restore from another volume's backup chooses what the workload's volume holds. Only a caller who may declare the workload may do that. */
+function foreignBackupRefusal(
+  world: World,
+  { actor }: DecideContext,
+  workload: Workload | undefined,
+  id: string,
+  task: JobTask,
+): Rejection | null {
+  const isFromOtherVolume = task.kind === "restore" && task.from !== id;
+  if (!isFromOtherVolume || workload === undefined) return null;
+  return specRefusal(world, actor, workload.row.spec);
+}
+
+/** Refuses any clone, since clones have commands of their own, and the removal of a whole machine's snapshot from only one of its disks. */
+function wholeMachineRefusal(world: World, id: string, task: JobTask): Rejection | null {
+  if (task.kind === "clone")
+    return reject("invalid", "a clone comes with its machine or volume", "see: aether workload clone --help");
+  if (task.kind !== "remove-snapshot") return null;
+  const machineSnapshot = world
+    .by(vmSnapshots, "volume", id)
+    .find((snapshot) => snapshotNameOf(snapshot.id) === task.name && disksWith(world, snapshot).includes(id));
+  if (machineSnapshot === undefined) return null;
+  return reject(
+    "conflict",
+    `${task.name} is a snapshot of the whole machine`,
+    `to remove it from all disks: aether workload snapshot remove ${parentOf(machineSnapshot.id)} ${task.name}`,
+  );
+}
+
+/** Why this volume does not allow the task, whoever asks. A job on a whole machine asks this of each disk. */
+export function taskRefusal(world: World, workload: Workload | undefined, id: string, task: JobTask): Rejection | null {
+  if (replacesData(task)) {
+    const refusal = attachmentRefusal(world, id) ?? drbdPeerRefusal(world, id);
+    if (refusal !== null) return refusal;
+  }
+
+  // The repository is named in a workload's file, so a standalone volume without a workload has only its snapshots.
+  if (workload === undefined) {
+    if (usesRepository(task))
+      return reject("conflict", `${id} has no workload, and so no repository`, "attach it to a machine whose file has [backup]");
+    return dataRefusal(world, id, task);
+  }
+
+  // A volume that does not exist yet can be listed, verified or restored into, if the workload's spec has its instance and its entry.
+  if (world.get(volumes, id) === undefined && (needsData(task) || !isDeclared(world, workload, id))) return noVolume(id);
+  if (workload.row.wanted === "purged") return reject("conflict", `workload ${workload.id} is being purged`);
+  if (usesRepository(task) && resolveBackupPolicy(world, id, task).repository === undefined)
+    return reject("conflict", `workload ${workload.id} has no repository`, "add repository and password to [backup] in its file");
+
+  if (replacesData(task)) {
+    const refusal = replacementRefusal(world, workload, id);
+    if (refusal !== null) return refusal;
+  }
+  if (task.kind === "restore") return restoreRefusal(world, workload, id, task.node);
+  return needsData(task) ? dataRefusal(world, id, task) : null;
+}
+
+/** Refuses any task while the instance's queue is full, and a second restore or rollback of one volume unless the first is being cancelled. */
+export function queueRefusal(world: World, id: string, task: JobTask): Rejection | null {
+  const openJobs = world.by(volumeJobs, "instance", parentOf(id));
+  if (openJobs.length >= openJobsMax)
+    return reject("too_large", `${openJobsMax} jobs wait already`, `see: aether volume job list ${id}`);
+  if (!replacesData(task)) return null;
+  const otherRestore = openJobs.find(({ row }) => replacedBy(row).includes(id) && !row.cancelling);
+  if (otherRestore === undefined) return null;
+  return reject("conflict", `${id} is being restored already`, `wait, or: aether volume job cancel ${otherRestore.id}`);
+}
+
+function isDeclared(world: World, workload: Workload, id: string): boolean {
+  // `listInstances` leaves out most instances that have neither a placement nor a volume, and `unlistedInstances` gives those.
+  const listed = listInstances(world, workload);
+  const instances = [...listed, ...unlistedInstances(workload.row.spec, listed)];
+  const hasInstance = instances.some(({ slot, inSpec }) => inSpec && `${workload.id}.${slot}` === parentOf(id));
+  return hasInstance && declarationOf(world, id) !== undefined;
+}
+
+// The checks of a restore or a rollback.
+
+/** A standalone volume counts as attached while a machine is to have it, and while a placement may still have it open. */
+function attachmentRefusal(world: World, id: string): Rejection | null {
+  const machine = world.get(volumes, id)?.row.attachedTo ?? world.by(placements, "disk", id)[0]?.id;
+  if (machine === undefined) return null;
+  return reject("conflict", `${id} is attached to ${machine}`, `first: aether volume detach ${id}`);
+}
+
+/** The new data takes the place of the logical volume below DRBD, where no other copy would see the change. */
+function drbdPeerRefusal(world: World, id: string): Rejection | null {
+  const volume = world.get(volumes, id);
+  const [peer] = volume === undefined ? [] : peersOf(volume.row);
+  if (peer === undefined) return null;
+  return reject(
+    "conflict",
+    `${id} is restored only while it has one copy`,
+    `first: aether volume remove ${id} --copy ${peer.node}`,
+  );
+}
+
+/** The volume's own instance may be running. That is no reason to refuse, because the instance is stopped once the new data is staged. */
+function replacementRefusal(world: World, workload: Workload, id: string): Rejection | null {
+  // After a recovery the cluster is not settled until all agents have reported.
+  if (!isSettled(world)) return unsettledRefusal();
+  const volume = world.get(volumes, id);
+  if (volume === undefined) return null;
+  // `readerRefusal` refuses while an instance of another workload mounts the volume read-only.
+  const refusal = readerRefusal(world, [volume]);
+  if (refusal !== null) return refusal;
+  return isShared(volume.row.driver) ? oldAgentRefusal(world, workload, id) : null;
+}
+
+/**
+ * Any node that can run the workload could get a shared volume. An agent older than 0.4.0 would not finish a swap that a crash has cut
+ * short. That agent would write to the old data, which the next agent then replaces.
+ */
+function oldAgentRefusal(world: World, workload: Workload, id: string): Rejection | null {
+  for (const { id: node } of world.all(agents)) {
+    const candidate = findCandidate(world, node);
+    if (candidate === undefined || !isTooOld(world, node)) continue;
+    const couldGetVolume = isResponding(world, node) && ineligibility(candidate, workload.row.spec.constraints) === null;
+    if (couldGetVolume)
+      return reject(
+        "conflict",
+        `${node} could get ${id}, and its agent is older than 0.4.0`,
+        `upgrade it, or: aether node drain ${node}`,
+      );
+  }
+  return null;
+}
+
+// The checks of a restore from a backup. `chosenNode` is the node that the caller has named with `--node`, if any.
+
+function restoreRefusal(world: World, workload: Workload, id: string, chosenNode: string | undefined): Rejection | null {
+  const declaration = declarationOf(world, id);
+  if (declaration === undefined)
+    return reject("conflict", `workload ${workload.id} no longer has this volume`, "add it to [[volumes]]");
+  return (
+    daemonRefusal(world, workload, id, chosenNode) ??
+    chosenNodeRefusal(world, workload, chosenNode) ??
+    quotaRefusal(world, workload, id, declaration.sizeBytes)
+  );
+}
+
+/** A daemon's slot is the name of its node, and its volume must not be restored on any other node. */
+function daemonRefusal(world: World, workload: Workload, id: string, chosenNode: string | undefined): Rejection | null {
+  if (workload.row.spec.type !== "daemon") return null;
+  const ownNode = parentOf(id).slice(workload.id.length + 1);
+  if (chosenNode === ownNode) return null;
+  // Without `--node`, a restore goes to the volume's node only if the volume exists and that node responds. Otherwise any bidder could get it.
+  const goesToOwnNode = chosenNode === undefined && world.get(volumes, id) !== undefined && isResponding(world, ownNode);
+  if (goesToOwnNode) return null;
+  return reject(
+    "conflict",
+    `the volume of a daemon stays on ${ownNode}`,
+    `add --node ${ownNode}, or restore another with --from-volume ${id}`,
+  );
+}
+
+/** The node must match the workload's pool, class, nodes and labels. A node that is only silent or drained is not refused. */
+function chosenNodeRefusal(world: World, workload: Workload, chosenNode: string | undefined): Rejection | null {
+  if (chosenNode === undefined) return null;
+  const candidate = findCandidate(world, chosenNode);
+  if (candidate === undefined)
+    return reject("not_found", `there is no node ${chosenNode} with an agent`, "see: aether node list");
+  const unmetConstraint = mismatch(candidate, workload.row.spec.constraints);
+  if (unmetConstraint === null) return null;
+  return reject(
+    "conflict",
+    `${chosenNode} cannot run ${workload.id} (${unmetConstraint})`,
+    "choose another node, or change the file",
+  );
+}
+
+/** Only a volume that does not exist yet adds to its tenant's quota. */
+function quotaRefusal(world: World, workload: Workload, id: string, sizeBytes: number): Rejection | null {
+  const { tenant } = workload.row.spec;
+  if (world.get(volumes, id) !== undefined || tenant === undefined) return null;
+  const { reserved, instances } = sumAccount(world, "tenant", tenant);
+  const demand = { ...noReservation, diskBytes: sizeBytes };
+  const excess = quotaExcess(world, tenant, { reserved: plus(reserved, demand), instances });
+  if (excess === null) return null;
+  return reject("conflict", `with this volume, ${excess.detail}`, `see: aether tenant show ${tenant}`);
+}
+
+// The checks of a task that needs the volume's data.
+
+function dataRefusal(world: World, id: string, task: JobTask): Rejection | null {
+  const row = world.get(volumes, id)?.row;
+  if (row?.wanted !== "kept") return reject("conflict", `volume ${id} is being deleted`);
+  // A volume is `used` once an instance has run with it, or a restore has filled it.
+  if (!row.used && !worksOnUnusedVolume(world, id, task)) {
+    const showCommand = isStandalone(id) ? `volume show ${id}` : `workload show ${workloadOfVolume(world, id)}`;
+    return reject("conflict", `volume ${id} has no data yet`, `see: aether ${showCommand}`);
+  }
+  if (task.kind === "backup") return null;
+  if (task.kind === "snapshot") return newSnapshotRefusal(world, id, task.name);
+  return existingSnapshotRefusal(world, id, task);
+}
+
+/**
+ * A standalone volume without data can have blank snapshots, which are only lines of its catalog. The volume gets one only while nothing
+ * has it attached, uses it or is to fill it.
+ */
+function worksOnUnusedVolume(world: World, id: string, task: JobTask): boolean {
+  if (task.kind === "snapshot") return isBlankVolume(world, id);
+  return task.kind === "remove-snapshot" && isStandalone(id);
+}
+
+/** `name` is undefined if the caller leaves the name to the cluster. */
+function newSnapshotRefusal(world: World, id: string, name: string | undefined): Rejection | null {
+  const snapshots = listSnapshots(world, id);
+  const exists = snapshots.some((snapshot) => snapshot.name === name);
+  const isNamedByOpenJob = jobsOf(world, id).some(({ row }) => isOpen(row) && "name" in row.task && row.task.name === name);
+  if (exists || isNamedByOpenJob) return reject("conflict", `${id} has a snapshot ${name} already`, "choose another name");
+
+  // Scheduled snapshots do not count here, because the other half of a volume's limit is reserved for them.
+  const unscheduledCount = snapshots.filter(({ scheduled }) => !scheduled).length;
+  if (unscheduledCount < ownSnapshotsMax) return null;
+  return reject("too_large", `${id} has ${ownSnapshotsMax} snapshots`, `first: aether volume remove ${id} --snapshot NAME`);
+}
+
+/** For a rollback, a removal or a clone. Snapshots stay behind when their volume moves to another node, and then count as missing. */
+function existingSnapshotRefusal(world: World, id: string, task: JobTask): Rejection | null {
+  const matching = listSnapshots(world, id).filter(({ name }) => "name" in task && name === task.name);
+  if (matching.length === 0) return reject("not_found", `${id} has no such snapshot`, `see: aether volume backup list ${id}`);
+  if (task.kind === "rollback" && matching.some(({ blank }) => blank))
+    return reject("conflict", `${id} had no data when ${task.name} was taken`, "make a new volume instead");
+  return null;
+}
