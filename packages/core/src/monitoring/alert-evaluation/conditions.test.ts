@@ -149,7 +149,8 @@ describe("nobody is woken", () => {
     const { bench, place } = benchWith();
     place("web.0.1");
     bench.apply(running("web.0.1", 1));
-    [bench.now, bench.stepped] = [bench.now - minutes(60), -minutes(60)];
+    bench.now -= minutes(60);
+    bench.stepped = -minutes(60);
     bench.wait(minutes(10));
     expect(bench.firing).toEqual([]);
   });

@@ -79,7 +79,8 @@ describe("a threshold", () => {
     bench.wait(minutes(6), disk(85));
     bench.forget();
     bench.wait(10_000, { a1: { disk: 79 }, a2: { disk: 85 } });
-    [bench.now, bench.stepped] = [bench.now + minutes(60), minutes(60)];
+    bench.now += minutes(60);
+    bench.stepped = minutes(60);
     bench.wait(minutes(2), { a1: { disk: 79 }, a2: { disk: 85 } });
     expect(bench.written.flat().filter(({ id }) => id.startsWith("disk:"))).toHaveLength(1);
   });

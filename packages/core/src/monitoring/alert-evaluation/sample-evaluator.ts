@@ -77,12 +77,14 @@ export class SampleEvaluator extends RuleEvaluator {
     const { name, warning = null, critical = null } = this.rule;
     const own = { warning, critical };
     if (!usesThresholds(name)) return () => own;
-    const [warningOf, criticalOf] = [`${name}_warning`, `${name}_critical`].map((key) => {
+    const percentByScopes = (key: string) => {
       const ofAll = effectiveThreshold(this.world, key);
       // Rounded, because in floating point 0.55 × 100 is a little more than 55.
       return (scopes: readonly string[]) => Math.round((shareIn(byScope, scopes, key)?.share ?? ofAll) * 1e8) / 1e6;
-    });
-    return (scopes) => ({ warning: warningOf?.(scopes) ?? null, critical: criticalOf?.(scopes) ?? null });
+    };
+    const warningOf = percentByScopes(`${name}_warning`);
+    const criticalOf = percentByScopes(`${name}_critical`);
+    return (scopes) => ({ warning: warningOf(scopes), critical: criticalOf(scopes) });
   }
 
   /** A missing sample is a breach only if it `isExpected`. Otherwise nothing is known. */
@@ -103,13 +105,13 @@ export class SampleEvaluator extends RuleEvaluator {
     const bandOf = (limit: number): number => (kind !== "below" && limit > 0 && band >= limit ? limit / 2 : band);
     const reaches = (limit: number | null, level: number): boolean =>
       limit !== null && (kind === "below" ? limit - value : value - limit) >= (logged >= level ? -bandOf(limit) : 0);
-    const level = reaches(limits.critical, 2) ? 2 : reaches(limits.warning, 1) ? 1 : 0;
-    if (level === 0) return null;
+    const isCritical = reaches(limits.critical, 2);
+    if (!isCritical && !reaches(limits.warning, 1)) return null;
     const finding = (severity: Severity) => ({
       summary: breachText(this.rule, node, value, limits[severity] ?? limits.critical ?? value),
       next: nextFor(node, this.rule.kind === "absent" ? undefined : this.rule.measure),
     });
-    return { level, finding };
+    return { level: isCritical ? 2 : 1, finding };
   }
 
   /** For a rate: the change over the rule's time, unknown until so much has been seen. */

@@ -76,14 +76,20 @@ function failedTest({ test, delivered }: ReceiverRow): ReceiverRow["fault"] {
   return hasArrivedSince ? null : { text: `its last test failed: ${test.fault}`, since: test.at };
 }
 
+function receiverState({ paused, pending }: ReceiverRow, fault: ReceiverShown["fault"]): ReceiverShown["state"] {
+  if (paused === "operator") return "paused";
+  if (paused === "restored") return "restored";
+  if (fault !== null) return "failing";
+  return pending === null ? "ready" : "sending";
+}
+
 function shown({ id, row }: Stored<ReceiverRow>): ReceiverShown {
-  const { spec, paused, pending, delivered, test } = row;
+  const { spec, delivered, test } = row;
   const fault = row.fault ?? failedTest(row);
-  const working = fault === null ? (pending === null ? "ready" : "sending") : "failing";
   return {
     name: id,
     ...spec,
-    state: paused === "operator" ? "paused" : (paused ?? working),
+    state: receiverState(row, fault),
     fault,
     deliveredAt: delivered?.at ?? null,
     test,

@@ -3,7 +3,7 @@ import { Count, listQuery, named, nextPage, paging, Written } from "../../kernel
 import { readers, route, routeGroup } from "../../kernel/route.ts";
 import { RemoveAuditSink, SetAuditSink } from "./commands.ts";
 import { progress, SinkSpec } from "./events.ts";
-import { auditSinks, isLagging } from "./state.ts";
+import { auditSinks, isLagging, type SinkRow } from "./state.ts";
 
 export const SinkAnswer = named(
   "AuditSink",
@@ -16,6 +16,11 @@ export const SinkAnswer = named(
   }),
 );
 export type SinkAnswer = typeof SinkAnswer.Type;
+
+function sinkState(row: SinkRow, now: number): SinkAnswer["state"] {
+  if (isLagging(row, now)) return "lagging";
+  return row.behindSince === null ? "current" : "behind";
+}
 
 const path = "/v1/audit-sinks";
 const params = { name: Schema.String } as const;
@@ -36,8 +41,7 @@ export const auditSinkRoutes = routeGroup("auditSinks", "Sinks that get a copy o
         const row = rows.get(auditSinks, name)?.row;
         if (row === undefined) return undefined;
         const { spec, cursor, behindSince, fault, gap } = row;
-        const state = isLagging(row, now) ? "lagging" : behindSince === null ? "current" : "behind";
-        return { name, ...spec, state, cursor, behindSince, fault, gap };
+        return { name, ...spec, state: sinkState(row, now), cursor, behindSince, fault, gap };
       },
     },
   }),

@@ -40,11 +40,14 @@ function order(context: Rows): FlipOrder {
 function findPath(context: Rows): FlipOrder["path"] {
   const own = addressesOf(context.target);
   const peer = companionsOf(context).flatMap(addressesOf);
-  const [first, second] = isCoordinator(context) ? [own, peer] : [peer, own];
+  const coordinatorAddresses = isCoordinator(context) ? own : peer;
+  const participantAddresses = isCoordinator(context) ? peer : own;
   const hostOf = (address: string): string => address.replace(/\/.*/, "");
-  for (const one of first) {
+  for (const one of coordinatorAddresses) {
     const subnet = parseSubnet(one);
-    const other = second.map(hostOf).find((each) => subnet !== null && each !== hostOf(one) && isInSubnet(parseIp(each), subnet));
+    const other = participantAddresses
+      .map(hostOf)
+      .find((each) => subnet !== null && each !== hostOf(one) && isInSubnet(parseIp(each), subnet));
     if (other !== undefined)
       return isCoordinator(context) ? { own: hostOf(one), peer: other } : { own: other, peer: hostOf(one) };
   }

@@ -21,10 +21,8 @@ import { withSiteGates } from "./gates.ts";
 import { gatedEntries } from "./risk-classes.ts";
 import { adopted } from "./testing/profiles.ts";
 
-const [deploy, stranger] = ["deploy@shop", "deploy@bank"].map((name): Identity => ({ name, role: "operator" })) as [
-  Identity,
-  Identity,
-];
+const deploy: Identity = { name: "deploy@shop", role: "operator" };
+const stranger: Identity = { name: "deploy@bank", role: "operator" };
 const id = "0000000a";
 const hourMs = 3_600_000;
 const night = 'windows = ["02:00-04:00"]';
@@ -163,7 +161,8 @@ describe("whichever command leads to it", () => {
     const shop = new Shop(classes);
     shop.try({ type: "AddOperator", id: "ann", role: "operator" });
     const decision = withSiteGates(noun).commands[0]!.decide(shop.world, { type, id }, { actor, at: shop.now, bits: "" });
-    return "rejected" in decision ? `gate ${decision.gate}` : decision.events.length === 0 ? "nothing" : "ok";
+    if ("rejected" in decision) return `gate ${decision.gate}`;
+    return decision.events.length === 0 ? "nothing" : "ok";
   }
   const requested = (kind: string, spec: object = {}) => ({ type: OperationRequested.type, id, kind, spec, policy: {} });
 

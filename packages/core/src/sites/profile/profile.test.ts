@@ -53,7 +53,8 @@ class Site extends OperationBench {
       { type: "AdoptSiteProfile", id: profileId, text, signatures, digest: quoted },
       { name: by, role: "operator" },
     );
-    return "rejected" in done ? done.message : done.events.length > 0 ? "adopted" : "unchanged";
+    if ("rejected" in done) return done.message;
+    return done.events.length > 0 ? "adopted" : "unchanged";
   }
 
   /** The agent's own report, with these changes. */

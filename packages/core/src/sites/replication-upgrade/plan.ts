@@ -131,7 +131,9 @@ export function whyNotPeer(world: World, { id, row }: Volume, node: string, copi
   if (hasData) return `${node} still has earlier data of it`;
   const why = ineligibilityForNew(candidate, specOfVolume(world, id)?.constraints);
   if (why === null) return whyNoDrbd(world, node, row.node, copies);
-  return `${node} ${why === "contact" ? "does not answer" : why === "duty" ? "is not on duty" : `cannot run its workload (${why})`}`;
+  if (why === "contact") return `${node} does not answer`;
+  if (why === "duty") return `${node} is not on duty`;
+  return `${node} cannot run its workload (${why})`;
 }
 
 /** Another failure domain first, then by name: the plan must not change while people approve it. */

@@ -157,18 +157,25 @@ export function buildBidRequest(
   const spec = specOfVolume(world, volume);
   const { repository } = resolveBackupPolicy(world, volume, task);
   const declared = task.kind === "restore" ? declarationOf(world, volume) : undefined;
-  const backend = repository && backendOf(repository);
   const workload = workloadOfVolume(world, volume);
   const template = spec && { ...spec.template, volumes: migratedEntries(world, { workload, slot: slotOf(volume), spec }) };
   return {
     reservation: declared === undefined ? noReservation : plus(noReservation, roomFor(declared, declared.sizeBytes)),
     needs: [
       "program:restic",
-      ...(backend === "sftp" ? ["program:ssh"] : backend === "folder" ? [`folder:${repository?.location}/keys`] : []),
+      ...repositoryNeeds(repository),
       ...(declared && template ? requiredCapabilities(template, spec?.tenant) : []),
       ...(declared ? isolationNeeds(world, workload) : []),
     ],
   };
+}
+
+/** What a node must have, besides restic, to reach the repository. */
+function repositoryNeeds(repository: BackupPolicy["repository"]): readonly string[] {
+  if (repository === undefined) return [];
+  const backend = backendOf(repository);
+  if (backend === "sftp") return ["program:ssh"];
+  return backend === "folder" ? [`folder:${repository.location}/keys`] : [];
 }
 
 /** The event that gives the job to the best bidder, or one that records why no node can take it. */

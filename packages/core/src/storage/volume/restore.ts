@@ -63,7 +63,8 @@ export const volumeBackup: BackupCodec<VolumeRow> = {
     const { driver, requestedNode, formerly, keptFor } = wanted as typeof Desired.Type;
     if (keptFor !== undefined) return VolumeKeptFor.level;
     if (formerly !== undefined || driver === "drbd") return VolumeRebound.level;
-    return (requestedNode !== undefined ? VolumeCreated : driver === "qcow2" ? VolumeLocated : VolumeBound).level;
+    if (requestedNode !== undefined) return VolumeCreated.level;
+    return driver === "qcow2" ? VolumeLocated.level : VolumeBound.level;
   },
   restore: (id, now, wanted) => {
     if (now !== undefined) return "a restore never deletes or moves a volume";

@@ -110,6 +110,11 @@ export const writerOf = ({ id, row }: Pick<Volume, "id" | "row">): string =>
 
 const holdersOf = ({ node, replica, drbd }: VolumeRow): readonly string[] =>
   drbd?.copies.map((copy) => copy.node) ?? (replica === null ? [node] : [node, replica.node]);
+/** The nodes besides the primary that have a copy of a kept volume: its replica once that has been copied to, or else its DRBD peers. */
+function nodesWithCopy(row: VolumeRow): readonly string[] {
+  if (row.wanted !== "kept") return [];
+  return row.replica?.copy ? [row.replica.node] : peersOf(row).map(({ node }) => node);
+}
 const drbdKeys = ({ port, copies, secondPrimary }: DrbdSet): readonly string[] => [
   "drbd",
   `drbd/port/${port}`,
@@ -140,7 +145,7 @@ export const volumes: Table<
     node: holdersOf,
     view: viewersOf,
     kept: ({ node, wanted, driver }) => (wanted === "kept" && !isShared(driver) ? [node] : []),
-    copied: (row) => (row.wanted !== "kept" ? [] : row.replica?.copy ? [row.replica.node] : peersOf(row).map(({ node }) => node)),
+    copied: nodesWithCopy,
     tenant: ({ tenant }) => (tenant === null ? [] : [tenant]),
   },
   sums: {

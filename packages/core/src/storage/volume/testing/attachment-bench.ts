@@ -56,7 +56,8 @@ export class AttachmentBench extends MigrationBench {
   /** "ok", "unchanged", or the refusal. */
   ask(type: string, id: string, fields: object = {}, actor?: Identity): string {
     const decision = this.try({ type, id, ...fields }, actor);
-    return "rejected" in decision ? decision.message : decision.events.length > 0 ? "ok" : "unchanged";
+    if ("rejected" in decision) return decision.message;
+    return decision.events.length > 0 ? "ok" : "unchanged";
   }
 
   show(id = "disk") {
