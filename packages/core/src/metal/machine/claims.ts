@@ -14,7 +14,8 @@ import { ClaimMachine, EndMachineClaim } from "./commands.ts";
 import { MachineApproved, MachineClaimSet } from "./events.ts";
 import { machines, type MachineRow } from "./state.ts";
 import { MachineTx } from "./transaction.ts";
-import { cancel, reprovision } from "./verbs.ts";
+import { cancel } from "./verbs.ts";
+import { reprovision } from "./wiping-verbs.ts";
 
 /** Each try plans an installation on the leader's thread. */
 const triesMax = 100;
