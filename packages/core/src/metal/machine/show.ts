@@ -1,9 +1,17 @@
-/** A machine as operators read it. */
+/**
+ * Derives what operators read about a machine: its status, what it waits for, why the enrollment rules treat it as they do, and its
+ * inventories. Nothing here changes a row. Power, link, health and rollout are computed at each reading, apart from the phase, and in each
+ * of their functions the first condition that holds decides.
+ *
+ * `agentOf` is the agent with the machine's key, until that agent has left. `isHeard` means that it is reachable and not revoked.
+ * `row.boot` is the installer that has announced itself for the machine, and `row.report` is the agent's last report.
+ */
 import { diskText, explainDisks, type DiskWipe } from "../objects/disks.ts";
 import { explainRules, matchRules } from "../objects/enrollment-rule-matching.ts";
 import { resolveClass } from "../objects/state.ts";
 import { isProven } from "../../fencing/fence/state.ts";
 import { diffInventories, inventoryDigest } from "../hardware/changes.ts";
+import type { MachineInventory } from "../hardware/inventory.ts";
 import { runsDesiredSystem } from "../../maintenance/rollout/state.ts";
 import { systemDigest } from "../install-protocol/calls.ts";
 import { reject, type Rejection } from "../../kernel/command.ts";
@@ -19,39 +27,28 @@ import type { Explanation, InventoryShown, MachineShown } from "./shapes.ts";
 import { phaseDeadline, shellUntil, type MachineRow } from "./state.ts";
 import { isWait } from "./waits.ts";
 
-/** What the machine waits for; null when it is at rest, or about to take a step. */
-export function describeWait(world: World, id: string, now: number): MachineShown["waits"] {
-  const tx = MachineTx.toRead(world, id, now);
-  const { row } = tx;
-  // This only asks what would happen: the events of `tx` are never committed.
-  const wait = advance(tx);
-  if (wait === null || tx.events.length > 0) return null;
-  const until = row.phase === "rescue" && !row.rescueEnded ? shellUntil(row) : phaseDeadline(row);
-  return { for: wait.for, since: Math.max(row.since, row.request?.at ?? 0, row.attempt?.at ?? 0), until, next: wait.next };
-}
-
 /** `world` must have the machine. */
 export function showMachine(world: World, { id, row, version }: Stored<MachineRow>, now: number): MachineShown {
   const tx = MachineTx.toRead(world, id, now);
   const { phase, since, identity, assignment, boot, request, failure, attempt, disks, inventory, system, report } = row;
   const agent = agentOf(tx);
   const waits = describeWait(world, id, now);
-  const hasFault = report !== null && report.fault !== null;
-  const runsOtherSystem = report !== null && system !== null && report.system !== system.digest;
-  const isDegraded = row.hardwareChanged || hasFault || runsOtherSystem;
+  // The assignment only says how the node began. Its agent's row has the class and the pool of today.
+  const profile = agent?.profile ?? assignment;
   return {
     name: id,
     phase,
     since,
     node: assignment?.node ?? null,
-    class: (agent?.profile ?? assignment)?.class ?? null,
-    pool: (agent?.profile ?? assignment)?.pool ?? null,
+    class: profile?.class ?? null,
+    pool: profile?.pool ?? null,
+    // A static address comes first, then the address that the installer or the agent has called from.
     address: assignment?.address ?? boot?.address ?? agent?.address ?? null,
     identity,
-    power: derivePowerState(tx),
-    link: boot !== null && !isHeard(tx) ? "installer" : (agent?.contact ?? "none"),
-    health: isDegraded ? "degraded" : isHeard(tx) && report !== null ? "healthy" : "unknown",
-    rollout: describeRollout(world, row),
+    power: derivePower(tx),
+    link: deriveLink(tx, row),
+    health: deriveHealth(tx, row),
+    rollout: deriveRollout(world, row),
     maintenance: isNodeDrained(tx),
     waits,
     // By the convention of waits.ts, a wait that only a person can end begins with these words.
@@ -74,77 +71,147 @@ export function showMachine(world: World, { id, row, version }: Stored<MachineRo
   };
 }
 
-function derivePowerState(tx: MachineTx): MachineShown["power"] {
+/** What the machine waits for. Null if it is at rest, or if a step is due, such as after a deadline, that the controller has yet to take. */
+export function describeWait(world: World, id: string, now: number): MachineShown["waits"] {
+  const tx = MachineTx.toRead(world, id, now);
+  const { row } = tx;
+  // `advance` is only asked what would happen: the events that it adds to `tx` are never committed.
+  const wait = advance(tx);
+  const isStepDue = tx.events.length > 0;
+  if (wait === null || isStepDue) return null;
+  // The wait began with the latest of the phase, the operator's request, and the installer's last progress.
+  const since = Math.max(row.since, row.request?.at ?? 0, row.attempt?.at ?? 0);
+  // A rescue has no deadline, so an open one shows when its shell closes. Any other phase without a deadline shows null.
+  const isRescueOpen = row.phase === "rescue" && !row.rescueEnded;
+  const until = isRescueOpen ? shellUntil(row) : phaseDeadline(row);
+  return { for: wait.for, since, until, next: wait.next };
+}
+
+/** Silence does not show that a machine is off. Only a finished order to power off does, or a fence that is proven for this very host. */
+function derivePower(tx: MachineTx): MachineShown["power"] {
   const agent = agentOf(tx);
   if (agent === undefined) return "unknown";
-  const ordered = tx.world.get(powers, nodeOf(tx));
-  const isOff = ordered?.row.state === "done" && ordered.row.action === "off" && (ordered.row.settling || !isHeard(tx));
-  if (isOff || isProven(tx.world, nodeOf(tx), agent.incarnation)) return "off";
+  if (isOffByOrder(tx) || isProven(tx.world, nodeOf(tx), agent.incarnation)) return "off";
   return isHeard(tx) ? "on" : "unknown";
 }
 
-function describeRollout(world: World, { system, assignment }: MachineRow): MachineShown["rollout"] {
+function isOffByOrder(tx: MachineTx): boolean {
+  const order = tx.world.get(powers, nodeOf(tx))?.row;
+  if (order?.state !== "done" || order.action !== "off") return false;
+  // While the order is `settling`, the node's contact does not show it yet. An agent that is heard after that was switched on again.
+  return order.settling || !isHeard(tx);
+}
+
+/** An agent that is heard counts for more than an installer, which may be another host with the same identity. */
+function deriveLink(tx: MachineTx, { boot }: MachineRow): MachineShown["link"] {
+  if (boot !== null && !isHeard(tx)) return "installer";
+  return agentOf(tx)?.contact ?? "none";
+}
+
+/** A known defect stays `degraded` while the agent is silent, but `healthy` needs an agent that is heard and has reported. */
+function deriveHealth(tx: MachineTx, { hardwareChanged, report, system }: MachineRow): MachineShown["health"] {
+  if (hardwareChanged) return "degraded";
+  if (report === null) return "unknown";
+  const runsOtherSystem = system !== null && report.system !== system.digest;
+  if (report.fault !== null || runsOtherSystem) return "degraded";
+  return isHeard(tx) ? "healthy" : "unknown";
+}
+
+/** Whether the machine runs the system that it should. `none`: the cluster has installed no system on it, or its class is incomplete. */
+function deriveRollout(world: World, { system, assignment }: MachineRow): MachineShown["rollout"] {
+  // `resolveClass` returns a message if the class does not exist, has no install profile, or names an object that does not exist.
   const resolved = resolveClass(world, assignment?.class ?? "");
   if (system === null || typeof resolved === "string") return "none";
-  const isCurrent =
-    runsDesiredSystem(world, assignment?.node ?? "", system.digest) ?? systemDigest(resolved.profile.system) === system.digest;
+  // A host deployment that selects the node decides, with the node's pin, once the node has said what it runs. Otherwise this is
+  // undefined, and the installed system is compared with that of the class's install profile.
+  const runsDeployedSystem = runsDesiredSystem(world, assignment?.node ?? "", system.digest);
+  const isCurrent = runsDeployedSystem ?? systemDigest(resolved.profile.system) === system.digest;
   return isCurrent ? "current" : "outdated";
+}
+
+/** How the enrollment rules and the disk policy see the machine today, and what it would be assigned. */
+export function explainMachine(world: World, id: string, now: number): Omit<Explanation, "index"> | Rejection {
+  const tx = MachineTx.toRead(world, id, now);
+  const { facts, row } = tx;
+  if (facts === undefined) return noFacts(id);
+  return {
+    machine: id,
+    rules: explainRules(world, facts),
+    chosen: row.choice?.class ?? null,
+    disks: explainRootDisk(world, row, facts),
+    ...explainAssignment(tx),
+  };
+}
+
+/** The reasons against each disk as the root disk, by the class that an operator has chosen or a rule gives. Empty without a class. */
+function explainRootDisk(world: World, { choice }: MachineRow, facts: MachineInventory): Explanation["disks"] {
+  const matched = matchRules(world, facts);
+  const matchedClass = matched.outcome === "matched" ? matched.class : "";
+  const resolved = resolveClass(world, choice?.class ?? matchedClass);
+  if (typeof resolved === "string") return [];
+  return explainDisks(resolved.diskPolicy, facts.disks).map(({ disk, against }) => ({ text: diskText(disk), against }));
+}
+
+/**
+ * The rules have no say over a machine in service. So such a machine shows the assignment that it has, and is never said to be held, also
+ * if no rule matches it any more. `wipes` always shows what an installation would wipe today.
+ */
+function explainAssignment(tx: MachineTx): Pick<Explanation, "assignment" | "wipes" | "held"> {
+  const { row } = tx;
+  const isInService = row.serves && row.request === null && row.phase !== "failed";
+  // `duplicateHold` waits while another machine has a part of this one's identity, and `assign` while no class, name, address or disk fits.
+  const assigned = duplicateHold(tx) ?? assign(tx);
+  if (isWait(assigned)) {
+    if (isInService) return { assignment: row.assignment, wipes: [], held: null };
+    return { assignment: null, wipes: [], held: assigned.for.replace(/^an operator: /, "") };
+  }
+  return { assignment: isInService ? row.assignment : assigned.assignment, wipes: shownWipes(assigned.disks.wipes), held: null };
 }
 
 export const shownWipes = (wipes: readonly DiskWipe[]): Explanation["wipes"] =>
   wipes.map(({ id, wipe, holdsData, disk }) => ({ id, wipe, holdsData, text: diskText(disk) }));
 
-const noFacts = (id: string): Rejection =>
-  reject("not_found", `machine ${id} has not sent its facts yet`, `aether machine show ${id}`);
-
-export function explainMachine(world: World, id: string, now: number): Omit<Explanation, "index"> | Rejection {
-  const tx = MachineTx.toRead(world, id, now);
-  const { facts, row } = tx;
-  if (facts === undefined) return noFacts(id);
-  const matched = matchRules(world, facts);
-  const resolved = resolveClass(world, row.choice?.class ?? (matched.outcome === "matched" ? matched.class : ""));
-  const verdicts = typeof resolved === "string" ? [] : explainDisks(resolved.diskPolicy, facts.disks);
-  const assigned = duplicateHold(tx) ?? assign(tx);
-  // The rules have no say in what a machine in service is.
-  const isInService = row.serves && row.request === null && row.phase !== "failed";
-  const wouldGet = isWait(assigned) ? null : assigned.assignment;
-  return {
-    machine: id,
-    rules: explainRules(world, facts),
-    chosen: row.choice?.class ?? null,
-    disks: verdicts.map(({ disk, against }) => ({ text: diskText(disk), against })),
-    assignment: isInService ? row.assignment : wouldGet,
-    wipes: isWait(assigned) ? [] : shownWipes(assigned.disks.wipes),
-    held: isWait(assigned) && !isInService ? assigned.for.replace(/^an operator: /, "") : null,
-  };
-}
-
-/** By default the newest version, against the one before it. */
+/**
+ * One version of the machine's inventory, with its changes against another. The defaults are the newest version, and the one before the
+ * shown one. A version that was asked for must exist. If only the default for `against` is missing, no changes are shown.
+ */
 export function showInventory(
   world: World,
   machine: string,
   asked: { readonly version?: number; readonly against?: number },
 ): Omit<InventoryShown, "index"> | Rejection {
-  const all = world
-    .by(inventories, "machine", machine)
-    .map(({ id, row }) => ({ ...row, version: Number(id.slice(machine.length + 1)), digest: inventoryDigest(row.facts) }))
-    .toSorted((a, b) => a.version - b.version);
-  const oldest = all[0]?.version;
-  const newest = all.at(-1)?.version;
-  if (newest === undefined) return noFacts(machine);
-  const version = asked.version ?? newest;
-  const [shown, before] = [version, asked.against ?? version - 1].map((wanted) => all.find((each) => each.version === wanted));
-  if (shown === undefined || (before === undefined && asked.against !== undefined))
-    return reject(
+  const kept = listInventories(world, machine);
+  const oldestVersion = kept[0]?.version;
+  const newestVersion = kept.at(-1)?.version;
+  if (newestVersion === undefined) return noFacts(machine);
+  const noVersion = (version: number): Rejection =>
+    reject(
       "not_found",
-      `machine ${machine} has no inventory ${shown === undefined ? version : asked.against}`,
-      `versions ${oldest} to ${newest} are kept`,
+      `machine ${machine} has no inventory ${version}`,
+      `versions ${oldestVersion} to ${newestVersion} are kept`,
     );
+
+  const shownVersion = asked.version ?? newestVersion;
+  const shown = kept.find(({ version }) => version === shownVersion);
+  if (shown === undefined) return noVersion(shownVersion);
+  const baseVersion = asked.against ?? shownVersion - 1;
+  const base = kept.find(({ version }) => version === baseVersion);
+  if (base === undefined && asked.against !== undefined) return noVersion(asked.against);
   return {
     machine,
     ...shown,
-    against: before?.version ?? null,
-    changes: before === undefined ? [] : diffInventories(before.facts, shown.facts),
-    versions: all.map((each) => ({ version: each.version, at: each.at, source: each.source, digest: each.digest })),
+    against: base?.version ?? null,
+    changes: base === undefined ? [] : diffInventories(base.facts, shown.facts),
+    versions: kept.map(({ version, at, source, digest }) => ({ version, at, source, digest })),
   };
 }
+
+/** The versions that are kept, the oldest first. The id of each row is MACHINE/VERSION. */
+const listInventories = (world: World, machine: string) =>
+  world
+    .by(inventories, "machine", machine)
+    .map(({ id, row }) => ({ ...row, version: Number(id.slice(machine.length + 1)), digest: inventoryDigest(row.facts) }))
+    .toSorted((a, b) => a.version - b.version);
+
+const noFacts = (id: string): Rejection =>
+  reject("not_found", `machine ${id} has not sent its facts yet`, `aether machine show ${id}`);
