@@ -1,7 +1,16 @@
-/** The start of a volume's migration: the request, and the auction that finds its target. */
+/**
+ * Decides the start of a volume's migration, in three steps. decide.ts has its further course.
+ * 1. `decideMove` checks the request, and starts the operation, which holds the volumes and their instance.
+ * 2. `findMoveLot` says whether the operation is ready for its auction, and what the nodes are asked. The leader collects their answers.
+ * 3. `decideTarget` evaluates the answers: it begins the migration on the best node, has the auction repeated, or fails the operation.
+ * Until the third step nothing is reserved, and no node knows of the migration. The rows can change meanwhile, so each step plans the
+ * request again with `planMove` (plan.ts).
+ *
+ * The operation's one `target` is its row for the source's node. The migration's target is the node that gets the data.
+ */
 import { whyProtected } from "../protection/state.ts";
 import { agents } from "../../cluster/agent/state.ts";
-import { nothing, reject, type DecideContext, type Decision } from "../../kernel/command.ts";
+import { nothing, reject, type DecideContext, type Decision, type Rejection } from "../../kernel/command.ts";
 import type { DomainEvent } from "../../kernel/event.ts";
 import { replacedKeptMs } from "../../kernel/retention.ts";
 import { sees, tenantOf } from "../../kernel/tenancy.ts";
@@ -32,125 +41,195 @@ import { startOperation } from "../operation/wave-plan.ts";
 import { copy, volumeMigration, whyWait, type MoveSpec } from "./kind.ts";
 import { findOwner, planMove, whyNotTarget, type MovePlan } from "./plan.ts";
 
-const defaultKeepMs = 86_400_000;
-/** For so long an auction that lacks an answer is repeated. */
-const patienceMs = 15_000;
-
-/** Without an instance nothing would hold the volume to its tenant's pools. */
-export function tenantMoveRefusal(world: World, request: MoveRequest, context: Pick<DecideContext, "actor" | "at">) {
-  if (tenantOf(context.actor) === undefined) return null;
-  const volume = world.get(volumes, request.volume);
-  if (volume === undefined || !sees(context.actor, volume.row.tenant)) return noVolume(request.volume);
-  if (findOwner(world, volume).spec === undefined) return operatorsOnly("migrate a volume that no instance has");
-  return tenantChoiceRefusal(world, request, context);
-}
-
-export function decideMove(world: World, command: typeof MigrateVolume.Type, context: DecideContext): Decision {
-  const { id, to, bytesPerSecond, keepMs = defaultKeepMs } = command;
-  const request = Object.fromEntries(Object.entries(command).filter(([key]) => key in MoveRequest.fields)) as MoveRequest;
-  const plan = tenantMoveRefusal(world, request, context) ?? planMove(world, request);
-  if ("rejected" in plan) return plan;
-  if (world.get(volumeMigrations, id) !== undefined) return reject("conflict", `migration ${id} exists`, "choose another id");
-  if (plan.mode === "live")
-    return decideMigrate(
-      world,
-      MigrateInstance.of(id, { placement: plan.user?.id ?? "", to, bytesPerSecond, verify: true, keepMs }),
-    );
-  const spec = { request, from: plan.from, volumes: plan.volumes.map((each) => each.id), instance: plan.instance };
-  return startOperation(world, volumeMigration, id, { spec, targets: [{ node: plan.from }], policy: { waves: [] } });
-}
-
-/** A migration that waits for its auction. The source is asked too, for `copierNeeds`. */
+/** A migration that waits for its auction. */
 export interface MoveLot {
   readonly spec: MoveSpec;
+  /** The operation's row for the source's node. */
   readonly target: TargetRow;
   readonly plan: MovePlan;
+  /** What a bidder must have. The source is asked too, but must meet only the `copierNeeds`. */
   readonly needs: readonly string[];
-  /** What the instance takes on another node. */
+  /** The room that the instance takes on another node, without its volumes. */
   readonly reservation: Reservation;
 }
 
+type Bid = { readonly is: "bid"; readonly node: string; readonly score: number };
+type NoBid = { readonly is: "no-bid"; readonly node: string; readonly why: string };
+
+/** How long the source keeps its copy after the full verification, unless the request says otherwise: one day. */
+const defaultKeepMs = 86_400_000;
+/** For this long after the operation's step `choose` began, an auction that lacks an answer is repeated. */
+const patienceMs = 15_000;
+/** How many nodes the reason of a failed auction names. */
+const namedNodesMax = 3;
+
+/** A running machine that changes only its node gets a live migration under the same id, and no operation of this kind. */
+export function decideMove(world: World, command: typeof MigrateVolume.Type, context: DecideContext): Decision {
+  const { id, to, bytesPerSecond, keepMs = defaultKeepMs } = command;
+  // The operation stores the request, without the command's type and id.
+  const request = Object.fromEntries(Object.entries(command).filter(([key]) => key in MoveRequest.fields)) as MoveRequest;
+  const tenantRefusal = tenantMoveRefusal(world, request, context);
+  if (tenantRefusal !== null) return tenantRefusal;
+  const plan = planMove(world, request);
+  if ("rejected" in plan) return plan;
+  // A migration's row can outlast its operation, so the check of the id in `startOperation` is not enough.
+  if (world.get(volumeMigrations, id) !== undefined) return reject("conflict", `migration ${id} exists`, "choose another id");
+  if (plan.mode === "live") {
+    // Like any migration of a volume, this one compares checksums and keeps the source's copy.
+    const liveMigration = MigrateInstance.of(id, { placement: plan.user?.id ?? "", to, bytesPerSecond, verify: true, keepMs });
+    return decideMigrate(world, liveMigration);
+  }
+  const spec = { request, from: plan.from, volumes: plan.volumes.map((move) => move.id), instance: plan.instance };
+  // `startOperation` refuses if another operation holds one of the volumes, or the instance.
+  return startOperation(world, volumeMigration, id, { spec, targets: [{ node: plan.from }], policy: { waves: [] } });
+}
+
+/** Why a tenant's person may not make this request, or null. The site's own operators always pass. */
+export function tenantMoveRefusal(
+  world: World,
+  request: MoveRequest,
+  context: Pick<DecideContext, "actor" | "at">,
+): Rejection | null {
+  if (tenantOf(context.actor) === undefined) return null;
+  const volume = world.get(volumes, request.volume);
+  // Another tenant's volume gets the same answer as one that does not exist.
+  if (volume === undefined || !sees(context.actor, volume.row.tenant)) return noVolume(request.volume);
+  // Only the constraints of an instance keep a volume within its tenant's pools.
+  if (findOwner(world, volume).spec === undefined) return operatorsOnly("migrate a volume that no instance has");
+  // A tenant's person may ask for `cold`, but may not choose the node, the storage, the bandwidth or how long the copy is kept.
+  return tenantChoiceRefusal(world, request, context);
+}
+
+/** The auction that this operation waits for, or undefined if none is to be held now. */
 export function findMoveLot(world: World, id: string): MoveLot | undefined {
-  const row = world.get(operations, id)?.row;
-  if (row?.kind !== volumeMigration.name || row.stopped !== null || row.paused !== null) return undefined;
-  const spec = row.spec as MoveSpec;
+  const operation = world.get(operations, id)?.row;
+  if (operation?.kind !== volumeMigration.name) return undefined;
+  if (operation.stopped !== null || operation.paused !== null) return undefined;
+  const spec = operation.spec as MoveSpec;
   const target = world.get(targets, targetId(id, spec.from))?.row;
-  if (target?.state !== "preparing" || whyWait(world, spec) !== null) return undefined;
+  const isChoosing = target?.state === "preparing";
+  if (!isChoosing) return undefined;
+  // The auction waits while a job such as a backup works on a volume, an earlier copy is being deleted, or an operation changes the
+  // network of the source or of the requested node.
+  if (whyWait(world, spec) !== null) return undefined;
   const plan = planMove(world, spec.request);
+  // The request may have become impossible, or a machine may have started on the volume. The step `choose` then fails (kind.ts).
   if ("rejected" in plan || plan.mode === "live") return undefined;
-  const moving = plan.to === plan.from ? undefined : plan.spec;
-  const needs = [
-    // The spec may name drivers that the volumes have left.
-    ...(moving === undefined ? [] : needsIn(world, moving, plan.workload).filter((need) => !need.startsWith("driver:"))),
-    ...plan.volumes.flatMap((each) => [`driver:${storageKey(each.to)}`, `no-volume:${storageKey(each.to)}:${each.id}`]),
-    ...copierNeeds(plan),
-  ];
-  const reservation = moving === undefined ? noReservation : reservationIn(world, moving.template);
-  return { spec, target, plan, needs: [...new Set(needs)], reservation };
+
+  // An instance that stays on its node has its needs met and its room there already.
+  const movingSpec = plan.to === plan.from ? undefined : plan.spec;
+  // The needs for drivers come from the plan, because the workload's file may still name drivers that its volumes have left.
+  const instanceNeeds =
+    movingSpec === undefined ? [] : needsIn(world, movingSpec, plan.workload).filter((need) => !need.startsWith("driver:"));
+  // A bidder needs each volume's new storage, and must have no data of the volume there: a migration overwrites nothing.
+  const storageNeeds = plan.volumes.flatMap((move) => [
+    `driver:${storageKey(move.to)}`,
+    `no-volume:${storageKey(move.to)}:${move.id}`,
+  ]);
+  const needs = [...new Set([...instanceNeeds, ...storageNeeds, ...copierNeeds(plan)])];
+  const reservation = movingSpec === undefined ? noReservation : reservationIn(world, movingSpec.template);
+  return { spec, target, plan, needs, reservation };
 }
 
-/** A raw disk is copied without rsync. The folder of a qcow2 image or of the firmware is not. */
-const copierNeeds = ({ volumes: moves, spec }: MovePlan): readonly string[] =>
-  spec?.template.vm !== undefined &&
-  (spec.template.vm.firmware ?? spec.template.vm.tpm) === undefined &&
-  moves.every(({ from }) => from.driver !== "qcow2")
-    ? []
-    : ["program:rsync"];
+/** Both sides need rsync, unless all volumes are known to be a machine's raw disks. A qcow2 image or the firmware's files lie in a folder. */
+function copierNeeds({ volumes: moves, spec }: MovePlan): readonly string[] {
+  const machine = spec?.template.vm;
+  const isMachineWithoutFirmware = machine !== undefined && (machine.firmware ?? machine.tpm) === undefined;
+  const hasOnlyRawDisks = isMachineWithoutFirmware && moves.every(({ from }) => from.driver !== "qcow2");
+  return hasOnlyRawDisks ? [] : ["program:rsync"];
+}
 
-export function decideTarget(world: World, command: typeof ChooseVolumeTarget.Type, { at }: DecideContext): Decision {
+/**
+ * Evaluates an auction. `nothing` records no event, so that the leader asks the nodes again.
+ * 1. An auction that is no longer wanted, or did not ask for all of today's needs, is ignored.
+ * 2. If the source can send and any node bids, the highest score wins at once, also while other answers are missing.
+ * 3. Otherwise, a missing answer has the auction repeated for up to `patienceMs`.
+ * 4. Otherwise the operation fails. A lack of the source is named in place of those of the other nodes.
+ */
+export function decideTarget(world: World, command: typeof ChooseVolumeTarget.Type, { at: now }: DecideContext): Decision {
   const { id, answers, selection } = command;
-  const lot = findMoveLot(world, command.id);
-  const stored = world.get(operations, command.id);
-  // A bid says nothing about a need that its request did not name.
-  if (lot === undefined || stored === undefined || lot.needs.some((need) => !command.needs.includes(need))) return nothing;
+  const lot = findMoveLot(world, id);
+  const stored = world.get(operations, id);
+  if (lot === undefined || stored === undefined) return nothing;
+  // An answer says nothing about a need that the node was not asked for.
+  const wereAllNeedsAsked = lot.needs.every((need) => command.needs.includes(need));
+  if (!wereAllNeedsAsked) return nothing;
+
   const { plan } = lot;
-  const pass = { world, operation: readOperation(world, [volumeMigration], stored), now: at } satisfies Pass;
-  const nodes = plan.to === null ? selection.nodes.filter((node) => node !== plan.from) : [plan.to];
-  const scored = nodes.map((node) => ({ node, score: scoreOrLack(world, lot, node, answers[node]) }));
-  const able = scored.flatMap(({ node, score }) => (typeof score === "number" ? { node, score } : []));
-  const [best] = able.toSorted((a, b) => b.score - a.score);
-  const sourceLack = lackIn(answers[plan.from], copierNeeds(plan));
-  if (best !== undefined && sourceLack === null)
-    return { events: [beginMove(world, id, lot, best.node), ...beginStep(pass, lot.target, copy)] };
-  if ([plan.from, ...nodes].some((node) => isLate(answers[node])) && at < lot.target.since + patienceMs) return nothing;
-  const lacks = [...scored.slice(0, 3).map(({ node, score }) => `${node}: ${score}`), ...selection.others.map(tallyText)];
-  const why = sourceLack === null ? ["no node can take it", ...lacks].join("; ") : `it cannot be sent: ${sourceLack}`;
-  return { events: endTarget(pass, lot.target, "failed", why).events };
+  const pass: Pass = { world, operation: readOperation(world, [volumeMigration], stored), now };
+  const candidates = plan.to === null ? selection.nodes.filter((node) => node !== plan.from) : [plan.to];
+  const results = candidates.map((node) => evaluateAnswer(world, lot, node, answers[node]));
+  const bids = results.filter((result) => result.is === "bid");
+  // Of equal scores, the node that comes first in the selection wins.
+  const [winner] = bids.toSorted((a, b) => b.score - a.score);
+  const sourceLack = findLack(answers[plan.from], copierNeeds(plan));
+  if (winner !== undefined && sourceLack === null)
+    return { events: [beginMove(world, id, lot, winner.node), ...beginStep(pass, lot.target, copy)] };
+
+  const isAnswerMissing = [plan.from, ...candidates].some((node) => isIncomplete(answers[node]));
+  if (isAnswerMissing && now < lot.target.since + patienceMs) return nothing;
+
+  const failOperation = (why: string): Decision => ({ events: endTarget(pass, lot.target, "failed", why).events });
+  if (sourceLack !== null) return failOperation(`it cannot be sent: ${sourceLack}`);
+  const namedNodes = results.filter((result) => result.is === "no-bid").slice(0, namedNodesMax);
+  // `selection.others` counts the nodes that were not asked, by their reasons.
+  const reasons = [...namedNodes.map(({ node, why }) => `${node}: ${why}`), ...selection.others.map(tallyText)];
+  return failOperation(["no node can take it", ...reasons].join("; "));
 }
 
-const isLate = (answer: unknown): boolean => !isBidAnswer(answer) || Object.values(answer.lacks).includes(uncheckedLack);
+/** Whether the node has given no valid answer, or is still checking one of the needs. */
+const isIncomplete = (answer: unknown): boolean => !isBidAnswer(answer) || Object.values(answer.lacks).includes(uncheckedLack);
 
-const lackIn = (answer: unknown, needs: readonly string[]): string | null =>
-  isBidAnswer(answer) ? (needs.flatMap((need) => answer.lacks[need] ?? [])[0] ?? null) : "it does not answer";
+/** The node's own words for the first of these needs that it does not meet, or null. A node without an answer fails even if there are no needs. */
+function findLack(answer: unknown, needs: readonly string[]): string | null {
+  if (!isBidAnswer(answer)) return "it does not answer";
+  const [firstLack] = needs.flatMap((need) => answer.lacks[need] ?? []);
+  return firstLack ?? null;
+}
 
-function scoreOrLack(world: World, { plan, needs, reservation }: MoveLot, node: string, answer: unknown): number | string {
+/** The node's score, or the first reason why it cannot take the volumes. The leader computes the score from the node's offer and the rows. */
+function evaluateAnswer(world: World, { plan, needs, reservation }: MoveLot, node: string, answer: unknown): Bid | NoBid {
+  const noBid = (why: string): NoBid => ({ is: "no-bid", node, why });
+  // `whyNotTarget` refuses a node that is silent, off duty or too old, does not fit the workload, or has a replica or leftovers of a volume.
+  // `whyProtected` refuses one whose network an operation is changing.
+  const obstacle = whyNotTarget(world, plan, node) ?? whyProtected(world, node) ?? findLack(answer, needs);
+  if (obstacle !== null) return noBid(obstacle);
   const candidate = findCandidate(world, node);
-  const lack = whyNotTarget(world, plan, node) ?? whyProtected(world, node) ?? lackIn(answer, needs);
-  if (lack !== null || candidate === undefined || !isBidAnswer(answer)) return lack ?? "it has left the cluster";
-  if (plan.volumes.some(({ id }) => spareCopyHolders(world, id).includes(node))) return "it has not yet deleted an earlier copy";
+  // `findLack` has refused an invalid answer already. It is tested again for its type.
+  if (candidate === undefined || !isBidAnswer(answer)) return noBid("it has left the cluster");
+  if (plan.volumes.some(({ id }) => spareCopyHolders(world, id).includes(node)))
+    return noBid("it has not yet deleted an earlier copy");
+  // The instance will follow its volumes, so another node must have its fixed ports free.
   const ports = node === plan.from ? [] : (plan.spec?.template.ports ?? []);
-  const taken = ports.find(({ host, protocol }) => host && new Ledger(world).isPortTaken(node, portKey(host, protocol)));
-  if (taken !== undefined) return `another instance has port ${taken.host}`;
+  const takenPort = ports.find(({ host, protocol }) => host && new Ledger(world).isPortTaken(node, portKey(host, protocol)));
+  if (takenPort !== undefined) return noBid(`another instance has port ${takenPort.host}`);
+
   const demand = plan.volumes.reduce((sum, { to, sizeBytes }) => plus(sum, roomFor(to, sizeBytes)), reservation);
   const supply = { offer: answer.offer, reserved: sumAccount(world, "node", node).reserved, limits: candidate.profile.limits };
+  // The score grows with the share of the node that stays free. A node without room for the demand gets a reason instead.
   const score = computeScore(demand, supply, poolRules(world, candidate.pool));
-  return typeof score === "number" ? score : noBidText(score);
+  return typeof score === "number" ? { is: "bid", node, score } : noBid(noBidText(score));
 }
 
-function beginMove(world: World, id: string, { plan, spec, reservation }: MoveLot, node: string): DomainEvent {
-  const partyOf = (name: string) => {
-    const { incarnation = 0, key } = world.get(agents, name)?.row ?? {};
-    return { node: name, incarnation, key: key ?? "" };
-  };
+/** The event that writes the migration's row. Both nodes see that row, and it reserves the room on the winner. */
+function beginMove(world: World, id: string, { plan, spec, reservation }: MoveLot, winner: string): DomainEvent {
   const { cpuMillis, memoryBytes, diskBytes } = reservation;
-  const { bytesPerSecond = null, keepMs = defaultKeepMs } = spec.request;
+  const { bytesPerSecond = null, keepMs: requestedKeepMs = defaultKeepMs } = spec.request;
+  // The data that a restore has replaced stays in the source's copy. That copy is then kept for at least a day, whatever the request says.
+  const leavesReplacedData = listLeftBehind(world, plan.volumes).length > 0;
   return VolumeMigrationBegun.of(id, {
-    source: partyOf(plan.from),
-    target: partyOf(node),
+    source: identifyHost(world, plan.from),
+    target: identifyHost(world, winner),
     mode: plan.mode,
     volumes: plan.volumes,
     instance: { cpuMillis, memoryBytes, diskBytes },
     bytesPerSecond,
-    keepMs: listLeftBehind(world, plan.volumes).length === 0 ? keepMs : Math.max(keepMs, replacedKeptMs),
+    keepMs: leavesReplacedData ? Math.max(requestedKeepMs, replacedKeptMs) : requestedKeepMs,
   });
+}
+
+/** The incarnation tells this host from a later one of the same name. The stream's TLS is pinned to the key. */
+function identifyHost(world: World, node: string) {
+  const agent = world.get(agents, node)?.row;
+  return { node, incarnation: agent?.incarnation ?? 0, key: agent?.key ?? "" };
 }

@@ -1,4 +1,16 @@
-/** What a request to migrate a volume would do, or why it cannot. The command, its auction and `--dry-run` all ask this. */
+/**
+ * Decides what a request to migrate a volume would do, or why it cannot. The command, its auction and `--dry-run` all ask `planMove`. It
+ * reads only the rows, and asks no node for room. The first of its steps that refuses gives the answer:
+ * 1. The volume must exist. Its destination follows from the request, and so do the other volumes that go with it.
+ * 2. `validateRequest` checks that the destination makes sense, and that the volume's node can send.
+ * 3. `volumeRefusal` checks each volume that moves, the named one first.
+ * 4. No placement may still hold a volume that its workload has given up.
+ * 5. `whyNotTarget` checks the target, if it is known. Otherwise the auction checks each bidder.
+ * 6. `chooseMode` says how the data moves, unless the request is `cold`. It refuses to stop a machine unasked.
+ *
+ * A volume's storage is its driver with its location, and `isSamePlace` compares those two. The drivers `shared` and `nfs` are shared
+ * (`isShared`): every node reaches their data. All others are local.
+ */
 import { agentLevelOf } from "../../cluster/agent/state.ts";
 import { isSettled, unsettledRefusal } from "../../cluster/generation/state.ts";
 import { reject, type Rejection } from "../../kernel/command.ts";
@@ -50,11 +62,20 @@ export interface MovePlan extends Owner {
   readonly from: string;
   /** Null: the best bidder. */
   readonly to: string | null;
-  /** The one that was named comes first. An instance needs its local volumes on one node, so the others go with it. */
+  /** The named volume comes first. An instance needs its local volumes on one node, so the others go with it. */
   readonly volumes: readonly VolumeMove[];
-  /** "WORKLOAD.SLOT", and its placement that has one of the volumes, as far as they exist. */
+  /** "WORKLOAD.SLOT", or null if no instance wants the volume. */
   readonly instance: string | null;
+  /** The placement that has one of the volumes now, if any. */
   readonly user: Placement | undefined;
+}
+
+/** Where the named volume is to be afterwards. */
+interface Destination {
+  /** Null: the best bidder. */
+  readonly node: string | null;
+  readonly storage: Storage;
+  readonly changesStorage: boolean;
 }
 
 export function planMove(world: World, request: MoveRequest): MovePlan | Rejection {
@@ -62,102 +83,154 @@ export function planMove(world: World, request: MoveRequest): MovePlan | Rejecti
   if (volume === undefined) return reject("not_found", `there is no volume ${request.volume}`, "see: aether volume list");
   const { id, row } = volume;
   const owner = findOwner(world, volume);
-  const { workload, slot, spec } = owner;
-  const storage = request.storage ?? storageOf(row);
-  const isRebound = !isSamePlace(storage, row);
-  const to = request.to ?? (request.storage === undefined ? null : row.node);
-  const siblings = to === row.node ? [] : volumesOn(world, owner, row.node, (entry) => !isReader(entry));
-  const all = [volume, ...siblings.filter((each) => each.id !== id)];
-  const refusal =
-    requestRefusal(world, volume, spec, storage, to) ??
-    all.flatMap((each) => volumeRefusal(world, each, each === volume ? storage : each.row) ?? [])[0] ??
-    null;
-  if (refusal !== null) return refusal;
-  // Without an owner only the data can tell, and a device can only be a machine's.
-  const isMachine = spec === undefined || spec.template.kind === "vm";
-  const moves = all.map((each, at) => {
-    const from = storageOf(each.row);
-    const { sizeBytes, tenant } = each.row;
-    return { id: each.id, from, to: at === 0 && isRebound ? storage : from, sizeBytes, tenant, isMachine };
-  });
-  const instance = spec === undefined ? null : `${workload}.${slot}`;
+  const destination = resolveDestination(volume, request);
+  const to = destination.node;
+  const companions = to === row.node ? [] : findCompanions(world, owner, volume);
+
+  const requestRefusal = validateRequest(world, volume, owner, destination);
+  if (requestRefusal !== null) return requestRefusal;
+  const ownRefusal = volumeRefusal(world, volume, destination.storage);
+  if (ownRefusal !== null) return ownRefusal;
+  // Companions change only their node, and keep their storage.
+  for (const companion of companions) {
+    const companionRefusal = volumeRefusal(world, companion, companion.row);
+    if (companionRefusal !== null) return companionRefusal;
+  }
+
+  const moves = [
+    describeMove(volume, owner, destination.changesStorage ? destination.storage : undefined),
+    ...companions.map((companion) => describeMove(companion, owner)),
+  ];
   const [user] = findUsers(world, moves);
-  if (user !== undefined && spec === undefined)
+  if (user !== undefined && owner.spec === undefined)
     return reject("conflict", `${user.id} has not yet let go of ${id}`, `see: aether volume show ${id}`);
+  const instance = owner.spec === undefined ? null : `${owner.workload}.${owner.slot}`;
   const plan = { ...owner, from: row.node, to, volumes: moves, instance, user };
-  const bar = to === null ? null : whyNotTarget(world, plan, to);
-  if (bar !== null) return reject("conflict", `${to} cannot take ${id}: ${bar}`, `see: aether node show ${to}`);
-  const mode = request.cold === true ? "cold" : chooseMode(world, plan, isRebound);
-  return typeof mode === "string" ? { ...plan, mode } : mode;
+  const targetFault = to === null ? null : whyNotTarget(world, plan, to);
+  if (targetFault !== null) return reject("conflict", `${to} cannot take ${id}: ${targetFault}`, `see: aether node show ${to}`);
+
+  if (request.cold === true) return { ...plan, mode: "cold" };
+  const chosen = chooseMode(world, plan, destination);
+  return "rejected" in chosen ? chosen : { ...plan, mode: chosen.mode };
 }
 
+/** A request that names no node goes to the best bidder. If it names a storage, the volume stays on its node instead. */
+function resolveDestination({ row }: Volume, request: MoveRequest): Destination {
+  const storage = request.storage ?? storageOf(row);
+  const defaultNode = request.storage === undefined ? null : row.node;
+  return { node: request.to ?? defaultNode, storage, changesStorage: !isSamePlace(storage, row) };
+}
+
+/** The instance's other local volumes on the same node, without those that it only reads from another workload. */
+function findCompanions(world: World, owner: Owner, volume: Volume): readonly Volume[] {
+  const ownEntries = entriesOf(owner).filter((entry) => !isReader(entry));
+  return localVolumesOn(world, owner, ownEntries, volume.row.node).filter(({ id }) => id !== volume.id);
+}
+
+function describeMove({ id, row }: Volume, { spec }: Owner, newStorage?: Storage): VolumeMove {
+  const from = storageOf(row);
+  // A volume without an owner counts as a machine's: only its data can tell, and a device can only be a machine's.
+  const isMachine = spec === undefined || spec.template.kind === "vm";
+  return { id, from, to: newStorage ?? from, sizeBytes: row.sizeBytes, tenant: row.tenant, isMachine };
+}
+
+/** An instance wants a volume if its workload is declared, and the volume is attached to it or is named in the workload's file. */
 export function findOwner(world: World, volume: Volume): Owner {
   const workload = writerOf(volume);
+  // `attachedTo` is "WORKLOAD.SLOT".
   const { attachedTo } = volume.row;
   const slot = attachedTo?.slice(workload.length + 1) ?? slotOf(volume.id);
   const declared = world.get(workloads, workload)?.row.spec;
-  const isWanted =
-    declared !== undefined && (attachedTo ?? entryFor(workload, declared.template.volumes, volume.id)) !== undefined;
+  if (declared === undefined) return { workload, slot, spec: undefined };
+  const isWanted = (attachedTo ?? entryFor(workload, declared.template.volumes, volume.id)) !== undefined;
   return { workload, slot, spec: isWanted ? specWithDisks(world, `${workload}.${slot}`, declared) : undefined };
 }
 
-/** The placements that may be writing to them. */
-export const findUsers = (world: World, moves: readonly VolumeMove[]): readonly Placement[] => [
-  ...new Map(moves.flatMap(({ id }) => findUser(world, id) ?? []).map((user) => [user.id, user])).values(),
-];
-
-/** An instance can run without a volume that it once had, or is to get. */
-function findUser(world: World, id: string): Placement | undefined {
-  const user = userOfVolume(world, id);
-  const entries = user && templateOf(world, user.row)?.volumes;
-  return user && entries?.every((entry) => volumeIdOf(user.row.workload, user.row.slot, entry) !== id) === true
-    ? undefined
-    : user;
+/** The placements that may be writing to these volumes, each once. A placement that is stopping still counts. */
+export function findUsers(world: World, moves: readonly VolumeMove[]): readonly Placement[] {
+  const usersById = new Map<string, Placement>();
+  for (const move of moves) {
+    const user = findUser(world, move.id);
+    if (user !== undefined) usersById.set(user.id, user);
+  }
+  return [...usersById.values()];
 }
 
-/** The volumes that tie the instance to this node. */
-function volumesOn(world: World, { workload, slot, spec }: Owner, node: string, counts = (_entry: VolumeUse) => true) {
-  const all = volumesOf(world, workload, slot, spec?.template.volumes.filter(counts) ?? []);
-  return all.filter(({ row }) => row.node === node && !isShared(row.driver));
+function findUser(world: World, volumeId: string): Placement | undefined {
+  const user = userOfVolume(world, volumeId);
+  if (user === undefined) return undefined;
+  // An instance can run without a volume that it once had, or is to get. If its template is not known, it may have the volume.
+  const entries = templateOf(world, user.row)?.volumes;
+  if (entries === undefined) return user;
+  const hasVolume = entries.some((entry) => volumeIdOf(user.row.workload, user.row.slot, entry) === volumeId);
+  return hasVolume ? user : undefined;
 }
 
-const isOld = (world: World, node: string): boolean => agentLevelOf(world, node) < 6;
-
-const noDataYet = (id: string): Rejection =>
-  reject("conflict", `${id} has no data yet`, "remove it, and make it where you want it");
-
-function requestRefusal(
-  world: World,
-  { id, row }: Volume,
-  spec: WorkloadSpec | undefined,
-  storage: Storage,
-  to: string | null,
-): Rejection | null {
+function validateRequest(world: World, { id, row }: Volume, { spec }: Owner, destination: Destination): Rejection | null {
+  const { node: to, storage, changesStorage } = destination;
+  const changesNode = to !== row.node;
+  // The cluster is unsettled after a recovery, until its agents have reported.
   if (!isSettled(world)) return unsettledRefusal();
   if (to !== null && findCandidate(world, to) === undefined)
     return reject("not_found", `there is no node ${to} with an agent`, "see: aether node list");
-  if (to === row.node && isSamePlace(storage, row))
+  if (!changesNode && !changesStorage)
     return reject("conflict", `${id} is on ${to} already, with the driver ${row.driver}`, "name another node or driver");
-  if (isShared(storage.driver) && to !== row.node)
+  if (changesNode && isShared(storage.driver))
     return reject(
       "invalid",
       `on shared storage ${id} belongs to no node`,
       "leave the node out, or name a driver that is not shared",
     );
-  if (spec?.type === "daemon" && to !== row.node)
+  if (changesNode && spec?.type === "daemon")
     return reject("conflict", `${id} belongs to a daemon, whose instance cannot leave its node`, "only its driver can change");
   if (!row.used) return noDataYet(id);
   if (!isResponding(world, row.node))
     return reject("conflict", `${id} is on ${row.node}, which does not answer`, `see: aether volume show ${id}`);
-  return isOld(world, row.node) ? reject("conflict", `the agent of ${row.node} is older than 0.6.0`, "upgrade it first") : null;
+  if (hasOldAgent(world, row.node)) return reject("conflict", `the agent of ${row.node} is older than 0.6.0`, "upgrade it first");
+  return null;
 }
 
-function storageRefusal(world: World, volume: Volume, storage: Storage): Rejection | null {
+/** Why the volume cannot leave its place for this storage now, or null. decide.ts asks again until the commit, and aborts on a refusal. */
+export function volumeRefusal(world: World, volume: Volume, storage: Storage): Rejection | null {
+  const changesStorage = !isSamePlace(storage, volume.row);
+  return (
+    validateVolumeState(world, volume) ??
+    (changesStorage ? validateNewStorage(world, volume, storage) : null) ??
+    validateNoLeftovers(world, volume, changesStorage) ??
+    validateNoReaders(world, volume) ??
+    validateNoSnapshots(world, volume) ??
+    validateNoKeptCopy(world, volume)
+  );
+}
+
+function validateVolumeState(world: World, volume: Volume): Rejection | null {
+  const { id, row } = volume;
+  if (row.wanted !== "kept") return volumeConflict(id, `${id} is being deleted`);
+  if (row.drbd !== undefined)
+    return reject(
+      "conflict",
+      `${id} has synchronous copies`,
+      `to move among them: aether node drain ${row.node}; else first: aether volume remove ${id} --copy NODE`,
+    );
+  if (!row.used) return noDataYet(id);
+  // A rival is another node that, after a recovery, claims to have newer data of the volume than its row knows.
+  const rival = findRival(world, volume);
+  if (rival !== undefined) return volumeConflict(id, rivalText(volume, rival));
+  if (row.promotion !== null) return volumeConflict(id, `the replica of ${id} is being promoted`);
+  return null;
+}
+
+/** The checks for a change of driver or location. A volume that only changes its node may be qcow2, or have a replica. */
+function validateNewStorage(world: World, volume: Volume, storage: Storage): Rejection | null {
   const { id, row } = volume;
   const { spec } = findOwner(world, volume);
-  const [fault] = locationFaults(storage);
-  if (fault !== undefined) return reject("invalid", fault[1], "see: aether volume migrate --help");
-  if ((row.driver === "qcow2") !== (storage.driver === "qcow2"))
+  const [locationFault] = locationFaults(storage);
+  if (locationFault !== undefined) {
+    const [, message] = locationFault;
+    return reject("invalid", message, "see: aether volume migrate --help");
+  }
+  const convertsQcow2 = (row.driver === "qcow2") !== (storage.driver === "qcow2");
+  if (convertsQcow2)
     return reject("conflict", "a migration converts no disk from or to qcow2", "restore its backup into a volume of that driver");
   if (row.replica !== null || replicationOf(world, id) !== undefined)
     return reject(
@@ -167,59 +240,78 @@ function storageRefusal(world: World, volume: Volume, storage: Storage): Rejecti
     );
   // A file that names the new driver would gain or lose the firmware's volume, and the machine would boot with an empty TPM.
   const entry = entryOfVolume(world, id);
-  const hasFirmwareVolume = (at: Storage): boolean =>
-    spec !== undefined &&
-    entry !== undefined &&
-    rootWithoutFiles({ ...spec.template, volumes: [withStorage(entry, at)] }) !== undefined;
-  if (hasFirmwareVolume(row) !== hasFirmwareVolume(storage))
+  if (needsFirmwareVolume(spec, entry, row) !== needsFirmwareVolume(spec, entry, storage))
     return reject(
       "conflict",
       `${id} is a root disk, and ${storage.driver} keeps UEFI's variables and the TPM elsewhere than ${row.driver}`,
       "it can change among folder, shared and nfs, or between zfs and lvm",
     );
+  // DRBD and shared storage need a workload that can move, and is a singleton. DRBD also needs a workload's file that names the volume.
   if (storage.driver === "drbd" && row.driver !== "drbd") {
-    const why = spec === undefined || entry === undefined ? "no workload's file names it" : whyNotDrbd(spec, entry);
-    if (why !== null) return reject("conflict", `${id} cannot be on DRBD: ${why}`, "run the file again with that change");
+    const lack = spec === undefined || entry === undefined ? "no workload's file names it" : whyNotDrbd(spec, entry);
+    if (lack !== null) return reject("conflict", `${id} cannot be on DRBD: ${lack}`, "run the file again with that change");
   }
-  const lack = spec === undefined || !isShared(storage.driver) ? null : whyNotShared(spec);
-  return lack === null ? null : reject("conflict", `${id} cannot be shared: ${lack}`, "run the file again with that change");
+  if (isShared(storage.driver) && spec !== undefined) {
+    const lack = whyNotShared(spec);
+    if (lack !== null) return reject("conflict", `${id} cannot be shared: ${lack}`, "run the file again with that change");
+  }
+  return null;
 }
 
-/** Why the volume cannot leave its place for this storage now. It is asked again until the commit. */
-export function volumeRefusal(world: World, volume: Volume, storage: Storage): Rejection | null {
-  const { id, row } = volume;
-  const rival = findRival(world, volume);
-  const refusal = (why: string, hint = `see: aether volume show ${id}`): Rejection => reject("conflict", why, hint);
-  if (row.wanted !== "kept") return refusal(`${id} is being deleted`);
-  if (row.drbd !== undefined)
-    return refusal(
-      `${id} has synchronous copies`,
-      `to move among them: aether node drain ${row.node}; else first: aether volume remove ${id} --copy NODE`,
-    );
-  if (!row.used) return noDataYet(id);
-  if (rival !== undefined) return refusal(rivalText(volume, rival));
-  if (row.promotion !== null) return refusal(`the replica of ${id} is being promoted`);
-  const unfit = isSamePlace(storage, row) ? null : storageRefusal(world, volume, storage);
-  if (unfit !== null) return unfit;
-  // A node with leftovers sets aside what it finds at the volume's place: the source its kept copy, another one shared data.
-  const aside = row.leftovers.find(({ node }) => node === row.node || (!isSamePlace(storage, row) && findCandidate(world, node)));
-  if (aside !== undefined)
-    return refusal(`${aside.node} has set earlier data of ${id} aside`, `delete that first; see: aether volume show ${id}`);
+/** A machine with UEFI or a TPM keeps their files beside its root disk. On zfs, lvm, qcow2 and drbd they need a volume of their own. */
+function needsFirmwareVolume(spec: WorkloadSpec | undefined, entry: ReturnType<typeof entryOfVolume>, storage: Storage): boolean {
+  if (spec === undefined || entry === undefined) return false;
+  return rootWithoutFiles({ ...spec.template, volumes: [withStorage(entry, storage)] }) !== undefined;
+}
+
+/**
+ * Leftovers are earlier data of the volume that a node has set aside. Such a node also sets aside whatever else it finds at the volume's
+ * place: the source would do so with its kept copy, and any other node of the cluster with data that has become shared.
+ */
+function validateNoLeftovers(world: World, { id, row }: Volume, changesStorage: boolean): Rejection | null {
+  const leftover = row.leftovers.find(
+    ({ node }) => node === row.node || (changesStorage && findCandidate(world, node) !== undefined),
+  );
+  if (leftover === undefined) return null;
+  return reject(
+    "conflict",
+    `${leftover.node} has set earlier data of ${id} aside`,
+    `delete that first; see: aether volume show ${id}`,
+  );
+}
+
+function validateNoReaders(world: World, volume: Volume): Rejection | null {
   const [reader] = readersOf(world, volume);
-  if (reader !== undefined)
-    return refusal(`${reader.id} reads ${id}`, `stop it first: aether workload stop ${reader.row.workload}`);
-  // What a restore has kept stays with the source's copy. A qcow2 image would carry it along, where nothing would ever remove it.
+  if (reader === undefined) return null;
+  return reject("conflict", `${reader.id} reads ${volume.id}`, `stop it first: aether workload stop ${reader.row.workload}`);
+}
+
+/**
+ * A snapshot with `keptUntil` holds the data that a restore has replaced. It is no obstacle, and stays with the source's copy. Only a qcow2
+ * image would carry it along, to where nothing would ever remove it.
+ */
+function validateNoSnapshots(world: World, { id, row }: Volume): Rejection | null {
   const snapshot = listSnapshots(world, id).find(({ keptUntil }) => keptUntil === undefined || row.driver === "qcow2");
-  if (snapshot !== undefined)
-    return refusal(
-      `${id} has snapshots, and only its present data would be copied`,
-      `remove each first, as with: ${formatSnapshotRemoval(world, id, snapshot)}`,
-    );
+  if (snapshot === undefined) return null;
+  return reject(
+    "conflict",
+    `${id} has snapshots, and only its present data would be copied`,
+    `remove each first, as with: ${formatSnapshotRemoval(world, id, snapshot)}`,
+  );
+}
+
+/**
+ * A volume has one spare copy at most. Only a person gives a kept copy up early, because the new request may come when the new data is gone.
+ * A copy that is being deleted, or is kept for no time, is no reason to refuse: the operation waits for its deletion (kind.ts).
+ */
+function validateNoKeptCopy(world: World, { id }: Volume): Rejection | null {
   for (const { id: migration, row: earlier } of world.by(volumeMigrations, "volume", id)) {
-    if (earlier.phase === "committed") return refusal(`migration ${migration} of ${id} has not passed its full verification`);
-    // A volume has one spare copy at most. Only a person gives that up early: the request may come because the new data is gone.
-    if (earlier.phase === "disputed" || (earlier.phase === "verified" && earlier.keepMs > 0))
-      return refusal(
+    if (earlier.phase === "committed")
+      return volumeConflict(id, `migration ${migration} of ${id} has not passed its full verification`);
+    const keepsCopy = earlier.phase === "disputed" || (earlier.phase === "verified" && earlier.keepMs > 0);
+    if (keepsCopy)
+      return reject(
+        "conflict",
         `${earlier.source.node} keeps its copy of ${id} from migration ${migration}`,
         `if the present data is sound, first: aether volume remove ${id} --kept-copy`,
       );
@@ -227,37 +319,53 @@ export function volumeRefusal(world: World, volume: Volume, storage: Storage): R
   return null;
 }
 
-/** What the rows say against a node, besides its bid. */
+/** Why the node cannot take the volumes, or null. Its room is not checked: its bid tells that. The source's own node always passes. */
 export function whyNotTarget(world: World, plan: Owner & Pick<MovePlan, "from" | "volumes">, node: string): string | null {
   if (node === plan.from) return null;
   const candidate = findCandidate(world, node);
   if (candidate === undefined) return "it has left the cluster";
+  // A node is ineligible if it is silent or off duty, takes no new work, or does not meet the workload's constraints.
   const reason = ineligibilityForNew(candidate, plan.spec?.constraints);
   if (reason !== null) return tallyText({ reason, nodes: 1, detail: node });
-  if (isOld(world, node)) return "its agent is older than 0.6.0";
-  const left = volumesOn(world, plan, plan.from).find(({ id }) => plan.volumes.every((each) => each.id !== id));
-  if (left !== undefined) return `the instance also needs ${left.id}, which would stay on ${plan.from}`;
+  if (hasOldAgent(world, node)) return "its agent is older than 0.6.0";
+  // A volume stays behind if the instance only reads it, or has got it since the migration began.
+  const neededVolumes = localVolumesOn(world, plan, entriesOf(plan), plan.from);
+  const staying = neededVolumes.find(({ id }) => plan.volumes.every((move) => move.id !== id));
+  if (staying !== undefined) return `the instance also needs ${staying.id}, which would stay on ${plan.from}`;
   for (const { id } of plan.volumes) {
     const row = world.get(volumes, id)?.row;
-    // Such a node would set the arriving data aside.
+    // A node with a replica or with leftovers would set the arriving data aside.
     if (row?.replica?.node === node)
       return `it has the replica of ${id}; name another node, or leave replicate_every out meanwhile`;
-    if (row?.leftovers.some((each) => each.node === node)) return `it has earlier data of ${id}; delete that there`;
+    if (row?.leftovers.some((leftover) => leftover.node === node)) return `it has earlier data of ${id}; delete that there`;
     if (spareHolders(world, "volume", id).includes(node)) return `it has not yet deleted its copy of ${id} from a live migration`;
   }
   return null;
 }
 
-/** A machine that is placed is stopped only if the request says so: that loses its memory, and a root disk which is no volume. */
-function chooseMode(world: World, plan: Omit<MovePlan, "mode">, isRebound: boolean): MoveMode | Rejection {
+/**
+ * | the instance | mode | how the data moves |
+ * |---|---|---|
+ * | is not placed, or has been told to stop | `cold` | in one pass |
+ * | is a process or a container | `precopy` | mostly while it runs; it stops for the last pass |
+ * | is a machine, and the storage changes | `mirror` | its QEMU mirrors the disk |
+ * | is a machine, and only the node changes | `live` | with the machine's live migration |
+ *
+ * A machine that cannot run on is refused, and is stopped only for a `cold` request. A stop loses its memory, and a root disk that is no volume.
+ */
+function chooseMode(world: World, plan: Omit<MovePlan, "mode">, { changesStorage }: Destination): { mode: MoveMode } | Rejection {
   const { user } = plan;
   const [move] = plan.volumes;
-  if (user === undefined || !isActive(user.row) || move === undefined) return "cold";
-  if (!move.isMachine) return "precopy";
-  const unopened = findUser(world, move.id) === undefined ? "it has not opened that volume yet" : null;
-  const why = unopened ?? (isRebound ? whyNoMirror(world, plan, user, move) : whyImmovable(world, user));
-  if (why === null) return isRebound ? "mirror" : "live";
-  return reject("conflict", `${plan.instance} cannot run on while ${move.id} moves: ${why}`, "to stop it meanwhile, add --cold");
+  if (user === undefined || !isActive(user.row) || move === undefined) return { mode: "cold" };
+  if (!move.isMachine) return { mode: "precopy" };
+  const cannotRunOn = (why: string): Rejection =>
+    reject("conflict", `${plan.instance} cannot run on while ${move.id} moves: ${why}`, "to stop it meanwhile, add --cold");
+  // The machine may be the user of a companion only.
+  if (findUser(world, move.id) === undefined) return cannotRunOn("it has not opened that volume yet");
+  // `whyImmovable` has the conditions of any live migration, such as a running service under QEMU without `stay`.
+  const obstacle = changesStorage ? whyNoMirror(world, plan, user, move) : whyImmovable(world, user);
+  if (obstacle !== null) return cannotRunOn(obstacle);
+  return { mode: changesStorage ? "mirror" : "live" };
 }
 
 function whyNoMirror(world: World, { from, to }: Omit<MovePlan, "mode">, { row }: Placement, move: VolumeMove): string | null {
@@ -268,5 +376,24 @@ function whyNoMirror(world: World, { from, to }: Omit<MovePlan, "mode">, { row }
   if (row.disks?.some(({ volume }) => volume === move.id))
     return "an attached disk cannot be mirrored, but it can be detached meanwhile";
   if (entryOfVolume(world, move.id)?.path === firmwarePath) return "that volume holds its firmware";
-  return migratesInPlace(move.to.driver) && row.singleton !== true ? "it has not started as a singleton" : null;
+  // Other nodes can open the data on shared storage or DRBD, so the running placement must be the single writer already.
+  if (migratesInPlace(move.to.driver) && row.singleton !== true) return "it has not started as a singleton";
+  return null;
 }
+
+const entriesOf = ({ spec }: Owner): readonly VolumeUse[] => spec?.template.volumes ?? [];
+
+/** The volumes of these entries that tie the instance to this node. */
+const localVolumesOn = (
+  world: World,
+  { workload, slot }: Owner,
+  entries: readonly VolumeUse[],
+  node: string,
+): readonly Volume[] => volumesOf(world, workload, slot, entries).filter(({ row }) => row.node === node && !isShared(row.driver));
+
+const hasOldAgent = (world: World, node: string): boolean => agentLevelOf(world, node) < 6;
+
+const volumeConflict = (id: string, message: string): Rejection => reject("conflict", message, `see: aether volume show ${id}`);
+
+const noDataYet = (id: string): Rejection =>
+  reject("conflict", `${id} has no data yet`, "remove it, and make it where you want it");
