@@ -193,7 +193,10 @@ it("an instance that is not under QEMU points to its volume", () => {
 
 it("a machine avoids the node of its replica, and keeps that copy, whose promotion then needs the new host to be off", () => {
   const bench = new MigrationBench({ volumes: [localVolume] });
-  const [first = 0, second = 0, third] = ["a1", "a2", "a3"].map((node) => bench.world.get(agents, node)?.row.incarnation);
+  const incarnationOf = (node: string) => bench.world.get(agents, node)?.row.incarnation;
+  const first = incarnationOf("a1") ?? 0;
+  const second = incarnationOf("a2") ?? 0;
+  const third = incarnationOf("a3");
   const copy = { asOf: bench.now, bytes: 1, source: first };
   bench.apply([VolumeReplicaAssigned.of("db.0.data", { node: "a2", incarnation: second }), VolumeCopied.of("db.0.data", copy)]);
   const row = () => bench.world.get(volumes, "db.0.data")?.row;

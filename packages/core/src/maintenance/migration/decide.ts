@@ -72,7 +72,9 @@ function decideReceipt(world: World, { id, stamp, state }: typeof ReportMigratio
   const reported = events.MigrationReported.of(id, { role, stamp, state });
   const after = evolveMigration(row, reported, { actor, at, index: 0 }) ?? row;
   const hasClosed = role === "source" && after.source.isReleased && row.phase === "committed";
-  const next = isOpen(row) ? follow(world, migration, role, state, after) : hasClosed ? keepCopy(world, migration) : [];
+  let next: readonly DomainEvent[] = [];
+  if (isOpen(row)) next = follow(world, migration, role, state, after);
+  else if (hasClosed) next = keepCopy(world, migration);
   const isKnown = report !== null && state.state !== "released" && isSameJson({ ...report, ...state }, report);
   // The receipt comes first, so that a `released` which ends an open migration does not count as the confirmation of that end.
   return { events: [...(isKnown ? [] : [reported]), ...next] };

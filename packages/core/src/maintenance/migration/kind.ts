@@ -48,7 +48,8 @@ const choose: Step<MigrationSpec> = {
   begin({ world, spec, target, now }) {
     const fault = sourceFault(world, spec) ?? windowFault(world, target.operation, now);
     const wait = whyNoTurn(world, spec.from, "begun") ?? busyVolume(world, spec);
-    return fault !== null ? failed(fault) : wait === null ? beginning() : waiting(wait);
+    if (fault !== null) return failed(fault);
+    return wait === null ? beginning() : waiting(wait);
   },
   observe({ world, spec }) {
     const fault = sourceFault(world, spec);
@@ -98,7 +99,10 @@ const transfer: Step<MigrationSpec> = {
   name: "transfer",
   effect: "change",
   deadlineMs: minutes(48 * 60),
-  observe: following((row) => (isOpen(row) ? waiting(describeProgress(row)) : row.phase === "aborted" ? failed(row.why) : done)),
+  observe: following((row) => {
+    if (isOpen(row)) return waiting(describeProgress(row));
+    return row.phase === "aborted" ? failed(row.why) : done;
+  }),
 };
 
 /** A node that does not answer cleans up when it is back. The migration's row reminds it, and holds its room until then. */

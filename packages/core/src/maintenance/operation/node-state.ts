@@ -33,7 +33,8 @@ export function departureOf(world: World, { executor }: Pick<Kind, "executor">, 
   if (executor === "member") return world.get(members, node)?.row.left === false ? null : "it has left the cluster";
   const agent = world.get(agents, node)?.row;
   if (agent?.incarnation !== incarnation) return "another box has its name now";
-  return agentLifecycle(agent) === "active" ? null : agent.left ? "it has left the cluster" : "it was revoked";
+  if (agentLifecycle(agent) === "active") return null;
+  return agent.left ? "it has left the cluster" : "it was revoked";
 }
 
 /** Why the node's executor would not hear an order, or null. */

@@ -4,7 +4,8 @@ import { route, type RouteGroup } from "../../kernel/route.ts";
 import type { World } from "../../kernel/world.ts";
 import { noSuchOperation } from "./decide.ts";
 import { mayReadEvidence, withholdEvidence } from "./evidence.ts";
-import { beginTarget, continueTarget, type Pass } from "./move-target.ts";
+import type { Waiting } from "./kind.ts";
+import { beginTarget, continueTarget, type Move, type Pass } from "./move-target.ts";
 import { findOperation, type Catalog, type Operation } from "./operation.ts";
 import { targetsMax } from "./policy.ts";
 import { operationRoutes, type OperationAnswer, type OperationSummary, type TargetSummary } from "./routes.ts";
@@ -143,9 +144,14 @@ function notableTargets(operation: Operation, limit: number): readonly TargetRow
 
 function showTarget(pass: Pass, target: TargetRow): TargetSummary {
   const { node, wave, state, step, why, since, until, retries, report } = target;
-  const waits = pass.operation.row.ended === null && (state === "pending" || state === "queued");
-  // The runner's functions are pure. They are asked only for what the target waits for, and their events are dropped.
-  const next = isUnderWay(target) ? continueTarget(pass, target) : waits ? beginTarget(pass, target) : null;
+  const next = previewNextMove(pass, target);
   const status = next?.is === "waiting" ? next.why : "";
   return { node, wave: wave + 1, state, step, status, why, since, until, retries, progress: report?.progress ?? null };
+}
+
+/** The runner's functions are pure. They are asked only for what the target waits for, and their events are dropped. */
+function previewNextMove(pass: Pass, target: TargetRow): Move | Waiting | null {
+  if (isUnderWay(target)) return continueTarget(pass, target);
+  const waitsToBegin = pass.operation.row.ended === null && (target.state === "pending" || target.state === "queued");
+  return waitsToBegin ? beginTarget(pass, target) : null;
 }

@@ -52,9 +52,14 @@ export type RebootAnswer = typeof RebootAnswer.Type;
 
 function summariseReboot(world: World, { id, row }: Stored<RebootRow>): RebootSummary {
   const { stopped, ended, reason, atOnce, requested } = row;
-  const state = ended === null ? (stopped === null ? "running" : "stopping") : (stopped?.as ?? "done");
+  const state = deriveState(row);
   const { total, done } = ended ?? countsOf(world, id);
   return { id, state, why: stopped?.why ?? "", reason, atOnce, requested, endedAt: ended?.at ?? null, total, done };
+}
+
+function deriveState({ stopped, ended }: RebootRow): RebootSummary["state"] {
+  if (ended !== null) return stopped?.as ?? "done";
+  return stopped === null ? "running" : "stopping";
 }
 
 const params = { id: Schema.String };

@@ -75,7 +75,8 @@ export function evolveRollout(row: RolloutRow | undefined, event: RolloutEvent, 
       // Where every node was skipped, nothing speaks for the system.
       const isProven = recorded.some((one) => one.direction === "forward" && one.system === history[0]?.system && one.done > 0);
       const ended = end === "completed" && history[0]?.direction === "forward" && isProven ? "following" : "halted";
-      return { ...row, state: isCurrent ? (end === null ? "rolling" : ended) : row.state, history: recorded };
+      if (!isCurrent) return { ...row, history: recorded };
+      return { ...row, state: end === null ? "rolling" : ended, history: recorded };
     }
     case "RolloutForgotten":
       return undefined;

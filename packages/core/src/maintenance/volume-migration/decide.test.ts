@@ -33,7 +33,8 @@ import { volumeMigrationRoutes } from "./routes.ts";
 const id = "0000aaaa";
 const volume = "db.0.data";
 const leader = memberOf("n1");
-const [digest, other] = ["1", "2"].map((digit) => digit.repeat(64)) as [string, string];
+const digest = "1".repeat(64);
+const other = "2".repeat(64);
 const supply = { total: 100 * GiB, outside: 0 };
 const offer = { cpuMillis: supply, memoryBytes: supply, diskBytes: supply, thermalMargin: "unknown", wear: "unknown" };
 

@@ -58,7 +58,8 @@ const choose: Step<MoveSpec> = {
   begin({ world, spec, target, now }) {
     const fault = planFault(world, spec) ?? windowFault(world, target.operation, now);
     const wait = whyWait(world, spec);
-    return fault !== null ? failed(fault) : wait === null ? beginning() : waiting(wait);
+    if (fault !== null) return failed(fault);
+    return wait === null ? beginning() : waiting(wait);
   },
   observe({ world, spec }) {
     const fault = planFault(world, spec);

@@ -129,14 +129,7 @@ function pinImages(
       if (!("digest" in system) || isSameJson(system, specIn(before, kind, name)?.system)) return [name, spec];
       const digest = system.driver === "image" ? resolveDigest(world, system) : resolveBundle(world, system);
       if (digest !== undefined) return [name, { ...spec, system: { ...system, digest } }];
-      const [key, what, hint] =
-        system.driver === "image"
-          ? ["artifact", `artifact ${system.artifact}`, "see: aether artifact list; to add one: aether artifact upload FILE"]
-          : [
-              "role",
-              `role bundle ${[system.role, system.version ?? []].flat().join(":")}`,
-              "see: aether bundle list; to add one: aether bundle push FILE",
-            ];
+      const { key, what, hint } = system.driver === "image" ? describeMissingImage(system) : describeMissingBundle(system);
       const message = `there is no ${what}${system.digest === unpinned ? "" : " with this digest"}`;
       unknownArtifacts.push({ path: [fileKeyOf(kind), name, "system", key], message, hint });
       return [name, spec];
@@ -144,6 +137,18 @@ function pinImages(
   });
   return { wanted, unknownArtifacts };
 }
+
+const describeMissingImage = ({ artifact }: Extract<System, { driver: "image" }>) => ({
+  key: "artifact",
+  what: `artifact ${artifact}`,
+  hint: "see: aether artifact list; to add one: aether artifact upload FILE",
+});
+
+const describeMissingBundle = ({ role, version }: Extract<DeployedSystem, { role: string }>) => ({
+  key: "role",
+  what: `role bundle ${[role, version ?? []].flat().join(":")}`,
+  hint: "see: aether bundle list; to add one: aether bundle push FILE",
+});
 
 /** The digest of the image's artifact; that of its newest version, if no version is named. */
 function resolveDigest(world: World, { artifact, digest }: Extract<System, { driver: "image" }>): string | undefined {

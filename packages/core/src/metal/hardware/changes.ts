@@ -29,8 +29,11 @@ export const diffInventories = (before: MachineInventory, after: MachineInventor
   ),
 ];
 
-export const changeText = ({ what, before, after }: InventoryChange): string =>
-  before === null ? `${what} is new: ${after}` : after === null ? `${what} is gone: ${before}` : `${what}: ${before} -> ${after}`;
+export function changeText({ what, before, after }: InventoryChange): string {
+  if (before === null) return `${what} is new: ${after}`;
+  if (after === null) return `${what} is gone: ${before}`;
+  return `${what}: ${before} -> ${after}`;
+}
 
 type Facts = ReadonlyMap<string, string>;
 

@@ -150,10 +150,11 @@ describe("duplicates", () => {
   it("a box with another machine's UUID is held until that one is retired, or an operator says that they differ", () => {
     const bench = new MachineBench(manual);
     const first = bench.box(1);
-    const [second, third] = [2, 3].map((n) =>
-      bench.box({ ...anInventory(n), identity: { ...first.facts.identity, macs: anInventory(n).identity.macs } }),
-    );
-    for (const box of [first, second!, third!]) box.bootImage();
+    const boxWithSameUuid = (n: number) =>
+      bench.box({ ...anInventory(n), identity: { ...first.facts.identity, macs: anInventory(n).identity.macs } });
+    const second = boxWithSameUuid(2);
+    const third = boxWithSameUuid(3);
+    for (const box of [first, second, third]) box.bootImage();
     expect([first.row.phase, second?.shown.waits?.for]).toEqual([
       "commissioned",
       expect.stringContaining("duplicate of machine m-000001"),

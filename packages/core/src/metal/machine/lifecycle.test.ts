@@ -190,15 +190,15 @@ it("from active nothing reaches a wipe without an operator's recorded consent to
         ...after,
         ...tries,
       ]);
-      let [consented, planned]: (readonly string[])[] = [[], []];
+      let consented: readonly string[] = [];
+      let planned: readonly string[] = [];
       for (const { event, actor } of log.slice(log.findIndex((each) => each.event.type === "MachineActivated"))) {
         if (event.type === "WipeConsented" && actor.role === "operator") consented = event["disks"] as string[];
         if (event.type === "MachineActivated" || event.type === "MachineInstalled") consented = [];
         if (event.type.endsWith("Planned")) planned = (event["plan"] as { wipes: { id: string }[] }).wipes.map(({ id }) => id);
         if (!event.type.endsWith("Begun")) continue;
         wipes += 1;
-        if (verb === null || planned?.some((id) => !consented?.includes(id)) !== false)
-          throw new Error(`${planned?.join()} is wiped`);
+        if (verb === null || planned.some((id) => !consented.includes(id))) throw new Error(`${planned.join()} is wiped`);
       }
     },
   );

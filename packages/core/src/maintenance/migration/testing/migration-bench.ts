@@ -172,7 +172,8 @@ export class MigrationBench {
     this.world = makePlainWorld(registry);
     for (const entry of kept) this.world.apply(entry.events, { at: entry.at });
     this.log.push(...kept);
-    const [oldClusterId = "", next] = [theCluster(this.world)?.row.clusterId, this.#bits()];
+    const oldClusterId = theCluster(this.world)?.row.clusterId ?? "";
+    const next = this.#bits();
     const recovery = {
       from: "n1",
       oldClusterId,

@@ -43,10 +43,22 @@ export class ModelledHost {
 
   /** Lets its boot end, and its watchdog fire. True while its agent can be heard. */
   isUp(now: number): boolean {
-    const trial = this.#trial;
-    const endsAt = trial?.fault === "panics" ? this.#upAt : trial?.fault === "hangs" ? Infinity : trial?.until;
+    const endsAt = this.#trialEndsAt();
     if (endsAt !== undefined && now >= endsAt) this.reset(endsAt);
     return now >= this.#upAt && !["no-network", "hangs"].includes(this.#trial?.fault ?? "");
+  }
+
+  /** When the trial ends by itself. Undefined without a trial, and for one that hangs. */
+  #trialEndsAt(): number | undefined {
+    if (this.#trial?.fault === "panics") return this.#upAt;
+    if (this.#trial?.fault === "hangs") return undefined;
+    return this.#trial?.until;
+  }
+
+  /** Which system runs, as seen by an order for the system `orderedId`. */
+  #runningSystem(orderedId: string): "trial" | "new" | "old" {
+    if (this.#trial !== null) return "trial";
+    return this.running.id === orderedId ? "new" : "old";
   }
 
   get isOnTrial(): boolean {
@@ -71,7 +83,7 @@ export class ModelledHost {
     if (!this.isUp(now)) return null;
     const key = `${operation}/${attempt}`;
     const { id } = order.system;
-    const runs = this.#trial !== null ? "trial" : this.running.id === id ? "new" : "old";
+    const runs = this.#runningSystem(id);
     const done: HostAnswer = { outcome: "done", facts: { runs } };
     const fail = (why: string): HostAnswer => ({ outcome: "failed", why, facts: { runs } });
     if (step === "check") return this.faults.get(id) === "unfit" ? fail("it has no room for the system") : done;
