@@ -139,9 +139,10 @@ async function report(name: string, run: () => Promise<number>): Promise<void> {
   const rates: number[] = [];
   for (let i = 0; i < rounds; i++) rates.push(await run());
   rates.sort((a, b) => a - b);
-  const [low, median, high] = [rates[0], rates[rounds >> 1], rates.at(-1)].map((rate) =>
-    Math.round(rate ?? 0).toLocaleString("en"),
-  );
+  const formatRate = (rate = 0): string => Math.round(rate).toLocaleString("en");
+  const low = formatRate(rates[0]);
+  const median = formatRate(rates[rounds >> 1]);
+  const high = formatRate(rates.at(-1));
   console.log(`${name.padEnd(44)} ${median}/s (${low} to ${high})`);
 }
 

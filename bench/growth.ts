@@ -59,9 +59,10 @@ async function measure(side: NamedCluster, step: Step, { rounds, seconds }: Stag
     point.p99.push(result.p99);
     point.cpuMs.push((sum(costs.cpuSeconds) * 1e6) / result.count);
   }
-  const [rate, entries, rows] = [point.perSecond.at(-1) ?? 0, step.entries, step.rows].map((value) =>
-    Math.round(value).toLocaleString("en"),
-  );
+  const formatCount = (value: number): string => Math.round(value).toLocaleString("en");
+  const rate = formatCount(point.perSecond.at(-1) ?? 0);
+  const entries = formatCount(step.entries);
+  const rows = formatCount(step.rows);
   report(`${entries} entries behind, ${rows} rows: ${rate}/s, p99 ${point.p99.at(-1)?.toFixed(1)} ms in the last round`);
   return point;
 }

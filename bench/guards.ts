@@ -213,7 +213,8 @@ async function heaps({ stage, cluster, inspectors }: Watched): Promise<Guard[]> 
   return samples.map((bytes, member) => {
     const { before, after, growth } = minimums(bytes);
     const rule = `the floor of a heap grows by less than ${limits.heapGrowthShare * 100} % under constant load`;
-    const [from, to] = [before, after].map((each) => (each / 2 ** 20).toFixed(1));
+    const from = (before / 2 ** 20).toFixed(1);
+    const to = (after / 2 ** 20).toFixed(1);
     const measured = `from ${from} to ${to} MiB in ${commits.toLocaleString("en")} commits`;
     return verdict(`heap of ${cluster.members[member]?.name}`, rule, measured, growth < limits.heapGrowthShare);
   });

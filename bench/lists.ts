@@ -13,7 +13,8 @@ const pingEveryMs = 5;
 
 /** One cluster after the other, so that neither takes time from the other. */
 export async function measureLists(stage: Stage): Promise<ListsData> {
-  const [rows, rounds] = stage.options.quick ? [20_000, 1] : [rowsWanted, 3];
+  const rows = stage.options.quick ? 20_000 : rowsWanted;
+  const rounds = stage.options.quick ? 1 : 3;
   const sides: ListsData["sides"][number][] = [];
   for await (const { name, cluster } of stage.oneByOne()) {
     await fill({ name, cluster }, { events: rows, keys: rows });

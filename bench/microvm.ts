@@ -84,7 +84,10 @@ async function measureEngine(runtimes: Runtimes, vm: Machine, count: number, has
   // The first round fills the page cache, and tries KVM.
   for (let at = 0; at <= count; at++) rounds.push(await measureRound(runtimes, vm));
   const middle = (figure: keyof Round): number => median(rounds.slice(1).map((round) => round[figure]));
-  const verdict = (value: number, goal: number): string => (hasGoal ? (value <= goal ? "reached" : "missed") : "not judged");
+  const verdict = (value: number, goal: number): string => {
+    if (!hasGoal) return "not judged";
+    return value <= goal ? "reached" : "missed";
+  };
   return [
     whole(middle("startMs")),
     whole(middle("guestMs")),

@@ -96,7 +96,8 @@ const graphs = new Map();
 const folderOrderRule = importRule(({ packages, from, to }) => {
   const prefix = `${folderOf(from)}/src/`;
   if (isTest(from) || prefix === "compat/src/" || !to.startsWith(prefix)) return null;
-  const [here, there] = [from, to].map(partOf);
+  const here = partOf(from);
+  const there = partOf(to);
   if (here === there || here === null || there === null || isDeclaration(to)) return null;
   const src = join(packages, prefix);
   if (!graphs.has(src)) graphs.set(src, folderGraph(src));

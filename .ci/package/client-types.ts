@@ -42,9 +42,10 @@ function typeText(ast: AST.AST): string {
 
 function operationText(key: string, { summary, params = {}, query = {}, payload, success }: Route): string {
   const path = Object.keys(params).map((name) => `${name}: string`);
-  const [body, answer] = [payload, success].map((schema) =>
-    schema === undefined ? "undefined" : typeText(AST.toEncoded(schema.ast)),
-  );
+  const encodedType = (schema: typeof payload): string =>
+    schema === undefined ? "undefined" : typeText(AST.toEncoded(schema.ast));
+  const body = encodedType(payload);
+  const answer = encodedType(success);
   return `/** ${summary} */\n${key}: { path: [${path.join(", ")}]; query: ${typeText(Schema.Struct(query).ast)}; body: ${body}; answer: ${answer} };`;
 }
 

@@ -55,8 +55,7 @@ execFileSync(process.execPath, [join(root, ".ci/prepare.js")], { cwd: root, stdi
 packNpmPackage(root, out);
 for (const name of wanted) {
   const arch = arches[name] ?? "x64";
-  const compression = values.quick ? ["-Znone"] : values.small ? ["-Zxz"] : ["-Zgzip", "-z6"];
-  makeDebianPackage({ root, arch, version, date: dateOfSources(), compression, folder: out });
+  makeDebianPackage({ root, arch, version, date: dateOfSources(), compression: compressionFlags(), folder: out });
   await makeMachineBundle(root, arch, join(out, `aether-${version}-linux-${arch}.tar.gz`), values.quick ? 0 : 6);
 }
 if (wanted.includes(imageArch)) {
@@ -77,4 +76,10 @@ for (const name of digests.matchAll(/ {2}(.+)$/gm)) {
 function dateOfSources(): number {
   const given = process.env["SOURCE_DATE_EPOCH"];
   return Number(given ?? execFileSync("git", ["log", "-1", "--format=%ct"], { cwd: root, encoding: "utf8" }));
+}
+
+/** The flags of dpkg-deb for `--quick`, `--small` or neither. */
+function compressionFlags(): string[] {
+  if (values.quick) return ["-Znone"];
+  return values.small ? ["-Zxz"] : ["-Zgzip", "-z6"];
 }

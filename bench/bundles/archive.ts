@@ -25,7 +25,8 @@ const ours: Phases<string> = {
 };
 
 export async function measureArchive({ options }: Stage): Promise<ArchiveFigures> {
-  const [fileMiB, rounds] = options.quick ? [16, 1] : [256, Math.min(options.rounds, roundsMax)];
+  const fileMiB = options.quick ? 16 : 256;
+  const rounds = options.quick ? 1 : Math.min(options.rounds, roundsMax);
   const folder = mkdtempSync(join(tmpdir(), "aether-bench-role-"));
   const env = { ...process.env, XDG_CACHE_HOME: folder, NODE: process.execPath, DIST: dist };
   const time = async (script: string) => {

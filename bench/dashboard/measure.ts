@@ -86,7 +86,10 @@ async function frameTimes(browser: Browser, ms: number): Promise<DashboardData["
     // Every twentieth node fails, and is well again in the next frame.
     const first = 1 + (Math.floor(turn / 2) % (nodes / changedPerFrame));
     const numbers = Array.from({ length: changedPerFrame }, (_, at) => first + (at * nodes) / changedPerFrame);
-    fleet.change(numbers, (number) => (turn % 2 === 1 ? "ok" : number % 3 === 0 ? "lost" : "suspected"));
+    fleet.change(numbers, (number) => {
+      if (turn % 2 === 1) return "ok";
+      return number % 3 === 0 ? "lost" : "suspected";
+    });
     turn++;
   };
   try {

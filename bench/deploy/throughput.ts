@@ -92,6 +92,7 @@ async function wrk({ port, pids }: Proxy, service: string, seconds: number): Pro
   const words = ["-t1", "-c32", `-d${Math.ceil(seconds)}`, "-H", `Host: ${hostOf(service)}`, `http://127.0.0.1:${port}/`];
   const { stdout } = await promisify(execFile)("wrk", words);
   if (/Non-2xx|Socket errors/.test(stdout)) throw new Error(`wrk has met errors:\n${stdout}`);
-  const [requests, perSecond] = [/(\d+) requests in/, /Requests\/sec: +([\d.]+)/].map((each) => Number(each.exec(stdout)?.[1]));
-  return { perSecond: perSecond!, cpuMicros: (1_000 * (sum(pids.map(cpuMsOf)) - before)) / requests! };
+  const requests = Number(/(\d+) requests in/.exec(stdout)?.[1]);
+  const perSecond = Number(/Requests\/sec: +([\d.]+)/.exec(stdout)?.[1]);
+  return { perSecond, cpuMicros: (1_000 * (sum(pids.map(cpuMsOf)) - before)) / requests };
 }

@@ -48,7 +48,9 @@ export class ByHand {
   }
 
   private constructor(folder: string, original: Original) {
-    [this.#folder, this.#original, this.#diskBytes] = [folder, original, statSync(original.disk).size];
+    this.#folder = folder;
+    this.#original = original;
+    this.#diskBytes = statSync(original.disk).size;
   }
 
   async migrate(pauseMs: number): Promise<Move> {

@@ -31,7 +31,8 @@ volumes = [{ name = "data", path = "/data", size = "${2 * diskMiB}MiB" }]
 `;
 
 export async function measureMigration(stage: Stage): Promise<MigrationData> {
-  const [memoryMiB, diskMiB] = stage.options.quick ? [64, 128] : [1024, 2048];
+  const memoryMiB = stage.options.quick ? 64 : 1024;
+  const diskMiB = stage.options.quick ? 128 : 2048;
   const { rounds } = stage.options;
   await runTool("sh", [join(recipe, "build.sh")], { timeout: 900_000 });
   const site = stage.watch(new Site());

@@ -25,7 +25,8 @@ const fill = (folder: string, mebibytes: number, prefix: string): Promise<string
 
 export async function measureVolumeMigration(stage: Stage): Promise<VolumeMigrationData> {
   if (pathOf("sshd") === undefined) throw new Error("sshd is not installed; npm run test:tools fetches it");
-  const [dataMiB, rounds] = stage.options.quick ? [256, 1] : [1024, 3];
+  const dataMiB = stage.options.quick ? 256 : 1024;
+  const rounds = stage.options.quick ? 1 : 3;
   const site = stage.watch(new Site());
   await site.form();
   // Each agent is source and target of a small volume first, so that its heap has reached its working size.

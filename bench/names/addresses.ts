@@ -7,7 +7,8 @@ import type { Stage } from "../stage.ts";
 import type { AddressesData } from "./figures.ts";
 
 export async function measureAddresses({ options: { quick } }: Stage): Promise<AddressesData> {
-  const [rounds, seconds] = quick ? ["2", "1"] : ["5", "2"];
+  const rounds = quick ? "2" : "5";
+  const seconds = quick ? "1" : "2";
   const node = [process.execPath, join(import.meta.dirname, "addresses-node.ts"), rounds, seconds];
   const { stdout } = await promisify(execFile)("unshare", ["--net", ...node], { env: toolEnvironment() });
   return JSON.parse(stdout) as AddressesData;

@@ -24,7 +24,8 @@ export interface RolloutsData {
 const each = (total: number, { waves }: RolloutsStep): number => total / sum(waves.map(({ machines }) => machines));
 
 export function rolloutsBlock({ steps }: RolloutsData): string {
-  const [small, large] = [500, 5_000].map((size) => steps.find(({ machines }) => machines === size));
+  const small = steps.find(({ machines }) => machines === 500);
+  const large = steps.find(({ machines }) => machines === 5_000);
   const growth = small && large ? each(large.cpuMs, large) / each(small.cpuMs, small) : Number.NaN;
   return [
     markdown([

@@ -20,7 +20,8 @@ export async function measureSites(stage: Stage): Promise<SitesData> {
   const fleet = new Fleet(cluster, await cluster.harness.material("operator", "bench"));
   try {
     const points = new Array<SitesPoint>();
-    const [sizes, most] = quick ? [[0, 150], 300] : [[0, 500, 1_000], 2_000];
+    const sizes = quick ? [0, 150] : [0, 500, 1_000];
+    const most = quick ? 300 : 2_000;
     for (const size of sizes) {
       await fleet.growTo(size);
       points.push(await measurePoint(fleet, quick));
@@ -105,7 +106,8 @@ async function measurePoint(fleet: Fleet, quick: boolean): Promise<SitesPoint> {
   const windowMs = quick ? heartbeatMs / 3 : heartbeatMs;
   const applied = async (): Promise<number> => (await cluster.facts(0))?.applied ?? Number.NaN;
   // Members that have just started still compile, and the first point is taken from all others.
-  await pause(quick ? 2_000 : sites.length === 0 ? 30_000 : 5_000);
+  const warmUpMs = sites.length === 0 ? 30_000 : 5_000;
+  await pause(quick ? 2_000 : warmUpMs);
   const from = await applied();
   const before = cluster.pids.map(cpuMsOf);
   await pause(windowMs);

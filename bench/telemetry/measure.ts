@@ -6,7 +6,8 @@ import type { Stage } from "../stage.ts";
 import type { TelemetryData } from "./tables.ts";
 
 export async function measureTelemetry({ options }: Stage): Promise<TelemetryData> {
-  const [nodes, days] = options.quick ? [500, 2] : [5_000, 15];
+  const nodes = options.quick ? 500 : 5_000;
+  const days = options.quick ? 2 : 15;
   const playing = promisify(execFile)(process.execPath, [join(import.meta.dirname, "play.ts"), String(nodes), String(days)]);
   playing.child.stderr?.pipe(process.stderr);
   return JSON.parse((await playing).stdout) as TelemetryData;

@@ -30,7 +30,8 @@ verify_percent = 0
 `;
 
 export async function measureVolumes(stage: Stage): Promise<VolumesData> {
-  const [bytes, rounds] = stage.options.quick ? [128 * MiB, 1] : [1024 * MiB, 3];
+  const bytes = stage.options.quick ? 128 * MiB : 1024 * MiB;
+  const rounds = stage.options.quick ? 1 : 3;
   const site = stage.watch(new Site());
   await site.form(bytes);
   const restic = (await site.shell("restic version")).split(" ", 2).join(" ");

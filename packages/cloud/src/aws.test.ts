@@ -101,7 +101,8 @@ describe("AWS", () => {
   it("waits for a predecessor that is shutting down", async () => {
     const old = await made("n1");
     const instance = inside(old);
-    [instance.state, instance.next] = ["shutting-down", [{ at: world.clock.now() + 30_000, state: "terminated", reason: "" }]];
+    instance.state = "shutting-down";
+    instance.next = [{ at: world.clock.now() + 30_000, state: "terminated", reason: "" }];
     const next = await run(provider.compute.ensure(awsSpec("n1", { key: { cluster: cluster.name, node: "n1", attempt: 2 } })));
     expect(next.created).toBe(true);
     expect(world.fake.living().map(({ id }) => id)).toEqual([next.instance.id]);

@@ -69,7 +69,8 @@ describe.skipIf(obstacle !== null)(`in a lab of hosts${obstacle === null ? "" : 
     lab = await HostsLab.open([{ name: "alpha" }, { name: "beta" }]);
     lab.wrap("hear", ["timeout", "10", "bash", "-c", 'cat <"/dev/tcp/$0/7400"']);
     logins = new Logins(lab.env, null);
-    [alpha, beta] = [await relayed("alpha", "root"), await relayed("beta", "admin")];
+    alpha = await relayed("alpha", "root");
+    beta = await relayed("beta", "admin");
     const pack =
       "mkdir -p aether/bin; echo '#!/bin/sh' >aether/bin/node; chmod +x aether/bin/node; : >aether/aetherd.js; tar -czf tiny.tar.gz aether";
     sha256 = (await lab.sh(`${pack}; sha256sum tiny.tar.gz`)).slice(0, 64);

@@ -67,7 +67,8 @@ async function machineLifecycle(world: AwsWorld, watch: FaultPlan): Promise<void
 async function edgeLifecycle(world: AwsWorld, watch: FaultPlan): Promise<void> {
   const { compute, secrets, loadBalancers, certificates } = world.client(watch);
   if (secrets === undefined || loadBalancers === undefined || certificates === undefined) throw new Error("AWS has all three");
-  const [first] = [world.fake.secrets.put("a/b", "one"), world.fake.secrets.put("a/c", "two")];
+  const first = world.fake.secrets.put("a/b", "one");
+  world.fake.secrets.put("a/c", "two");
   const old = { path: "a/b", version: first };
   await runPromise(secrets.resolveAll([old, { path: "a/b" }, { path: "a/c" }]));
   await runPromise(secrets.resolve({ path: "a/b", version: "AWSCURRENT" }));

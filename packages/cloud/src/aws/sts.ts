@@ -65,7 +65,9 @@ const roleParams = ({ role, session, seconds }: RoleRequest): Params => [
 
 function parseSession(op: string, answer: XmlNode): Fetched<AwsCredentials> {
   const given = answer.child("Credentials");
-  const [id, secret, token] = ["AccessKeyId", "SecretAccessKey", "SessionToken"].map((name) => given?.textOf(name) ?? "");
+  const id = given?.textOf("AccessKeyId");
+  const secret = given?.textOf("SecretAccessKey");
+  const token = given?.textOf("SessionToken");
   const expiresAt = Date.parse(given?.textOf("Expiration") ?? "");
   if (!id || !secret || !token || Number.isNaN(expiresAt)) throw protocol(op, "the answer holds no credentials");
   return { value: { accessKeyId: id, secretAccessKey: redact(secret), sessionToken: redact(token) }, expiresAt };

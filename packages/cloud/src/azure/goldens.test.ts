@@ -96,7 +96,8 @@ describe("Azure's own clients ask the same", () => {
   let plainly: readonly Golden[] = [];
   let wholly: readonly Golden[] = [];
   beforeAll(async () => {
-    [plainly, wholly] = [await ourRequests(plain), await ourRequests(whole)];
+    plainly = await ourRequests(plain);
+    wholly = await ourRequests(whole);
   });
   const like = (ours: readonly Golden[], { method, path, query }: Golden): readonly Golden[] =>
     ours.filter((one) => one.method === method && one.path === path && JSON.stringify(one.query) === JSON.stringify(query));
@@ -110,7 +111,8 @@ describe("Azure's own clients ask the same", () => {
   );
 
   it.each([...goldens("compute")].filter(([name]) => name.startsWith("create")))("%s, but for the tags", (name, golden) => {
-    const [spec, ours] = name === "create" ? [plain, plainly] : [whole, wholly];
+    const spec = name === "create" ? plain : whole;
+    const ours = name === "create" ? plainly : wholly;
     const [found] = like(ours, golden);
     expect(found?.body).toMatchObject({ tags: bookedLabels(spec) });
     const tags = (golden.body as { readonly tags: object }).tags;

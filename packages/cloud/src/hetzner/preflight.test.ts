@@ -71,7 +71,8 @@ describe("Hetzner's preflight", () => {
   });
 
   it("warns of a size that is sold out, or will be withdrawn", async () => {
-    const [small, large] = ["cx23", "cx33"].map((name) => world.fake.project.types.get(name)?.locations.get("fsn1"));
+    const small = world.fake.project.types.get("cx23")?.locations.get("fsn1");
+    const large = world.fake.project.types.get("cx33")?.locations.get("fsn1");
     if (small === undefined || large === undefined) throw new Error("both are sold in fsn1");
     small.available = false;
     large.unavailableAfter = "2099-12-31T23:59:59Z";

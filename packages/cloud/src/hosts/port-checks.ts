@@ -72,6 +72,7 @@ export async function dialFrom(logins: Logins, from: Host, listeners: readonly L
         .find((line) => line.startsWith(`${at}: `))
         ?.split(": ")
         .at(-1) ?? silent;
-    return answer === "ok" ? null : answer === "other" ? stranger : answer;
+    if (answer === "ok") return null;
+    return answer === "other" ? stranger : answer;
   });
 }

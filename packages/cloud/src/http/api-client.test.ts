@@ -34,12 +34,11 @@ function clientOf(outcomes: readonly Outcome[], learn?: Signer["learn"]) {
     limiter: makeRateLimiter({ burst: 10, perSecond: 1, waitingMax: 10 }, clock),
     clock,
     random: seededRandom(7),
-    classify: ({ status, body }) =>
-      status === 429
-        ? { _tag: "Throttled", status, retryAfter: seconds(3), message: "slow down" }
-        : status === 401
-          ? { _tag: "Auth", kind: "clock", status, message: "what time is it?" }
-          : { _tag: "Invalid", status, message: Buffer.from(body).toString() },
+    classify: ({ status, body }) => {
+      if (status === 429) return { _tag: "Throttled", status, retryAfter: seconds(3), message: "slow down" };
+      if (status === 401) return { _tag: "Auth", kind: "clock", status, message: "what time is it?" };
+      return { _tag: "Invalid", status, message: Buffer.from(body).toString() };
+    },
     remaining: () => null,
   });
   return { client, sent, clock };

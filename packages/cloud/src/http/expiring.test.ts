@@ -16,7 +16,10 @@ describe("a value that expires", () => {
   let broken: Error | null;
   let values: Expiring<string>;
   beforeEach(() => {
-    [clock, fetches, lifeMs, broken] = [new VirtualClock(), 0, minutes(60), null];
+    clock = new VirtualClock();
+    fetches = 0;
+    lifeMs = minutes(60);
+    broken = null;
     values = makeExpiring({ clock, fetch: fetchOne });
   });
   const fetchOne = async (signal: AbortSignal): Promise<Fetched<string>> => {

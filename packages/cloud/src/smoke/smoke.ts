@@ -50,7 +50,8 @@ async function main(args: readonly string[], env: NodeJS.ProcessEnv): Promise<nu
       signal,
       say: (line) => process.stdout.write(`${line}\n`),
     });
-    return isInterrupted ? 130 : holds ? 0 : 1;
+    if (isInterrupted) return 130;
+    return holds ? 0 : 1;
   } catch (failure) {
     if (!(failure instanceof Error)) throw failure;
     process.stderr.write(`error: ${failure.message}\n`);

@@ -164,7 +164,8 @@ class Pair {
       return may;
     };
     this.lanes = directions.map((way) => {
-      const [source, sink] = way === "forth" ? [near, far] : [far, near];
+      const source = way === "forth" ? near : far;
+      const sink = way === "forth" ? far : near;
       return new Lane(way, source, sink, counts, spend, parts.waitMs);
     });
     for (const [socket, other] of [

@@ -158,7 +158,11 @@ function chain(operations: readonly Operation[]): Moment {
     const answer = { operation, id, isCall: false, next: null, previous: null, answer: null, time: operation.answeredAt };
     moments.push({ ...answer, isCall: true, answer, time: operation.calledAt }, answer);
   }
-  moments.sort((a, b) => (a.time === b.time ? Number(b.isCall) - Number(a.isCall) : a.time < b.time ? -1 : 1));
+  moments.sort((a, b) => {
+    // At equal times calls come before answers, so that the operations count as concurrent.
+    if (a.time === b.time) return Number(b.isCall) - Number(a.isCall);
+    return a.time < b.time ? -1 : 1;
+  });
   const head: Moment = { ...(moments[0] as Moment), next: null, previous: null };
   let last = head;
   for (const moment of moments) {

@@ -108,13 +108,7 @@ export function startRounds(cluster: Cluster, node: SimNode, process: Process, r
     },
     onError: (error: Error) => cluster.failed(error),
   };
-  const { short, profile, outages } = cluster.plan;
-  const slower =
-    short === true || ["rollouts", "migrations", "replication", "flips"].includes(profile)
-      ? 15
-      : profile === "fences" || outages !== undefined
-        ? 5
-        : 1;
+  const slower = roundSlowdown(cluster.plan);
   let busy = false;
   const tick = (): void => {
     cluster.world.after(node.build.roundMs * slower, process, "round", tick);
@@ -127,4 +121,10 @@ export function startRounds(cluster: Cluster, node: SimNode, process: Process, r
       .finally(() => (busy = false));
   };
   tick();
+}
+
+/** How many times longer than in the product a run waits between two rounds. */
+function roundSlowdown({ short, profile, outages }: Cluster["plan"]): number {
+  if (short === true || ["rollouts", "migrations", "replication", "flips"].includes(profile)) return 15;
+  return profile === "fences" || outages !== undefined ? 5 : 1;
 }

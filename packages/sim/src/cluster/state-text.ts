@@ -4,8 +4,8 @@ import type { SimNode } from "./node.ts";
 export function describeNodes(nodes: readonly SimNode[]): string {
   const lines = nodes.map(({ name, member, process, opened, running }) => {
     if (running === null) {
-      const phase = process === null ? "is down" : opened === null ? "is opening" : "asks others about its disk";
-      return `${name} (${member ?? "no number"}) ${phase}`;
+      const startPhase = opened === null ? "is opening" : "asks others about its disk";
+      return `${name} (${member ?? "no number"}) ${process === null ? "is down" : startPhase}`;
     }
     const { role, hard, last, applied, membership } = running.driver.status();
     const { voters, outgoing, learners } = membership;

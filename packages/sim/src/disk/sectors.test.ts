@@ -9,9 +9,10 @@ it("un-synced sectors are kept, lost or torn, each by itself", () => {
     const now = Buffer.concat([Buffer.alloc(2 * sectorBytes, "n"), Buffer.alloc(sectorBytes, "o")]);
     tear(then, now, makeStream(seed, "sectors"));
     const of = (sector: number): string => then.subarray(sector * sectorBytes, (sector + 1) * sectorBytes).toString();
-    const fates = [of(0), of(1)].map((text) =>
-      /^n+$/.test(text) ? "kept" : /^o+$/.test(text) ? "lost" : text.replaceAll(/(.)\1+/g, "$1"),
-    );
+    const fates = [of(0), of(1)].map((text) => {
+      if (/^n+$/.test(text)) return "kept";
+      return /^o+$/.test(text) ? "lost" : text.replaceAll(/(.)\1+/g, "$1");
+    });
     seen.add(fates.join());
     expect(of(2)).toMatch(/^o+$/);
   }

@@ -59,15 +59,23 @@ export function withOutages<P extends Base>(
   const longer = once.map(({ from, share }) => ({ from: from - 0.1, share: share + 0.25 }));
   const usual = short ? [longer, longer, longer, twice] : [once, once, twice];
   const losses = exile ? [{ from: short ? 0.08 : 0.05, share: 0.05 }] : (aim?.losses ?? draw.pick(usual));
+  const exileKind = (): OutagesPlan["exile"] => {
+    if (exile) return "long";
+    return off("exile", Number(aim?.exile === true)) > 0 ? "brief" : null;
+  };
   const outages: OutagesPlan = {
     losses: off("quorum", 1) > 0 ? losses : [],
-    exile: exile ? "long" : off("exile", Number(aim?.exile === true)) > 0 ? "brief" : null,
+    exile: exileKind(),
     // By then the agent has had the time to store the names that it knows.
     doubleCrashAt: !short || off("serviceCrash", 1) === 0 ? null : (aim ?? { doubleCrashAt: 0.8 }).doubleCrashAt,
     crashesPerS: off("serviceCrash", exile ? 0.01 : draw.between(0.02, 0.1)),
     ordersPerS: exile ? 0.1 : 0.4,
   };
-  const exileMs = short ? 480_000 : 900_000;
+  const drawLengthMs = (): number => {
+    if (exile) return short ? 480_000 : 900_000;
+    if (aim !== undefined) return 65_000;
+    return draw.between(120_000, 240_000) / (short ? 4 : 1);
+  };
   const times = exile ? 30 : 3;
   return {
     ...(exile ? slowed(plan, 10) : plan),
@@ -75,7 +83,7 @@ export function withOutages<P extends Base>(
     ...(plan.agents && { agents: { ...slowed(plan.agents, times), frameFaults: plan.agents.frameFaults / times, calm: false } }),
     profile: options.everything === true ? "everything" : "outages",
     outages,
-    forMs: options.forMs ?? (exile ? exileMs : aim !== undefined ? 65_000 : draw.between(120_000, 240_000) / (short ? 4 : 1)),
+    forMs: options.forMs ?? drawLengthMs(),
     tickMs: 400,
     heartbeatTicks: 2,
     electionTicks: 5,

@@ -331,16 +331,7 @@ function drawCommon({ seed, forMs, defect }: RunOptions, off: Off): Common {
     tickMs: late.chance(0.1) ? 5 : 10,
     electionTicks: 10 + draw.below(11),
     heartbeatTicks,
-    network: {
-      meanMs: draw.chance(0.5) ? draw.between(0.2, 3) : draw.between(1, 30),
-      loss: some("loss", 0.3),
-      repeat: some("repeat", 0.5),
-      clogChance: some("clog", 0.002),
-      clogMs: draw.between(50, 2_000),
-      capacity: draw.chance(0.3) ? 2 + draw.below(63) : 4_096,
-      cutChance: some("cut", 0.001),
-      goneMs: off("gone", gone.chance(0.3) ? 0 : gone.between(1, gone.pick([30, 300]))),
-    },
+    network: drawNetwork({ draw, gone, some, off }),
     device: {
       meanMs: draw.chance(0.6) ? draw.between(0.1, 3) : draw.between(1, 30),
       stallChance: some("stall", 0.003),
@@ -380,5 +371,26 @@ function drawCommon({ seed, forMs, defect }: RunOptions, off: Off): Common {
     flushMs: draw.pick([5, 20, 100, 500]),
     jointsPerS: some("joint", 0.4),
     defect: defect ?? null,
+  };
+}
+
+/** The streams of `drawCommon`. Its steps share them, so the order of the steps and of their fields decides what a seed means. */
+interface CommonDraws {
+  readonly draw: Stream;
+  readonly gone: Stream;
+  readonly some: (kind: FaultKind, high: number) => number;
+  readonly off: Off;
+}
+
+function drawNetwork({ draw, gone, some, off }: CommonDraws): NetworkFaults {
+  return {
+    meanMs: draw.chance(0.5) ? draw.between(0.2, 3) : draw.between(1, 30),
+    loss: some("loss", 0.3),
+    repeat: some("repeat", 0.5),
+    clogChance: some("clog", 0.002),
+    clogMs: draw.between(50, 2_000),
+    capacity: draw.chance(0.3) ? 2 + draw.below(63) : 4_096,
+    cutChance: some("cut", 0.001),
+    goneMs: off("gone", gone.chance(0.3) ? 0 : gone.between(1, gone.pick([30, 300]))),
   };
 }

@@ -108,14 +108,19 @@ export class FakeElb {
     else target.leavesAt ??= this.#parts.now() + group.drainSeconds * 1000;
   }
 
+  /** What the health check finds of a target that was registered `ageMs` ago. */
+  #checkedState(id: string, ageMs: number): string {
+    if (this.sick.has(id)) return "unhealthy";
+    if (ageMs < initialMs) return "initial";
+    return this.#parts.isRunning(id) ? "healthy" : "unused";
+  }
+
   #health(group: FakeTargetGroup, ids: readonly string[]): readonly Xml[] {
     const now = this.#parts.now();
     for (const [id, { leavesAt }] of group.targets) if (leavesAt !== null && leavesAt <= now) group.targets.delete(id);
     const shown = [...group.targets].filter(([id]) => ids.length === 0 || ids.includes(id));
     return shown.map(([id, { since, leavesAt }]) => {
-      const running = this.#parts.isRunning(id) ? "healthy" : "unused";
-      const judged = this.sick.has(id) ? "unhealthy" : now - since < initialMs ? "initial" : running;
-      const state = leavesAt === null ? judged : "draining";
+      const state = leavesAt === null ? this.#checkedState(id, now - since) : "draining";
       return tag("Target", leaf("Id", id) + leaf("Port", 7600)) + tag("TargetHealth", leaf("State", state));
     });
   }

@@ -65,8 +65,12 @@ export class FakeSecrets {
     if (versions === undefined) {
       throw new Refused(400, "ResourceNotFoundException", "Secrets Manager can't find the specified secret.");
     }
-    const last = versions.length - 1;
-    const staged = stage === "AWSPREVIOUS" ? last - 1 : stage === undefined || stage === "AWSCURRENT" ? last : -1;
+    const stagesAt = (position: number): readonly unknown[] => {
+      if (position === versions.length - 1) return ["AWSCURRENT"];
+      return position === versions.length - 2 ? ["AWSPREVIOUS"] : [];
+    };
+    const wantedStage = stage === undefined ? "AWSCURRENT" : stage;
+    const staged = versions.findIndex((_, position) => stagesAt(position).includes(wantedStage));
     const at = versionId === undefined ? staged : versions.findIndex((version) => version.id === versionId);
     const version = versions[at];
     if (version === undefined) {
@@ -81,7 +85,7 @@ export class FakeSecrets {
       ARN: this.#parts.arn("secretsmanager", `secret:${name}-Ab1Cd2`),
       Name: name,
       VersionId: version.id,
-      VersionStages: at === last ? ["AWSCURRENT"] : at === last - 1 ? ["AWSPREVIOUS"] : [],
+      VersionStages: stagesAt(at),
       CreatedDate: this.#parts.now() / 1000,
       ...(typeof value === "string" ? { SecretString: value } : { SecretBinary: Buffer.from(value).toString("base64") }),
     };

@@ -173,7 +173,8 @@ export class FakeEc2 implements VendorFake {
         return change("instancesSet", (instance) => {
           if (instance.state === "terminated" || instance.state === "shutting-down") return;
           machines.destroy(instance.id);
-          [instance.state, instance.next] = ["shutting-down", soon(terminateMs, "terminated", "Client.UserInitiatedShutdown")];
+          instance.state = "shutting-down";
+          instance.next = soon(terminateMs, "terminated", "Client.UserInitiatedShutdown");
         });
       case "StartInstances":
         return change("instancesSet", (instance) => {
@@ -181,7 +182,8 @@ export class FakeEc2 implements VendorFake {
           if (instance.state !== "stopped")
             throw new Refused(400, "IncorrectInstanceState", `${instance.id} is ${instance.state}`);
           machines.start(instance.id);
-          [instance.state, instance.next] = ["pending", soon(stopMs, "running", "")];
+          instance.state = "pending";
+          instance.next = soon(stopMs, "running", "");
         });
       case "StopInstances":
         return change("instancesSet", (instance) => {
@@ -192,7 +194,8 @@ export class FakeEc2 implements VendorFake {
             throw new Refused(400, "IncorrectInstanceState", `${instance.id} is ${instance.state}`);
           // Force alone lets the guest shut down first.
           machines.stop(instance.id, of.get("SkipOsShutdown") === "true" ? "hard" : "graceful");
-          [instance.state, instance.next] = ["stopping", soon(stopMs, "stopped", "Client.UserInitiatedShutdown")];
+          instance.state = "stopping";
+          instance.next = soon(stopMs, "stopped", "Client.UserInitiatedShutdown");
         });
       case "RebootInstances":
         for (const id of ids) {
@@ -312,13 +315,7 @@ export class FakeEc2 implements VendorFake {
         : [{ name, values: own.filter(([one]) => one.startsWith(`Filter.${nth}.Value.`)).map(([, value]) => value) }];
     });
     const chosen = [...this.instances.values()].filter(
-      (instance) =>
-        age(instance) >= lagMs &&
-        filters.every(({ name, values }) =>
-          values.includes(
-            name.startsWith("tag:") ? (instance.tags[name.slice(4)] ?? "") : name === "instance-state-name" ? instance.state : "",
-          ),
-        ),
+      (instance) => age(instance) >= lagMs && filters.every(({ name, values }) => values.includes(filteredValue(instance, name))),
     );
     const from = Number(of.get("NextToken") ?? 0);
     const size = Math.min(Number(of.get("MaxResults") ?? 1000), pageMax);
@@ -385,4 +382,10 @@ function pairs(own: Form, prefix: string): Record<string, string> {
       key.startsWith(prefix) && key.endsWith(".Key") ? [[value, of.get(key.replace(/Key$/, "Value")) ?? ""]] : [],
     ),
   );
+}
+
+/** The value of an instance that the filter of this name compares. Empty for a filter that the fake does not know. */
+function filteredValue(instance: FakeInstance, filter: string): string {
+  if (filter.startsWith("tag:")) return instance.tags[filter.slice(4)] ?? "";
+  return filter === "instance-state-name" ? instance.state : "";
 }

@@ -92,7 +92,8 @@ export class AwsFront {
       return { status, headers, body: Buffer.from("<html><body>bad gateway</body></html>") };
     }
     const service = serviceOf(request);
-    const code = status === 429 ? throttles[service] : status === 503 ? "ServiceUnavailable" : "InternalFailure";
+    const codes: Partial<Record<number, string>> = { 429: throttles[service], 503: "ServiceUnavailable" };
+    const code = codes[status] ?? "InternalFailure";
     return { status, headers, body: Buffer.from(this.#refusal(service, code, "by plan")) };
   }
 

@@ -123,7 +123,8 @@ export class FakeVault {
   #operation(call: Call, certificate: StoredCertificate) {
     const { name, error } = certificate;
     const isOver = this.#options.now() >= certificate.readyAt;
-    const status = isOver ? (error === null ? "completed" : "failed") : "inProgress";
+    const finalStatus = error === null ? "completed" : "failed";
+    const status = isOver ? finalStatus : "inProgress";
     return {
       id: `${call.origin}/certificates/${name}/pending`,
       issuer: { name: "Self" },

@@ -77,8 +77,9 @@ export class FakeGroups {
   }
 
   #healths(instance: string) {
+    if (this.draining.has(instance)) return [{ healthState: "DRAINING" }];
     const isGone = ![...this.#machines.all.values()].some(({ name, status }) => name === instance && status === "RUNNING");
-    const healthState = this.draining.has(instance) ? "DRAINING" : this.sick.has(instance) || isGone ? "UNHEALTHY" : "HEALTHY";
+    const healthState = this.sick.has(instance) || isGone ? "UNHEALTHY" : "HEALTHY";
     return [{ healthState }];
   }
 }

@@ -65,6 +65,7 @@ export function vmJson(vm: FakeVm) {
 export function operationJson(operation: FakeOperation, now: number) {
   const isOver = now >= operation.endsAt;
   const { error, zone } = operation;
+  const openStatus = now === operation.startedAt ? "PENDING" : "RUNNING";
   return {
     kind: "compute#operation",
     id: operation.name.replaceAll(/\D/g, ""),
@@ -74,7 +75,7 @@ export function operationJson(operation: FakeOperation, now: number) {
     clientOperationId: operation.requestId,
     targetId: operation.targetId,
     targetLink: `${base}/zones/${zone}/${operation.target}`,
-    status: isOver ? "DONE" : now === operation.startedAt ? "PENDING" : "RUNNING",
+    status: isOver ? "DONE" : openStatus,
     progress: isOver ? 100 : 0,
     insertTime: new Date(operation.startedAt).toISOString(),
     ...(isOver && error !== null

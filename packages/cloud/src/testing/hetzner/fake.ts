@@ -352,9 +352,10 @@ export class FakeHetzner implements VendorFake {
   #balancerJson(balancer: FakeBalancer) {
     const chosen = balancer.selector === null ? [] : carrying(balancer.selector, [...this.servers.values()]);
     const ids = chosen.map(({ id }) => id);
-    return rows.balancerJson(balancer, ids, (server) =>
-      this.sick.has(server) ? "unhealthy" : this.isRunning(server) ? "healthy" : "unknown",
-    );
+    return rows.balancerJson(balancer, ids, (server) => {
+      if (this.sick.has(server)) return "unhealthy";
+      return this.isRunning(server) ? "healthy" : "unknown";
+    });
   }
 
   #server(id: number): FakeServer {

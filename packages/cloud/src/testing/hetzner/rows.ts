@@ -53,10 +53,11 @@ const address = (id: number, last: number): string => `10.${Math.floor(id / 250)
 
 export function actionJson(action: FakeAction, now: number) {
   const isOver = now >= action.endsAt;
+  const finalStatus = action.error === null ? "success" : "error";
   return {
     id: action.id,
     command: action.command,
-    status: isOver ? (action.error === null ? "success" : "error") : "running",
+    status: isOver ? finalStatus : "running",
     progress: isOver ? 100 : 0,
     started: iso(action.startedAt),
     finished: isOver ? iso(action.endsAt) : null,

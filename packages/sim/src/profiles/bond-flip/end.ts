@@ -47,7 +47,9 @@ export class End {
   #boot = "";
 
   constructor(simHost: SimHost, parts: EndParts) {
-    [this.simHost, this.#parts, this.#draw] = [simHost, parts, parts.scene.cluster.stream(`flips/end ${simHost.label}`)];
+    this.simHost = simHost;
+    this.#parts = parts;
+    this.#draw = parts.scene.cluster.stream(`flips/end ${simHost.label}`);
     simHost.system = { canDial: true, boots: () => this.#boots() };
     this.#boots();
   }
@@ -95,7 +97,9 @@ export class End {
     if (this.#boot === this.simHost.boot) return true;
     this.#boot = this.simHost.boot;
     this.simHost.kernel.onDeath(() => {
-      [this.trial, this.mode, this.primary] = [null, this.bootMode, this.file?.split(" ")[1] ?? "eth1"];
+      this.trial = null;
+      this.mode = this.bootMode;
+      this.primary = this.file?.split(" ")[1] ?? "eth1";
     });
     return true;
   }

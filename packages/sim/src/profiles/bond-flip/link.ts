@@ -34,7 +34,9 @@ export class Link {
   #workedAt = 0;
 
   constructor(scene: Scene, plan: FlipsPlan) {
-    [this.#scene, this.#plan, this.#draw] = [scene, plan, scene.cluster.stream("flips/link")];
+    this.#scene = scene;
+    this.#plan = plan;
+    this.#draw = scene.cluster.stream("flips/link");
   }
 
   /** Neither host is gone for good. */

@@ -19,7 +19,9 @@ export class FlipOperator {
   readonly #draw: Stream;
 
   constructor(scene: Scene, link: Link) {
-    [this.#scene, this.#link, this.#draw] = [scene, link, scene.cluster.stream("flips/operator")];
+    this.#scene = scene;
+    this.#link = link;
+    this.#draw = scene.cluster.stream("flips/operator");
   }
 
   get open() {

@@ -35,7 +35,9 @@ export class Proxy {
   #crashedLasting = false;
 
   constructor(scene: Scene, simHost: SimHost) {
-    [this.#scene, this.simHost, this.#draw] = [scene, simHost, scene.cluster.stream(`deployments/proxy ${simHost.label}`)];
+    this.#scene = scene;
+    this.simHost = simHost;
+    this.#draw = scene.cluster.stream(`deployments/proxy ${simHost.label}`);
   }
 
   get serves(): boolean {
@@ -87,7 +89,9 @@ export class Proxy {
         this.#counts.clear();
         this.#crashedLasting = false;
         this.#run = { boot: this.simHost.boot, series: String(this.#scene.count("proxyStarts")), until };
-        [this.#routings, this.#open, this.#countedAt] = [table.routings, [], this.simHost.now()];
+        this.#routings = table.routings;
+        this.#open = [];
+        this.#countedAt = this.simHost.now();
       },
       renew: (until) => void (this.serves && this.#run !== null && (this.#run.until = until)),
       stop: async () => void (this.#run = null),

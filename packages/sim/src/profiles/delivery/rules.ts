@@ -77,7 +77,8 @@ export class DeploymentRules {
   #advanced({ id, trigger, state }: Extract<ReleaseEvent, { type: "DeploymentAdvanced" }>): void {
     const { rows } = this.#scene;
     this.#scene.count(`trigger.${trigger}`);
-    const [row, service = ""] = [rows.get(deployments, id)?.row, id.split(".")[0]];
+    const row = rows.get(deployments, id)?.row;
+    const [service = ""] = id.split(".");
     if (row === undefined) return;
     const workload = `${service}-r${row.release.number}`;
     const isFaulty = "FAULT" in row.release.spec.template.environment;

@@ -59,13 +59,17 @@ export class FenceDevices {
     let readings = 0;
     let isOrdered = false;
     const falseReading = fault === "falseOff" ? 1 + draw.below(2) : 0;
+    const readPower = (): PowerReading["power"] => {
+      if (readings === falseReading || !load.isOn()) return "off";
+      return isOrdered && fault === "lagging" ? "changing" : "on";
+    };
     this.#sessions.add(session);
     return {
       read: async (): Promise<PowerReading> => {
         if (fault === "flaky" && draw.chance(0.3)) return timeOut();
         await wait();
         readings += 1;
-        const power = readings === falseReading || !load.isOn() ? "off" : isOrdered && fault === "lagging" ? "changing" : "on";
+        const power = readPower();
         await wait();
         return { power, evidence: `it reads ${power}` };
       },

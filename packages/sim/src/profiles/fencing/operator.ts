@@ -22,7 +22,9 @@ export class FenceOperator {
   readonly #draw: Stream;
 
   constructor(scene: Scene, machines: readonly Machine[]) {
-    [this.#scene, this.#machines, this.#draw] = [scene, machines, scene.cluster.stream("fences/operator")];
+    this.#scene = scene;
+    this.#machines = machines;
+    this.#draw = scene.cluster.stream("fences/operator");
   }
 
   start({ ordersPerS }: FencesPlan): void {

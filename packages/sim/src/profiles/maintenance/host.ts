@@ -59,7 +59,9 @@ export class Host implements HostSystem {
 
   /** In its first boot. */
   constructor(simHost: SimHost, parts: HostParts) {
-    [this.simHost, this.#parts, this.#draw] = [simHost, parts, parts.scene.cluster.stream(`rollouts/host ${simHost.label}`)];
+    this.simHost = simHost;
+    this.#parts = parts;
+    this.#draw = parts.scene.cluster.stream(`rollouts/host ${simHost.label}`);
     this.member = parts.scene.cluster.nodes.find(({ name }) => name === simHost.name);
     simHost.system = this;
     this.boots();
@@ -85,7 +87,9 @@ export class Host implements HostSystem {
   boots(): boolean {
     const { simHost, next: trial } = this;
     if (this.#boot === simHost.boot) return this.#hasAgent;
-    [this.#boot, this.#bootedAt, this.next] = [simHost.boot, simHost.now(), null];
+    this.#boot = simHost.boot;
+    this.#bootedAt = simHost.now();
+    this.next = null;
     simHost.kernel.onDeath(() => this.#losesPower());
     const fault = trial === null ? undefined : this.#parts.systems.faultOn(simHost.label, trial.system.id);
     if (fault !== undefined) this.#parts.scene.count(`boots.${fault}`);

@@ -46,7 +46,9 @@ export class Computer {
 
   constructor(lab: Lab, facts: MachineInventory) {
     this.label = `pc${lab.scene.count("computers")}`;
-    [this.#lab, this.box, this.#process] = [lab, { facts }, new Process(this.label)];
+    this.#lab = lab;
+    this.box = { facts };
+    this.#process = new Process(this.label);
     this.#draw = lab.scene.cluster.stream(`machines/${this.label}`);
     this.hasStrangersData = facts.disks[0]?.content.state === "data";
   }

@@ -158,7 +158,7 @@ export class AlertRules {
       const cpu = isActive ? (this.#telemetry.cpu.get(node) ?? 0) : 0;
       const isLost = isActive && row.contact === "lost" && row.duty !== "decommissioned" && row.duty !== "shutting-down";
       const wanted = {
-        cpu: cpu >= critical ? ["critical"] : cpu >= warning ? ["warning"] : cpu >= well ? ["warning", "none"] : ["none"],
+        cpu: allowedSeverities(cpu),
         "node-lost": [isLost ? "warning" : "none"],
       };
       return Object.entries(wanted).flatMap(([rule, allowed]) => {
@@ -186,4 +186,11 @@ export class AlertRules {
       }),
     );
   }
+}
+
+/** The severities that the CPU alert may have at this load. Within the hysteresis band, an alert stays as it was. */
+function allowedSeverities(cpu: number): string[] {
+  if (cpu >= critical) return ["critical"];
+  if (cpu >= warning) return ["warning"];
+  return cpu >= well ? ["warning", "none"] : ["none"];
 }

@@ -44,10 +44,13 @@ export class Telemetry {
   start(): void {
     const { cluster, rows, hasFaults } = this.#scene;
     const draw = cluster.stream("alerts/telemetry");
+    const drawCpu = (before: number | null | undefined): number | null => {
+      if (!hasFaults) return before ?? 10;
+      return before === undefined || draw.chance(0.3) ? draw.pick(values) : before;
+    };
     const cpu = new Map<string, number>();
     for (const name of Array.from(rows.all(agents), ({ id }) => id).toSorted()) {
-      const before = this.cpu.get(name);
-      const value = hasFaults ? (before === undefined || draw.chance(0.3) ? draw.pick(values) : before) : (before ?? 10);
+      const value = drawCpu(this.cpu.get(name));
       this.cpu.set(name, value);
       if (value === null) this.#scene.count("silentRounds");
       else cpu.set(name, value);

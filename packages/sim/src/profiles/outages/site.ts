@@ -58,7 +58,9 @@ export class Site {
   readonly #runFiles = new Map<string, Map<string, unknown>>();
 
   constructor(scene: Scene, simHost: SimHost) {
-    [this.#scene, this.simHost, this.host] = [scene, simHost, `192.0.2.${scene.count("sites")}`];
+    this.#scene = scene;
+    this.simHost = simHost;
+    this.host = `192.0.2.${scene.count("sites")}`;
   }
 
   /** Builds the parts of one process of the agent: `hooks` for the agent itself, and `equip`, which adapts the ports of its supervisor. */

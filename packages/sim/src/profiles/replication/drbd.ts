@@ -69,12 +69,13 @@ export class Resource {
         isConnected: link !== undefined,
         isPeerPrimary: peer?.isPrimary ?? false,
         isPeerUpToDate: peer?.isUsable ?? false,
-        activity: work == null ? ("none" as const) : work.isPaused ? ("paused" as const) : work.is,
+        activity: activityOf(work),
         outOfSyncBytes: link?.differs === true || work?.is === "syncing" ? 4_096 : 0,
       };
     });
     const { isPrimary, isFrozen } = this;
-    const disk = !this.isAttached ? "missing" : this.isUsable ? "usable" : "inconsistent";
+    const attachedDisk = this.isUsable ? "usable" : "inconsistent";
+    const disk = this.isAttached ? attachedDisk : "missing";
     return {
       isPrimary,
       isFrozen,
@@ -227,4 +228,9 @@ export function advance(link: Link, ms: number): void {
   }
   if (link.work !== before)
     for (const end of link.ends) for (const { ends } of end.links) for (const each of ends) each.host.onEvent(each);
+}
+
+function activityOf(work: Link["work"] | undefined): DeviceState["connections"][number]["activity"] {
+  if (work === null || work === undefined) return "none";
+  return work.isPaused ? "paused" : work.is;
 }

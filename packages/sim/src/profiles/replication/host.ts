@@ -34,7 +34,10 @@ export class StorageHost implements DrbdHost {
 
   constructor(machine: Machine, parts: HostParts) {
     const { label, boot } = machine.simHost;
-    [this.machine, this.#parts, this.#boot, this.address] = [machine, parts, boot, `10.0.0.${label.split(".")[1]}`];
+    this.machine = machine;
+    this.#parts = parts;
+    this.#boot = boot;
+    this.address = `10.0.0.${label.split(".")[1]}`;
     this.#draw = parts.scene.cluster.stream(`replication/host ${label}`);
   }
 

@@ -39,7 +39,9 @@ export class Replication {
   readonly #isLoaded: boolean;
 
   constructor(workloads: Workloads, plan: ReplicationPlan) {
-    [this.#workloads, this.#plan, this.#scene] = [workloads, plan, new Scene(workloads.scene.cluster, workloads.scene.plan)];
+    this.#workloads = workloads;
+    this.#plan = plan;
+    this.#scene = new Scene(workloads.scene.cluster, workloads.scene.plan);
     this.#rules = new ReplicationRules(this.#scene, this.#hosts, this.#requests);
     this.#draw = this.#scene.cluster.stream("replication/faults");
     this.#isLoaded = this.#draw.chance(0.3);
@@ -173,7 +175,8 @@ export class Replication {
   #forceSecondary(): void {
     for (const { id, row } of this.#rules.volumes)
       for (const { node, state } of row.drbd?.copies ?? []) {
-        const [own, primary] = [node, row.node].map((each) => this.#rules.hostOf(row, each)?.resources.get(id));
+        const own = this.#rules.hostOf(row, node)?.resources.get(id);
+        const primary = this.#rules.hostOf(row, row.node)?.resources.get(id);
         const isBehind = (own?.disk?.writes.length ?? Infinity) < (primary?.disk?.writes.length ?? 0);
         if (state !== "outdated" || own?.isUsable !== true || own.links.size > 0 || !isBehind) continue;
         this.#scene.cluster.world.record(node, `is promoted by hand for ${id}`);

@@ -36,7 +36,9 @@ export class Machine {
   readonly #deadmen = new Map<string, Deadman>();
 
   constructor(scene: Scene, simHost: SimHost) {
-    [this.#scene, this.simHost, this.programs] = [scene, simHost, new Programs(scene, simHost)];
+    this.#scene = scene;
+    this.simHost = simHost;
+    this.programs = new Programs(scene, simHost);
     const draw = scene.cluster.stream(`workloads/watchdog ${simHost.label}`);
     this.watchdog = draw.chance(0.4) ? undefined : { timeoutMs: draw.pick([2_000, 10_000]), virtual: draw.chance(0.3) };
   }
