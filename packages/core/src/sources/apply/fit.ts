@@ -13,7 +13,7 @@ import { poolRules } from "../../workloads/pool/state.ts";
 import { Bidders, type Bidder } from "../../workloads/scheduler/bidders.ts";
 import { findCandidate, ineligibility } from "../../workloads/scheduler/eligibility.ts";
 import { charged, reservationIn, Ledger } from "../../workloads/scheduler/ledger.ts";
-import { mayOverlap } from "../../workloads/scheduler/plan.ts";
+import { mayOverlap } from "../../workloads/scheduler/overlap.ts";
 import { Spread } from "../../workloads/scheduler/spread.ts";
 import { needsSuccessor } from "../../workloads/scheduler/succession.ts";
 import { quotaExcess } from "../../workloads/scheduler/tenant-quota.ts";

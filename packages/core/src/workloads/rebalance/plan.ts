@@ -9,7 +9,7 @@ import { poolRules } from "../pool/state.ts";
 import { Bidders, buildBid, type Bidder } from "../scheduler/bidders.ts";
 import { Ledger } from "../scheduler/ledger.ts";
 import { volumeRoomOf, whyNotTarget } from "../scheduler/migratable.ts";
-import { mayOverlap } from "../scheduler/plan.ts";
+import { mayOverlap } from "../scheduler/overlap.ts";
 import { Spread } from "../scheduler/spread.ts";
 import type { Move } from "./routes.ts";
 import { ownBid, type Answers, type Movable } from "./shortlist.ts";
@@ -47,7 +47,9 @@ class Simulation {
   readonly #spreads = new Map<string, Spread>();
 
   constructor(world: World, answers: Answers) {
-    [this.#world, this.#ledger, this.#nodes] = [world, new Ledger(world), Object.keys(answers)];
+    this.#world = world;
+    this.#ledger = new Ledger(world);
+    this.#nodes = Object.keys(answers);
     this.bidders = new Bidders(world, this.#ledger, answers);
   }
 

@@ -15,7 +15,7 @@ import { placements, type Placement } from "@aether/core/internal/workloads/plac
 import { defaultPool } from "@aether/core/internal/workloads/pool/state";
 import { sumAccount } from "@aether/core/internal/workloads/scheduler/ledger";
 import { holdsUpDrain } from "@aether/core/internal/workloads/scheduler/migratable";
-import { leavesBeforeSwitch } from "@aether/core/internal/workloads/scheduler/plan";
+import { leavesBeforeSwitch } from "@aether/core/internal/workloads/scheduler/overlap";
 import type { Template, WorkloadSpec } from "@aether/core/internal/workloads/spec/spec";
 import { specOf } from "@aether/core/internal/workloads/spec/testing/specs";
 import { specGrantRefusal } from "@aether/core/internal/workloads/tenant/grants";
