@@ -1,48 +1,63 @@
 /**
- * The auctions of one workload within a batch, which is all that one log entry decides. For each instance that needs a node it scores the
- * bidders, and places it on the best. A field is the set of asked nodes that could run the workload if they had room. The batch's ledger
- * holds what is reserved, with the placements made so far, and its `effort` counts the work done, to limit it.
+ * The auctions of one workload within a batch, which is all that one log entry decides. For each instance that needs a node:
+ *
+ * 1. The tenant's quota and the machine's network are checked. If either refuses, the auction fails before any node is considered.
+ * 2. The field is chosen: the only node that can take the instance; or else the node where it has room already, if that one bids; or else
+ *    all asked nodes. A *field* is the set of asked nodes that could run the workload if they had room.
+ * 3. Each node of the field is barred, lacks room, or bids. The best bid wins: first by the fewest siblings in its spread domain, then by
+ *    its score (auction/rank.ts).
+ * 4. The winner gets the placement, or becomes the successor of an instance that still runs (auction-award.ts).
+ *
+ * After a failure the caller may try `preempt`. The rows do not show the batch's own events yet, so the batch's ledger holds what is
+ * reserved, with the placements made so far. The batch's `effort` counts the work done, so that the caller can limit it.
+ *
+ * An instance's *own room* is what the ledger has reserved for the instance itself: its running placement while it seeks a successor, and
+ * its successor's room once it has stopped. Own room and own ports count as free in the instance's auction.
  */
 import type { Selection } from "../auction/commands.ts";
 import { AuctionFailed, AuctionWon, type Bid, type Tally } from "../auction/events.ts";
 import { bidOrder, keepBest } from "../auction/rank.ts";
 import { isUnheard, Tallies, type Reason } from "../auction/reasons.ts";
 import { bidVersion, noReservation, plus, type Reservation, type Room } from "../bid/protocol.ts";
-import { computeScore } from "../bid/score.ts";
-import { theCluster } from "../../cluster/cluster/state.ts";
-import { currentGeneration } from "../../cluster/generation/state.ts";
-import { cutOffChooser } from "../placement/cut-off.ts";
-import { attachedDisks, specWithDisks } from "../placement/disks.ts";
-import { PlacementMade } from "../placement/events.ts";
+import { computeScore, type NoBid } from "../bid/score.ts";
+import type { NicOffer } from "../network/allocate.ts";
+import { specWithDisks } from "../placement/disks.ts";
 import { placementId, type Placement } from "../placement/state.ts";
 import type { Pool } from "../pool/events.ts";
 import { poolRules } from "../pool/state.ts";
-import { tenants } from "../tenant/state.ts";
 import { needsIn } from "../secret/needs.ts";
-import { isSingleton } from "../spec/lease.ts";
-import { templateFeatureLevel } from "../spec/feature-level.ts";
 import { portKey } from "../spec/needs.ts";
 import type { WorkloadSpec } from "../spec/spec.ts";
+import { Awards, findLostPlacement } from "./auction-award.ts";
 import type { Batch } from "./batch.ts";
 import { buildBid, type Bidder, type Field } from "./bidders.ts";
-import { findCandidate, ineligibility, placementPresence } from "./eligibility.ts";
-import { isExclusive, type Instance, type Workload } from "./instances.ts";
-import { charged, excessOver, reservationIn } from "./ledger.ts";
+import { findCandidate, ineligibility } from "./eligibility.ts";
+import type { Instance, Workload } from "./instances.ts";
+import { charged, reservationIn } from "./ledger.ts";
 import { findKeptNode, isLackOfRoom, lowestScore } from "./own-room.ts";
-import { quotaExcess } from "./tenant-quota.ts";
+import { ownRoomOf, type PendingInstance } from "./pending-instance.ts";
 import { cheapestEviction } from "./preemption.ts";
 import { Spread } from "./spread.ts";
-import { canLoadInputs, findSuccessor, listInputs } from "./succession.ts";
-import { SuccessorChosen, SuccessorReleased } from "../successor/events.ts";
-import { successorId, successors } from "../successor/state.ts";
-import { ownRoomOf, type PendingInstance } from "./pending-instance.ts";
-import { claimedIds, claimEvents, reboundOf, volumeDemand, withoutFormerDrivers, type Claimant } from "./volume-claims.ts";
-import type { NicOffer } from "../network/allocate.ts";
+import { findSuccessor } from "./succession.ts";
+import { quotaExcess } from "./tenant-quota.ts";
+import { volumeDemand, withoutFormerDrivers, type Claimant } from "./volume-claims.ts";
 
 /** Why an auction has failed. Its `bidders` are those that lacked only room. */
 export type Failure = Field;
 
+/** The fields of a pending instance that can bar a node. */
 type Contender = Pick<PendingInstance, "node" | "avoid" | "seeks" | "replaces" | "held">;
+
+/** The result of scoring one field for one instance. */
+interface Bidding {
+  readonly field: Field;
+  /** The ten best bids, the winner's first. */
+  readonly bids: Bid[];
+  /** The nodes that nothing bars, and that have no room. Only these are tried in a preemption. */
+  readonly shortOfRoom: readonly Bidder[];
+  /** Why each asked node is not among the `bids`. */
+  readonly others: readonly Tally[];
+}
 
 /** The most instances that one preemption stops. Further ones follow when these have stopped. */
 const victimsMax = 100;
@@ -51,39 +66,46 @@ export class WorkloadAuction {
   readonly #batch: Batch;
   readonly #workload: Workload;
   readonly #spec: WorkloadSpec;
-  readonly #rules: Pool;
+  readonly #poolRules: Pool;
+  /** The room of one instance, without its volumes. */
   readonly #reservation: Reservation;
+  /** The capabilities that each instance needs of its node. */
   readonly #needs: readonly string[];
-  readonly #ports: readonly string[];
+  /** The node's ports that each instance takes, such as "80/tcp". */
+  readonly #fixedPorts: readonly string[];
   readonly #spread: Spread;
-  readonly #order: (a: Bid, b: Bid) => number;
-  readonly #field: Field;
+  readonly #compareBids: (a: Bid, b: Bid) => number;
+  /** The nodes that were asked. */
   readonly #selection: Selection;
-  readonly #whenCutOff: ReturnType<typeof cutOffChooser>;
+  /** The field of all instances that have no needs of their own. */
+  readonly #sharedField: Field;
+  readonly #awards: Awards;
 
   constructor(batch: Batch, workload: Workload, instances: readonly Instance[], selection: Selection) {
+    const { world } = batch;
     const { spec } = workload.row;
     this.#batch = batch;
     this.#workload = workload;
     this.#spec = spec;
-    this.#rules = poolRules(batch.world, spec.constraints.pool);
-    this.#reservation = reservationIn(batch.world, spec.template);
-    this.#needs = needsIn(batch.world, spec, workload.id);
-    this.#ports = spec.template.ports.flatMap(({ host, protocol }) => (host === undefined ? [] : portKey(host, protocol)));
-    this.#spread = new Spread(
-      batch.world,
-      spec.spread?.by,
-      instances.flatMap((instance) => findSuccessor(batch.world, workload, instance) ?? instance.active[0] ?? []),
-    );
+    this.#poolRules = poolRules(world, spec.constraints.pool);
+    this.#reservation = reservationIn(world, spec.template);
+    this.#needs = needsIn(world, spec, workload.id);
+    this.#fixedPorts = spec.template.ports.flatMap(({ host, protocol }) => (host === undefined ? [] : portKey(host, protocol)));
+    // For the spread, an instance counts where it is going to be: on its successor's node, or else on that of its newest active placement.
+    const positions = instances.flatMap((instance) => findSuccessor(world, workload, instance) ?? instance.active[0] ?? []);
+    this.#spread = new Spread(world, spec.spread?.by, positions);
+    this.#compareBids = bidOrder(workload.id);
     this.#selection = selection;
-    this.#whenCutOff = cutOffChooser(batch.world, workload);
-    this.#order = bidOrder(workload.id);
+    this.#awards = new Awards(batch, workload, this.#reservation, this.#fixedPorts);
     // Workloads with the same constraints and needs share one field.
     const likeness = JSON.stringify([spec.constraints, this.#needs]);
-    this.#field = batch.sharedField(selection, likeness, () => this.#fieldOf(selection, this.#needs));
+    this.#sharedField = batch.sharedField(selection, likeness, () => this.#buildField(selection, this.#needs));
   }
 
-  /** Null when it is placed, or has a successor. With `isPatient` it waits for the bid of the node that it prefers. */
+  /**
+   * Auctions one instance. Returns null when the instance is placed, or has got a successor. With `isPatient`, the auction fails while the
+   * node where the instance has room has not been heard, so that a later batch can have that node's bid.
+   */
   place(pending: PendingInstance, isPatient = false): Failure | null {
     this.#chargeOwnRoom(pending, -1);
     const failure = this.#auction(pending, isPatient);
@@ -92,205 +114,239 @@ export class WorkloadAuction {
     return failure;
   }
 
-  /** The ledger does not count the instance's own room meanwhile. */
-  #auction(pending: PendingInstance, isPatient: boolean): Failure | null {
-    const demand = this.#demandOf(pending, "node");
-    const charge = this.#demandOf(pending, "tenant");
-    const excess = this.#quotaExcess(pending, charge);
-    const keptNode = findKeptNode(this.#batch.world, this.#spec, pending, [demand, charge]);
-    if (excess !== null && keptNode === undefined) return { asked: 0, bidders: [], others: [{ ...excess, nodes: 0 }] };
-    const wanted = this.#spec.template.vm?.network;
-    const nic = wanted && this.#batch.nics.offer(`${this.#workload.id}.${pending.slot}`, this.#spec.tenant ?? null, wanted);
-    if (nic !== undefined && "reason" in nic) return { asked: 0, bidders: [], others: [{ ...nic, nodes: 0 }] };
-    // The instance must not count against the node where it is. It is counted again if nobody wins.
-    const countedAt = (pending.held ?? pending.replaces)?.row.node;
-    this.#spread.add(countedAt, -1);
-    // Beyond the quota, only the room that it has is open to it.
-    const contender = excess === null ? pending : { ...pending, node: keptNode };
-    const { field, bids, short, others } = this.#collectBids(contender, demand, keptNode, isPatient);
-    const winner = field.bidders.find(({ name }) => name === bids[0]?.[0]);
-    this.#spread.add(winner?.name ?? countedAt);
-    if (winner === undefined) return { asked: field.asked, bidders: short, others };
-    if (pending.seeks === "successor" && pending.replaces !== undefined) {
-      this.#chooseSuccessor(pending.replaces, winner);
-      return null;
-    }
-    const placement = placementId(this.#workload.id, pending.slot, this.#batch.bits);
-    const record = this.#record(field.asked, others);
-    this.#batch.add(AuctionWon.of(this.#workload.id, { ...record, placement, bids }));
-    this.#award(placement, record.n, pending, winner, nic);
-    this.#reserve(winner.name, demand, charge);
-    return null;
-  }
-
-  /** The record of an auction for a running instance, which takes volumes of this `room` along. It places nothing. */
+  /** Ranks the targets for a live migration of `source`, which takes volumes of this `room` along. Nothing is placed or reserved. */
   rankTargets(source: Placement, needs: readonly string[], room: Room) {
-    const field = this.#fieldOf(this.#selection, needs);
+    const field = this.#buildField(this.#selection, needs);
+    // The instance must not count as its own sibling.
     this.#spread.add(source.row.node, -1);
-    const { bids, others } = this.#score(
-      field,
-      { node: undefined, avoid: [], seeks: "placement", replaces: undefined },
-      plus(source.row.reservation, room),
-    );
-    return { ...this.#record(field.asked, others), bids };
+    const contender: Contender = { node: undefined, avoid: [], seeks: "placement", replaces: undefined };
+    const { bids, others } = this.#scoreField(field, contender, plus(source.row.reservation, room));
+    return { ...this.#nextRecord(field.asked, others), bids };
   }
 
-  /** Orders less important instances to stop, and holds their room against the rest of the batch. Null when that does not help. */
+  /**
+   * Makes room after a failed auction, if the pool allows preemption: orders less important instances to stop, and holds their room against
+   * the rest of the batch. The instance itself is placed by a later auction. Returns why the instance waits, or null if nothing was done.
+   * Without `mayEvict` nobody is stopped, but the room of instances that are stopping already is still held.
+   */
   preempt(pending: PendingInstance, { bidders }: Failure, mayEvict: boolean): Reason | null {
-    if (!this.#rules.preemption) return null;
+    if (!this.#poolRules.preemption) return null;
     const { world, stopped } = this.#batch;
     const reservation = this.#demandOf(pending, "node");
     for (const { account } of bidders) this.#batch.effort += account.instances;
-    const claim = { reservation, priority: this.#spec.priority, rules: this.#rules, stopped };
+    const claim = { reservation, priority: this.#spec.priority, rules: this.#poolRules, stopped };
     this.#chargeOwnRoom(pending, -1);
+    // A victim's priority is at least 10 lower, and daemons and instances that stay are never victims. The node whose victims are the least
+    // important is the cheapest.
     const eviction = cheapestEviction(world, bidders, claim);
     this.#chargeOwnRoom(pending, 1);
-    if (eviction === undefined || (!mayEvict && eviction.victims.length > 0)) return null;
+    if (eviction === undefined) return null;
+    if (!mayEvict && eviction.victims.length > 0) return null;
+
+    const node = eviction.bidder.name;
     for (const victim of eviction.victims.slice(0, victimsMax))
       this.#batch.stop(victim, { reason: "preempted", by: this.#workload.id });
-    this.#reserve(eviction.bidder.name, reservation);
-    this.#spread.add(eviction.bidder.name);
-    return { reason: "preemption", detail: `instances on ${eviction.bidder.name} are stopping to make room` };
+    this.#reserve(node, reservation, reservation);
+    this.#spread.add(node);
+    return { reason: "preemption", detail: `instances on ${node} are stopping to make room` };
   }
 
   recordFailure(asked: number, others: readonly Tally[]): void {
-    this.#batch.add(AuctionFailed.of(this.#workload.id, this.#record(asked, others)));
+    this.#batch.add(AuctionFailed.of(this.#workload.id, this.#nextRecord(asked, others)));
   }
 
-  /** The node where the instance has room already wins if it bids, since it has the instance's files. Otherwise all nodes compete. */
-  #collectBids(pending: PendingInstance, demand: Reservation, keptNode: string | undefined, isPatient: boolean) {
-    const bidsOf = (field: Field) => ({ field, ...this.#score(field, pending, demand, keptNode) });
-    const fieldOfOne = (node: string): Field => this.#fieldOf({ nodes: [node], others: [] }, this.#needsOf(pending));
-    if (pending.node !== undefined) return bidsOf(fieldOfOne(pending.node));
-    const preferred = this.#preferredNode(pending);
-    if (preferred !== undefined) {
-      const own = bidsOf(fieldOfOne(preferred));
-      if (own.bids.length > 0 || (isPatient && own.others.some(isUnheard))) return own;
+  /** The caller has taken the instance's own room out of the ledger. */
+  #auction(pending: PendingInstance, isPatient: boolean): Failure | null {
+    const nodeDemand = this.#demandOf(pending, "node");
+    const tenantDemand = this.#demandOf(pending, "tenant");
+    const overQuota = this.#checkQuota(pending, tenantDemand);
+    // An instance that needs no more than the placement which it replaces keeps that room on `keptNode`, even if the tenant is over its quota
+    // or the node is overcommitted. The update makes neither worse.
+    const keptNode = findKeptNode(this.#batch.world, this.#spec, pending, [nodeDemand, tenantDemand]);
+    if (overQuota !== null && keptNode === undefined) return failureWithoutBidders(overQuota);
+    const nic = this.#offerNic(pending);
+    if (nic !== undefined && "reason" in nic) return failureWithoutBidders(nic);
+
+    // The instance must not count as its own sibling. It is counted again on the winner, or where it was if nobody wins.
+    const formerNode = (pending.held ?? pending.replaces)?.row.node;
+    this.#spread.add(formerNode, -1);
+    // An instance whose tenant is over its quota may have only the room that it keeps, so no other node is considered.
+    const contender = overQuota === null ? pending : { ...pending, node: keptNode };
+    const { field, bids, shortOfRoom, others } = this.#collectBids(contender, nodeDemand, keptNode, isPatient);
+    const winnerName = bids[0]?.[0];
+    const winner = field.bidders.find(({ name }) => name === winnerName);
+    this.#spread.add(winner?.name ?? formerNode);
+    if (winner === undefined) return { asked: field.asked, bidders: shortOfRoom, others };
+
+    // The choice of a successor places nothing, and leaves no record of its bids.
+    if (pending.seeks === "successor" && pending.replaces !== undefined) {
+      this.#awards.chooseSuccessor(pending.replaces, winner);
+      return null;
     }
-    return bidsOf(pending.needs.length === 0 ? this.#field : this.#fieldOf(this.#selection, this.#needsOf(pending)));
+    const placement = placementId(this.#workload.id, pending.slot, this.#batch.bits);
+    const record = this.#nextRecord(field.asked, others);
+    this.#batch.add(AuctionWon.of(this.#workload.id, { ...record, placement, bids }));
+    this.#awards.place(placement, record.n, pending, this.#claimantOf(pending), winner, nic);
+    this.#reserve(winner.name, nodeDemand, tenantDemand);
+    return null;
   }
 
-  /** An update leaves an instance where it is, unless that node must be left, or the instance has siblings that it should spread from. */
-  #preferredNode(pending: PendingInstance): string | undefined {
-    const own = ownRoomOf(pending);
-    const node = own && findCandidate(this.#batch.world, own.node);
-    if (node === undefined || ineligibility(node, this.#spec.constraints) !== null) return undefined;
-    return pending.seeks === "successor" && this.#spread.countAt(node) > 0 ? undefined : node.name;
-  }
-
-  #chargeOwnRoom(pending: PendingInstance, times: 1 | -1): void {
-    const own = ownRoomOf(pending);
-    if (own === undefined) return;
-    this.#batch.ledger.charge("node", own.node, own.reservation, times);
-    if (own.tenant !== undefined) this.#batch.ledger.charge("tenant", own.tenant, own.reservation, times);
-  }
-
-  #chooseSuccessor(replaces: Placement, { name: node, incarnation }: Bidder): void {
-    const { world, ledger } = this.#batch;
+  /** Why the tenant's quota cannot hold the instance, or null. */
+  #checkQuota(pending: PendingInstance, demand: Reservation): Reason | null {
     const { tenant } = this.#spec;
-    const inputs = canLoadInputs(world, node) ? listInputs(this.#spec) : undefined;
-    this.#batch.add(
-      SuccessorChosen.of(successorId(this.#workload.id, replaces.row.slot), {
-        replaces: replaces.id,
-        node,
-        incarnation,
-        revision: this.#workload.row.revision,
-        reservation: this.#reservation,
-        ...(this.#ports.length > 0 && { ports: this.#ports }),
-        ...(tenant !== undefined && { tenant }),
-        ...(inputs && { inputs }),
-      }),
-    );
-    const excess = excessOver(replaces.row.reservation, this.#reservation);
-    if (node === replaces.row.node) ledger.grow("node", node, excess);
-    else ledger.charge("node", node, this.#reservation);
-    if (tenant !== undefined) ledger.grow("tenant", tenant, excess);
-    for (const port of this.#ports) ledger.takePort(node, port);
+    if (tenant === undefined) return null;
+    const { world, ledger } = this.#batch;
+    const withInstance = charged(ledger.account("tenant", tenant), demand);
+    // The entry that places the instance stops its placement on a lost node, so that placement does not count.
+    const lost = findLostPlacement(world, pending);
+    return quotaExcess(world, tenant, lost === undefined ? withInstance : charged(withInstance, lost.row.reservation, -1));
   }
 
-  #fieldOf({ nodes, others }: Selection, needs: readonly string[]): Field {
+  /** The addresses for a bridged machine, or why it can have none. They are taken only when the instance is placed. */
+  #offerNic({ slot }: PendingInstance): NicOffer | Reason | undefined {
+    const wanted = this.#spec.template.vm?.network;
+    if (wanted === undefined) return undefined;
+    return this.#batch.nics.offer(`${this.#workload.id}.${slot}`, this.#spec.tenant ?? null, wanted);
+  }
+
+  /** The node where the instance has room already wins if it bids at all, since it has the instance's files. Otherwise all nodes compete. */
+  #collectBids(pending: PendingInstance, demand: Reservation, keptNode: string | undefined, isPatient: boolean): Bidding {
+    // An instance is pinned to a node as its daemon, by its volumes, or because it stays there.
+    if (pending.node !== undefined) return this.#scoreField(this.#fieldOfNode(pending.node, pending), pending, demand, keptNode);
+
+    const preferredNode = this.#findPreferredNode(pending);
+    if (preferredNode !== undefined) {
+      const bidding = this.#scoreField(this.#fieldOfNode(preferredNode, pending), pending, demand, keptNode);
+      if (bidding.bids.length > 0) return bidding;
+      // A node that was late or not asked may bid in the next batch.
+      if (isPatient && bidding.others.some(isUnheard)) return bidding;
+    }
+    const field = pending.needs.length === 0 ? this.#sharedField : this.#buildField(this.#selection, this.#needsOf(pending));
+    return this.#scoreField(field, pending, demand, keptNode);
+  }
+
+  /** The node of the instance's own room, unless that node is off duty, is out of contact, or no longer matches the constraints. */
+  #findPreferredNode(pending: PendingInstance): string | undefined {
+    const ownRoom = ownRoomOf(pending);
+    if (ownRoom === undefined) return undefined;
+    const node = findCandidate(this.#batch.world, ownRoom.node);
+    if (node === undefined || ineligibility(node, this.#spec.constraints) !== null) return undefined;
+    // An update lets all nodes compete for an instance that shares its spread domain with a sibling.
+    if (pending.seeks === "successor" && this.#spread.countAt(node) > 0) return undefined;
+    return node.name;
+  }
+
+  #fieldOfNode(node: string, pending: PendingInstance): Field {
+    return this.#buildField({ nodes: [node], others: [] }, this.#needsOf(pending));
+  }
+
+  /** Admits the nodes that have answered in time, are on duty and in contact, match the constraints, and meet the needs. */
+  #buildField({ nodes, others }: Selection, needs: readonly string[]): Field {
     const bidders = new Array<Bidder>();
     const tallies = new Tallies(others);
     // A bid says nothing about a need that its request did not name.
     const wasAnnounced = needs.every((need) => this.#batch.announced.has(need));
     for (const name of nodes) {
-      const bidder = wasAnnounced ? this.#batch.bidders.admit(name, this.#spec.constraints, needs) : { reason: "not-asked" };
-      if ("reason" in bidder) tallies.add(bidder);
-      else bidders.push(bidder);
+      const admitted = wasAnnounced ? this.#batch.bidders.admit(name, this.#spec.constraints, needs) : { reason: "not-asked" };
+      if ("reason" in admitted) tallies.add(admitted);
+      else bidders.push(admitted);
     }
     this.#batch.effort += nodes.length;
     return { asked: nodes.length, bidders, others: tallies.list() };
   }
 
-  #score({ bidders, others }: Field, pending: Contender, demand: Reservation, keptNode?: string) {
+  #scoreField(field: Field, contender: Contender, demand: Reservation, keptNode?: string): Bidding {
     const bids = new Array<Bid>();
-    const short = new Array<Bidder>();
-    const tallies = new Tallies(others);
-    let valid = 0;
-    for (const bidder of bidders) {
-      const { name, offer, account, profile } = bidder;
+    const shortOfRoom = new Array<Bidder>();
+    const tallies = new Tallies(field.others);
+    let validBidCount = 0;
+    for (const bidder of field.bidders) {
       const siblings = this.#spread.countAt(bidder);
-      // An instance that has stopped on the word of its successor's node may have no other.
-      const isBound = pending.node !== undefined || pending.held?.row.node === name;
-      const bar = (isBound ? null : barOfChangingHost(bidder)) ?? this.#barOf(name, siblings, pending);
-      const computed = computeScore(demand, { offer, reserved: account.reserved, limits: profile.limits }, this.#rules);
-      const keepsRoom = name === keptNode && typeof computed !== "number" && isLackOfRoom(computed);
-      const score = bar ?? (keepsRoom ? lowestScore : computed);
+      const bar = this.#findBar(bidder, siblings, contender);
+      if (bar !== null) {
+        tallies.add(bar);
+        continue;
+      }
+      const score = this.#scoreBidder(bidder, demand, keptNode);
       if (typeof score === "number") {
-        keepBest(bids, buildBid(bidder, score, siblings), this.#order);
-        valid += 1;
+        keepBest(bids, buildBid(bidder, score, siblings), this.#compareBids);
+        validBidCount += 1;
       } else {
-        tallies.add(bar === null && score.detail !== undefined ? { ...score, detail: `${name}: ${score.detail}` } : score);
-        if (bar === null) short.push(bidder);
+        tallies.add(score.detail === undefined ? score : { ...score, detail: `${bidder.name}: ${score.detail}` });
+        shortOfRoom.push(bidder);
       }
     }
-    if (valid > bids.length) tallies.add({ reason: "outbid" }, valid - bids.length);
-    this.#batch.effort += bidders.length;
-    return { bids, short, others: tallies.list() };
+    if (validBidCount > bids.length) tallies.add({ reason: "outbid" }, validBidCount - bids.length);
+    this.#batch.effort += field.bidders.length;
+    return { field, bids, shortOfRoom, others: tallies.list() };
   }
 
-  #barOf(node: string, siblings: number, pending: Contender): Reason | null {
-    if (pending.avoid.includes(node)) return { reason: "avoided" };
+  /** The node's score against the ledger, or what the node lacks. An overcommitted `keptNode` still bids, with the lowest score. */
+  #scoreBidder({ name, offer, account, profile }: Bidder, demand: Reservation, keptNode: string | undefined): number | NoBid {
+    const score = computeScore(demand, { offer, reserved: account.reserved, limits: profile.limits }, this.#poolRules);
+    if (typeof score === "number") return score;
+    return name === keptNode && isLackOfRoom(score) ? lowestScore : score;
+  }
+
+  /** Why the node may not have the instance whatever room it has, or null. `siblings` are the workload's instances in its spread domain. */
+  #findBar(bidder: Bidder, siblings: number, contender: Contender): Reason | null {
+    // A pinned instance has no other node. An instance that has stopped because its successor's node was ready may have no other either.
+    const isBoundToNode = contender.node !== undefined || contender.held?.row.node === bidder.name;
+    const hostBar = isBoundToNode ? null : barOfChangingHost(bidder);
+    if (hostBar !== null) return hostBar;
+    // An instance avoids, among others, the nodes that have just refused it, and the node that it was asked to leave.
+    if (contender.avoid.includes(bidder.name)) return { reason: "avoided" };
     if (siblings > 0 && this.#spec.spread?.strict === true) return { reason: "spread" };
-    const own = ownRoomOf(pending);
-    for (const port of this.#ports) {
-      const isOwn = own?.node === node && own.ports?.includes(port) === true;
-      if (!isOwn && this.#batch.ledger.isPortTaken(node, port)) return { reason: "port", detail: `another instance has ${port}` };
-      if (this.#batch.ledger.isEntrancePort(node, port)) return { reason: "port", detail: `the entrance has ${port}` };
+    return this.#findPortBar(bidder.name, contender);
+  }
+
+  #findPortBar(node: string, contender: Contender): Reason | null {
+    const { ledger } = this.#batch;
+    const ownRoom = ownRoomOf(contender);
+    for (const port of this.#fixedPorts) {
+      const isOwnPort = ownRoom?.node === node && ownRoom.ports?.includes(port) === true;
+      if (!isOwnPort && ledger.isPortTaken(node, port)) return { reason: "port", detail: `another instance has ${port}` };
+      if (ledger.isEntrancePort(node, port)) return { reason: "port", detail: `the entrance has ${port}` };
     }
     return null;
   }
 
-  #claimantOf = ({ slot }: PendingInstance): Claimant => ({
-    workload: this.#workload.id,
-    slot,
-    spec: specWithDisks(this.#batch.world, `${this.#workload.id}.${slot}`, this.#spec),
-  });
-
-  #needsOf = (pending: PendingInstance): readonly string[] => [
-    ...withoutFormerDrivers(this.#batch.world, this.#claimantOf(pending), this.#needs),
-    ...pending.needs,
-  ];
-
-  #demandOf(pending: PendingInstance, of: "node" | "tenant"): Reservation {
-    const room = volumeDemand(this.#batch.world, this.#claimantOf(pending), of);
-    return room === noReservation ? this.#reservation : plus(this.#reservation, room);
+  /** The instance, with the standalone volumes that are attached to it added to its spec. */
+  #claimantOf({ slot }: PendingInstance): Claimant {
+    const spec = specWithDisks(this.#batch.world, `${this.#workload.id}.${slot}`, this.#spec);
+    return { workload: this.#workload.id, slot, spec };
   }
 
-  /** The placement that is being replaced, if its node is lost or gone. The entry that places its successor orders it to stop. */
-  #lostOf({ replaces }: PendingInstance): Placement | undefined {
-    return replaces !== undefined && placementPresence(this.#batch.world, replaces.row) !== "present" ? replaces : undefined;
+  /** The workload's needs, without the drivers that the instance's volumes have migrated from, and the instance's own needs. */
+  #needsOf(pending: PendingInstance): readonly string[] {
+    return [...withoutFormerDrivers(this.#batch.world, this.#claimantOf(pending), this.#needs), ...pending.needs];
   }
 
-  #quotaExcess(pending: PendingInstance, demand: Reservation): Reason | null {
-    const { tenant } = this.#spec;
-    if (tenant === undefined) return null;
-    const held = charged(this.#batch.ledger.account("tenant", tenant), demand);
-    const lost = this.#lostOf(pending);
-    return quotaExcess(this.#batch.world, tenant, lost === undefined ? held : charged(held, lost.row.reservation, -1));
+  /** The instance's reservation, and what its new and growing volumes add to this account. */
+  #demandOf(pending: PendingInstance, account: "node" | "tenant"): Reservation {
+    const volumeRoom = volumeDemand(this.#batch.world, this.#claimantOf(pending), account);
+    return volumeRoom === noReservation ? this.#reservation : plus(this.#reservation, volumeRoom);
   }
 
-  #record(asked: number, others: readonly Tally[]) {
+  /** Takes the instance's own room out of the ledger (-1), or puts it back (1). */
+  #chargeOwnRoom(pending: PendingInstance, times: 1 | -1): void {
+    const ownRoom = ownRoomOf(pending);
+    if (ownRoom === undefined) return;
+    const { ledger } = this.#batch;
+    ledger.charge("node", ownRoom.node, ownRoom.reservation, times);
+    if (ownRoom.tenant !== undefined) ledger.charge("tenant", ownRoom.tenant, ownRoom.reservation, times);
+  }
+
+  /** Holds room, quota and ports against the later auctions of the batch. */
+  #reserve(node: string, nodeDemand: Reservation, tenantDemand: Reservation): void {
+    const { ledger } = this.#batch;
+    ledger.charge("node", node, nodeDemand);
+    if (this.#spec.tenant !== undefined) ledger.charge("tenant", this.#spec.tenant, tenantDemand);
+    for (const port of this.#fixedPorts) ledger.takePort(node, port);
+  }
+
+  /** The fields that every record of an auction has. Each call takes the batch's next auction number. */
+  #nextRecord(asked: number, others: readonly Tally[]) {
     return {
       n: this.#batch.n++,
       formula: bidVersion,
@@ -300,67 +356,15 @@ export class WorkloadAuction {
       others,
     };
   }
-
-  #award(id: string, n: number, pending: PendingInstance, { name: node, incarnation }: Bidder, offer?: NicOffer): void {
-    const { revision, run, dueAt } = this.#workload.row;
-    const { serial, refusals } = pending;
-    const { tenant, type } = this.#spec;
-    const vlan = tenant === undefined ? null : (this.#batch.world.get(tenants, tenant)?.row.vlan ?? null);
-    const generation = currentGeneration(this.#batch.world)?.generation ?? 1;
-    // An older member would not tell the node that the job needs its lease.
-    const singleton =
-      (theCluster(this.#batch.world)?.row.featureLevel ?? 1) < 6 ? this.#spec.template.singleton : isSingleton(this.#spec);
-    const lost = this.#lostOf(pending);
-    const whenCutOff = this.#whenCutOff(node);
-    const disks = attachedDisks(this.#batch.world, `${this.#workload.id}.${pending.slot}`);
-    const rebound = reboundOf(this.#batch.world, this.#claimantOf(pending));
-    if (lost !== undefined) this.#batch.stop(lost, { reason: "replaced" });
-    const successor = successorId(this.#workload.id, pending.slot);
-    if (this.#batch.world.get(successors, successor) !== undefined) this.#batch.add(SuccessorReleased.of(successor, {}));
-    const claimant = this.#claimantOf(pending);
-    for (const event of claimEvents(this.#batch.world, claimant, node)) this.#batch.add(event);
-    for (const volume of claimedIds(claimant)) this.#batch.claimed.add(volume);
-    for (const event of offer === undefined ? [] : this.#batch.nics.take(offer)) this.#batch.add(event);
-    this.#batch.add(
-      PlacementMade.of(id, {
-        node,
-        incarnation,
-        n,
-        serial,
-        revision,
-        run,
-        workloadType: type,
-        reservation: this.#reservation,
-        ...(generation > 1 && { generation }),
-        ...(this.#ports.length > 0 && { ports: this.#ports }),
-        ...((singleton || isExclusive(this.#spec)) && { exclusive: true }),
-        ...(singleton && { singleton }),
-        ...(whenCutOff !== undefined && { whenCutOff }),
-        ...(this.#spec.template.stay === true && { stay: true }),
-        ...(templateFeatureLevel(this.#spec.template) > 3 && { level: templateFeatureLevel(this.#spec.template) }),
-        ...(refusals > 0 && { refusals }),
-        ...(dueAt !== null && { dueAt }),
-        ...(tenant !== undefined && { tenant }),
-        ...(vlan !== null && { vlan }),
-        ...(offer && { nic: offer.nic }),
-        ...(disks.length > 0 && { disks, exclusive: true, level: 6 }),
-        ...(disks.length > 0 && !singleton && !isExclusive(this.#spec) && { exclusiveForDisks: true }),
-        ...(rebound.length > 0 && { rebound }),
-      }),
-    );
-  }
-
-  #reserve(node: string, demand: Reservation, charge = demand): void {
-    const { ledger } = this.#batch;
-    ledger.charge("node", node, demand);
-    if (this.#spec.tenant !== undefined) ledger.charge("tenant", this.#spec.tenant, charge);
-    for (const port of this.#ports) ledger.takePort(node, port);
-  }
 }
 
-/** A node that installs its role, has a full disk or tries a new system takes only the instances that can run nowhere else. */
+/** A failure that no node is the cause of. It names no bidders, so a preemption does nothing about it. */
+const failureWithoutBidders = (reason: Reason): Failure => ({ asked: 0, bidders: [], others: [{ ...reason, nodes: 0 }] });
+
+/** A node that installs its role, has a full disk or tries a new system takes only the instances that are bound to it. */
 function barOfChangingHost({ name, lacksRole, hasFullDisk, isOnTrial }: Bidder): Reason | null {
   if (lacksRole === true) return { reason: "role", detail: `see: aether bundle status ${name}` };
   if (hasFullDisk === true) return { reason: "disk-full", detail: name };
-  return isOnTrial === true ? { reason: "trial" } : null;
+  if (isOnTrial === true) return { reason: "trial" };
+  return null;
 }

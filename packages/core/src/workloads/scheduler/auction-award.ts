@@ -1,0 +1,143 @@
+/** Adds the events of a won auction to its batch: a placement, or a successor. auction.ts has chosen the winner. */
+import type { Reservation } from "../bid/protocol.ts";
+import { theCluster } from "../../cluster/cluster/state.ts";
+import { currentGeneration } from "../../cluster/generation/state.ts";
+import type { DomainEvent } from "../../kernel/event.ts";
+import type { World } from "../../kernel/world.ts";
+import type { NicOffer } from "../network/allocate.ts";
+import { cutOffChooser } from "../placement/cut-off.ts";
+import { attachedDisks } from "../placement/disks.ts";
+import { PlacementMade } from "../placement/events.ts";
+import type { Placement } from "../placement/state.ts";
+import { templateFeatureLevel } from "../spec/feature-level.ts";
+import { isSingleton } from "../spec/lease.ts";
+import { SuccessorChosen, SuccessorReleased } from "../successor/events.ts";
+import { successorId, successors } from "../successor/state.ts";
+import { tenants } from "../tenant/state.ts";
+import type { Batch } from "./batch.ts";
+import type { Bidder } from "./bidders.ts";
+import { placementPresence } from "./eligibility.ts";
+import { isExclusive, type Workload } from "./instances.ts";
+import { excessOver } from "./ledger.ts";
+import type { PendingInstance } from "./pending-instance.ts";
+import { canLoadInputs, listInputs } from "./succession.ts";
+import { claimedIds, claimEvents, reboundOf, type Claimant } from "./volume-claims.ts";
+
+/** The awards to the instances of one workload. */
+export class Awards {
+  readonly #batch: Batch;
+  readonly #workload: Workload;
+  readonly #reservation: Reservation;
+  readonly #fixedPorts: readonly string[];
+  readonly #chooseWhenCutOff: ReturnType<typeof cutOffChooser>;
+
+  constructor(batch: Batch, workload: Workload, reservation: Reservation, fixedPorts: readonly string[]) {
+    this.#batch = batch;
+    this.#workload = workload;
+    this.#reservation = reservation;
+    this.#fixedPorts = fixedPorts;
+    this.#chooseWhenCutOff = cutOffChooser(batch.world, workload);
+  }
+
+  /**
+   * Places the instance, and in the same entry, before that: stops its placement on a lost node, releases its successor (whichever node has
+   * won), and claims its volumes and its addresses. The caller charges the ledger.
+   */
+  place(id: string, auctionNumber: number, pending: PendingInstance, claimant: Claimant, winner: Bidder, nic?: NicOffer): void {
+    const batch = this.#batch;
+    const lost = findLostPlacement(batch.world, pending);
+    if (lost !== undefined) batch.stop(lost, { reason: "replaced" });
+
+    const successor = successorId(this.#workload.id, pending.slot);
+    if (batch.world.get(successors, successor) !== undefined) batch.add(SuccessorReleased.of(successor, {}));
+
+    for (const event of claimEvents(batch.world, claimant, winner.name)) batch.add(event);
+    for (const volume of claimedIds(claimant)) batch.claimed.add(volume);
+    if (nic !== undefined) for (const event of batch.nics.take(nic)) batch.add(event);
+    batch.add(this.#placementMade(id, auctionNumber, pending, claimant, winner, nic));
+  }
+
+  /** Lets the winner hold room and ports for an instance whose placement `replaces` runs on, and charges the ledger. */
+  chooseSuccessor(replaces: Placement, { name: node, incarnation }: Bidder): void {
+    const { world, ledger } = this.#batch;
+    const { spec, revision } = this.#workload.row;
+    const { tenant } = spec;
+    // The inputs are the artifacts, image and secrets that the node loads ahead. An agent below level 7 cannot, and is not waited for.
+    const inputs = canLoadInputs(world, node) ? listInputs(spec) : undefined;
+    this.#batch.add(
+      SuccessorChosen.of(successorId(this.#workload.id, replaces.row.slot), {
+        replaces: replaces.id,
+        node,
+        incarnation,
+        revision,
+        reservation: this.#reservation,
+        ...(this.#fixedPorts.length > 0 && { ports: this.#fixedPorts }),
+        ...(tenant !== undefined && { tenant }),
+        ...(inputs && { inputs }),
+      }),
+    );
+    // The two placements never run together, so an account that holds the old one pays only for what the new one needs beyond it.
+    const growth = excessOver(replaces.row.reservation, this.#reservation);
+    if (node === replaces.row.node) ledger.grow("node", node, growth);
+    else ledger.charge("node", node, this.#reservation);
+    if (tenant !== undefined) ledger.grow("tenant", tenant, growth);
+    for (const port of this.#fixedPorts) ledger.takePort(node, port);
+  }
+
+  /** The event leaves out each field that has its default. placement/events.ts explains the fields. */
+  #placementMade(
+    id: string,
+    auctionNumber: number,
+    { slot, serial, refusals }: PendingInstance,
+    claimant: Claimant,
+    { name: node, incarnation }: Bidder,
+    nicOffer: NicOffer | undefined,
+  ): DomainEvent {
+    const { world } = this.#batch;
+    const { spec, revision, run, dueAt } = this.#workload.row;
+    const { tenant, template } = spec;
+    const vlan = tenant === undefined ? null : (world.get(tenants, tenant)?.row.vlan ?? null);
+    const generation = currentGeneration(world)?.generation ?? 1;
+    // From feature level 6 on, a job that runs once for each due time or release is a singleton too. An older member would not tell the node
+    // that such a job needs its lease.
+    const clusterLevel = theCluster(world)?.row.featureLevel ?? 1;
+    const singleton = clusterLevel < 6 ? template.singleton : isSingleton(spec);
+    const isExclusiveBySpec = singleton || isExclusive(spec);
+    const whenCutOff = this.#chooseWhenCutOff(node);
+    const agentLevel = templateFeatureLevel(template);
+    const disks = attachedDisks(world, `${this.#workload.id}.${slot}`);
+    const rebound = reboundOf(world, claimant);
+    return PlacementMade.of(id, {
+      node,
+      incarnation,
+      n: auctionNumber,
+      serial,
+      revision,
+      run,
+      workloadType: spec.type,
+      reservation: this.#reservation,
+      ...(generation > 1 && { generation }),
+      ...(this.#fixedPorts.length > 0 && { ports: this.#fixedPorts }),
+      ...(isExclusiveBySpec && { exclusive: true }),
+      ...(singleton && { singleton }),
+      ...(whenCutOff !== undefined && { whenCutOff }),
+      ...(template.stay === true && { stay: true }),
+      ...(agentLevel > 3 && { level: agentLevel }),
+      ...(refusals > 0 && { refusals }),
+      ...(dueAt !== null && { dueAt }),
+      ...(tenant !== undefined && { tenant }),
+      ...(vlan !== null && { vlan }),
+      ...(nicOffer && { nic: nicOffer.nic }),
+      // Attached disks make any placement exclusive, and their level replaces the template's.
+      ...(disks.length > 0 && { disks, exclusive: true, level: 6 }),
+      ...(disks.length > 0 && !isExclusiveBySpec && { exclusiveForDisks: true }),
+      ...(rebound.length > 0 && { rebound }),
+    });
+  }
+}
+
+/** The placement that the instance replaces, if its node is lost or gone. A placement on any other node runs on for now. */
+export function findLostPlacement(world: World, { replaces }: PendingInstance): Placement | undefined {
+  if (replaces === undefined || placementPresence(world, replaces.row) === "present") return undefined;
+  return replaces;
+}
