@@ -1,4 +1,14 @@
-/** A workload's state for readers, derived from its row, its placements and their nodes. */
+/**
+ * A workload's state for readers. Nothing of it is stored: it is derived from the workload's row, its placements and their nodes, by way of
+ * the plan that the scheduler would make now (plan.ts). The first state that applies is shown:
+ *
+ * 1. `waiting`: an instance cannot be auctioned or load its update, its auction has failed, or no node matches a daemon.
+ * 2. `stopping`, `stopped`, `removed`: an operator does not want the workload running.
+ * 3. `scheduled`, or the outcome of its run: a job has no run now.
+ * 4. `succeeded`, `failed`, `degraded`, `starting`, `running`: the states of its instances, summed up.
+ *
+ * A placement is *ready* if it is wanted running, runs, passes its checks, and its node is not lost.
+ */
 import { arePortsPrivate } from "../../cluster/cluster/port-policy.ts";
 import { auctionId } from "../auction/events.ts";
 import { Tallies, tallyText } from "../auction/reasons.ts";
@@ -10,16 +20,17 @@ import { cutOffChooser, isChoiceOutdated, stopsWhenCutOff } from "../placement/c
 import type { StopReason } from "../placement/events.ts";
 import type { Placement, PlacementRow } from "../placement/state.ts";
 import { ownerships } from "../../sources/ownership/state.ts";
-import { volumes } from "../../storage/volume/state.ts";
+import { volumes, type Volume } from "../../storage/volume/state.ts";
 import { privatePortsOf } from "../spec/private-ports.ts";
-import { overdueSince, templateAt, wantsInstances, workloads } from "../workload/state.ts";
+import { overdueSince, templateAt, wantsInstances, workloads, type WorkloadRow } from "../workload/state.ts";
 import { isRemoved } from "../workload/transitions.ts";
 import { placementPresence } from "./eligibility.ts";
-import { countDeclared, countUnlisted, isReady, type Workload } from "./instances.ts";
+import { countDeclared, countUnlisted, isReady, type Instance, type Workload } from "./instances.ts";
 import { isCurrent, peersOf } from "../../storage/drbd/state.ts";
 import { showLeftBehind } from "./left-behind.ts";
 import { hasScratchRoot, holdsUpDrain, localVolumesOf, migrationOf, whyImmovable } from "./migratable.ts";
 import { findApplication } from "./owned.ts";
+import type { Obstacle } from "./pending-instance.ts";
 import { planWorkload, type Plan } from "./plan.ts";
 import type { InstanceShown, Waiting, WorkloadShown, WorkloadSummary } from "./shapes.ts";
 import { secretPathsOf } from "../spec/secrets.ts";
@@ -27,61 +38,42 @@ import { successorId, successors } from "../successor/state.ts";
 import { hasInputs } from "./succession.ts";
 import { showNic } from "../network/show.ts";
 
+type WorkloadState = WorkloadSummary["state"];
+type PlacementState = InstanceShown["state"];
+
+/** What one instance adds to the state of its workload. */
+type InstanceState = "succeeded" | "failed" | "degraded" | "starting" | "running";
+
 /** A failed auction is repeated this often, because a node's load, programs and temperature change without any change of the rows. */
 export const retryMs = 15_000;
 
 export function showWorkload(world: World, workload: Workload, now: number): WorkloadShown {
+  const { spec } = workload.row;
   const plan = planWorkload(world, workload, now);
-  const current = new Set(currentOf(plan));
-  const choose = cutOffChooser(world, workload);
-  const earlier = plan.instances.flatMap(({ placements }) => placements.filter((each) => !current.has(each)));
+  const current = new Set(currentPlacements(plan));
+  const earlier = plan.instances.flatMap(({ placements }) => placements.filter((placement) => !current.has(placement)));
+  const chooseWhenCutOff = cutOffChooser(world, workload);
   const attachedVolumes = world
     .by(volumes, "user", workload.id)
     .flatMap(({ id, row }) => (row.attachedTo === undefined ? [] : { id, instance: row.attachedTo }));
-  const secrets = secretPathsOf(workload.row.spec.template, workload.row.spec.tenant);
-  // The row may be left from another tenant's workload of this name.
+  const secrets = secretPathsOf(spec.template, spec.tenant);
+  // An ownership may be left from another tenant's workload of this name, so it is shown only if the tenants agree.
   const ownership = world.get(ownerships, `${workloads.name}/${workload.id}`)?.row;
   return {
     ...summariseWorkload(world, workload, now, plan),
     version: workload.version,
-    spec: workload.row.spec,
-    ...(ownership?.tenant === (workload.row.spec.tenant ?? null) && { owner: ownership.owner }),
-    instances: Array.from(current, (each) => ({
-      ...showInstance(world, each),
-      ...showCutOff(each.row, choose),
-      ...showMigration(world, workload, each),
+    spec,
+    ...(ownership?.tenant === (spec.tenant ?? null) && { owner: ownership.owner }),
+    instances: Array.from(current, (placement) => ({
+      ...showInstance(world, placement),
+      ...showCutOff(placement.row, chooseWhenCutOff),
+      ...showMigration(world, workload, placement),
     })),
-    earlier: earlier.toSorted((a, b) => b.row.since - a.row.since).map((each) => showInstance(world, each)),
-    volumes: world.by(volumes, "workload", workload.id).map(({ id, row }) => ({
-      id,
-      node: row.node,
-      driver: row.driver,
-      sizeBytes: row.sizeBytes,
-      deleting: row.wanted === "deleted",
-      ...(peersOf(row).some((copy) => isCurrent(world, copy)) && { hasCurrentCopy: true }),
-    })),
+    earlier: earlier.toSorted((a, b) => b.row.since - a.row.since).map((placement) => showInstance(world, placement)),
+    volumes: world.by(volumes, "workload", workload.id).map((volume) => showOwnVolume(world, volume)),
     ...(secrets.length > 0 && { secrets }),
     ...(attachedVolumes.length > 0 && { attachedVolumes }),
   };
-}
-
-function showCutOff(row: PlacementRow, choose: ReturnType<typeof cutOffChooser>): Partial<InstanceShown> {
-  if (row.singleton !== true || row.ended !== null) return {};
-  const [choice, other] = stopsWhenCutOff(row) ? (["stop", "run"] as const) : (["run", "stop"] as const);
-  return { whenCutOff: choice, ...(isChoiceOutdated(row, choose) && { whenCutOffAfterRestart: other }) };
-}
-
-function showMigration(world: World, workload: Workload, placement: Placement): Partial<InstanceShown> {
-  const { id, row } = placement;
-  if (workload.row.spec.template.kind !== "vm" || row.ended !== null) return {};
-  const operation = migrationOf(world, id) ?? null;
-  const fault = row.migrationFault?.why ?? null;
-  const holds = holdsUpDrain(world, workload, row);
-  const rootDisk = holds ? "kept" : "lost";
-  const root = hasScratchRoot(workload.row.spec.template) ? ({ rootDisk } as const) : {};
-  const blocker = whyImmovable(world, placement);
-  const leftBehind = showLeftBehind(world, localVolumesOf(world, row));
-  return { migration: { operation, blocker, fault, holdsUpDrain: holds, ...root, ...leftBehind } };
 }
 
 export function summariseWorkload(
@@ -91,23 +83,24 @@ export function summariseWorkload(
   plan = planWorkload(world, workload, now),
 ): WorkloadSummary {
   const { spec, revision, run, outcome, nextRunAt, since } = workload.row;
-  const current = currentOf(plan);
-  const first = current.find((each) => isReady(world, each)) ?? current[0];
+  const current = currentPlacements(plan);
+  // The summary has room for one node and one address.
+  const representative = current.find((placement) => isReady(world, placement)) ?? current[0];
   const waiting = explainWait(world, workload, plan, now);
   const application = findApplication(world, workload);
   const overdue = overdueSince(workload.row, now);
   return {
     name: workload.id,
-    state: waiting === null ? deriveWorkloadState(world, workload, plan) : "waiting",
+    state: deriveWorkloadState(world, workload, plan, waiting),
     kind: spec.template.kind,
     type: spec.type,
     tenant: spec.tenant ?? null,
     ...(application !== undefined && { application }),
     labels: spec.labels,
-    node: first?.row.node ?? null,
-    address: first === undefined ? null : showInstance(world, first).address,
-    ...(first !== undefined && isAddressPrivate(world, workload, first.row) && { isAddressPrivate: true }),
-    ready: plan.instances.filter(({ active }) => active.some((each) => isReady(world, each))).length,
+    node: representative?.row.node ?? null,
+    address: representative === undefined ? null : showInstance(world, representative).address,
+    ...(representative !== undefined && isAddressPrivate(world, workload, representative.row) && { isAddressPrivate: true }),
+    ready: plan.instances.filter(({ active }) => active.some((placement) => isReady(world, placement))).length,
     desired: wantsInstances(workload.row) ? countDeclared(spec, plan.instances) : 0,
     revision,
     run,
@@ -119,18 +112,162 @@ export function summariseWorkload(
   };
 }
 
-/** Yields after each workload, and the world may change then. */
+/** Counts the workloads in each state, without the removed ones. It yields after each workload, and the world may change then. */
 export function* countStates(world: World, now: number): Generator<void, Record<string, number>, undefined> {
   const counts: Record<string, number> = {};
-  for (const id of Array.from(world.all(workloads), (each) => each.id)) {
+  const ids = Array.from(world.all(workloads), ({ id }) => id);
+  for (const id of ids) {
     const workload = world.get(workloads, id);
     if (workload === undefined || isRemoved(workload.row.wanted)) continue;
     const plan = planWorkload(world, workload, now);
-    const state = explainWait(world, workload, plan, now) === null ? deriveWorkloadState(world, workload, plan) : "waiting";
+    const state = deriveWorkloadState(world, workload, plan, explainWait(world, workload, plan, now));
     counts[state] = (counts[state] ?? 0) + 1;
     yield;
   }
   return counts;
+}
+
+export function showInstance(world: World, placement: Placement): InstanceShown {
+  const { id, row } = placement;
+  const { workload, node, revision, run, placed, since } = row;
+  const { health = "unknown", restarts = 0, exit = null, unenforced = [] } = row.report?.state ?? {};
+  const state = derivePlacementState(world, row);
+  const addresses = listAddresses(world, row);
+  const bridged = showNic(world, row);
+  return {
+    name: `${workload}.${row.slot}`,
+    placement: id,
+    workload,
+    node,
+    state,
+    // The last report of a lost node says nothing about the present.
+    health: state === "unknown" ? "unknown" : health,
+    ready: isReady(world, placement),
+    address: Object.values(addresses)[0] ?? bridged.nic?.address ?? null,
+    addresses,
+    ...bridged,
+    revision,
+    run,
+    restarts,
+    exit,
+    message: chooseMessage(world, placement, state),
+    unenforced,
+    auction: auctionId(placed.index, row.n),
+    placedAt: placed.at,
+    since,
+  };
+}
+
+/** The placements that have not ended, and those that have finished the present run. */
+const currentPlacements = ({ instances }: Plan): readonly Placement[] =>
+  instances.flatMap(({ placements, finished }) => placements.filter((each) => each.row.ended === null || each === finished));
+
+function deriveWorkloadState(world: World, workload: Workload, plan: Plan, waiting: Waiting | null): WorkloadState {
+  const { row } = workload;
+  if (waiting !== null) return "waiting";
+  if (row.wanted !== "running") {
+    const hasLivePlacement = plan.instances.some(({ placements }) => placements.some((each) => each.row.ended === null));
+    if (hasLivePlacement) return "stopping";
+    // A workload that is being purged is shown as removed.
+    return row.wanted === "stopped" ? "stopped" : "removed";
+  }
+  const isJobWithoutRun = !wantsInstances(row);
+  // A job with a schedule is `scheduled` between its runs, also if the last one has failed.
+  if (isJobWithoutRun) return row.spec.schedule === undefined && row.outcome !== null ? row.outcome : "scheduled";
+
+  const states = plan.instances.flatMap((instance) => (instance.inSpec ? deriveInstanceState(world, row, instance) : []));
+  const haveAllFinished = states.length > 0 && states.every((state) => state === "succeeded" || state === "failed");
+  if (haveAllFinished) return states.includes("failed") ? "failed" : "succeeded";
+  if (states.includes("degraded") || states.includes("failed")) return "degraded";
+  return states.includes("starting") || isAboutToChange(world, workload, plan) ? "starting" : "running";
+}
+
+/** An instance that moves counts by the newer of its two placements. */
+function deriveInstanceState(world: World, workload: WorkloadRow, { active, finished }: Instance): InstanceState {
+  if (finished !== undefined) return finished.row.ended === "succeeded" ? "succeeded" : "failed";
+  const [current] = active;
+  // An instance of an earlier run awaits its update or restart, so it counts as starting even while it is ready.
+  if (current === undefined || current.row.run !== workload.run) return "starting";
+  if (isReady(world, current)) return "running";
+  // An instance that runs and fails its readiness check counts as starting, and not as degraded.
+  const state = derivePlacementState(world, current.row);
+  return state === "restarting" || state === "unknown" ? "degraded" : "starting";
+}
+
+/** Whether an instance seeks a node, has a successor that holds room for it, or is about to be ordered to stop. */
+function isAboutToChange(world: World, { id }: Workload, { vacancies, events }: Plan): boolean {
+  if (vacancies.length > 0 || world.countBy(successors, "workload", id) > 0) return true;
+  return events.some(({ type }) => type === "PlacementStopOrdered");
+}
+
+/**
+ * Why instances have no node, or null. The plan's `obstacles` keep instances from their auctions. Its `vacancies` are ready for an auction:
+ * they count as waiting only once an auction has failed, and then have that auction's reasons.
+ */
+function explainWait(
+  world: World,
+  { id, row }: Workload,
+  { instances, vacancies, obstacles }: Plan,
+  now: number,
+): Waiting | null {
+  const failedAuction = vacancies.length === 0 ? undefined : world.get(auctions, id)?.row;
+  const tallies = new Tallies(failedAuction?.reasons);
+  // An obstacle is a reason that no node is counted for.
+  for (const { until: _until, ...reason } of obstacles) tallies.add(reason, 0);
+  const isDaemonWithoutNodes = row.spec.type === "daemon" && wantsInstances(row) && !instances.some(({ inSpec }) => inSpec);
+  if (isDaemonWithoutNodes) tallies.add({ reason: "nodes", detail: "no node on duty matches" }, 0);
+  const reasons = tallies.list().map((tally) => ({ ...tally, text: tallyText(tally) }));
+  if (reasons.length === 0) return null;
+
+  // A plan lists only 16 of the instances that have neither a placement nor a volume. The unlisted ones wait, unless the listed ones are
+  // about to be auctioned.
+  const isAuctionDue = vacancies.length > 0 && failedAuction === undefined;
+  const unlistedCount = isAuctionDue || !wantsInstances(row) ? 0 : countUnlisted(row.spec, instances);
+  const turnedDownCount = failedAuction === undefined ? 0 : vacancies.length;
+  return {
+    instances: obstacles.length + turnedDownCount + unlistedCount,
+    reasons,
+    auction: failedAuction?.auction ?? null,
+    retry: failedAuction === undefined ? obstacleRetryText(obstacles, now) : auctionRetryText,
+  };
+}
+
+const auctionRetryText = `at once when capacity changes, and every ${retryMs / 1_000} s`;
+
+/** Some obstacles end by themselves, at their `until`. The earliest of these times is shown. */
+function obstacleRetryText(obstacles: readonly Obstacle[], now: number): string {
+  const endTimes = obstacles.map(({ until }) => until ?? Infinity);
+  const earliestEnd = Math.min(...endTimes);
+  return earliestEnd < Infinity ? `in ${Math.ceil((earliestEnd - now) / 1_000)} s` : "as soon as that changes";
+}
+
+function derivePlacementState(world: World, row: PlacementRow): PlacementState {
+  if (row.ended !== null) return row.ended;
+  const isNodeLostOrGone = placementPresence(world, row) !== "present";
+  if (isNodeLostOrGone) return "unknown";
+  if (row.stop !== null) return "stopping";
+  if (row.report === null) return "placed";
+  // A report of another run is from before a restart that has been ordered.
+  return row.report.state.run === row.run ? row.report.state.phase : "starting";
+}
+
+/**
+ * An instance shows one message, the first of these that is not empty: what has happened to its node, why it was ordered to stop, the
+ * message of its last report, and the load of an update that it waits for.
+ */
+function chooseMessage(world: World, placement: Placement, state: PlacementState): string {
+  const { row } = placement;
+  const reported = row.report?.state.message ?? "";
+  return nodeText(world, row, state) || stopText(row) || reported || preloadText(row) || successorText(world, placement);
+}
+
+function nodeText(world: World, { node, ended }: PlacementRow, state: PlacementState): string {
+  if (state === "unknown") return `node ${node} is lost`;
+  if (state === "fenced") return `node ${node} was proven off`;
+  if (ended !== null) return "";
+  const fence = describeFence(world, node);
+  const isFenceUnderWay = fence !== undefined && fence.waitsFor !== null;
+  return isFenceUnderWay ? `fence of ${node}: ${fence.status}` : "";
 }
 
 const stopTexts: Readonly<Record<StopReason, string>> = {
@@ -143,73 +280,45 @@ const stopTexts: Readonly<Record<StopReason, string>> = {
 
 function stopText({ stop, migratedTo, migrationFault }: PlacementRow): string {
   if (migratedTo !== undefined) return `migrated to ${migratedTo}`;
+  if (stop === null) return "";
   if (stop === "moved" && migrationFault !== undefined)
-    return `${stopTexts[stop]} without a live migration: ${migrationFault.why}`;
-  return stop === null ? "" : stopTexts[stop];
+    return `${stopTexts.moved} without a live migration: ${migrationFault.why}`;
+  return stopTexts[stop];
 }
 
+/** Below feature level 7, an instance that stays loads its update on its own node. The text lasts until that load has succeeded. */
 function preloadText({ preload, report, ended }: PlacementRow): string {
   if (preload === undefined || ended !== null) return "";
   const isLoaded = report?.state.preloaded?.revision === preload.revision && report.state.preloaded.fault === null;
   return isLoaded ? "" : `it runs on while revision ${preload.revision} is loaded`;
 }
 
+/** From feature level 7 on, the node that is chosen as the placement's successor loads the update. */
 function successorText(world: World, { id, row }: Placement): string {
   const successor = world.get(successors, successorId(row.workload, row.slot))?.row;
   if (successor?.replaces !== id || row.ended !== null || hasInputs(world, successor)) return "";
   return `it runs on while ${successor.node} loads revision ${successor.revision}`;
 }
 
-export function showInstance(world: World, placement: Placement): InstanceShown {
-  const { id, row } = placement;
-  const { workload, node, revision, run, placed, since } = row;
-  const { health = "unknown", restarts = 0, exit = null, message = "", unenforced = [] } = row.report?.state ?? {};
-  const state = derivePhase(world, row);
-  const addresses = listAddresses(world, row);
-  const bridged = showNic(world, row);
-  return {
-    name: `${workload}.${row.slot}`,
-    placement: id,
-    workload,
-    node,
-    state,
-    health: state === "unknown" ? state : health,
-    ready: isReady(world, placement),
-    address: Object.values(addresses)[0] ?? bridged.nic?.address ?? null,
-    addresses,
-    ...bridged,
-    revision,
-    run,
-    restarts,
-    exit,
-    message: nodeText(world, row, state) ?? (stopText(row) || message || preloadText(row) || successorText(world, placement)),
-    unenforced,
-    auction: auctionId(placed.index, row.n),
-    placedAt: placed.at,
-    since,
-  };
+/** The address of each port that the node has reported, by the port's name: a URL for http and https, and else HOST:PORT. */
+function listAddresses(world: World, { workload, revision, report, ended }: PlacementRow): Readonly<Record<string, string>> {
+  const workloadRow = world.get(workloads, workload)?.row;
+  if (workloadRow === undefined || ended !== null || report === null || report.state.host === "") return {};
+  const { host, ports: reportedPorts } = report.state;
+  const isIpv6 = host.includes(":");
+  const hostText = isIpv6 ? `[${host}]` : host;
+  // The placement may still run an earlier template than the workload's.
+  const declaredPorts = templateAt(workloadRow, revision)?.ports ?? [];
+  const entries = declaredPorts.flatMap(({ name, protocol }) => {
+    const port = reportedPorts.find((reported) => reported.name === name)?.port;
+    if (port === undefined) return [];
+    const scheme = protocol.startsWith("http") ? `${protocol}://` : "";
+    return [[name, `${scheme}${hostText}:${port}`] as const];
+  });
+  return Object.fromEntries(entries);
 }
 
-/** A message about the instance's node, which takes precedence over the instance's last report. */
-function nodeText(world: World, { node, ended }: PlacementRow, state: InstanceShown["state"]): string | undefined {
-  if (state === "unknown") return `node ${node} is lost`;
-  if (state === "fenced") return `node ${node} was proven off`;
-  const fence = ended === null ? describeFence(world, node) : undefined;
-  return fence === undefined || fence.waitsFor === null ? undefined : `fence of ${node}: ${fence.status}`;
-}
-
-/** The placements that have not ended, and those that have finished the present run. */
-const currentOf = ({ instances }: Plan): readonly Placement[] =>
-  instances.flatMap(({ placements, finished }) => placements.filter((each) => each.row.ended === null || each === finished));
-
-function derivePhase(world: World, row: PlacementRow): InstanceShown["state"] {
-  if (row.ended !== null) return row.ended;
-  if (placementPresence(world, row) !== "present") return "unknown";
-  if (row.stop !== null) return "stopping";
-  if (row.report === null) return "placed";
-  return row.report.state.run === row.run ? row.report.state.phase : "starting";
-}
-
+/** Whether only the cluster's nodes reach the first port, which is the one in the summary. An address on loopback is not marked so. */
 function isAddressPrivate(world: World, workload: Workload, { revision, report }: PlacementRow): boolean {
   const template = templateAt(workload.row, revision);
   const host = report?.state.host ?? "";
@@ -217,69 +326,42 @@ function isAddressPrivate(world: World, workload: Workload, { revision, report }
   return privatePortsOf(template, arePortsPrivate(world)).includes(template.ports[0]);
 }
 
-function listAddresses(world: World, { workload, revision, report, ended }: PlacementRow): Readonly<Record<string, string>> {
-  const owner = world.get(workloads, workload)?.row;
-  if (owner === undefined || ended !== null || report === null || report.state.host === "") return {};
-  const { host, ports } = report.state;
-  const entries = (templateAt(owner, revision)?.ports ?? []).flatMap(({ name, protocol }) => {
-    const port = ports.find((each) => each.name === name)?.port;
-    const address = `${host.includes(":") ? `[${host}]` : host}:${port}`;
-    return port === undefined ? [] : [[name, protocol.startsWith("http") ? `${protocol}://${address}` : address] as const];
-  });
-  return Object.fromEntries(entries);
+/** What a singleton does when its node is cut off. A placement keeps its choice, so a choice that has changed since needs a restart. */
+function showCutOff(row: PlacementRow, chooseWhenCutOff: ReturnType<typeof cutOffChooser>): Partial<InstanceShown> {
+  if (row.singleton !== true || row.ended !== null) return {};
+  const whenCutOff = stopsWhenCutOff(row) ? "stop" : "run";
+  if (!isChoiceOutdated(row, chooseWhenCutOff)) return { whenCutOff };
+  return { whenCutOff, whenCutOffAfterRestart: whenCutOff === "stop" ? "run" : "stop" };
 }
 
-function deriveWorkloadState(
-  world: World,
-  { id, row }: Workload,
-  { instances, events, vacancies }: Plan,
-): WorkloadSummary["state"] {
-  if (row.wanted !== "running") {
-    if (instances.some(({ placements }) => placements.some((each) => each.row.ended === null))) return "stopping";
-    return row.wanted === "stopped" ? "stopped" : "removed";
-  }
-  if (!wantsInstances(row)) return row.spec.schedule === undefined && row.outcome !== null ? row.outcome : "scheduled";
-  const states = instances.flatMap(({ inSpec, active: [current], finished }) => {
-    if (!inSpec) return [];
-    if (finished !== undefined) return finished.row.ended === "succeeded" ? "succeeded" : "failed";
-    if (current === undefined || current.row.run !== row.run) return "starting";
-    if (isReady(world, current)) return "running";
-    return ["restarting", "unknown"].includes(derivePhase(world, current.row)) ? "degraded" : "starting";
-  });
-  if (states.length > 0 && states.every((state) => state === "succeeded" || state === "failed"))
-    return states.includes("failed") ? "failed" : "succeeded";
-  if (states.includes("degraded") || states.includes("failed")) return "degraded";
-  const hasSuccessors = world.countBy(successors, "workload", id) > 0;
-  const isChanging = vacancies.length > 0 || hasSuccessors || events.some(({ type }) => type === "PlacementStopOrdered");
-  return states.includes("starting") || isChanging ? "starting" : "running";
-}
-
-/**
- * Why instances have no node, or null. `vacancies` are ready for an auction, and have the reasons of the last failed one. `obstacles` keep
- * an instance from its auction.
- */
-function explainWait(
-  world: World,
-  { id, row }: Workload,
-  { instances, vacancies, obstacles }: Plan,
-  now: number,
-): Waiting | null {
-  const failedAuction = vacancies.length === 0 ? undefined : world.get(auctions, id)?.row;
-  const tallies = new Tallies(failedAuction?.reasons);
-  for (const { until: _until, ...reason } of obstacles) tallies.add(reason, 0);
-  if (row.spec.type === "daemon" && wantsInstances(row) && !instances.some(({ inSpec }) => inSpec))
-    tallies.add({ reason: "nodes", detail: "no node on duty matches" }, 0);
-  const reasons = tallies.list().map((tally) => ({ ...tally, text: tallyText(tally) }));
-  if (reasons.length === 0) return null;
-  const until = Math.min(...obstacles.map((each) => each.until ?? Infinity));
-  const unblocked = until < Infinity ? `in ${Math.ceil((until - now) / 1_000)} s` : "as soon as that changes";
-  // The instances that the plan leaves out wait unless those that stand for them are about to be auctioned.
-  const isAuctionDue = vacancies.length > 0 && failedAuction === undefined;
-  const unlisted = isAuctionDue || !wantsInstances(row) ? 0 : countUnlisted(row.spec, instances);
+/** Whether a virtual machine can migrate live, and what a drain does if it cannot. */
+function showMigration(world: World, workload: Workload, placement: Placement): Partial<InstanceShown> {
+  const { id, row } = placement;
+  const { template } = workload.row.spec;
+  if (template.kind !== "vm" || row.ended !== null) return {};
+  const drainWaits = holdsUpDrain(world, workload, row);
+  // A scratch root disk ends with its placement, so it is lost if the drain stops the machine.
+  const rootDisk = drainWaits ? "kept" : "lost";
   return {
-    instances: obstacles.length + (failedAuction === undefined ? 0 : vacancies.length) + unlisted,
-    reasons,
-    auction: failedAuction?.auction ?? null,
-    retry: failedAuction === undefined ? unblocked : `at once when capacity changes, and every ${retryMs / 1_000} s`,
+    migration: {
+      operation: migrationOf(world, id) ?? null,
+      blocker: whyImmovable(world, placement),
+      fault: row.migrationFault?.why ?? null,
+      holdsUpDrain: drainWaits,
+      ...(hasScratchRoot(template) && { rootDisk }),
+      ...showLeftBehind(world, localVolumesOf(world, row)),
+    },
+  };
+}
+
+function showOwnVolume(world: World, { id, row }: Volume): WorkloadShown["volumes"][number] {
+  const hasCurrentDrbdCopy = peersOf(row).some((copy) => isCurrent(world, copy));
+  return {
+    id,
+    node: row.node,
+    driver: row.driver,
+    sizeBytes: row.sizeBytes,
+    deleting: row.wanted === "deleted",
+    ...(hasCurrentDrbdCopy && { hasCurrentCopy: true }),
   };
 }

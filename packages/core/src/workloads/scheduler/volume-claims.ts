@@ -1,11 +1,22 @@
 /**
  * What a workload may ask of volumes that exist, and what becomes of them when its instance wins a node
- * (docs/internals/storage/volumes.md). It is not in `storage`, a higher layer, because claims commit with the placement.
- * A volume's id is FROM.SLOT.NAME, where FROM is the workload's name unless the entry has `from`. With `from`, a workload reads another's
- * volume, or adopts it as its new writer.
+ * (docs/internals/storage/volumes.md). This file is not in `storage`, a higher layer, because claims commit with the placement.
  *
- * Invariants: a volume has one writer at a time, and stays with its tenant. A spec never shrinks it or changes its driver or location,
- * which would lose its data. It is not deleted while an instance reads it.
+ * A claim is looked at three times:
+ * 1. When a spec is declared, `volumesRefusal` refuses what could never work.
+ * 2. Before an instance is auctioned, `claimObstacle` says what it has to wait for.
+ * 3. In the auction, `volumeDemand` gives the room that the volumes need, and `claimEvents` the events that go with the placement.
+ *
+ * An *entry* is one item of a template's `volumes`. Its volume's id is FROM.SLOT.NAME, where FROM is the workload's name unless the entry
+ * has `from`. An entry with `from` and `readOnly` is a *reader* of another workload's volume; with `from` alone it adopts that volume as its
+ * new writer. An entry with `volume` names a *standalone* volume, which an operator has created. A *plugged* entry is in no spec: it stands
+ * for a standalone volume that is attached to a machine.
+ *
+ * A migration can give a volume another driver or location. `asMigrated` then reads an entry that names the former storage as if it named
+ * the present one, so the spec may stay as it is.
+ *
+ * Invariants: a volume has one writer at a time, and stays with its tenant. A spec never shrinks a volume or changes its driver or location,
+ * which would lose its data. A volume is not deleted while an instance reads it.
  */
 import { featureLevelOf } from "../../cluster/cluster/state.ts";
 import { reject, type Rejection } from "../../kernel/command.ts";
@@ -35,105 +46,128 @@ export interface Claimant {
   readonly spec: WorkloadSpec;
 }
 
-const tooOld = (what: string): Rejection =>
-  reject("feature_level", `${what} need feature level 4, and this cluster is below it`, "see: aether cluster upgrade --help");
-
 /** Why the spec cannot be declared, or null. */
 export function volumesRefusal(world: World, workload: string, spec: WorkloadSpec): Rejection | null {
-  const { tenant, template } = spec;
-  for (const { id, row } of world.by(volumes, "user", workload)) {
-    const why = template.volumes.some(({ volume }) => volume === id) ? "names it too" : whyNoDisks(spec, row.driver);
-    if (row.attachedTo !== undefined && why !== null)
-      return reject(
-        "conflict",
-        `${id} is attached to ${row.attachedTo}, and the new spec ${why}`,
-        `first: aether volume detach ${id}`,
-      );
-  }
-  if (hasLevel4Volumes(template) && featureLevelOf(world) < 4) return tooOld("these settings of volumes");
-  for (const name of new Set([
-    workload,
-    ...template.volumes.map(({ from = workload, volume }) => volume ?? from.split(".", 1).join()),
-  ])) {
-    const other = world.get(workloads, name)?.row.spec;
-    const named = world.by(volumes, "name", name);
-    if ((other !== undefined && other.tenant !== tenant) || named.some(({ row }) => row.tenant !== (tenant ?? null)))
-      return reject("conflict", `the name ${name} is taken`, "choose another");
-    for (const volume of named) {
-      const entry = template.volumes.find((each) => volumeIdOf(workload, slotOf(volume.id), each) === volume.id);
-      const refusal = entry === undefined ? null : (changeRefusal(world, volume, entry) ?? migratedRefusal(volume, entry, spec));
-      if (refusal !== null) return refusal;
-    }
+  const attachmentConflict = attachmentRefusal(world, workload, spec);
+  if (attachmentConflict !== null) return attachmentConflict;
+  if (hasLevel4Volumes(spec.template) && featureLevelOf(world) < 4) return belowLevel4("these settings of volumes");
+  // The workload's own name is checked also without volumes, since another tenant may have a volume of that name.
+  const names = new Set([workload, ...spec.template.volumes.map((entry) => claimedName(workload, entry))]);
+  for (const name of names) {
+    const refusal = nameRefusal(world, workload, spec, name);
+    if (refusal !== null) return refusal;
   }
   return null;
 }
 
-function changeRefusal(world: World, volume: Volume, entry: Entry): Rejection | null {
-  const { id, row } = volume;
+/** A standalone volume that is attached to one of the workload's machines must be detached before the spec names it, or cannot take it. */
+function attachmentRefusal(world: World, workload: string, spec: WorkloadSpec): Rejection | null {
+  for (const { id, row } of world.by(volumes, "user", workload)) {
+    if (row.attachedTo === undefined) continue;
+    const isNamedBySpec = spec.template.volumes.some(({ volume }) => volume === id);
+    // `whyNoDisks` refuses, among others, a spec that is no service, or no virtual machine under QEMU.
+    const why = isNamedBySpec ? "names it too" : whyNoDisks(spec, row.driver);
+    if (why === null) continue;
+    return reject(
+      "conflict",
+      `${id} is attached to ${row.attachedTo}, and the new spec ${why}`,
+      `first: aether volume detach ${id}`,
+    );
+  }
+  return null;
+}
+
+/** The part of the volume's id before the first dot. `from` is NAME or NAME.SLOT. */
+const claimedName = (workload: string, { from = workload, volume }: Entry): string => volume ?? from.split(".", 1).join();
+
+/** The workload and all volumes of one name have one tenant. Each of these volumes that the spec has an entry for must fit that entry. */
+function nameRefusal(world: World, workload: string, spec: WorkloadSpec, name: string): Rejection | null {
+  const namesake = world.get(workloads, name)?.row.spec;
+  const namedVolumes = world.by(volumes, "name", name);
+  const hasForeignWorkload = namesake !== undefined && namesake.tenant !== spec.tenant;
+  const hasForeignVolume = namedVolumes.some(({ row }) => row.tenant !== (spec.tenant ?? null));
+  if (hasForeignWorkload || hasForeignVolume) return reject("conflict", `the name ${name} is taken`, "choose another");
+  for (const volume of namedVolumes) {
+    const entry = spec.template.volumes.find((each) => volumeIdOf(workload, slotOf(volume.id), each) === volume.id);
+    if (entry === undefined) continue;
+    const refusal = storageRefusal(volume, entry) ?? sizeRefusal(world, volume, entry) ?? migratedRefusal(volume, entry, spec);
+    if (refusal !== null) return refusal;
+  }
+  return null;
+}
+
+function storageRefusal(volume: Volume, entry: Entry): Rejection | null {
   const mismatch = storageMismatch(volume, entry);
-  const place = entry.location === undefined ? "" : ` --location ${entry.location}`;
-  const move = `first: aether volume migrate ${id} --driver ${entry.driver}${place}`;
-  if (mismatch !== null) return reject("conflict", mismatch, isReader(entry) ? "name the same driver and location" : move);
+  if (mismatch === null) return null;
+  if (isReader(entry)) return reject("conflict", mismatch, "name the same driver and location");
+  const locationFlag = entry.location === undefined ? "" : ` --location ${entry.location}`;
+  return reject("conflict", mismatch, `first: aether volume migrate ${volume.id} --driver ${entry.driver}${locationFlag}`);
+}
+
+/** A writer may let the volume grow, and never shrink. The size in a reader's entry is ignored. */
+function sizeRefusal(world: World, { id, row }: Volume, entry: Entry): Rejection | null {
   if (isReader(entry) || entry.sizeBytes === row.sizeBytes) return null;
   if (entry.sizeBytes < row.sizeBytes) {
-    const keep = `keep size = "${exactSizeText(row.sizeBytes)}", and keep its name: a volume of another name starts empty`;
-    return reject("conflict", `volume ${id} exists, and cannot shrink`, keep);
+    const hint = `keep size = "${exactSizeText(row.sizeBytes)}", and keep its name: a volume of another name starts empty`;
+    return reject("conflict", `volume ${id} exists, and cannot shrink`, hint);
   }
   if (row.drbd !== undefined)
     return reject("conflict", `volume ${id} grows only while it has one copy`, `first: aether volume remove ${id} --copy NODE`);
-  return featureLevelOf(world) < 4 ? tooOld("volumes that grow") : null;
+  return featureLevelOf(world) < 4 ? belowLevel4("volumes that grow") : null;
 }
 
-/** The rules of specs have seen only the storage that the entry names. */
+/** The rules of specs have seen only the storage that the entry names. A writer's spec must also suit the storage that the volume has now. */
 function migratedRefusal({ id, row }: Volume, entry: Entry, spec: WorkloadSpec): Rejection | null {
-  if (asMigrated(entry, row) === entry || isReader(entry)) return null;
-  const why =
-    row.driver === "drbd"
-      ? whyNotDrbd(spec, entry)
-      : entry.replication !== undefined
-        ? "a replica needs its driver in the file"
-        : isShared(row.driver)
-          ? whyNotShared(spec)
-          : null;
-  return why === null
-    ? null
-    : reject("conflict", `${id} has migrated to ${row.driver}: ${why}`, `write driver = "${row.driver}"`);
+  const namesFormerStorage = asMigrated(entry, row) !== entry;
+  if (!namesFormerStorage || isReader(entry)) return null;
+  const why = whyUnsuitedTo(row.driver, entry, spec);
+  if (why === null) return null;
+  return reject("conflict", `${id} has migrated to ${row.driver}: ${why}`, `write driver = "${row.driver}"`);
 }
 
+/** DRBD and shared storage both need a singleton that can move, so no daemon and no `stay`. */
+function whyUnsuitedTo(driver: string, entry: Entry, spec: WorkloadSpec): string | null {
+  if (driver === "drbd") return whyNotDrbd(spec, entry);
+  if (entry.replication !== undefined) return "a replica needs its driver in the file";
+  return isShared(driver) ? whyNotShared(spec) : null;
+}
+
+/** How the entry's driver or location differs from the volume's, or null. Mount options may differ. */
 function storageMismatch({ id, row }: Volume, entry: Entry): string | null {
   const { driver, location } = asMigrated(entry, row);
   if (row.driver !== driver) return `${id} has the driver ${row.driver}, and the spec names another`;
-  return row.location === location
-    ? null
-    : `${id} has ${row.location === undefined ? "no location" : `the location ${row.location}`}, which cannot change in the file`;
+  if (row.location === location) return null;
+  const presentLocation = row.location === undefined ? "no location" : `the location ${row.location}`;
+  return `${id} has ${presentLocation}, which cannot change in the file`;
 }
 
-/** Why the instance cannot have this volume on any node now, or null. `leaving` is a placement that will have stopped by then. */
+const belowLevel4 = (what: string): Rejection =>
+  reject("feature_level", `${what} need feature level 4, and this cluster is below it`, "see: aether cluster upgrade --help");
+
+/**
+ * Why the instance cannot have this volume on any node now, or null. `leaving` is a placement that will have stopped by then.
+ * The state of the volume is checked first, and then whether it is free for this reader or writer. A writer's volume that does not exist
+ * yet is no obstacle, unless it is standalone: the placement creates it.
+ */
 export function claimObstacle(world: World, { workload, slot, spec }: Claimant, entry: Entry, leaving?: string): string | null {
   const id = volumeIdOf(workload, slot, entry);
   const volume = world.get(volumes, id);
   if (volume !== undefined && volume.row.tenant !== (spec.tenant ?? null)) return `the id ${id} is taken`;
   if (volume?.row.wanted === "deleted") return `${id} is being deleted on ${volume.row.node}`;
-  const standalone = entry.volume === undefined ? null : standaloneObstacle(world, spec, entry, volume, leaving);
-  if (standalone !== null) return standalone;
-  const move = openMoveOf(world, id);
-  if (move !== undefined && (move.row.phase !== "copying" || move.row.mode !== "precopy" || isReader(entry)))
-    return `${id} is being migrated by operation ${move.id}`;
-  // A restore can bring back a spec from before the volume was made again.
-  const mismatch = volume === undefined ? null : storageMismatch(volume, entry);
-  if (mismatch !== null) return mismatch;
-  if (volume?.row.drbd?.handover != null) return `${id} is moving to its copy on ${volume.row.drbd.handover.to}`;
-  if (isReader(entry) && restoreOf(world, parentOf(id))?.row.volume === id) return `${id} is being restored`;
-  if (isReader(entry)) return volume?.row.used === true ? null : `there is no volume ${id} to read yet`;
-  if (volume === undefined || writerOf(volume) === workload) return null;
-  const writer = writerOf(volume);
-  const other = world.get(workloads, writer)?.row;
-  if (other !== undefined && wantsInstances(other) && entryFor(writer, other.spec.template.volumes, id) !== undefined)
-    return `${id} has one writer, which is ${writer}. To take it over: aether workload stop ${writer}`;
-  const user = world.by(placements, "instance", `${writer}.${slot}`).find((each) => hasAttached(world, each, id));
-  return user === undefined ? null : `${user.id} may still be writing to ${id}`;
+  const obstacle = standaloneObstacle(world, spec, entry, volume, leaving) ?? migrationObstacle(world, id, entry);
+  if (obstacle !== null) return obstacle;
+  if (volume !== undefined) {
+    // The spec was checked when it was declared, but a restore can bring back a spec from before the volume was made again.
+    const mismatch = storageMismatch(volume, entry);
+    if (mismatch !== null) return mismatch;
+    const handover = volume.row.drbd?.handover;
+    if (handover != null) return `${id} is moving to its copy on ${handover.to}`;
+  }
+  if (isReader(entry)) return readerObstacle(world, id, volume);
+  return volume === undefined ? null : adoptionObstacle(world, workload, slot, volume);
 }
 
+/** Null for an entry that names no standalone volume. */
 function standaloneObstacle(
   world: World,
   spec: WorkloadSpec,
@@ -141,47 +175,91 @@ function standaloneObstacle(
   volume: Volume | undefined,
   leaving?: string,
 ): string | null {
+  if (entry.volume === undefined) return null;
   if (volume === undefined)
     return `there is no volume ${entry.volume}; to make it: aether volume create ${entry.volume} --size SIZE`;
   const { id, row } = volume;
-  const holder = world.by(placements, "disk", id).find((each) => each.id !== leaving);
-  const way = `To take it away: aether volume detach ${id}`;
-  if (row.attachedTo !== undefined && !isPlugged(entry)) return `${id} is attached to ${row.attachedTo}. ${way}`;
+  const detachHint = `To take it away: aether volume detach ${id}`;
+  // A plugged entry is the attachment itself. An entry of a spec competes with it.
+  if (row.attachedTo !== undefined && !isPlugged(entry)) return `${id} is attached to ${row.attachedTo}. ${detachHint}`;
+  const holder = world.by(placements, "disk", id).find((placement) => placement.id !== leaving);
   if (holder !== undefined) return `${holder.id} may still be writing to ${id}`;
   if (row.node === unbound && row.requestedNode != null) return `${id} waits for its node ${row.requestedNode}`;
   if (lacksOrigin(row)) return `${id} does not hold its snapshot's data; see: aether volume show ${id}`;
-  // A restore of the log can bring back another spec.
+  // The spec suited the disk when that was attached, but a restore of the log can bring back another spec.
   const why = isPlugged(entry) ? whyNoDisks(spec, row.driver) : null;
-  return why === null ? null : `${id} is attached to it, and its workload ${why}. ${way}`;
+  return why === null ? null : `${id} is attached to it, and its workload ${why}. ${detachHint}`;
 }
 
-function hasAttached(world: World, { row }: Placement, id: string): boolean {
-  return (
-    row.ended === null &&
-    (templateOf(world, row)?.volumes ?? []).some((entry) => volumeIdOf(row.workload, row.slot, entry) === id)
-  );
+/** A migration that is neither committed nor aborted keeps all instances off the volume, except its writer while a pre-copy still copies. */
+function migrationObstacle(world: World, id: string, entry: Entry): string | null {
+  const migration = openMoveOf(world, id);
+  if (migration === undefined) return null;
+  const copiesWhileInUse = migration.row.mode === "precopy" && migration.row.phase === "copying";
+  if (copiesWhileInUse && !isReader(entry)) return null;
+  return `${id} is being migrated by operation ${migration.id}`;
 }
 
+/** A reader waits until the writer has used the volume, and while the volume is restored. It does not wait for the writer to stop. */
+function readerObstacle(world: World, id: string, volume: Volume | undefined): string | null {
+  if (restoreOf(world, parentOf(id))?.row.volume === id) return `${id} is being restored`;
+  return volume?.row.used === true ? null : `there is no volume ${id} to read yet`;
+}
+
+/** Another workload's volume can be adopted only when that workload no longer wants it, and its placement that has it has ended. */
+function adoptionObstacle(world: World, workload: string, slot: string, volume: Volume): string | null {
+  const { id } = volume;
+  const writer = writerOf(volume);
+  if (writer === workload) return null;
+  const writerRow = world.get(workloads, writer)?.row;
+  // A workload wants no instances while it is stopped or removed, and a job wants none between its runs.
+  const isWantedByWriter =
+    writerRow !== undefined && wantsInstances(writerRow) && entryFor(writer, writerRow.spec.template.volumes, id) !== undefined;
+  if (isWantedByWriter) return `${id} has one writer, which is ${writer}. To take it over: aether workload stop ${writer}`;
+  // A placement on a silent node has not ended, so it holds the volume until that node is fenced.
+  const holder = world.by(placements, "instance", `${writer}.${slot}`).find((placement) => holdsVolume(world, placement, id));
+  return holder === undefined ? null : `${holder.id} may still be writing to ${id}`;
+}
+
+/** Whether the placement has not ended, and has the volume in the template that it runs. That may be an earlier one than its workload's. */
+function holdsVolume(world: World, { row }: Placement, id: string): boolean {
+  if (row.ended !== null) return false;
+  const entries = templateOf(world, row)?.volumes ?? [];
+  return entries.some((entry) => volumeIdOf(row.workload, row.slot, entry) === id);
+}
+
+/** The placements that read the volume now. The row's `readers` only says in which workloads to search. */
 export const readersOf = (world: World, { id, row }: Volume): readonly Placement[] =>
-  (row.readers ?? []).flatMap((name) => world.by(placements, "workload", name).filter((each) => hasAttached(world, each, id)));
+  (row.readers ?? []).flatMap((name) => world.by(placements, "workload", name).filter((each) => holdsVolume(world, each, id)));
 
 /** Why these volumes cannot be deleted, or null. */
 export function readerRefusal(world: World, doomed: readonly Volume[]): Rejection | null {
-  for (const volume of doomed)
-    for (const { id, row } of readersOf(world, volume))
-      return reject("conflict", `${id} reads volume ${volume.id}`, `stop it first: aether workload stop ${row.workload}`);
+  for (const volume of doomed) {
+    const [reader] = readersOf(world, volume);
+    if (reader === undefined) continue;
+    const hint = `stop it first: aether workload stop ${reader.row.workload}`;
+    return reject("conflict", `${reader.id} reads volume ${volume.id}`, hint);
+  }
   return null;
 }
 
-/** What its new and growing volumes add to the node's storage, or to the tenant's quota. */
+/** What the instance's new and growing volumes add to the node's storage, or to the tenant's quota. A reader adds nothing. */
 export function volumeDemand(world: World, { workload, slot, spec }: Claimant, of: "node" | "tenant"): Room {
   let room = noReservation;
   for (const entry of spec.template.volumes) {
     if (isReader(entry)) continue;
     const row = world.get(volumes, volumeIdOf(workload, slot, entry))?.row;
-    const bytes = Math.max(0, entry.sizeBytes - (of === "node" && row?.node === unbound ? 0 : (row?.sizeBytes ?? 0)));
-    // A replica counts against the tenant's quota too.
-    room = plus(room, of === "node" ? roomFor(asMigrated(entry, row), bytes) : { diskBytes: bytes * (row?.replica ? 2 : 1) });
+    const addedBytes = Math.max(0, entry.sizeBytes - (row?.sizeBytes ?? 0));
+    if (of === "node") {
+      // A standalone volume without a node counts for its tenant already, but is new to any node.
+      const bytes = row?.node === unbound ? entry.sizeBytes : addedBytes;
+      // `roomFor` charges the node's disk or a storage pool, and nothing for shared storage.
+      room = plus(room, roomFor(asMigrated(entry, row), bytes));
+    } else {
+      // A replica counts against the tenant's quota too.
+      const copies = row?.replica ? 2 : 1;
+      room = plus(room, { diskBytes: addedBytes * copies });
+    }
   }
   return room;
 }
@@ -190,27 +268,48 @@ export function volumeDemand(world: World, { workload, slot, spec }: Claimant, o
 export const claimedIds = ({ workload, slot, spec }: Claimant): readonly string[] =>
   spec.template.volumes.flatMap((entry) => (isReader(entry) ? [] : volumeIdOf(workload, slot, entry)));
 
-/** The events that create, move, grow or adopt the instance's volumes. They go into the entry that places it on this node. */
-export function* claimEvents(world: World, { workload, slot, spec }: Claimant, node: string): Iterable<DomainEvent> {
-  for (const named of spec.template.volumes) {
-    const id = volumeIdOf(workload, slot, named);
-    const volume = world.get(volumes, id);
-    const entry = asMigrated(named, volume?.row);
-    const { driver, sizeBytes, location, options } = entry;
-    if (isReader(entry)) {
-      const names = new Set([workload, ...(volume === undefined ? [] : readersOf(world, volume).map(({ row }) => row.workload))]);
-      if (volume?.row.readers?.includes(workload) !== true) yield events.VolumeReadersChanged.of(id, { readers: [...names] });
-      continue;
-    }
-    const { row } = volume ?? {};
-    if (row === undefined) yield events.VolumeBound.of(id, { node, driver, sizeBytes, tenant: spec.tenant ?? null });
-    else if ((isShared(driver) || row.node === unbound) && row.node !== node) yield events.VolumeMoved.of(id, { node });
-    if (location !== undefined && (row === undefined || storageKey(row) !== storageKey(entry)))
-      yield events.VolumeLocated.of(id, { location, ...(options !== undefined && { options }) });
-    if (row !== undefined && sizeBytes > row.sizeBytes && featureLevelOf(world) >= 4)
-      yield events.VolumeGrown.of(id, { sizeBytes });
-    if (workloadOfVolume(world, id) !== workload) yield events.VolumeAdopted.of(id, { workload });
+/** The events that create, move, grow or adopt the instance's volumes. They go into the log entry that places it on this node. */
+export function* claimEvents(world: World, claimant: Claimant, node: string): Iterable<DomainEvent> {
+  const { workload, slot, spec } = claimant;
+  for (const entry of spec.template.volumes) {
+    const id = volumeIdOf(workload, slot, entry);
+    if (isReader(entry)) yield* readerEvents(world, workload, id);
+    else yield* writerEvents(world, claimant, entry, id, node);
   }
+}
+
+/** Lists the workload among the volume's readers, if it is not there yet. The new list drops the workloads that no longer read. */
+function readerEvents(world: World, workload: string, id: string): readonly DomainEvent[] {
+  const volume = world.get(volumes, id);
+  if (volume?.row.readers?.includes(workload) === true) return [];
+  const otherReaders = volume === undefined ? [] : readersOf(world, volume).map(({ row }) => row.workload);
+  return [events.VolumeReadersChanged.of(id, { readers: [...new Set([workload, ...otherReaders])] })];
+}
+
+function* writerEvents(
+  world: World,
+  { workload, spec }: Claimant,
+  declared: Entry,
+  id: string,
+  node: string,
+): Iterable<DomainEvent> {
+  const row = world.get(volumes, id)?.row;
+  const entry = asMigrated(declared, row);
+  const { driver, sizeBytes, location, options } = entry;
+  if (row === undefined) {
+    yield events.VolumeBound.of(id, { node, driver, sizeBytes, tenant: spec.tenant ?? null });
+  } else {
+    // Any other volume has pinned the instance to its own node.
+    const followsInstance = isShared(driver) || row.node === unbound;
+    if (followsInstance && row.node !== node) yield events.VolumeMoved.of(id, { node });
+  }
+  // The driver and location of a volume that exists cannot change, so its key differs only if the mount options do.
+  if (location !== undefined && (row === undefined || storageKey(row) !== storageKey(entry)))
+    yield events.VolumeLocated.of(id, { location, ...(options !== undefined && { options }) });
+  if (row !== undefined && sizeBytes > row.sizeBytes && featureLevelOf(world) >= 4)
+    yield events.VolumeGrown.of(id, { sizeBytes });
+  // A volume belongs to the workload in its id until it is adopted. So a new volume with another's name in `from` is adopted at once.
+  if (workloadOfVolume(world, id) !== workload) yield events.VolumeAdopted.of(id, { workload });
 }
 
 /** The instance's volumes that migrations have taken from the storage which the spec names. */
@@ -227,6 +326,6 @@ export const migratedEntries = (world: World, { workload, slot, spec }: Claimant
 
 /** A workload's needs for one instance, without the drivers that its volumes have left. */
 export function withoutFormerDrivers(world: World, claimant: Claimant, needs: readonly string[]): readonly string[] {
-  const drivers = new Set(migratedEntries(world, claimant).map((entry) => `driver:${storageKey(entry)}`));
-  return needs.filter((need) => !need.startsWith("driver:") || drivers.has(need));
+  const presentDrivers = new Set(migratedEntries(world, claimant).map((entry) => `driver:${storageKey(entry)}`));
+  return needs.filter((need) => !need.startsWith("driver:") || presentDrivers.has(need));
 }
