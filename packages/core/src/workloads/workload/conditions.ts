@@ -1,58 +1,44 @@
-/** What can be wrong with workloads. A check that gives "unknown" neither raises nor resolves its alert. */
-import type { Condition } from "../../kernel/condition.ts";
+/**
+ * The alerts of workloads: `workload-failing`, `job-overdue` and `workload-unplaced`.
+ *
+ * A check gives a finding, which raises its alert once it has lasted for `forMs`; null, which resolves the alert; or "unknown", which does
+ * neither. While a check gives a finding or "unknown", it is repeated every `recheckMs`.
+ *
+ * A placement is *active* while it has neither ended nor been ordered to stop. It is *ready* if it also runs, passes its checks, and its
+ * node is not lost. Its `since` is when its phase last changed. A workload *wants instances* while it is wanted running; a job wants them
+ * only during a run.
+ */
+import type { Condition, Finding } from "../../kernel/condition.ts";
 import type { World } from "../../kernel/world.ts";
 import { isActive, isUnready, placements, workloadOf, type Placement } from "../placement/state.ts";
 import { wantsInstances, workloads, type WorkloadRow } from "./state.ts";
 import { placementPresence } from "../scheduler/eligibility.ts";
 import { isReady } from "../scheduler/instances.ts";
+import type { InstanceShown } from "../scheduler/shapes.ts";
 import { showInstance, summariseWorkload } from "../scheduler/show.ts";
 
-const wokenBy = {
-  placement: (_world: World, id: string) => [workloadOf(id)],
-  agent: (world: World, node: string) => world.by(placements, "node", node).map(({ row }) => row.workload),
-};
-
-const cost = (world: World, name: string): number => 1 + world.countBy(placements, "workload", name) / 5;
-
-const show = (name: string) => ({ when: "to see why", command: `aether workload show ${name}` });
+type Verdict = Finding | "unknown" | null;
 
 /**
  * For so long after a start, an instance's state says little: one that crashes every few seconds is ready in between, and a new one is not
  * ready yet.
  */
-const settledMs = 60_000;
+const settlingMs = 60_000;
 
-/** The log's time may be ahead of the clock. */
-const isRecent = (at: number, now: number, withinMs = settledMs): boolean => Math.abs(now - at) < withinMs;
+/** An instance flaps if it crashes every few minutes. The time is below the alert's default `forMs`, so one further crash raises no alert. */
+const flapping = { restartsMin: 3, withinMs: 250_000 };
 
-/** Whether the instance crashes every few minutes. 250 s is below the alert's default `forMs`, so a single further crash raises no alert. */
-const isShaky = ({ row }: Placement, now: number): boolean =>
-  isActive(row) && (row.report?.state.restarts ?? 0) >= 3 && isRecent(row.since, now, 250_000);
+/** A run is overdue only when the next due time is so long ago. */
+const overdueAfterMs = 1_000;
 
-/**
- * Whether it is on a lost node, and runs on there without the cluster, as a daemon or a workload that stays does. The node has its own
- * alert.
- */
-const isAway = (world: World, { row }: Placement, { spec }: WorkloadRow): boolean =>
-  isActive(row) && (spec.type === "daemon" || row.stay === true) && placementPresence(world, row) === "lost";
+/** The workloads to check again when a placement or an agent has changed. */
+const wokenBy = {
+  placement: (_world: World, id: string) => [workloadOf(id)],
+  agent: (world: World, node: string) => world.by(placements, "node", node).map(({ row }) => row.workload),
+};
 
-function isFailing(world: World, placement: Placement, workload: WorkloadRow, now: number): boolean {
-  const { row } = placement;
-  const { run, spec } = workload;
-  const report = row.report?.state;
-  if (row.ended === "failed") return row.stop === null && !row.retired && report?.run === run;
-  if (!isActive(row) || isAway(world, placement, workload)) return false;
-  if (placementPresence(world, row) !== "present") return spec.type !== "daemon";
-  if (report?.phase === "restarting" || ((report?.restarts ?? 0) > 0 && isRecent(row.since, now))) return true;
-  return spec.type !== "job" && !isReady(world, placement);
-}
-
-/** Whether the instance has just been placed and has not crashed. An update or a drain has such instances for as long as it takes. */
-const isStarting = ({ row }: Placement, now: number): boolean =>
-  isActive(row) &&
-  (row.report?.state.restarts ?? 0) === 0 &&
-  row.report?.state.phase !== "restarting" &&
-  isRecent(row.since, now);
+/** A check reads all placements of its workload, so it counts as one further check for every five of them. */
+const cost = (world: World, name: string): number => 1 + world.countBy(placements, "workload", name) / 5;
 
 export const workloadConditions: readonly Condition<WorkloadRow>[] = [
   {
@@ -63,32 +49,7 @@ export const workloadConditions: readonly Condition<WorkloadRow>[] = [
     recheckMs: 15_000,
     cost,
     wokenBy,
-    check(row, name, world, now) {
-      if (row.wanted !== "running") return null;
-      if (row.outcome === "failed") return { summary: `job ${name} has failed`, next: show(name), needsPerson: true };
-      if (!wantsInstances(row)) return null;
-      const all = world.by(placements, "workload", name);
-      const failing = new Set(all.filter((each) => isFailing(world, each, row, now)));
-      const shaky = failing.size === 0 ? all.find((each) => isShaky(each, now)) : undefined;
-      if (shaky !== undefined)
-        return {
-          summary: `workload ${name} is degraded: ${showInstance(world, shaky).name} has restarted again`,
-          next: show(name),
-        };
-      // A job's run may still fail, so only its end resolves an alert.
-      if (failing.size === 0) return row.spec.type === "job" ? "unknown" : null;
-      const isDown = row.spec.type !== "job" && !all.some((each) => !failing.has(each) && isReady(world, each));
-      const first = [...failing].find((each) => isDown || !isStarting(each, now));
-      if (first === undefined) return "unknown";
-      const instance = showInstance(world, first);
-      const ownFault = instance.exit === null || isUnready(first.row) ? "is not ready" : "keeps failing";
-      const fact = instance.state === "unknown" ? "is on a lost node" : ownFault;
-      return {
-        summary: `workload ${name} is ${isDown ? "down" : "degraded"}: ${instance.name} ${fact}`,
-        next: show(name),
-        severity: isDown ? "critical" : "warning",
-      };
-    },
+    check: checkFailing,
   },
   {
     name: "job-overdue",
@@ -96,14 +57,7 @@ export const workloadConditions: readonly Condition<WorkloadRow>[] = [
     severity: "warning",
     forMs: 60_000,
     recheckMs: 15_000,
-    check(row, name, _world, now) {
-      if (row.nextRunAt === null || (!wantsInstances(row) && now < row.nextRunAt)) return null;
-      // Time alone makes a run overdue. Due times that have piled up count also in the moment between two runs.
-      if (now < row.nextRunAt + 1_000) return "unknown";
-      const hint =
-        row.spec.template.timeoutMs === undefined ? "to see the run (a timeout in its file would end it)" : "to see the run";
-      return { summary: `job ${name} is overdue: its run before has not ended`, next: { ...show(name), when: hint } };
-    },
+    check: checkOverdue,
   },
   {
     name: "workload-unplaced",
@@ -113,18 +67,112 @@ export const workloadConditions: readonly Condition<WorkloadRow>[] = [
     recheckMs: 15_000,
     cost,
     wokenBy: { ...wokenBy, auction: (_world, name) => [name] },
-    check(row, name, world, now) {
-      const workload = world.get(workloads, name);
-      const { waiting = null, ready = 0 } =
-        workload !== undefined && wantsInstances(row) ? summariseWorkload(world, workload, now) : {};
-      if (waiting === null) return null;
-      const away = world.by(placements, "workload", name).filter((each) => isAway(world, each, row)).length;
-      if (away > 0 && away >= waiting.instances) return null;
-      return {
-        summary: `workload ${name} waits for a node: ${waiting.reasons[0]?.text}`,
-        next: show(name),
-        severity: ready === 0 && row.spec.type === "service" ? "critical" : "warning",
-      };
-    },
+    check: checkUnplaced,
   },
 ];
+
+/** Reports a job's failed run; or else an instance that fails now; or else one that flaps. An instance without a placement is not seen here. */
+function checkFailing(workload: WorkloadRow, name: string, world: World, now: number): Verdict {
+  if (workload.wanted !== "running") return null;
+  if (workload.outcome === "failed") return { summary: `job ${name} has failed`, next: showHint(name), needsPerson: true };
+  if (!wantsInstances(workload)) return null;
+
+  const isJob = workload.spec.type === "job";
+  const allPlacements = world.by(placements, "workload", name);
+  const failing = new Set(allPlacements.filter((placement) => isFailing(world, placement, workload, now)));
+  if (failing.size === 0) {
+    const flapper = allPlacements.find((placement) => isFlapping(placement, now));
+    if (flapper !== undefined) {
+      const summary = `workload ${name} is degraded: ${showInstance(world, flapper).name} has restarted again`;
+      return { summary, next: showHint(name) };
+    }
+    // A job's run may still fail, so only its end resolves an alert.
+    return isJob ? "unknown" : null;
+  }
+
+  // A workload is down if no placement is ready without also failing. A job is never down, only degraded.
+  const isDown = !isJob && !allPlacements.some((placement) => !failing.has(placement) && isReady(world, placement));
+  // An update or a drain has starting instances for as long as it takes, so these count only if the workload is down.
+  const culprit = [...failing].find((placement) => isDown || !isStarting(placement, now));
+  if (culprit === undefined) return "unknown";
+  const instance = showInstance(world, culprit);
+  return {
+    summary: `workload ${name} is ${isDown ? "down" : "degraded"}: ${instance.name} ${describeFailure(culprit, instance)}`,
+    next: showHint(name),
+    severity: isDown ? "critical" : "warning",
+  };
+}
+
+function checkOverdue(workload: WorkloadRow, name: string, _world: World, now: number): Verdict {
+  const { nextRunAt, spec } = workload;
+  // A workload has no due time if it has no schedule, or is stopped or removed.
+  if (nextRunAt === null) return null;
+  // Due times that have piled up count also in the moment between two runs. So the alert is resolved only between runs with none due.
+  const isBetweenRuns = !wantsInstances(workload);
+  if (isBetweenRuns && now < nextRunAt) return null;
+  // Time alone makes a run overdue, without a change of any row. "unknown" has the check repeated.
+  if (now < nextRunAt + overdueAfterMs) return "unknown";
+  const when = spec.template.timeoutMs === undefined ? "to see the run (a timeout in its file would end it)" : "to see the run";
+  return { summary: `job ${name} is overdue: its run before has not ended`, next: { ...showHint(name), when } };
+}
+
+function checkUnplaced(row: WorkloadRow, name: string, world: World, now: number): Verdict {
+  const workload = world.get(workloads, name);
+  if (workload === undefined || !wantsInstances(row)) return null;
+  // Instances wait if their auction has failed, or if something keeps them from it.
+  const { waiting, ready } = summariseWorkload(world, workload, now);
+  if (waiting === null) return null;
+  // Instances that run on at a lost node are among the waiting ones. They raise no alert unless others wait too.
+  const onLostNodes = world.by(placements, "workload", name).filter((placement) => runsOnAtLostNode(world, placement, row));
+  if (onLostNodes.length > 0 && onLostNodes.length >= waiting.instances) return null;
+  return {
+    summary: `workload ${name} waits for a node: ${waiting.reasons[0]?.text}`,
+    next: showHint(name),
+    severity: ready === 0 && row.spec.type === "service" ? "critical" : "warning",
+  };
+}
+
+function isFailing(world: World, placement: Placement, workload: WorkloadRow, now: number): boolean {
+  const { row } = placement;
+  const report = row.report?.state;
+  // A failed placement counts if it has failed by itself in the present run. It is retired when its instance is to run again.
+  if (row.ended === "failed") return row.stop === null && !row.retired && report?.run === workload.run;
+  if (!isActive(row) || runsOnAtLostNode(world, placement, workload)) return false;
+  // A daemon's instance belongs to its node, so it is not missed when that node is gone.
+  const isNodeLostOrGone = placementPresence(world, row) !== "present";
+  if (isNodeLostOrGone) return workload.spec.type !== "daemon";
+  const hasJustCrashed = (report?.restarts ?? 0) > 0 && isWithin(settlingMs, row.since, now);
+  if (report?.phase === "restarting" || hasJustCrashed) return true;
+  // A job need not be ready.
+  return workload.spec.type !== "job" && !isReady(world, placement);
+}
+
+/** A daemon, and an instance that stays, run on without the cluster when their node is lost. The node has its own alert. */
+function runsOnAtLostNode(world: World, { row }: Placement, { spec }: WorkloadRow): boolean {
+  const runsWithoutCluster = spec.type === "daemon" || row.stay === true;
+  return isActive(row) && runsWithoutCluster && placementPresence(world, row) === "lost";
+}
+
+function isFlapping({ row }: Placement, now: number): boolean {
+  const restarts = row.report?.state.restarts ?? 0;
+  return isActive(row) && restarts >= flapping.restartsMin && isWithin(flapping.withinMs, row.since, now);
+}
+
+/** Whether the instance has just been placed or started, and has not crashed. */
+function isStarting({ row }: Placement, now: number): boolean {
+  const report = row.report?.state;
+  const hasCrashed = (report?.restarts ?? 0) !== 0 || report?.phase === "restarting";
+  return isActive(row) && !hasCrashed && isWithin(settlingMs, row.since, now);
+}
+
+function describeFailure({ row }: Placement, { state, exit }: InstanceShown): string {
+  if (state === "unknown") return "is on a lost node";
+  const hasNeverExited = exit === null;
+  const failsReadinessCheck = isUnready(row);
+  return hasNeverExited || failsReadinessCheck ? "is not ready" : "keeps failing";
+}
+
+/** The log's time may be ahead of the clock, so the distance counts in both directions. */
+const isWithin = (distanceMs: number, loggedAt: number, now: number): boolean => Math.abs(now - loggedAt) < distanceMs;
+
+const showHint = (name: string) => ({ when: "to see why", command: `aether workload show ${name}` });

@@ -1,4 +1,19 @@
-/** The rules of workloads. */
+/**
+ * The rules of workloads: the commands of operators, and the scheduler's `ReconcileWorkload`.
+ *
+ * An operator wants a workload running, stopped, removed or purged. A removed workload keeps its volumes, and can be recovered; a purged one
+ * is deleted for good. transitions.ts has the legal steps:
+ *
+ *   start     running or stopped           -> running
+ *   restart   running                      -> running
+ *   stop      running                      -> stopped
+ *   remove    running or stopped           -> removed
+ *   recover   removed                      -> stopped
+ *   purge     running, stopped or removed  -> purged
+ *
+ * Most commands that find their work done succeed without an event. The rules check first who asks, then who owns the workload, and then
+ * what is asked. The first refusal is the answer.
+ */
 import { artifacts, tagsFor } from "../artifact/state.ts";
 import { AuctionClosed } from "../auction/events.ts";
 import { auctions } from "../auction/state.ts";
@@ -44,79 +59,105 @@ import { visibleWorkload, noWorkload } from "../scheduler/tenant-visibility.ts";
 import { readerRefusal, volumesRefusal } from "../scheduler/volume-claims.ts";
 import { nicRefusal } from "../network/decide.ts";
 
+/** The rule of a command, once its workload is found and the caller may command it. */
+type WorkloadRule<C extends Command> = (workload: Workload, command: C, world: World, actor: Identity) => Decision;
+
 const workloadsMax = 100_000;
 const tenantWorkloadsMax = 1_000;
 const reconcileEventsMax = 1_000;
 
 export const workloadRules = [
   commands.DeclareWorkload.decidedBy((world, { id, spec }, context) => declareWorkload(world, id, spec, context)),
-  commands.StartWorkload.decidedBy(
-    withWorkload((workload, _command, world, actor) => {
-      const { wanted, outcome, spec } = workload.row;
-      const refusal = specRefusal(world, actor, spec);
-      if (refusal !== null) return refusal;
-      if (wanted !== "running" || (outcome !== null && spec.schedule === undefined))
-        return step(workload, events.WorkloadStarted);
-      if (outcome !== null) return nothing;
-      // It is running already. Retiring the placements that have finished makes their instances run again.
-      return {
-        events: listInstances(world, workload).flatMap(({ finished }) =>
-          finished === undefined ? [] : PlacementRetired.of(finished.id, {}),
-        ),
-      };
-    }),
-  ),
-  commands.StopWorkload.decidedBy(
-    withWorkload((workload) => (workload.row.wanted === "stopped" ? nothing : step(workload, events.WorkloadStopped))),
-  ),
-  commands.RestartWorkload.decidedBy(
-    withWorkload(
-      (workload, _command, world, actor) =>
-        specRefusal(world, actor, workload.row.spec) ?? step(workload, events.WorkloadRestarted),
+  commands.StartWorkload.decidedBy(withWorkload((workload, _command, world, actor) => startWorkload(world, actor, workload))),
+  commands.StopWorkload.decidedBy(withWorkload((workload) => stopWorkload(workload))),
+  commands.RestartWorkload.decidedBy(withWorkload((workload, _command, world, actor) => restartWorkload(world, actor, workload))),
+  commands.RecoverWorkload.decidedBy(withWorkload((workload) => recoverWorkload(workload))),
+  commands.RemoveWorkload.decidedBy(
+    withWorkload((workload, command, world) =>
+      command.purge === true ? purgeWorkload(world, workload, command.volumes === true) : removeWorkload(workload),
     ),
   ),
-  commands.RecoverWorkload.decidedBy(
-    withWorkload((workload) => (isRemoved(workload.row.wanted) ? step(workload, events.WorkloadRecovered) : nothing)),
-  ),
-  commands.RemoveWorkload.decidedBy(
-    withWorkload((workload, command, world) => {
-      const { id, row } = workload;
-      if (command.purge !== true) return isRemoved(row.wanted) ? nothing : step(workload, events.WorkloadRemoved);
-      if (row.wanted === "purged") return nothing;
-      if (command.volumes !== true && world.countBy(volumes, "workload", id) > 0)
-        return reject(
-          "conflict",
-          `workload ${id} has volumes`,
-          `to delete their data too: aether workload remove ${id} --purge --volumes`,
-        );
-      return readerRefusal(world, world.by(volumes, "workload", id)) ?? step(workload, events.WorkloadPurgeOrdered);
-    }),
-  ),
-  commands.ReconcileWorkload.decidedBy((world, { id }, { at }) => {
-    const workload = world.get(workloads, id);
-    return workload === undefined ? nothing : { events: planWorkload(world, workload, at).events.slice(0, reconcileEventsMax) };
-  }),
+  commands.ReconcileWorkload.decidedBy((world, { id }, { at }) => reconcileWorkload(world, id, at)),
 ];
 
+/**
+ * Creates the workload or replaces its spec, and wants it running: a stopped workload is started, and a removed one recovered and started.
+ * The same spec for a workload that is wanted running gives no events.
+ */
 export function declareWorkload(world: World, id: string, given: WorkloadSpec, context: DecideContext): Decision {
-  const tenant = tenantOf(context.actor);
-  const own = tenant === undefined ? given : { tenant, ...given };
-  // Service policies add their constraints to the spec.
-  const spec = underPolicies(world, own);
-  if ("rejected" in spec) return actorRefusal(world, context) ?? tenantRefusal(world, context.actor, id, own) ?? spec;
-  const refusal =
-    actorRefusal(world, context) ??
-    claimRefusal(world, context.actor, id, spec) ??
-    declareRefusal(world, context.actor, id, spec);
+  const { actor } = context;
+  // A tenant's person need not name the tenant. A spec that names another one keeps it, and is refused below.
+  const tenant = tenantOf(actor);
+  const withTenant = tenant === undefined ? given : { tenant, ...given };
+  const revoked = actorRefusal(world, context);
+  if (revoked !== null) return revoked;
+
+  // Service policies add their constraints to the spec, or refuse it if no node could meet them all. A tenant's own refusal comes first.
+  const spec = underPolicies(world, withTenant);
+  if ("rejected" in spec) return tenantRefusal(world, actor, id, withTenant) ?? spec;
+
+  // Only a deployment may declare a part of an application, or take the name of one.
+  const refusal = claimRefusal(world, actor, id, spec) ?? declareRefusal(world, actor, id, spec);
   if (refusal !== null) return refusal;
+
   const changes = eventsTo(id, world.get(workloads, id)?.row, { spec, state: "running" });
   // The recorded reasons of a failed auction are about the former spec, so that auction is closed.
-  return {
-    events: changes.length > 0 && world.get(auctions, id) !== undefined ? [...changes, AuctionClosed.of(id, {})] : changes,
-  };
+  const closesAuction = changes.length > 0 && world.get(auctions, id) !== undefined;
+  return { events: closesAuction ? [...changes, AuctionClosed.of(id, {})] : changes };
 }
 
-/** `beforeUpload`: its artifacts need not be there yet. */
+function startWorkload(world: World, actor: Identity, workload: Workload): Decision {
+  const { wanted, outcome, spec } = workload.row;
+  // A tenant's policy may have changed since the spec was declared, or an operator may have declared it. So the policy is checked again.
+  const refusal = specRefusal(world, actor, spec);
+  if (refusal !== null) return refusal;
+  if (wanted !== "running") return transition(workload, events.WorkloadStarted);
+
+  // A job whose run has ended runs again, unless it has a schedule: then it waits for its next due time.
+  const hasRunEnded = outcome !== null;
+  if (hasRunEnded) return spec.schedule === undefined ? transition(workload, events.WorkloadStarted) : nothing;
+
+  // The workload is running already. Retiring the placements that have finished makes their instances run again, and leaves the others alone.
+  const finishedPlacements = listInstances(world, workload).flatMap(({ finished }) => finished ?? []);
+  return { events: finishedPlacements.map(({ id }) => PlacementRetired.of(id, {})) };
+}
+
+const stopWorkload = (workload: Workload): Decision =>
+  workload.row.wanted === "stopped" ? nothing : transition(workload, events.WorkloadStopped);
+
+/** A restart checks the tenant's policy again, as a start does. */
+const restartWorkload = (world: World, actor: Identity, workload: Workload): Decision =>
+  specRefusal(world, actor, workload.row.spec) ?? transition(workload, events.WorkloadRestarted);
+
+/** `isRemoved` holds for a purged workload too, whose recovery is then refused. A running or stopped workload has nothing to recover. */
+const recoverWorkload = (workload: Workload): Decision =>
+  isRemoved(workload.row.wanted) ? transition(workload, events.WorkloadRecovered) : nothing;
+
+const removeWorkload = (workload: Workload): Decision =>
+  isRemoved(workload.row.wanted) ? nothing : transition(workload, events.WorkloadRemoved);
+
+/** A purge deletes the workload's volumes, but no standalone ones. The caller must ask for that, and no instance may still read them. */
+function purgeWorkload(world: World, workload: Workload, deletesVolumes: boolean): Decision {
+  const { id, row } = workload;
+  if (row.wanted === "purged") return nothing;
+  if (!deletesVolumes && world.countBy(volumes, "workload", id) > 0) {
+    const hint = `to delete their data too: aether workload remove ${id} --purge --volumes`;
+    return reject("conflict", `workload ${id} has volumes`, hint);
+  }
+  return readerRefusal(world, world.by(volumes, "workload", id)) ?? transition(workload, events.WorkloadPurgeOrdered);
+}
+
+/** Writes what the scheduler's plan has decided. Any prefix of a plan may be committed alone, and the next plan finds the rest. */
+function reconcileWorkload(world: World, id: string, now: number): Decision {
+  const workload = world.get(workloads, id);
+  if (workload === undefined) return nothing;
+  return { events: planWorkload(world, workload, now).events.slice(0, reconcileEventsMax) };
+}
+
+/**
+ * Why this spec cannot be declared under this name, or null. Deployments ask this too. The order is: the limits of a tenant's person, the
+ * feature level of `on_secret_change`, and then all else. With `beforeUpload`, the spec's artifacts need not be there yet.
+ */
 export const declareRefusal = (
   world: World,
   actor: Identity,
@@ -126,21 +167,26 @@ export const declareRefusal = (
 ): Rejection | null =>
   tenantRefusal(world, actor, id, spec) ?? reactionRefusal(world, spec) ?? validateWorkload(world, actor, id, spec, beforeUpload);
 
-/** What holds only for a tenant's people. */
+/** The limits of a tenant's people. An operator of the cluster has none of them, even for a tenant's workload. */
 function tenantRefusal(world: World, actor: Identity, id: string, spec: WorkloadSpec): Rejection | null {
   const tenant = tenantOf(actor);
-  const row = world.get(workloads, id)?.row;
   if (tenant === undefined) return null;
   if (spec.tenant !== tenant)
     return reject("forbidden", `you may run workloads only for tenant ${tenant}`, "leave the tenant out of the file");
-  if (row !== undefined && row.spec.tenant !== tenant)
+  const existing = world.get(workloads, id)?.row;
+  if (existing !== undefined && existing.spec.tenant !== tenant)
     return reject("conflict", `the name ${id} is taken`, "choose another with --name");
-  if (row === undefined && world.countBy(workloads, "tenant", tenant) >= tenantWorkloadsMax)
+  if (existing === undefined && world.countBy(workloads, "tenant", tenant) >= tenantWorkloadsMax)
     return reject("too_large", `a tenant has at most ${tenantWorkloadsMax} workloads`, "purge some first");
+
+  const isNewName = existing === undefined && world.get(services, id) === undefined;
   return (
+    // The tenant's policy limits kinds, pools and priorities.
     specRefusal(world, actor, spec) ??
-    replicasRefusal(world, tenant, id, spec, row?.spec.replicas ?? 0) ??
-    (row === undefined && world.get(services, id) === undefined ? usedNameRefusal(world, actor, id) : null) ??
+    // The replicas may exceed the quota, and then wait. They may not exceed it by far.
+    replicasRefusal(world, tenant, id, spec, existing?.spec.replicas ?? 0) ??
+    (isNewName ? usedNameRefusal(world, actor, id) : null) ??
+    // Fixed ports and `stay` must be granted, unless the workload has them already.
     specGrantRefusal(world, actor, id, spec)
   );
 }
@@ -149,11 +195,13 @@ function tenantRefusal(world: World, actor: Identity, id: string, spec: Workload
  * A tenant may not take a name that a workload without a tenant has in `uses`. Such a workload resolves all names, so the tenant would get
  * the traffic for a service that does not exist yet, or no longer.
  */
-export const usedNameRefusal = (world: World, actor: Identity, name: string): Rejection | null =>
-  tenantOf(actor) !== undefined && world.by(workloads, "uses", name).some(({ row }) => row.spec.tenant === undefined)
-    ? reject("conflict", `the name ${name} is taken`, "choose another")
-    : null;
+export function usedNameRefusal(world: World, actor: Identity, name: string): Rejection | null {
+  if (tenantOf(actor) === undefined) return null;
+  const isUsedOutsideTenants = world.by(workloads, "uses", name).some(({ row }) => row.spec.tenant === undefined);
+  return isUsedOutsideTenants ? reject("conflict", `the name ${name} is taken`, "choose another") : null;
+}
 
+/** The checks for every caller: of the spec by itself, against the workload that exists, and against the rest of the cluster. */
 function validateWorkload(
   world: World,
   actor: Identity,
@@ -161,65 +209,78 @@ function validateWorkload(
   spec: WorkloadSpec,
   beforeUpload: boolean,
 ): Rejection | null {
-  const row = world.get(workloads, id)?.row;
   const faults = specFaults(spec);
   if (faults[0] !== undefined)
     return reject("invalid", `workload ${id}: ${faults.map(({ message }) => message).join("; ")}`, faults[0].hint);
-  const why = obstacle(row, spec);
-  if (why !== undefined)
-    return reject(
-      "conflict",
-      `workload ${id} exists: ${why}`,
-      `choose another name, or first: aether workload remove ${id} --purge`,
-    );
-  const unfit = backupPolicyRefusal(world, actor, id, spec);
-  if (unfit !== null) return unfit;
-  if (row === undefined && world.count(workloads) >= workloadsMax)
+
+  // A workload takes no spec while it is being purged, and never one of another tenant, type or service.
+  const existing = world.get(workloads, id)?.row;
+  const conflict = obstacle(existing, spec);
+  if (conflict !== undefined) {
+    const hint = `choose another name, or first: aether workload remove ${id} --purge`;
+    return reject("conflict", `workload ${id} exists: ${conflict}`, hint);
+  }
+
+  const backupRefusal = backupPolicyRefusal(world, actor, id, spec);
+  if (backupRefusal !== null) return backupRefusal;
+  if (existing === undefined && world.count(workloads) >= workloadsMax)
     return reject("too_large", `a cluster has at most ${workloadsMax} workloads`, "purge some first");
-  const tooNew = checkFeatureLevel(world, spec);
-  if (tooNew !== null) return tooNew;
+  const levelRefusal = featureLevelRefusal(world, spec);
+  if (levelRefusal !== null) return levelRefusal;
   if (spec.tenant !== undefined && world.get(tenants, spec.tenant) === undefined) return noTenant(spec.tenant);
-  const missing = artifactsOf(spec.template).find(({ digest }) => tagsFor(actor, world.get(artifacts, digest)?.row).length === 0);
-  if (missing !== undefined && !beforeUpload)
-    return reject("not_found", `there is no artifact ${missing.digest}`, "aether artifact upload FILE adds one");
-  return nicRefusal(world, actor, id, spec) ?? volumesRefusal(world, id, spec);
+  const missingArtifact = beforeUpload ? null : artifactRefusal(world, actor, spec);
+  return missingArtifact ?? nicRefusal(world, actor, id, spec) ?? volumesRefusal(world, id, spec);
 }
 
-function checkFeatureLevel(world: World, spec: WorkloadSpec): Rejection | null {
+/** An artifact counts only if it has a tag that the caller may see. To a tenant's person, the artifacts of others are missing. */
+function artifactRefusal(world: World, actor: Identity, { template }: WorkloadSpec): Rejection | null {
+  const missing = artifactsOf(template).find(({ digest }) => tagsFor(actor, world.get(artifacts, digest)?.row).length === 0);
+  if (missing === undefined) return null;
+  return reject("not_found", `there is no artifact ${missing.digest}`, "aether artifact upload FILE adds one");
+}
+
+/** Refuses keys that some member may not know yet. The refusal names all keys of level 6, or else the first of level 7, or else those of 4. */
+function featureLevelRefusal(world: World, spec: WorkloadSpec): Rejection | null {
   const level = featureLevelOf(world);
-  const refuse = (needs: string): Rejection =>
-    reject("feature_level", `${needs}, and this cluster is below it`, "see: aether cluster upgrade --help");
-  const keys = level < 6 ? level6Keys(spec) : [];
-  if (keys.length > 0) return refuse(`${keys.join(" and ")} ${keys.length === 1 ? "needs" : "need"} feature level 6`);
-  const [newerKey] = level < 7 ? level7Keys(spec) : [];
-  if (newerKey !== undefined) return refuse(`${newerKey} needs feature level 7`);
-  return level < 4 && hasNameSettings(spec.template) ? refuse("uses and dns need feature level 4") : null;
+  if (level < 6) {
+    const keys = level6Keys(spec);
+    if (keys.length > 0) return belowLevel(`${keys.join(" and ")} ${keys.length === 1 ? "needs" : "need"} feature level 6`);
+  }
+  if (level < 7) {
+    const [key] = level7Keys(spec);
+    if (key !== undefined) return belowLevel(`${key} needs feature level 7`);
+  }
+  if (level < 4 && hasNameSettings(spec.template)) return belowLevel("uses and dns need feature level 4");
+  return null;
 }
 
-function withWorkload<C extends Command>(
-  rule: (workload: Workload, command: C, world: World, actor: Identity) => Decision,
-): Decide<C> {
+const belowLevel = (requirement: string): Rejection =>
+  reject("feature_level", `${requirement}, and this cluster is below it`, "see: aether cluster upgrade --help");
+
+/** The checks that come before the rule of each command on a workload that exists. */
+function withWorkload<C extends Command>(rule: WorkloadRule<C>): Decide<C> {
   return (world, command, context) => {
+    // To a tenant's person, a workload that is not the tenant's is missing.
     const workload = visibleWorkload(world, context.actor, command.id);
-    return workload === undefined
-      ? noWorkload(command.id)
-      : (actorRefusal(world, context) ??
-          ownerRefusal(world, workload, command.type) ??
-          rule(workload, command, world, context.actor));
+    if (workload === undefined) return noWorkload(command.id);
+    const revoked = actorRefusal(world, context);
+    if (revoked !== null) return revoked;
+    // An application would undo a command on a workload that it manages. So a release of its service may only be restarted, or purged once it
+    // is removed. A job of its blueprint takes every command but a removal.
+    const managedByApplication = ownerRefusal(world, workload, command.type);
+    if (managedByApplication !== null) return managedByApplication;
+    return rule(workload, command, world, context.actor);
   };
 }
 
-/** The event that changes what is wanted of the workload, or a refusal if transitions.ts does not allow it now. */
-function step(
+/** The event that changes what is wanted of the workload, or a refusal if that step is not legal now. */
+function transition(
   { id, row: { wanted } }: Workload,
   event: { readonly type: Step; of(id: string, payload: object): DomainEvent },
 ): Decision {
   if (allows(wanted, event.type)) return { events: [event.of(id, {})] };
   if (wanted === "purged")
     return reject("illegal_transition", `workload ${id} is being purged`, "when that has ended: aether run FILE");
-  return reject(
-    "illegal_transition",
-    `workload ${id} is ${wanted}`,
-    wanted === "removed" ? `aether workload recover ${id}` : `aether workload start ${id}`,
-  );
+  const hint = wanted === "removed" ? `aether workload recover ${id}` : `aether workload start ${id}`;
+  return reject("illegal_transition", `workload ${id} is ${wanted}`, hint);
 }
