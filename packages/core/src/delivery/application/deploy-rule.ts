@@ -1,4 +1,14 @@
-/** `DeployApplication`: compares a blueprint with what runs. All of it is accepted, or none. */
+/**
+ * `DeployApplication`: compares a blueprint with what runs. All of it is accepted, or none, and the first refusal is the answer.
+ *
+ * 1. The blueprint as a whole is admitted: its caller, tenant, size and stage, the service policies, and its jobs.
+ * 2. Each service is compared with its stable release, and with the deployment that is under way. A blueprint that differs from what the
+ *    application's deployments under way will bring is refused, unless `replace` rolls all of these back.
+ * 3. Each service is checked, also one that has not changed.
+ * 4. The events are: the rollbacks, the changes of the services, and the changes of the jobs. A dry run has the same answer, and no events.
+ *
+ * A service of the application that the blueprint lacks is not removed. The answer lists it as `missing`.
+ */
 import { featureLevelOf } from "../../cluster/cluster/state.ts";
 import { DeploymentRequested, servicesMax } from "../deployment/events.ts";
 import { deploymentsOf, type Deployment } from "../deployment/state.ts";
@@ -10,8 +20,9 @@ import type { DomainEvent } from "../../kernel/event.ts";
 import { sees, tenantOf } from "../../kernel/tenancy.ts";
 import type { World } from "../../kernel/world.ts";
 import { chooseCheckRoute, withCheckRoute } from "../release/check-route.ts";
+import type { DeclaredJob } from "../release/job.ts";
 import { deploymentId, inPlaceReason, isSameContent, runsTheSame, workloadName } from "../release/release.ts";
-import type { DeclaredService, ServiceRelease } from "../release/release.ts";
+import type { Content, DeclaredService, ServiceRelease } from "../release/release.ts";
 import { fastRollout, stepsFault, type Rollout } from "../release/rollout.ts";
 import { routesRefusal } from "../routing/change.ts";
 import { pathFault } from "../routing/path.ts";
@@ -25,184 +36,114 @@ import { actorRefusal } from "../../cluster/cluster/access.ts";
 import { DeployApplication } from "./commands.ts";
 import { ServiceDeclared, ServiceReleased, ServiceScaled } from "./events.ts";
 import { forgottenLeftovers } from "./deployment-retention.ts";
-import { admitJobs, changesJobs, planJobChanges, plannedJob } from "./job-changes.ts";
+import { admitJobs, changesJobs, planJobChanges, plannedJob, type JobChange } from "./job-changes.ts";
 import { numbered } from "./plan.ts";
 import { hasSize, sizeAfter, stableSizing } from "./resizing.ts";
 import { handoverHint, tlsWarnings } from "./route-advice.ts";
 import { scalingRefusal } from "./scaling-refusal.ts";
 import type { DeployPlan } from "./shapes.ts";
-import { services, type ServiceRow } from "./state.ts";
+import { services, type Service, type ServiceRow } from "./state.ts";
 import { abort } from "./steering-rules.ts";
 
 type Deploy = typeof DeployApplication.Type;
 
-const clusterServicesMax = 1_000;
-const tenantServicesMax = 100;
-/** A blueprint's events must fit one entry. */
-const blueprintBytesMax = 512 * 1024;
-
-/**
- * What the blueprint means for one service. `action` is "release" for new instances, "amend" for a change that needs none, "under-way" if a
- * deployment already brings this release, and "none".
- */
+/** What the blueprint means for one service. */
 interface Change {
   readonly declared: DeclaredService;
+  /** Undefined for a new service. */
   readonly row: ServiceRow | undefined;
+  /**
+   * - `release`: the service needs new instances, and gets a deployment.
+   * - `amend`: the stable release changes at once, in fields that need no new instances, such as its routes.
+   * - `under-way`: a deployment brings this release already.
+   * - `none`: the stable release is as declared.
+   *
+   * The settings, such as the number of instances, are no part of a release. They are applied with every action.
+   */
   readonly action: DeployPlan["services"][number]["action"];
   /** Under a new number, if the action is `release`. */
   readonly release: ServiceRelease;
   readonly rollout: Rollout;
 }
 
+/** What the blueprint means for all its services. */
+interface Comparison {
+  readonly changes: readonly Change[];
+  /** The deployments that are rolled back for it. */
+  readonly replaced: readonly Deployment[];
+  /** Deployments are under way, and bring just what the blueprint asks for. */
+  readonly isRepetition: boolean;
+}
+
+const clusterServicesMax = 1_000;
+const tenantServicesMax = 100;
+/** A blueprint's events must fit one entry. */
+const blueprintBytesMax = 512 * 1024;
+
 export const deployRule = DeployApplication.decidedBy((world, given, context) => {
-  const tenant = given.tenant ?? tenantOf(context.actor);
-  const withTenant: Deploy =
-    tenant === undefined ? given : { ...given, tenant, services: given.services.map((each) => ofTenant(each, tenant)) };
-  const command =
-    actorRefusal(world, context) ?? applicationRefusal(world, context, withTenant) ?? deployUnderPolicies(world, withTenant);
+  const command = admitBlueprint(world, context, given);
   if ("rejected" in command) return command;
   const jobs = admitJobs(world, context.actor, command);
   if ("rejected" in jobs) return jobs;
 
   const existing = world.by(services, "application", command.id);
-  // The deployments that still head for their candidates. One that drains or rolls back only has to finish.
-  const open = existing.flatMap(({ id }) => deploymentsOf(world, id, "open").filter(({ row }) => isForward(row.state)));
-  const changesBesideOpen = command.services.map((declared) => planChange(world, declared, command.force, open));
-  // Deployments are under way, and this blueprint differs from what they bring.
-  const isOvertaken =
-    open.length > 0 &&
-    (changesBesideOpen.some(({ action }) => action === "release" || action === "amend") || changesJobs(world, command, jobs));
-  if (isOvertaken && command.replace !== true)
-    return reject(
-      "conflict",
-      `${open[0]?.id} is still ${open[0]?.row.state}`,
-      "wait for it, or add --replace to roll it back and deploy this instead",
-    );
-  // The open deployments will be rolled back, so the services are planned again as if there were none.
-  const changes = isOvertaken
-    ? command.services.map((declared) => planChange(world, declared, command.force, []))
-    : changesBesideOpen;
+  const comparison = compareBlueprint(world, command, jobs, existing);
+  if ("rejected" in comparison) return comparison;
+  const { changes, replaced } = comparison;
   for (const change of changes) {
-    const refused =
-      serviceRefusal(world, context, command, change) ??
-      scalingRefusal(world, context.actor, change.declared.settings, command.dryRun);
-    if (refused !== null) return refused;
+    const refusal = serviceRefusal(world, context, command, change);
+    if (refusal !== null) return refusal;
   }
 
-  const replaced = isOvertaken ? open : [];
-  const released = new Map(
-    changes.flatMap(({ declared: { name }, action, release }) =>
-      action === "release" ? [[name, deploymentId(name, release.number)]] : [],
-    ),
-  );
-  const jobChanges =
-    open.length > 0 && !isOvertaken
-      ? jobs.map(({ name, spec }) => ({ planned: plannedJob(name, spec, "none", []), events: [] }))
-      : planJobChanges(world, command, jobs, released, context.at);
+  const jobChanges = planJobs(world, command, jobs, comparison, context.at);
   const answer: DeployPlan = {
-    services: changes.map(({ declared, row, action, release, rollout }) => ({
-      name: declared.name,
-      action,
-      deployment: action === "release" || action === "under-way" ? deploymentId(declared.name, release.number) : null,
-      changes: row?.stable ? changedFields(row.stable, release) : [],
-      total: sizeOf({ row, declared, action }).total,
-      totalBefore: row === undefined ? null : stableSizing(row).total,
-      rollout,
-    })),
+    services: changes.map(showChange),
     ...(jobChanges.length > 0 && { jobs: jobChanges.map(({ planned }) => planned) }),
     replaced: replaced.map(({ id }) => id),
     missing: existing.map(({ id }) => id).filter((id) => command.services.every(({ name }) => name !== id)),
+    // A missing ACME server or TLS secret is only a warning, since both can be added later.
     warnings: [...new Set(command.services.flatMap(({ content }) => tlsWarnings(world, content)))],
   };
+  if (command.dryRun === true) return { events: [], answer };
   const events = [
-    ...replaced.flatMap((each) => abort(each, "replaced by a newer release")),
+    ...replaced.flatMap((deployment) => abort(deployment, "replaced by a newer release")),
+    // A new service must not inherit the deployments that a removed service of its name has left.
     ...changes.flatMap(({ declared, row }) => (row === undefined ? forgottenLeftovers(world, declared.name) : [])),
-    ...changes.flatMap((change) => planEvents(command, change, changes)),
+    ...changes.flatMap((change) => serviceEvents(command, change, changes)),
     ...jobChanges.flatMap((change) => change.events),
   ];
-  return { events: command.dryRun === true ? [] : events, answer };
+  return { events, answer };
 });
 
-function deployUnderPolicies(world: World, command: Deploy): Deploy | Rejection {
+/** The blueprint as it will be stored: each service's spec has the application's tenant, and the constraints of the service policies. */
+function admitBlueprint(world: World, context: DecideContext, given: Deploy): Deploy | Rejection {
+  const revoked = actorRefusal(world, context);
+  if (revoked !== null) return revoked;
+  const command = withTenant(given, given.tenant ?? tenantOf(context.actor));
+  const refusal = applicationRefusal(world, context, command);
+  if (refusal !== null) return refusal;
+
   const constrained: DeclaredService[] = [];
-  for (const each of command.services) {
-    const spec = underPolicies(world, each.content.spec);
+  for (const service of command.services) {
+    const spec = underPolicies(world, service.content.spec);
     if ("rejected" in spec) return spec;
-    constrained.push({ ...each, content: { ...each.content, spec } });
+    constrained.push({ ...service, content: { ...service.content, spec } });
   }
   return { ...command, services: constrained };
 }
 
-const ofTenant = ({ content, ...rest }: DeclaredService, tenant: string): DeclaredService => ({
-  ...rest,
-  content: { ...content, spec: { ...content.spec, tenant } },
-});
-
-function planChange(world: World, declared: DeclaredService, force: boolean | undefined, open: readonly Deployment[]): Change {
-  const { name, content, settings } = declared;
-  const row = world.get(services, name)?.row;
-  const stable = row?.stable ?? null;
-  const underWay = open.find(({ id, row: { release } }) => id === deploymentId(name, release.number))?.row;
-  const change = { declared, row, rollout: settings.rollout };
-  // The leader adds a `checkRoute` to each release. It is copied into the blueprint's content, so that it never counts as a difference.
-  const comparedWith = ({ spec }: ServiceRelease) => withCheckRoute(content, spec.template.checkRoute);
-  if (force !== true && underWay !== undefined && isSameContent(underWay.release, comparedWith(underWay.release)))
-    return { ...change, action: "under-way", release: underWay.release, rollout: underWay.rollout };
-  if (force !== true && stable !== null && runsTheSame(stable, comparedWith(stable))) {
-    const action = underWay === undefined && isSameContent(stable, comparedWith(stable)) ? "none" : "amend";
-    return { ...change, action, release: { ...comparedWith(stable), number: stable.number } };
-  }
-  const checkRoute = featureLevelOf(world) < 6 ? undefined : chooseCheckRoute(content);
-  const release = numbered(world, name, withCheckRoute(content, checkRoute));
-  // Shifting traffic in steps needs a stable side beside the candidate. A first release and one in place have none, and get the fast plan.
-  const isAlone = stable === null || (stable.inPlace && content.inPlace);
-  return { ...change, action: "release", release, rollout: isAlone ? fastRollout(settings.rollout) : settings.rollout };
-}
-
-const candidateOfAction = { release: "new", "under-way": "under-way", amend: "none", none: "none" } as const;
-
-const sizeOf = ({ row, declared, action }: Pick<Change, "row" | "declared" | "action">) =>
-  sizeAfter(row, declared.settings, candidateOfAction[action]);
-
-function planEvents(
-  { id: application, tenant, stage }: Deploy,
-  { declared, row, action, release, rollout }: Change,
-  all: readonly Change[],
-): readonly DomainEvent[] {
-  const { name, settings } = declared;
-  const events: DomainEvent[] = [];
-  if (row === undefined || row.stage !== (stage ?? null) || !isSameJson(row.settings, settings))
-    events.push(ServiceDeclared.of(name, { application, tenant: tenant ?? null, stage: stage ?? null, settings }));
-  const size = sizeOf({ row, declared, action });
-  if (row !== undefined && !hasSize(row, size)) events.push(ServiceScaled.of(name, { ...size, cause: "the blueprint changed" }));
-  if (action === "amend") events.push(ServiceReleased.of(name, { release }));
-  if (action !== "release") return events;
-  const together = all.flatMap((other) =>
-    other.action === "release" && other.declared !== declared ? [deploymentId(other.declared.name, other.release.number)] : [],
-  );
-  return [...events, DeploymentRequested.of(deploymentId(name, release.number), { cause: "deploy", release, rollout, together })];
-}
-
-function changedFields(from: ServiceRelease, to: ServiceRelease): readonly string[] {
-  const flat = ({
-    number: _number,
-    spec: { template, ...spec },
-    ...rest
-  }: ServiceRelease): Readonly<Record<string, unknown>> => ({
-    ...template,
-    ...spec,
+function withTenant(command: Deploy, tenant: string | undefined): Deploy {
+  if (tenant === undefined) return command;
+  const ofTenant = ({ content, ...rest }: DeclaredService): DeclaredService => ({
     ...rest,
+    content: { ...content, spec: { ...content.spec, tenant } },
   });
-  const a = flat(from);
-  const b = flat(to);
-  return Object.keys({ ...a, ...b }).filter((key) => !isSameJson(a[key] ?? null, b[key] ?? null));
+  return { ...command, tenant, services: command.services.map(ofTenant) };
 }
 
-function applicationRefusal(
-  world: World,
-  { actor }: DecideContext,
-  { id, tenant, stage, services: declared, jobs = [] }: Deploy,
-): Rejection | null {
+function applicationRefusal(world: World, { actor }: DecideContext, command: Deploy): Rejection | null {
+  const { id, tenant, stage, services: declared, jobs = [] } = command;
+  // An operator of the cluster sees every tenant. A tenant's person sees only its own, and is not told whose a taken name is.
   if (!sees(actor, tenant))
     return reject("forbidden", `you may deploy only for tenant ${tenantOf(actor)}`, "leave the tenant out of the blueprint");
   const names = new Set(declared.map(({ name }) => name));
@@ -210,80 +151,246 @@ function applicationRefusal(
   // A job's spec may stand in two events.
   if (jsonBytes(declared) + 2 * jsonBytes(jobs) > blueprintBytesMax)
     return reject("too_large", `a blueprint has at most ${blueprintBytesMax / 1024} KiB`, "move large files into an artifact");
+
+  // An application has no row of its own, so its first service stands for it.
   const existing = world.by(services, "application", id);
   const row = existing[0]?.row;
-  if (row !== undefined && row.tenant !== (tenant ?? null))
-    return reject(
-      "conflict",
-      sees(actor, row.tenant) ? `the tenant of ${id} cannot change` : `the name ${id} is taken`,
-      "choose another name",
-    );
+  if (row !== undefined && row.tenant !== (tenant ?? null)) {
+    const message = sees(actor, row.tenant) ? `the tenant of ${id} cannot change` : `the name ${id} is taken`;
+    return reject("conflict", message, "choose another name");
+  }
+  // A blueprint may name another stage. Only a missing one is refused.
   if (row !== undefined && row.stage !== null && stage === undefined)
     return reject("conflict", `${id} runs with the stage ${row.stage}`, `add --stage ${row.stage}`);
-  const added = [...names].filter((name) => world.get(services, name) === undefined).length;
-  if (added === 0) return null;
-  const tooMany = (whose: string, most: number): Rejection =>
-    reject("too_large", `${whose} has at most ${most} services`, "remove one first: aether app remove NAME");
-  if (existing.length + added > servicesMax) return tooMany("an application", servicesMax);
-  if (tenant !== undefined && world.countBy(services, "tenant", tenant) + added > tenantServicesMax)
-    return tooMany("a tenant", tenantServicesMax);
-  return world.count(services) + added > clusterServicesMax ? tooMany("a cluster", clusterServicesMax) : null;
+
+  // The limits are checked only if the blueprint adds a service.
+  const addedCount = [...names].filter((name) => world.get(services, name) === undefined).length;
+  if (addedCount === 0) return null;
+  if (existing.length + addedCount > servicesMax) return tooManyServices("an application", servicesMax);
+  if (tenant !== undefined && world.countBy(services, "tenant", tenant) + addedCount > tenantServicesMax)
+    return tooManyServices("a tenant", tenantServicesMax);
+  if (world.count(services) + addedCount > clusterServicesMax) return tooManyServices("a cluster", clusterServicesMax);
+  return null;
 }
 
-function serviceRefusal(
+const tooManyServices = (holder: string, limit: number): Rejection =>
+  reject("too_large", `${holder} has at most ${limit} services`, "remove one first: aether app remove NAME");
+
+function compareBlueprint(
   world: World,
-  context: DecideContext,
-  { id, tenant, dryRun }: Deploy,
-  { declared, row, release }: Change,
-): Rejection | null {
-  const { name, settings, content } = declared;
-  if (row !== undefined && row.application !== id) {
-    const message = sees(context.actor, row.tenant)
+  command: Deploy,
+  jobs: readonly DeclaredJob[],
+  existing: readonly Service[],
+): Comparison | Rejection {
+  // A deployment is under way while it still heads for its candidate. One that drains or rolls back only has to finish, and a new one is
+  // queued behind it. The deployments of all the application's services count, also of those that the blueprint lacks.
+  const underWay = existing.flatMap(({ id }) => deploymentsOf(world, id, "open").filter(({ row }) => isForward(row.state)));
+  const changes = command.services.map((declared) => planChange(world, declared, command.force, underWay));
+  const [first] = underWay;
+  if (first === undefined) return { changes, replaced: [], isRepetition: false };
+
+  const changesRelease = changes.some(({ action }) => action === "release" || action === "amend");
+  if (!changesRelease && !changesJobs(world, command, jobs)) return { changes, replaced: [], isRepetition: true };
+
+  if (command.replace !== true) {
+    const hint = "wait for it, or add --replace to roll it back and deploy this instead";
+    return reject("conflict", `${first.id} is still ${first.row.state}`, hint);
+  }
+  // All deployments under way will be rolled back, so the services are planned again as if there were none.
+  const changesAfterRollback = command.services.map((declared) => planChange(world, declared, command.force, []));
+  return { changes: changesAfterRollback, replaced: underWay, isRepetition: false };
+}
+
+/** With `force`, the service gets a new release even if nothing has changed. */
+function planChange(
+  world: World,
+  declared: DeclaredService,
+  force: boolean | undefined,
+  underWay: readonly Deployment[],
+): Change {
+  const { name, content, settings } = declared;
+  const row = world.get(services, name)?.row;
+  if (force === true) return planRelease(world, declared, row);
+
+  const deployment = underWay.find(({ id, row: { release } }) => id === deploymentId(name, release.number))?.row;
+  if (deployment !== undefined && isSameContent(deployment.release, comparableTo(deployment.release, content)))
+    return { declared, row, action: "under-way", release: deployment.release, rollout: deployment.rollout };
+
+  const stable = row?.stable ?? null;
+  if (stable === null) return planRelease(world, declared, row);
+  const wanted = comparableTo(stable, content);
+  // Only another template, or a change of `inPlace`, needs new instances.
+  if (!runsTheSame(stable, wanted)) return planRelease(world, declared, row);
+  // A blueprint that returns to the stable release contradicts the service's deployment. It counts as `amend`, and so needs `replace`.
+  const action = deployment === undefined && isSameContent(stable, wanted) ? "none" : "amend";
+  return { declared, row, action, release: { ...wanted, number: stable.number }, rollout: settings.rollout };
+}
+
+/** The leader adds a `checkRoute` to each release. That route is copied into the blueprint's content, so that it never counts as a difference. */
+const comparableTo = ({ spec }: ServiceRelease, content: Content): Content => withCheckRoute(content, spec.template.checkRoute);
+
+function planRelease(world: World, declared: DeclaredService, row: ServiceRow | undefined): Change {
+  const { name, content, settings } = declared;
+  const checkRoute = featureLevelOf(world) < 6 ? undefined : chooseCheckRoute(content);
+  const release = numbered(world, name, withCheckRoute(content, checkRoute));
+  // Shifting traffic in steps needs a stable side beside the candidate. A first release has none, nor has one in place that follows another
+  // in place. These get the fast rollout, which starts all instances and then switches all traffic at once.
+  const stable = row?.stable ?? null;
+  const hasNoStableSide = stable === null || (stable.inPlace && content.inPlace);
+  const rollout = hasNoStableSide ? fastRollout(settings.rollout) : settings.rollout;
+  return { declared, row, action: "release", release, rollout };
+}
+
+/** Checks the service's name, then its declaration by itself, then its release against the cluster, and last its scaling policy. */
+function serviceRefusal(world: World, context: DecideContext, command: Deploy, change: Change): Rejection | null {
+  const { declared, row, release } = change;
+  const { name, content, settings } = declared;
+  const nameConflict = nameRefusal(world, context, command, change);
+  if (nameConflict !== null) return nameConflict;
+  const fault = declarationFault(declared, command.tenant);
+  if (fault !== undefined) return reject("invalid", `service ${name}: ${fault}`, "see docs/reference/blueprint-toml.md");
+
+  // A tenant's new service may not take a name that a workload without a tenant uses.
+  const usedName = row === undefined ? usedNameRefusal(world, context.actor, name) : null;
+  const refusal = usedName ?? validateRelease(world, context, name, release, command.dryRun);
+  if (refusal === null) return scalingRefusal(world, context.actor, settings, command.dryRun);
+  // If another service of this application has one of the routes, a conflict gets the hint on how to hand a route over.
+  const hint = refusal.reason === "conflict" ? handoverHint(world, command.id, name, content.routes) : undefined;
+  return hint === undefined ? refusal : reject("conflict", refusal.message, hint);
+}
+
+/** A service shares its name with its routing, and with the workload of its releases in place. So nothing else may have that name. */
+function nameRefusal(world: World, { actor }: DecideContext, command: Deploy, { declared, row }: Change): Rejection | null {
+  const { name } = declared;
+  if (row !== undefined && row.application !== command.id) {
+    const message = sees(actor, row.tenant)
       ? `service ${name} belongs to the application ${row.application}`
       : `the name ${name} is taken`;
     return reject("conflict", message, "give the service another name");
   }
   if (row?.removing === true)
     return reject("conflict", `${name} is being removed`, "try again when aether app list no longer shows it");
+
   const namesake = world.get(workloads, name)?.row.spec;
-  if ((namesake !== undefined && namesake.service !== name) || (row === undefined && world.get(routings, name) !== undefined))
-    return reject(
-      "conflict",
-      `the name ${name} is taken by a workload or a route`,
-      "give the service another name, or purge the workload",
-    );
-  if (world.by(workloads, "service", name).some((each) => each.row.spec.tenant !== tenant))
-    return reject("conflict", `the name ${name} is taken`, "give the service another name");
-  const whyInPlace = inPlaceReason(content.spec) ?? (content.inPlace ? "has in_place = true" : undefined);
-  const fault =
-    stepsFault(settings.rollout.steps) ??
-    content.routes.filter(isHttp).flatMap(({ path }) => pathFault(path) ?? [])[0]?.message ??
-    (content.spec.type !== "service" || content.spec.tenant !== tenant
-      ? "its spec must be of a service of the application's tenant"
-      : undefined) ??
-    ((content.spec.application ?? content.spec.before) === undefined ? undefined : "only a job has application and before") ??
-    ((settings.minAvailable ?? 0) > settings.instances ? "min_available is above instances" : undefined) ??
-    (content.routes.length > 0 && content.spec.template.ports.length === 0 ? "it has routes, but no port" : undefined) ??
-    (whyInPlace !== undefined && (!content.inPlace || settings.rollout.steps.length > 1)
-      ? `it ${whyInPlace}, so only the strategy immediate can replace it, in place`
-      : undefined);
-  if (fault !== undefined) return reject("invalid", `service ${name}: ${fault}`, "see docs/reference/blueprint-toml.md");
-  const refusal =
-    (row === undefined ? usedNameRefusal(world, context.actor, name) : null) ??
-    validateRelease(world, context, name, release, dryRun);
-  const hint = refusal?.reason === "conflict" ? handoverHint(world, id, name, content.routes) : undefined;
-  return refusal === null || hint === undefined ? refusal : reject("conflict", refusal.message, hint);
+  const hasForeignWorkload = namesake !== undefined && namesake.service !== name;
+  const hasForeignRouting = row === undefined && world.get(routings, name) !== undefined;
+  if (hasForeignWorkload || hasForeignRouting) {
+    const hint = "give the service another name, or purge the workload";
+    return reject("conflict", `the name ${name} is taken by a workload or a route`, hint);
+  }
+  // The releases of a removed service outlast it, and may be another tenant's.
+  const hasForeignRelease = world.by(workloads, "service", name).some((release) => release.row.spec.tenant !== command.tenant);
+  return hasForeignRelease ? reject("conflict", `the name ${name} is taken`, "give the service another name") : null;
 }
 
-/** What `aether run` would refuse of its workload, and routes that another service has. */
-export const validateRelease = (
+/** The first thing that is wrong with the service's declaration, whatever the cluster holds. */
+function declarationFault({ settings, content }: DeclaredService, tenant: string | undefined): string | undefined {
+  const { spec, routes } = content;
+  const { steps } = settings.rollout;
+  const faultOfSteps = stepsFault(steps);
+  if (faultOfSteps !== undefined) return faultOfSteps;
+  const [faultOfPath] = routes.filter(isHttp).flatMap(({ path }) => pathFault(path) ?? []);
+  if (faultOfPath !== undefined) return faultOfPath.message;
+  if (spec.type !== "service" || spec.tenant !== tenant) return "its spec must be of a service of the application's tenant";
+  if ((spec.application ?? spec.before) !== undefined) return "only a job has application and before";
+  if ((settings.minAvailable ?? 0) > settings.instances) return "min_available is above instances";
+  if (routes.length > 0 && spec.template.ports.length === 0) return "it has routes, but no port";
+
+  // Two releases cannot run side by side if they have volumes or a fixed port, are singletons, or stay on their nodes.
+  const whyInPlace = inPlaceReason(spec) ?? (content.inPlace ? "has in_place = true" : undefined);
+  const isImmediateInPlace = content.inPlace && steps.length <= 1;
+  if (whyInPlace === undefined || isImmediateInPlace) return undefined;
+  return `it ${whyInPlace}, so only the strategy immediate can replace it, in place`;
+}
+
+/**
+ * Refuses what `aether run` would refuse of the release's workload; then routes that a tenant is not granted, unless the tenant has them
+ * already; then routes that are invalid or another service's. In a dry run the artifacts need not be uploaded yet.
+ */
+export function validateRelease(
   world: World,
   { actor }: DecideContext,
   service: string,
   release: ServiceRelease,
   isDry = false,
-): Rejection | null =>
-  declareRefusal(world, actor, workloadName(service, release), release.spec, isDry) ??
-  routeGrantRefusal(world, actor, release.routes, world.get(services, service)?.row.stable?.routes ?? []) ??
-  routesRefusal(world, service, { tenant: release.spec.tenant ?? null, routes: release.routes }) ??
-  null;
+): Rejection | null {
+  const stableRoutes = world.get(services, service)?.row.stable?.routes ?? [];
+  return (
+    declareRefusal(world, actor, workloadName(service, release), release.spec, isDry) ??
+    routeGrantRefusal(world, actor, release.routes, stableRoutes) ??
+    routesRefusal(world, service, { tenant: release.spec.tenant ?? null, routes: release.routes }) ??
+    null
+  );
+}
+
+/** A job's change goes with the new deployments. A repeated blueprint leaves the jobs as the deployments under way have staged them. */
+function planJobs(
+  world: World,
+  command: Deploy,
+  jobs: readonly DeclaredJob[],
+  { changes, isRepetition }: Comparison,
+  now: number,
+): readonly JobChange[] {
+  if (isRepetition) return jobs.map(({ name, spec }) => ({ planned: plannedJob(name, spec, "none", []), events: [] }));
+  const releases = changes.filter(({ action }) => action === "release");
+  const deploymentByService = new Map(releases.map((change) => [change.declared.name, deploymentOf(change)]));
+  return planJobChanges(world, command, jobs, deploymentByService, now);
+}
+
+function serviceEvents(
+  { id: application, tenant, stage }: Deploy,
+  change: Change,
+  all: readonly Change[],
+): readonly DomainEvent[] {
+  const { declared, row, action, release, rollout } = change;
+  const { name, settings } = declared;
+  const events: DomainEvent[] = [];
+  const isDeclaredAlready = row !== undefined && row.stage === (stage ?? null) && isSameJson(row.settings, settings);
+  if (!isDeclaredAlready)
+    events.push(ServiceDeclared.of(name, { application, tenant: tenant ?? null, stage: stage ?? null, settings }));
+  // A new service gets its size from its declaration.
+  const size = sizeOf(change);
+  if (row !== undefined && !hasSize(row, size)) events.push(ServiceScaled.of(name, { ...size, cause: "the blueprint changed" }));
+  if (action === "amend") events.push(ServiceReleased.of(name, { release }));
+  if (action === "release") {
+    const together = all.filter((other) => other.action === "release" && other.declared !== declared).map(deploymentOf);
+    events.push(DeploymentRequested.of(deploymentOf(change), { cause: "deploy", release, rollout, together }));
+  }
+  return events;
+}
+
+const deploymentOf = ({ declared, release }: Change): string => deploymentId(declared.name, release.number);
+
+const candidateOfAction = { release: "new", "under-way": "under-way", amend: "none", none: "none" } as const;
+
+/**
+ * The service's size after the change. A total that somebody has scaled to stays until the blueprint's own numbers change. If a candidate
+ * brings other numbers, the stable release keeps its own until it is replaced.
+ */
+const sizeOf = ({ row, declared, action }: Change) => sizeAfter(row, declared.settings, candidateOfAction[action]);
+
+function showChange(change: Change): DeployPlan["services"][number] {
+  const { declared, row, action, release, rollout } = change;
+  return {
+    name: declared.name,
+    action,
+    deployment: action === "release" || action === "under-way" ? deploymentOf(change) : null,
+    changes: row?.stable ? changedFields(row.stable, release) : [],
+    total: sizeOf(change).total,
+    totalBefore: row === undefined ? null : stableSizing(row).total,
+    rollout,
+  };
+}
+
+function changedFields(from: ServiceRelease, to: ServiceRelease): readonly string[] {
+  const before = flattenRelease(from);
+  const after = flattenRelease(to);
+  return Object.keys({ ...before, ...after }).filter((key) => !isSameJson(before[key] ?? null, after[key] ?? null));
+}
+
+/** The fields of the release, of its spec and of its template in one record, without the release's number. */
+function flattenRelease(release: ServiceRelease): Readonly<Record<string, unknown>> {
+  const { number: _number, spec, ...releaseFields } = release;
+  const { template, ...specFields } = spec;
+  return { ...template, ...specFields, ...releaseFields };
+}

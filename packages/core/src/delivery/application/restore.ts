@@ -1,10 +1,22 @@
-/** A service in a backup: its stable release and its size. A service that runs another release gets there by a deployment. */
+/**
+ * A service in a backup: its settings, its size and its stable release. Deployments are not stored.
+ *
+ * A restore decides in this order:
+ * 1. A service that the backup lacks, or has as being removed, is removed if the cluster has it.
+ * 2. A service whose backup cannot be read, or is of another tenant, stays as it is.
+ * 3. A service that is as in the backup gets no events, unless a deployment is about to take it away from there.
+ * 4. Any other service gets `ServiceRestored`, if its rollout and spec are valid.
+ *
+ * `ServiceRestored` replaces no instances. If the backup's release needs other instances than the stable one, the row keeps it as
+ * `restored`. The service's controller then rolls back the deployment under way, and requests one for that release.
+ */
 import type { PlannedThing } from "../../cluster/backup-format/plan.ts";
 import { featureLevelOf } from "../../cluster/cluster/state.ts";
 import { deploymentsOf } from "../deployment/state.ts";
 import { isForward } from "../deployment/transitions.ts";
 import { isSameJson } from "../../kernel/canonical-json.ts";
 import { decoded } from "../../kernel/declared-backup.ts";
+import type { DomainEvent } from "../../kernel/event.ts";
 import type { BackupCodec } from "../../kernel/noun.ts";
 import type { World } from "../../kernel/world.ts";
 import { runsTheSame, type ServiceRelease } from "../release/release.ts";
@@ -17,79 +29,134 @@ import { Desired, ServiceRemovalOrdered, ServiceRestored } from "./events.ts";
 import { stableSizing } from "./resizing.ts";
 import { services, type ServiceRow } from "./state.ts";
 
-/** `removing` is wanted, too: a new cluster must not bring such a service back. */
+/** What a backup stores of a service. `removing` is stored too, because a new cluster must not bring such a service back. */
 type Wanted = Desired & { readonly removing?: true };
 
-function toDesiredState(row: ServiceRow): Wanted {
-  const { application, tenant, stage, stable, restored, removing } = row;
-  return { application, tenant, stage, ...stableSizing(row), release: restored ?? stable, ...(removing && { removing }) };
+/** The events of a restore, or why the service stays as it is. */
+type Restoration = readonly DomainEvent[] | string;
+
+/** What is still to happen to a running service after a restore is applied. */
+interface FollowUp {
+  service: string;
+  /** The deployment that is rolled back. */
+  rolledBack: string | null;
+  /** The release that is deployed. */
+  returnsTo: string | null;
 }
-
-/** A restored release is deployed under a new number. */
-const unnumbered = (wanted: Wanted) => ({ ...wanted, release: wanted.release && { ...wanted.release, number: 0 } });
-
-/** The deployment that would take the service away from its stable release, unless a restore ends it already. */
-const underWay = (world: World, id: string): string | undefined =>
-  world.get(services, id)?.row.restored === null
-    ? deploymentsOf(world, id, "open").find(({ row }) => isForward(row.state))?.id
-    : undefined;
 
 export const serviceBackup: BackupCodec<ServiceRow> = {
   folder: "applications",
   v: 1,
   upcast: {},
   wanted: toDesiredState,
+  // The observed part holds the rest of the row. It has `stable` and the candidate's size only if the wanted part holds others in their place.
   observed: ({ stable, previous, restored, scaled, before, total, floor, settings }) => ({
     previous,
     scaled,
     ...(restored !== null && { stable }),
     ...(before && { before, total, floor, settings }),
   }),
-  row(wanted, observed) {
-    const { release, removing = false, ...declared } = wanted as Wanted;
-    const seen = observed as Pick<ServiceRow, "previous" | "scaled"> & Partial<Pick<ServiceRow, "stable">>;
-    return { ...declared, removing, stable: release, restored: "stable" in seen ? release : null, ...seen };
-  },
-  level(wanted) {
-    const { release } = wanted as Wanted;
-    if (release && level7Keys(release.spec).length > 0) return 7;
-    return release && (level6RouteKeys(release).length > 0 || level6Keys(release.spec).length > 0) ? 6 : 0;
-  },
-  isChanging: (world, id) => underWay(world, id) !== undefined,
-  restore(id, now, wanted, world) {
-    const removal = ServiceRemovalOrdered.of(id, {});
-    if (wanted === undefined) return now?.removing === false ? [removal] : [];
-    const { removing, ...rest } = { ...(wanted as Wanted) };
-    if (removing === true && now !== undefined) return now.removing ? [] : [removal];
-    return decoded(Desired, rest, (desired) => {
-      if (now !== undefined && now.tenant !== desired.tenant) return "its tenant cannot change";
-      const open = world !== undefined && desired.release !== null ? underWay(world, id) : undefined;
-      const interrupts = open !== undefined && world !== undefined && featureLevelOf(world) >= 6;
-      if (now !== undefined && !interrupts && isSameJson(unnumbered(toDesiredState(now)), unnumbered(desired)))
-        return open === undefined ? [] : `${open} goes on below feature level 6; to end it: aether deploy rollback ${open}`;
-      const fault =
-        stepsFault(desired.settings.rollout.steps) ?? (desired.release && specFaults(desired.release.spec)[0]?.message);
-      return (
-        fault ?? [
-          ServiceRestored.of(id, { ...desired, ...(interrupts && { interrupts }) }),
-          ...(removing === true ? [removal] : []),
-        ]
-      );
-    });
-  },
+  row: rebuildRow,
+  level: requiredFeatureLevel,
+  // A deployment does not show in the service's row. With one under way, `restore` is asked even if the row is as in the backup.
+  isChanging: (world, id) => findDeploymentUnderWay(world, id) !== undefined,
+  restore: restoreService,
 };
 
-const releaseName = ({ version, number }: ServiceRelease): string => version || `release ${number}`;
+/**
+ * A candidate is never stored, nor the size that it has brought. A release that an earlier restore has brought counts as the stable one,
+ * although it is not deployed yet.
+ */
+function toDesiredState(row: ServiceRow): Wanted {
+  const { application, tenant, stage, stable, restored, removing } = row;
+  return { application, tenant, stage, ...stableSizing(row), release: restored ?? stable, ...(removing && { removing }) };
+}
 
-/** What is still to happen to running services after a restore is applied: a rollback, a deployment, or both. */
-export function restoreDeployments(world: World, things: readonly PlannedThing[]) {
-  return things.flatMap(({ noun, id: service, wanted, events }) => {
-    const row = noun === services.name ? world.get(services, service)?.row : undefined;
-    if (row === undefined) return [];
-    const { release = null, removing = wanted === undefined } = (wanted ?? {}) as Partial<Wanted>;
-    const isOther = !removing && release !== null && (row.stable === null || !runsTheSame(release, row.stable));
-    const endsOpen = removing || isOther || events.some((event) => "interrupts" in event);
-    const rolledBack = (endsOpen ? underWay(world, service) : undefined) ?? null;
-    return isOther || rolledBack !== null ? [{ service, rolledBack, returnsTo: isOther ? releaseName(release) : null }] : [];
+/** Puts a row together again from its wanted and its observed part. The observed fields win. */
+function rebuildRow(wanted: unknown, observed: unknown): ServiceRow {
+  const { release, removing = false, ...declared } = wanted as Wanted;
+  const observedFields = observed as Pick<ServiceRow, "previous" | "scaled"> & Partial<Pick<ServiceRow, "stable">>;
+  const isRestoredRelease = "stable" in observedFields;
+  return { ...declared, removing, stable: release, restored: isRestoredRelease ? release : null, ...observedFields };
+}
+
+/** The level that the release's keys need. 0 stands for no more than the events need themselves. */
+function requiredFeatureLevel(wanted: unknown): number {
+  const { release } = wanted as Wanted;
+  if (!release) return 0;
+  if (level7Keys(release.spec).length > 0) return 7;
+  if (level6RouteKeys(release).length > 0 || level6Keys(release.spec).length > 0) return 6;
+  return 0;
+}
+
+/** `current` is undefined if the cluster lacks the service, and `wanted` if the backup does. `wanted` comes from outside, and may be anything. */
+function restoreService(id: string, current: ServiceRow | undefined, wanted: unknown, world?: World): Restoration {
+  if (wanted === undefined) return current === undefined ? [] : removalEvents(id, current);
+  const { removing, ...declared } = { ...(wanted as Wanted) };
+  if (removing === true && current !== undefined) return removalEvents(id, current);
+  // `decoded` says why the service stays if the backup's state is no valid `Desired`.
+  return decoded(Desired, declared, (desired) => {
+    const restoration = restoreDesired(id, current, desired, world);
+    if (removing !== true || typeof restoration === "string") return restoration;
+    // The cluster lacks a service that the backup has as being removed. The service is created and ordered to be removed, as it was.
+    return [...restoration, ServiceRemovalOrdered.of(id, {})];
   });
 }
+
+const removalEvents = (id: string, { removing }: ServiceRow): readonly DomainEvent[] =>
+  removing ? [] : [ServiceRemovalOrdered.of(id, {})];
+
+function restoreDesired(id: string, current: ServiceRow | undefined, desired: Desired, world: World | undefined): Restoration {
+  if (current !== undefined && current.tenant !== desired.tenant) return "its tenant cannot change";
+
+  // A backup from before the service's first release has no release to return to, so it lets a deployment go on.
+  const deployment = world !== undefined && desired.release !== null ? findDeploymentUnderWay(world, id) : undefined;
+  // `interrupts` rolls the deployment back even if the backup's release is the stable one. The field needs feature level 6.
+  const interrupts = deployment !== undefined && world !== undefined && featureLevelOf(world) >= 6;
+  // A service that is being removed differs from a backup in which it is not, and `ServiceRestored` ends its removal.
+  const isAsInBackup = current !== undefined && isSameJson(unnumbered(toDesiredState(current)), unnumbered(desired));
+  if (isAsInBackup && !interrupts) {
+    if (deployment === undefined) return [];
+    return `${deployment} goes on below feature level 6; to end it: aether deploy rollback ${deployment}`;
+  }
+
+  const faultOfSteps = stepsFault(desired.settings.rollout.steps);
+  if (faultOfSteps !== undefined) return faultOfSteps;
+  const [faultOfSpec] = desired.release === null ? [] : specFaults(desired.release.spec);
+  if (faultOfSpec !== undefined) return faultOfSpec.message;
+  return [ServiceRestored.of(id, { ...desired, ...(interrupts && { interrupts }) })];
+}
+
+/** A restored release is deployed under a new number, so the numbers of releases are left out of a comparison. */
+const unnumbered = (wanted: Wanted) => ({ ...wanted, release: wanted.release && { ...wanted.release, number: 0 } });
+
+/**
+ * The id of the deployment that would take the service away from its stable release. A deployment that drains or rolls back does not count,
+ * nor does one that an earlier restore is ending already.
+ */
+function findDeploymentUnderWay(world: World, id: string): string | undefined {
+  const row = world.get(services, id)?.row;
+  if (row === undefined || row.restored !== null) return undefined;
+  return deploymentsOf(world, id, "open").find((deployment) => isForward(deployment.row.state))?.id;
+}
+
+/** For a restore's plan: the services of this cluster that will have a rollback, a deployment, or both. */
+export function restoreDeployments(world: World, things: readonly PlannedThing[]): FollowUp[] {
+  return things.flatMap((thing) => findFollowUp(world, thing) ?? []);
+}
+
+function findFollowUp(world: World, { noun, id: service, wanted, events }: PlannedThing): FollowUp | undefined {
+  const row = noun === services.name ? world.get(services, service)?.row : undefined;
+  if (row === undefined) return undefined;
+  const isMissingInBackup = wanted === undefined;
+  const { release = null, removing = isMissingInBackup } = (wanted ?? {}) as Partial<Wanted>;
+  // A release with the stable one's template and `inPlace` runs on the same instances, and so needs no deployment.
+  const needsDeployment = !removing && release !== null && (row.stable === null || !runsTheSame(release, row.stable));
+  const returnsTo = needsDeployment ? releaseName(release) : null;
+  const endsDeployment = removing || needsDeployment || events.some((event) => "interrupts" in event);
+  const rolledBack = endsDeployment ? (findDeploymentUnderWay(world, service) ?? null) : null;
+  if (returnsTo === null && rolledBack === null) return undefined;
+  return { service, rolledBack, returnsTo };
+}
+
+const releaseName = ({ version, number }: ServiceRelease): string => version || `release ${number}`;
