@@ -20,8 +20,7 @@ export function findJobGate(world: World, service: Service, deployment: Deployme
   const { requestedAt, together } = deployment.row;
   const jobs = jobsOf(world, service.row)
     .flatMap((job) => {
-      const { staged, released, spec } = job.row;
-      const order = staged === undefined ? spec.before && released : holdsBack(staged) ? staged : undefined;
+      const order = findRunOrder(job);
       return order?.at === requestedAt && order.deployments.length > 0 ? [{ job, order }] : [];
     })
     .toSorted((a, b) => a.order.position - b.order.position);
@@ -37,6 +36,12 @@ export function findJobGate(world: World, service: Service, deployment: Deployme
     (job.row.staged === undefined ? runGate(world, job, deployment, now) : startGate(world, job, job.row.staged, siblings));
   const failure = takenAlongReason(siblings.filter(({ row }) => isTakenBack(row.state)));
   return failure === undefined || (gate !== undefined && "failure" in gate) ? gate : { failure };
+}
+
+/** The deployments that wait for the job, from its staged spec, or else from the one that it has. Undefined if that spec has no `before`. */
+function findRunOrder({ row: { staged, released, spec } }: Workload) {
+  if (staged !== undefined) return holdsBack(staged) ? staged : undefined;
+  return spec.before === undefined ? undefined : released;
 }
 
 function startGate(world: World, job: Workload, staged: Staged, siblings: readonly Deployment[]): JobGate {

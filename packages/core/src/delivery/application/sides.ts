@@ -52,17 +52,7 @@ export function computeSides(world: World, service: Service): Sides {
   const isShared = stable?.workload === candidate.workload;
   if (row.state !== "rolling-back") {
     if (isShared || stable === undefined) return { ...only(candidate), split: row.split };
-    const isAlone = (side: Side, other: Side): boolean => side.ready.length > 0 && other.ready.length === 0;
-    // A candidate that has not been given traffic does not get it by the stable side's failure.
-    const split =
-      row.split === null || row.split === 0
-        ? row.split
-        : isAlone(stable, candidate)
-          ? 0
-          : isAlone(candidate, stable)
-            ? whole
-            : row.split;
-    return { ...only(stable), running: [stable, candidate], split };
+    return { ...only(stable), running: [stable, candidate], split: effectiveSplit(row.split, stable, candidate) };
   }
   if (isShared || stable === undefined || candidate.ready.length === 0 || (row.split ?? 0) === 0) return only(stable);
   // Traffic stays where healthy instances are.
@@ -71,6 +61,15 @@ export function computeSides(world: World, service: Service): Sides {
   const rest = standIns(candidate, stable.size - stable.ready.length);
   const share = Math.floor((whole * rest.ready.length) / (rest.ready.length + stable.ready.length));
   return { ...only(stable), candidate: rest, running: [stable, rest], split: Math.min(share, row.split ?? 0) };
+}
+
+/** The ordered split, unless only one side has ready instances: that side then gets all traffic. */
+function effectiveSplit(ordered: number | null, stable: Side, candidate: Side): number | null {
+  // A candidate that has not been given traffic does not get it by the stable side's failure.
+  if (ordered === null || ordered === 0) return ordered;
+  if (stable.ready.length > 0 && candidate.ready.length === 0) return 0;
+  if (candidate.ready.length > 0 && stable.ready.length === 0) return whole;
+  return ordered;
 }
 
 /** The candidate of a rolling rollback keeps one instance for each that the stable side still lacks. The others make room for those. */

@@ -63,15 +63,7 @@ export function evolveService(
   if (event.type === "ServiceRestored") {
     const { type: _type, v: _v, id: _id, release, interrupts, ...declared } = event;
     if (row === undefined) return { ...fresh, ...declared, stable: release };
-    const amends = release !== null && row.stable !== null && runsTheSame(release, row.stable);
-    const stable = amends ? { ...release, number: row.stable.number } : row.stable;
-    return {
-      ...settled(row),
-      ...declared,
-      stable,
-      restored: amends ? (interrupts === true ? stable : null) : release,
-      removing: false,
-    };
+    return { ...settled(row), ...declared, ...releasesAfterRestore(row.stable, release, interrupts === true), removing: false };
   }
   if (row === undefined) throw new Error(`${event.type} of service ${event.id}, which does not exist`);
   switch (event.type) {
@@ -92,4 +84,16 @@ export function evolveService(
     default:
       throw foreignEvent("app-service", event);
   }
+}
+
+/** A restored release that runs on the stable one's instances amends that. Any other waits in `restored` for its deployment. */
+function releasesAfterRestore(
+  stable: ServiceRelease | null,
+  release: ServiceRelease | null,
+  interrupts: boolean,
+): Pick<ServiceRow, "stable" | "restored"> {
+  if (release === null || stable === null || !runsTheSame(release, stable)) return { stable, restored: release };
+  const amended = { ...release, number: stable.number };
+  // A row with `restored` has its deployment under way rolled back.
+  return { stable: amended, restored: interrupts ? amended : null };
 }

@@ -22,9 +22,14 @@ export function planRouting(
   // A candidate's new routes are claimed from the start, so that nobody takes them before it completes.
   const routes = distinct(running.flatMap(({ release }) => release.routes));
   const isHidden = stable === undefined && split === null;
+  const weightOf = (side: Side): number => {
+    if (second === undefined) return whole;
+    const candidateWeight = split ?? 0;
+    return side === second ? candidateWeight : whole - candidateWeight;
+  };
   const sides = running.map((side) => ({
     name: side.workload,
-    weight: second === undefined ? whole : side === second ? (split ?? 0) : whole - (split ?? 0),
+    weight: weightOf(side),
     instances: isHidden ? [] : listed(world, id, side).filter((instance) => !leaving.includes(instance.id)),
     ...(usesHttp2(side.release) && { http2: true as const }),
   }));

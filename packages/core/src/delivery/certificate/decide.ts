@@ -66,8 +66,8 @@ function findWantedCertificate(world: World, host: string): events.Wanted | unde
     const tls = row.routing.routes.filter(isHttp).find((route) => route.host === host && route.tls !== undefined)?.tls;
     if (tls === undefined) continue;
     const { tenant } = row.routing;
-    const [source, secret] =
-      typeof tls === "string" ? [tls, issuedPath(host)] : (["secret", inTenant(tls.secret, tenant)] as const);
+    const source = typeof tls === "string" ? tls : "secret";
+    const secret = typeof tls === "string" ? issuedPath(host) : inTenant(tls.secret, tenant);
     const held = world.get(secrets, pathOf(secret))?.row;
     return { source, tenant, routing, secret, revision: held?.sealed == null ? 0 : held.changes[0].revision };
   }

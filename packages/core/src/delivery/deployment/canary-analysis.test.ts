@@ -44,7 +44,8 @@ function rollouts(perS: number, candidate: Behaviour, stable = sound) {
       let before = "";
       for (let inStage = 10; ; inStage += 10) {
         const own = binomial(perS * 10, share);
-        [old, fresh] = [addTraffic(old, draw(perS * 10 - own, stable)), addTraffic(fresh, draw(own, candidate))];
+        old = addTraffic(old, draw(perS * 10 - own, stable));
+        fresh = addTraffic(fresh, draw(own, candidate));
         const { verdict } = evaluateCandidate(old, fresh, limits);
         seconds += 10;
         if (verdict === "broken" || (verdict === "worse" && before === "worse")) return { end: "back", seconds };

@@ -15,10 +15,11 @@ export const deploymentConditions: readonly Condition<DeploymentRow>[] = [
         return { summary, next: { when: "to see which entrance is late", command: "aether entrance list" } };
       if (waiting.for === "stable-unhealthy")
         return { summary, next: { when: "to see both versions", command: `aether deploy status ${id}` }, needsPerson: true };
-      const [command, action] =
-        waiting.for === "paused"
-          ? [`aether deploy resume ${id}`, post("Resume", `/v1/deployments/${id}/resume`, {})]
-          : [`aether deploy promote ${id}`, post("Promote", `/v1/deployments/${id}/promote`, {})];
+      const isPaused = waiting.for === "paused";
+      const command = isPaused ? `aether deploy resume ${id}` : `aether deploy promote ${id}`;
+      const action = isPaused
+        ? post("Resume", `/v1/deployments/${id}/resume`, {})
+        : post("Promote", `/v1/deployments/${id}/promote`, {});
       return {
         summary,
         next: { when: `to go on (to go back: aether deploy rollback ${id})`, command },

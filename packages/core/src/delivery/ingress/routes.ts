@@ -30,17 +30,23 @@ export const shownEntrances = (world: World): readonly EntranceShown[] =>
 
 function show(world: World, { id, row }: Stored<EntranceRow>): EntranceShown {
   const { settings, report } = row;
-  const { phase = "starting", proxy = null, host = "", message = "" } = report?.state ?? {};
-  const agent = world.get(agents, id)?.row;
-  const isLost = !mayServe(world, id) && agent?.key !== null;
-  const state =
-    row.closing || phase === "closed" ? "closing" : isLost ? "lost" : agent?.contact === "suspected" ? "silent" : phase;
+  const { proxy = null, host = "", message = "" } = report?.state ?? {};
+  const state = deriveState(world, id, row);
   const faults = (settings.loadBalancers ?? []).flatMap((name) => {
     const { fault = "" } = world.get(balancers, name)?.row ?? {};
     return fault === "" ? [] : [`load balancer ${name}: ${fault}`];
   });
   const url = host === "" ? null : `http://${addressText({ host, port: settings.httpPort })}`;
   return { node: id, state, settings, proxy, host, url, message: [message, ...faults].filter(Boolean).join("; ") };
+}
+
+function deriveState(world: World, node: string, { closing, report }: EntranceRow): EntranceShown["state"] {
+  const phase = report?.state.phase ?? "starting";
+  if (closing || phase === "closed") return "closing";
+  const agent = world.get(agents, node)?.row;
+  const isLost = !mayServe(world, node) && agent?.key !== null;
+  if (isLost) return "lost";
+  return agent?.contact === "suspected" ? "silent" : phase;
 }
 
 const params = { node: Schema.String };

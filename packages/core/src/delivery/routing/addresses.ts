@@ -14,7 +14,10 @@ export function routeAddresses(world: World, routes: readonly Route[]): readonly
   const own = address.includes(":") ? `[${address}]` : address;
   return routes.map((route) => {
     if (!isHttp(route)) return `${own}:${route.port}`;
-    const [scheme, port, usual] = route.tls === undefined ? ["http", httpPort, 80] : ["https", httpsPort, 443];
-    return `${scheme}://${route.host === anyHost ? own : route.host}${port === usual ? "" : `:${port}`}${route.path}`;
+    const hasTls = route.tls !== undefined;
+    const scheme = hasTls ? "https" : "http";
+    const port = hasTls ? httpsPort : httpPort;
+    const defaultPort = hasTls ? 443 : 80;
+    return `${scheme}://${route.host === anyHost ? own : route.host}${port === defaultPort ? "" : `:${port}`}${route.path}`;
   });
 }

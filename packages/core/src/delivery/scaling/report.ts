@@ -39,7 +39,7 @@ export function buildLiveReport(
     return { name: rule.name, target: `at most ${percent(limit)} ${rule.text(policy)}`, ...shares, needs: null };
   });
   const minute = minuteOf(sample.at) - 1;
-  const state = policy.forecast ? (fault === null ? "filling" : "failed") : "off";
+  const state = stateWithoutOutlook(policy, fault);
   const outlook = forecast?.outlook(minute) ?? ({ state, values: [], judged: 0, loss: 0, smoothingLoss: 0 } as const);
   return {
     rule: decision.rule,
@@ -49,4 +49,9 @@ export function buildLiveReport(
     history: history.series(minute + 1 - windowMinutes, minute),
     forecast: { ...outlook, fault: fault ?? (outlook.state === "failed" ? "the model gives no finite number" : null) },
   };
+}
+
+function stateWithoutOutlook(policy: ScalingPolicy, fault: string | null): "off" | "filling" | "failed" {
+  if (!policy.forecast) return "off";
+  return fault === null ? "filling" : "failed";
 }

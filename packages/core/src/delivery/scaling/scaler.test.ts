@@ -108,7 +108,11 @@ it("during a deployment it removes nothing and leaves errors to the judge, but a
 });
 
 it("adds for latency while that helps", () => {
-  const load = (total: number) => ({ cpu: 3, requests: 100, slow: total < 6 ? 30 : total < 9 ? 10 : 3, ready: total });
+  const slowRequests = (total: number): number => {
+    if (total < 6) return 30;
+    return total < 9 ? 10 : 3;
+  };
+  const load = (total: number) => ({ cpu: 3, requests: 100, slow: slowRequests(total), ready: total });
   expect(new Story(5, { latencyMs: 100 }).run(1_000, load)).toEqual(["60 8 latency", "120 12 latency"]);
 });
 

@@ -92,9 +92,10 @@ export function nicRefusal(world: World, actor: Identity, id: string, spec: Work
   const network = world.get(vmNetworks, wanted.name)?.row;
   const before = world.get(workloads, id)?.row.spec.template.vm?.network;
   if (network === undefined) return noNetwork(wanted.name);
-  const [mac, choice] = (["mac", "address"] as const).map((key) =>
-    before?.name === wanted.name && before[key] === wanted[key] ? undefined : wanted[key],
-  );
+  const newlyWanted = (key: "mac" | "address") =>
+    before?.name === wanted.name && before[key] === wanted[key] ? undefined : wanted[key];
+  const mac = newlyWanted("mac");
+  const choice = newlyWanted("address");
   const address = choice === "dhcp" ? undefined : choice;
   // The cluster cannot know the addresses of the site's other hosts. A range also keeps tenants away from the site's DHCP server.
   const isGranted = address === undefined ? network.range === undefined : isInRange(network, address);

@@ -31,10 +31,16 @@ export const findOwningWorkload = (world: World, caller: Identity, noun: string,
 
 /** The log index from which the thing's events are the caller's. A standalone volume is no part of a workload of its name. */
 export function ownedSince(world: World, caller: Identity, noun: string, id: string): number | undefined {
-  const volume = noun === volumeJobs.name ? parentOf(id) : noun === volumes.name || noun === catalogs.name ? id : undefined;
+  const volume = findVolumeId(noun, id);
   if (volume === undefined || !isStandalone(volume)) return findOwningWorkload(world, caller, noun, id)?.row.created;
   const row = world.get(volumes, volume)?.row;
   return sees(caller, row?.tenant) ? row?.created : undefined;
+}
+
+/** The volume that the thing is, or is a job or the catalog of. */
+function findVolumeId(noun: string, id: string): string | undefined {
+  if (noun === volumeJobs.name) return parentOf(id);
+  return noun === volumes.name || noun === catalogs.name ? id : undefined;
 }
 
 /** One entry may be about many tenants, and a purged workload's name may have been another tenant's. */

@@ -41,10 +41,15 @@ function listed({ world, caller, grants, keyIds }: Reader, { id, row: { sealed, 
     sees(caller, world.get(workloads, user.replace(/^workload /, ""))?.row.spec.tenant);
   return {
     name: id.slice(inTenant("", tenantOf(caller)).length),
-    state: sealed === null ? "removed" : keyIds.includes(sealed.keyId) ? "ready" : "unreadable",
+    state: deriveState(sealed, keyIds),
     revision,
     changedBy: by,
     changedAt: at,
     usedBy: usersOf(grants, world, id).filter(isVisible),
   };
+}
+
+function deriveState(sealed: SecretRow["sealed"], keyIds: Reader["keyIds"]): SecretListed["state"] {
+  if (sealed === null) return "removed";
+  return keyIds.includes(sealed.keyId) ? "ready" : "unreadable";
 }

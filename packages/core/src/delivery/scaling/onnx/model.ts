@@ -119,7 +119,9 @@ function inputShape(info: Message): Shape {
 }
 
 function readConstant(attributes: ReadonlyMap<string, Message>): Tensor {
-  const [tensor, float, integers] = ["value", "value_float", "value_ints"].map((name) => attributes.get(name));
+  const tensor = attributes.get("value");
+  const float = attributes.get("value_float");
+  const integers = attributes.get("value_ints");
   if (tensor !== undefined) return readTensor(tensor.message(5));
   if (float !== undefined) return { shape: [], values: Float32Array.of(float.floats(2)[0] ?? 0) };
   if (integers === undefined) throw new BadModel("has a constant that is no tensor");

@@ -5,6 +5,7 @@ export class BadModel extends Error {}
 
 const damaged = (): BadModel => new BadModel("is not an ONNX file, or is cut short");
 const fieldsMax = 4_096;
+const wireTypes = { varint: 0, fixed64: 1, lengthDelimited: 2, fixed32: 5 };
 
 export class Message {
   readonly #fields = new Map<number, (number | Uint8Array)[]>();
@@ -15,9 +16,8 @@ export class Message {
       if (count === fieldsMax) throw new BadModel(`has a list of more than ${fieldsMax} entries`);
       const tag = varint(cursor);
       const field = Math.floor(tag / 8);
-      const wire = tag % 8;
-      if (field < 1 || ![0, 1, 2, 5].includes(wire)) throw damaged();
-      const value = wire === 0 ? varint(cursor) : take(cursor, wire === 2 ? varint(cursor) : wire === 1 ? 8 : 4);
+      if (field < 1) throw damaged();
+      const value = readValue(cursor, tag % 8);
       const values = this.#fields.get(field);
       if (values === undefined) this.#fields.set(field, [value]);
       else values.push(value);
@@ -85,6 +85,21 @@ export class Message {
 interface Cursor {
   readonly bytes: Uint8Array;
   at: number;
+}
+
+function readValue(cursor: Cursor, wireType: number): number | Uint8Array {
+  switch (wireType) {
+    case wireTypes.varint:
+      return varint(cursor);
+    case wireTypes.fixed64:
+      return take(cursor, 8);
+    case wireTypes.lengthDelimited:
+      return take(cursor, varint(cursor));
+    case wireTypes.fixed32:
+      return take(cursor, 4);
+    default:
+      throw damaged();
+  }
 }
 
 /** As an int64. Exact within ±2^53. */
