@@ -1,11 +1,20 @@
-/** The rules of agents that have a row: duty, labels, receipts, contact. */
+/**
+ * Decides the commands about an agent that has a row: its reports, labels, duty and contact. Joining is in join.ts.
+ *
+ * An agent's duty goes joining → on-duty → draining → decommissioned (shown as "drained") → shutting-down, and then the row is marked `left`.
+ * Its lifecycle is apart from that: "expected" until it has joined with a key, then "active" until it is "revoked" or has "left".
+ *
+ * Each rule checks in the order in which it is written, and the first refusal wins. `nothing` accepts a command without an event.
+ * The rules that `withRow` wraps first refuse an agent that is unknown or has left. The leader's own rules never refuse.
+ * The data guard (registry.ts) wraps these rules: it may still refuse an accepted command, if volumes are at stake without consent.
+ */
 import { changedProfile, labelsMax } from "../../kernel/labels.ts";
 import { canonicalJson } from "../../kernel/canonical-json.ts";
-import { reject, nothing, type Command, type Decide, type Decision } from "../../kernel/command.ts";
+import { reject, nothing, type Command, type Decide, type DecideContext, type Decision } from "../../kernel/command.ts";
 import { isNewer } from "../../kernel/view.ts";
 import type { World } from "../../kernel/world.ts";
 import { DrainNode } from "../member/commands.ts";
-import { decideDrain } from "../member/decide.ts";
+import { decideDrain as decideMemberDrain } from "../member/decide.ts";
 import { volumeRefusal, volumesOn } from "../member/removal-risks.ts";
 import { members } from "../member/state.ts";
 import { contactEvent, dutyWord } from "../member/transitions.ts";
@@ -16,115 +25,22 @@ import { agents, dueOf, isMonitored, agentLifecycle, takesLease, type AgentRow }
 import { allows, isDrained } from "./transitions.ts";
 
 const contactEvents = { reachable: events.AgentReturned, suspected: events.AgentSuspected, lost: events.AgentLost };
+const joinAgainHint = "it has to join again, with a new token";
 
 export const agentRules = [
-  commands.ReportAgent.decidedBy(
-    withRow((row, { id, stamp, state }) => {
-      if (!isNewer(stamp, row.report?.stamp)) return reject("stale", `node ${id} has sent a newer receipt`);
-      const reported = events.AgentReported.of(id, { stamp, state });
-      if (row.duty === "joining") return { events: [reported, events.AgentAdmitted.of(id, {})] };
-      // A report of this boot cannot complete a drain or shutdown while the previous boot may still hold the lease and run work.
-      const isOnlyBoot = row.handover === null && !takesLease(row, stamp.boot);
-      return { events: [reported, ...(isOnlyBoot ? completionEvents(id, row, state) : [])] };
-    }),
-  ),
-  // A handover is the wait until an earlier boot or host of this name can hold no lease. What it has held back completes now.
-  commands.CompleteHandover.decidedBy((world, { id, since }) => {
-    const row = world.get(agents, id)?.row;
-    if (row?.handover !== since) return nothing;
-    const steps = row.report === null || row.left ? [] : completionEvents(id, row, row.report.state);
-    return { events: [events.AgentHandedOver.of(id, {}), ...steps] };
-  }),
-  commands.LeaveAgent.decidedBy(
-    withRow((row, { id }) =>
-      row.duty === "shutting-down"
-        ? nothing
-        : { events: [events.AgentShutdownStarted.of(id, { forced: false, reason: "it asked to leave" })] },
-    ),
-  ),
-  commands.LabelAgent.decidedBy(
-    withRow((row, command) => {
-      const { id, remove = [] } = command;
-      if (row.revoked) return illegal(id, row, "it has to join again, with a new token");
-      if (row.key === null) return reject("not_ready", `node ${id} has not joined yet`, "label it when it has");
-      const changed = changedProfile(command.clearLimits === true ? { ...row.profile, limits: {} } : row.profile, command);
-      const labels = Object.entries(changed.labels).filter(([key]) => !remove.includes(key));
-      if (labels.length > labelsMax) return reject("too_large", `a node has at most ${labelsMax} labels`, "remove some first");
-      const profile = { ...changed, labels: Object.fromEntries(labels) };
-      return canonicalJson(profile) === canonicalJson(row.profile)
-        ? nothing
-        : { events: [events.AgentLabelled.of(id, { profile })] };
-    }),
-  ),
-  commands.DrainAgent.decidedBy(withRow((row, { id, reason = "" }, world) => drain(world, id, row, reason))),
-  // Drains the node's member, its agent, or both, and gives the agent's evacuation a deadline.
-  commands.DrainWithin.decidedBy((world, { id, reason = "", deadlineMs }, { at }) => {
-    const row = world.get(agents, id)?.row;
-    const member = world.get(members, id)?.row;
-    const hasAgent = row !== undefined && !row.left;
-    const hasMember = member !== undefined && !member.left;
-    // For a name that has neither, the member's rule gives the refusal.
-    const ofMember = hasAgent && !hasMember ? nothing : decideDrain(world, DrainNode.of(id, { reason }));
-    if ("rejected" in ofMember || !hasAgent || (hasMember && agentLifecycle(row) !== "active")) return ofMember;
-    const ofAgent = drain(world, id, row, reason);
-    if ("rejected" in ofAgent) return ofAgent;
-    const evacuates = isDrained(row.duty) ? row.evacuating : needsEvacuation(world, id);
-    const limited = evacuates ? [events.AgentDrainLimited.of(id, { deadline: at + deadlineMs })] : [];
-    return { events: [...ofMember.events, ...ofAgent.events, ...limited] };
-  }),
-  commands.CompleteEvacuation.decidedBy((world, { id }) =>
-    isEvacuated(world, id) ? { events: [events.AgentEvacuated.of(id, {})] } : nothing,
-  ),
-  commands.UndrainAgent.decidedBy(
-    withRow((row, { id }) => {
-      if (row.revoked) return illegal(id, row, "it has to join again, with a new token");
-      if (row.duty === "on-duty") return nothing;
-      if (!isDrained(row.duty)) return illegal(id, row, "only a node that is draining or drained can be put back on duty");
-      return { events: [events.AgentDrainCancelled.of(id, {})] };
-    }),
-  ),
-  commands.ShutDownAgent.decidedBy(
-    withRow((row, { id, force = false, reason = "" }, world) => {
-      if (row.duty === "shutting-down") return nothing;
-      if (force && reason.trim() === "")
-        return reject("invalid", `node ${id}: a forced shutdown needs a reason`, "say why: it stays in the history");
-      const isActive = agentLifecycle(row) === "active";
-      if (isActive && !force && row.duty !== "decommissioned")
-        return illegal(id, row, `drain it first: aether node drain ${id}; or add --force --reason TEXT`);
-      const refusal = isActive && !force ? volumeRefusal(id, volumesOn(world, id)) : null;
-      if (refusal !== null) return refusal;
-      const started = events.AgentShutdownStarted.of(id, { forced: force, reason });
-      // An agent that is expected, revoked or lost will send no receipt, so it leaves at once.
-      const canConfirm = isActive && row.contact !== "lost";
-      return { events: canConfirm ? [started] : [started, events.AgentLeft.of(id, { confirmed: false })] };
-    }),
-  ),
-  commands.RevokeAgent.decidedBy(
-    withRow((row, { id, reason = "" }) => (row.revoked ? nothing : { events: [events.AgentRevoked.of(id, { reason })] })),
-  ),
-  // At its due time an evacuation ends, a shutdown ends without its receipt, or the row of an agent that has left is removed.
-  commands.ExpireAgent.decidedBy((world, { id }, { at }) => {
-    const row = world.get(agents, id)?.row;
-    if (row === undefined || at < (dueOf(row) ?? Infinity)) return nothing;
-    if (row.evacuating) return { events: [events.AgentEvacuated.of(id, {})] };
-    return { events: [row.left ? events.AgentForgotten.of(id, {}) : events.AgentLeft.of(id, { confirmed: false })] };
-  }),
-  commands.RecordAgentContact.decidedBy((world, { contact, names, asOf }) => ({
-    events: [...new Set(names)].flatMap((name) => {
-      const row = world.get(agents, name)?.row;
-      // The leader decided by the rows at the index `asOf`. An agent whose contact has changed since is skipped.
-      const isStep =
-        row !== undefined && isMonitored(row) && row.contactIndex <= asOf && contactEvent(row.contact, contact) !== undefined;
-      return isStep ? [contactEvents[contact].of(name, {})] : [];
-    }),
-  })),
+  commands.ReportAgent.decidedBy(withRow(decideReport)),
+  commands.CompleteHandover.decidedBy(decideCompleteHandover),
+  commands.LeaveAgent.decidedBy(withRow(decideLeave)),
+  commands.LabelAgent.decidedBy(withRow(decideLabel)),
+  commands.DrainAgent.decidedBy(withRow((row, { id, reason = "" }, world) => decideAgentDrain(world, id, row, reason))),
+  commands.DrainWithin.decidedBy(decideDrainWithin),
+  commands.CompleteEvacuation.decidedBy(decideCompleteEvacuation),
+  commands.UndrainAgent.decidedBy(withRow(decideUndrain)),
+  commands.ShutDownAgent.decidedBy(withRow(decideShutDown)),
+  commands.RevokeAgent.decidedBy(withRow(decideRevoke)),
+  commands.ExpireAgent.decidedBy(decideExpire),
+  commands.RecordAgentContact.decidedBy(decideContact),
 ];
-
-function drain(world: World, id: string, row: AgentRow, reason: string): Decision {
-  if (isDrained(row.duty)) return nothing;
-  if (row.revoked || !allows(row.duty, "AgentDrainStarted")) return illegal(id, row, "only a node on duty can be drained");
-  return { events: [events.AgentDrainStarted.of(id, { reason, evacuates: needsEvacuation(world, id) })] };
-}
 
 /** Wraps a rule that needs the row of an agent that has not left. An agent speaks only for itself, and only until it is revoked. */
 function withRow<C extends Command>(rule: (row: AgentRow, command: C, world: World) => Decision): Decide<C> {
@@ -142,5 +58,173 @@ function withRow<C extends Command>(rule: (row: AgentRow, command: C, world: Wor
   };
 }
 
-const illegal = (id: string, row: AgentRow, hint: string): Decision =>
-  reject("illegal_transition", `node ${id} is ${row.revoked ? "revoked" : dutyWord(row.duty)}`, hint);
+/**
+ * Records the agent's report about itself. The first report puts a joining agent on duty. A later report completes a drain (`AgentDrained`)
+ * or a shutdown (a confirmed `AgentLeft`), if it names the entry of that very order and says that nothing runs: see `completionEvents`.
+ */
+function decideReport(row: AgentRow, { id, stamp, state }: typeof commands.ReportAgent.Type): Decision {
+  // A newer receipt has a higher epoch, or the same epoch and boot with a higher sequence number.
+  if (!isNewer(stamp, row.report?.stamp)) return reject("stale", `node ${id} has sent a newer receipt`);
+  const reported = events.AgentReported.of(id, { stamp, state });
+  if (row.duty === "joining") return { events: [reported, events.AgentAdmitted.of(id, {})] };
+
+  // The previous boot may still hold the lease and run work, so the completion waits for `CompleteHandover`.
+  // `takesLease` begins a handover: the last report came from another boot, and the agent is not lost.
+  const isInHandover = row.handover !== null || takesLease(row, stamp.boot);
+  if (isInHandover) return { events: [reported] };
+  return { events: [reported, ...completionEvents(id, row, state)] };
+}
+
+/**
+ * Ends a handover: the wait until an earlier boot or host of this name can hold no lease. The last report may now complete the drain or
+ * shutdown that the handover has held back.
+ */
+function decideCompleteHandover(world: World, { id, since }: typeof commands.CompleteHandover.Type): Decision {
+  const row = world.get(agents, id)?.row;
+  // `since` is the log index at which the handover began. The leader's wait proves nothing about a later handover.
+  if (row === undefined || row.handover !== since) return nothing;
+  const handedOver = events.AgentHandedOver.of(id, {});
+  if (row.report === null || row.left) return { events: [handedOver] };
+  return { events: [handedOver, ...completionEvents(id, row, row.report.state)] };
+}
+
+/** An agent that asks to leave begins its shutdown from any duty. Unlike an operator's shutdown, this needs no drain, whatever its volumes. */
+function decideLeave(row: AgentRow, { id }: typeof commands.LeaveAgent.Type): Decision {
+  if (row.duty === "shutting-down") return nothing;
+  return { events: [events.AgentShutdownStarted.of(id, { forced: false, reason: "it asked to leave" })] };
+}
+
+/**
+ * Changes the profile in three steps: `clearLimits` drops the old limits, the given class, pool, labels and limits are merged in, and the
+ * labels in `remove` go. So a label that is both given and removed is removed, and only the remaining labels count towards the limit.
+ */
+function decideLabel(row: AgentRow, command: typeof commands.LabelAgent.Type): Decision {
+  const { id, remove = [] } = command;
+  if (row.revoked) return illegalTransition(id, row, joinAgainHint);
+  if (row.key === null) return reject("not_ready", `node ${id} has not joined yet`, "label it when it has");
+
+  const base = command.clearLimits === true ? { ...row.profile, limits: {} } : row.profile;
+  const merged = changedProfile(base, command);
+  const labels = Object.entries(merged.labels).filter(([key]) => !remove.includes(key));
+  if (labels.length > labelsMax) return reject("too_large", `a node has at most ${labelsMax} labels`, "remove some first");
+
+  const profile = { ...merged, labels: Object.fromEntries(labels) };
+  if (canonicalJson(profile) === canonicalJson(row.profile)) return nothing;
+  return { events: [events.AgentLabelled.of(id, { profile })] };
+}
+
+/** A drain begins with an evacuation if the node has placements or DRBD volumes (`needsEvacuation`). */
+function decideAgentDrain(world: World, id: string, row: AgentRow, reason: string): Decision {
+  if (isDrainingOrDrained(row)) return nothing;
+  if (row.revoked || !allows(row.duty, "AgentDrainStarted"))
+    return illegalTransition(id, row, "only a node on duty can be drained");
+  return { events: [events.AgentDrainStarted.of(id, { reason, evacuates: needsEvacuation(world, id) })] };
+}
+
+/**
+ * Drains the node's member, its agent, or both, and gives the agent's evacuation a deadline. The member's rule comes first: it refuses, for
+ * example, a drain that puts the quorum at risk. If either rule refuses, nothing is drained.
+ */
+function decideDrainWithin(world: World, command: typeof commands.DrainWithin.Type, context: DecideContext): Decision {
+  const { id, reason = "", deadlineMs } = command;
+  const agent = world.get(agents, id)?.row;
+  const member = world.get(members, id)?.row;
+  const drainMember = () => decideMemberDrain(world, DrainNode.of(id, { reason }));
+  // For a name that has no member either, the member's rule gives the refusal.
+  if (agent === undefined || agent.left) return drainMember();
+
+  const hasMember = member !== undefined && !member.left;
+  const memberDrain = hasMember ? drainMember() : nothing;
+  if ("rejected" in memberDrain) return memberDrain;
+  // An agent that is only expected, or is revoked, does not keep its member from being drained.
+  if (hasMember && agentLifecycle(agent) !== "active") return memberDrain;
+
+  const agentDrain = decideAgentDrain(world, id, agent, reason);
+  if ("rejected" in agentDrain) return agentDrain;
+  const drainEvents = [...memberDrain.events, ...agentDrain.events];
+
+  // A repeated command sets the deadline again, from now on, for as long as the evacuation lasts.
+  const hasEvacuation = isDrainingOrDrained(agent) ? agent.evacuating : needsEvacuation(world, id);
+  if (!hasEvacuation) return { events: drainEvents };
+  return { events: [...drainEvents, events.AgentDrainLimited.of(id, { deadline: context.at + deadlineMs })] };
+}
+
+/** Ends an evacuation once the node has no placement left. The drain goes on until the agent reports that nothing runs. */
+function decideCompleteEvacuation(world: World, { id }: typeof commands.CompleteEvacuation.Type): Decision {
+  return isEvacuated(world, id) ? { events: [events.AgentEvacuated.of(id, {})] } : nothing;
+}
+
+function decideUndrain(row: AgentRow, { id }: typeof commands.UndrainAgent.Type): Decision {
+  if (row.revoked) return illegalTransition(id, row, joinAgainHint);
+  if (row.duty === "on-duty") return nothing;
+  if (!isDrainingOrDrained(row))
+    return illegalTransition(id, row, "only a node that is draining or drained can be put back on duty");
+  return { events: [events.AgentDrainCancelled.of(id, {})] };
+}
+
+/**
+ * Without `force`, an active agent (also a lost one) must be drained, and must not hold the only data of a volume.
+ * An expected or revoked agent is exempt from both conditions.
+ */
+function decideShutDown(row: AgentRow, command: typeof commands.ShutDownAgent.Type, world: World): Decision {
+  const { id, force = false, reason = "" } = command;
+  if (row.duty === "shutting-down") return nothing;
+  if (force && reason.trim() === "")
+    return reject("invalid", `node ${id}: a forced shutdown needs a reason`, "say why: it stays in the history");
+
+  const isActive = agentLifecycle(row) === "active";
+  if (isActive && !force) {
+    if (row.duty !== "decommissioned")
+      return illegalTransition(id, row, `drain it first: aether node drain ${id}; or add --force --reason TEXT`);
+    // The reason of this refusal is `conflict`.
+    const dataLoss = volumeRefusal(id, volumesOn(world, id));
+    if (dataLoss !== null) return dataLoss;
+  }
+
+  const started = events.AgentShutdownStarted.of(id, { forced: force, reason });
+  const canConfirm = isActive && row.contact !== "lost";
+  if (canConfirm) return { events: [started] };
+  // An agent that is expected, revoked or lost will send no receipt, so it leaves at once.
+  return { events: [started, events.AgentLeft.of(id, { confirmed: false })] };
+}
+
+function decideRevoke(row: AgentRow, { id, reason = "" }: typeof commands.RevokeAgent.Type): Decision {
+  return row.revoked ? nothing : { events: [events.AgentRevoked.of(id, { reason })] };
+}
+
+/**
+ * Acts on the row's due time (`dueOf`), and does nothing before it:
+ * - an evacuation ends at its deadline, whatever still runs;
+ * - the row of an agent that has left is removed after a year;
+ * - a shutdown ends after 10 s without the agent's receipt.
+ */
+function decideExpire(world: World, { id }: typeof commands.ExpireAgent.Type, context: DecideContext): Decision {
+  const row = world.get(agents, id)?.row;
+  if (row === undefined) return nothing;
+  const dueAtMs = dueOf(row);
+  if (dueAtMs === null || context.at < dueAtMs) return nothing;
+  if (row.evacuating) return { events: [events.AgentEvacuated.of(id, {})] };
+  if (row.left) return { events: [events.AgentForgotten.of(id, {})] };
+  return { events: [events.AgentLeft.of(id, { confirmed: false })] };
+}
+
+/** Records the contact of many agents at once. A name that does not fit is skipped, and never refuses the command. */
+function decideContact(world: World, { contact, names, asOf }: typeof commands.RecordAgentContact.Type): Decision {
+  const changesContact = (name: string): boolean => {
+    const row = world.get(agents, name)?.row;
+    // The leader monitors an agent from its join until it confirms that it has left, so also a revoked one.
+    if (row === undefined || !isMonitored(row)) return false;
+    // The leader decided by the rows at the log index `asOf`, and did not know of a later change of contact.
+    if (row.contactIndex > asOf) return false;
+    // The table of contact has no step to the same state, and none from "lost" back to "suspected".
+    return contactEvent(row.contact, contact) !== undefined;
+  };
+  const changed = [...new Set(names)].filter(changesContact);
+  return { events: changed.map((name) => contactEvents[contact].of(name, {})) };
+}
+
+const isDrainingOrDrained = (row: AgentRow): boolean => isDrained(row.duty);
+
+function illegalTransition(id: string, row: AgentRow, hint: string): Decision {
+  return reject("illegal_transition", `node ${id} is ${row.revoked ? "revoked" : dutyWord(row.duty)}`, hint);
+}
