@@ -1,66 +1,103 @@
-import type { EntryId, Envelope, Msg, NodeId, SnapMeta } from "../types.ts";
+/**
+ * Decides whether a message makes no sense, whatever the state of its receiver (rule A3 of packages/raft/README.md). A peer must not be able
+ * to bring a member down, so every incoming message is checked before any of it is believed. `receive` counts a malformed message and drops it.
+ *
+ * The envelope is checked first, then the body by its type. A message of an old term, or from an unknown member, is not malformed: only the
+ * receiver's state can tell that.
+ *
+ * Members of different releases exchange these fields, so the short names stay: an envelope's `m` is the message, and a message's `t` is its
+ * type. "app" is an append, "hb" a heartbeat, "snapOffer" the offer of a snapshot, and "…Resp" the response to such a message.
+ */
+import type { EntryId, Envelope, Membership, Msg, NodeId, SnapMeta, Term } from "../types.ts";
 import { membershipDefect } from "./confchange.ts";
 import { checkSlice } from "./slice.ts";
 
 const maxNodeId = 0xffff_ffff;
 
-/**
- * Rule A3: whether a message makes no sense whatever the state of its receiver. What a peer sends must not be able
- * to bring a member down, so this is asked of everything that comes in, before anything is believed.
- */
-export function malformed(e: Envelope, self: NodeId): boolean {
-  if (e.to !== self || !isNodeId(e.from) || !Number.isSafeInteger(e.term) || e.term < 1) return true;
-  if (e.from === self) return e.m.t !== "appResp" && e.m.t !== "voteResp" && e.m.t !== "preVoteResp";
-  return malformedBody(e.m, e.term);
+/** `self` is the id of the receiving member. */
+export function malformed(envelope: Envelope, self: NodeId): boolean {
+  const { from, to, term, m: message } = envelope;
+  if (to !== self || !isNodeId(from)) return true;
+  if (!Number.isSafeInteger(term) || term < 1) return true;
+  // This member has made the body of such a message itself, so only the type is checked.
+  if (from === self) return !isSentToSelf(message);
+  return !isValidBody(message, term);
 }
 
-function malformedBody(m: Msg, term: number): boolean {
-  switch (m.t) {
+/** A member sends itself only its own vote and the acknowledgement of its own entries, so that these count only once they are durable. */
+function isSentToSelf(message: Msg): boolean {
+  return message.t === "appResp" || message.t === "voteResp" || message.t === "preVoteResp";
+}
+
+/** `term` is the envelope's. */
+function isValidBody(message: Msg, term: Term): boolean {
+  switch (message.t) {
     case "app":
-      return !isCount(m.commit) || m.prev.term > term || checkSlice(term, m.prev, m.entries) !== null;
+      // `checkSlice` gives null if `prev` is a position, the entries follow it without a gap, and their terms neither fall nor exceed `term`.
+      // An append may have no entries, and its commit index may lie beyond them.
+      return isCount(message.commit) && message.prev.term <= term && checkSlice(term, message.prev, message.entries) === null;
     case "appResp":
-      return !isCount(m.index) || (m.reject !== null && !isPosition(m.reject.hint));
+      // The hint of a rejection names an entry of the follower's log. Its term is not compared with the envelope's.
+      return isCount(message.index) && (message.reject === null || isPosition(message.reject.hint));
     case "hb":
-      return !isCount(m.commit) || !isCount(m.readPos);
+      return isCount(message.commit) && isCount(message.readPos);
     case "hbResp":
-      return !isCount(m.readPos);
+      return isCount(message.readPos);
     case "vote":
     case "preVote":
-      return !isPosition(m.last) || m.last.term > term || !isPosition(m.commit) || m.commit.term > term;
+      return isPositionUpToTerm(message.last, term) && isPositionUpToTerm(message.commit, term);
     case "voteResp":
     case "preVoteResp":
-      return typeof m.granted !== "boolean" || !isPosition(m.commit) || m.commit.term > term;
+      return typeof message.granted === "boolean" && isPositionUpToTerm(message.commit, term);
     case "snapOffer":
-      return malformedSnapshot(m.meta, term);
+      return isValidSnapshot(message.meta, term);
     case "readIndex":
-      return !isCount(m.key);
+      return isCount(message.key);
     case "readIndexResp":
-      return !isCount(m.key) || !isCount(m.index);
+      return isCount(message.key) && isCount(message.index);
     case "timeoutNow":
     case "removed":
-      return false;
-    default:
+      // These two types have no fields.
       return true;
+    default:
+      return false;
   }
 }
 
-function malformedSnapshot(meta: SnapMeta, term: number): boolean {
-  const { voters, outgoing, learners, learnersNext } = meta.membership;
-  if (!isPosition(meta.id) || meta.id.index < 1 || meta.id.term > term || !isCount(meta.bytes) || voters.length === 0)
-    return true;
-  if (![voters, outgoing, learners, learnersNext].every((ids) => ids.every(isNodeId) && new Set(ids).size === ids.length))
-    return true;
-  return membershipDefect(meta.membership) !== null;
+/** A snapshot covers at least the first entry. Its digest is not checked here. */
+function isValidSnapshot({ id, bytes, membership }: SnapMeta, term: Term): boolean {
+  return isPositionUpToTerm(id, term) && id.index >= 1 && isCount(bytes) && isValidMembership(membership);
 }
 
+/** `outgoing` are the old voters during a joint change, and `learnersNext` those of them that become learners. */
+function isValidMembership(membership: Membership): boolean {
+  const { voters, outgoing, learners, learnersNext } = membership;
+  if (voters.length === 0) return false;
+  if (![voters, outgoing, learners, learnersNext].every(isListOfDistinctIds)) return false;
+  // The lists must also fit each other: no learner is a voter, each of `learnersNext` is an outgoing voter only, and only a joint membership
+  // has `autoLeave`.
+  return membershipDefect(membership) === null;
+}
+
+function isListOfDistinctIds(ids: readonly NodeId[]): boolean {
+  return ids.every(isNodeId) && new Set(ids).size === ids.length;
+}
+
+/** A sender cannot know of an entry from a later term than that of its own message. */
+function isPositionUpToTerm(id: EntryId, term: Term): boolean {
+  return isPosition(id) && id.term <= term;
+}
+
+/** Index 0 with term 0 is a position, too: that of the empty log. */
 function isPosition(id: EntryId): boolean {
   return isCount(id.index) && isCount(id.term);
 }
 
-function isCount(n: number): boolean {
-  return Number.isSafeInteger(n) && n >= 0;
+function isCount(value: number): boolean {
+  return Number.isSafeInteger(value) && value >= 0;
 }
 
-function isNodeId(n: number): boolean {
-  return Number.isInteger(n) && n >= 1 && n <= maxNodeId;
+/** The id 0 means "no member". */
+function isNodeId(value: number): boolean {
+  return Number.isInteger(value) && value >= 1 && value <= maxNodeId;
 }

@@ -1,4 +1,17 @@
-/** Dispatches a received message by its term, and then by this member's role. "A3" and the like are rules of packages/raft/README.md. */
+/**
+ * Decides what a received message does, in this order. "A3" and the like are rules of packages/raft/README.md.
+ * 1. A malformed message is counted, and changes nothing else.
+ * 2. Removals hold in every term: the notice that this member is removed is obeyed, and a removed sender is ignored.
+ * 3. Commits hold in every term too, so the commit index in an election's message is taken before the terms are compared.
+ * 4. A higher term makes this member a follower of that term, with three exceptions (`meetHigherTerm`). A lower term gets at most an answer.
+ * 5. A message of the present term is handled by this member's role. Requests for votes are answered in every role.
+ *
+ * Members of different releases exchange these fields, so the short names stay: an envelope's `m` is the message, and a message's `t` is its
+ * type. "app" is an append, "hb" a heartbeat, "snapOffer" the offer of a snapshot, and "…Resp" the response to such a message.
+ * A "preVote" asks whether a vote would be granted in the next term, and changes neither a term nor a vote.
+ *
+ * Every message passes through this file, so the dispatch itself allocates nothing.
+ */
 import { type Envelope, type Msg, type NodeId } from "../types.ts";
 import { campaign, committedEntry, hearsLeader, learnCommit, onVoteRequest, onVoteResponse } from "./election.ts";
 import { malformed } from "./malformed.ts";
@@ -9,116 +22,153 @@ import { becomeFollower, noteLeader } from "./roles.ts";
 import { onSnapOffer } from "./snapshot.ts";
 import type { RaftState } from "./state.ts";
 
-/** One message from a peer, or from this member to itself. Malformed ones are counted and change nothing. */
-export function receive(r: RaftState, e: Envelope): void {
-  if (malformed(e, r.id)) {
-    r.rejectedMessages++;
+type VoteRequest = Extract<Msg, { t: "vote" | "preVote" }>;
+type VoteResponse = Extract<Msg, { t: "voteResp" | "preVoteResp" }>;
+
+const unknownLeader: NodeId = 0;
+
+/** Handles one message from a peer, or from this member to itself. */
+export function receive(raft: RaftState, envelope: Envelope): void {
+  if (malformed(envelope, raft.id)) {
+    raft.rejectedMessages++;
     return;
   }
-  if (e.m.t === "removed") {
-    onRemoved(r);
+  const { from, term, m: message } = envelope;
+  if (message.t === "removed") {
+    // This member becomes a follower, and never campaigns again.
+    onRemoved(raft);
     return;
   }
-  if (e.from !== r.id && answerRemoved(r, e.from)) return;
-  if (isElection(e.m)) learnCommit(r, e.m.commit);
-  if (e.term > r.term && !meetHigherTerm(r, e)) return;
-  if (e.term < r.term) answerLowerTerm(r, e);
-  else if (e.m.t === "vote" || e.m.t === "preVote") onVoteRequest(r, e.from, e.term, e.m);
-  else if (r.state === "leader") asLeader(r, e.from, e.m);
-  else asFollower(r, e);
+  // `answerRemoved` is true for a sender that an applied change has removed. Only its first message is answered, with "removed".
+  if (from !== raft.id && answerRemoved(raft, from)) return;
+
+  // A member that has missed the commit of a membership change could wait for the wrong quorum for ever.
+  // `learnCommit` takes the commit only if this member does not lead, and holds that very entry.
+  if (isVoteRequest(message) || isVoteResponse(message)) learnCommit(raft, message.commit);
+
+  if (term > raft.term && meetHigherTerm(raft, envelope) === "finished") return;
+  if (term < raft.term) {
+    answerLowerTerm(raft, envelope);
+    return;
+  }
+
+  if (isVoteRequest(message)) onVoteRequest(raft, from, term, message);
+  else if (raft.state === "leader") receiveAsLeader(raft, from, message);
+  else receiveAsFollowerOrCandidate(raft, envelope);
 }
 
-/** False when the message ends here. A pre-vote asks about a term that nobody has begun, so it raises none. */
-function meetHigherTerm(r: RaftState, { from, term, m }: Envelope): boolean {
-  const request = m.t === "vote" || m.t === "preVote";
-  // While the leader is heard, a candidate is ignored, unless that leader is handing over to it.
-  if (request && !m.transfer && hearsLeader(r)) return false;
-  if (m.t === "preVote") {
-    onVoteRequest(r, from, term, m);
-    return false;
+/** After "term-adopted" the message is one of the present term, and is still to be handled. After "finished" nothing more is done with it. */
+function meetHigherTerm(raft: RaftState, { from, term, m: message }: Envelope): "term-adopted" | "finished" {
+  // A member that was cut off must not depose a working leader. So a candidate gets no answer from a leader, or from a member that has heard
+  // one within the election timeout (`hearsLeader`, which needs the option `checkQuorum`). `transfer` says that the leader is handing over.
+  if (isVoteRequest(message) && !message.transfer && hearsLeader(raft)) return "finished";
+
+  // A pre-vote asks about a term that nobody has begun, so it is answered without raising this member's term.
+  if (message.t === "preVote") {
+    onVoteRequest(raft, from, term, message);
+    return "finished";
   }
-  // A granted pre-vote carries the term that was asked about, which has not begun either.
-  if (m.t === "preVoteResp" && m.granted) {
-    if (r.state === "preCandidate" && term === r.term + 1) onVoteResponse(r, from, true);
-    return false;
+
+  // A granted pre-vote carries the term that was asked about, which has not begun either. A refused pre-vote carries the voter's real term.
+  if (message.t === "preVoteResp" && message.granted) {
+    const answersPresentRound = raft.state === "preCandidate" && term === raft.term + 1;
+    if (answersPresentRound) onVoteResponse(raft, from, true);
+    return "finished";
   }
-  becomeFollower(r, term, speaksForLeader(m) ? from : 0);
-  return true;
+
+  becomeFollower(raft, term, isFromLeader(message) ? from : unknownLeader);
+  return "term-adopted";
 }
 
-/**
- * A leader of an earlier term must learn that its term is over, or a member with a higher term that never wins an
- * election would stay deaf to it for ever; likewise one that asks for pre-votes with an old term.
- */
-function answerLowerTerm(r: RaftState, { from, m }: Envelope): void {
-  const { checkQuorum, preVote } = r.options;
-  if (m.t === "preVote") r.send(from, { t: "preVoteResp", granted: false, commit: committedEntry(r) });
-  else if ((m.t === "app" || m.t === "hb") && (checkQuorum || preVote)) r.send(from, { t: "appResp", index: 0, reject: null });
+/** Tells two kinds of sender that their term is over: each answer carries this member's term. Every other old message is dropped in silence. */
+function answerLowerTerm(raft: RaftState, { from, m: message }: Envelope): void {
+  if (message.t === "preVote") {
+    raft.send(from, { t: "preVoteResp", granted: false, commit: committedEntry(raft) });
+    return;
+  }
+  // With either option, this member's requests for votes do not raise the term of a working leader. Without this answer, a member with a
+  // higher term that never wins an election would stay deaf to that leader for ever. The product has both options on.
+  const mustTellLeader = raft.options.checkQuorum || raft.options.preVote;
+  const isAppendOrHeartbeat = message.t === "app" || message.t === "hb";
+  if (isAppendOrHeartbeat && mustTellLeader) raft.send(from, { t: "appResp", index: 0, reject: null });
 }
 
-function asLeader(r: RaftState, from: NodeId, m: Msg): void {
-  // A second leader of this term is impossible, so `noteLeader` throws for it.
-  if (speaksForLeader(m)) {
-    noteLeader(r, from);
+/** A leader acts on forwarded reads, and on the responses to its appends and heartbeats. Other types, such as late votes, are dropped. */
+function receiveAsLeader(raft: RaftState, from: NodeId, message: Msg): void {
+  if (isFromLeader(message)) {
+    // A second leader of this term breaks rule A4, so `noteLeader` throws `Broken`, and the process must end.
+    noteLeader(raft, from);
     return;
   }
-  if (m.t === "readIndex") {
-    onReadIndex(r, from, m.key);
+  if (message.t === "readIndex") {
+    onReadIndex(raft, from, message.key);
     return;
   }
-  const peer = r.tracker.find(from);
+  // The tracker knows the voters and learners. A response from anybody else is dropped, and not counted.
+  const peer = raft.tracker.find(from);
   if (peer === undefined) return;
-  if (beyondWhatWasSent(r, m)) r.rejectedMessages++;
-  else if (m.t === "appResp") onAppendResponse(r, peer, m);
-  else if (m.t === "hbResp") onHeartbeatResponse(r, peer, m.readPos);
+  if (acknowledgesUnsent(raft, message)) {
+    raft.rejectedMessages++;
+    return;
+  }
+  if (message.t === "appResp") onAppendResponse(raft, peer, message);
+  else if (message.t === "hbResp") onHeartbeatResponse(raft, peer, message.readPos);
 }
 
-function asFollower(r: RaftState, { from, term, m }: Envelope): void {
-  if (speaksForLeader(m)) {
-    if (r.state !== "follower") becomeFollower(r, term, from);
-    noteLeader(r, from);
-    r.electionElapsed = 0;
-    r.leader = from;
+function receiveAsFollowerOrCandidate(raft: RaftState, { from, term, m: message }: Envelope): void {
+  if (isFromLeader(message)) {
+    // A candidate or pre-candidate gives up, because this term has its leader.
+    if (raft.state !== "follower") becomeFollower(raft, term, from);
+    // `noteLeader` throws `Broken` if another member is known to have led this term.
+    noteLeader(raft, from);
+    raft.electionElapsed = 0;
+    raft.leader = from;
   }
-  switch (m.t) {
+  switch (message.t) {
     case "app":
-      onAppend(r, from, m);
+      onAppend(raft, from, message);
       break;
     case "hb":
-      onHeartbeat(r, from, m);
+      onHeartbeat(raft, from, message);
       break;
     case "snapOffer":
-      onSnapOffer(r, from, m.meta);
+      onSnapOffer(raft, from, message.meta);
       break;
     case "voteResp":
-      if (r.state === "candidate") onVoteResponse(r, from, m.granted);
+      if (raft.state === "candidate") onVoteResponse(raft, from, message.granted);
       break;
     case "preVoteResp":
-      // A grant speaks of the next term and was counted above; one of this term answers an earlier round.
-      if (r.state === "preCandidate" && !m.granted) onVoteResponse(r, from, false);
+      // A grant for the present round carries the next term, and `meetHigherTerm` counts it. A grant with this term answers an earlier round.
+      if (raft.state === "preCandidate" && !message.granted) onVoteResponse(raft, from, false);
       break;
     case "timeoutNow":
-      if (r.state === "follower") campaign(r, "transfer");
+      // The leader hands over. A follower that may lead asks for votes at once, without a pre-vote.
+      if (raft.state === "follower") campaign(raft, "transfer");
       break;
     case "readIndexResp":
-      if (from === r.leader) onReadIndexResp(r, m.key, m.index);
+      if (from === raft.leader) onReadIndexResp(raft, message.key, message.index);
       break;
     default:
+      // "appResp", "hbResp" and "readIndex" are meant for a leader, and are dropped.
       break;
   }
 }
 
-/** Rule A3 again: nobody can acknowledge an entry or a read that this leader does not have. */
-function beyondWhatWasSent(r: RaftState, m: Msg): boolean {
-  if (m.t === "appResp") return m.reject === null && m.index > r.log.lastIndex();
-  return m.t === "hbResp" && m.readPos > readPosition(r);
+/** The part of rule A3 that needs the leader's state: nobody can acknowledge an entry or a read that this leader does not have. */
+function acknowledgesUnsent(raft: RaftState, message: Msg): boolean {
+  if (message.t === "appResp") return message.reject === null && message.index > raft.log.lastIndex();
+  return message.t === "hbResp" && message.readPos > readPosition(raft);
 }
 
-/** Only the leader of the message's term sends these. */
-function speaksForLeader(m: Msg): boolean {
-  return m.t === "app" || m.t === "hb" || m.t === "snapOffer";
+/** These types prove that their sender leads the message's term. */
+function isFromLeader(message: Msg): boolean {
+  return message.t === "app" || message.t === "hb" || message.t === "snapOffer";
 }
 
-type Election = Extract<Msg, { t: "vote" | "preVote" | "voteResp" | "preVoteResp" }>;
+function isVoteRequest(message: Msg): message is VoteRequest {
+  return message.t === "vote" || message.t === "preVote";
+}
 
-const isElection = (m: Msg): m is Election => m.t === "vote" || m.t === "preVote" || m.t === "voteResp" || m.t === "preVoteResp";
+function isVoteResponse(message: Msg): message is VoteResponse {
+  return message.t === "voteResp" || message.t === "preVoteResp";
+}
