@@ -1,6 +1,13 @@
 /**
- * CreateVolume. Its progress is in the volume's row, so a repeated call goes on where the last one ended.
+ * CSI's CreateVolume. The driver keeps no state: the progress is in the volume's row, so a repeated call goes on where the last one ended.
+ * 1. Parse the request, and list the places where Kubernetes would accept the volume.
+ * 2. If an earlier call has made the volume, refuse it if it differs from this request. Otherwise wait for it, and answer with it.
+ * 3. Choose the size and the nodes to try.
+ * 4. Create the volume on one node after the other, until a node has reserved the room and has copied the snapshot, if there is one.
+ *
  * Invariant: a volume is deleted here only if it has never been given to the caller, because it has no room or its copy has failed.
+ * Every wait is a call of `until`, which polls for as long as its function gives a text. When the call's time is up, `until` throws
+ * DEADLINE_EXCEEDED with that text, and the volume stays for the next call.
  */
 import type { VolumeShown } from "@aether/core/internal/storage/volume/shapes";
 import { isShared, type Storage } from "@aether/core/internal/workloads/spec/storage";
@@ -23,151 +30,251 @@ export interface CreateVolumeRequest {
   readonly accessibilityRequirements: Readonly<Record<"requisite" | "preferred", readonly Topology[]>> | null;
 }
 
-type Asked = Partial<Storage> & { readonly from?: SnapshotRef };
+/** The parameters of the storage class, and the snapshot to copy. */
+type VolumeSettings = Partial<Storage> & { readonly from?: SnapshotRef };
 
-/** A node that may get the volume. `instance`: a machine there whose Node has the label of another, because it has migrated. */
+/** Without `node`, Aether chooses. */
+type VolumeOrder = VolumeSettings & { readonly sizeBytes: number; readonly node?: string };
+
+/** A node of Aether that may get the volume. Kubernetes' Nodes are virtual machines that run on such nodes. */
 interface Place {
   readonly node: string;
+  /** A machine that has migrated to `node`. Its Node in Kubernetes still has the label of the node that it came from. */
   readonly instance?: string;
 }
 
-/** It takes snapshots without a pause, and every node with QEMU has it. */
+/** The places in the order of preference, or "anywhere" if the request names no topology. */
+type Places = readonly Place[] | "anywhere";
+
+/** A node to try. Without `node`, Aether chooses. */
+type Candidate = Pick<VolumeOrder, "node">;
+
+/** The end of one try. After "no-room" the volume does not exist, or is being deleted. */
+type Outcome = { readonly kind: "ready"; readonly volume: VolumeShown } | { readonly kind: "no-room"; readonly reason: string };
+
+/** A qcow2 volume takes snapshots without a pause, and every node with QEMU has this driver. */
 const defaultDriver = "qcow2";
-const placesTriedMax = 16;
+const candidatesMax = 16;
+const reasonsShownMax = 3;
 
 export async function createVolume(aether: Aether, request: CreateVolumeRequest, signal: AbortSignal): Promise<object> {
   const id = volumeIdOf(request.name);
-  const asked = parseRequest(request);
+  const settings = parseRequest(request);
   const places = await listPlaces(aether, request.accessibilityRequirements);
-  const known = await readUnlessDeleting(aether, id, signal);
-  if (known !== undefined) refuseIncompatible(known, asked, request.capacityRange, places);
-  const resumed = known && (await awaitReady(aether, id, signal));
-  if (typeof resumed === "object") return { volume: describe(resumed, places) };
-  const { sizeBytes, nodes } = await plan(aether, asked, request.capacityRange, places);
-  const lacks = [resumed ?? []].flat();
-  const tried = nodes.findIndex((node) => known && node === known.standalone?.requestedNode);
-  // On another node than the scheduler's choice, the pod may never run, or its other volumes may be apart. Refused, it chooses again.
-  const isChosen = (request.accessibilityRequirements?.preferred.length ?? 0) > 0;
-  for (const node of nodes.slice(tried + 1, isChosen ? 1 : placesTriedMax)) {
-    await readUnlessDeleting(aether, id, signal);
-    const body = { ...asked, sizeBytes, ...(node !== undefined && { node }) };
-    const volume = (await create(aether, id, body)) ?? (await awaitReady(aether, id, signal));
-    if (typeof volume === "object") return { volume: describe(volume, places) };
-    lacks.push(volume);
+  const noRoomReasons: string[] = [];
+
+  const existing = await readAfterDeletion(aether, id, signal);
+  if (existing !== undefined) {
+    refuseIncompatible(existing, settings, request.capacityRange, places);
+    const outcome = await awaitReady(aether, id, signal);
+    if (outcome.kind === "ready") return { volume: toCsiVolume(outcome.volume, places) };
+    noRoomReasons.push(outcome.reason);
   }
-  throw new CsiError("RESOURCE_EXHAUSTED", `no node has room for the volume: ${lacks.slice(0, 3).join("; ")}`);
+
+  const { sizeBytes, candidates } = await planVolume(aether, settings, request.capacityRange, places);
+  for (const candidate of selectUntried(candidates, existing, request)) {
+    // Every try uses the same id, so the volume that the last try gave up must be gone first.
+    await readAfterDeletion(aether, id, signal);
+    const outcome = await tryCreate(aether, id, { ...settings, sizeBytes, ...candidate }, signal);
+    if (outcome.kind === "ready") return { volume: toCsiVolume(outcome.volume, places) };
+    noRoomReasons.push(outcome.reason);
+  }
+  const reasons = noRoomReasons.slice(0, reasonsShownMax).join("; ");
+  throw new CsiError("RESOURCE_EXHAUSTED", `no node has room for the volume: ${reasons}`);
 }
 
-function parseRequest({ volumeCapabilities, parameters, mutableParameters, volumeContentSource }: CreateVolumeRequest): Asked {
+/** Throws INVALID_ARGUMENT for a missing or unsupported capability, an unknown parameter, or any mutable parameter. */
+function parseRequest(request: CreateVolumeRequest): VolumeSettings {
+  const { volumeCapabilities, parameters, mutableParameters, volumeContentSource } = request;
   for (const capability of required(volumeCapabilities, "volume capabilities")) checkCapability(capability);
   checkParameters(mutableParameters, []);
-  // Aether checks the values.
+  // Only the names are checked here. Aether checks the values.
   const storage = checkParameters(parameters, ["driver", "location", "options"]) as Partial<Storage>;
   if (volumeContentSource === null) return { driver: defaultDriver, ...storage };
+
   if (volumeContentSource.snapshot === null)
     throw new CsiError("INVALID_ARGUMENT", "a volume is not cloned directly; take a VolumeSnapshot, and name that as the source");
   const { snapshotId } = volumeContentSource.snapshot;
   const from = parseSnapshotId(required(snapshotId, "a snapshot id"));
   if (from === undefined) throw new CsiError("NOT_FOUND", `there is no snapshot ${snapshotId}`);
+  // A copy gets no default driver, because it has the driver of the snapshot's volume.
   return { ...storage, from };
 }
 
-/** In the order of preference. Undefined: any. The first is the Node that the scheduler has chosen, so Aether is asked where that is now. */
-async function listPlaces(aether: Aether, requirement: CreateVolumeRequest["accessibilityRequirements"]) {
-  const terms = [...(requirement?.preferred ?? []), ...(requirement?.requisite ?? [])].map(({ segments }) => segments);
-  if (terms.length === 0) return undefined;
-  const { [topologyKeys.node]: label, [topologyKeys.instance]: instance = "" } = terms[0] ?? {};
-  const workload = isNodeId(instance) ? await ifFound(aether.workloads.get(instance.split(".", 1).join())) : undefined;
-  const node = workload?.instances.find(({ name, state }) => name === instance && state === "running")?.node;
-  const hasMoved = node !== undefined && node !== label;
-  const others = terms.filter((term) => !hasMoved || term[topologyKeys.instance] !== instance);
-  const labelled = others.flatMap((term) => term[topologyKeys.node] ?? []).map((each): Place => ({ node: each }));
-  return hasMoved ? [{ node, instance }, ...labelled] : labelled;
+/**
+ * Lists the preferred topologies, then the requisite ones. The first is that of the Node which Kubernetes' scheduler has chosen. A Node keeps
+ * its label when its machine migrates, so Aether is asked where that one machine runs now. The other labels are taken as they are.
+ */
+async function listPlaces(aether: Aether, requirements: CreateVolumeRequest["accessibilityRequirements"]): Promise<Places> {
+  const topologies = [...(requirements?.preferred ?? []), ...(requirements?.requisite ?? [])];
+  const [chosen] = topologies;
+  if (chosen === undefined) return "anywhere";
+
+  const instance = chosen.segments[topologyKeys.instance] ?? "";
+  const presentNode = await findRunningNode(aether, instance);
+  const hasMigrated = presentNode !== undefined && presentNode !== chosen.segments[topologyKeys.node];
+  if (!hasMigrated) return placesByLabel(topologies);
+  const others = topologies.filter(({ segments }) => segments[topologyKeys.instance] !== instance);
+  return [{ node: presentNode, instance }, ...placesByLabel(others)];
 }
 
-/** `nodes`: those to try. Undefined among them leaves the choice to Aether. */
-async function plan(aether: Aether, { driver, from }: Asked, range: CapacityRange | null, places: readonly Place[] | undefined) {
-  const snapshot = from && (await findSnapshot(aether, from));
-  if (from !== undefined && snapshot === undefined)
-    throw new CsiError("NOT_FOUND", `there is no snapshot ${formatSnapshotId(from)}`);
-  const source = from && (await requireVolume(aether, from.volume));
-  const sizeBytes = chooseSize(range, snapshot?.sizeBytes ?? source?.sizeBytes);
-  if (places === undefined || isShared(source?.driver ?? driver ?? "")) return { sizeBytes, nodes: [undefined] };
-  const home = snapshot?.blank === true ? undefined : source?.node;
-  const nodes: (string | undefined)[] = [...new Set(places.map(({ node }) => node))].filter((node) => node === (home ?? node));
-  if (nodes.length > 0) return { sizeBytes, nodes };
-  const why = home === undefined ? `no topology has the key ${topologyKeys.node}` : `the snapshot is on ${home}, and no Node is`;
-  throw new CsiError("RESOURCE_EXHAUSTED", why);
+/** A topology without the label of a node gives no place. */
+function placesByLabel(topologies: readonly Topology[]): readonly Place[] {
+  return topologies.flatMap(({ segments }) => segments[topologyKeys.node] ?? []).map((node) => ({ node }));
 }
 
-const readUnlessDeleting = async (aether: Aether, id: string, signal: AbortSignal): Promise<VolumeShown | undefined> =>
-  (await until(signal, async () => {
-    const volume = await readVolume(aether, id);
-    return volume?.deleting === true ? `${volume.node} is deleting an earlier volume ${id}` : (volume ?? null);
-  })) ?? undefined;
+/** The node on which an instance such as "worker.0" runs. Undefined if there is no such instance, or if it does not run. */
+async function findRunningNode(aether: Aether, instance: string): Promise<string | undefined> {
+  if (!isNodeId(instance)) return undefined;
+  const [workloadName = ""] = instance.split(".");
+  const workload = await ifFound(aether.workloads.get(workloadName));
+  return workload?.instances.find(({ name, state }) => name === instance && state === "running")?.node;
+}
 
-function refuseIncompatible(
-  volume: VolumeShown,
-  asked: Asked,
-  range: CapacityRange | null,
-  places: readonly Place[] | undefined,
-) {
-  const { driver, location, node, sizeBytes } = volume;
+/** Waits while an earlier volume of this id is being deleted. Then gives the volume, if there is one. */
+async function readAfterDeletion(aether: Aether, id: string, signal: AbortSignal): Promise<VolumeShown | undefined> {
+  const { volume } = await until(signal, async () => {
+    const seen = await readVolume(aether, id);
+    return seen?.deleting === true ? `${seen.node} is deleting an earlier volume ${id}` : { volume: seen };
+  });
+  return volume;
+}
+
+/** Throws ALREADY_EXISTS with the first difference between the existing volume and the request. The parameter `options` is not compared. */
+function refuseIncompatible(volume: VolumeShown, settings: VolumeSettings, range: CapacityRange | null, places: Places): void {
+  const refusal = (aspect: string) => new CsiError("ALREADY_EXISTS", `volume ${volume.id} exists with another ${aspect}`);
+  if (!isInRange(volume.sizeBytes, range)) throw refusal("size");
+
+  // A request for a copy may leave out the driver and the location, and then accepts any.
+  if (settings.driver !== undefined && settings.driver !== volume.driver) throw refusal("driver");
+  const acceptsAnyLocation = settings.from !== undefined && settings.location === undefined;
+  if (!acceptsAnyLocation && settings.location !== volume.location) throw refusal("location");
+
   const origin = volume.standalone?.origin;
-  const differences = {
-    size: !isInRange(sizeBytes, range),
-    driver: (asked.driver ?? driver) !== driver,
-    location: asked.location !== location && (asked.from === undefined || asked.location !== undefined),
-    source: (origin && formatSnapshotId(origin)) !== (asked.from && formatSnapshotId(asked.from)),
-    node: topologyOf(volume).length > 0 && places?.every((place) => place.node !== node) === true,
-  };
-  const [what] = Object.entries(differences).find(([, differs]) => differs) ?? [];
-  if (what !== undefined) throw new CsiError("ALREADY_EXISTS", `volume ${volume.id} exists with another ${what}`);
+  const existingSource = origin && formatSnapshotId(origin);
+  const requestedSource = settings.from && formatSnapshotId(settings.from);
+  if (existingSource !== requestedSource) throw refusal("source");
+
+  if (isBoundToNode(volume) && places !== "anywhere" && !places.some(({ node }) => node === volume.node)) throw refusal("node");
 }
 
-/** Resolves with the reason if that node will not do: it has left, or is in a pool that the tenant may not use. */
-async function create(
+/**
+ * Chooses the size, and lists the nodes that could have the volume. Throws NOT_FOUND if the snapshot or its volume is missing, then
+ * OUT_OF_RANGE if no size fits the range, then RESOURCE_EXHAUSTED if there is no node to try.
+ */
+async function planVolume(
   aether: Aether,
-  id: string,
-  body: Asked & { sizeBytes: number; node?: string },
-): Promise<string | undefined> {
+  { driver, from }: VolumeSettings,
+  range: CapacityRange | null,
+  places: Places,
+): Promise<{ readonly sizeBytes: number; readonly candidates: readonly Candidate[] }> {
+  const source = from === undefined ? undefined : await readSource(aether, from);
+  // A copy is at least as large as its snapshot, also if the request asks for less.
+  const sizeBytes = chooseSize(range, source?.sizeBytes);
+  // Every node reaches a shared volume, so the topology does not matter for it.
+  if (places === "anywhere" || isShared(source?.driver ?? driver ?? "")) return { sizeBytes, candidates: [{}] };
+
+  const nodes = [...new Set(places.map(({ node }) => node))];
+  if (source?.node === undefined) {
+    if (nodes.length === 0) throw new CsiError("RESOURCE_EXHAUSTED", `no topology has the key ${topologyKeys.node}`);
+    return { sizeBytes, candidates: nodes.map((node) => ({ node })) };
+  }
+  // A copy is made on the node that has the snapshot.
+  if (!nodes.includes(source.node)) throw new CsiError("RESOURCE_EXHAUSTED", `the snapshot is on ${source.node}, and no Node is`);
+  return { sizeBytes, candidates: [{ node: source.node }] };
+}
+
+/** Reads the snapshot to copy. `node` is undefined for a blank snapshot: its volume had no data yet, so no node has the snapshot. */
+async function readSource(aether: Aether, from: SnapshotRef) {
+  const snapshot = await findSnapshot(aether, from);
+  if (snapshot === undefined) throw new CsiError("NOT_FOUND", `there is no snapshot ${formatSnapshotId(from)}`);
+  const volume = await requireVolume(aether, from.volume);
+  return {
+    sizeBytes: snapshot.sizeBytes ?? volume.sizeBytes,
+    driver: volume.driver,
+    node: snapshot.blank === true ? undefined : volume.node,
+  };
+}
+
+/** `givenUp` is the volume of an earlier call, whose node has just turned out to have no room. This call goes on behind that node. */
+function selectUntried(
+  candidates: readonly Candidate[],
+  givenUp: VolumeShown | undefined,
+  request: CreateVolumeRequest,
+): readonly Candidate[] {
+  // With a preferred topology, only the scheduler's choice is tried. On another node the pod may never run, or its other volumes may be
+  // elsewhere. The scheduler chooses again when this call is refused.
+  const hasSchedulerChosen = (request.accessibilityRequirements?.preferred.length ?? 0) > 0;
+  const allowed = candidates.slice(0, hasSchedulerChosen ? 1 : candidatesMax);
+  if (givenUp === undefined) return allowed;
+  const triedIndex = candidates.findIndex(({ node }) => node === givenUp.standalone?.requestedNode);
+  return triedIndex < 0 ? allowed : allowed.slice(triedIndex + 1);
+}
+
+/** Creates the volume, and waits for it. A refusal that is not about the node, such as that of a parameter's value, ends the whole call. */
+async function tryCreate(aether: Aether, id: string, order: VolumeOrder, signal: AbortSignal): Promise<Outcome> {
   try {
-    await aether.workloads.createVolume(id, { body });
-    log("info", "volume-created", { volume: id, ...body });
-    return undefined;
+    await aether.workloads.createVolume(id, { body: order });
+    log("info", "volume-created", { volume: id, ...order });
   } catch (error) {
-    const isOfNode = isRefused(error, "not_found", "forbidden") && /\b(no node|the pool) /.test(error.message);
-    if (isOfNode) return error.message;
+    // Another node may do if this one has left, or is in a pool that the tenant may not use.
+    const isAboutNode = isRefused(error, "not_found", "forbidden") && /\b(no node|the pool) /.test(error.message);
+    if (isAboutNode) return { kind: "no-room", reason: error.message };
     throw error;
   }
+  return awaitReady(aether, id, signal);
 }
 
-/** Resolves with the volume, or with the reason why it has been given up. */
-async function awaitReady(aether: Aether, id: string, signal: AbortSignal): Promise<VolumeShown | string> {
-  const findLastingDelay = watchDelay();
-  const { volume, lack } = await until(signal, async () => {
-    const seen = await requireVolume(aether, id);
-    const { requestedNode, delay, origin } = seen.standalone ?? {};
-    if (seen.node !== "" || requestedNode == null)
-      return origin?.state === "copying" ? `${seen.node} is copying the snapshot` : { volume: seen, lack: undefined };
-    const lasting = findLastingDelay(seen);
-    return lasting === undefined ? (delay ?? `${requestedNode} has not reserved the room`) : { volume: seen, lack: lasting };
-  });
-  const origin = volume.standalone?.origin;
-  if (lack === undefined && origin?.state !== "failed") return volume;
+/** Waits until the volume is usable. Deletes a volume that gets no room. Deletes one whose copy has failed, and then throws INTERNAL. */
+async function awaitReady(aether: Aether, id: string, signal: AbortSignal): Promise<Outcome> {
+  const outcome = await awaitRoomAndCopy(aether, id, signal);
+  if (outcome.kind === "no-room") {
+    await aether.workloads.deleteVolume(id);
+    return outcome;
+  }
+  const origin = outcome.volume.standalone?.origin;
+  if (origin?.state !== "failed") return outcome;
   await aether.workloads.deleteVolume(id);
-  if (lack === undefined) throw new CsiError("INTERNAL", `the snapshot was not copied: ${origin?.why}`);
-  return lack;
+  throw new CsiError("INTERNAL", `the snapshot was not copied: ${origin.why}`);
 }
 
-function describe(volume: VolumeShown, places: readonly Place[] = []): object {
-  const topology = topologyOf(volume);
+/** "ready" here means that the wait is over: the copy may have failed. Throws NOT_FOUND if somebody deletes the volume meanwhile. */
+function awaitRoomAndCopy(aether: Aether, id: string, signal: AbortSignal): Promise<Outcome> {
+  const findLastingDelay = watchDelay();
+  return until<Outcome>(signal, async () => {
+    const volume = await requireVolume(aether, id);
+    const { requestedNode = null, delay, origin } = volume.standalone ?? {};
+    // `node` is empty until a node has reserved the room. A volume that asks for no node waits for none.
+    const waitsForRoom = volume.node === "" && requestedNode !== null;
+    if (waitsForRoom) {
+      // `delay` is Aether's reason why the node has reserved nothing. The node is given up once there has been such a reason for 6 s.
+      const reason = findLastingDelay(volume);
+      if (reason !== undefined) return { kind: "no-room", reason };
+      return delay ?? `${requestedNode} has not reserved the room`;
+    }
+    if (origin?.state === "copying") return `${volume.node} is copying the snapshot`;
+    return { kind: "ready", volume };
+  });
+}
+
+function toCsiVolume(volume: VolumeShown, places: Places): object {
   const origin = volume.standalone?.origin;
-  const instance = topology.length === 0 ? undefined : places.find(({ node }) => node === volume.node)?.instance;
   return {
     volumeId: volume.id,
     capacityBytes: volume.sizeBytes,
     contentSource: origin && { snapshot: { snapshotId: formatSnapshotId(origin) } },
-    accessibleTopology: [...topology, ...(instance === undefined ? [] : [{ segments: { [topologyKeys.instance]: instance } }])],
+    accessibleTopology: listTopologies(volume, places),
   };
 }
+
+/** Where Kubernetes may use the volume. An empty list means anywhere. */
+function listTopologies(volume: VolumeShown, places: Places): readonly Topology[] {
+  const ofNode = topologyOf(volume);
+  if (!isBoundToNode(volume) || places === "anywhere") return ofNode;
+  // The Node of a migrated machine lacks the label of the volume's node, so the topology also names that machine.
+  const instance = places.find(({ node }) => node === volume.node)?.instance;
+  return instance === undefined ? ofNode : [...ofNode, { segments: { [topologyKeys.instance]: instance } }];
+}
+
+/** False for a shared volume, and for one that has no node yet. */
+const isBoundToNode = (volume: VolumeShown): boolean => topologyOf(volume).length > 0;
