@@ -14,8 +14,13 @@ function rowOf({ type, formerly, fields = [] }: CommandType | EventType, cells: 
   return `| ${code(type)}${former} | ${cells} | ${names.join(", ") || "–"} |`;
 }
 
+function backupFolderOf(backup: Noun["backup"], facts: Noun["facts"]): string {
+  if (backup !== undefined) return code(`${backup.folder}/`);
+  return facts === undefined ? "no" : code(`observed/${facts.folder}/`);
+}
+
 const sectionOf = ({ name, backup, facts, indexes = {}, due, commands, events }: Noun): string => `## ${name}
-In backups: ${backup === undefined ? (facts === undefined ? "no" : code(`observed/${facts.folder}/`)) : code(`${backup.folder}/`)}.
+In backups: ${backupFolderOf(backup, facts)}.
 Indexes: ${Object.keys(indexes).map(code).join(", ") || "none"}.
 Due times: ${due === undefined ? "no" : "yes"}.
 

@@ -26,7 +26,8 @@ function typeOfGroup(group: string): string {
   const parts = sources.flatMap(({ path, text }) => {
     const [, name, parameters] = new RegExp(`export const (\\w+) = (\\(.*=>\\s*)?routeGroup\\(\\s*"${group}"`).exec(text) ?? [];
     const type = `typeof import("${path}").${name}`;
-    return name === undefined ? [] : parameters === undefined ? type : `ReturnType<${type}>`;
+    if (name === undefined) return [];
+    return parameters === undefined ? type : `ReturnType<${type}>`;
   });
   if (parts.length === 0) throw new Error(`no file *routes.ts exports the group ${group}`);
   return parts.toSorted().join(" &\n    ");

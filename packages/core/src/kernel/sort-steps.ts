@@ -4,7 +4,10 @@
 const stepItems = 1_024;
 
 /** By UTF-16 code units, the same in every locale. */
-export const byText = (a: string, b: string): number => (a < b ? -1 : a > b ? 1 : 0);
+export function byText(a: string, b: string): number {
+  if (a < b) return -1;
+  return a > b ? 1 : 0;
+}
 
 /** Returns a sorted copy; stable. Yields between steps, and never for a list that takes only one. */
 export function* sortSteps<T>(items: readonly T[], compare: (a: T, b: T) => number): Generator<void, T[], undefined> {

@@ -1,7 +1,10 @@
 /** Indexes and due times by reading every row: the reference for the kernel's, with which it shares no code. */
 import { tableName, byName, type Due, type Stored, type Sums, type Table, type World } from "../kernel/world.ts";
 
-const order = (a: string, b: string): number => (a === b ? 0 : a < b ? -1 : 1);
+function order(a: string, b: string): number {
+  if (a === b) return 0;
+  return a < b ? -1 : 1;
+}
 
 /** `rows` are asked by the noun's name only, so they may be those of a release that knows no tables. */
 export function scanningWorld(rows: Pick<World, "get" | "all" | "count">, tables: readonly Table[]): World {
@@ -89,7 +92,8 @@ export class ScanComparison {
   /** `only`: the rows that one scan has found for the question. A scan for each key would take quadratic time. */
   #compare(world: World, question: string, ask: (of: World) => unknown, only?: () => readonly Stored[]): string | null {
     const rows = only === undefined ? world : ({ all: only } as unknown as World);
-    const [kept, scanned] = [world, scanningWorld(rows, this.#tables)].map((of) => JSON.stringify(ask(of)));
+    const kept = JSON.stringify(ask(world));
+    const scanned = JSON.stringify(ask(scanningWorld(rows, this.#tables)));
     return kept === scanned ? null : `${question}: ${kept}, a full scan finds ${scanned}`;
   }
 }

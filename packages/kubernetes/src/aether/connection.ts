@@ -45,7 +45,10 @@ export class Connection {
   readonly #onRenewed: ((access: Access) => Promise<void>) | undefined;
 
   constructor(access: Access, onRenewed?: (access: Access) => Promise<void>) {
-    [this.access, this.#agent, this.#endpoints, this.#onRenewed] = [access, agentFor(access), access.endpoints, onRenewed];
+    this.access = access;
+    this.#agent = agentFor(access);
+    this.#endpoints = access.endpoints;
+    this.#onRenewed = onRenewed;
   }
 
   /** Resolves with a successful answer, whose body is still to be read. */
@@ -88,8 +91,13 @@ export class Connection {
 
   adopt(pem: string): void {
     const kept = withCertificates(this.access, pem);
-    if (kept.certificate.validFromDate > this.access.certificate.validFromDate)
-      [this.access, this.#agent] = [kept, agentFor(kept)];
+    if (kept.certificate.validFromDate > this.access.certificate.validFromDate) this.#switchTo(kept);
+  }
+
+  /** Requests under way keep the old agent, whose idle connections end by their timeout. */
+  #switchTo(access: Access): void {
+    this.#agent = agentFor(access);
+    this.access = access;
   }
 
   close(): void {
@@ -121,8 +129,7 @@ export class Connection {
     const { certificate = "", ca = "" } = JSON.parse(await ask()) as { readonly certificate?: string; readonly ca?: string };
     const renewed = withCertificates(this.access, `${certificate}\n${ca}`);
     if (formatCertificates(renewed) === formatCertificates(this.access)) return;
-    // Requests under way keep the old agent, whose idle connections end by their timeout.
-    [this.access, this.#agent] = [renewed, agentFor(renewed)];
+    this.#switchTo(renewed);
     await this.#keep();
     log("info", "certificate-renewed", { name: renewed.name, until: renewed.certificate.validToDate });
     // A rotation waits until it has seen each person with the new certificate, which is safe to show once it is kept.

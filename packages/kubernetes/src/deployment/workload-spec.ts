@@ -79,8 +79,10 @@ const formatPath = (path: readonly (string | number)[]): string =>
 
 /** Only the top and the sections have keys of ours. Those of `environment` or `labels` are the user's, and stay as they are. */
 function withFileKeys(table: object, isTop = true): Record<string, unknown> {
-  const ofSection = (value: unknown): unknown =>
-    Array.isArray(value) ? value.map(ofSection) : isRecord(value) ? withFileKeys(value, false) : value;
+  const ofSection = (value: unknown): unknown => {
+    if (Array.isArray(value)) return value.map(ofSection);
+    return isRecord(value) ? withFileKeys(value, false) : value;
+  };
   return Object.fromEntries(
     Object.entries(table).map(([key, value]) => [
       snakeCase(key),

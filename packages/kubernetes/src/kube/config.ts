@@ -56,7 +56,8 @@ function readKubeconfig(path: string): KubeConfig {
   const pem = (fields: Fields, key: string): Buffer | undefined => {
     const data = fields[`${key}-data`];
     const name = fields[key];
-    return data === undefined ? (name === undefined ? undefined : beside(name)) : Buffer.from(data, "base64");
+    if (data !== undefined) return Buffer.from(data, "base64");
+    return name === undefined ? undefined : beside(name);
   };
   const ca = pem(cluster, "certificate-authority");
   const cert = pem(user, "client-certificate");

@@ -107,7 +107,8 @@ export class Credentials {
 
   /** A Secret that came after a renewal works through the shared session, and must go on working when it is the last one. */
   async #catchUp(namespace: string): Promise<void> {
-    const [session, { data = {} } = {}] = [this.#byNamespace.get(namespace), this.secretOf(namespace)];
+    const session = this.#byNamespace.get(namespace);
+    const { data = {} } = this.secretOf(namespace) ?? {};
     if (!(session instanceof Session)) return;
     const own = withRenewal(parseAccess(Buffer.from(data[accessKey] ?? "", "base64"), name), renewalIn(data));
     const current = session.aether.access();

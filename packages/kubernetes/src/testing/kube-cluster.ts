@@ -102,11 +102,11 @@ export class KubeCluster {
     const env = { PATH: process.env["PATH"], HOME: this.folder, KUBECONFIG: this.kubeconfig };
     const child = spawn(programs[program], words, { env, cwd: this.folder });
     child.stdin.on("error", () => undefined).end(input);
-    const [stdout, stderr] = [child.stdout, child.stderr].map(async (stream) =>
-      (await stream.setEncoding("utf8").toArray()).join(""),
-    );
+    const readAll = async (stream: typeof child.stdout) => (await stream.setEncoding("utf8").toArray()).join("");
+    const stdout = readAll(child.stdout);
+    const stderr = readAll(child.stderr);
     const [code] = (await once(child, "close")) as [number | null];
-    return { code, stdout: (await stdout) ?? "", stderr: (await stderr) ?? "" };
+    return { code, stdout: await stdout, stderr: await stderr };
   }
 
   /** Its output. Throws if it fails. */
@@ -147,8 +147,9 @@ export class KubeCluster {
   #spawn(name: keyof typeof programs, flags: readonly string[]): ChildProcess {
     const output = openSync(join(this.folder, `${name}.log`), "a");
     // They end with a test that is killed, where setpriv can see to that.
-    const [program, ...words] = hasSetpriv ? ["setpriv", "--pdeathsig=KILL", programs[name]] : [programs[name]];
-    const child = spawn(program ?? "", [...words, ...flags], {
+    const program = hasSetpriv ? "setpriv" : programs[name];
+    const words = hasSetpriv ? ["--pdeathsig=KILL", programs[name]] : [];
+    const child = spawn(program, [...words, ...flags], {
       stdio: ["ignore", output, output],
       env: { PATH: process.env["PATH"] },
     });

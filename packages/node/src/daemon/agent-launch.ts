@@ -10,7 +10,7 @@ import { AgentTrialEvaluator } from "../agent/maintenance/upgrade/trial-evaluato
 import type { Log } from "../base/process/log.ts";
 import { releaseToRun, type AgentPrograms } from "../cluster/upgrade/agent-programs.ts";
 import { nothingSelected, type Selection, type Trial } from "../cluster/upgrade/folder.ts";
-import { become } from "../cluster/upgrade/program.ts";
+import { become, type CommandLine } from "../cluster/upgrade/program.ts";
 import { endWithSupervisor, isOnTrial } from "../cluster/upgrade/trial-process.ts";
 import { recordFailure, superviseTrial } from "../cluster/upgrade/trial-supervisor.ts";
 
@@ -63,10 +63,16 @@ async function becomeSelected(programs: AgentPrograms, log: Log): Promise<Select
   const id = releaseToRun(selection, installed.id);
   if (isSameRelease(id, running)) return selection;
   const line = await programs.commandLineOf(id);
-  // If the command line names this very program, it would restart itself for ever.
-  const isItself = line?.includes(process.argv[1] ?? "") === true;
-  giveUp(`${id}: ${line === null ? "its files are gone" : isItself ? "its files have changed" : become(line)}`);
+  giveUp(`${id}: ${tryToBecome(line)}`);
   return selection;
+}
+
+/** Replaces this process by the program of that command line. Returns only if that fails, with the reason. */
+function tryToBecome(line: CommandLine | null): string {
+  if (line === null) return "its files are gone";
+  // If the command line names this very program, it would restart itself for ever.
+  if (line.includes(process.argv[1] ?? "")) return "its files have changed";
+  return become(line);
 }
 
 async function supervise(

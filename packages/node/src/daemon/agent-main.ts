@@ -158,7 +158,8 @@ async function runAgent(folder: AgentFolder, env: NodeJS.ProcessEnv, processPart
   );
   let isSignalled = false;
   for (const signal of ["SIGTERM", "SIGINT"]) process.once(signal, () => ((isSignalled = true), agent.stop()));
-  const [registry, name = ""] = [given(env[memberRegistryVariable]), env["AETHER_NODE_NAME"]];
+  const registry = given(env[memberRegistryVariable]);
+  const name = env["AETHER_NODE_NAME"] ?? "";
   // In a local cluster, the agent of a member ends when that member's process has ended.
   if (registry !== undefined) watchMember(registry, name, () => agent.endWithMember());
   const outcome = await agent.run(() => joinSettings(folder, addresses, env));

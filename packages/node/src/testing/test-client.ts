@@ -35,7 +35,7 @@ export function makeTestClient(tls: ClientTlsOptions, addresses: () => readonly 
   };
   const ask: TestClient["ask"] = (method, address, path, body, headers = {}) =>
     new Promise((resolve, fail) => {
-      const payload = body === undefined ? undefined : typeof body === "string" ? body : JSON.stringify(body);
+      const payload = encodeBody(body);
       const req = open(method, address, path, {
         ...(payload === undefined ? {} : { "content-type": "application/json" }),
         ...headers,
@@ -105,4 +105,10 @@ function parse(text: string): unknown {
   } catch {
     return text;
   }
+}
+
+/** A text is sent as it is, so that a test can send invalid JSON. */
+function encodeBody(body: unknown): string | undefined {
+  if (body === undefined) return undefined;
+  return typeof body === "string" ? body : JSON.stringify(body);
 }

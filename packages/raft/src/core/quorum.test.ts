@@ -13,8 +13,14 @@ function slowIndex(acked: readonly number[]): number {
 function slowVote(ballots: readonly (boolean | undefined)[]): VoteResult {
   const open = ballots.indexOf(undefined);
   if (open < 0) return ballots.length === 0 || ballots.filter(Boolean).length * 2 > ballots.length ? "won" : "lost";
-  const [yes, no] = [true, false].map((vote) => slowVote(ballots.map((b, i) => (i === open ? vote : b))));
-  return yes === no ? yes! : "pending";
+  const ifGranted = slowVote(ballots.with(open, true));
+  const ifRefused = slowVote(ballots.with(open, false));
+  return ifGranted === ifRefused ? ifGranted : "pending";
+}
+
+function slowJointVote(one: VoteResult, other: VoteResult): VoteResult {
+  if (one === "won" && other === "won") return "won";
+  return one === "lost" || other === "lost" ? "lost" : "pending";
 }
 
 const indexes = fc.array(fc.oneof(fc.integer({ min: 0, max: 9 }), fc.maxSafeNat()), { maxLength: 9 });
@@ -37,7 +43,7 @@ describe("a quorum", () => {
         const one = slowVote(incoming);
         const other = slowVote(outgoing);
         expect(majorityVote(incoming)).toBe(one);
-        const both = one === "won" && other === "won" ? "won" : one === "lost" || other === "lost" ? "lost" : "pending";
+        const both = slowJointVote(one, other);
         expect(jointVote(one, other)).toBe(both);
       }),
       { numRuns: 1000 },

@@ -18,7 +18,8 @@ export function sendAppend(r: RaftState, peer: PeerProgress, evenEmpty: boolean,
   const prevIndex = peer.next - 1;
   const prevTerm = log.term(prevIndex);
   const { maxMsgBytes, maxRoundBytes } = r.options.limits;
-  const end = full ? peer.next : short ? Math.min(peer.next, last) + 1 : last + 1;
+  const lastToSend = short ? Math.min(peer.next, last) : last;
+  const end = full ? peer.next : lastToSend + 1;
   const entries = prevTerm < 0 ? "compacted" : log.read(peer.next, end, Math.min(maxMsgBytes, maxRoundBytes));
   if (entries === "compacted") return askForSnapshot(r, peer);
   r.send(peer.id, { t: "app", prev: { term: prevTerm, index: prevIndex }, entries, commit: log.committed });

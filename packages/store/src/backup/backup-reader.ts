@@ -20,7 +20,7 @@ import { Steps } from "../git/steps.ts";
 import { eventLoop } from "../timing.ts";
 import { noPace, type Pace } from "../pace.ts";
 import type { StoreTiming } from "../types.ts";
-import { parseMessage } from "./changes.ts";
+import { changeKindOf, parseMessage } from "./changes.ts";
 import { readManifest, readBlobText } from "./reading.ts";
 import { changedFiles } from "./changed-files.ts";
 import type { BackedUpRow, ListedBackup, ThingChange, Verified } from "./types.ts";
@@ -101,7 +101,7 @@ export class BackupReader {
         this.thingIn(file.path, file.to, sides[1]),
       ]);
       const { noun, id } = (after ?? before) as WantedThing;
-      const kind = before === null ? "created" : after === null ? "removed" : "changed";
+      const kind = changeKindOf(before, after);
       yield { noun, id, kind, from: before?.wanted, to: after?.wanted };
       if (steps.due) await steps.rest();
     }

@@ -3,6 +3,12 @@ import type { Registry } from "@aether/core/internal/kernel/registry";
 import type { LogPosition } from "../types.ts";
 
 export type ChangeKind = "created" | "changed" | "removed";
+
+/** Null stands for a thing that does not exist. The two sides must differ. */
+export function changeKindOf(before: unknown, after: unknown): ChangeKind {
+  if (before === null) return "created";
+  return after === null ? "removed" : "changed";
+}
 /** So many changes are named in a message: the first by noun and id. */
 const namedMax = 20;
 const nameCharsMax = 80;

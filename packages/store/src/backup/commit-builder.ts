@@ -23,7 +23,7 @@ import { ObjectPack } from "../git/object-pack.ts";
 import type { Repository } from "../git/repository.ts";
 import type { Steps } from "../git/steps.ts";
 import type { LogPosition } from "../types.ts";
-import { Changes, formatMessage } from "./changes.ts";
+import { changeKindOf, Changes, formatMessage } from "./changes.ts";
 import type { Thing } from "./gathered.ts";
 import { readBlobText, hashDesiredState } from "./reading.ts";
 
@@ -100,7 +100,7 @@ export class CommitBuilder {
     const wanted = stored === undefined ? null : wantedFile(noun, stored);
     const observed = stored === undefined ? null : observedFile(noun, stored);
     const [before, now] = await this.put(place, wanted?.text);
-    if (before !== now) this.changes.add(name, id, now === null ? "removed" : before === null ? "created" : "changed");
+    if (before !== now) this.changes.add(name, id, changeKindOf(before, now));
     if (noun.backup.observed !== undefined) {
       const [seen, sees] = await this.put(`${observedFolder}/${place}`, observed?.text);
       if (before === now && seen !== sees) this.noteSeen(`${name}/${id}`);

@@ -77,7 +77,7 @@ export function parseTree({ kind, bytes }: GitObject): TreeEntry[] {
     const end = buffer.indexOf(0, space);
     if (space < 0 || end < 0 || end + oidBytes >= buffer.length) throw new ObjectDamaged("a tree ends in the middle of an entry");
     const mode = buffer.toString("latin1", at, space);
-    const found = mode === "40000" ? "tree" : mode.startsWith("100") ? "blob" : null;
+    const found = kindOfMode(mode);
     if (found === null) throw new ObjectDamaged(`a tree has an entry of mode ${mode}, which is neither file nor folder`);
     const oid = buffer.toString("hex", end + 1, end + 1 + oidBytes);
     entries.push({ name: buffer.toString("utf8", space + 1, end), oid, kind: found });
@@ -106,4 +106,10 @@ export function parseCommit({ kind, bytes }: GitObject): Commit {
   if (tree === undefined || committer === null) throw new ObjectDamaged("a commit names no tree or no committer");
   const [, by = "", at = "0"] = committer;
   return { tree, parents: values("parent"), by, at: Number(at), message: cut < 0 ? "" : text.slice(cut + 2) };
+}
+
+/** Null for a link or a submodule. A file's mode is 100 and its permissions, in octal. */
+function kindOfMode(mode: string): "tree" | "blob" | null {
+  if (mode === "40000") return "tree";
+  return mode.startsWith("100") ? "blob" : null;
 }

@@ -240,7 +240,10 @@ async function byOffset(index: PackIndex, steps: Steps): Promise<Float64Array> {
         if (at % clockCheckEvery === 0 && steps.due) await steps.rest();
       }
     }
-    [sorted, merged] = [merged, sorted];
+    // The two arrays change places, so that the next round needs no new one.
+    const spare = sorted;
+    sorted = merged;
+    merged = spare;
   }
   return sorted;
 }

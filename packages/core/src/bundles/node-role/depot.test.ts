@@ -151,7 +151,9 @@ describe("a node's role", () => {
     const bench = new DepotBench();
     for (const name of ["a", "n2"]) bench.install(name, gnb);
     expect(bench.offered("a")).toBeNull();
-    const [newest] = [bench.push(2, ["new"]), bench.push(1, ["old"]), bench.push(3, ["core"], { role: "sdcore" })];
+    const newest = bench.push(2, ["new"]);
+    bench.push(1, ["old"]);
+    bench.push(3, ["core"], { role: "sdcore" });
     expect([bench.offered("a"), bench.offered("n2")]).toEqual([newest, null]);
     const mayRead = () => ["old", "core"].map((content) => mayReadRoleBlob(bench.world, "a", digestOf(content)));
     expect(mayRead()).toEqual([true, false]);

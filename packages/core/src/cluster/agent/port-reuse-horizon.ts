@@ -25,8 +25,9 @@ export function staleRouterTo(world: World, name: string): string | undefined {
   if (own === undefined || host === undefined || world.countBy(agents, "has", "stale-routes") === 0) return undefined;
   for (const { id, row } of world.by(agents, "host", host)) {
     const former = row.formerHosts?.find((one) => one.host === host)?.index ?? 0;
-    // A host holds its own ports, whatever its address.
-    const until = id !== name ? Math.max(former, heldUntil(row, host, own)) : former <= own.incarnation ? former : 0;
+    // A host holds its own ports, whatever its address. So under the node's own name only an earlier host counts.
+    const untilForOwnName = former <= own.incarnation ? former : 0;
+    const until = id === name ? untilForOwnName : Math.max(former, heldUntil(row, host, own));
     const routers = until === 0 ? [] : world.by(agents, "has", "stale-routes");
     const [router] = routers.flatMap((one) => (one.id !== id && one.row.contactIndex <= until ? one.id : [])).toSorted();
     if (router !== undefined) return router;

@@ -33,8 +33,9 @@ export function decideSet(world: World, command: typeof commands.SetSetting.Type
 function checkQuota(world: World, id: string, before: SettingRow | undefined, after: SettingRow): Rejection | null {
   const bytes = world.storedBytes?.(settings) ?? 0;
   if (bytes < settingsBytesMax || (before !== undefined && jsonBytes(after) <= jsonBytes(before))) return null;
-  const [used, limit] = [bytes, settingsBytesMax].map((each) => Math.floor(each / 1024 ** 2));
-  const message = `setting ${id}: all settings together take ${used} MiB, and the limit is ${limit} MiB`;
+  const usedMiB = Math.floor(bytes / 1024 ** 2);
+  const limitMiB = Math.floor(settingsBytesMax / 1024 ** 2);
+  const message = `setting ${id}: all settings together take ${usedMiB} MiB, and the limit is ${limitMiB} MiB`;
   return reject("too_large", message, "make room with aether setting remove KEY; it counts a few seconds later");
 }
 
@@ -55,8 +56,8 @@ export function checkThreshold(world: World, threshold: Threshold, value: unknow
     return reject("invalid", `${key} is a share: a number from 0 to 1 is expected`, `for example ${threshold.default}`);
   }
   const other = effectiveThreshold(world, partner);
-  const [warning, critical] = level === "warning" ? [value, other] : [other, value];
-  if (warning < critical) return null;
+  const isWarningBelowCritical = level === "warning" ? value < other : other < value;
+  if (isWarningBelowCritical) return null;
   const limit = level === "warning" ? "below" : "above";
   return reject(
     "conflict",

@@ -3,7 +3,12 @@
 /** The numbers must be sorted and distinct. */
 export const rangesText = (numbers: readonly number[]): string =>
   numbers
-    .map((n, at) => (numbers[at - 1] === n - 1 ? (numbers[at + 1] === n + 1 ? "" : `-${n}`) : `,${n}`))
+    .map((number, index) => {
+      const beginsRange = numbers[index - 1] !== number - 1;
+      if (beginsRange) return `,${number}`;
+      const endsRange = numbers[index + 1] !== number + 1;
+      return endsRange ? `-${number}` : "";
+    })
     .join("")
     .slice(1);
 

@@ -72,10 +72,11 @@ export const chassisRoutes = routeGroup("chassis", "Blade enclosures: power and 
 function shown(world: World, name: string, row: ChassisRow): ChassisShown {
   const { order = 0, fault = null, slots = [] } = row.seen ?? {};
   const hasFailed = fault !== null || slots.some((slot) => slot.fault !== null);
+  const seenState = hasFailed ? "failed" : "ready";
   return {
     name,
     manager: row.manager,
-    state: order === row.order ? (hasFailed ? "failed" : "ready") : "pending",
+    state: order === row.order ? seenState : "pending",
     fault,
     slots: sorted([...slots.map(({ slot }) => slot), ...managedSlots(row)]).map((slot) => ({
       ...(slots.find((seen) => seen.slot === slot) ?? { slot, power: "unknown", others: "", fault: null }),

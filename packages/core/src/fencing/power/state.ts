@@ -31,7 +31,10 @@ export const isPending = ({ state }: PowerRow): boolean => state === "requested"
 export const powers: Table<PowerRow, "is" | "down" | "booting" | "has"> = {
   name: "power",
   indexes: {
-    is: (row) => (isPending(row) ? ["pending"] : row.settling ? ["settling"] : []),
+    is: (row) => {
+      if (isPending(row)) return ["pending"];
+      return row.settling ? ["settling"] : [];
+    },
     down: (row, id) => ((isPending(row) || row.settling) && row.action !== "on" ? [id] : []),
     booting: (row, id) => ((isPending(row) || row.settling) && row.action !== "off" ? [id] : []),
     has: (row) => (row.trial === undefined ? [] : ["trial"]),

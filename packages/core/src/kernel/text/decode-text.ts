@@ -63,7 +63,8 @@ function detectWideEncoding(bytes: Uint8Array): Wide | null {
   for (let at = bytes.indexOf(0); at >= 0; at = bytes.indexOf(0, at + 1)) zeros[at % 2]! += 1;
   const [even = 0, odd = 0] = zeros;
   if (even + odd < bytes.length / 4) return null;
-  return even === 0 ? "utf-16le" : odd === 0 ? "utf-16be" : null;
+  if (even === 0) return "utf-16le";
+  return odd === 0 ? "utf-16be" : null;
 }
 
 function decodeWide(bytes: Uint8Array, encoding: Wide): DecodedText {

@@ -46,7 +46,8 @@ export class Attempt {
 
   /** What the store checks before it lets a command be decided. */
   authorize(type: string): Rejection | null {
-    const [{ actor }, { roles = [], tenants } = {}] = [this.context, this.#registry.command(type)];
+    const { actor } = this.context;
+    const { roles = [], tenants } = this.#registry.command(type) ?? {};
     if (roles.includes(actor.role) && (tenants === "own" || tenantOf(actor) === undefined)) return null;
     return reject("forbidden", `${actor.role} ${actor.name} may not issue ${type}`, "ask an operator of the whole cluster");
   }
@@ -87,7 +88,7 @@ export class Attempt {
       return answers;
     }
     const deployments = events.flatMap(({ type, id }) => (type === DeploymentRequested.type ? id : []));
-    const action = after === null ? "remove" : before === null ? "add" : "change";
+    const action = nameAction(before, after);
     this.changes.push({ kind: kind.kind, name, action, before, after, ...(deployments.length > 0 && { deployments }) });
     this.events.push(...events);
     this.eventBytes += jsonBytes(events);
@@ -100,4 +101,9 @@ export class Attempt {
     if (found === undefined) throw new Error(`there is no command ${type}`);
     return found;
   }
+}
+
+function nameAction(before: unknown, after: unknown): "add" | "change" | "remove" {
+  if (after === null) return "remove";
+  return before === null ? "add" : "change";
 }

@@ -38,14 +38,19 @@ export function attemptFleet(
   attempt.events.push(...decision.events);
   attempt.warnings.push(...plan.warnings);
   for (const { kind, name, before, after } of plan.changes) {
-    const ifBoth = isSameJson(before, after) ? "consent" : "change";
     attempt.changes.push({
       kind: kinds[kind].noun,
       name,
-      action: before === null ? "add" : after === null ? "remove" : ifBoth,
+      action: nameAction(before, after),
       before,
       after,
     });
   }
   return plan;
+}
+
+function nameAction(before: unknown, after: unknown): "add" | "remove" | "consent" | "change" {
+  if (before === null) return "add";
+  if (after === null) return "remove";
+  return isSameJson(before, after) ? "consent" : "change";
 }

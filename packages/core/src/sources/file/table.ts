@@ -69,9 +69,15 @@ export function formsOf(
     if (given === undefined) throw new Error(`the field ${name} has no key`);
     if ("schema" in given) return [name, given];
     const inner = (isOptional ? (field as Schema.optionalKey<Schema.Top>).schema : field) as Schema.Codec<unknown>;
-    const choices = "literal" in inner ? [inner.literal] : "literals" in inner ? inner.literals : undefined;
+    const choices = listChoices(inner);
     const value = { ...plain(inner, given[1]), ...(choices !== undefined && { json: { enum: choices } }) };
     return [name, (isOptional ? optional : required)(value, given[0], given[2])];
   });
   return table({ ...Object.fromEntries(keys), ...(more as Readonly<Record<string, Key>>) });
+}
+
+/** The values of a schema that allows only fixed ones. */
+function listChoices(schema: Schema.Codec<unknown>): unknown {
+  if ("literal" in schema) return [schema.literal];
+  return "literals" in schema ? schema.literals : undefined;
 }

@@ -21,8 +21,10 @@ const Url = matching(
   "https://HOST/PATH, ssh://USER@HOST/PATH or USER@HOST:PATH, without a password or a token in it",
 );
 
-export const transportOf = (url: string): "http" | "ssh" | "file" =>
-  /^https?:\/\//.test(url) ? "http" : url.startsWith("file://") ? "file" : "ssh";
+export function transportOf(url: string): "http" | "ssh" | "file" {
+  if (/^https?:\/\//.test(url)) return "http";
+  return url.startsWith("file://") ? "file" : "ssh";
+}
 
 const Reference = matching(
   /^\$\{secrets:aether-git\/[^\s{}]{1,240}\}$/,

@@ -22,11 +22,9 @@ import { RemoveOwner } from "./commands.ts";
 import { withOwnerGuard } from "./guard.ts";
 import { ownerships } from "./state.ts";
 
-const [bob, ann, ben] = ["bob", "ann@shop", "ben@bank"].map((name): Identity => ({ name, role: "operator" })) as [
-  Identity,
-  Identity,
-  Identity,
-];
+const bob: Identity = { name: "bob", role: "operator" };
+const ann: Identity = { name: "ann@shop", role: "operator" };
+const ben: Identity = { name: "ben@bank", role: "operator" };
 const files = {
   "web.toml": workloadText(),
   "blog.toml": blueprintText("blog"),

@@ -37,7 +37,10 @@ export function keepAuthority(
     sign: async (statement) => ca.sign(statement),
   });
   return () => {
-    if (keptVersion !== version()) [kept, keptVersion] = [null, version()];
+    if (keptVersion !== version()) {
+      keptVersion = version();
+      kept = null;
+    }
     return (kept ??= open().then(createAuthority, (error: Error) => {
       kept = null;
       throw new Error(`this member cannot sign certificates: ${error.message}`);

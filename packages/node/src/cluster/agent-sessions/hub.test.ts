@@ -388,7 +388,8 @@ describe("after a recovery", () => {
 
 describe("a question", () => {
   it("is answered with what came in time", async () => {
-    const [slow] = [await joinBox(lab, "slow"), await joinBox(lab, "old")];
+    const slow = await joinBox(lab, "slow");
+    await joinBox(lab, "old");
     box.restart({ topics: new Map([["bid", (body, withinMs) => [body, withinMs]]]) });
     await pass(100);
     slow.plugged = false;

@@ -173,7 +173,9 @@ function strangerServiceAt(o: ListenerOptions, path = ""): ListenerOptions["serv
 /** The websockets besides sessions and streams. They are for agents with a certificate. */
 function websocketServiceAt(o: ListenerOptions, path: string | undefined): ServeSecrets | undefined {
   if (path === standbyPath) return o.standbys?.accept.bind(o.standbys);
-  return path === agentSecretsPath ? o.serveSecrets : path === migrationPath ? o.serveMigration : undefined;
+  if (path === agentSecretsPath) return o.serveSecrets;
+  if (path === migrationPath) return o.serveMigration;
+  return undefined;
 }
 
 /** A POST names the blocks of a system that the agent lacks. */

@@ -15,10 +15,12 @@ import { joinBox, type LabBox } from "./testing/lab-box.ts";
 import { Lab } from "./testing/lab.ts";
 
 let lab: Lab;
-let [edge, other]: [LabBox, LabBox] = [] as never;
+let edge: LabBox;
+let other: LabBox;
 beforeEach(async () => {
   lab = new Lab();
-  [edge, other] = [await joinBox(lab, "edge"), await joinBox(lab, "other")];
+  edge = await joinBox(lab, "edge");
+  other = await joinBox(lab, "other");
 });
 
 it("each confirmation names the node that is lost, until it returns", async () => {

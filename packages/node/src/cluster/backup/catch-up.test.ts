@@ -177,7 +177,8 @@ describe("a member that lacks what the cluster has recorded", () => {
     await verifyBackup(deps);
     await n2.n1.set("app/a", 3);
     await n2.backUp();
-    [n2.answers, n2.quorum] = [false, reject("no_leader", "no leader is known")];
+    n2.answers = false;
+    n2.quorum = reject("no_leader", "no leader is known");
     expect(await showBackup(deps, first.slice(0, 8))).toMatchObject({ commit: first });
     expect(await verifyBackup(deps, last)).toMatchObject({ commit: last, sound: true });
     expect(await listBackups(deps)).toMatchObject({ head: last });

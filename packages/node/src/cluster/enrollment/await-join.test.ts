@@ -16,7 +16,8 @@ describe("aetherd --join", () => {
   let state = "";
   beforeEach(() => {
     folder = mkdtempSync(join(tmpdir(), "aether-join-"));
-    [file, state] = [join(folder, "join.json"), join(folder, "state")];
+    file = join(folder, "join.json");
+    state = join(folder, "state");
   });
   afterEach(() => rmSync(folder, { recursive: true, force: true }));
   const write = (port: number, token = "t".repeat(43)): void =>

@@ -43,7 +43,8 @@ let host = "";
 
 beforeEach(async () => {
   folder = mkdtempSync(join(tmpdir(), "aether-join-"));
-  [lines, host] = [[], randomLoopback()];
+  lines = [];
+  host = randomLoopback();
   joins = await makeJoins(given);
 });
 afterEach(() => rmSync(folder, { recursive: true, force: true }));
@@ -330,8 +331,9 @@ describe("a machine", () => {
     const joined = room(joins.joinFileOf(n1));
     expect(await make()).toBe("enrolled");
     await joined;
-    const [key, certificate] = ["node.key", "node.pem"].map((name) => readFileSync(join(folder, name), "utf8"));
-    expect(new X509Certificate(certificate ?? "").checkPrivateKey(createPrivateKey(key ?? ""))).toBe(true);
+    const key = readFileSync(join(folder, "node.key"), "utf8");
+    const certificate = readFileSync(join(folder, "node.pem"), "utf8");
+    expect(new X509Certificate(certificate).checkPrivateKey(createPrivateKey(key))).toBe(true);
     for (const name of readdirSync(folder)) expect(readFileSync(join(folder, name), "utf8"), name).not.toContain("half");
   });
 
@@ -421,9 +423,9 @@ describe("a join file", () => {
 
 /** A server with the certificate that the node was given, as its daemon has. Returns what ends it. */
 async function serveAs(its: string): Promise<() => void> {
-  const [ca = "", certificate = "", key = ""] = ["ca.pem", "node.pem", "node.key"].map((name) =>
-    readFileSync(join(its, name), "utf8"),
-  );
+  const ca = readFileSync(join(its, "ca.pem"), "utf8");
+  const certificate = readFileSync(join(its, "node.pem"), "utf8");
+  const key = readFileSync(join(its, "node.key"), "utf8");
   const server = createTls(serverTls({ ca, certificate, key }));
   server.on("tlsClientError", (_error, socket) => socket.destroy());
   await new Promise<void>((resolve) => server.listen({ host, port }, () => resolve()));

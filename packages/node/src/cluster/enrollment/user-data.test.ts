@@ -173,9 +173,9 @@ describe("the start script", () => {
       "cat",
     ]) {
       // A python of pyenv's is a script that needs a shell of its own and more.
-      const [shell, ...where] =
-        tool === "python3" ? ["python3", "-c", "import sys; print(sys.executable)"] : ["/bin/sh", "-c", `command -v ${tool}`];
-      symlinkSync(execFileSync(shell ?? "", where, { encoding: "utf8" }).trim(), join(bin, tool));
+      const interpreter = tool === "python3" ? "python3" : "/bin/sh";
+      const printPath = tool === "python3" ? "import sys; print(sys.executable)" : `command -v ${tool}`;
+      symlinkSync(execFileSync(interpreter, ["-c", printPath], { encoding: "utf8" }).trim(), join(bin, tool));
     }
     return bin;
   };

@@ -200,8 +200,10 @@ describe("messages between members", () => {
   });
 });
 
-const nineIsGone = (id: NodeId, name: string): PeerAdmission =>
-  id === 9 ? "removed" : name === `n${id}` ? "welcome" : "impostor";
+function nineIsGone(id: NodeId, name: string): PeerAdmission {
+  if (id === 9) return "removed";
+  return name === `n${id}` ? "welcome" : "impostor";
+}
 
 describe("the handshake between members", () => {
   it("turns away whoever means another member, another cluster, or says something else", async () => {

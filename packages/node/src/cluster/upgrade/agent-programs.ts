@@ -22,7 +22,8 @@ export class AgentPrograms {
    */
   static async open(dataDir: string): Promise<AgentPrograms> {
     const id = await identifyOwnRelease();
-    const [inherited, script = ""] = [inheritedInstallation(), process.argv[1]];
+    const inherited = inheritedInstallation();
+    const script = process.argv[1] ?? "";
     // A package may have replaced the installed program since the first process.
     const isInstalled = inherited === undefined || inherited.line.at(-1) === script;
     const installed: InstalledProgram = isInstalled ? { id, line: [process.execPath, ...process.execArgv, script] } : inherited;

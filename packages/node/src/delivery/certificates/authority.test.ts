@@ -52,7 +52,8 @@ async function start() {
           .end('{"detail": "not now"}');
       }
       if (url.startsWith("/info/")) seen.asked.push(url);
-      const [first, last] = [0, 1].map((days) => new Date((seen.windowDay + days) * dayMs));
+      const first = new Date(seen.windowDay * dayMs);
+      const last = new Date((seen.windowDay + 1) * dayMs);
       const links = {
         newNonce: `${base}/nonce`,
         newAccount: `${base}/account`,

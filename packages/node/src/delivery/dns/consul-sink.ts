@@ -97,7 +97,8 @@ export class ConsulSink implements Sink {
   }
 
   async #call(path: string, body?: object): Promise<unknown> {
-    const [token = "", what] = [this.#options.secret?.trim(), `Consul at ${this.#url}`];
+    const token = this.#options.secret?.trim() ?? "";
+    const what = `Consul at ${this.#url}`;
     const { status, body: answer } = await exchange(`${this.#url}/v1/catalog/${path}`, {
       ...(body && { method: "PUT", body: JSON.stringify(body) }),
       headers: token === "" ? {} : { "x-consul-token": token },

@@ -28,7 +28,8 @@ export const scalingHandlers: readonly Handler<ScalingService>[] = [
       visibleService(parts.store.world, caller, name) ??
       (only && others.length === 0 ? visibleService(parts.store.world, caller, only.id) : undefined);
     if (service === undefined) return noService(parts.store.world, caller, name);
-    const [{ total, floor, scaled }, policy = null] = [service.row, service.row.settings.scaling];
+    const { total, floor, scaled } = service.row;
+    const policy = service.row.settings.scaling ?? null;
     const fromLeader = async () =>
       (await askLeader("GET", apiPaths.scaling.live(service.id))) as Pick<ScalingShown, "live"> | undefined;
     const live = policy && (leader.live(service) ?? (await fromLeader())?.live ?? null);

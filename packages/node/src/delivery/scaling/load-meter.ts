@@ -115,7 +115,8 @@ export class LoadMeter {
       for (const { id, row } of ready) {
         const answer = readings.cpu.get(row.node);
         const last = before.get(id);
-        const [atMs = 0, cpuMs] = [answer?.atMs, answer?.cpuMs[id]];
+        const atMs = answer?.atMs ?? 0;
+        const cpuMs = answer?.cpuMs[id];
         if (cpuMs !== undefined) this.#cpu.set(id, { atMs, cpuMs });
         if (cpuMs === undefined || last === undefined || cpuMs < last.cpuMs || atMs <= last.atMs)
           missing = `${row.node} has not told the CPU use of ${row.workload}.${row.slot}`;

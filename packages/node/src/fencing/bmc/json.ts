@@ -8,7 +8,8 @@ export const at = (value: unknown, ...path: readonly string[]): unknown =>
 
 export function textAt(value: unknown, ...path: readonly string[]): string | undefined {
   const found = at(value, ...path);
-  return typeof found === "string" ? found : typeof found === "number" ? String(found) : undefined;
+  if (typeof found === "string") return found;
+  return typeof found === "number" ? String(found) : undefined;
 }
 
 export function listAt(value: unknown, ...path: readonly string[]): readonly unknown[] {

@@ -67,7 +67,10 @@ class Appliance {
       slot,
       async read() {
         const server = await session.get(link);
-        const [name, power, state, refresh] = ["name", "powerState", "state", "refreshState"].map((key) => textAt(server, key));
+        const name = textAt(server, "name");
+        const power = textAt(server, "powerState");
+        const state = textAt(server, "state");
+        const refresh = textAt(server, "refreshState");
         // OneView repeats the last power state of a server with which it has lost touch.
         const isStale = refresh === "RefreshFailed" || ["Unmanaged", "Unknown", "Removed"].includes(state ?? "Unknown");
         return {

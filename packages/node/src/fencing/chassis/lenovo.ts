@@ -31,7 +31,9 @@ function toBlade(session: Session, listed: unknown): Blade {
     slot: Math.min(...listAt(listed, "slots").map(Number)),
     async read() {
       const node = await session.get(link);
-      const [name, status, access] = ["name", "powerStatus", "accessState"].map((key) => textAt(node, key));
+      const name = textAt(node, "name");
+      const status = textAt(node, "powerStatus");
+      const access = textAt(node, "accessState");
       const power = (access === "Online" ? powerStates.get(at(node, "powerStatus")) : undefined) ?? "unknown";
       return {
         power,

@@ -37,7 +37,10 @@ export class CloudFenceDevice implements FenceDevice {
   #isDeleted: boolean;
 
   constructor(parts: CloudFenceDeviceParts, node: string, signal: AbortSignal) {
-    [this.#parts, this.#node, this.#signal, this.#row] = [parts, node, signal, parts.world.get(cloudInstances, node)?.row];
+    this.#parts = parts;
+    this.#node = node;
+    this.#signal = signal;
+    this.#row = parts.world.get(cloudInstances, node)?.row;
     this.#isDeleted = this.#row?.state === "gone" && this.#row.why === "deleted";
   }
 

@@ -58,7 +58,9 @@ class Fencer implements Reconciler {
   #reviewAllAt = -Infinity;
 
   constructor(context: ControllerContext, ports: FencePorts) {
-    [this.#context, this.#ports, this.#mayStartAt] = [context, ports, ports.timers.now() + newLeaderMs];
+    this.#context = context;
+    this.#ports = ports;
+    this.#mayStartAt = ports.timers.now() + newLeaderMs;
   }
 
   reconcile(wakeup: Wakeup, now: number): readonly Command[] {

@@ -59,7 +59,9 @@ class LocalFenceDevice implements FenceDevice {
   readonly #parts: readonly Part[];
 
   constructor(node: LocalNode, signal: AbortSignal) {
-    [this.#node, this.#signal, this.#dataDir] = [node, signal, dataDirOf(node)];
+    this.#node = node;
+    this.#signal = signal;
+    this.#dataDir = dataDirOf(node);
     this.#parts = [...(node.isMember ? ["member" as const] : []), ...(node.key === null ? [] : ["agent" as const])];
   }
 

@@ -40,7 +40,9 @@ function takeExtension(neighbour: Neighbour, value: Buffer): void {
 /** The first byte says what the rest is. */
 function identifier(value: Buffer, macSubtype: number, addressSubtype: number): string {
   const rest = value.subarray(1);
-  return value[0] === macSubtype ? hexPairs(rest) : value[0] === addressSubtype ? address(rest) : text(rest);
+  if (value[0] === macSubtype) return hexPairs(rest);
+  if (value[0] === addressSubtype) return address(rest);
+  return text(rest);
 }
 
 /** The first byte is IANA's address family. */

@@ -84,10 +84,7 @@ export class OrderPolls {
         if (installToken.reason !== "too_many" && installToken.reason !== "stale") return installToken;
         waitMs = Math.min(waitMs, catchUpMs);
       }
-      // A plan is sent only with its token. Without one, the installer is told to wait.
-      const answer = tagged(
-        next.order === "plan" ? { order: "wait", reason: next.reason, next: next.next } : isSettled ? next : pending,
-      );
+      const answer = tagged(orderWithoutToken(next, isSettled));
       const isNewOrder = isSettled && answer.tag !== poll.after;
       if (isLast || timers.now() >= end || !poll.isOpen() || isNewOrder) {
         this.#offerSlots();
@@ -149,3 +146,9 @@ function withTrust(order: CallAnswer<"order">, world: World, now: number): CallA
 }
 
 const tagged = (order: Order): CallAnswer<"order"> => ({ ...order, tag: hash("sha256", JSON.stringify(order)).slice(0, 16) });
+
+/** A plan is sent only with its token. Without one, the installer is told to wait. */
+function orderWithoutToken(next: ReturnType<typeof nextOrder>, isSettled: boolean): Order {
+  if (next.order === "plan") return { order: "wait", reason: next.reason, next: next.next };
+  return isSettled ? next : pending;
+}

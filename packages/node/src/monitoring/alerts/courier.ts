@@ -87,7 +87,8 @@ export class Courier {
     const waitMs = Math.max(at, this.#notBefore) - now;
     if (waitMs > 0) return this.#context.wakeIn(waitMs);
     this.busy = step().then((isDone) => {
-      [this.busy, this.#notBefore] = [null, this.#ports.timers.now() + (isDone ? 0 : pauseMs)];
+      this.busy = null;
+      this.#notBefore = this.#ports.timers.now() + (isDone ? 0 : pauseMs);
       this.#context.wake();
     });
   }

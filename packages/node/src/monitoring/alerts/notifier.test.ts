@@ -137,7 +137,8 @@ it("waits no longer when the log's time is ahead of the clock", async () => {
   const stage = new Stage();
   stage.lose("r10");
   stage.pass();
-  [stage.now, stage.stepped] = [stage.now - minutes(600), -minutes(600)];
+  stage.now -= minutes(600);
+  stage.stepped = -minutes(600);
   expect(await stage.during(40_000)).toHaveLength(1);
 });
 

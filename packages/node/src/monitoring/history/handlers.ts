@@ -32,9 +32,10 @@ export const alsoInThePast = (handlers: readonly Handler<WorldParts>[]): Handler
     serve: (parts, request: RawRequest) => {
       const serve = (then: WorldParts): unknown => handler.serve(then, request as never);
       if (!request.call.url.searchParams.has("at")) return serve(parts);
-      return loadPastWorld(parts.past, request).then((then) =>
-        then === null ? serve(parts) : "rejected" in then ? then : serve(partsAt(parts, then)),
-      );
+      return loadPastWorld(parts.past, request).then((past) => {
+        if (past === null) return serve(parts);
+        return "rejected" in past ? past : serve(partsAt(parts, past));
+      });
     },
   }));
 

@@ -50,5 +50,6 @@ const escaped = (text: string): string => text.replaceAll("\\", "\\\\").replaceA
 
 function valueText(value: number): string {
   if (Number.isFinite(value)) return String(value);
-  return Number.isNaN(value) ? "NaN" : value > 0 ? "+Inf" : "-Inf";
+  if (Number.isNaN(value)) return "NaN";
+  return value > 0 ? "+Inf" : "-Inf";
 }

@@ -14,7 +14,11 @@ let dir: string;
 let growth: number;
 let faults: string[];
 
-beforeEach(() => void ([dir, growth, faults] = [mkdtempSync(join(tmpdir(), "aether-history-")), Infinity, []]));
+beforeEach(() => {
+  dir = mkdtempSync(join(tmpdir(), "aether-history-"));
+  growth = Infinity;
+  faults = [];
+});
 afterEach(() => rmSync(dir, { recursive: true }));
 
 async function opened(limits = resolutions): Promise<History> {

@@ -135,7 +135,9 @@ function encodeValue(value: number | null, { lowest, scale }: typeof codings.per
   if (value === null) return 0;
   // The extra 0.5 rounds the value, since `| 0` cuts off the fraction.
   const code = 1.5 + (value - lowest) * scale;
-  return code < 1 ? 1 : code > 0xff_ff ? 0xff_ff : code | 0;
+  if (code < 1) return 1;
+  if (code > 0xff_ff) return 0xff_ff;
+  return code | 0;
 }
 
 /** Averages each measure over the steps that have a value. Returns whether any has. */

@@ -57,10 +57,8 @@ export const usageSeriesHandlers: readonly Handler<UsageParts>[] = [
 function* listLoads(world: World, latest: SampleRound | null): Generator<void, readonly NodeLoad[], undefined> {
   const loads: NodeLoad[] = [];
   for (const { id: name } of world.by(agents, "standing", "active")) {
-    const [{ cpu = null, memory = null } = {}, placed] = [
-      latest?.samples.get(name)?.measures,
-      world.by(placements, "node", name),
-    ];
+    const { cpu = null, memory = null } = latest?.samples.get(name)?.measures ?? {};
+    const placed = world.by(placements, "node", name);
     const workloads = [...new Set(placed.map(({ row }) => row.workload))];
     const named = workloads.toSorted().slice(0, namedPerNode);
     loads.push({

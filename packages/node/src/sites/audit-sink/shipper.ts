@@ -116,9 +116,10 @@ class Shipment {
   #report(row: SinkRow, now: number): readonly Command[] {
     const waiting = this.#waiting;
     const isLate = waiting !== null && now - waiting.since >= graceMs[waiting.isChange ? "change" : "routine"];
+    const lateSince = isLate ? Math.floor(waiting.since) : null;
     // Only a delivery ends what the row says: a new leader or target has proven nothing yet.
     const isUnproven = row.behindSince !== null && (!this.#hasDelivered || this.#failure !== null);
-    const behindSince = isUnproven ? row.behindSince : isLate ? Math.floor(waiting.since) : null;
+    const behindSince = isUnproven ? row.behindSince : lateSince;
     const fault = behindSince === null ? null : (this.#failure?.text ?? (this.#hasDelivered ? null : row.fault));
     const sinceMs = now - this.#reportedAt;
     const isDue =
@@ -153,7 +154,9 @@ class Shipment {
     // A new sink is not late with what happened before it was added.
     if (changes[0] !== undefined) this.#waiting = { since: Math.max(changes[0].at, createdAt), isChange: true };
     if (lines.length > 0) await send(this.#target, lines, this.#stopped);
-    [this.#sent, this.#sentChange, this.#hasDelivered] = [to, changes.at(-1)?.index ?? this.#sentChange, true];
+    this.#sent = to;
+    this.#sentChange = changes.at(-1)?.index ?? this.#sentChange;
+    this.#hasDelivered = true;
     if (to >= applied) this.#waiting = store.applied > to ? { since: began, isChange: false } : null;
   }
 

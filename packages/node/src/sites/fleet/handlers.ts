@@ -55,11 +55,12 @@ const answerMs = 20_000;
 /** Answers one request, and never rejects. */
 export async function serveSite(intake: Intake, request: IncomingMessage, response: ServerResponse): Promise<void> {
   const { socket } = request;
-  const [slow, late] = [bodyMs, answerMs].map((ms) => setTimeout(() => socket.destroy(), ms).unref());
-  socket.once("close", () => [slow, late].forEach(clearTimeout));
+  const bodyTimer = setTimeout(() => socket.destroy(), bodyMs).unref();
+  const answerTimer = setTimeout(() => socket.destroy(), answerMs).unref();
+  socket.once("close", () => [bodyTimer, answerTimer].forEach(clearTimeout));
   try {
     const body = await readBody(request, envelopeBytesMax);
-    clearTimeout(slow);
+    clearTimeout(bodyTimer);
     const answer =
       body === null ? reject("too_large", "the summary is too large") : await intake.take(parseJson(body.toString()));
     if ("rejected" in answer) sendProblem(response, answer);

@@ -55,7 +55,8 @@ class Hub {
 
   async take(body: unknown, member = 0): Promise<string> {
     const answer = await this.members[member]!.intake.take(body);
-    return "rejected" in answer ? answer.message : answer.isStale ? "stale" : "ok";
+    if ("rejected" in answer) return answer.message;
+    return answer.isStale ? "stale" : "ok";
   }
 
   /** After a heartbeat's time. */
@@ -83,10 +84,12 @@ class Hub {
   }
 }
 
-let [hub, site] = [] as unknown as [Hub, SimulatedSite];
+let hub: Hub;
+let site: SimulatedSite;
 
 beforeEach(async () => {
-  [hub, site] = [new Hub(), new SimulatedSite("shop-1")];
+  hub = new Hub();
+  site = new SimulatedSite("shop-1");
   hub.file("AddSite", site.seal(null, hub.now));
   await hub.hear(site);
   hub.events.length = 0;

@@ -51,7 +51,9 @@ class Reporter implements Reconciler {
   #connectedAt = 0;
 
   constructor(context: ControllerContext, ports: ReporterPorts) {
-    [this.#context, this.#ports, this.#turn] = [context, ports, Math.floor(ports.random() * 1_000)];
+    this.#context = context;
+    this.#ports = ports;
+    this.#turn = Math.floor(ports.random() * 1_000);
   }
 
   async reconcile(_wakeup: unknown, clusterNow: number): Promise<readonly Command[]> {
@@ -71,8 +73,10 @@ class Reporter implements Reconciler {
       if (this.#failures === 0) this.#failingSince = now();
       this.#dueAt = now() + backoffMs(1_000, this.#failures++, heartbeatMs) * (0.5 + random() / 2);
     } else if (outcome !== undefined) {
+      this.#delivered = content;
+      this.#failures = 0;
       // The jitter spreads out sites that a hub's outage has brought into step.
-      [this.#delivered, this.#failures, this.#dueAt] = [content, 0, now() + heartbeatMs * (0.9 + random() / 10)];
+      this.#dueAt = now() + heartbeatMs * (0.9 + random() / 10);
     }
     this.#context.wakeIn(Math.max(0, this.#dueAt - now()));
     const recorded = outcome === undefined ? null : this.#toRecord(hub, outcome, content.pins, clusterNow);

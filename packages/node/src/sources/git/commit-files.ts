@@ -81,8 +81,9 @@ export class FileReader {
   #around(file: string, missing: Set<TreeEntry>): FileEnvironment {
     const typeOf = (written: string): string => {
       const found = this.#tree.find(written, file);
+      if ("type" in found) return found.type;
       // A link counts as a file, which is then refused. It must not be taken for the name of an artifact.
-      return "type" in found ? found.type : found.cause.includes("symbolic link") ? "file" : "";
+      return found.cause.includes("symbolic link") ? "file" : "";
     };
     return {
       ...noEnvironment,

@@ -150,8 +150,9 @@ describe("fetching", { timeout: 120_000 }, () => {
 describe("a commit", { timeout: 120_000 }, () => {
   it("needs the signature of a signer, over exactly its content", async () => {
     const keys = mkdtempSync(join(top, "keys-"));
-    const [ada] = ["ada", "eve"].map((name) => makeSshKey(join(keys, name)).known.split(" ").slice(0, 2).join(" "));
-    const leader = new Leader({ signers: [{ principals: "ada", key: ada ?? "" }] });
+    const ada = makeSshKey(join(keys, "ada")).known.split(" ").slice(0, 2).join(" ");
+    makeSshKey(join(keys, "eve"));
+    const leader = new Leader({ signers: [{ principals: "ada", key: ada }] });
     const { upstream } = leader;
     expect(await leader.push("one", web)).toBe("refused: the commit is not signed");
     expect(await leader.push("two", {}, `-S${keys}/eve`)).toContain("is not among the signers");
@@ -249,7 +250,8 @@ describe("a commit", { timeout: 120_000 }, () => {
     const leader = new Leader({ drift: "correct" });
     const image = () => JSON.stringify(leader.specOf("web")?.template.image).at(-3);
     await leader.push("one", { "live/web.toml": 'image = "ghcr.io/ops/web:latest"' });
-    [leader.tag, leader.repository] = ["2", leader.open()];
+    leader.repository = leader.open();
+    leader.tag = "2";
     leader.applyFiles({ "web.toml": workloadText() });
     await leader.sync();
     expect([image(), await leader.push("two"), image()]).toEqual(["1", "applied two", "2"]);

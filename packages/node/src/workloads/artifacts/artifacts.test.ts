@@ -80,7 +80,9 @@ it("a git server gets each chunk once, and it, its mirror and a folder give the 
 
 it("a member keeps what a row or a kept backup names, and everything while it cannot know", async () => {
   const { dir, folder, add, git } = setUp();
-  const [inRow, inBackup] = [await add(Buffer.from("a")), await add(Buffer.from("b")), await add(Buffer.from("c"))];
+  const inRow = await add(Buffer.from("a"));
+  const inBackup = await add(Buffer.from("b"));
+  await add(Buffer.from("c"));
   const row = { bytes: 1, touched: 1, tags: [{ name: "a", version: "1", file: "a", temporary: false, uploaded: 1, by: "" }] };
   const { path = "", text = "" } = wantedFile(artifact, { id: inBackup, row }) ?? {};
   mkdirSync(dirname(join(dir, path)), { recursive: true });

@@ -1,5 +1,5 @@
 /** A folder as one file. The same paths, contents and executable bits give the same bytes on every computer. */
-import { createReadStream, createWriteStream } from "node:fs";
+import { createReadStream, createWriteStream, type Stats } from "node:fs";
 import { lstat, mkdtemp, readdir, readFile, readlink, rm } from "node:fs/promises";
 import { tmpdir } from "node:os";
 import { basename, join, resolve } from "node:path";
@@ -63,7 +63,7 @@ async function* entriesIn(top: string, prefix: string, above: readonly Rules[], 
   for (const name of names) {
     const path = prefix + name;
     const found = await lstat(join(top, prefix, name));
-    const type = found.isDirectory() ? "folder" : found.isFile() ? "file" : found.isSymbolicLink() ? "link" : "special file";
+    const type = entryTypeOf(found);
     const verdicts = rules.map((each) => each.patterns.test(path.slice(each.prefix.length) + (type === "folder" ? "/" : "")));
     if (verdicts.find(({ ignored, unignored }) => ignored || unignored)?.ignored === true) continue;
     const mode = type !== "file" || (found.mode & 0o100) !== 0 ? 0o755 : 0o644;
@@ -106,4 +106,10 @@ async function writeTar(folder: string, entries: readonly Entry[], file: string)
     tar.finalize();
   };
   await Promise.all([fill(), pipeline(tar as AsyncIterable<Buffer>, createWriteStream(file))]).finally(() => tar.destroy());
+}
+
+function entryTypeOf(stats: Stats): "folder" | "file" | "link" | "special file" {
+  if (stats.isDirectory()) return "folder";
+  if (stats.isFile()) return "file";
+  return stats.isSymbolicLink() ? "link" : "special file";
 }

@@ -85,11 +85,10 @@ export class StreamService {
       if (request.t === "logs") return await begin(request).then(() => null);
       const session = randomBytes(6).toString("hex");
       const atRest = "access" in target && "path" in request;
-      const order = atRest
-        ? { ...toStreamOrder({ ...request, path: target.path }, session), volume: target.access }
-        : request.t === "console"
-          ? request
-          : toStreamOrder(request, session);
+      let order: StreamOrder;
+      if (atRest) order = { ...toStreamOrder({ ...request, path: target.path }, session), volume: target.access };
+      else if (request.t === "console") order = request;
+      else order = toStreamOrder(request, session);
       const placement = atRest ? target.access.id : request.placement;
       return await this.#log[consistency === "stale" ? "aroundLate" : "around"](
         workload,

@@ -19,7 +19,8 @@ for (const network of [
 export function isLocalHost(host: string): boolean {
   // URL gives each address one spelling.
   const url = new URL(`https://${host}`);
-  [url.port, url.hostname] = ["", url.hostname.replace(/\.$/, "")];
+  url.port = "";
+  url.hostname = url.hostname.replace(/\.$/, "");
   const name = url.hostname.replaceAll(/^\[|\]$/g, "");
   return /(?:^|\.)localhost$/.test(name) || isMetadataHost(url) || local.check(name, isIPv6(name) ? "ipv6" : "ipv4");
 }

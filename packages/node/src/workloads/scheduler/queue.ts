@@ -80,7 +80,8 @@ export class AuctionQueue {
   /** Returns how long its bids may take. A late node holds up all auctions, so later tries wait long only once in a period. */
   begin(entry: Entry, now: number): number {
     const isRetry = entry.period !== periodOf(now);
-    [entry.dueAt, entry.period] = [Infinity, periodOf(now)];
+    entry.dueAt = Infinity;
+    entry.period = periodOf(now);
     return windowsMs[entry.tries] ?? (isRetry ? Math.max(...windowsMs) : windowMs);
   }
 

@@ -259,11 +259,16 @@ const fieldsOf = (s: Expected) => expectedFields.filter((field) => s[field] !== 
 
 /** A change takes effect here without an entry, as the upstream tests do it. */
 function applyConf(node: Lone, s: Step): void {
-  const m = node.r.membership();
-  const next =
-    s.joint === "leave" ? leaveJoint(m) : s.joint === "enter" ? enterJoint(m, false, s.changes!) : changeSimply(m, s.changes!);
+  const next = changeMembership(node, s);
   if ("reason" in next) throw new Error(next.reason);
   switchMembership(node.r, next);
+}
+
+function changeMembership(node: Lone, { joint, changes }: Step) {
+  const membership = node.r.membership();
+  if (joint === "leave") return leaveJoint(membership);
+  if (joint === "enter") return enterJoint(membership, false, changes!);
+  return changeSimply(membership, changes!);
 }
 
 const scenario = runner<Scenario>((c) => {

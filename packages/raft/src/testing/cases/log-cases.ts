@@ -149,7 +149,8 @@ const compaction = runner<{ lastIndex: Index; compact: Index[]; wantLeft: number
 
 const storageTerm = runner<Lookup>((c) => {
   const found = storageOf({ term: 3, index: 3 }, [4, 5]).view.term(c.index);
-  expect(found).toBe(c.error === undefined ? c.term : c.error === "compacted" ? "compacted" : "beyond");
+  const failure = c.error === "compacted" ? "compacted" : "beyond";
+  expect(found).toBe(c.error === undefined ? c.term : failure);
 });
 
 const limits: Record<string, number> = {

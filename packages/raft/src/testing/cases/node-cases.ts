@@ -212,7 +212,8 @@ const pendingConfig = runner<{ proposals: number; want: { lastIndex: Index; pend
     expect(lone.step({ k: "change", change })).toMatchObject({ ok: true });
   }
   const entries = r.log.unstable.entries;
-  const kinds = entries.map((e) => (e.kind === Kind.noop ? "noop" : e.kind === Kind.config ? "conf" : "normal"));
+  const kindNames = { [Kind.normal]: "normal", [Kind.config]: "conf", [Kind.noop]: "noop" };
+  const kinds = entries.map(({ kind }) => kindNames[kind]);
   expect({ lastIndex: r.log.lastIndex(), pendingConfIndex: r.pendingConfIndex, kinds }).toEqual(c.want);
   expect(decodeConfigChange(entries[1]!.data).changes).toEqual([{ op: "addVoter", id: 3 }]);
 });

@@ -218,6 +218,6 @@ const ops: Record<string, Change["op"]> = { "+": "addVoter", "~": "addLearner", 
 /** "+4 -1 explicit" as a change: + adds a voter, ~ a learner, - removes. "leave" leaves a joint membership. */
 function changeOf(words: readonly string[]): ConfigChange {
   const changes = words.filter((w) => ops[w[0]!] !== undefined).map((w) => ({ op: ops[w[0]!]!, id: Number(w.slice(1)) }));
-  const transition = words.includes("explicit") ? "explicit" : words.includes("joint") ? "joint" : "auto";
+  const transition = (["explicit", "joint"] as const).find((word) => words.includes(word)) ?? "auto";
   return { changes, transition, leave: words.includes("leave"), context: new Uint8Array(0) };
 }

@@ -169,7 +169,8 @@ export class Site extends Market {
     const asked = (this.requestsPerS * (tickMs / 1_000) * weight) / 10_000;
     const latencyMs = 1_000 * Number(/^(\d+)s$/.exec(fault ?? "")?.[1] ?? 0);
     if (latencyMs > 0) this.#waiting.push({ routing, side, requests: asked, dueAt: this.clock.now() + latencyMs, latencyMs });
-    const waiting = latencyMs > 0 ? asked : fault === "hangs" ? asked / 5 : 0;
+    const hanging = fault === "hangs" ? asked / 5 : 0;
+    const waiting = latencyMs > 0 ? asked : hanging;
     const requests = asked - waiting;
     this.#count(routing, side, requests, fault === "slow" ? 300 : 4, { errors: requests * (Number(fault) || 0), waiting });
   }

@@ -16,7 +16,9 @@ export class RedfishBoot implements BootControl {
 
   /** `system` gives the link of the ComputerSystem. */
   constructor(session: Session, system: () => Promise<string>) {
-    [this.#session, this.#system, this.media] = [session, system, new VirtualMedia(session, system)];
+    this.#session = session;
+    this.#system = system;
+    this.media = new VirtualMedia(session, system);
   }
 
   async check(order: BootOrder): Promise<void> {

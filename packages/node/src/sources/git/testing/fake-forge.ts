@@ -49,7 +49,8 @@ export class FakeForge {
     if (forge === undefined || method !== "POST") return [404, "Not Found"];
     if (headers["user-agent"] === undefined) return [403, "a User-Agent header is required"];
     if (headers.authorization !== `${forge.scheme} ${this.#token}`) return [401, `Bad credentials: ${headers.authorization}`];
-    const [commit = "", { state = "", description = "" }] = [forge.path.exec(url)?.[1], body];
+    const commit = forge.path.exec(url)?.[1] ?? "";
+    const { state = "", description = "" } = body;
     if (!forge.states.split(" ").includes(state) || description.length > 140) return [422, "Validation Failed"];
     if (state === "running" && this.statesOf(commit).at(-1) === state)
       return [400, "Cannot transition status via :run from :running"];

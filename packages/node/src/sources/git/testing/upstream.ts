@@ -25,7 +25,8 @@ export class Upstream {
   readonly url: string;
 
   constructor(folder: string, ...flags: readonly string[]) {
-    [this.folder, this.url] = [folder, pathToFileURL(folder).href];
+    this.folder = folder;
+    this.url = pathToFileURL(folder).href;
     mkdirSync(folder, { recursive: true });
     this.git("init", "-q", "-b", "main", ...flags);
   }

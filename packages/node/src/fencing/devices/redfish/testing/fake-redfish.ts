@@ -175,10 +175,15 @@ export class FakeRedfish extends FakeDevice {
     return { status: 204 };
   }
 
+  #mediaTypeOf(bootTarget: unknown): RegExp | undefined {
+    if (bootTarget === this.virtualCd) return /CD|DVD/;
+    return bootTarget === "Usb" ? /USBStick/ : undefined;
+  }
+
   /** A drive without an image is passed over, as is the physical one. */
   #start(): void {
     const { BootSourceOverrideEnabled: enabled, BootSourceOverrideTarget: target } = this.nextBoot;
-    const type = target === this.virtualCd ? /CD|DVD/ : target === "Usb" ? /USBStick/ : undefined;
+    const type = this.#mediaTypeOf(target);
     const [, drive] =
       Object.entries(this.#resources).find(
         ([path, { Inserted, MediaTypes = "CD" }]) =>

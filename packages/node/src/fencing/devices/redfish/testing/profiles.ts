@@ -81,7 +81,10 @@ const dellFirstBootDevice: Quirk = {
       Oem: { "OemManager.v1_0_0#OemManager.ImportSystemConfiguration": { target: action } },
     };
     bmc.filters.push(({ path, body }) => {
-      if (path === action) [polls, isValid] = [0, at(body, "ImportBuffer") === wanted];
+      if (path === action) {
+        polls = 0;
+        isValid = at(body, "ImportBuffer") === wanted;
+      }
       if (path !== action && path !== task) return undefined;
       // The task is not there at once (oem/dell/asynchronous.py).
       if (++polls === 2) return refusal(404, "ResourceMissingAtURI");
