@@ -9,16 +9,16 @@ export const leaseLost: StopCause = { why: "interrupted", message: "the node's l
 export interface Findings {
   readonly lacksLease: boolean;
   readonly isOverdue: boolean;
-  readonly eviction?: string;
-  /** Why its health check has failed. */
-  readonly verdict?: string | null;
+  readonly eviction: string | undefined;
+  /** Why the health check has failed. */
+  readonly healthFault: string | undefined;
 }
 
 /** The first cause that applies, or null. */
 export function causeToStop(
   task: Task,
   wanted: Wanted,
-  { lacksLease, isOverdue, eviction, verdict }: Findings,
+  { lacksLease, isOverdue, eviction, healthFault }: Findings,
 ): StopCause | null {
   if (wanted === "stopped" || wanted === "deleted") return { why: "ordered", message: "" };
   if (lacksLease) return leaseLost;
@@ -26,7 +26,8 @@ export function causeToStop(
   if (wanted === "as-is") return null;
   if (wanted.run !== task.run) return { why: "rerun", message: "a restart was ordered" };
   if (eviction !== undefined) return { why: "evicted", message: eviction };
-  return typeof verdict === "string" ? { why: "unhealthy", message: `its health check failed: ${verdict}` } : null;
+  if (healthFault !== undefined) return { why: "unhealthy", message: `its health check failed: ${healthFault}` };
+  return null;
 }
 
 export const isOrdered = ({ why }: StopCause): boolean => why === "ordered" || why === "rerun";

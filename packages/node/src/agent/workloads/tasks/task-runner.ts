@@ -1,405 +1,263 @@
-/** Takes one placement from its stored record to what is wanted, one step at a time. Each step can be repeated. */
-import { isDeepStrictEqual } from "node:util";
-import { killAfterMs } from "@aether/core/internal/cluster/agent-protocol/times";
+/**
+ * Takes one placement from its stored record to what the cluster wants, one step at a time (docs/internals/workloads/runtimes.md#steps).
+ *
+ * A wake makes one step due. The step is chosen afresh from the record and the view, and a step that saves the record makes the next one due.
+ * So every step can be repeated, and the next agent goes on from the record after a crash. A step that throws is repeated after 5 s.
+ *
+ * This file has the loop, and the order of steps for a task that is down. Its parts:
+ * - task-state.ts: the record, and when a change of it counts;
+ * - task-starter.ts: preparing and starting, and what a failure of either means;
+ * - run-supervisor.ts: the order of steps for a task that may run, its stop and its exit;
+ * - task-lease.ts: what the node's lease means for a singleton;
+ * - hooks/: the features, which add steps at the points that hooks/hook.ts names.
+ */
 import type { Assignment } from "@aether/core/internal/workloads/placement/assignment";
-import type { Exit, PlacementReport } from "@aether/core/internal/workloads/placement/report";
 import { isFinal } from "@aether/core/internal/workloads/placement/transitions";
-import { needsLease } from "@aether/core/internal/workloads/spec/lease";
-import { Uncovered } from "../runtime/guard.ts";
-import type { Observation, Task } from "../runtime/runtime.ts";
-import { arrivedTask, isOutgoing, isStartable, superviseIncoming } from "./arrival.ts";
-import { AttachedDisks } from "./attached-disks.ts";
-import type { CheckStatus } from "./health.ts";
-import { isReadyAtStart, watchAfterInit } from "./init-wait.ts";
-import type { StopCause, TaskRecord, WorkPorts } from "./ports.ts";
+import type { PlacementReport } from "@aether/core/internal/workloads/placement/report";
+import type { NodeAssignment, Task } from "../runtime/runtime.ts";
+import { firstStep, ifHooksAgree, type Step, type TaskHook } from "./hooks/hook.ts";
+import { createHooks } from "./hooks/list.ts";
+import type { TaskRecord, WorkPorts } from "./ports.ts";
 import { isLaunched, reasonOf } from "./record.ts";
-import { afterExit, timeoutText, unknownExit } from "./restart-policy.ts";
-import { SecretWait } from "./secret-wait.ts";
-import { causeToStop, isOrdered, leaseLost } from "./stop-cause.ts";
+import { timeoutText } from "./restart-policy.ts";
+import { RunSupervisor } from "./run-supervisor.ts";
 import type { Supervision, Wanted } from "./supervision.ts";
+import type { TaskContext } from "./task-context.ts";
+import { TaskLease } from "./task-lease.ts";
+import { TaskStarter } from "./task-starter.ts";
+import { TaskState } from "./task-state.ts";
 
 export const retryMs = 5_000;
-const uncoveredRetryMs = 1_000;
 
 export class TaskRunner {
   readonly #ports: WorkPorts;
   readonly #node: Supervision;
-  readonly #secrets: SecretWait;
-  readonly #disks: AttachedDisks;
-  #record: TaskRecord;
-  /** The run that this process has seen running. */
-  #run: {
-    exit?: Exit;
-    verdict?: string | null;
-    status?: CheckStatus;
-    isUnsaved?: boolean;
-    eviction?: string;
-    unwatch?: () => void;
-  } | null = null;
-  #preparing: AbortController | null = null;
+  readonly #state: TaskState;
+  readonly #lease: TaskLease;
+  readonly #hooks: readonly TaskHook[];
+  readonly #runs: RunSupervisor;
+  readonly #starter: TaskStarter;
+  /** The loop of steps, while it runs. */
   #stepping: Promise<void> | null = null;
-  #cancelTimer: (() => void) | undefined;
-  #cancelTimeout: (() => void) | undefined;
-  #isDue = false;
-  #isClosed = false;
-  #isFenced = false;
-  #wasSeenRunning = false;
+  #cancelWakeTimer: (() => void) | undefined;
+  #cancelTimeoutTimer: (() => void) | undefined;
+  /** Why the last step failed, so that a repeated failure is logged once. The text is empty while the task is not stuck. */
   #fault = "";
 
   constructor(ports: WorkPorts, node: Supervision, record: TaskRecord) {
     this.#ports = ports;
     this.#node = node;
-    this.#record = record;
-    this.#disks = new AttachedDisks(ports, node, this, (changes, reported) => this.#save(changes, reported));
-    this.#secrets = new SecretWait(ports, (why, retryInMs) => {
-      this.#updateReport({ message: `it waits for its secrets: ${why}` });
-      this.#wakeAfter(retryInMs);
-    });
+    this.#state = new TaskState(ports, node, record);
+    this.#lease = new TaskLease(ports, node, this.#state, (error) => this.#noteFailedFence(error));
+    const context: TaskContext = {
+      ports,
+      node,
+      state: this.#state,
+      lease: this.#lease,
+      wake: () => this.wake(),
+      wakeAfter: (ms) => this.#wakeAfter(ms),
+    };
+    this.#hooks = createHooks(context);
+    this.#runs = new RunSupervisor(context, this.#hooks);
+    this.#starter = new TaskStarter(context, this.#hooks, this.#runs);
   }
 
   get record(): TaskRecord {
-    return this.#record;
+    return this.#state.record;
   }
 
-  /** Null while a stored record has not been compared with what runs. */
+  /** Null while the record says "running" and this process does not watch the run, as before a stored record is compared with what runs. */
   get report(): PlacementReport | null {
-    return this.#record.report.phase === "running" && this.#run === null ? null : this.#record.report;
+    const { record, run } = this.#state;
+    return record.report.phase === "running" && run === null ? null : record.report;
   }
 
+  /** Makes a step due. Two things cannot wait for the step under way: ending a preparation that is no longer wanted, and the lease's fence. */
   wake(): void {
-    if (typeof this.#wanted() === "string") this.#preparing?.abort();
-    this.#fence();
-    this.#isDue = true;
-    this.#stepping ??= Promise.resolve().then(() => this.#steps());
+    const isWantedRunning = typeof this.#state.wanted() !== "string";
+    if (!isWantedRunning) this.#starter.abortPreparation();
+    this.#lease.fenceIfLost();
+    this.#state.isStepDue = true;
+    this.#stepping ??= Promise.resolve().then(() => this.#takeDueSteps());
   }
 
+  /** Stops the present run, and the task has then failed. The eviction of a task that does not run is forgotten. */
   evict(message: string): void {
-    if (this.#run !== null) this.#run.eviction = message;
+    if (this.#state.run !== null) this.#state.run.eviction = message;
     this.wake();
   }
 
-  /** The task goes on. Resolves after the step under way. */
+  /** Ends the supervision, while the workload keeps running. Resolves after the step under way. */
   async close(): Promise<void> {
-    this.#isClosed = true;
-    this.#preparing?.abort();
+    this.#state.isClosed = true;
+    this.#starter.abortPreparation();
     await this.#stepping;
-    this.#cancelTimer?.();
-    this.#cancelTimeout?.();
-    this.#disks.close();
-    this.#run?.unwatch?.();
+    this.#cancelWakeTimer?.();
+    this.#cancelTimeoutTimer?.();
+    for (const hook of this.#hooks) hook.close?.();
+    this.#state.run?.stopChecks?.();
   }
 
-  async #steps(): Promise<void> {
-    while (this.#isDue && !this.#isClosed) {
-      this.#isDue = false;
+  async #takeDueSteps(): Promise<void> {
+    const state = this.#state;
+    while (state.isStepDue && !state.isClosed) {
+      state.isStepDue = false;
       try {
         await this.#step();
-        if (this.#fault === "" || this.#isDue) continue;
-        this.#ports.log.info("task-unstuck", { task: this.#record.id });
-        this.#fault = "";
+        // The task has recovered only when all due steps have passed, because a later one may fail as before.
+        if (!state.isStepDue) this.#clearFault();
       } catch (error) {
-        if (reasonOf(error) !== this.#fault) this.#ports.log.warn("task-stuck", { task: this.#record.id, why: reasonOf(error) });
-        this.#fault = reasonOf(error);
-        if (!isFinal(this.#record.report.phase)) this.#updateReport({ message: this.#fault });
-        this.#wakeAfter(retryMs);
+        this.#retryFailedStep(reasonOf(error));
       }
     }
     this.#stepping = null;
-    this.#cancelTimeout?.();
-    const leftMs = this.#isClosed || isFinal(this.#record.report.phase) ? Infinity : this.#leftMs();
-    if (leftMs > 0 && leftMs < Infinity) this.#cancelTimeout = this.#ports.clock.after(Math.ceil(leftMs), () => this.wake());
+    this.#wakeAtTimeout();
   }
 
+  /**
+   * Takes the first step that applies:
+   * 1. A task that may run is supervised. This holds under any view, because a lease or a job's time can end while the view says "as-is".
+   * 2. Under "as-is", a task that is down is neither started, reported as stopped, nor cleaned up.
+   * 3. A task in a final phase gives back what it holds. This comes before 4 and 5, so that the phase is kept and the task never starts again.
+   * 4. A task that is no longer wanted is reported as stopped, also if it never began. The next step is then 3.
+   * 5. A task that is wanted moves towards its start.
+   */
   #step(): Promise<void> | void {
-    const { id, task, stage, report, boot, startAt } = this.#record;
-    const wanted = this.#wanted();
-    if (task?.incoming !== undefined && isLaunched(this.#record)) return this.#awaitArrival(task, wanted);
-    if (task !== null && isLaunched(this.#record)) return this.#supervise(task, wanted);
+    const { record } = this.#state;
+    const wanted = this.#state.wanted();
+    if (record.task !== null && isLaunched(record)) return this.#runs.step(record.task, wanted);
     if (wanted === "as-is") return;
-    if (isFinal(report.phase)) return this.#release(wanted);
-    if (typeof wanted === "string") return this.#save({}, { phase: "stopped", message: "" });
-    if (wanted.isOutgoing === true) return this.#updateReport({ message: "it waits for the end of its migration" });
-    if (task?.incoming !== undefined && wanted.incoming === undefined) return this.#save({ task: arrivedTask(task, wanted) });
-    if (task !== null && this.#disks.isDue(task, wanted)) return this.#disks.followWhileDown(task, wanted);
-    if (this.#node.isBlocked(id, wanted)) return this.#updateReport({ message: "it waits for an earlier placement to end" });
-    const doubt = this.#wasSeenRunning ? undefined : this.#node.copyDoubt?.(wanted);
-    if (doubt !== undefined) return this.#updateReport({ message: doubt });
-    if (task === null || stage === "new") return this.#prepare(wanted);
-    const { run, dueAt } = wanted;
-    if (run !== task.run)
-      return this.#save({ task: { ...task, run, dueAt }, restartsInRow: 0, startAt: 0, endsAt: null }, { run });
-    if (this.#leftMs() <= 0) return this.#save({}, { phase: "failed", message: timeoutText(task) });
-    if (this.#awaitsLease(task)) return this.#updateReport({ message: "it waits for the node's lease" });
-    if (boot === this.#ports.boot && startAt > this.#ports.clock.now()) return this.#wakeAfter(startAt - this.#ports.clock.now());
-    const service = this.#ports.resources.awaitedService?.(task);
-    if (service !== undefined) {
-      this.#updateReport({ message: `it waits for a healthy instance of ${service}` });
-      return this.#wakeAfter(1_000);
-    }
-    const start = () => this.#node.starts.run(() => this.#start(task));
-    return this.#ports.secrets === undefined
-      ? start()
-      : this.#secrets.has(task, "any").then((has) => (has ? start() : undefined));
+    if (isFinal(record.report.phase)) return this.#release(wanted);
+    if (wanted === "stopped" || wanted === "deleted") return this.#state.save({}, { phase: "stopped", message: "" });
+    const step = this.#chooseStepTowardsStart(wanted);
+    return step();
   }
 
-  async #prepare(assignment: Assignment): Promise<void> {
-    const { signal } = (this.#preparing = new AbortController());
-    // A plain command has nothing to load or to undo, so it waits neither behind images nor for the disk.
-    const isPlain = assignment.template.kind === "process" && assignment.template.artifact === undefined;
-    const prepare = async (): Promise<void> => {
-      const task = await this.#ports.resources.acquire(this.#record.id, assignment, signal);
-      this.#record = { ...this.#record, task };
-      this.#updateReport({ run: task.run });
-      if (!isPlain) await this.#save({});
-      await (await this.#ports.runtimeOf(task)).prepare(task, signal);
-      this.#record = { ...this.#record, stage: "idle" };
-      this.#isDue = true;
-    };
-    try {
-      await (isPlain ? this.#node.starts : this.#node.preparations).run(prepare, signal);
-    } catch (error) {
-      if (!signal.aborted) await this.#refuse(assignment, reasonOf(error));
-    } finally {
-      this.#preparing = null;
-    }
-  }
+  /**
+   * The first step that applies to a task that is down and wanted:
+   * 1. The hooks' `whileDown` steps. They come before all waits, so that a machine that waits for its restart still gives up a disk.
+   * 2. Wait for an earlier placement, and
+   * 3. wait while the node may be a copy. Both come before the preparation, which takes volumes and ports.
+   * 4. Prepare the task, once.
+   * 5. Take up a new run number. This clears a job's time limit and the back-off, so it comes before both.
+   * 6. Fail a job whose time is up. This comes before the remaining waits, because the time limit counts through them.
+   * 7. Wait for the lease.
+   * 8. Wait for the end of the back-off.
+   * 9. Start, if the hooks agree. They are asked last, so that secrets are fetched just before they are used.
+   */
+  #chooseStepTowardsStart(assignment: NodeAssignment): Step {
+    const beforePreparation =
+      firstStep(this.#hooks, (hook) => hook.whileDown?.(assignment)) ??
+      this.#waitForEarlierPlacement(assignment) ??
+      this.#waitWhileNodeMayBeCopy(assignment);
+    if (beforePreparation !== undefined) return beforePreparation;
 
-  async #start(prepared: Task): Promise<void> {
-    const { resources, boot, clock } = this.#ports;
-    const runtime = await this.#ports.runtimeOf(prepared);
-    const mayStart = (): boolean => !this.#isClosed && isStartable(this.#wanted()) && !this.#awaitsLease(prepared);
-    if (!mayStart()) return;
-    try {
-      const task = await resources.renew(prepared);
-      const inputs = await resources.inputsOf(task);
-      const ports = Object.entries(task.ports).map(([name, port]) => ({ name, port }));
-      const health = isReadyAtStart(task.template) ? "unchecked" : "unknown";
-      const { timeoutMs } = task.template;
-      const limit = timeoutMs === undefined ? {} : { endsAt: clock.now() + Math.min(timeoutMs, this.#leftMs()) };
-      await this.#save({ task, stage: "launching", boot, startAt: clock.now(), ...limit }, { host: task.host, ports, health });
-      if (!mayStart()) return await this.#save({ stage: "idle" });
-      this.#isFenced = false;
-      await runtime.start(task, inputs);
-      this.#record = { ...this.#record, stage: "launched" };
-    } catch (error) {
-      await runtime.stop(prepared, 0);
-      const message = reasonOf(error);
-      const { exit } = this.#record.report;
-      if (error instanceof Uncovered) await this.#save({ stage: "idle", startAt: clock.now() + uncoveredRetryMs }, { message });
-      else if (isLaunched(this.#record) && this.#lacksLease(prepared)) await this.#handleExit(prepared, unknownExit, leaseLost);
-      else if (exit === null) await this.#refuse(prepared, message, { stage: "idle" });
-      else await this.#handleExit(prepared, exit, { why: "unhealthy", message });
-    }
-  }
+    const { task, stage } = this.#state.record;
+    if (task === null || stage === "new") return () => this.#starter.prepare(assignment);
 
-  async #refuse(assignment: Assignment, message: string, changes: Partial<TaskRecord> = {}): Promise<void> {
-    const warn = (error: unknown): void =>
-      this.#ports.log.warn("volume-not-deleted", { task: this.#record.id, why: reasonOf(error) });
-    await this.#ports.resources.discardNewVolumes?.(assignment).catch(warn);
-    await this.#save(changes, { phase: "refused", message });
-  }
-
-  async #awaitArrival(task: Task, wanted: Wanted): Promise<void> {
-    const changes = await superviseIncoming(this.#ports, this.#record, task, wanted, () => !this.#awaitsLease(task));
-    if (changes !== null) await this.#save(changes);
-  }
-
-  async #supervise(task: Task, wanted: Wanted): Promise<void> {
-    const run = this.#run;
-    if (run === null) return this.#adopt(task, await (await this.#ports.runtimeOf(task)).observe(task));
-    if (run.exit !== undefined) return this.#handleExit(task, run.exit, this.#deadmanCause(task));
-    const cause = this.#record.cause ?? this.#causeToStop(task, wanted);
-    // A restart must bring the new values, and must not stop what could not start again.
-    const isHealthy = this.#record.cause === null && typeof run.verdict !== "string" && run.eviction === undefined;
-    if (cause?.why === "rerun" && isHealthy && this.#ports.secrets !== undefined && !(await this.#secrets.has(task, "newest")))
-      return;
-    if (cause !== null) {
-      // An exit is heard late. A job that has ended by itself must keep its result; its exit wakes the next step.
-      const mayBeDone = task.type === "job" && this.#record.cause === null && !isOrdered(cause);
-      if (mayBeDone && (await (await this.#ports.runtimeOf(task)).observe(task)).state !== "running") return;
-      run.unwatch?.();
-      this.#record = { ...this.#record, cause };
-      this.#updateReport({
-        phase: cause.why === "ordered" || cause.why === "evicted" ? "stopping" : "restarting",
-        message: cause.message,
-      });
-      // A full disk must not keep it running.
-      await this.#ports.store.save(this.#record).catch(() => undefined);
-      if (this.#ports.resources.drain !== undefined && isOrdered(cause)) {
-        await this.#ports.resources.drain(task, () => this.#isClosed || run.exit !== undefined || this.#lacksLease(task));
-        // The next agent finds the cause, and drains on.
-        if (this.#isClosed) return;
-      }
-      await this.#stop(task);
-      this.#run = null;
-      this.#isDue = true;
-    } else if (run.verdict === null && this.#record.readyAt === null) await this.#save({ readyAt: this.#ports.clock.now() });
-    else if (run.isUnsaved === true) {
-      // The next agent begins with the stored health, and must not give traffic to an instance that is not ready.
-      run.isUnsaved = false;
-      await this.#save({});
-    } else if (typeof wanted !== "string" && this.#disks.isDue(task, wanted)) await this.#disks.follow(task, wanted);
-    else if (typeof wanted !== "string" && wanted.secretsChanged !== undefined) await this.#reload(task, wanted.secretsChanged);
-  }
-
-  /** Rewrites its files, then signals it. One that is not ready may have no handler for the signal yet. */
-  async #reload(task: Task, { at, signal }: NonNullable<Assignment["secretsChanged"]>): Promise<void> {
-    if (this.#record.secretsAt === at || this.#record.readyAt === null || !(await this.#secrets.has(task, "newest"))) return;
-    const rewrite = (await this.#ports.secrets?.rewriteOf(task)) ?? null;
-    if (rewrite !== null) await this.#save({ owesSignal: true }).then(rewrite);
-    if (this.#record.owesSignal === true) {
-      (await this.#ports.runtimeOf(task)).signal?.(task, signal);
-      this.#ports.log.info("task-signalled", { task: task.id, signal });
-    }
-    await this.#save({ secretsAt: at, owesSignal: false }, { message: this.#run?.status?.message ?? "" });
-  }
-
-  #causeToStop(task: Task, wanted: Wanted): StopCause | null {
-    const lacksLease = this.#isFenced || this.#lacksLease(task);
-    return causeToStop(task, wanted, { ...this.#run, lacksLease, isOverdue: this.#leftMs() <= 0 });
-  }
-
-  /** Takes over what the runtime has, after a start or a stop of this process or of an earlier one. */
-  #adopt(task: Task, seen: Observation): Promise<void> {
-    const { stage, boot, report, startAt, readyAt, cause } = this.#record;
-    if (seen.state === "running") {
-      this.#wasSeenRunning = true;
-      this.#watch(task, seen.exited);
-      this.#fence();
-      this.#ports.onChange();
-      if (cause === null) this.#updateReport({ phase: "running", message: "", unenforced: seen.unenforced });
-      return this.#save({ stage: "launched", readyAt: isReadyAtStart(task.template) ? startAt : readyAt });
-    }
-    const hasBooted = boot !== this.#ports.boot;
-    if (seen.state === "absent" && stage === "launching" && !hasBooted) return this.#save({ stage: "idle", cause: null });
-    // The runtime shows the exit of the run before until a start has begun.
-    const isStale = seen.state === "exited" && stage === "launching" && isDeepStrictEqual(seen.exit, report.exit);
-    const exit = seen.state === "absent" || (isStale && seen.exit.code === 0) ? unknownExit : seen.exit;
-    // It may have obeyed a signal whose cause never reached the disk.
-    if (task.type !== "job" && exit.code === 0)
-      this.#record = { ...this.#record, cause: cause ?? this.#causeToStop(task, this.#wanted()) };
-    const isInterrupted = task.type !== "job" && (hasBooted || isStale);
-    return this.#handleExit(
-      task,
-      exit,
-      isInterrupted ? { why: "interrupted", message: "the node has restarted" } : this.#deadmanCause(task),
+    return (
+      this.#takeUpNewRun(task, assignment) ??
+      this.#failIfOverdue(task) ??
+      this.#waitForLease(task) ??
+      this.#waitForBackOff() ??
+      this.#startIfHooksAgree(task)
     );
   }
 
-  #deadmanCause(task: Task): StopCause | null {
-    return this.#ports.deadman?.hasEnded(task) === true ? leaseLost : null;
+  /** Another placement, or the deletion of a volume, may still hold what this one must have alone. */
+  #waitForEarlierPlacement(assignment: Assignment): Step | undefined {
+    if (!this.#node.isBlocked(this.#state.record.id, assignment)) return undefined;
+    return () => this.#state.report({ message: "it waits for an earlier placement to end" });
   }
 
-  #watch(task: Task, exited: Promise<Exit>): void {
-    this.#run = {};
-    const run = this.#run;
-    const onVerdict = (verdict: string | null): void => {
-      run.verdict = verdict;
-      this.wake();
-    };
-    const onStatus = (status: CheckStatus): void => {
-      run.status = status;
-      run.isUnsaved = task.template.readiness !== undefined;
-      this.#updateReport(status);
-      this.wake();
-    };
-    run.unwatch = watchAfterInit(this.#ports, task, this.#record, onVerdict, onStatus, () => isOutgoing(this.#wanted()));
-    const onExit = (exit: Exit): void => {
-      run.exit = exit;
-      run.unwatch?.();
-      this.wake();
-    };
-    void exited.then(onExit, () => onExit(unknownExit));
+  /** Another machine with the same disk may be running the task. A task that this process has seen running here is restarted all the same. */
+  #waitWhileNodeMayBeCopy(assignment: Assignment): Step | undefined {
+    if (this.#state.wasSeenRunning) return undefined;
+    const doubt = this.#node.copyDoubt?.(assignment);
+    if (doubt === undefined) return undefined;
+    return () => this.#state.report({ message: doubt });
   }
 
-  async #handleExit(task: Task, exit: Exit, otherCause: StopCause | null): Promise<void> {
-    const { boot, clock } = this.#ports;
-    const cause = this.#record.cause ?? (this.#isFenced ? leaseLost : otherCause);
-    // A time of an earlier boot means nothing.
-    if (this.#record.boot !== boot && this.#record.endsAt !== undefined) this.#record = { ...this.#record, endsAt: null };
-    await this.#save(
-      afterExit({ ...this.#record, cause, boot, ...(this.#record.owesSignal && { owesSignal: false }) }, task, exit, clock.now()),
-    );
-    this.#run = null;
-    this.#isFenced = false;
+  /** Any other number counts, also a lower one: a recovery of the cluster can take a run back. */
+  #takeUpNewRun(task: Task, { run, dueAt }: Assignment): Step | undefined {
+    if (run === task.run) return undefined;
+    return () => this.#state.save({ task: { ...task, run, dueAt }, restartsInRow: 0, startAt: 0, endsAt: null }, { run });
   }
 
-  /** Stops a singleton that has lost its lease. It runs outside the steps, which may be waiting for a disk or for a long grace period. */
-  #fence(): void {
-    const { task } = this.#record;
-    if (task === null || this.#isClosed || this.#isFenced || !isLaunched(this.#record) || !this.#lacksLease(task)) return;
-    const stopIfRunning = async (): Promise<void> => {
-      const { state } = await (await this.#ports.runtimeOf(task)).observe(task);
-      if (state !== "running" || this.#isFenced || !this.#lacksLease(task)) return;
-      this.#isFenced = true;
-      await this.#stop(task);
-    };
-    stopIfRunning().catch((error: unknown) =>
-      this.#ports.log.warn("task-stuck", { task: task.id, why: (this.#fault = reasonOf(error)) }),
-    );
+  #failIfOverdue(task: Task): Step | undefined {
+    if (!this.#state.isOverdue()) return undefined;
+    return () => this.#state.save({}, { phase: "failed", message: timeoutText(task) });
   }
 
-  async #stop(task: Task): Promise<void> {
-    const runtime = await this.#ports.runtimeOf(task);
-    if (this.#lacksLease(task)) this.#ports.deadman?.markEnded(task);
-    const leftMs = this.#lacksLease(task) ? this.#node.leaseUntil() + killAfterMs - this.#ports.clock.now() : Infinity;
-    await runtime.stop(task, Math.max(0, Math.min(task.template.stop.graceMs, leftMs)));
+  #waitForLease(task: Task): Step | undefined {
+    if (!this.#lease.isAwaited(task)) return undefined;
+    return () => this.#state.report({ message: "it waits for the node's lease" });
   }
 
+  /** A back-off does not outlast a reboot, because its end is a time on the earlier boot's clock. */
+  #waitForBackOff(): Step | undefined {
+    const { boot, startAt } = this.#state.record;
+    const { clock } = this.#ports;
+    const isBackingOff = boot === this.#ports.boot && startAt > clock.now();
+    if (!isBackingOff) return undefined;
+    return () => this.#wakeAfter(startAt - clock.now());
+  }
+
+  /** The start takes one of the node's slots for starts, and may have to queue for it. */
+  #startIfHooksAgree(task: Task): Step {
+    const start = (): Promise<void> => this.#node.starts.run(() => this.#starter.start(task));
+    return () => ifHooksAgree(this.#hooks, (hook) => hook.mayStart?.(task), start);
+  }
+
+  /** The first step frees all but the record, the log and the volumes. A later one deletes record and log, once the placement has left the view. */
   async #release(wanted: Wanted): Promise<void> {
-    const { id, task } = this.#record;
+    const { id, task } = this.#state.record;
+    const { resources, store } = this.#ports;
     if (task !== null) {
-      await (await this.#ports.runtimeOf(task)).remove(task);
-      await this.#ports.resources.release(id, task);
-      await this.#save({ task: null, paths: this.#ports.resources.pathsOf?.(task) ?? [] });
+      const runtime = await this.#ports.runtimeOf(task);
+      await runtime.remove(task);
+      await resources.release(id, task);
+      await this.#state.save({ task: null, paths: resources.pathsOf?.(task) ?? [] });
       this.#node.onReleased();
     } else if (wanted === "deleted") {
-      await this.#ports.resources.release(id);
-      await this.#ports.store.delete(id);
-      this.#isClosed = true;
+      await resources.release(id);
+      await store.delete(id);
+      this.#state.isClosed = true;
       this.#node.onDeleted(id);
     }
   }
 
-  /** The changes count only once they are stored. */
-  async #save(changes: Partial<TaskRecord>, reported: Partial<PlacementReport> = changes.report ?? {}): Promise<void> {
-    await this.#ports.store.save({ ...this.#record, ...changes, report: { ...this.#record.report, ...reported } });
-    this.#record = { ...this.#record, ...changes, report: this.#record.report };
-    this.#updateReport(reported);
-    this.#isDue = true;
+  /** The reason becomes the report's message, unless the phase is final: that message says why the task has ended. */
+  #retryFailedStep(why: string): void {
+    const { id, report } = this.#state.record;
+    if (why !== this.#fault) this.#ports.log.warn("task-stuck", { task: id, why });
+    this.#fault = why;
+    if (!isFinal(report.phase)) this.#state.report({ message: why });
+    this.#wakeAfter(retryMs);
   }
 
-  #updateReport(reported: Partial<PlacementReport>): void {
-    const { id, report: before } = this.#record;
-    const report = { ...before, ...reported };
-    if (isDeepStrictEqual(report, before)) return;
-    this.#record = { ...this.#record, report };
-    if (report.phase !== before.phase) this.#ports.log.info(`task-${report.phase}`, { task: id, why: report.message });
-    this.#ports.onChange();
+  #noteFailedFence(error: unknown): void {
+    this.#fault = reasonOf(error);
+    this.#ports.log.warn("task-stuck", { task: this.#state.record.id, why: this.#fault });
   }
 
+  #clearFault(): void {
+    if (this.#fault === "") return;
+    this.#ports.log.info("task-unstuck", { task: this.#state.record.id });
+    this.#fault = "";
+  }
+
+  /** Replaces the wake that an earlier call has set. */
   #wakeAfter(ms: number): void {
-    this.#cancelTimer?.();
-    this.#cancelTimer = this.#ports.clock.after(ms, () => this.wake());
+    this.#cancelWakeTimer?.();
+    this.#cancelWakeTimer = this.#ports.clock.after(ms, () => this.wake());
   }
 
-  /** The time that is left of a job's time limit. */
-  #leftMs(): number {
-    const { endsAt, boot } = this.#record;
-    return typeof endsAt === "number" && boot === this.#ports.boot ? endsAt - this.#ports.clock.now() : Infinity;
-  }
-
-  #wanted(): Wanted {
-    return this.#node.wanted(this.#record.id);
-  }
-
-  #awaitsLease({ id, template }: Task): boolean {
-    // A singleton that runs on when cut off needs any lease of this process, even an ended one: that shows that it was not fenced before.
-    if (template.singleton && template.whenCutOff === "run") return !this.#wasSeenRunning && this.#node.startsUntil(id) === 0;
-    return needsLease(template) && this.#node.startsUntil(id) <= this.#ports.clock.now();
-  }
-
-  #lacksLease({ template }: Task): boolean {
-    return needsLease(template) && this.#node.leaseUntil() <= this.#ports.clock.now();
+  /** A job's time limit has a timer of its own, so that no other wait replaces it. */
+  #wakeAtTimeout(): void {
+    this.#cancelTimeoutTimer?.();
+    if (this.#state.isClosed || isFinal(this.#state.record.report.phase)) return;
+    const leftMs = this.#state.timeLeftMs();
+    if (leftMs !== null && leftMs > 0) this.#cancelTimeoutTimer = this.#ports.clock.after(Math.ceil(leftMs), () => this.wake());
   }
 }

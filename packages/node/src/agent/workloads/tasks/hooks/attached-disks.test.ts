@@ -1,6 +1,6 @@
 import { afterEach, beforeEach, expect, it, vi } from "vitest";
-import { assignmentOf } from "../runtime/testing/task.ts";
-import { Node, pass, works } from "./testing/node.ts";
+import { assignmentOf } from "../../runtime/testing/task.ts";
+import { Node, pass, works } from "../testing/node.ts";
 
 const restart = { when: "always", attempts: null, delayMs: 10_000, delayMaxMs: 10_000 } as const;
 const entry = {

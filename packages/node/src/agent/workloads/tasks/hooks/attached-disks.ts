@@ -5,18 +5,12 @@
  */
 import { isDeepStrictEqual } from "node:util";
 import type { Assignment } from "@aether/core/internal/workloads/placement/assignment";
-import type { DiskReport, PlacementReport } from "@aether/core/internal/workloads/placement/report";
+import type { DiskReport } from "@aether/core/internal/workloads/placement/report";
 import { isPlugged, isSamePlace, withStorage } from "@aether/core/internal/workloads/spec/storage";
-import type { Task } from "../runtime/runtime.ts";
-import type { TaskRecord, WorkPorts } from "./ports.ts";
-import { reasonOf } from "./record.ts";
-import type { Supervision } from "./supervision.ts";
-
-interface Runner {
-  readonly record: TaskRecord;
-  wake(): void;
-}
-type Save = (changes: Partial<TaskRecord>, reported?: Partial<PlacementReport>) => Promise<void>;
+import type { Task } from "../../runtime/runtime.ts";
+import { reasonOf } from "../record.ts";
+import type { TaskContext } from "../task-context.ts";
+import type { Step, TaskHook } from "./hook.ts";
 
 /** A guest can eject a disk by itself, or obey a request that was taken back. */
 const againMs = { waiting: 2_000, plugged: 30_000 };
@@ -24,43 +18,52 @@ const againMs = { waiting: 2_000, plugged: 30_000 };
 const pluggedIn = ({ template }: Assignment) => template.volumes.filter(isPlugged);
 type Entry = ReturnType<typeof pluggedIn>[number];
 
-export class AttachedDisks {
-  readonly #ports: WorkPorts;
-  readonly #node: Supervision;
-  readonly #runner: Runner;
-  readonly #save: Save;
+export class AttachedDisksHook implements TaskHook {
+  readonly #context: TaskContext;
   /** What the last pass was for, until the next is due. */
   #done: string | undefined;
   #cancelTimer: (() => void) | undefined;
 
-  constructor(ports: WorkPorts, node: Supervision, runner: Runner, save: Save) {
-    this.#ports = ports;
-    this.#node = node;
-    this.#runner = runner;
-    this.#save = save;
+  constructor(context: TaskContext) {
+    this.#context = context;
   }
 
-  /** Whether `follow` or `followWhileDown` has anything to do. */
-  isDue(task: Task, wanted: Assignment): boolean {
-    const { disks = [] } = this.#runner.record.report;
+  whileDown(assignment: Assignment): Step | undefined {
+    const { task } = this.#context.state.record;
+    if (task === null || !this.#isDue(task, assignment)) return undefined;
+    return () => this.#followWhileDown(task, assignment);
+  }
+
+  whileRunning(task: Task, assignment: Assignment): Step | undefined {
+    if (!this.#isDue(task, assignment)) return undefined;
+    return () => this.#follow(task, assignment);
+  }
+
+  close(): void {
+    this.#cancelTimer?.();
+  }
+
+  /** A pass is due if a volume has moved to other storage, or if the task has to do with attached disks and the last pass is out of date. */
+  #isDue(task: Task, wanted: Assignment): boolean {
+    const { disks = [] } = this.#context.state.record.report;
     const hasAny = [disks, pluggedIn(task), pluggedIn(wanted), wanted.unplugs ?? []].some((list) => list.length > 0);
     return reboundTask(task, wanted) !== undefined || (hasAny && this.#done !== this.#keyOf(wanted));
   }
 
-  /** Its next start opens the disks. */
-  async followWhileDown(task: Task, wanted: Assignment): Promise<void> {
+  /** Only the record changes. The next start opens the disks. */
+  async #followWhileDown(task: Task, wanted: Assignment): Promise<void> {
     const next = withEntries(reboundTask(task, wanted) ?? task, pluggedIn(wanted));
-    await this.#save({ task: next }, { disks: listReleased(next, wanted) });
+    await this.#context.state.save({ task: next }, { disks: listReleased(next, wanted) });
     this.#done = this.#keyOf(wanted);
   }
 
-  async follow(before: Task, wanted: Assignment): Promise<void> {
+  async #follow(before: Task, wanted: Assignment): Promise<void> {
     const rebound = reboundTask(before, wanted);
     if (rebound !== undefined)
-      return this.#save({
-        task: { ...rebound, volumes: (await this.#ports.resources.claimVolumes?.(rebound)) ?? rebound.volumes },
+      return this.#context.state.save({
+        task: { ...rebound, volumes: (await this.#context.ports.resources.claimVolumes?.(rebound)) ?? rebound.volumes },
       });
-    const current = (): Task => this.#runner.record.task ?? before;
+    const current = (): Task => this.#context.state.record.task ?? before;
     const isWanted = ({ volume, plug }: Entry): boolean =>
       pluggedIn(wanted).some((each) => each.volume === volume && each.plug.slot === plug.slot);
     const disks: DiskReport[] = [];
@@ -71,32 +74,28 @@ export class AttachedDisks {
     }
     for (const entry of pluggedIn(wanted)) disks.push(await this.#plug(current(), entry));
     disks.push(...listReleased(current(), wanted));
-    if (!isDeepStrictEqual(disks, this.#runner.record.report.disks)) await this.#save({}, { disks });
+    if (!isDeepStrictEqual(disks, this.#context.state.record.report.disks)) await this.#context.state.save({}, { disks });
     this.#done = this.#keyOf(wanted);
-    this.close();
-    this.#cancelTimer = this.#ports.clock.after(
+    this.#cancelTimer?.();
+    this.#cancelTimer = this.#context.ports.clock.after(
       againMs[disks.some(({ state }) => state === "waiting") ? "waiting" : "plugged"],
       () => {
         this.#done = undefined;
-        this.#runner.wake();
+        this.#context.wake();
       },
     );
-    this.#runner.wake();
-  }
-
-  close(): void {
-    this.#cancelTimer?.();
+    this.#context.wake();
   }
 
   async #unplug(task: Task, volume: string, force: boolean): Promise<void> {
-    await (await this.#ports.runtimeOf(task)).unplug?.(task, volume, force);
-    await this.#save({
+    await (await this.#context.ports.runtimeOf(task)).unplug?.(task, volume, force);
+    await this.#context.state.save({
       task: withEntries(
         task,
         pluggedIn(task).filter((entry) => entry.volume !== volume),
       ),
     });
-    this.#node.onReleased();
+    this.#context.node.onReleased();
   }
 
   async #plug(task: Task, entry: Entry): Promise<DiskReport> {
@@ -104,10 +103,10 @@ export class AttachedDisks {
     const plugged = { volume, index: plug.index, state: "plugged" } as const;
     const wasPlugged =
       pluggedIn(task).some((each) => isDeepStrictEqual(each.plug, plug)) &&
-      this.#runner.record.report.disks?.some((each) => isDeepStrictEqual(each, plugged)) === true;
+      this.#context.state.record.report.disks?.some((each) => isDeepStrictEqual(each, plugged)) === true;
     try {
       const claimed = wasPlugged ? task : await this.#claim(task, entry);
-      await (await this.#ports.runtimeOf(task)).plug?.(claimed, volume);
+      await (await this.#context.ports.runtimeOf(task)).plug?.(claimed, volume);
       return plugged;
     } catch (error) {
       // A monitor that is busy says nothing about the disk.
@@ -118,19 +117,19 @@ export class AttachedDisks {
   async #claim(task: Task, entry: Entry): Promise<Task> {
     const alone = { ...task, template: { ...task.template, volumes: [entry] } };
     const inTheWay = pluggedIn(task).some(({ volume, plug }) => (volume === entry.volume) !== (plug.slot === entry.plug.slot));
-    if (inTheWay || this.#node.isBlocked(task.id, alone))
+    if (inTheWay || this.#context.node.isBlocked(task.id, alone))
       throw new Error("an earlier machine or disk has not let go of its place");
-    const volumes = { ...task.volumes, ...(await this.#ports.resources.claimVolumes?.(alone)) };
+    const volumes = { ...task.volumes, ...(await this.#context.ports.resources.claimVolumes?.(alone)) };
     const claimed = withEntries({ ...task, volumes }, [
       ...pluggedIn(task).filter(({ volume }) => volume !== entry.volume),
       entry,
     ]);
-    if (!isDeepStrictEqual(claimed, task)) await this.#save({ task: claimed });
+    if (!isDeepStrictEqual(claimed, task)) await this.#context.state.save({ task: claimed });
     return claimed;
   }
 
   #keyOf(wanted: Assignment): string {
-    const { stage, startAt } = this.#runner.record;
+    const { stage, startAt } = this.#context.state.record;
     return JSON.stringify([pluggedIn(wanted), wanted.unplugs, stage, startAt]);
   }
 }

@@ -1,0 +1,23 @@
+/** Holds a start back while a service that the task uses has no healthy instance. `awaitedService` limits how long that may last. */
+import type { Task } from "../../runtime/runtime.ts";
+import type { TaskContext } from "../task-context.ts";
+import type { TaskHook } from "./hook.ts";
+
+const pollMs = 1_000;
+
+export class UsedServicesHook implements TaskHook {
+  readonly #context: TaskContext;
+
+  constructor(context: TaskContext) {
+    this.#context = context;
+  }
+
+  mayStart(task: Task): boolean {
+    const { ports, state, wakeAfter } = this.#context;
+    const service = ports.resources.awaitedService?.(task);
+    if (service === undefined) return true;
+    state.report({ message: `it waits for a healthy instance of ${service}` });
+    wakeAfter(pollMs);
+    return false;
+  }
+}
