@@ -95,12 +95,19 @@ export class Agent {
   /** What it acts on. `carries`: the node may run work. `settled`: false after a recovery, while the view must not start or stop anything. */
   get orders(): Orders {
     const { identity, view, leaseUntil } = this.#stored;
-    const { boot = null, handover } = ownView(view, identity.name) ?? {};
-    const mayHaveCopy = handover === true || (boot !== null && boot !== this.#ports.boot);
-    const copy = this.#isShared() ? "seen" : mayHaveCopy ? "possible" : undefined;
+    const copy = this.#evidenceOfCopy();
     return this.#newest.identity.ended === undefined
       ? { ...deriveOrders(view, identity.name, leaseUntil), ...(copy && { copy }) }
       : { view, carries: false, settled: true, leaseUntil: 0 };
+  }
+
+  /** Whether another machine runs with a copy of this node's disk. */
+  #evidenceOfCopy(): Orders["copy"] {
+    const { identity, view } = this.#stored;
+    const { boot = null, handover } = ownView(view, identity.name) ?? {};
+    if (this.#isShared()) return "seen";
+    const mayHaveCopy = handover === true || (boot !== null && boot !== this.#ports.boot);
+    return mayHaveCopy ? "possible" : undefined;
   }
 
   /** `member`: the address of its session, or null. `fault`: why the last one ended. */

@@ -1,7 +1,8 @@
 /** How a domain takes part in an agent. `modules.ts` lists the modules. */
 import type { Agent } from "./agent.ts";
 import type { AgentHost } from "./host.ts";
-import type { NodeWork, NodeWorkOptions } from "./node-work.ts";
+import type { NodeWorkOptions } from "./node-work-options.ts";
+import type { NodeWork } from "./node-work.ts";
 import type { Topics, View, Work } from "./ports.ts";
 import type { AgentStreams } from "./workloads/streams/serve.ts";
 

@@ -3,15 +3,12 @@ import { join } from "node:path";
 import { setTimeout as sleep } from "node:timers/promises";
 import type { Duplex } from "node:stream";
 import type { VolumeAccess } from "@aether/core/internal/workloads/exec/routes";
-import type { Telemetry } from "@aether/core/internal/cluster/agent/telemetry";
 import { bidVersion, type Announcement, type BidAnswer } from "@aether/core/internal/workloads/bid/protocol";
 import { buildBidAnswer } from "@aether/core/internal/workloads/bid/score";
-import type { HostPort } from "@aether/core/internal/kernel/address";
 import type { CpuAnswer } from "@aether/core/internal/delivery/scaling/cpu-topic";
 import { needsReplicator, type CopyOrder, type VolumeOrder } from "@aether/core/internal/storage/volume/order";
 import { privatePortsNeed } from "@aether/core/internal/workloads/spec/private-ports";
 import type { WebSocket } from "ws";
-import type { ArtifactCache } from "./workloads/artifacts/cache.ts";
 import { Meter } from "./workloads/bid/meter.ts";
 import { Needs, probeNeed } from "./workloads/bid/needs.ts";
 import { summariseHardwareHealth, reservedIn } from "./workloads/bid/offer.ts";
@@ -21,10 +18,10 @@ import { openMigrations } from "./workloads/migration/open-migrations.ts";
 import type { MigrationLink } from "./workloads/migration/ports.ts";
 import type { MigrationOrder } from "./workloads/streams/hop.ts";
 import { Deadman } from "./fencing/deadman/deadman.ts";
-import type { AgentFolder } from "./folder.ts";
 import type { Changes } from "./delivery/dns/directory.ts";
 import { NodeNames } from "./delivery/dns/node-names.ts";
-import type { AgentPorts, Orders, Work } from "./ports.ts";
+import type { NodeWorkOptions } from "./node-work-options.ts";
+import type { Orders, Work } from "./ports.ts";
 import { repeat } from "./repeat.ts";
 import type { Replicator } from "./storage/replication/replicator.ts";
 import { checkHealth, checkInstance } from "./workloads/resources/health-check.ts";
@@ -36,7 +33,6 @@ import { PortHolds } from "./workloads/resources/port-holds.ts";
 import { readRegistryLogin } from "./workloads/resources/registry-login.ts";
 import { Resources } from "./workloads/resources/resources.ts";
 import { secretsIn } from "./workloads/resources/secrets.ts";
-import type { FetchSecrets } from "./workloads/resources/fetch-secrets.ts";
 import { TaskSecrets } from "./workloads/resources/task-secrets.ts";
 import { TaskStore } from "./workloads/resources/task-store.ts";
 import { execInVolume } from "./storage/volumes/exec.ts";
@@ -57,33 +53,6 @@ import { isLaunched, reasonOf } from "./workloads/tasks/record.ts";
 import { Supervisor } from "./workloads/tasks/supervisor.ts";
 import { keptArtifactsOf, keptImagesOf, volumeIdsOf, volumesOf } from "./workloads/tasks/view.ts";
 import { BridgedMachines } from "./workloads/runtime/vm/bridge/machines.ts";
-
-export interface NodeWorkOptions extends Pick<AgentPorts, "boot" | "clock" | "log"> {
-  readonly node: string;
-  readonly folder: AgentFolder;
-  /** The agent's private key, which seals secrets. */
-  readonly key: string;
-  readonly artifacts: Pick<ArtifactCache, "fetch" | "keepOnly">;
-  /** Without it the node has only its own files. */
-  readonly fetchSecrets?: FetchSecrets;
-  readonly fetchStaleSecrets?: FetchSecrets;
-  /** The data folder was made on another machine. */
-  readonly isOtherMachine?: boolean;
-  /** The IP address at which workloads answer. */
-  readonly address: () => Promise<string>;
-  readonly sensors: () => Pick<Telemetry, "temperatures" | "wear">;
-  /** "auto", or the path of a device. Default: "off". */
-  readonly watchdog?: string | undefined;
-  /** Where other names than the cluster's are resolved. Default: by the node's resolv.conf. */
-  readonly upstreams?: readonly HostPort[] | undefined;
-  /** Of the node's resolver. Default: 53. */
-  readonly dnsPort?: number | undefined;
-  /** The state folder of the member on this machine, if this is its agent. */
-  readonly memberFolder?: string | undefined;
-  /** Without it the node's machines do not migrate. */
-  readonly link?: MigrationLink;
-  readonly onChange: () => void;
-}
 
 const everyMs = { use: 5_000, folders: 10_000 };
 /** CPU use is counted in ticks of 10 ms. */
@@ -181,25 +150,7 @@ export class NodeWork implements Work {
     const secrets = new TaskSecrets(options);
     runtimes.readLogin = (path) => readRegistryLogin(options, path);
     runtimes.keptImages = () => keptImagesOf(this.#view);
-    this.#resources = new Resources({
-      ...options,
-      names: this.names,
-      privatePorts: this.privatePorts,
-      store,
-      runtimes,
-      secrets,
-      holds: new PortHolds(options),
-      earlierPaths: () => this.#supervisor.earlierPaths,
-      dataDir: options.folder.path,
-      view: () => this.#view,
-      copied: async (id) => this.#replicator?.idle(id),
-      fetchArtifact: (digest, signal) => options.artifacts.fetch(digest, signal),
-      lackOf: (need) => this.#needs.lackOf(need),
-      findRefusal: async (assignment) =>
-        (await this.#risks.findRefusal(assignment, (need) => this.#needs.lackOf(need))) ??
-        this.#pressure.findRefusal(assignment, this.#listDiskUsers),
-      evictSquatters: (template) => evictSquatters(template, this.#supervisor, runtimes.launcher),
-    });
+    this.#resources = this.#buildResources(secrets);
     this.#deadman = new Deadman({
       ...options,
       dataDir: options.folder.path,
@@ -226,6 +177,30 @@ export class NodeWork implements Work {
       view: () => this.#view,
     });
     this.#supervisor = new Supervisor(this.#buildWorkPorts(secrets), stored);
+  }
+
+  #buildResources(secrets: TaskSecrets): Resources {
+    const options = this.#options;
+    const { runtimes } = this;
+    return new Resources({
+      ...options,
+      names: this.names,
+      privatePorts: this.privatePorts,
+      store: this.#store,
+      runtimes,
+      secrets,
+      holds: new PortHolds(options),
+      earlierPaths: () => this.#supervisor.earlierPaths,
+      dataDir: options.folder.path,
+      view: () => this.#view,
+      copied: async (id) => this.#replicator?.idle(id),
+      fetchArtifact: (digest, signal) => options.artifacts.fetch(digest, signal),
+      lackOf: (need) => this.#needs.lackOf(need),
+      findRefusal: async (assignment) =>
+        (await this.#risks.findRefusal(assignment, (need) => this.#needs.lackOf(need))) ??
+        this.#pressure.findRefusal(assignment, this.#listDiskUsers),
+      evictSquatters: (template) => evictSquatters(template, this.#supervisor, runtimes.launcher),
+    });
   }
 
   #buildWorkPorts(secrets: TaskSecrets): WorkPorts {

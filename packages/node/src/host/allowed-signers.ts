@@ -65,9 +65,9 @@ function parseOptions(written: string): Options | string {
     rest = rest.slice(whole.length);
   }
   const namespaces = values.get("namespaces");
-  const [validAfter, validBefore] = ["valid-after", "valid-before"].map((name) =>
-    values.has(name) ? parseTime(values.get(name) ?? "") : undefined,
-  );
+  const timeOf = (name: string) => (values.has(name) ? parseTime(values.get(name) ?? "") : undefined);
+  const validAfter = timeOf("valid-after");
+  const validBefore = timeOf("valid-before");
   if (validAfter === null || validBefore === null)
     return "a time is a date as YYYYMMDD or YYYYMMDDHHMM[SS], with Z behind it for UTC";
   if ((validBefore ?? Infinity) <= (validAfter ?? 0)) return "valid-before is not later than valid-after";

@@ -7,7 +7,9 @@ import { unmount, unmountLeftovers, type Host } from "./host.ts";
 it("unmounts what an agent that was killed has left, and nothing of a process that runs", async () => {
   const root = mkdtempSync(join(tmpdir(), "aether-mounts-"));
   onTestFinished(() => rmSync(root, { recursive: true }));
-  const [dead, live, own] = [1, 2, 0].map((more) => `run/aether-mount-${process.pid + more}-x`) as [string, string, string];
+  const dead = `run/aether-mount-${process.pid + 1}-x`;
+  const live = `run/aether-mount-${process.pid + 2}-x`;
+  const own = `run/aether-mount-${process.pid}-x`;
   for (const path of [dead, live, own, "run/other", `proc/${process.pid}`, `proc/${process.pid + 2}`])
     mkdirSync(join(root, path), { recursive: true });
   const run = vi.fn<Host["run"]>(() => Promise.resolve(""));

@@ -56,9 +56,7 @@ export async function readContents(path: string, diskBytes: number, sectorBytes:
     const read = createReader(file);
     const head = await read(0, headBytes);
     const signature = detectSignature(head);
-    // The MBR of a hybrid ISO counts in sectors of 512 bytes, also on a CD.
-    const mbr =
-      signature === null ? mbrPartitions(head, sectorBytes) : signature.type === "iso9660" ? mbrPartitions(head, 512) : [];
+    const mbr = findMbrPartitions(head, signature, sectorBytes);
     // An MBR image that was copied over a GPT leaves the GPT's backup at the disk's end. It is ignored unless the MBR is protective (type
     // ee).
     const lastSector = mbr.length > 0 && mbr.every(({ type }) => type !== "ee") ? null : Math.floor(diskBytes / sectorBytes) - 1;
@@ -70,7 +68,8 @@ export async function readContents(path: string, diskBytes: number, sectorBytes:
         ...partition,
         signature: detectSignature(await read(partition.start, Math.min(headBytes, partition.bytes))),
       });
-    const table = gpt === null ? (found.length > 0 ? "mbr" : null) : "gpt";
+    const tableWithoutGpt = mbr.length > 0 ? "mbr" : null;
+    const table = gpt === null ? tableWithoutGpt : "gpt";
     const isZero = async (start: number): Promise<boolean> => {
       const bytes = await read(start, edgeBytes);
       return bytes.equals(Buffer.alloc(bytes.length));
@@ -88,6 +87,13 @@ function detectSignature(head: Buffer): Signature | null {
   const [type, , , at = 0, length = 0] = found;
   const label = (head.toString("utf8", at, at + length).split("\0")[0] ?? "").trim();
   return { type, label: type === "vfat" && label === "NO NAME" ? "" : label };
+}
+
+/** A disk that has a signature as a whole has no MBR, unless it is a hybrid ISO. */
+function findMbrPartitions(head: Buffer, signature: Signature | null, sectorBytes: number): Partition[] {
+  if (signature === null) return mbrPartitions(head, sectorBytes);
+  // The MBR of a hybrid ISO counts in sectors of 512 bytes, also on a CD.
+  return signature.type === "iso9660" ? mbrPartitions(head, 512) : [];
 }
 
 /** The four primary partitions of a master boot record. */

@@ -54,7 +54,8 @@ export async function refuseLockout(host: LauncherHost, trial: LauncherHost, com
       "correct them in the spec; they were not applied",
     );
   };
-  const [had, has] = [before, after].map((all) => all.find(({ name }) => name === operator));
+  const had = before.find(({ name }) => name === operator);
+  const has = after.find(({ name }) => name === operator);
   if (had?.hasSsh === true && has?.hasSsh !== true) refuse(`${operator} out of ssh`);
   if (had?.becomesRoot === true && has?.becomesRoot !== true) refuse(`${operator} out of sudo`);
   const overSsh = ({ hasSsh, becomesRoot }: Access): boolean => hasSsh && becomesRoot;

@@ -21,8 +21,8 @@ export const planRke2: Planner = async (component, host, previous) => {
   const before = await readJoin(host.root);
   const upgrade =
     previous === undefined || !hasJoined(host.root) ? null : checkUpgrade(readSettings(rke2Settings, previous), settings);
-  const [unit, other] =
-    wanted.mode === "agent" ? ["rke2-agent.service", "rke2-server.service"] : ["rke2-server.service", "rke2-agent.service"];
+  const unit = wanted.mode === "agent" ? "rke2-agent.service" : "rke2-server.service";
+  const other = wanted.mode === "agent" ? "rke2-server.service" : "rke2-agent.service";
   const release = await planRelease(host, component, previous);
   const configure = await planConfiguration(host, settings, wanted);
   const joining = await planFile(host, rke2Paths.join, formatJoin(wanted), { mode: 0o600 });

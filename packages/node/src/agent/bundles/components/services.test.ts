@@ -25,11 +25,9 @@ it("Docker is configured, started and opened to its users; a configuration that 
 });
 
 function imageBundle(into: string, version: string, sequence = 1) {
-  const [manifest, config, layer] = ["manifest", "config", "layer"].map((part) => `${part} ${version}`) as [
-    string,
-    string,
-    string,
-  ];
+  const manifest = `manifest ${version}`;
+  const config = `config ${version}`;
+  const layer = `layer ${version}`;
   const mediaType = "application/vnd.oci.image.manifest.v1+json";
   const image = {
     names: ["docker.io/team/gnb:1"],

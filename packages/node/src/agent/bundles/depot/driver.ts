@@ -36,7 +36,9 @@ export class BundleDriver implements SystemDriver<"bundle"> {
   readonly #trialPath: string;
 
   constructor(host: DriverHost, launcher: RoleHost) {
-    [this.#host, this.#launcher, this.#trialPath] = [host, launcher, join(host.folder, "trial.json")];
+    this.#host = host;
+    this.#launcher = launcher;
+    this.#trialPath = join(host.folder, "trial.json");
   }
 
   async observe(): Promise<Observed> {

@@ -51,7 +51,8 @@ export function addRke2(host: FakeHost, name: string, network: Rke2Network) {
     if (unknown !== undefined) return `unknown key ${unknown}`;
     if (!existsSync(join(host.root, "usr/local/bin/rke2"))) return "no program";
     const readToken = (key: string) => (config[key] === undefined ? undefined : host.read(config[key]).trim());
-    const [token = "made by RKE2", joined] = [readToken("token-file"), network.get(config["server"] ?? "")];
+    const token = readToken("token-file") ?? "made by RKE2";
+    const joined = network.get(config["server"] ?? "");
     if (joined === undefined && (isAgent || "server" in config)) return "no server";
     if (joined !== undefined && token !== joined.server && !(isAgent && token === joined.agent)) return "wrong token";
     if (!isAgent) network.set(`https://${name}:9345`, { server: token, agent: readToken("agent-token-file") ?? token });
@@ -61,7 +62,8 @@ export function addRke2(host: FakeHost, name: string, network: Rke2Network) {
   const systemd = addSystemd(host, (unit) => (node.refusal = start(unit === "rke2-agent.service")) === "");
   host.programs["/var/lib/rancher/rke2/bin/kubectl"] = (words) => {
     if (systemd.running.size === 0) return { code: 1, stderr: "connection refused" };
-    return { stdout: words.includes("whoami") ? `system:node:${name}` : words.includes(name) && node.isReady ? "True" : "False" };
+    if (words.includes("whoami")) return { stdout: `system:node:${name}` };
+    return { stdout: words.includes(name) && node.isReady ? "True" : "False" };
   };
   return Object.assign(node, systemd);
 }

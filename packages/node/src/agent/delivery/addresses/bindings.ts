@@ -53,7 +53,8 @@ export function newBinding(
   const octets = [2, 4, 6].map((at) => 1 + (digest.readUInt16BE(at) % 254)).join(".");
   const own = `${means === "loopback" ? 127 : 240 + (digest.readUInt8() % 8)}.${octets}`;
   const isShared = means === "loopback" && template.kind !== "process";
-  const host = !isShared ? own : template.kind === "vm" ? "127.0.0.1" : task.host;
+  const sharedHost = template.kind === "vm" ? "127.0.0.1" : task.host;
+  const host = isShared ? sharedHost : own;
   return { service, tenant, host, isShared, relayPorts: {}, subnets: [] };
 }
 
@@ -159,7 +160,8 @@ function forwardsTo(
     const shared = all.filter(({ weight, instances }) => weight > 0 && instances.length > 0);
     const sides =
       shared.length > 0 ? shared : all.slice(0, 1).flatMap((side) => (side.instances.length > 0 ? { ...side, weight: 1 } : []));
-    const protocol = key.endsWith("udp") ? "udp" : declared[0]?.protocol === "http" ? "http" : "tcp";
+    const streamProtocol = declared[0]?.protocol === "http" ? "http" : "tcp";
+    const protocol = key.endsWith("udp") ? "udp" : streamProtocol;
     const hosts = sides.flatMap(({ instances }) => instances.map((one) => one.host));
     const isDirect =
       means === "nat" && protocol === "tcp" && kernelReaches(hosts, row?.hasContainers === true, subnets.length > 0);

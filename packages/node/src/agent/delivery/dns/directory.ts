@@ -55,7 +55,8 @@ export class Directory {
     };
     for (const thing of [...removed, ...Object.keys(things)].filter((one) => endpointsInView.owns(one))) {
       const id = thing.slice(endpointsInView.key("").length);
-      const [before, row] = [this.things.get(thing), things[thing]] as (EndpointRow | undefined)[];
+      const before = this.things.get(thing) as EndpointRow | undefined;
+      const row = things[thing] as EndpointRow | undefined;
       if (before !== undefined) for (const name of namesOf(id, before)) instancesOf(name).delete(id);
       if (row === undefined) this.things.delete(thing);
       else {

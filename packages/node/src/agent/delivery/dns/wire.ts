@@ -76,12 +76,11 @@ export function parseMessage(bytes: Buffer): Message | null {
     return items;
   };
   try {
-    const [questions, answers, , additionals] = [
-      section(4, question),
-      section(6, record),
-      section(8, record),
-      section(10, record),
-    ];
+    const questions = section(4, question);
+    const answers = section(6, record);
+    // The authority section is read only to get past it.
+    section(8, record);
+    const additionals = section(10, record);
     return { id: bytes.readUInt16BE(0), flags: bytes.readUInt16BE(2), questions, answers, additionals };
   } catch (error) {
     if (error instanceof RangeError) return null;

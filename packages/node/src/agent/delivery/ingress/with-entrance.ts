@@ -2,7 +2,7 @@
 import { decodeText } from "@aether/core/internal/kernel/text/decode-text";
 import { entrancesInView } from "@aether/core/internal/delivery/ingress/view-key";
 import { certificatesFile } from "../../folder.ts";
-import type { NodeWorkOptions } from "../../node-work.ts";
+import type { NodeWorkOptions } from "../../node-work-options.ts";
 import { reasonOf } from "../../workloads/tasks/record.ts";
 import type { Orders, Work } from "../../ports.ts";
 import { checkInstance } from "../../workloads/resources/health-check.ts";

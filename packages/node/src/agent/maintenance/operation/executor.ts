@@ -138,7 +138,8 @@ function throttle(
   // `cancel` is set during a pause. A pause that ends without a new report starts no further one.
   const flush = (): void => {
     const due = newest;
-    [newest, cancel] = [undefined, due && clock.after(reportEveryMs, flush)];
+    newest = undefined;
+    cancel = due && clock.after(reportEveryMs, flush);
     if (due !== undefined) send(due);
   };
   return {

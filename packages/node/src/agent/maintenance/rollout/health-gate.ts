@@ -29,6 +29,12 @@ export async function findFault(
 }
 
 function formatProbe(probe: Probe): string {
-  const text = "http" in probe ? probe.http : "tcp" in probe ? probe.tcp : probe.command.join(" ");
+  const text = probeTarget(probe);
   return text.length > 100 ? `${text.slice(0, 100)}…` : text;
+}
+
+function probeTarget(probe: Probe): string {
+  if ("http" in probe) return probe.http;
+  if ("tcp" in probe) return probe.tcp;
+  return probe.command.join(" ");
 }

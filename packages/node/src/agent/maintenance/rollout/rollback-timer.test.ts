@@ -56,9 +56,8 @@ it("keeps its first time when it is armed again, and stays disarmed", async () =
 
 it("fires after the agent that armed it was killed with its process group", { timeout: 60_000 }, async () => {
   const { folder, wayBack, timer } = arrange();
-  const [timerModule, detached] = ["rollback-timer.ts", "detached.ts"].map((name) =>
-    JSON.stringify(join(import.meta.dirname, name)),
-  );
+  const timerModule = JSON.stringify(join(import.meta.dirname, "rollback-timer.ts"));
+  const detached = JSON.stringify(join(import.meta.dirname, "detached.ts"));
   const program = `const [{ openTimer }, { DetachedCommands }] = [await import(${timerModule}), await import(${detached})];
     await openTimer("${folder}/timers", new DetachedCommands("${folder}/commands")).arm("k", ${JSON.stringify(wayBack)}, 300);
     process.kill(-process.pid, "SIGKILL");`;

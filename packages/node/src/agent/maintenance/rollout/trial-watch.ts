@@ -149,7 +149,9 @@ export class TrialWatch {
     const wayBack = await this.firing(this.#ports.signal).catch(() => null);
     const found = [...(traces?.evidence ?? []), ...(wayBack ? [{ title: "going back", text: wayBack }] : []), ...logs];
     // Fresh logs win only during that boot. After a reboot its journal ends with the shutdown, which is not the cause.
-    const [first, second] = ofBoot === this.#ports.boot ? [found, kept] : [kept, found];
+    const isThatBoot = ofBoot === this.#ports.boot;
+    const first = isThatBoot ? found : kept;
+    const second = isThatBoot ? kept : found;
     return [...first, ...second.filter(({ title }) => first.every((one) => one.title !== title))];
   }
 

@@ -101,10 +101,15 @@ export class Peer {
     if (typeof flipInMs === "number") this.flipAt = Math.min(this.flipAt, this.heardAt + flipInMs);
     // balance-rr reorders packets, and an outcome never changes.
     if (this.is("flipped", "reverted") && state !== this.status?.state) return;
-    const [asksBack = false, isSettled = false, isClosed = false] = (["asksBack", "isSettled", "isClosed"] as const).map(
-      (key) => packet[key] === true || this.status?.[key] === true,
-    );
+    const isOrWasSet = (key: "asksBack" | "isSettled" | "isClosed"): boolean =>
+      packet[key] === true || this.status?.[key] === true;
     const why = typeof packet["why"] === "string" ? packet["why"].slice(0, whyCharsMax) : "";
-    this.status = { state, why, asksBack, isSettled, isClosed };
+    this.status = {
+      state,
+      why,
+      asksBack: isOrWasSet("asksBack"),
+      isSettled: isOrWasSet("isSettled"),
+      isClosed: isOrWasSet("isClosed"),
+    };
   }
 }

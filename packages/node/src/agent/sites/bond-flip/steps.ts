@@ -51,7 +51,8 @@ export class FlipSteps implements StepHandler<FlipOrder> {
   #marked = "";
 
   constructor(ports: FlipPorts) {
-    [this.#ports, this.#orderedAt] = [ports, ports.clock.now()];
+    this.#ports = ports;
+    this.#orderedAt = ports.clock.now();
     void this.#supervise();
   }
 

@@ -62,8 +62,11 @@ class End {
       readBond: async () => ({ ...bond, mode: this.mode, ports: ports.map((name) => ({ name, up: this.hasLink })) }),
       readRoutes: async () => (this.lacksRoute || (this.losesRoute && this.mode === to) ? [] : [route]),
       addRoutes: async () => void (this.lacksRoute = false),
-      prepare: async (mode) => async () =>
-        void ([this.mode, this.switches, this.#deafUntil] = [mode, this.switches + 1, Date.now() + this.deafMs]),
+      prepare: async (mode) => async () => {
+        this.mode = mode;
+        this.switches += 1;
+        this.#deafUntil = Date.now() + this.deafMs;
+      },
       writeFile: () => this.disk,
     };
     return new Trial(this.note, p).run();

@@ -58,7 +58,9 @@ export class Trial {
   #setMode: FlipMode | null = null;
 
   constructor(note: FlipNote, ports: TrialPorts) {
-    [this.#ports, this.#note, this.#switchedAt] = [ports, note, ports.clock.now()];
+    this.#ports = ports;
+    this.#note = note;
+    this.#switchedAt = ports.clock.now();
     this.#state = note.phase === "trial" ? "switching" : note.phase;
     this.#peer = new Peer(ports.socket, ports.clock, note.operation);
   }

@@ -24,7 +24,9 @@ export class WithFacts implements Work {
   #isClosed = false;
 
   constructor(inner: Work, options: FactsOptions) {
-    [this.#inner, this.#options, this.#hasFacts] = [inner, options, hasFacts(options)];
+    this.#inner = inner;
+    this.#options = options;
+    this.#hasFacts = hasFacts(options);
     this.#cancel = options.clock.after(0, () => void this.#tick());
   }
 

@@ -52,7 +52,8 @@ export async function whileRoomLasts(
 export async function refuseIfLow(driver: VolumeContent, storage: Storage): Promise<void> {
   const pool = snapshotPoolOf(storage) === undefined ? undefined : await driver.measurePool?.();
   if (pool === undefined || pool.freeBytes >= pool.reserveBytes) return;
-  const [free, reserve] = [pool.freeBytes, pool.reserveBytes].map(bytesText);
+  const free = bytesText(pool.freeBytes);
+  const reserve = bytesText(pool.reserveBytes);
   throw new Error(`${pool.name} has ${free} free, less than its reserve of ${reserve}; remove snapshots there, or add a disk`);
 }
 

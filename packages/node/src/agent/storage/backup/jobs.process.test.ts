@@ -373,7 +373,9 @@ describe.skipIf(pathOf("restic") === undefined)("jobs on a volume", { timeout: 1
 
   it("the rules remove only this cluster's backups of this volume, and a dead process's lock does not stop them", async () => {
     const node = new Node();
-    const [foreign, , newest] = [await node.backup({ cluster: "c0" }), await node.backup(), await node.backup()];
+    const foreign = await node.backup({ cluster: "c0" });
+    await node.backup();
+    const newest = await node.backup();
     node.restic("backup", "--host", "web.0.data", "--tag", "cluster=c1", node.data);
     const holder = spawn("restic", ["backup", "--stdin"], { env: node.environment });
     await expect.poll(() => fs.readdirSync(join(node.location, "locks")).join(), patiently).toMatch(/^\w{64}$/);

@@ -21,7 +21,8 @@ export const endText = ({ address }: Pick<End, "address">, port: number): string
   address.includes(":") ? `ipv6:[${address}]:${port}` : `ipv4:${address}:${port}`;
 
 export function metadataLine({ major, minor }: Resource, device: string, command: "create-md" | "apply-al"): Words {
-  const [format, peers] = major < 9 ? ["v08", []] : ["v09", [String(copiesMax - 1)]];
+  const format = major < 9 ? "v08" : "v09";
+  const peers = major < 9 ? [] : [String(copiesMax - 1)];
   return command === "apply-al"
     ? [String(minor), format, device, "flex-external", command]
     : ["--force", String(minor), format, device, "flex-external", command, ...peers];

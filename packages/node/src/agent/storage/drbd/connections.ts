@@ -29,13 +29,18 @@ export function parseConnection({ fields }: DrbdEvent, events: readonly DrbdEven
   const peer = events.find(isOwn)?.fields;
   const replication = peer?.get("replication") ?? "Off";
   const isPaused = peer?.get("resync-suspended")?.includes("user") === true;
-  const busy = replication.startsWith("Verify") ? "verifying" : isPaused ? "paused" : "syncing";
   return {
     slot,
     isConnected: fields.get("connection") === "Connected",
     isPeerPrimary: fields.get("role") === "Primary",
     isPeerUpToDate: peer?.get("peer-disk") === "UpToDate",
-    activity: replication === "Off" || replication === "Established" ? "none" : busy,
+    activity: parseActivity(replication, isPaused),
     outOfSyncBytes: 1_024 * Number(peer?.get("out-of-sync") ?? 0),
   };
+}
+
+function parseActivity(replication: string, isPaused: boolean): Connection["activity"] {
+  if (replication === "Off" || replication === "Established") return "none";
+  if (replication.startsWith("Verify")) return "verifying";
+  return isPaused ? "paused" : "syncing";
 }

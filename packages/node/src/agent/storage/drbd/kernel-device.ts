@@ -60,7 +60,9 @@ export class KernelDevice implements Device {
   #ends: Ends | undefined;
 
   constructor(ports: DevicePorts, id: string) {
-    [this.#ports, this.#id, this.major] = [ports, id, parseInt(ports.host.version)];
+    this.#ports = ports;
+    this.#id = id;
+    this.major = parseInt(ports.host.version);
     this.#notes = new DataNotes({ place: volumeFolder(ports.dataDir, id), files: ownThreads });
   }
 
@@ -68,7 +70,8 @@ export class KernelDevice implements Device {
     // Before the state: a change between the two then counts as one that came later.
     const { connectionChanges } = this;
     const events = await readEvents(this.#name);
-    const [resource, device] = ["resource", "device"].map((object) => events.find((each) => each.object === object)?.fields);
+    const resource = events.find(({ object }) => object === "resource")?.fields;
+    const device = events.find(({ object }) => object === "device")?.fields;
     if (resource === undefined || device === undefined) return null;
     this.#minor = Number(device.get("minor"));
     const isFrozen = (resource.get("suspended") ?? "no") !== "no";

@@ -38,7 +38,8 @@ export class NodeCopier implements Copier {
   readonly #mirrors = new Map<string, { readonly from: Content; readonly to: Content; readonly compared: Comparison }>();
 
   constructor(ports: CopierPorts) {
-    [this.#ports, this.links] = [ports, new Links(ports)];
+    this.#ports = ports;
+    this.links = new Links(ports);
   }
 
   isComplete = async (move: Move, signal: AbortSignal): Promise<boolean> =>
@@ -59,7 +60,9 @@ export class NodeCopier implements Copier {
     let leftBytes = totalBytes;
     let allSent = 0;
     for (const [at, content] of contents.entries()) {
-      const [{ shape, bytes }, size = 0, sentBefore] = [content, sizes[at], allSent];
+      const { shape, bytes } = content;
+      const size = sizes[at] ?? 0;
+      const sentBefore = allSent;
       const request = {
         t: "copy",
         volume: move.volumes[at]?.id ?? "",

@@ -126,7 +126,8 @@ export class StoragePools {
       // A bid may name a location that this node does not have.
       if (reading.fault !== reasonOf(error) && this.#keysInUse().has(key))
         this.#ports.log.warn("not-measured", { pool: key, why: reasonOf(error) });
-      [reading.pool, reading.fault] = [undefined, reasonOf(error)];
+      reading.pool = undefined;
+      reading.fault = reasonOf(error);
     }
     const isRoomy = reading.pool !== undefined && reading.pool.freeBytes >= 2 * reading.pool.reserveBytes;
     reading.freshUntil = this.#ports.clock.now() + (isRoomy ? freshMs.roomy : freshMs.tight);

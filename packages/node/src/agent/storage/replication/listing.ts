@@ -66,8 +66,10 @@ export function addEntry(listing: Map<string, Entry>, json: string): void {
   listing.set(path, entry);
 }
 
-const contentOf = (entry: Entry): string =>
-  entry.type === "file" ? (entry.segments ?? entry.chunks).join() : "target" in entry ? entry.target : "";
+function contentOf(entry: Entry): string {
+  if (entry.type === "file") return (entry.segments ?? entry.chunks).join();
+  return "target" in entry ? entry.target : "";
+}
 
 export const isSameListing = (a: Listing, b: Listing): boolean =>
   a.size === b.size &&

@@ -120,7 +120,8 @@ export class SegmentReceiver {
     await this.#keepFiles(filesOf(listing));
     for (const { path, segments } of filesOf(listing))
       for (const at of segments === undefined ? [] : (await listNames(folderOf(this.#store, path))).map(Number)) {
-        const [segment, digest = hole] = [segmentOf(this.#store, path, at), segments?.[at]];
+        const segment = segmentOf(this.#store, path, at);
+        const digest = segments?.[at] ?? hole;
         if (digest === hole) await removeTree(segment.path);
         else if (this.#received.has(segment.path)) await segment.keepOnly("chunks", new Set(await listNeeded(segment, digest)));
       }

@@ -26,7 +26,8 @@ export class SegmentSender {
 
   /** `held` is what the replica has said that it has. */
   constructor(records: Records, held: ReadonlySet<string>) {
-    [this.#records, this.#isUnderstood] = [records, held.has(segmented)];
+    this.#records = records;
+    this.#isUnderstood = held.has(segmented);
   }
 
   takes = (sizeBytes: number): boolean => this.#isUnderstood && sizeBytes > segmentation.aboveBytes;

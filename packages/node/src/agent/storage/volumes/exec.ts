@@ -41,7 +41,8 @@ export async function execInVolume(
   if (!isRoot && kind === "process") return execute({ command, environment, cwd: disk.path });
   const { uid = 0, gid = 0 } = (kind === "process" ? await resolveAccount(user) : undefined) ?? {};
   const isOfOwner = kind !== "process" || isTenantUid((await stat(disk.path)).uid);
-  const asUser = !isRoot ? "--keep-groups" : isOfOwner ? "" : `--reuid=${uid} --regid=${gid} --clear-groups`;
+  const asUserFromRoot = isOfOwner ? "" : `--reuid=${uid} --regid=${gid} --clear-groups`;
+  const asUser = isRoot ? asUserFromRoot : "--keep-groups";
   const namespaces = ["unshare", "--mount", "--propagation=slave", ...(isRoot ? [] : ["--map-root-user"])];
   const script = ["/bin/sh", "-ec", confined, "sh", disk.path, writes ? "rw" : "ro", asUser];
   return execute({ command: [...namespaces, ...script, ...command], environment, cwd: "/" });

@@ -1,7 +1,7 @@
 /** Reads tar, tar.gz, tar.zst and zip. Load it only when there is an archive: it brings two libraries. */
 import { isUtf8 } from "node:buffer";
 import { createReadStream } from "node:fs";
-import { pipeline, PassThrough, type Writable } from "node:stream";
+import { pipeline, PassThrough, type Transform, type Writable } from "node:stream";
 import { buffer, text } from "node:stream/consumers";
 import zlib from "node:zlib";
 import { extract } from "tar-stream";
@@ -44,8 +44,14 @@ export async function readArchive(
   }
 }
 
+/** For gzip and zstd. A plain tar passes through. */
+function createDecompressor(magic: string): Transform {
+  if (magic.startsWith("1f8b")) return zlib.createGunzip();
+  if (magic === "28b52ffd") return zlib.createZstdDecompress();
+  return new PassThrough();
+}
+
 async function* tarEntries(file: string, magic: string, limits: typeof unpackLimits): AsyncGenerator<ArchiveEntry> {
-  const decompress = magic.startsWith("1f8b") ? zlib.createGunzip : magic === "28b52ffd" ? zlib.createZstdDecompress : undefined;
   // Padding and extended headers are no entries, and compress a thousandfold.
   async function* limited(chunks: AsyncIterable<Buffer>): AsyncGenerator<Buffer> {
     let left = limits.bytes + 4_096 * limits.entries;
@@ -56,7 +62,7 @@ async function* tarEntries(file: string, magic: string, limits: typeof unpackLim
   }
   const tar = extract();
   // An error of any stage comes out of the loop.
-  pipeline(createReadStream(file), decompress?.() ?? new PassThrough(), limited, tar as unknown as Writable, () => undefined);
+  pipeline(createReadStream(file), createDecompressor(magic), limited, tar as unknown as Writable, () => undefined);
   for await (const entry of tar) {
     const { name: path, type, mode, size: bytes, linkname, pax } = entry.header;
     // The content of a sparse file is a map of its holes.

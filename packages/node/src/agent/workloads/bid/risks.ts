@@ -68,7 +68,7 @@ export class Risks {
     // No list of harmless ones could be complete: a device may be a link to a disk, and kernels add to what a capability allows.
     if (kind === "device" || kind === "capability") return `the ${kind} ${what}`;
     if (trustInView(this.#ports.things?.() ?? {}).policy !== null && isHostNeed(need))
-      return `with signers, any ${kind === "user" ? "named user" : kind === "folder" ? "mount" : "volume with a location"}`;
+      return `with signers, any ${describeHostNeed(kind)}`;
     if (kind === "driver") return null;
     if (kind === "folder") {
       const [mounted = "", ...guarded] = await Promise.all([what, memberFolder, ...foldersOfMember].map(resolved));
@@ -99,3 +99,9 @@ export async function lackOfIsolation(runtime: string): Promise<string | null> {
 
 /** With a slash at its end. */
 const resolved = async (path: string): Promise<string> => (await realpath(path).catch(() => path)).replace(/\/?$/, "/");
+
+function describeHostNeed(kind: string): string {
+  if (kind === "user") return "named user";
+  if (kind === "folder") return "mount";
+  return "volume with a location";
+}

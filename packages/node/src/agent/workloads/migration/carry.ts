@@ -33,7 +33,11 @@ export function carry(from: Readable, to: Writable, { batchBytes = batchBytesMax
   let isBusy = false;
   const flush = (): void => {
     const batch = filling.subarray(0, filled);
-    [filling, writing, filled, isBusy] = [writing, filling, 0, filled > 0];
+    const emptied = writing;
+    writing = filling;
+    filling = emptied;
+    isBusy = filled > 0;
+    filled = 0;
     if (!isBusy) return void (from.readableEnded && to.end());
     // Other streams may keep a piece after they have called back.
     const write = (): void => void to.write(to instanceof Socket ? batch : Buffer.from(batch), (error) => error || flush());
@@ -67,7 +71,8 @@ export function carry(from: Readable, to: Writable, { batchBytes = batchBytesMax
  */
 function reuseBuffer(socket: Socket, buffer: Buffer, take: (buffer: Buffer, bytes: number) => void): void {
   const own = Object.getOwnPropertySymbols(socket);
-  const [bufferKey, callbackKey] = ["kBuffer", "kBufferCb"].map((name) => own.find(({ description }) => description === name));
+  const bufferKey = own.find(({ description }) => description === "kBuffer");
+  const callbackKey = own.find(({ description }) => description === "kBufferCb");
   const handle = Reflect.get(socket, "_handle") as { useUserBuffer?(buffer: Buffer): void } | null;
   if (bufferKey === undefined || callbackKey === undefined || handle?.useUserBuffer === undefined) return;
   Object.assign(socket, { [bufferKey]: buffer, [callbackKey]: (bytes: number) => take(buffer, bytes) });

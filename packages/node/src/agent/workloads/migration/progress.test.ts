@@ -25,9 +25,12 @@ function outcome(samples: Iterable<MigrationProgress>): string {
 
 /** Up to 1,000 passes, each as large as `next` makes it from the last. */
 function* memory(totalBytes: number, bytesPerSecond: number, next: (bytes: number) => number): Iterable<MigrationProgress> {
-  for (let passes = 0, bytes = totalBytes; passes < 1_000 && bytes > bytesPerSecond; [passes, bytes] = [passes + 1, next(bytes)])
+  let bytes = totalBytes;
+  for (let passes = 0; passes < 1_000 && bytes > bytesPerSecond; passes++) {
     for (let remainingBytes = bytes; remainingBytes > 0; remainingBytes -= bytesPerSecond)
       yield { stage: "memory", totalBytes, remainingBytes, bytesPerSecond, throttlePercent: 0 };
+    bytes = next(bytes);
+  }
 }
 
 it.each([0.3, 0.6, 0.85])("memory whose passes shrink to %d of the last is sent, though each takes minutes", (share) => {

@@ -67,9 +67,12 @@ export async function sendMachine(s: Sending): Promise<void> {
   const seed = await readFile(join(s.runFolder, seedFile));
   for (let at = 0; at < seed.length; at += seedPieceBytes)
     control.send({ t: "seed", bytes: seed.toString("base64", at, at + seedPieceBytes) });
-  const [ours, theirs] = [drives.map(({ id }) => id), (await control.receive("ready")).drives].map((ids) =>
-    ids.toSorted().join(),
-  );
+  const ready = await control.receive("ready");
+  const ours = drives
+    .map(({ id }) => id)
+    .toSorted()
+    .join();
+  const theirs = ready.drives.toSorted().join();
   if (ours !== theirs) throw new Error(`the machine has the local disks [${ours}], and the target expects [${theirs}]`);
 
   let stoppedAt = 0;

@@ -32,7 +32,8 @@ it("a source that has just booted waits for its first lease before it sends", as
   const send = vi.fn<() => Promise<never>>(() => new Promise(() => undefined));
   const driver = { send, runs: () => true, readNote: () => "", writeNote: () => undefined, findBlockers: async () => [] };
   const ports = { driver, clock: { now: () => 0 }, recordOf: () => ({ task: {} }) };
-  const [booted, leased] = [0, 30_000].map((leaseUntil) => ({ view: emptyView, settled: true, leaseUntil })) as [Orders, Orders];
+  const booted = { view: emptyView, settled: true, leaseUntil: 0 } as Orders;
+  const leased = { ...booted, leaseUntil: 30_000 };
   const source = new Source(ports as unknown as MigrationPorts, "0000000a", "db.0.1", booted);
   for (const orders of [booted, leased]) {
     source.update(orders, { phase: "transferring" } as MigrationView);

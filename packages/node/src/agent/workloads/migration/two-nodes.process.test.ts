@@ -123,7 +123,8 @@ describe.skipIf(!canRunGuests)("a machine between two nodes", { timeout: 300_000
 
   it("with checksums has the same on both nodes although it writes, and QEMU converges under its limit of pause", async () => {
     await nodes.handOver(verified);
-    const [source, target] = [nodes.home, nodes.other].map((node) => node.receipt(nodes.id)?.digest);
+    const source = nodes.home.receipt(nodes.id)?.digest;
+    const target = nodes.other.receipt(nodes.id)?.digest;
     expect([source, target]).toEqual([expect.stringMatching(/^[0-9a-f]{64}$/), source]);
     const ask = (query: string) => askMonitor(runPath(nodes.home.placeOf(nodes.placement)), query, AbortSignal.timeout(30_000));
     expect(await ask("query-migrate-capabilities")).toContainEqual({ capability: "auto-converge", state: true });

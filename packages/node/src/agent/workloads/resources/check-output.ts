@@ -13,7 +13,8 @@ export function redactedExcerpt(output: string, secrets: readonly string[], keep
   const text = cut(whole, shownCharsMax + pieceChars);
   const marked = [...hiddenIn(text, secrets)].map((isHidden, at) => (isHidden === 1 ? "\0" : text[at])).join("");
   const shown = cut(marked, shownCharsMax).replaceAll(/\0+/g, "***").toWellFormed();
-  return whole.length <= shownCharsMax ? shown : keep === "start" ? `${shown}…` : `…${shown}`;
+  if (whole.length <= shownCharsMax) return shown;
+  return keep === "start" ? `${shown}…` : `…${shown}`;
 }
 
 const plain = (text: string): string =>

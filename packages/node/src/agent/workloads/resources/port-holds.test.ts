@@ -33,7 +33,11 @@ async function openClaims(): Promise<PortClaims> {
   return claims;
 }
 
-beforeEach(() => void ([now, index, disk] = [0, 0, "null"]));
+beforeEach(() => {
+  now = 0;
+  index = 0;
+  disk = "null";
+});
 
 it("gives a port to its last workload again and to no other, also after a restart, until all nodes have been heard", async () => {
   const before = await openClaims();

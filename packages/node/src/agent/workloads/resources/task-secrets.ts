@@ -125,7 +125,8 @@ export class TaskSecrets {
     const read: SecretOf = (path, part) => {
       const key = fetchedKey({ ...part, path });
       const isHere = hasSecretFile(dataDir, { ...part, path });
-      const [fetched, fault] = isHere ? [] : [kept.values.get(key), kept.faults.get(key)];
+      const fetched = isHere ? undefined : kept.values.get(key);
+      const fault = isHere ? undefined : kept.faults.get(key);
       if (fetched !== undefined) {
         if (fault !== undefined) this.#warn("sealed-secret-used", task, fault);
         return Buffer.from(fetched, "base64");

@@ -32,8 +32,9 @@ function resolveReference(task: Task, inner: string, rest: string): string {
     case "volumes":
       return isProcess ? volumePathOf(task, reference.name) : (template.volumes.find(named)?.path ?? "");
     case "instance":
+      if (reference.name === "folder") return homeOf(task);
       // A container or machine cannot listen on the node's address.
-      return reference.name === "folder" ? homeOf(task) : isProcess ? hostBefore(task.host, rest) : "0.0.0.0";
+      return isProcess ? hostBefore(task.host, rest) : "0.0.0.0";
     case "services":
       return serviceValue(task, reference, rest);
   }

@@ -9,7 +9,9 @@ export const workFolderOf = ({ folder }: Task): string => join(folder, "work");
 export async function putInWorkFolder(task: Task, path: string, make: (temporary: string) => Promise<void>): Promise<void> {
   const parents = path.split("/");
   if (parents.some((part) => part === "" || part === "..")) throw new Error(`${path} is outside the working folder`);
-  const [name = "", staging, { account }] = [parents.pop(), join(task.folder, "draft"), task];
+  const name = parents.pop() ?? "";
+  const staging = join(task.folder, "draft");
+  const { account } = task;
   await rm(staging, { force: true });
   await make(staging);
   if (account) await lchown(staging, account.uid, account.gid);

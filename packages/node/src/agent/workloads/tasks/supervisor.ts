@@ -98,8 +98,10 @@ export class Supervisor implements Work {
 
   obey(orders: Orders): void {
     if (this.#isClosed) return;
-    if (orders.view !== this.#orders?.view)
-      [this.#placements, this.#volumes] = [placementsOf(orders.view), volumesOf(orders.view)];
+    if (orders.view !== this.#orders?.view) {
+      this.#placements = placementsOf(orders.view);
+      this.#volumes = volumesOf(orders.view);
+    }
     this.#orders = orders;
     const added: string[] = [];
     for (const [id, placement] of this.#placements) {

@@ -132,11 +132,13 @@ class Messages {
     if (this.#next === "head") {
       const body = this.#onHead(text);
       if (body === null) return false;
-      [this.#next, this.#skip] = body === "chunked" ? ["chunk", 0] : ["end", body];
+      this.#next = body === "chunked" ? "chunk" : "end";
+      this.#skip = body === "chunked" ? 0 : body;
     } else if (this.#next === "chunk") {
       const size = Number.parseInt(/^[\da-f]{1,12}(?=[;\s])/i.exec(text)?.[0] ?? "", 16);
       if (Number.isNaN(size)) return false;
-      [this.#next, this.#skip] = size === 0 ? ["trailer", 0] : ["chunk", size + "\r\n".length];
+      this.#next = size === 0 ? "trailer" : "chunk";
+      this.#skip = size === 0 ? 0 : size + "\r\n".length;
     } else if (text === "\r\n") this.#next = "end";
     return true;
   }

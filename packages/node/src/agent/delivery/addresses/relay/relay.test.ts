@@ -87,9 +87,11 @@ describe.each(["tcp", "http"] as const)("a connection to a port of %s that speak
 
 it("counts a release's answers, also of HTTP/1.0, and the requests that it or their client gives up", async () => {
   const arrived = Promise.withResolvers<void>();
-  const instance = createHttpServer(({ url = "", socket }, answer) =>
-    url === "/drop" ? socket.destroy() : url === "/hang" ? arrived.resolve() : answer.writeHead(Number(url.slice(1))).end(),
-  );
+  const instance = createHttpServer(({ url = "", socket }, answer) => {
+    if (url === "/drop") socket.destroy();
+    else if (url === "/hang") arrived.resolve();
+    else answer.writeHead(Number(url.slice(1))).end();
+  });
   const { port, set, counters } = await openRelay("http", side(1, await listening(instance)));
   const send = (...requests: readonly string[]): Socket => {
     const client = connect({ host, port }).on("error", () => undefined);
@@ -117,17 +119,19 @@ it("a connection waits for an instance that is about to be listed", async () => 
 });
 
 it("datagrams follow the service", async () => {
-  const [client, ...servers] = ["", "old", "new"].map((name) => {
+  const openSocket = (name: string) => {
     const socket = createSocket("udp4").bind(0, host);
     onTestFinished(() => void socket.close());
     return socket.on("message", (_bytes, from) => name && socket.send(name, from.port, from.address));
-  });
+  };
+  const client = openSocket("");
+  const servers = ["old", "new"].map(openSocket);
   const { port, set } = await openRelay("udp");
   const answers = [];
   for (const server of servers) {
     await set(side(1, { host, port: server.address().port }));
-    client!.send("a", port, host);
-    answers.push(String((await once(client!, "message"))[0]));
+    client.send("a", port, host);
+    answers.push(String((await once(client, "message"))[0]));
   }
   expect(answers).toEqual(["old", "new"]);
 });

@@ -76,17 +76,13 @@ export class Router {
   }
 
   apply({ settings, routings, challenges }: ProxyTable): void {
-    [this.#visitors, this.#limits, this.#httpsPort] = [
-      new Visitors(settings.trustedProxies),
-      limitsOf(settings),
-      settings.httpsPort,
-    ];
-    [this.#hosts, this.#ports, this.#listed, this.#challenges] = [
-      new Map(),
-      new Map(),
-      new Set(),
-      new Map(Object.entries(challenges)),
-    ];
+    this.#visitors = new Visitors(settings.trustedProxies);
+    this.#limits = limitsOf(settings);
+    this.#httpsPort = settings.httpsPort;
+    this.#hosts = new Map();
+    this.#ports = new Map();
+    this.#listed = new Set();
+    this.#challenges = new Map(Object.entries(challenges));
     for (const [id, routing] of Object.entries(routings)) {
       const pools = this.#pools.get(id) ?? new Map<string, Pool>();
       this.#pools.set(id, pools);

@@ -25,6 +25,7 @@ const patterns = {
   prefix: new RegExp(forwardedPatterns.prefix),
 };
 const familyOf = (address: string) => (address.includes(":") ? "ipv6" : "ipv4");
+const schemeOf = (socket: Socket) => ("encrypted" in socket ? "https" : "http");
 const splitHeader = (header: string | readonly string[] | undefined): readonly string[] =>
   header === undefined ? [] : (String(header).match(/[^\t ,]+/g) ?? []);
 const authorityOf = ({ headers: { host = "" } }: IncomingMessage): string | undefined =>
@@ -55,7 +56,7 @@ export class Visitors {
         .slice(-1)
         .find((value) => patterns[name].test(value));
     const claimed = told("x-forwarded-proto")[0]?.toLowerCase();
-    const proto = claimed === "http" || claimed === "https" ? claimed : "encrypted" in socket ? "https" : "http";
+    const proto = claimed === "http" || claimed === "https" ? claimed : schemeOf(socket);
     const chain = isTrusted || this.#trustedProxies === undefined ? splitHeader(headers["x-forwarded-for"]) : [];
     const client = this.#clientOf(peer, chain);
     const host = believed("host") ?? authorityOf(request);

@@ -247,10 +247,8 @@ export class ImageDriver implements SystemDriver<"image"> {
     const free = await (where === "esp" ? this.#boot.freeBytes() : this.#store.roomBeside(kept));
     const needed = bytes + reserveBytes[where];
     if (needed <= free) return;
-    const [name, hint] =
-      where === "esp"
-        ? ["EFI system partition", "reinstall the machine with a larger `layout.esp`"]
-        : ["root partition", "free some, for example in /var"];
+    const name = where === "esp" ? "EFI system partition" : "root partition";
+    const hint = where === "esp" ? "reinstall the machine with a larger `layout.esp`" : "free some, for example in /var";
     throw new Error(`the system needs ${bytesText(needed)} on the ${name}, which has ${bytesText(free)} free; ${hint}`);
   }
 

@@ -232,9 +232,9 @@ describe.skipIf(!hasNix)("the driver nixos", { timeout: 180_000 }, () => {
       ["boot/loader/entries", "boot/EFI/aether", "etc/systemd/system.attached"].flatMap((folder) => readdirSync(host.at(folder)));
     expect(await host.trial(two)).toBe("needs-reboot");
     const entry = host.read("boot/loader/entries/aether-trial.conf");
-    const [kernel, initrd] = ["linux", "initrd"].map((key) =>
-      host.read(`boot${new RegExp(`^${key} (.+)`, "m").exec(entry)?.[1]}`),
-    );
+    const readFileOf = (key: string) => host.read(`boot${new RegExp(`^${key} (.+)`, "m").exec(entry)?.[1]}`);
+    const kernel = readFileOf("linux");
+    const initrd = readFileOf("initrd");
     expect([kernel, initrd]).toEqual(["kernel two", expect.stringMatching(/ two .* and secrets$/)]);
     expect(entry).toMatch(/ quiet panic=10 boot.panic_on_fail .* softdog.soft_margin=90 systemd.wants=aether-trial.timer\n/);
     expect(host.read("etc/systemd/system.attached/aether-trial.timer")).toContain("OnBootSec=75000ms");
@@ -274,14 +274,16 @@ describe.skipIf(!hasNix)("the driver nixos", { timeout: 180_000 }, () => {
 
   it("takes a store path from a cache only with the signature of a given key", async () => {
     const host = new NixosHost();
-    const [ours, theirs] = ["ours", "theirs"].map((name) => {
+    const generateKey = (name: string) => {
       host.tool(["bin/nix-store", "--generate-binary-cache-key", `${name}-1`, `${name}.secret`, `${name}.public`]);
       return host.read(`${name}.public`);
-    });
+    };
+    const ours = generateKey("ours");
+    const theirs = generateKey("theirs");
     const storePath = host.build("two");
     const cache = `file://${host.at("cache")}`;
     host.nix("copy", "--to", `${cache}?compression=none`, storePath);
-    const order = host.order("two", "switch", { storePath, cache, cacheKeys: [ours!] });
+    const order = host.order("two", "switch", { storePath, cache, cacheKeys: [ours] });
     await expect(host.driver.stage(order, call)).rejects.toThrow("cannot find a signature by a key of cache_keys");
     host.tool(["bin/nix-store", "--gc"]);
     host.nix("store", "sign", "--store", cache, "--key-file", "theirs.secret", "--recursive", storePath);

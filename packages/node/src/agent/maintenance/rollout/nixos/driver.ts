@@ -40,7 +40,9 @@ class NixosDriver implements SystemDriver<"nixos"> {
   readonly #consoleFile: string;
 
   constructor(host: DriverHost) {
-    [this.#host, this.#logFile, this.#consoleFile] = [host, join(host.folder, "switch.log"), join(host.folder, "console")];
+    this.#host = host;
+    this.#logFile = join(host.folder, "switch.log");
+    this.#consoleFile = join(host.folder, "console");
   }
 
   async observe(): Promise<Observed> {

@@ -59,7 +59,8 @@ export class Apt {
 
   private constructor(host: DriverHost, dpkgOptions: readonly string[], environment: Readonly<Record<string, string>>) {
     const proxy = Object.entries(process.env).filter(([name]) => proxies.includes(name)) as [string, string][];
-    [this.#host, this.#cache] = [host, join(host.root, cacheFolder)];
+    this.#host = host;
+    this.#cache = join(host.root, cacheFolder);
     // A configuration file that was changed on the host stays as it is.
     this.#dpkgOptions = [...dpkgOptions, "--force-confdef", "--force-confold"];
     this.#environment = { ...quiet, ...Object.fromEntries(proxy), ...environment };

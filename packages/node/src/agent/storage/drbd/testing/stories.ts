@@ -49,8 +49,9 @@ async function strays(): Promise<void> {
   const driver = newDriver();
   const kept = "kept.0.data";
   const stray = "stray.0.data";
-  const [own, peer] = [0, 1].map((slot) => ({ address: `127.0.0.${slot + 1}`, slot }));
-  const settings = { port: 17_999, own: own!, peers: [peer!], allowsTwoPrimaries: false, bytesPerSecond: bytes };
+  const own = { address: "127.0.0.1", slot: 0 };
+  const peer = { address: "127.0.0.2", slot: 1 };
+  const settings = { port: 17_999, own, peers: [peer], allowsTwoPrimaries: false, bytesPerSecond: bytes };
   const isUp = async (id: string) => (await readEvents(`aether-${id}`)).length > 1;
   const device = deviceOf(stray);
   await driver.attach(kept, bytes, "device");

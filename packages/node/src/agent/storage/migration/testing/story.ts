@@ -43,7 +43,8 @@ export class PlayedMove {
   /** Starts the target. Call it again for a new agent. */
   async start(): Promise<void> {
     this.#agent.abort(new Error("the agent has died"));
-    [this.#agent, this.copier] = [new AbortController(), this.#newCopier()];
+    this.#agent = new AbortController();
+    this.copier = this.#newCopier();
     await new Promise((listens) => void this.copier.receive(this.move, listens, this.#agent.signal).catch(() => undefined));
   }
 

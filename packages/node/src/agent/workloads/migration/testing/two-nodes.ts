@@ -171,7 +171,9 @@ export class TwoNodes {
       this.#assignment = { ...this.#assignment, index: ++this.#index, arrival: { migration: id, wasReady: true } };
       other.show({ ...ended, [`placement/${this.view.target.placement}`]: this.#assignment });
       home.show({ ...ended, [`placement/${this.placement}`]: { wanted: "ended" } });
-      [this.home, this.other, this.placement] = [other, home, this.view.target.placement];
+      this.home = other;
+      this.other = home;
+      this.placement = this.view.target.placement;
     } else for (const node of [home, other]) node.show(ended);
     const receipts = await Promise.all([home, other].map((node) => node.untilState(id, "released")));
     for (const node of [home, other]) node.show({ [`migration/${id}`]: undefined });

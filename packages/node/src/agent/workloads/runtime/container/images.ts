@@ -125,8 +125,7 @@ export class Images {
   }
 
   #fileOf({ template: { image }, tenant: own }: ImageUser, tenant = own): string {
-    const name = image === undefined ? "" : "digest" in image ? image.digest : image.reference;
-    const hex = hexOf(name);
+    const hex = hexOf(digestOrReference(image));
     return join(this.#folder, tenant === null ? hex : `${hex}.${tenant}`);
   }
 }
@@ -146,4 +145,9 @@ const pinOf = (record: string): string => `pin-${basename(record)}`;
 function recordIn(file: string): ImageRecord | null {
   const [, id, origin] = /^([0-9a-f]{64}) (\w+)\n$/.exec(textIn(file)) ?? [];
   return id === undefined ? null : { id, isOurs: origin === "loaded" };
+}
+
+function digestOrReference(image: ImageUser["template"]["image"]): string {
+  if (image === undefined) return "";
+  return "digest" in image ? image.digest : image.reference;
 }

@@ -7,7 +7,7 @@ import { isPlugged } from "@aether/core/internal/workloads/spec/storage";
 import { findNamedFile, headBytes, parseQcow2Header, readHead, refuseChangedHeader } from "../../../storage/drivers/disk-head.ts";
 import { isFile, move } from "../../../storage/drivers/folder-content.ts";
 import { growImage, imageIn, monitorNoteIn, type MonitorNote } from "../../../storage/drivers/qcow2.ts";
-import type { Task } from "../runtime.ts";
+import type { Disk, Task } from "../runtime.ts";
 import { runTool } from "../tool.ts";
 import { artifactPath, MiB } from "./hardware.ts";
 
@@ -26,6 +26,11 @@ const otherFormats = {
   VHDX: "7668647866696c65",
 };
 
+function fileOfDisk(disk: Disk, driver: string): string {
+  if (disk.type === "device") return disk.path;
+  return driver === "qcow2" ? imageIn(disk.path) : join(disk.path, "disk.raw");
+}
+
 const listVolumes = ({ template, volumes }: Task) =>
   template.volumes
     .filter(({ path }) => path !== firmwarePath)
@@ -36,7 +41,7 @@ const listVolumes = ({ template, volumes }: Task) =>
         ...volume,
         isDevice: disk.type === "device",
         isUsed: disk.isUsed === true,
-        file: disk.type === "device" ? disk.path : volume.driver === "qcow2" ? imageIn(disk.path) : join(disk.path, "disk.raw"),
+        file: fileOfDisk(disk, volume.driver),
         format: volume.driver === "qcow2" ? ("qcow2" as const) : ("raw" as const),
       };
     });

@@ -81,7 +81,9 @@ async function askQemu(hasKvm: boolean): Promise<NodeQemu> {
     stdin.on("error", () => undefined).write(commands.map((command) => `${JSON.stringify(command)}\n`).join("")),
   );
   const answers = stdout.split("\n").flatMap((line) => (line.trim() === "" ? [] : [JSON.parse(line) as Record<string, unknown>]));
-  const [types, cpu] = ["types", "cpu"].map((id) => answers.find((answer) => answer["id"] === id)?.["return"]);
+  const resultOf = (id: string): unknown => answers.find((answer) => answer["id"] === id)?.["return"];
+  const types = resultOf("types");
+  const cpu = resultOf("cpu");
   if (types === undefined || cpu === undefined)
     throw new Error(`QEMU does not tell its machines and CPU: ${lastWords(stderr) || error?.message}`);
   return { ...toCpu(hasKvm, cpu as Expansion), types: (types as readonly { readonly name: string }[]).map(({ name }) => name) };

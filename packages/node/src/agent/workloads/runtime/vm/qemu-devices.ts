@@ -69,7 +69,8 @@ export function diskOptions(task: Task): string[] {
   const { diskBus, cdrom } = task.template.vm ?? {};
   const root = rootDisk(task);
   const readOnly = "format=raw,readonly=on";
-  const [disk, seed] = diskBus === "sata" ? ["ide-hd", "ide-cd"] : ["virtio-blk", "virtio-blk"];
+  const disk = diskBus === "sata" ? "ide-hd" : "virtio-blk";
+  const seed = diskBus === "sata" ? "ide-cd" : "virtio-blk";
   const drives = [
     root === null ? [] : { id: "root", file: root.file, drive: `format=${root.format},discard=unmap`, model: disk, boot: 1 },
     dataDisks(task)

@@ -137,7 +137,8 @@ export class FolderMachine {
     this.root = this.partition;
     this.upper = this.partition;
     if (generation === installedGeneration) return;
-    [this.root, this.upper] = [join(this.folder, "overlay"), join(folder, "upper")];
+    this.root = join(this.folder, "overlay");
+    this.upper = join(folder, "upper");
     rmSync(this.root, { recursive: true, force: true });
     put(this.root, JSON.parse(readFileSync(join(folder, "root.ext4"), "utf8")) as Record<string, string>);
     cpSync(this.upper, this.root, { recursive: true, verbatimSymlinks: true });

@@ -52,7 +52,8 @@ export const ifStatus =
 /** A pull or a load answers 200 at once, and tells of a failure in its stream of JSON lines. */
 export function expectSuccess(stream: string): string {
   const last = parseJson(stream.trimEnd().split("\n").at(-1) ?? "");
-  const error = isRecord(last) ? (isRecord(last["errorDetail"]) ? last["errorDetail"]["message"] : last["error"]) : undefined;
+  if (!isRecord(last)) return stream;
+  const error = isRecord(last["errorDetail"]) ? last["errorDetail"]["message"] : last["error"];
   if (typeof error === "string") throw failure(error, 200);
   return stream;
 }
@@ -62,9 +63,9 @@ export const dockerCommand = (): readonly string[] => ["docker", `--host=unix://
 
 async function readMinor(): Promise<number> {
   const version = JSON.parse(await send("GET", "/version", {})) as Partial<Record<string, string>>;
-  const [newest = 0, oldest = 0] = [version["ApiVersion"], version["MinAPIVersion"]].map((text) =>
-    Number(text?.split(".")[1] ?? 0),
-  );
+  const minorOf = (text: string | undefined): number => Number(text?.split(".")[1] ?? 0);
+  const newest = minorOf(version["ApiVersion"]);
+  const oldest = minorOf(version["MinAPIVersion"]);
   if (newest < oldestMinor) throw new DockerError(`Docker ${version["Version"]} is too old; install 20.10 or later`, 400);
   return Math.max(oldestMinor, oldest);
 }
@@ -72,7 +73,7 @@ async function readMinor(): Promise<number> {
 async function send(method: string, path: string, { json, tar, headers, signal, timeoutMs = 120_000 }: Options): Promise<string> {
   const socketPath = dockerSocket();
   if (socketPath === "") throw new DockerError("DOCKER_HOST names no Unix socket; unset it for the agent", null);
-  const type = json ? { "content-type": "application/json" } : tar ? { "content-type": "application/x-tar" } : {};
+  const type = contentTypeHeader(json, tar);
   const ending = AbortSignal.any([AbortSignal.timeout(timeoutMs), ...(signal ? [signal] : [])]);
   let status = 0;
   let text = "";
@@ -96,3 +97,9 @@ async function send(method: string, path: string, { json, tar, headers, signal, 
 
 const failure = (message: string, status: number): DockerError =>
   new DockerError(`docker failed: ${message.trim().replaceAll(/\s+/g, " ").slice(-320)}`, status);
+
+function contentTypeHeader(json: Options["json"], tar: Options["tar"]): Readonly<Record<string, string>> {
+  if (json) return { "content-type": "application/json" };
+  if (tar) return { "content-type": "application/x-tar" };
+  return {};
+}

@@ -10,8 +10,7 @@ export async function giveToUser(container: string, user: string, binds: readonl
   const [name, group = ""] = user.split(":");
   const account = name && !(isNumber(name) && group !== "") ? await findEntry(container, "/etc/passwd", name) : undefined;
   const uid = name === "" || isNumber(name) ? name || "0" : account?.[2];
-  const gid =
-    group === "" ? (account?.[3] ?? "0") : isNumber(group) ? group : (await findEntry(container, "/etc/group", group))?.[2];
+  const gid = group === "" ? (account?.[3] ?? "0") : await resolveGroup(container, group);
   if (!isNumber(uid) || !isNumber(gid))
     throw new Error(`the image does not know the user ${user}; name one that it has, or a number`);
   // With `+` a number is never taken for the name of a user of the node.
@@ -19,6 +18,12 @@ export async function giveToUser(container: string, user: string, binds: readonl
 }
 
 const isNumber = (text: string | undefined): text is string => /^\d{1,10}$/.test(text ?? "");
+
+async function resolveGroup(container: string, group: string): Promise<string | undefined> {
+  if (isNumber(group)) return group;
+  const entry = await findEntry(container, "/etc/group", group);
+  return entry?.[2];
+}
 
 /** By name or number. The answer is a tar of that one file, whose header ends with zero bytes. */
 async function findEntry(container: string, path: string, key: string): Promise<readonly string[] | undefined> {
