@@ -1,14 +1,27 @@
-/** From words to an invocation. Flags may stand anywhere after the command's own words; `--` ends them. */
+/**
+ * Decides what a command line asks for: to run a command, or to show help. Any other line is a usage Failure (exit code 2).
+ *
+ * The steps run in this order, and the first fault is the one that the user sees:
+ * 1. `--version` and `help COMMAND` are rewritten to Aether's own spelling.
+ * 2. The leading words that name a group or a command are taken as the path. Spellings of earlier releases count too.
+ * 3. A group with `--help`, and a line without a path and without other words, show help. Otherwise the path must name a command.
+ * 4. The flags are read from left to right. They may stand anywhere after the path, and `--` ends them.
+ * 5. `--help` shows the command's help. So help forgives a missing flag or argument, but not an unknown flag or a wrong value.
+ * 6. The required flags are checked, then the arguments, and last the format of `--output`.
+ *
+ * Every start of the program loads this module, so it imports little.
+ */
 import {
   globalFlags,
   listedFlags,
+  type Argument,
   type CommandSpec,
   type Flag,
   type Group,
   type Invocation,
   type OutputFormat,
 } from "./command.ts";
-import { usage } from "./failure.ts";
+import { usage, type Failure } from "./failure.ts";
 import { habitHint } from "./other-tools-hints.ts";
 import { flagMs } from "./span.ts";
 import { suggest } from "./suggest.ts";
@@ -19,62 +32,58 @@ export type Parsed =
   /** Help was asked for; the path may be a command, a group or empty. `oldPath`: the old spelling that was typed. */
   | { readonly kind: "help"; readonly path: readonly string[]; readonly oldPath?: readonly string[] };
 
-type Value = string | number | true | readonly string[];
+/** The words that name a command or a group, such as ["cluster", "status"]. */
+type Path = readonly string[];
+
+/** A switch is `true`, a duration is its milliseconds, and a flag that may be repeated is a list. */
+type FlagValue = string | number | true | readonly string[];
+
+interface CommandTable {
+  readonly commands: readonly CommandSpec[];
+  readonly groups: readonly Group[];
+}
+
+/** A command line, divided into its path and the rest. */
+interface SplitLine {
+  /** The path may be a spelling of an earlier release. */
+  readonly typedPath: Path;
+  /** All words that are not the path, with the flags that stood before or within it. */
+  readonly otherWords: readonly string[];
+  /** The word at which the path ended: a mistyped verb, or the command's first argument or flag. Undefined at the end of the line. */
+  readonly stopWord: string | undefined;
+  readonly wordAfterStop: string | undefined;
+}
+
+interface FlagsAndArguments {
+  /** By the flag's present name. */
+  readonly values: Map<string, FlagValue>;
+  readonly positional: readonly string[];
+  /** Whether a flag was typed by a name that it had in an earlier release. */
+  readonly hasOldFlagName: boolean;
+}
+
+const dayMs = 86_400_000;
 
 /** Throws a usage Failure that names what is wrong, what would be right and where to read on. */
 export function parseCommandLine(words: readonly string[], commands: readonly CommandSpec[], groups: readonly Group[]): Parsed {
-  const { path: typed, rest, unknown, next, helpAsked } = findPath(rewriteHabits(words), commands, groups);
-  const command = findSpelled(typed, commands);
-  const group = findSpelled(typed, groups);
-  const path = group?.path ?? typed;
-  // An old spelling may be a command where today's is a group: `aether fence --help` asks about the group.
-  const isGroupMeant = command === undefined || (group !== undefined && !samePath(command.path, typed));
-  const asksNothingElse = unknown === undefined && (helpAsked || (rest.length === 0 && path.length === 0));
-  if (isGroupMeant && asksNothingElse) return helpFor(path, typed);
-  if (command === undefined) throw missingCommand(path, [unknown, next], commands, groups);
+  const table = { commands, groups };
+  const line = splitAtPath(rewriteHabits(words), table);
+  const command = findSpelled(line.typedPath, commands);
+  const group = findSpelled(line.typedPath, groups);
+  const path = group?.path ?? line.typedPath;
+
+  // One word may be a group today and the old spelling of a command. Help is then about the group, as in `aether fence --help`.
+  const isHelpAboutGroup = command === undefined || (group !== undefined && !samePath(command.path, line.typedPath));
+  if (isHelpAboutGroup && asksOnlyForHelp(line)) return helpFor(path, line.typedPath);
+  if (command === undefined) throw missingCommand(path, line, table);
   try {
-    return parseCall(command, typed, rest);
+    return parseCall(command, line);
   } catch (error) {
     // A command that is a group as well takes a mistyped verb for its argument. If that is likely, the error speaks of the group's verbs.
-    if (group === undefined) throw error;
-    const looksLikeVerb =
-      unknown === undefined ||
-      (!unknown.startsWith("-") && habitHint(path, unknown, next, (below) => nextWords(below, commands, groups)) !== undefined) ||
-      suggest(unknown, nextWords(path, commands, groups)) !== undefined;
-    throw looksLikeVerb ? missingCommand(path, [unknown, next], commands, groups) : error;
+    if (group !== undefined && seemsToLackVerb(path, line, table)) throw missingCommand(path, line, table);
+    throw error;
   }
 }
-
-const helpFor = (path: readonly string[], typed: readonly string[]): Parsed =>
-  samePath(path, typed) ? { kind: "help", path } : { kind: "help", path, oldPath: typed };
-
-function parseCall(command: CommandSpec, typed: readonly string[], words: readonly string[]): Parsed {
-  const { values, positional, hasOldFlag } = readFlags(words, command);
-  if (values.get("help") === true) return helpFor(command.path, typed);
-  // `fence start --because TEXT` was released as the fence of a node named "start", and stays that: the verb is younger than the flag.
-  const hasSubject =
-    positional.length > 0 || command.flags.some((flag) => flag.replacesArgument === true && values.has(flag.name));
-  if (hasOldFlag && !hasSubject && command.aliases?.some((alias) => samePath(alias, typed.slice(0, -1))) === true)
-    positional.push(...typed.slice(-1));
-  const args = readArgs(command, positional, values);
-  const last = command.args.at(-1);
-  if (last?.many === true && last.flag === undefined) values.set(last.name, positional.slice(command.args.length - 1));
-  copyArgumentsToFlags(command, positional, values);
-  return { kind: "run", call: makeInvocation(command, values, args) };
-}
-
-/** Stores each argument that was a flag in an earlier release under that flag too, where the command reads it. See `Argument.flag`. */
-function copyArgumentsToFlags(command: CommandSpec, positional: readonly string[], values: Map<string, Value>): void {
-  for (const [at, { flag, many, name, completion }] of command.args.entries()) {
-    const given = positional.slice(at).map((word) => (completion === "file" ? homePath(word) : word));
-    if (flag === undefined || given[0] === undefined) continue;
-    if (many === true) values.set(flag, [...((values.get(flag) ?? []) as readonly string[]), ...given]);
-    else if (!values.has(flag)) values.set(flag, given[0]);
-    else throw usage(`${name.toUpperCase()} is given twice, once with --${flag}`, `see: aether ${command.path.join(" ")} --help`);
-  }
-}
-
-const spellings = ({ path, aliases = [] }: CommandSpec | Group): readonly (readonly string[])[] => [path, ...aliases];
 
 /** The command or group that has this path, or had it in a release. */
 export const findSpelled = <Named extends CommandSpec | Group>(
@@ -82,176 +91,235 @@ export const findSpelled = <Named extends CommandSpec | Group>(
   all: readonly Named[],
 ): Named | undefined => all.find((named) => spellings(named).some((spelling) => samePath(spelling, path)));
 
-/** Rewrites what other tools have taught people to type: `--version` to `version`, and `help COMMAND` to `COMMAND --help`. */
-function rewriteHabits(words: readonly string[]): readonly string[] {
-  const [first = "", ...rest] = words;
-  if (words.length === 1 && ["--version", "-V", "-v"].includes(first)) return ["version"];
-  return first === "help" ? [...rest.filter((word) => word !== "help" && !word.startsWith("-")), "--help"] : words;
-}
-
-const samePath = (a: readonly string[], b: readonly string[]): boolean =>
-  a.length === b.length && a.every((word, at) => word === b[at]);
-
-/**
- * The longest run of leading words that names a group or a command, or a command that is a group as well; global flags may stand before
- * and between them. `rest` is all that is not the path, those flags included.
- */
-function findPath(words: readonly string[], commands: readonly CommandSpec[], groups: readonly Group[]) {
-  const all = [...commands, ...groups].flatMap(spellings);
-  const isKnown = (start: readonly string[]) => all.some((full) => start.every((part, place) => full[place] === part));
-  let path: readonly string[] = [];
-  const rest: string[] = [];
-  let at = 0;
-  for (; at < words.length; at++) {
-    const word = words[at] ?? "";
-    if (word.startsWith("-") && word !== "--") {
-      const flag = findFlag(word, globalFlags);
-      // A flag of the command's own: what follows may be its value, and no more words of the path.
-      if (flag === undefined && findSpelled(path, commands) !== undefined) break;
-      rest.push(word);
-      if (flag !== undefined && flag.kind !== "switch" && attachedValue(word) === undefined)
-        rest.push(...words.slice(++at, at + 1));
-      continue;
-    }
-    // Today's verbs follow a group's old name too, but not where a release took the word for a name: `apps scale` shows an application.
-    const takesName = (findSpelled(path, commands)?.args.length ?? 0) > 0;
-    const renamed = takesName ? undefined : findSpelled(path, groups)?.path;
-    const longer = [path, renamed ?? path].map((start) => [...start, word]).find(isKnown);
-    if (longer === undefined) break;
-    path = longer;
-  }
-  rest.push(...words.slice(at));
-  /** The word that names nothing below the path; where the path is a command, its first argument or flag. */
-  const unknown = words[at];
-  return { path, rest, unknown, next: words[at + 1], helpAsked: rest.includes("--help") || rest.includes("-h") };
-}
-
-/** Finds a longer command that ends in this word: for `aether status`, that is `aether cluster status`. */
-function longerCommandEndingIn(word: string, commands: readonly CommandSpec[]): string | undefined {
-  const found = commands.find(({ path, hidden }) => hidden !== true && path.length > 1 && path.at(-1) === word);
-  return found === undefined ? undefined : `aether ${found.path.join(" ")}`;
-}
-
-function missingCommand(
-  path: readonly string[],
-  [word, next]: readonly (string | undefined)[],
-  commands: readonly CommandSpec[],
-  groups: readonly Group[],
-) {
-  const prefix = ["aether", ...path].join(" ");
-  const known = nextWords(path, commands, groups);
-  const own = commands.find((command) => samePath(command.path, path))?.args[0];
-  const needs = own === undefined ? "a command" : `${own.name.toUpperCase()} or a command`;
-  if (word === undefined) return usage(`${prefix} needs ${needs}: ${known.join(", ")}`, `see: ${prefix} --help`);
-  const near = suggest(word, known);
-  const longer = path.length === 0 ? longerCommandEndingIn(word, commands) : undefined;
-  const right = longer ?? (near === undefined ? undefined : `${prefix} ${near}`);
-  const hint = right === undefined ? `see: ${prefix} --help` : `did you mean: ${right}`;
-  const habit = habitHint(path, word, next, (group) => nextWords(group, commands, groups));
-  return usage(`${prefix} has no command ${JSON.stringify(word)}`, habit ?? hint);
-}
-
-/** What may follow a path, in the order of the table. */
+/** The words that may follow a path, in the order of the table. Hidden commands and old spellings are left out. */
 export function nextWords(
   path: readonly string[],
   commands: readonly CommandSpec[],
   groups: readonly Group[],
 ): readonly string[] {
   const below = [...groups, ...commands.filter((command) => command.hidden !== true)]
-    .map(({ path: full }) => full)
-    .filter((full) => full.length > path.length && path.every((word, at) => full[at] === word))
-    .map((full) => full[path.length] ?? "");
+    .filter((named) => named.path.length > path.length && startsWith(named.path, path))
+    .map((named) => named.path[path.length] ?? "");
   return [...new Set(below)];
 }
 
-function findFlag(word: string, flags: readonly Flag[]): Flag | undefined {
-  const name = word.split("=", 1)[0] ?? "";
-  const exact = flags.find(
-    (flag) => name === `--${flag.name}` || isOldName(word, flag) || (flag.short !== undefined && name === `-${flag.short}`),
-  );
-  return exact ?? flags.find((flag) => flag.kind !== "switch" && flag.short !== undefined && word.startsWith(`-${flag.short}`));
+/** Milliseconds of "500ms", "1m30s", "1.5h" or "30" (seconds); null when it is none of these or longer than a day. */
+export function parseDuration(text: string): number | null {
+  const ms = flagMs(text);
+  return ms <= dayMs ? ms : null;
 }
 
-const isOldName = (word: string, { aliases = [] }: Flag): boolean =>
-  aliases.some((alias) => word.split("=", 1)[0] === `--${alias}`);
+// Finding the command
 
-/** What stands in the same word as its flag: `--output=json`, `-o=json`, `-ojson`. */
-function attachedValue(word: string): string | undefined {
-  const equals = word.indexOf("=");
-  if (equals >= 0 && (word.startsWith("--") || equals === 2)) return word.slice(equals + 1);
-  return word.startsWith("--") || word.length === 2 ? undefined : word.slice(2);
+/** Rewrites what other tools have taught people to type: a lone `--version` to `version`, and `help COMMAND` to `COMMAND --help`. */
+function rewriteHabits(words: readonly string[]): readonly string[] {
+  const [first = "", ...rest] = words;
+  if (words.length === 1 && ["--version", "-V", "-v"].includes(first)) return ["version"];
+  if (first !== "help") return words;
+  const topic = rest.filter((word) => word !== "help" && !word.startsWith("-"));
+  return [...topic, "--help"];
 }
 
-function readFlags(words: readonly string[], command: CommandSpec) {
+/** Takes the longest run of leading words that names a group or a command. Global flags may stand before and between those words. */
+function splitAtPath(words: readonly string[], table: CommandTable): SplitLine {
+  const knownPaths = [...table.commands, ...table.groups].flatMap(spellings);
+  let typedPath: Path = [];
+  const otherWords: string[] = [];
+  let index = 0;
+  for (; index < words.length; index++) {
+    const word = words[index] ?? "";
+    if (!word.startsWith("-") || word === "--") {
+      const longerPath = extendPath(typedPath, word, knownPaths, table);
+      if (longerPath === undefined) break;
+      typedPath = longerPath;
+      continue;
+    }
+    const globalFlag = findFlag(word, globalFlags);
+    // A flag of the command's own ends the path, because the next word may be its value.
+    if (globalFlag === undefined && findSpelled(typedPath, table.commands) !== undefined) break;
+    otherWords.push(word);
+    const takesNextWord = globalFlag !== undefined && globalFlag.kind !== "switch" && attachedValue(word) === undefined;
+    if (takesNextWord) {
+      index++;
+      otherWords.push(...words.slice(index, index + 1));
+    }
+  }
+  otherWords.push(...words.slice(index));
+  return { typedPath, otherWords, stopWord: words[index], wordAfterStop: words[index + 1] };
+}
+
+/** The path with one more word. Undefined if no command or group begins like that. */
+function extendPath(path: Path, word: string, knownPaths: readonly Path[], table: CommandTable): Path | undefined {
+  // Today's verbs follow a group's old name too, but not where a release took the word for a name: `apps scale` shows an application.
+  const takesArgument = (findSpelled(path, table.commands)?.args.length ?? 0) > 0;
+  const presentGroupPath = takesArgument ? undefined : findSpelled(path, table.groups)?.path;
+  const candidates = [path, presentGroupPath ?? path].map((start) => [...start, word]);
+  return candidates.find((candidate) => knownPaths.some((known) => startsWith(known, candidate)));
+}
+
+/** A word that names nothing is an error even beside `--help`, so that `aether nodee --help` suggests `aether node`. */
+function asksOnlyForHelp({ typedPath, otherWords, stopWord }: SplitLine): boolean {
+  if (stopWord !== undefined) return false;
+  const isEmptyLine = typedPath.length === 0 && otherWords.length === 0;
+  return isEmptyLine || otherWords.includes("--help") || otherWords.includes("-h");
+}
+
+const helpFor = (path: Path, typedPath: Path): Parsed =>
+  samePath(path, typedPath) ? { kind: "help", path } : { kind: "help", path, oldPath: typedPath };
+
+/** Whether the group's name is followed by nothing, by a verb of another tool, or by a word that is near one of the group's verbs. */
+function seemsToLackVerb(groupPath: Path, line: SplitLine, table: CommandTable): boolean {
+  const { stopWord } = line;
+  if (stopWord === undefined) return true;
+  if (!stopWord.startsWith("-") && otherToolsHint(groupPath, stopWord, line, table) !== undefined) return true;
+  return suggest(stopWord, nextWords(groupPath, table.commands, table.groups)) !== undefined;
+}
+
+/** The hint for a line that kubectl, Docker, Nomad or Proxmox would take, such as `get pods`. Undefined for other lines. */
+const otherToolsHint = (path: Path, word: string, line: SplitLine, { commands, groups }: CommandTable): string | undefined =>
+  habitHint(path, word, line.wordAfterStop, (group) => nextWords(group, commands, groups));
+
+/** The hint is the first that applies: another tool's habit, a longer command that ends in the word, a verb near the word, the help. */
+function missingCommand(path: Path, line: SplitLine, table: CommandTable): Failure {
+  const { stopWord } = line;
+  const verbs = nextWords(path, table.commands, table.groups);
+  if (stopWord === undefined) {
+    const ownArgument = table.commands.find((command) => samePath(command.path, path))?.args[0];
+    const needed = ownArgument === undefined ? "a command" : `${ownArgument.name.toUpperCase()} or a command`;
+    return usage(`${commandText(path)} needs ${needed}: ${verbs.join(", ")}`, seeHelp(path));
+  }
+  // For `aether status` the longer command is `aether cluster status`. Only a line's first word is looked up like that.
+  const longerPath = path.length === 0 ? table.commands.find((command) => endsInVerb(command, stopWord))?.path : undefined;
+  const nearVerb = suggest(stopWord, verbs);
+  const meantPath = longerPath ?? (nearVerb === undefined ? undefined : [...path, nearVerb]);
+  const ownHint = meantPath === undefined ? seeHelp(path) : `did you mean: ${commandText(meantPath)}`;
+  const hint = otherToolsHint(path, stopWord, line, table) ?? ownHint;
+  return usage(`${commandText(path)} has no command ${JSON.stringify(stopWord)}`, hint);
+}
+
+const endsInVerb = ({ path, hidden }: CommandSpec, verb: string): boolean =>
+  hidden !== true && path.length > 1 && path.at(-1) === verb;
+
+// Reading the command's flags and arguments
+
+function parseCall(command: CommandSpec, { typedPath, otherWords }: SplitLine): Parsed {
+  const given = readFlags(otherWords, command);
+  const { values } = given;
+  if (values.get("help") === true) return helpFor(command.path, typedPath);
+  checkRequiredFlags(command, values);
+
+  const positional = isVerbAnArgument(command, typedPath, given) ? typedPath.slice(-1) : given.positional;
+  const args = readArguments(command, positional, values);
+  refuseSurplusArgument(command, positional);
+  const lastArgument = command.args.at(-1);
+  // A command reads an argument of many words as it reads a repeated flag, with `call.texts`.
+  if (lastArgument?.many === true && lastArgument.flag === undefined)
+    values.set(lastArgument.name, positional.slice(command.args.length - 1));
+  copyArgumentsToFlags(command, positional, values);
+  return { kind: "run", call: makeInvocation(command, values, args) };
+}
+
+/**
+ * `fence start --because TEXT` was released as the fence of a node named "start", and keeps that meaning. So the path's last word is the
+ * argument if a flag has its old name, nothing else names a subject, and the path without that word is an old spelling of the command.
+ */
+function isVerbAnArgument(command: CommandSpec, typedPath: Path, given: FlagsAndArguments): boolean {
+  if (!given.hasOldFlagName || given.positional.length > 0) return false;
+  if (command.flags.some((flag) => flag.replacesArgument === true && given.values.has(flag.name))) return false;
+  return command.aliases?.some((alias) => samePath(alias, typedPath.slice(0, -1))) === true;
+}
+
+/** Separates flags from arguments. A flag with a value takes the next word whatever that is, even if it begins with "-". */
+function readFlags(words: readonly string[], command: CommandSpec): FlagsAndArguments {
   const flags = [...command.flags, ...globalFlags];
-  const values = new Map<string, Value>();
+  const values = new Map<string, FlagValue>();
   const positional: string[] = [];
-  let hasOldFlag = false;
-  const line = ["aether", ...command.path].join(" ");
-  for (let at = 0; at < words.length; at++) {
-    const word = words[at] ?? "";
+  let hasOldFlagName = false;
+  for (let index = 0; index < words.length; index++) {
+    const word = words[index] ?? "";
     if (word === "--") {
-      positional.push(...words.slice(at + 1));
+      positional.push(...words.slice(index + 1));
       break;
     }
-    // A lone "-" and a negative number are arguments, not flags.
-    if (!word.startsWith("-") || word === "-" || /^-\d/.test(word)) {
+    if (!looksLikeFlag(word)) {
       positional.push(word);
       continue;
     }
     const flag = findFlag(word, flags);
-    if (flag === undefined && command.args.at(-1)?.name === "command" && positional.length >= command.args.length)
-      throw usage(`${line} has no flag ${word.split("=", 1)[0]}`, "if it is the command's, write -- before the command");
-    if (flag === undefined) throw unknownFlag(word, [...listedFlags(command), ...globalFlags], line);
-    hasOldFlag ||= isOldName(word, flag);
-    if (values.has(flag.name) && flag.many !== true) throw usage(`--${flag.name} is given twice`, `see: ${line} --help`);
+    if (flag === undefined) throw unknownFlag(word, command, positional);
+    hasOldFlagName ||= isOldName(word, flag);
+    if (values.has(flag.name) && flag.many !== true) throw usage(`--${flag.name} is given twice`, seeHelp(command.path));
     if (flag.kind === "switch") {
-      if (word.includes("=")) throw usage(`--${flag.name} takes no value`, `see: ${line} --help`);
+      if (word.includes("=")) throw usage(`--${flag.name} takes no value`, seeHelp(command.path));
       values.set(flag.name, true);
       continue;
     }
-    const given = attachedValue(word) ?? words[++at];
-    if (given === undefined)
-      throw usage(`--${flag.name} needs a value: --${flag.name} ${flag.placeholder ?? "VALUE"}`, flag.about);
-    const value = readValue(flag, given);
-    values.set(flag.name, flag.many === true ? [...((values.get(flag.name) ?? []) as readonly string[]), String(value)] : value);
+    const text = attachedValue(word) ?? words[++index];
+    if (text === undefined) throw usage(`--${flag.name} needs a value: ${flagSyntax(flag)}`, flag.about);
+    const value = parseFlagValue(flag, text);
+    if (flag.many === true) appendValues(values, flag.name, [String(value)]);
+    else values.set(flag.name, value);
   }
-  const missing = command.flags.find((flag) => flag.required === true && !values.has(flag.name));
-  if (missing !== undefined && values.get("help") !== true) {
-    throw usage(`${line} needs --${missing.name} ${missing.placeholder ?? "VALUE"} (${missing.about})`, `see: ${line} --help`);
-  }
-  return { values, positional, hasOldFlag };
+  return { values, positional, hasOldFlagName };
 }
 
-function unknownFlag(word: string, flags: readonly Flag[], line: string) {
-  const name = (word.split("=", 1)[0] ?? "").replace(/^-+/, "");
-  const near = suggest(
-    name,
-    flags.map((flag) => flag.name),
+/** A lone "-" and a negative number are arguments, not flags. */
+const looksLikeFlag = (word: string): boolean => word.startsWith("-") && word !== "-" && !/^-\d/.test(word);
+
+/** Finds a flag by its name, an old name or its letter. A long name is never abbreviated, and letters cannot be combined as in `-it`. */
+function findFlag(word: string, flags: readonly Flag[]): Flag | undefined {
+  const name = withoutValue(word);
+  const named = flags.find(
+    (flag) => name === `--${flag.name}` || isOldName(word, flag) || (flag.short !== undefined && name === `-${flag.short}`),
   );
-  return usage(
-    `${line} has no flag ${word.split("=", 1)[0]}`,
-    habitHint(line.split(" ").slice(1), word) ?? (near === undefined ? `see: ${line} --help` : `did you mean: --${near}`),
-  );
+  if (named !== undefined) return named;
+  // A value may follow the letter directly, as in `-ojson`.
+  return flags.find((flag) => flag.kind !== "switch" && flag.short !== undefined && word.startsWith(`-${flag.short}`));
 }
 
-function readValue(flag: Flag, given: string): string | number {
-  const expected = (what: string) =>
+const isOldName = (word: string, { aliases = [] }: Flag): boolean => aliases.some((alias) => withoutValue(word) === `--${alias}`);
+
+/** "--output" of "--output=json". */
+const withoutValue = (word: string): string => word.split("=", 1)[0] ?? "";
+
+/** The value that stands in the same word as its flag: `--output=json`, `-o=json`, `-ojson`. */
+function attachedValue(word: string): string | undefined {
+  const equalsIndex = word.indexOf("=");
+  if (word.startsWith("--")) return equalsIndex < 0 ? undefined : word.slice(equalsIndex + 1);
+  if (equalsIndex === 2) return word.slice(3);
+  return word.length === 2 ? undefined : word.slice(2);
+}
+
+function unknownFlag(word: string, command: CommandSpec, positionalSoFar: readonly string[]): Failure {
+  const message = `${commandText(command.path)} has no flag ${withoutValue(word)}`;
+  // In `aether exec web ls -l` the flag probably belongs to the program that is to run.
+  const followsProgram = command.args.at(-1)?.name === "command" && positionalSoFar.length >= command.args.length;
+  if (followsProgram) return usage(message, "if it is the command's, write -- before the command");
+  const knownNames = [...listedFlags(command), ...globalFlags].map((flag) => flag.name);
+  const nearName = suggest(withoutValue(word).replace(/^-+/, ""), knownNames);
+  const ownHint = nearName === undefined ? seeHelp(command.path) : `did you mean: --${nearName}`;
+  return usage(message, habitHint(command.path, word) ?? ownHint);
+}
+
+function parseFlagValue(flag: Flag, text: string): string | number {
+  const expected = (what: string): Failure =>
     usage(
-      `--${flag.name} ${JSON.stringify(given)}: ${what} is expected`,
+      `--${flag.name} ${JSON.stringify(text)}: ${what} is expected`,
       `${flag.about}; for example --${flag.name} ${exampleValue(flag)}`,
     );
   if (flag.kind === "integer") {
-    if (!/^\d{1,15}$/.test(given)) throw expected("a whole number");
-    return Number(given);
+    if (!/^\d{1,15}$/.test(text)) throw expected("a whole number");
+    return Number(text);
   }
   if (flag.kind === "duration") {
-    const ms = parseDuration(given);
-    if (ms === null) throw expected(flagMs(given) > 0 ? "a duration of at most 24h" : "a duration such as 500ms, 30s, 5m or 1h");
-    return ms;
+    const ms = parseDuration(text);
+    if (ms !== null) return ms;
+    const isTooLong = flagMs(text) > 0;
+    throw expected(isTooLong ? "a duration of at most 24h" : "a duration such as 500ms, 30s, 5m or 1h");
   }
-  if (Array.isArray(flag.completion) && !flag.completion.includes(given)) throw expected(`one of ${flag.completion.join(", ")}`);
-  return flag.completion === "file" ? homePath(given) : given;
+  // A list of words for completion is also the list of the values that are allowed.
+  if (Array.isArray(flag.completion) && !flag.completion.includes(text)) throw expected(`one of ${flag.completion.join(", ")}`);
+  return expandIfFile(flag, text);
 }
 
 function exampleValue(flag: Flag): string {
@@ -260,45 +328,68 @@ function exampleValue(flag: Flag): string {
   return Array.isArray(flag.completion) ? String(flag.completion.at(-1)) : (flag.placeholder ?? "VALUE");
 }
 
-/** Milliseconds of "500ms", "1m30s", "1.5h" or "30" (seconds); null when it is none of these or longer than a day. */
-export function parseDuration(text: string): number | null {
-  const ms = flagMs(text);
-  return ms <= 86_400_000 ? ms : null;
+/** In the name of a file, `homePath` replaces a leading `~` by the home folder. It refuses `~USER/` with a usage Failure. */
+const expandIfFile = ({ completion }: Flag | Argument, text: string): string => (completion === "file" ? homePath(text) : text);
+
+function checkRequiredFlags({ path, flags }: CommandSpec, values: ReadonlyMap<string, FlagValue>): void {
+  const missing = flags.find((flag) => flag.required === true && !values.has(flag.name));
+  if (missing !== undefined) throw usage(`${commandText(path)} needs ${flagSyntax(missing)} (${missing.about})`, seeHelp(path));
 }
 
-function readArgs(
+/** A required argument may be left out if the flag that gave it in an earlier release is there instead. */
+function readArguments(
   command: CommandSpec,
   positional: readonly string[],
-  values: ReadonlyMap<string, Value>,
+  values: ReadonlyMap<string, FlagValue>,
 ): Record<string, string> {
-  const line = ["aether", ...command.path].join(" ");
   const args: Record<string, string> = {};
-  for (const [at, argument] of command.args.entries()) {
-    const given = positional[at];
-    if (given !== undefined) args[argument.name] = argument.completion === "file" ? homePath(given) : given;
-    else if (argument.optional !== true && !values.has(argument.flag ?? "")) {
-      throw usage(`${line} needs ${argument.name.toUpperCase()} (${argument.about})`, `see: ${line} --help`);
-    }
-  }
-  const extra = positional[command.args.length];
-  if (extra !== undefined && command.args.at(-1)?.many !== true) {
-    // A join token begins like this. The message says where it belongs and, unlike the one below, does not repeat the word.
-    if (extra.startsWith("aether1.") && command.flags.some(({ name }) => name === "token"))
-      throw usage(`${line} takes the token as a flag`, "write --token TOKEN");
-    const takes =
-      command.args.length === 0 ? "no argument" : command.args.map((argument) => argument.name.toUpperCase()).join(" ");
-    throw usage(`${line} takes ${takes}: what is ${JSON.stringify(extra)} for?`, `see: ${line} --help`);
+  for (const [index, argument] of command.args.entries()) {
+    const word = positional[index];
+    const isGivenAsFlag = argument.flag !== undefined && values.has(argument.flag);
+    if (word !== undefined) args[argument.name] = expandIfFile(argument, word);
+    else if (argument.optional !== true && !isGivenAsFlag)
+      throw usage(`${commandText(command.path)} needs ${argument.name.toUpperCase()} (${argument.about})`, seeHelp(command.path));
   }
   return args;
 }
 
-function makeInvocation(command: CommandSpec, values: ReadonlyMap<string, Value>, args: Record<string, string>): Invocation {
-  const output = (values.get("output") ?? "table") as OutputFormat;
-  if (!command.outputs.includes(output)) {
-    throw usage(`aether ${command.path.join(" ")} has no output ${output}`, `it has: ${command.outputs.join(", ")}`);
+function refuseSurplusArgument({ path, args, flags }: CommandSpec, positional: readonly string[]): void {
+  const surplus = positional[args.length];
+  if (surplus === undefined || args.at(-1)?.many === true) return;
+  // A join token is a secret, so its message does not repeat the word.
+  const isJoinToken = surplus.startsWith("aether1.") && flags.some(({ name }) => name === "token");
+  if (isJoinToken) throw usage(`${commandText(path)} takes the token as a flag`, "write --token TOKEN");
+  const taken = args.length === 0 ? "no argument" : args.map((argument) => argument.name.toUpperCase()).join(" ");
+  throw usage(`${commandText(path)} takes ${taken}: what is ${JSON.stringify(surplus)} for?`, seeHelp(path));
+}
+
+/**
+ * Stores each argument that was a flag in an earlier release under that flag too, because the command reads only the flag. If both are
+ * given, an argument of many words is appended to the flag's values, and any other argument is refused.
+ */
+function copyArgumentsToFlags(command: CommandSpec, positional: readonly string[], values: Map<string, FlagValue>): void {
+  for (const [index, argument] of command.args.entries()) {
+    const { flag, many, name } = argument;
+    const words = positional.slice(index).map((word) => expandIfFile(argument, word));
+    if (flag === undefined || words[0] === undefined) continue;
+    if (many === true) appendValues(values, flag, words);
+    else if (values.has(flag)) throw usage(`${name.toUpperCase()} is given twice, once with --${flag}`, seeHelp(command.path));
+    else values.set(flag, words[0]);
   }
+}
+
+function appendValues(values: Map<string, FlagValue>, name: string, added: readonly string[]): void {
+  const earlier = (values.get(name) ?? []) as readonly string[];
+  values.set(name, [...earlier, ...added]);
+}
+
+/** A getter that is asked for a name which the command does not declare throws a plain Error: that is a defect, not a usage error. */
+function makeInvocation(command: CommandSpec, values: ReadonlyMap<string, FlagValue>, args: Record<string, string>): Invocation {
+  const output = (values.get("output") ?? "table") as OutputFormat;
+  if (!command.outputs.includes(output))
+    throw usage(`${commandText(command.path)} has no output ${output}`, `it has: ${command.outputs.join(", ")}`);
   const declared = [...command.flags, ...globalFlags, ...command.args.filter(({ many }) => many === true)];
-  const value = (name: string): Value | undefined => {
+  const valueOf = (name: string): FlagValue | undefined => {
     const flag = declared.find((each) => each.name === name) ?? command.flags.find(({ aliases }) => aliases?.includes(name));
     if (flag === undefined) throw new Error(`${command.path.join(" ")} declares no flag ${name}`);
     return values.get(flag.name);
@@ -307,11 +398,11 @@ function makeInvocation(command: CommandSpec, values: ReadonlyMap<string, Value>
     command,
     output,
     args,
-    text: (name) => value(name) as string | undefined,
-    texts: (name) => (value(name) ?? []) as readonly string[],
-    integer: (name) => value(name) as number | undefined,
-    duration: (name) => value(name) as number | undefined,
-    switched: (name) => value(name) === true,
+    text: (name) => valueOf(name) as string | undefined,
+    texts: (name) => (valueOf(name) ?? []) as readonly string[],
+    integer: (name) => valueOf(name) as number | undefined,
+    duration: (name) => valueOf(name) as number | undefined,
+    switched: (name) => valueOf(name) === true,
     arg: (name) => {
       const given = args[name];
       if (given === undefined) throw new Error(`${command.path.join(" ")} declares no required argument ${name}`);
@@ -319,3 +410,10 @@ function makeInvocation(command: CommandSpec, values: ReadonlyMap<string, Value>
     },
   };
 }
+
+const spellings = ({ path, aliases = [] }: CommandSpec | Group): readonly Path[] => [path, ...aliases];
+const startsWith = (path: Path, start: Path): boolean => start.every((word, index) => path[index] === word);
+const samePath = (a: Path, b: Path): boolean => a.length === b.length && startsWith(a, b);
+const commandText = (path: Path): string => ["aether", ...path].join(" ");
+const seeHelp = (path: Path): string => `see: ${commandText(path)} --help`;
+const flagSyntax = ({ name, placeholder = "VALUE" }: Flag): string => `--${name} ${placeholder}`;
