@@ -1,4 +1,16 @@
-/** `aether cluster upgrade`: chooses the release, shows the plan, and records beginning and end in the log. */
+/**
+ * `aether cluster upgrade`: chooses the release, shows the plan, and records the upgrade's beginning and end in the log.
+ *
+ * The command keeps no state of its own. It reads the cluster and does what is left, so a second run continues an interrupted one.
+ * 1. Check the flags, and wait briefly for all members. `--finalize` leaves here, and only raises the feature level.
+ * 2. Choose the release (`chooseTarget`).
+ * 3. Check that the members can be upgraded, and print the plan (`planUpgrade`). `--dry-run` ends here, so it fails where a real run would.
+ * 4. Ask for confirmation, if something will restart and a person is at the terminal.
+ * 5. Upgrade the members, one at a time (`upgradeMembers`). A failure ends the command, and leaves the agents alone.
+ * 6. Upgrade the agents.
+ *
+ * See docs/internals/cluster/upgrades.md.
+ */
 import type { Command } from "@aether/core/internal/kernel/command";
 import { CompleteUpgrade, RecordMemberUpgraded, StartUpgrade, StopUpgrade } from "@aether/core/internal/cluster/upgrade/commands";
 import { randomUUID } from "node:crypto";
@@ -20,7 +32,14 @@ import { follow, type Follow } from "../../base/terminal/progress.ts";
 import { printResult } from "../../base/terminal/result.ts";
 import type { Shell } from "../../base/terminal/shell.ts";
 import { renderTable, type Column } from "../../base/terminal/table.ts";
-import { findAgentSteps, renderAgentSteps, renderLeftAgents, upgradeAgents } from "./agents.ts";
+import {
+  findAgentSteps,
+  renderAgentSteps,
+  renderLeftAgents,
+  upgradeAgents,
+  type AgentSteps,
+  type AgentUpgrade,
+} from "./agents.ts";
 import { Bundles, type Bundle } from "./bundles.ts";
 import { finalize } from "./finalize.ts";
 import { finishRestarts, onThisComputer, withLocalLock } from "./first-release-local.ts";
@@ -30,26 +49,47 @@ import { roll } from "./roll.ts";
 import { overApi, type Route } from "./route.ts";
 import { awayIn, awaitMembers } from "./await-members.ts";
 
+/** The surroundings of one run of the command. */
 interface Upgrading {
   readonly call: Invocation;
   readonly shell: Shell;
   readonly connection: Connection;
   readonly progress: Follow;
   readonly report: (text: string) => void;
+  /** The cluster as it was before this run changed anything. */
   readonly view: ClusterView;
-  /** The newest upgrade in the log. */
-  readonly row: UpgradeRow | null;
+  /** The newest upgrade in the log when this run began. Null if there was none. */
+  readonly lastUpgrade: UpgradeRow | null;
+  /** --timeout: how long a member or an agent may be on trial before it goes back. */
   readonly withinMs: number;
 }
 
 interface Target {
-  readonly to: AetherRelease;
+  readonly release: AetherRelease;
+  /** One bundle of the release for each platform. */
   readonly bundles: readonly Bundle[];
+  /** The release may be older than the running one, and the cluster need not be healthy. */
   readonly back: boolean;
 }
 
+interface Plan {
+  readonly target: Target;
+  /** The members that answer and run another release, in the order of their restarts: the leader is last. */
+  readonly members: readonly MemberView[];
+  readonly warnings: readonly string[];
+  readonly agentUpgrade: AgentUpgrade;
+  readonly agentSteps: AgentSteps;
+  /** The names of the agents that will restart. */
+  readonly agentNames: readonly string[];
+}
+
+/** Commits a command about the upgrade, or does nothing if this upgrade is not recorded. The command is built only if it is needed. */
+type Recorder = (makeCommand: () => Command) => Promise<void>;
+
+const trialMsDefault = 120_000;
+
 export const run: Run = async (call, shell) => {
-  const withinMs = call.duration("timeout") ?? 120_000;
+  const withinMs = call.duration("timeout") ?? trialMsDefault;
   if (withinMs < trialMs.min || withinMs > trialMs.max) throw usage("--timeout is from 5s to 24h", "for example --timeout 5m");
   if (call.switched("finalize") && (call.switched("back") || call.texts("to").length > 0))
     throw usage("--finalize is a step of its own", "upgrade first, check the cluster, then: aether cluster upgrade --finalize");
@@ -57,21 +97,17 @@ export const run: Run = async (call, shell) => {
   const progress = follow(shell);
   const report = (text: string): void => progress.say(text);
   try {
-    const resume = call.switched("dry-run") ? undefined : (seen: ClusterView) => finishRestarts(shell.home, seen);
-    const view = await awaitMembers(connection, shell.home, report, resume);
+    // An interrupted run may have stopped a member on this computer without starting it again. A dry run must not start that member.
+    const onMissingMember = call.switched("dry-run") ? undefined : (seen: ClusterView) => finishRestarts(shell.home, seen);
+    // The wait lasts up to 10 s. It then fails without a leader, and otherwise goes on even if members are missing.
+    const view = await awaitMembers(connection, shell.home, report, onMissingMember);
     progress.end();
-    if (call.switched("finalize")) await finalize(call, shell, connection, view);
-    else
-      await upgrade({
-        call,
-        shell,
-        connection,
-        progress,
-        report,
-        view,
-        row: await readUpgrade(connection.api, "linearizable"),
-        withinMs,
-      });
+    if (call.switched("finalize")) {
+      await finalize(call, shell, connection, view);
+      return exit.done;
+    }
+    const lastUpgrade = await readUpgrade(connection.api, "linearizable");
+    await upgrade({ call, shell, connection, progress, report, view, lastUpgrade, withinMs });
     return exit.done;
   } finally {
     progress.end();
@@ -79,150 +115,277 @@ export const run: Run = async (call, shell) => {
   }
 };
 
-async function upgrade(u: Upgrading): Promise<void> {
-  const { call, shell, view } = u;
-  const target = await chooseTarget(u);
-  const { to, back, bundles } = target;
-  const members = membersToUpgrade(view, to.id);
-  const warnings = await checkMembers(u, members, back);
-  const forAgents = { ...u, featureLevel: view.featureLevel ?? 1, release: to.id, bundles, back, user: call.text("login") };
-  const agentSteps = await findAgentSteps(forAgents);
-  u.progress.end();
-  const dryRun = call.switched("dry-run");
-  const steps = members.map((member) => ({ node: member.name, from: runningId(member) }));
-  const names = [...agentSteps.reinstalled.map(({ node }) => node), ...agentSteps.ordered].map(({ name }) => name);
-  const agents = { nodes: names, left: agentSteps.left, operation: null };
-  const plan = { cluster: view.name, to: to.id, version: to.version, back, dryRun, steps, warnings, agents };
-  if (call.output !== "json")
-    shell.out((members.length > 0 ? renderPlan(u, members, to, warnings) : "") + renderAgentSteps(agentSteps));
-  const counts = [members.length > 0 && counted(members.length, "member"), names.length > 0 && counted(names.length, "agent")];
-  const what = `${counts.filter(Boolean).join(" and ")} of ${view.name}`;
-  const hasWork = members.length + names.length > 0;
-  const already = `${view.name} runs ${to.version} already`;
-  if (dryRun) {
-    const words = hasWork ? `dry run: ${what} would restart, in this order` : already;
-    return printResult(call, shell, plan, `${words}\n${renderLeftAgents(agents.left)}`.trimEnd());
-  }
-  const pace = names.length === 0 ? "one at a time" : "and no workload";
-  if (hasWork) await confirm(shell, `this restarts ${what}, ${pace}`, call.switched("yes") || !shell.inIsTerminal);
-  await withLocalLock(shell.home, view, () => untilInterrupted(shell, () => upgradeMembers(u, target, members.length > 0)));
+async function upgrade(upgrading: Upgrading): Promise<void> {
+  const { call, shell, connection, progress, view } = upgrading;
+  const plan = await planUpgrade(upgrading, await chooseTarget(upgrading));
+  progress.end();
+  if (call.output !== "json") shell.out(renderMemberSteps(upgrading, plan) + renderAgentSteps(plan.agentSteps));
+  if (call.switched("dry-run")) return printDryRun(upgrading, plan);
+  if (restartsAnything(plan)) await confirmRestarts(upgrading, plan);
+
+  // The lock is taken only for members of 0.1.0 on this computer, which cannot keep two commands apart by themselves.
+  // Ctrl-C ends the process at once and records nothing, so the upgrade stays running in the log.
+  await withLocalLock(shell.home, view, () => untilInterrupted(shell, () => upgradeMembers(upgrading, plan)));
   // Agents come after the members, also with --back: members must not have to wait for an agent, and they can serve newer agents.
-  const outcome = await untilInterrupted(shell, () => upgradeAgents(forAgents));
-  u.progress.end();
-  const after = await viewCluster(u.connection, shell.home);
-  const status = upgradeStatus(after, null);
-  printResult(
-    call,
-    shell,
-    { ...plan, agents: { ...agents, ...outcome }, featureLevel: after.featureLevel, upgrade: status },
-    `${hasWork ? `${view.name} runs ${to.version}` : already}\n${renderUpgrade(status)}${renderLeftAgents(outcome.left)}`.trimEnd(),
-  );
+  const agentOutcome = await untilInterrupted(shell, () => upgradeAgents(plan.agentUpgrade));
+  progress.end();
+  printOutcome(upgrading, plan, agentOutcome, await viewCluster(connection, shell.home));
 }
 
-/** The release of `--to`; else that of an unfinished upgrade; else, with `--back`, the one before; else this command's own. */
-async function chooseTarget({ call, shell, connection, report, view, row }: Upgrading): Promise<Target> {
-  const source = new Bundles(connection, shell.env, report);
-  const named = call.texts("to");
-  const resumed = named.length === 0 && !call.switched("back") && row?.state === "running" ? row : null;
-  const back = resumed?.back ?? call.switched("back");
-  const bundles: Bundle[] = [];
-  for (const text of named) bundles.push(...(await source.named(text, view.members)));
-  if (named.length === 0) {
-    const id = resumed?.to ?? (back ? releaseBefore(view, row) : undefined);
-    if (id === null) {
-      const hint = "name the bundle of an older version: aether cluster upgrade --back --to FILE";
-      throw new Failure(exit.rejected, `no member of ${view.name} has a version to go back to`, hint);
-    }
-    bundles.push(...(id === undefined ? [source.own()] : source.ofVersion(id, view.members)));
-  }
-  const [to, ...others] = bundles.map(({ release }) => release);
-  if (to === undefined) throw new Error("every way above gives a bundle");
-  const [misfit] = misfits(view, [to, ...others], back);
+// Choosing the release
+
+/**
+ * The first of these that applies gives the release:
+ * 1. `--to` names it.
+ * 2. `--back` takes the release before the present one.
+ * 3. An upgrade that is still running in the log is continued, in its own direction. A stopped upgrade is not continued.
+ * 4. This command's own release is taken.
+ */
+async function chooseTarget(upgrading: Upgrading): Promise<Target> {
+  const { bundles, back } = await findBundles(upgrading);
+  const [release, ...otherReleases] = bundles.map((bundle) => bundle.release);
+  if (release === undefined) throw new Error("every way above gives a bundle");
+  // Bundles do not fit if they are of two releases, cannot run the cluster's feature level, lack a member's platform, or are older than a
+  // member's version without `back`.
+  const [misfit] = misfits(upgrading.view, [release, ...otherReleases], back);
   if (misfit !== undefined) throw new Failure(exit.rejected, misfit.message, misfit.hint);
-  return { to, bundles, back };
+  return { release, bundles, back };
 }
 
-/** Fails where the upgrade cannot begin. Resolves with what a person should know first. */
-async function checkMembers(u: Upgrading, members: readonly MemberView[], back: boolean): Promise<readonly string[]> {
-  const { view } = u;
-  const away = awayIn(view);
-  if (away.length > 0 && !back) {
-    const hint = "bring it back with aether cluster start, or take it out with aether node shutdown NODE";
-    throw new Failure(exit.notReady, `an upgrade needs every member, and there is no answer from ${away.join(", ")}`, hint);
+/** `ofVersion` finds a release in this command's installation or at a member, and fails with "not found" if neither has it. */
+async function findBundles(upgrading: Upgrading): Promise<Pick<Target, "bundles" | "back">> {
+  const { call, shell, connection, report, view, lastUpgrade } = upgrading;
+  const source = new Bundles(connection, shell.env, report);
+  const names = call.texts("to");
+  const back = call.switched("back");
+  if (names.length > 0) {
+    const bundles: Bundle[] = [];
+    for (const name of names) bundles.push(...(await source.named(name, view.members)));
+    return { bundles, back };
   }
-  if (view.digests.equal === false && !back)
-    throw new Failure(
-      exit.rejected,
-      `the members' states differ at index ${view.digests.index}`,
-      "aether cluster status tells more",
-    );
-  const warnings = away.map((name) => `${name} does not answer and keeps its version: run this again when it is back`);
+  if (back) return { bundles: source.ofVersion(releaseToGoBackTo(upgrading), view.members), back };
+  if (lastUpgrade?.state === "running")
+    return { bundles: source.ofVersion(lastUpgrade.to, view.members), back: lastUpgrade.back };
+  return { bundles: [source.own()], back };
+}
+
+/** With mixed versions the way back leads to the earlier one, otherwise to what all ran before. A second --back goes no step further. */
+function releaseToGoBackTo({ view, lastUpgrade }: Upgrading): string {
+  const releaseId = releaseBefore(view, lastUpgrade);
+  if (releaseId !== null) return releaseId;
+  const hint = "name the bundle of an older version: aether cluster upgrade --back --to FILE";
+  throw new Failure(exit.rejected, `no member of ${view.name} has a version to go back to`, hint);
+}
+
+// Planning, which changes nothing
+
+async function planUpgrade(upgrading: Upgrading, target: Target): Promise<Plan> {
+  const { call, shell, connection, progress, view, withinMs } = upgrading;
+  const { release, bundles, back } = target;
+  const members = membersToUpgrade(view, release.id);
+  // The way back is the remedy for a release that has made the cluster unhealthy, so it needs no healthy cluster.
+  if (!back) requireHealthyCluster(view);
+  const warnings = await checkRestarts(upgrading, members);
+  const agentUpgrade: AgentUpgrade = {
+    shell,
+    connection,
+    progress,
+    featureLevel: view.featureLevel ?? 1,
+    release: release.id,
+    bundles,
+    back,
+    withinMs,
+    user: call.text("login"),
+  };
+  const agentSteps = await findAgentSteps(agentUpgrade);
+  const agentNames = [...agentSteps.reinstalled.map(({ node }) => node), ...agentSteps.ordered].map(({ name }) => name);
+  return { target, members, warnings, agentUpgrade, agentSteps, agentNames };
+}
+
+/** Every member must answer, even one that runs the release already. States that could not be compared are no obstacle. */
+function requireHealthyCluster(view: ClusterView): void {
+  const silentNames = awayIn(view);
+  if (silentNames.length > 0) {
+    const message = `an upgrade needs every member, and there is no answer from ${silentNames.join(", ")}`;
+    const hint = "bring it back with aether cluster start, or take it out with aether node shutdown NODE";
+    throw new Failure(exit.notReady, message, hint);
+  }
+  if (view.digests.equal === false) {
+    const message = `the members' states differ at index ${view.digests.index}`;
+    throw new Failure(exit.rejected, message, "aether cluster status tells more");
+  }
+}
+
+/** Fails if `members` cannot be restarted. Otherwise resolves with the warnings that a person should read first. */
+async function checkRestarts(upgrading: Upgrading, members: readonly MemberView[]): Promise<readonly string[]> {
+  const { connection, shell, view } = upgrading;
+  // Members can be silent here only on the way back.
+  const silentNames = awayIn(view);
+  const warnings = silentNames.map((name) => `${name} does not answer and keeps its version: run this again when it is back`);
   if (members.length === 0) return warnings;
-  if (away.length > 0) await refuseWithoutSpare({ connection: u.connection, home: u.shell.home });
+
+  // The check fails with "not ready" if the quorum cannot spare one more member beside the silent ones.
+  if (silentNames.length > 0) await refuseWithoutSpare({ connection, home: shell.home });
   if (view.quorum.voters < 3)
     warnings.push(`with ${counted(view.quorum.voters, "voter")} the cluster pauses during each restart`);
-  for (const member of members) warnings.push(...(await (await routeTo(u, member)).check()));
-  if (members.some(({ version, machine }) => version === firstReleaseId && machine !== undefined))
+  for (const member of members) {
+    const route = await routeTo(upgrading, member);
+    // A route's check throws if the member cannot be reached that way.
+    warnings.push(...(await route.check()));
+  }
+  const hasFirstReleaseInCloud = members.some(({ version, machine }) => version === firstReleaseId && machine !== undefined);
+  if (hasFirstReleaseInCloud)
     warnings.push(
       `machines of ${firstReleaseId} cannot join afterwards: after --finalize, apply a bundle_url or image of the new version`,
     );
   return warnings;
 }
 
-/** A member that reports no `release` runs 0.1.0, which cannot be upgraded over the API. */
+/** A member that reports no `release` runs 0.1.0, which cannot be upgraded over the API: it is reached on this computer, or over ssh. */
 async function routeTo({ call, shell, connection, view }: Upgrading, member: MemberView): Promise<Route> {
   if (member.release !== undefined) return overApi(connection.member(member.address ?? ""), member);
   const isLocal = member.machine === undefined && member.host === undefined;
   return isLocal ? onThisComputer(shell.home, view.name, member) : overSsh(shell.env, call.text("login"), member);
 }
 
-async function upgradeMembers(u: Upgrading, { to, bundles, back }: Target, hasWork: boolean): Promise<void> {
-  const { connection, shell, view, row, report, withinMs } = u;
-  // Nothing goes into the log below the feature level that has these events, or when there is neither work nor an unfinished upgrade.
-  const isRecorded = (view.featureLevel ?? 1) >= UpgradeStarted.level && (hasWork || (row !== null && row.state !== "completed"));
-  const record = async (command: () => Command): Promise<void> => {
-    if (isRecorded) await clientOf(connection.api).cluster.command({ body: command(), idempotencyKey: randomUUID() });
-  };
-  const onUpgraded = async (node: string, from: string): Promise<void> => {
-    await record(() => RecordMemberUpgraded.of(view.name, { to: to.id, node, from }));
-    u.progress.end();
-    shell.err(`${node} runs ${to.version}: caught up, state equal\n`);
-  };
-  await record(() => StartUpgrade.of(view.name, { to: to.id, back }));
-  try {
-    const order = { bundles, trial: { id: to.id, withinMs, back }, without: awayIn(view) };
-    await roll({ ...order, connection, home: shell.home, routeTo: (member) => routeTo(u, member), say: report, onUpgraded });
-  } catch (error) {
-    // A timeout does not stop the upgrade in the log: the next run of the command continues it.
-    if (error instanceof Failure && error.code !== exit.notReady)
-      await record(() => StopUpgrade.of(view.name, { to: to.id, why: error.message })).catch(() => undefined);
-    throw error;
-  }
-  // Also record the members that were upgraded while this command was interrupted, or by a command in another terminal.
-  const wasRunning = row?.state === "running" && row.to === to.id;
-  for (const member of view.members) {
-    const fromInEarlierRun = wasRunning ? (member.release?.previous ?? null) : null;
-    const from = runningId(member) === to.id ? fromInEarlierRun : runningId(member);
-    if (from !== null) await record(() => RecordMemberUpgraded.of(view.name, { to: to.id, node: member.name, from }));
-  }
-  await record(() => CompleteUpgrade.of(view.name, { to: to.id }));
+const restartsAnything = ({ members, agentNames }: Plan): boolean => members.length > 0 || agentNames.length > 0;
+
+/** Without a terminal the upgrade goes on unasked, as it does with --yes. Any answer but yes is a Failure. */
+async function confirmRestarts({ call, shell, view }: Upgrading, plan: Plan): Promise<void> {
+  const pace = plan.agentNames.length === 0 ? "one at a time" : "and no workload";
+  const needsNoAnswer = call.switched("yes") || !shell.inIsTerminal;
+  await confirm(shell, `this restarts ${restartsText(view, plan)}, ${pace}`, needsNoAnswer);
 }
 
-function renderPlan(
-  { view, shell }: Upgrading,
-  members: readonly MemberView[],
-  to: AetherRelease,
-  warnings: readonly string[],
-): string {
-  const from = (id: string): string => (versionOf(id) === to.version ? id : releaseName(id, view.members));
+// Upgrading the members
+
+/** This step also runs when no member needs a restart, so that an unfinished upgrade in the log gets its end. */
+async function upgradeMembers(upgrading: Upgrading, plan: Plan): Promise<void> {
+  const { view } = upgrading;
+  const { release, back } = plan.target;
+  const record = makeRecorder(upgrading, plan);
+  await record(() => StartUpgrade.of(view.name, { to: release.id, back }));
+  try {
+    await rollMembers(upgrading, plan.target, record);
+  } catch (error) {
+    // A timeout ("not ready") and an unexpected error leave the upgrade running in the log, and the next run of the command continues it.
+    const stopsUpgrade = error instanceof Failure && error.code !== exit.notReady;
+    // If the stop cannot be recorded, the user still gets the first error.
+    if (stopsUpgrade)
+      await record(() => StopUpgrade.of(view.name, { to: release.id, why: error.message })).catch(() => undefined);
+    throw error;
+  }
+  // This loop also records the members that were upgraded while the command was interrupted, or from another terminal. The cluster ignores
+  // a second record of the same member.
+  for (const member of view.members) {
+    const from = upgradedFrom(member, release.id, upgrading.lastUpgrade);
+    if (from !== null) await record(() => RecordMemberUpgraded.of(view.name, { to: release.id, node: member.name, from }));
+  }
+  await record(() => CompleteUpgrade.of(view.name, { to: release.id }));
+}
+
+/** Nothing is recorded at feature level 1, which lacks these events, or when there is neither a member to restart nor an upgrade to end. */
+function makeRecorder({ connection, view, lastUpgrade }: Upgrading, { members }: Plan): Recorder {
+  const logHasUpgradeEvents = (view.featureLevel ?? 1) >= UpgradeStarted.level;
+  const hasUnfinishedUpgrade = lastUpgrade !== null && lastUpgrade.state !== "completed";
+  const isRecorded = logHasUpgradeEvents && (members.length > 0 || hasUnfinishedUpgrade);
+  return async (makeCommand) => {
+    if (isRecorded) await clientOf(connection.api).cluster.command({ body: makeCommand(), idempotencyKey: randomUUID() });
+  };
+}
+
+/**
+ * `roll` copies the release to all members, and then restarts one at a time on trial. A member that fails its trial returns to its old
+ * release by itself, and `roll` then fails with the code "failed". Members that were silent at the start are not waited for.
+ */
+function rollMembers(upgrading: Upgrading, { release, bundles, back }: Target, record: Recorder): Promise<void> {
+  const { connection, shell, progress, report, view, withinMs } = upgrading;
+  return roll({
+    connection,
+    home: shell.home,
+    bundles,
+    trial: { id: release.id, withinMs, back },
+    without: awayIn(view),
+    routeTo: (member) => routeTo(upgrading, member),
+    say: report,
+    onUpgraded: async (node, from) => {
+      await record(() => RecordMemberUpgraded.of(view.name, { to: release.id, node, from }));
+      progress.end();
+      shell.err(`${node} runs ${release.version}: caught up, state equal\n`);
+    },
+  });
+}
+
+/** The release that a member has left in this upgrade. Null if the member was silent, or had the target before the upgrade began. */
+function upgradedFrom(memberAtStart: MemberView, targetId: string, lastUpgrade: UpgradeRow | null): string | null {
+  const releaseAtStart = runningId(memberAtStart);
+  if (releaseAtStart !== targetId) return releaseAtStart;
+  const continuesEarlierRun = lastUpgrade?.state === "running" && lastUpgrade.to === targetId;
+  return continuesEarlierRun ? (memberAtStart.release?.previous ?? null) : null;
+}
+
+// Output
+
+/** The table of the members' restarts, and the warnings. Both are left out if no member restarts; JSON always has the warnings. */
+function renderMemberSteps({ view, shell }: Upgrading, { target: { release }, members, warnings }: Plan): string {
+  if (members.length === 0) return "";
+  // Two builds of one version are told apart by their full ids.
+  const oldName = (id: string): string => (versionOf(id) === release.version ? id : releaseName(id, view.members));
   const columns: readonly Column<MemberView>[] = [
     { title: "NODE", cell: ({ name }) => name },
     { title: "ROLE", cell: ({ role }) => role },
-    { title: "FROM", cell: (member) => from(runningId(member) ?? "") },
-    { title: "TO", cell: () => releaseName(to.id, view.members) },
+    { title: "FROM", cell: (member) => oldName(runningId(member) ?? "") },
+    { title: "TO", cell: () => releaseName(release.id, view.members) },
   ];
-  return (
-    renderTable(columns, members, false, shell.columns) +
-    warnings.map((one) => `${shell.paint("yellow", "warning:")} ${one}\n`).join("")
-  );
+  const table = renderTable(columns, members, false, shell.columns);
+  return table + warnings.map((warning) => `${shell.paint("yellow", "warning:")} ${warning}\n`).join("");
+}
+
+function printDryRun(upgrading: Upgrading, plan: Plan): void {
+  const { call, shell, view } = upgrading;
+  const headline = restartsAnything(plan)
+    ? `dry run: ${restartsText(view, plan)} would restart, in this order`
+    : `${view.name} runs ${plan.target.release.version} already`;
+  printResult(call, shell, planAsJson(upgrading, plan), `${headline}\n${renderLeftAgents(plan.agentSteps.left)}`.trimEnd());
+}
+
+function printOutcome(
+  upgrading: Upgrading,
+  plan: Plan,
+  agentOutcome: Awaited<ReturnType<typeof upgradeAgents>>,
+  viewAfter: ClusterView,
+): void {
+  const { call, shell, view } = upgrading;
+  // The status names what is still open, such as mixed versions or a feature level that has yet to begin.
+  const status = upgradeStatus(viewAfter, null);
+  const planned = planAsJson(upgrading, plan);
+  const result = {
+    ...planned,
+    agents: { ...planned.agents, ...agentOutcome },
+    featureLevel: viewAfter.featureLevel,
+    upgrade: status,
+  };
+  const headline = `${view.name} runs ${plan.target.release.version}${restartsAnything(plan) ? "" : " already"}`;
+  printResult(call, shell, result, `${headline}\n${renderUpgrade(status)}${renderLeftAgents(agentOutcome.left)}`.trimEnd());
+}
+
+function planAsJson({ call, view }: Upgrading, { target, members, warnings, agentSteps, agentNames }: Plan) {
+  return {
+    cluster: view.name,
+    to: target.release.id,
+    version: target.release.version,
+    back: target.back,
+    dryRun: call.switched("dry-run"),
+    steps: members.map((member) => ({ node: member.name, from: runningId(member) })),
+    warnings,
+    agents: { nodes: agentNames, left: agentSteps.left, operation: null },
+  };
+}
+
+/** "3 members and 2 agents of home". */
+function restartsText(view: ClusterView, { members, agentNames }: Plan): string {
+  const counts: string[] = [];
+  if (members.length > 0) counts.push(counted(members.length, "member"));
+  if (agentNames.length > 0) counts.push(counted(agentNames.length, "agent"));
+  return `${counts.join(" and ")} of ${view.name}`;
 }
