@@ -1,6 +1,21 @@
 /**
- * `aether cluster rotate-secret`. The members carry a rotation through; this starts, follows, shortens or aborts it. The overlap is the time
- * in which the old and the new CA are both accepted. A pin identifies a secret by its CA, without revealing it.
+ * `aether cluster rotate-secret`. The members carry a rotation through; this command starts, follows, shortens or aborts it.
+ *
+ * The flags are checked and the secret's file is read before the cluster is asked. Then the mode and the cluster's newest rotation decide:
+ *
+ * | mode     | while no rotation runs                 | while a rotation runs                          |
+ * |----------|----------------------------------------|------------------------------------------------|
+ * | no flag  | confirm, start one, follow it          | resume it, follow it                           |
+ * | --resume | show the newest one, start none        | resume it, follow it                           |
+ * | --finish | send the request unasked, then follow  | confirm, end the overlap, follow it            |
+ * | --abort  | send the request, show the result      | the same; only the first phase can be aborted  |
+ * | --status | show the newest one                    | show it                                        |
+ *
+ * Showing always exits with 0. Following exits with 0 when the rotation is done, 1 when it was aborted, and 5 when `--timeout` has passed.
+ *
+ * A rotation runs through the phases distributing, reissuing, switching and retiring, and ends as done or aborted. The overlap is the time in
+ * which the old and the new CA are both accepted. A pin identifies a secret by its CA, without revealing it.
+ * See docs/internals/identity/rotation.md.
  */
 import { existsSync } from "node:fs";
 import { setTimeout as sleep } from "node:timers/promises";
@@ -16,12 +31,23 @@ import { changeOperators } from "../operator/record.ts";
 import type { Invocation, Run } from "../../base/terminal/command.ts";
 import { confirm } from "../../base/terminal/confirm.ts";
 import { exit, Failure, usage, type ExitCode } from "../../base/terminal/failure.ts";
-import { follow } from "../../base/terminal/progress.ts";
+import { follow, type Follow } from "../../base/terminal/progress.ts";
 import { printResult } from "../../base/terminal/result.ts";
 import type { Shell } from "../../base/terminal/shell.ts";
 import { findNewSecret, prepareSecret, readGivenSecret, settleSecret } from "./new-secret.ts";
 import { readRotation } from "./read.ts";
 import { lossText, progressText, statusText } from "./text.ts";
+
+const modeFlags = ["status", "resume", "finish", "abort"] as const;
+
+/** The command line, checked. */
+interface Options {
+  /** "rotate" is the mode without a flag. */
+  readonly mode: (typeof modeFlags)[number] | "rotate";
+  /** The content of --secret-file. Without that flag a new rotation generates its secret. */
+  readonly givenSecret: string | undefined;
+  readonly givenOverlapMs: number | undefined;
+}
 
 interface Rotating {
   readonly call: Invocation;
@@ -29,129 +55,36 @@ interface Rotating {
   readonly connection: Connection;
 }
 
-const modes = ["status", "resume", "finish", "abort"] as const;
+const rotationFeatureLevel = 4;
 const followMsDefault = 120_000;
 const pollMs = 250;
 
 export const run: Run = async (call, shell) => {
-  const [mode, other] = modes.filter((name) => call.switched(name));
-  const file = call.text("secret-file");
-  const overlap = call.text("overlap");
-  if (other !== undefined) throw usage(`--${mode} and --${other} exclude each other`, "give one of them");
-  const hasStartFlag = overlap !== undefined || (file !== undefined && mode !== "resume");
-  if (mode !== undefined && hasStartFlag)
-    throw usage(
-      `--${overlap === undefined ? "secret-file" : "overlap"} does not go with --${mode}`,
-      "it is for starting a rotation",
-    );
-  const overlapMs = overlap === undefined ? overlapMsDefault : parseOverlap(overlap);
-  const given = file === undefined ? undefined : await readGivenSecret(file);
-  const use = async (connection: Connection): Promise<ExitCode> => {
-    const r = { call, shell, connection };
-    const found = await readRotation(connection.api);
-    if (mode === "status" || (mode === "resume" && (found === null || !isRunning(found.phase)))) return show(r, found);
-    if (mode === "abort")
-      return clientOf(connection.api)
-        .rotation.abort(once())
-        .then(async () => show(r, await readRotation(connection.api)));
-    const running = found !== null && isRunning(found.phase) ? found : null;
-    if (mode === "finish") await finish(r, running);
-    else if (running === null) await start(r, given, overlapMs);
-    else await resume(r, running, given, overlap === undefined ? undefined : overlapMs);
-    return followToEnd(r);
-  };
-  return withFeature("rotations of the cluster secret", call, shell, use, 4);
+  const options = await readOptions(call);
+  const use = (connection: Connection) => carryOut({ call, shell, connection }, options);
+  // `withFeature` connects, and explains the refusal of a cluster that is too old for rotations.
+  return withFeature("rotations of the cluster secret", call, shell, use, rotationFeatureLevel);
 };
 
-async function start(r: Rotating, given: string | undefined, overlapMs: number): Promise<void> {
-  const { call, shell, connection } = r;
-  const { name } = connection.context.cluster;
-  const overlap = call.text("overlap") ?? "24h";
-  const what = `This replaces the secret and the CA of ${name}; people and agents that do not connect within ${overlap} lose access`;
-  await confirm(shell, what, call.switched("yes"));
-  const { secret, file, discardUnless } = await prepareSecret(shell.home, name, given);
-  try {
-    // Only people on the cluster's record of operators get a new certificate, so `changeOperators` brings that up to date first.
-    await changeOperators(connection, shell.home, () =>
-      clientOf(r.connection.api).rotation.start(once({ body: { secret, overlapMs } })),
-    );
-  } catch (error) {
-    // A retried request can be refused although its first attempt was accepted, so ask which secret the cluster is rotating to.
-    if (error instanceof Failure && error.code === exit.rejected)
-      await discardUnless((await readRotation(connection.api))?.next.pin);
-    throw error;
-  } finally {
-    if (file !== null && existsSync(file)) shell.err(`the new secret is kept in ${file}\n`);
-  }
+async function readOptions(call: Invocation): Promise<Options> {
+  const [modeFlag, secondModeFlag] = modeFlags.filter((name) => call.switched(name));
+  if (secondModeFlag !== undefined) throw usage(`--${modeFlag} and --${secondModeFlag} exclude each other`, "give one of them");
+  const mode = modeFlag ?? "rotate";
+
+  const secretFile = call.text("secret-file");
+  const overlap = call.text("overlap");
+  const misplaced = (flag: string): Failure => usage(`--${flag} does not go with --${mode}`, "it is for starting a rotation");
+  if (overlap !== undefined && mode !== "rotate") throw misplaced("overlap");
+  // --resume takes a secret too, because it may have to send the secret again.
+  if (secretFile !== undefined && mode !== "rotate" && mode !== "resume") throw misplaced("secret-file");
+
+  const givenOverlapMs = overlap === undefined ? undefined : parseOverlap(overlap);
+  // A secret that is not one line of 32 to 4,096 characters is a usage error.
+  const givenSecret = secretFile === undefined ? undefined : await readGivenSecret(secretFile);
+  return { mode, givenSecret, givenOverlapMs };
 }
 
-/**
- * Resumes a running rotation. It sends the secret again, since the only member that had it may be gone, and records the operators again,
- * since after a recovery none is on record.
- */
-async function resume(r: Rotating, running: RotationShown, given: string | undefined, overlapMs?: number): Promise<void> {
-  const { name } = r.connection.context.cluster;
-  const hint = "follow it with --resume; rotate again when it has ended";
-  if (given !== undefined && (await pinOfSecret(name, given)) !== running.next.pin)
-    throw new Failure(exit.rejected, `${running.by} is rotating to another secret`, hint);
-  if (overlapMs !== undefined && overlapMs !== running.overlapMs)
-    throw new Failure(
-      exit.rejected,
-      "a rotation with another overlap is running",
-      "follow it with --resume, or shorten it with --finish",
-    );
-  r.shell.err(`following rotation ${running.number} by ${running.by}\n`);
-  await changeOperators(r.connection, r.shell.home, () => Promise.resolve());
-  const secret = given ?? (await findNewSecret(r.shell.home, name, running));
-  const membersMayLackSecret = running.phase === "distributing" || running.phase === "reissuing";
-  if (membersMayLackSecret && secret !== undefined)
-    await clientOf(r.connection.api).rotation.start(once({ body: { secret, overlapMs: running.overlapMs } }));
-}
-
-async function finish(r: Rotating, running: RotationShown | null): Promise<void> {
-  if (running !== null) await confirm(r.shell, lossText(running), r.call.switched("yes"));
-  await changeOperators(r.connection, r.shell.home, () => clientOf(r.connection.api).rotation.finish(once()));
-}
-
-/** Polls until the rotation ends. These requests also get this context its own new certificate. */
-async function followToEnd(r: Rotating): Promise<ExitCode> {
-  const { call, shell, connection } = r;
-  const until = performance.now() + (call.duration("timeout") ?? followMsDefault);
-  const progress = follow(shell);
-  try {
-    for (; ; await sleep(pollMs)) {
-      const isLate = performance.now() >= until;
-      const rotation = await readRotation(connection.api).catch((error: unknown) => {
-        if (isLate || !isOutage(error)) throw error;
-        return null;
-      });
-      if (rotation === null) continue;
-      if (isRunning(rotation.phase) && !isLate && !call.switched("detach")) {
-        progress.say(progressText(rotation));
-        continue;
-      }
-      progress.end();
-      await show(r, rotation);
-      if (rotation.phase === "aborted")
-        throw new Failure(exit.failed, "the rotation was aborted", "the old secret stays in force");
-      if (rotation.phase === "done" || call.switched("detach")) return exit.done;
-      const hint = "it goes on by itself; to follow it again: aether cluster rotate-secret --resume";
-      throw new Failure(exit.notReady, "the rotation has not ended yet", hint);
-    }
-  } catch (error) {
-    progress.end();
-    throw error;
-  }
-}
-
-async function show({ call, shell, connection }: Rotating, rotation: RotationShown | null): Promise<ExitCode> {
-  const settled = rotation?.phase === "done" ? await settleSecret(shell.home, connection.context.cluster.name, rotation) : null;
-  const words = [statusText(rotation), ...(settled?.notes ?? []).map((note) => `note: ${note}`)].join("\n");
-  printResult(call, shell, { rotation, secretFile: settled?.file ?? null }, words);
-  return exit.done;
-}
-
-/** Parsed here because flags of the kind "duration" allow at most one day. */
+/** --overlap is parsed here, because flags of the kind "duration" allow at most one day. */
 function parseOverlap(text: string): number {
   const ms = parseDurationMs(text.toLowerCase());
   if (ms >= 0 && ms <= overlapMsMax) return ms;
@@ -159,4 +92,145 @@ function parseOverlap(text: string): number {
     `--overlap ${JSON.stringify(text)}: 0, or up to 30d with a unit (s, m, h, d), is expected`,
     "for example --overlap 2h, or --overlap 7d",
   );
+}
+
+async function carryOut(rotating: Rotating, options: Options): Promise<ExitCode> {
+  const newest = await readRotation(rotating.connection.api);
+  const running = newest !== null && isRunning(newest.phase) ? newest : null;
+  switch (options.mode) {
+    case "status":
+      return show(rotating, newest);
+    case "abort":
+      return abort(rotating);
+    case "finish":
+      await finish(rotating, running);
+      return followToEnd(rotating);
+    case "resume":
+      if (running === null) return show(rotating, newest);
+      await resume(rotating, running, options);
+      return followToEnd(rotating);
+    case "rotate":
+      if (running === null) await start(rotating, options);
+      else await resume(rotating, running, options);
+      return followToEnd(rotating);
+  }
+}
+
+async function start({ call, shell, connection }: Rotating, options: Options): Promise<void> {
+  const clusterName = connection.context.cluster.name;
+  const overlapMs = options.givenOverlapMs ?? overlapMsDefault;
+  const overlapText = call.text("overlap") ?? "24h";
+  const loss = `people and agents that do not connect within ${overlapText} lose access`;
+  // Without --yes and without a terminal, `confirm` fails.
+  await confirm(shell, `This replaces the secret and the CA of ${clusterName}; ${loss}`, call.switched("yes"));
+
+  // The secret is saved on this computer before any member learns it. `file` is null for a given secret that needs no copy here.
+  const { secret, file, discardUnless } = await prepareSecret(shell.home, clusterName, options.givenSecret);
+  try {
+    // Only people on the cluster's record of operators get a new certificate, so `changeOperators` brings that up to date first.
+    await changeOperators(connection, shell.home, () =>
+      clientOf(connection.api).rotation.start(once({ body: { secret, overlapMs } })),
+    );
+  } catch (error) {
+    // Only a refusal removes the file: after any other error, such as a timeout, the cluster may have taken the secret.
+    if (error instanceof Failure && error.code === exit.rejected) {
+      // A retried request can be refused although its first attempt was accepted, so the command asks which secret the cluster has taken.
+      const newest = await readRotation(connection.api);
+      // The file is deleted if this run made it, unless its secret has that pin.
+      await discardUnless(newest?.next.pin);
+    }
+    throw error;
+  } finally {
+    if (file !== null && existsSync(file)) shell.err(`the new secret is kept in ${file}\n`);
+  }
+}
+
+/** Gives a running rotation what it may have lost: the record of operators, and the new secret. Nobody is asked for confirmation. */
+async function resume({ shell, connection }: Rotating, running: RotationShown, options: Options): Promise<void> {
+  const clusterName = connection.context.cluster.name;
+  await refuseOtherRotation(clusterName, running, options);
+  shell.err(`following rotation ${running.number} by ${running.by}\n`);
+  // After a recovery no operator is on record, and the rotation waits for one. This call records them and changes nothing else.
+  await changeOperators(connection, shell.home, () => Promise.resolve());
+
+  // The only member that had the secret may be gone, so the command sends it again. Without the secret the command only follows.
+  const secret = options.givenSecret ?? (await findNewSecret(shell.home, clusterName, running));
+  const membersMayLackSecret = running.phase === "distributing" || running.phase === "reissuing";
+  if (membersMayLackSecret && secret !== undefined)
+    await clientOf(connection.api).rotation.start(once({ body: { secret, overlapMs: running.overlapMs } }));
+}
+
+/** A secret or an overlap that the command line gives must be that of the running rotation. The default overlap is not compared. */
+async function refuseOtherRotation(clusterName: string, running: RotationShown, options: Options): Promise<void> {
+  const { givenSecret, givenOverlapMs } = options;
+  if (givenSecret !== undefined && (await pinOfSecret(clusterName, givenSecret)) !== running.next.pin) {
+    const hint = "follow it with --resume; rotate again when it has ended";
+    throw new Failure(exit.rejected, `${running.by} is rotating to another secret`, hint);
+  }
+  if (givenOverlapMs !== undefined && givenOverlapMs !== running.overlapMs) {
+    const hint = "follow it with --resume, or shorten it with --finish";
+    throw new Failure(exit.rejected, "a rotation with another overlap is running", hint);
+  }
+}
+
+/** Ends the overlap now. Without a running rotation nobody can lose access, so nothing is asked, and the cluster answers the request. */
+async function finish({ call, shell, connection }: Rotating, running: RotationShown | null): Promise<void> {
+  if (running !== null) await confirm(shell, lossText(running), call.switched("yes"));
+  await changeOperators(connection, shell.home, () => clientOf(connection.api).rotation.finish(once()));
+}
+
+/** The cluster decides whether the rotation can still be aborted. Nobody is asked for confirmation. */
+async function abort(rotating: Rotating): Promise<ExitCode> {
+  const { api } = rotating.connection;
+  await clientOf(api).rotation.abort(once());
+  return show(rotating, await readRotation(api));
+}
+
+/** Follows the rotation, and shows its last state before the command ends or fails. */
+async function followToEnd(rotating: Rotating): Promise<ExitCode> {
+  const { call, shell } = rotating;
+  const progress = follow(shell);
+  try {
+    const rotation = await pollRotation(rotating, progress);
+    progress.end();
+    await show(rotating, rotation);
+    if (rotation.phase === "aborted") throw new Failure(exit.failed, "the rotation was aborted", "the old secret stays in force");
+    if (rotation.phase === "done" || call.switched("detach")) return exit.done;
+    const hint = "it goes on by itself; to follow it again: aether cluster rotate-secret --resume";
+    throw new Failure(exit.notReady, "the rotation has not ended yet", hint);
+  } catch (error) {
+    progress.end();
+    throw error;
+  }
+}
+
+/**
+ * Resolves with the rotation when it has ended or `--timeout` has passed; with `--detach`, at the first answer. These requests also get this
+ * context its own new certificate.
+ */
+async function pollRotation({ call, connection }: Rotating, progress: Follow): Promise<RotationShown> {
+  const deadline = performance.now() + (call.duration("timeout") ?? followMsDefault);
+  for (;;) {
+    const isPastDeadline = performance.now() >= deadline;
+    const rotation = await readRotation(connection.api).catch((error: unknown) => {
+      // An outage, in which no member or no quorum answers, is sat out until the deadline. Any other error ends the command at once.
+      if (isOutage(error) && !isPastDeadline) return null;
+      throw error;
+    });
+    if (rotation !== null) {
+      if (!isRunning(rotation.phase) || isPastDeadline || call.switched("detach")) return rotation;
+      progress.say(progressText(rotation));
+    }
+    await sleep(pollMs);
+  }
+}
+
+/** Prints the rotation; null means that there never was one. */
+async function show({ call, shell, connection }: Rotating, rotation: RotationShown | null): Promise<ExitCode> {
+  // After a rotation that is done, `settleSecret` brings the cluster's folder on this computer up to date, and lists what the user still has
+  // to do. This also happens with --status, because the command that started the rotation may not have seen its end.
+  const settled = rotation?.phase === "done" ? await settleSecret(shell.home, connection.context.cluster.name, rotation) : null;
+  const notes = (settled?.notes ?? []).map((note) => `note: ${note}`);
+  printResult(call, shell, { rotation, secretFile: settled?.file ?? null }, [statusText(rotation), ...notes].join("\n"));
+  return exit.done;
 }
