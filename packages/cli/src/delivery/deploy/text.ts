@@ -1,4 +1,10 @@
-/** Deployments in words. */
+/**
+ * The words in which `aether deploy` and `aether app` describe plans and deployments. Nothing here asks or changes the cluster.
+ *
+ * A deployment moves a service's requests from its stable release to a candidate, in steps; these two releases are its sides. The file has,
+ * in this order: the plan, a deployment's state and the next step for a person, the full status with its table, and small formatters.
+ * Text that people or programs have supplied, such as a reason or a version, goes through `printable`, which disarms control characters.
+ */
 import type {
   DeploymentShown,
   DeploymentSummary,
@@ -16,142 +22,215 @@ import { printable } from "../../base/terminal/printable.ts";
 import type { Paint } from "../../base/terminal/shell.ts";
 import { humanDuration, renderTable } from "../../base/terminal/table.ts";
 
-/** `share` is in basis points: 10,000 is 100 %. */
-export const percent = (share: number): string => `${share / 100}%`;
+type ServicePlan = DeployPlan["services"][number];
 
-export function paintState(state: string, paint: Paint): string {
-  if (["completed", "running", "fine"].includes(state)) return paint("green", state);
-  return paint(
-    ["rolling-back", "rolled-back", "failed", "degraded", "broken", "worse"].includes(state) ? "red" : "yellow",
-    state,
-  );
+/** One column of the status table. */
+interface SideColumn {
+  readonly title: "STABLE" | "CANDIDATE";
+  /** Null while the deployment is queued, and from "draining" on. A first release has no stable side. */
+  readonly side: SideShown | null;
+  /** The side's requests. Undefined until the two sides have been compared. */
+  readonly counts: Counts | undefined;
 }
 
-export const releaseText = ({ release, version }: { readonly release: number | null; readonly version: string | null }): string =>
-  release === null ? "-" : `${release}${version === null || version === "" ? "" : ` (${printable(version)})`}`;
+/** One row of the status table. `cellOf` gives nothing if the side lacks the value. */
+interface SideRow {
+  readonly name: string;
+  readonly cellOf: (column: SideColumn) => string | null | undefined;
+}
 
-/** "90s", "5m". */
-export const timeText = (ms: number): string => (ms > 0 && ms % 60_000 === 0 ? `${ms / 60_000}m` : `${ms / 1_000}s`);
+// The plan
 
+/** One entry for each deployment that is rolled back to make way, then for each service, then for each job. */
+export function planLines({ services, replaced, jobs = [] }: DeployPlan, isDry: boolean): readonly string[] {
+  const verb = isDry ? "would be" : "is";
+  return [
+    ...replaced.map((id) => `${id} ${verb} rolled back`),
+    ...services.map((service) => servicePlanText(service, verb)),
+    ...jobs.map((job) => jobPlanLine(job, verb)),
+  ];
+}
+
+/** `verb` is "is" or "would be". Only a new release has a second line, with its strategy. */
+function servicePlanText(service: ServicePlan, verb: string): string {
+  const { name, action, deployment, changes, rollout } = service;
+  const size = instancesText(service);
+  const changed = changes.length === 0 ? "" : `; changed: ${changes.join(", ")}`;
+  switch (action) {
+    case "none":
+      return `${name} needs no new release; it has ${size}`;
+    case "amend":
+      return `${name} ${verb} updated without a new release; it has ${size}${changed}`;
+    case "under-way":
+      return `${name} is being released already, as ${deployment}`;
+    case "release": {
+      const hold = rollout.holdMs === 0 ? "" : `, then a hold of ${timeText(rollout.holdMs)}`;
+      const strategy = `${rollout.strategy}: ${stepsText(rollout.steps)}${hold}`;
+      return `${name} ${verb} released as ${deployment}, with ${size}${changed}\n  ${strategy}`;
+    }
+  }
+}
+
+/** "1 instance instead of 3". The earlier count is named only if it differs; a new service has none. */
+function instancesText({ total, totalBefore }: ServicePlan): string {
+  const changesCount = totalBefore !== null && totalBefore !== total;
+  return counted(total, "instance") + (changesCount ? ` instead of ${totalBefore}` : "");
+}
+
+/** "5% for 90s → gate, 50% until promoted → 100%". A gate is a step that a person must approve. */
+export const stepsText = (steps: readonly Step[]): string =>
+  steps.map(({ split, observeMs, gate }) => `${gate ? "gate, " : ""}${percent(split)}${observationText(observeMs)}`).join(" → ");
+
+/** A step with `observeMs` null is observed until a person promotes it, and one with 0 is not observed at all. */
 function observationText(observeMs: number | null): string {
   if (observeMs === null) return " until promoted";
   return observeMs === 0 ? "" : ` for ${timeText(observeMs)}`;
 }
 
-export const stepsText = (steps: readonly Step[]): string =>
-  steps
-    .map(({ split, observeMs, gate }) => {
-      const time = observationText(observeMs);
-      return `${gate ? "gate, " : ""}${percent(split)}${time}`;
-    })
-    .join(" → ");
+// A deployment's state
 
-/** "is observing 5% (step 1 of 4)". */
+/** The words that follow a deployment's id, such as "is observing 5% (step 1 of 4)". `split` is the candidate's share of requests. */
 export function stateText({ state, split, step, steps, reason, waitsFor, from }: DeploymentSummary): string {
-  const place = steps.length === 1 ? "" : ` (step ${step} of ${steps.length})`;
-  const why = reason === "" ? "" : `: ${printable(reason)}`;
-  const texts = {
-    queued: `is queued${why}`,
-    preparing: `is preparing${place}${why}`,
-    shifting: `is shifting to ${percent(split)}${place}`,
-    observing: `is observing ${percent(split)}${place}`,
-    waiting: waitsFor === "paused" ? `is ${printable(reason)}, at ${percent(split)}` : `is waiting at ${percent(split)}${why}`,
-    holding: from === null ? "has 100%" : "has 100%; the old instances still run",
-    draining: from === null ? "has 100%" : "has 100%; the old instances drain",
-    "rolling-back": `is rolling back${why}`,
-    completed: "is complete",
-    "rolled-back": `was rolled back${why}`,
-    cancelled: `was cancelled${why}`,
-    failed: `has failed${why}`,
-  };
-  return texts[state];
+  const whichStep = steps.length === 1 ? "" : ` (step ${step} of ${steps.length})`;
+  const because = reason === "" ? "" : `: ${printable(reason)}`;
+  // `from` is the stable release that the deployment started from. A first release has none, and so no old instances.
+  const isFirstRelease = from === null;
+  switch (state) {
+    case "queued":
+      return `is queued${because}`;
+    case "preparing":
+      return `is preparing${whichStep}${because}`;
+    case "shifting":
+      return `is shifting to ${percent(split)}${whichStep}`;
+    case "observing":
+      return `is observing ${percent(split)}${whichStep}`;
+    case "waiting":
+      // The reason of a pause itself says that the deployment is paused, so it stands in the place of "waiting".
+      if (waitsFor === "paused") return `is ${printable(reason)}, at ${percent(split)}`;
+      return `is waiting at ${percent(split)}${because}`;
+    case "holding":
+      return isFirstRelease ? "has 100%" : "has 100%; the old instances still run";
+    case "draining":
+      return isFirstRelease ? "has 100%" : "has 100%; the old instances drain";
+    case "rolling-back":
+      return `is rolling back${because}`;
+    case "completed":
+      return "is complete";
+    case "rolled-back":
+      return `was rolled back${because}`;
+    case "cancelled":
+      return `was cancelled${because}`;
+    case "failed":
+      return `has failed${because}`;
+  }
 }
 
-/** What a person can do now. */
+/** The command that a person can type now. Undefined while the deployment moves by itself, and after its end. */
 export function nextText({ state, waitsFor, id }: DeploymentSummary): string | undefined {
   if (state === "holding") return `to end the hold: aether app complete ${id}`;
+  // A paused deployment is in the state "waiting" too, so this case must come first.
   if (waitsFor === "paused") return `to go on: aether app resume ${id}`;
   if (state === "waiting") return `to go on: aether app promote ${id}; to go back: aether app cancel ${id}`;
-  return state === "observing" ? `to watch it: aether app status ${id} --watch` : undefined;
+  if (state === "observing") return `to watch it: aether app status ${id} --watch`;
+  return undefined;
 }
 
-function timeLeftText(until: number | null): string {
-  if (until === null) return "";
-  return until > Date.now() ? `; ${humanDuration(until - Date.now())} left` : "; its time is over";
+/** While a deployment's instances do not start: when it will be rolled back, and how to do that now. Undefined at other times. */
+export function stuckText({ id, service, rollsBackAt }: DeploymentShown): string | undefined {
+  if (rollsBackAt === null) return undefined;
+  const timeOfDay = momentText(rollsBackAt).slice("YYYY-MM-DD ".length);
+  return `unless its instances start, ${id} is rolled back at ${timeOfDay} UTC; to do that now: aether app rollback ${service}`;
 }
+
+/** During a deployment the instances of both releases add up to more than the total, so each release is counted by itself. */
+export function scaledText({ name, total, ready, sides }: ServiceShown): string {
+  const readyOfEach = sides.map((side) => `${side.ready} ready of release ${side.release}`);
+  const readyText = sides.length > 1 ? readyOfEach.join(", ") : `${ready} ready`;
+  return `${name} is scaled to ${total}: ${readyText}`;
+}
+
+// The full status
 
 /** `live`: a comparison of the two sides that is newer than the one in the log, and is shown in its place. */
 export function statusText(deployment: DeploymentShown, live: Judgement | null, paint: Paint): string {
-  const { id, strategy, steps, state, until, since, stable, candidate } = deployment;
-  const analysis = live ?? deployment.judgement;
-  const left = timeLeftText(until);
-  const facts = [
-    `${id} ${stateText(deployment)}${isFinal(state) ? ` (${humanDuration(Math.max(0, Date.now() - since))} ago)` : left}`,
-    `release   ${releaseText(deployment)}${deployment.from === null ? "" : `, after ${deployment.from}`}`,
+  const { id, strategy, steps, from, stable, candidate } = deployment;
+  const comparison = live ?? deployment.judgement;
+  const lines = [
+    `${id} ${stateText(deployment)}${timingText(deployment)}`,
+    `release   ${releaseText(deployment)}${from === null ? "" : `, after ${from}`}`,
     `strategy  ${strategy}: ${stepsText(steps)}`,
-    ...(analysis === null ? [] : [`verdict   ${paintState(analysis.verdict, paint)}: ${analysis.why}`]),
   ];
-  const table = sidesTable(
-    { STABLE: [stable, analysis?.stable], CANDIDATE: [candidate, analysis?.candidate] },
-    analysis?.slowMs ?? null,
-  );
-  return `${facts.join("\n")}\n${table === "" ? "" : `\n${table}`}`;
+  if (comparison !== null) lines.push(`verdict   ${paintState(comparison.verdict, paint)}: ${comparison.why}`);
+  const columns: readonly SideColumn[] = [
+    { title: "STABLE", side: stable, counts: comparison?.stable },
+    { title: "CANDIDATE", side: candidate, counts: comparison?.candidate },
+  ];
+  const table = sidesTable(columns, comparison?.slowMs ?? null);
+  return `${lines.join("\n")}\n${table === "" ? "" : `\n${table}`}`;
 }
 
-type SideFacts = readonly [SideShown | null, Counts | undefined];
-
-/** One column for each side. A row for which no side has a value is left out. `slowMs`: the time above which a request counts as slow. */
-function sidesTable(sides: Readonly<Record<string, SideFacts>>, slowMs: number | null): string {
-  const rows: Readonly<Record<string, (facts: SideFacts) => string | null | undefined>> = {
-    release: ([side]) => side && releaseText(side),
-    ready: ([side]) => side && `${side.ready}/${side.desired}`,
-    share: ([side]) => side && percent(side.share),
-    requests: ([, counts]) => counts && String(counts.requests),
-    errors: ([, counts]) => counts && ofRequests(counts.errors, counts),
-    p95: ([, counts]) => (counts?.p95Ms == null ? null : `≤ ${counts.p95Ms} ms`),
-    [`over ${slowMs} ms`]: ([, counts]) => (slowMs === null ? null : counts && ofRequests(counts.slow, counts)),
-  };
-  const filled = Object.entries(rows).filter(([, cell]) => Object.values(sides).some((facts) => cell(facts) != null));
-  type Row = (typeof filled)[number];
-  const columns = Object.entries(sides).map(([title, facts]) => ({ title, cell: ([, cell]: Row) => cell(facts) ?? "-" }));
-  return filled.length === 0 ? "" : renderTable<Row>([{ title: "", cell: ([name]) => name }, ...columns], filled);
+/** How long ago a deployment ended, or how long its present step or hold still lasts. Both are measured by this computer's clock. */
+function timingText({ state, since, until }: DeploymentShown): string {
+  const now = Date.now();
+  // The cluster's clock may be ahead of this computer's, and an age must not be negative.
+  if (isFinal(state)) return ` (${humanDuration(Math.max(0, now - since))} ago)`;
+  if (until === null) return "";
+  return until > now ? `; ${humanDuration(until - now)} left` : "; its time is over";
 }
 
-const ofRequests = (count: number, { requests }: Counts): string =>
+/** A row is left out if no side has a value for it; if only one side lacks the value, its cell is "-". Without rows the table is "". */
+function sidesTable(columns: readonly SideColumn[], slowMs: number | null): string {
+  const rows = sideRows(slowMs).filter((row) => columns.some((column) => row.cellOf(column) != null));
+  if (rows.length === 0) return "";
+  const valueColumns = columns.map((column) => ({ title: column.title, cell: (row: SideRow) => row.cellOf(column) ?? "-" }));
+  return renderTable<SideRow>([{ title: "", cell: (row) => row.name }, ...valueColumns], rows);
+}
+
+/** `slowMs` is the time above which a request counts as slow. Without it there is no row of slow requests. */
+function sideRows(slowMs: number | null): readonly SideRow[] {
+  const rows: SideRow[] = [
+    { name: "release", cellOf: ({ side }) => side && releaseText(side) },
+    { name: "ready", cellOf: ({ side }) => side && `${side.ready}/${side.desired}` },
+    { name: "share", cellOf: ({ side }) => side && percent(side.share) },
+    { name: "requests", cellOf: ({ counts }) => counts && String(counts.requests) },
+    { name: "errors", cellOf: ({ counts }) => counts && shareOfRequestsText(counts.errors, counts) },
+    { name: "p95", cellOf: ({ counts }) => (counts?.p95Ms == null ? null : `≤ ${counts.p95Ms} ms`) },
+  ];
+  if (slowMs !== null)
+    rows.push({ name: `over ${slowMs} ms`, cellOf: ({ counts }) => counts && shareOfRequestsText(counts.slow, counts) });
+  return rows;
+}
+
+/** "3 (1.5%)", or a plain "0", which also covers a side without requests. */
+const shareOfRequestsText = (count: number, { requests }: Counts): string =>
   count === 0 ? "0" : `${count} (${((count / requests) * 100).toFixed(1)}%)`;
 
+/** A comparison in one line, the candidate first. */
 export const countsText = ({ stable, candidate }: Judgement): string =>
   Object.entries({ candidate, stable })
     .map(([name, { requests, errors, slow }]) => `${name}: ${requests} requests, ${errors} errors, ${slow} slow`)
     .join("; ");
 
-export function planLines({ services, replaced, jobs = [] }: DeployPlan, isDry: boolean): readonly string[] {
-  const is = isDry ? "would be" : "is";
-  const lines = services.map(
-    ({ name, action, deployment, changes, total, totalBefore, rollout: { strategy, steps, holdMs } }) => {
-      const before = totalBefore === null || totalBefore === total ? "" : ` instead of ${totalBefore}`;
-      const size = counted(total, "instance") + before;
-      const changed = changes.length === 0 ? "" : `; changed: ${changes.join(", ")}`;
-      const hold = holdMs === 0 ? "" : `, then a hold of ${timeText(holdMs)}`;
-      return {
-        none: `${name} needs no new release; it has ${size}`,
-        amend: `${name} ${is} updated without a new release; it has ${size}${changed}`,
-        "under-way": `${name} is being released already, as ${deployment}`,
-        release: `${name} ${is} released as ${deployment}, with ${size}${changed}\n  ${strategy}: ${stepsText(steps)}${hold}`,
-      }[action];
-    },
-  );
-  return [...replaced.map((id) => `${id} ${is} rolled back`), ...lines, ...jobs.map((job) => jobPlanLine(job, is))];
+// Small formatters
+
+/** `share` is in basis points: 10,000 is 100 %. */
+export const percent = (share: number): string => `${share / 100}%`;
+
+/** Minutes for a whole number of them, and otherwise seconds: "5m", "120m", "90s", "0.5s", "0s". */
+export function timeText(ms: number): string {
+  const isWholeMinutes = ms > 0 && ms % 60_000 === 0;
+  return isWholeMinutes ? `${ms / 60_000}m` : `${ms / 1_000}s`;
 }
 
-/** During a deployment the instances of both releases add up to more than the total. */
-export function scaledText({ name, total, ready, sides }: ServiceShown): string {
-  const each = sides.map((side) => `${side.ready} ready of release ${side.release}`);
-  return `${name} is scaled to ${total}: ${sides.length > 1 ? each.join(", ") : `${ready} ready`}`;
+/** "7 (1.2.0)"; "7" for a release without a version; "-" if there is no release. */
+export function releaseText({ release, version }: { readonly release: number | null; readonly version: string | null }): string {
+  if (release === null) return "-";
+  return version === null || version === "" ? `${release}` : `${release} (${printable(version)})`;
 }
 
-/** While a deployment's instances do not start: when it will be rolled back, and how to do that now. */
-export const stuckText = ({ id, service, rollsBackAt }: DeploymentShown): string | undefined =>
-  rollsBackAt === null
-    ? undefined
-    : `unless its instances start, ${id} is rolled back at ${momentText(rollsBackAt).slice(11)} UTC; to do that now: aether app rollback ${service}`;
+/** Colours the state of a deployment or a service, or the verdict of a comparison. Every word that is not listed here is yellow. */
+export function paintState(state: string, paint: Paint): string {
+  if (["completed", "running", "fine"].includes(state)) return paint("green", state);
+  if (["rolling-back", "rolled-back", "failed", "degraded", "broken", "worse"].includes(state)) return paint("red", state);
+  return paint("yellow", state);
+}
