@@ -1,4 +1,11 @@
-/** Downloads into a cache by digest, which all roles share. A transfer that breaks off resumes, in this build or the next. */
+/**
+ * Downloads a file into a cache that all roles share, where it is named by its digest.
+ *
+ * 1. If the request has a digest and the cache holds an intact file of that digest, no server is asked. Without a digest the server always is.
+ * 2. The bytes go into a draft, which outlasts a failure. So a transfer that breaks off resumes, in this build or the next.
+ * 3. A fault that may pass is tried again, in up to four attempts in all. A refusal of the server is not.
+ * 4. The whole draft is hashed. It enters the cache only if it has the requested digest, or if none was requested.
+ */
 import { hash } from "node:crypto";
 import { createReadStream, createWriteStream } from "node:fs";
 import { mkdir, rename, rm, stat, writeFile } from "node:fs/promises";
@@ -24,114 +31,196 @@ export interface Downloader {
   readonly report: (text: string) => void;
 }
 
+/** The two files of an unfinished download. */
+interface Draft {
+  /** Holds the bytes that have arrived. */
+  readonly path: string;
+  /** Holds the server's ETag or Last-Modified for those bytes. It is empty if the server gave neither. */
+  readonly validatorPath: string;
+}
+
+/** How the draft was completed: by appending to bytes of an earlier attempt, or from its first byte. */
+type Transfer = "resumed" | "from-start";
+
+/** A download has no time limit, but an attempt fails when nothing arrives for this long. */
 const silenceMs = 60_000;
 const redirectsMax = 8;
 const attemptsMax = 4;
+const mebibyte = 1 << 20;
 
 /** The server has answered, and another attempt would get the same answer. */
 class Refusal extends Error {}
 
-/** Without a digest it always asks the server. With one, a file in the cache is hashed again, so damage to the cache is never signed. */
 export async function download(request: Download, downloader: Downloader): Promise<{ path: string; digest: string }> {
-  const { digest: wanted } = request;
-  if (!URL.canParse(request.url) || (wanted !== undefined && !/^sha256:[0-9a-f]{64}$/.test(wanted)))
-    throw new Failure(exit.failed, `${printable(request.url)} or its digest is not valid`, "check the spec and its lock");
-  const folder = join(downloader.cache, "downloads");
-  const pathOf = (digest: string): string => join(folder, digest.slice("sha256:".length));
-  const drafts = join(downloader.cache, "partial", hash("sha256", wanted ?? request.url).slice(0, 32));
-  await mkdir(folder, { recursive: true });
-  return alone(drafts, async () => {
-    if (wanted !== undefined && `sha256:${await hashFile(pathOf(wanted)).catch(ifMissing(""))}` === wanted)
-      return { path: pathOf(wanted), digest: wanted };
-    const draft = join(drafts, "part");
-    for (let isFirst = true; ; isFirst = false) {
-      const wasResumed = await fetchWhole(request, draft, downloader);
-      const digest = `sha256:${await hashFile(draft)}`;
-      await rm(`${draft}.version`, { force: true });
-      if (digest === (wanted ?? digest)) {
-        await rename(draft, pathOf(digest));
-        return { path: pathOf(digest), digest };
-      }
-      await rm(draft);
-      // The old part may be what is wrong.
-      if (wasResumed && isFirst) continue;
-      const hint = "the file has changed at its source, or on the way; if a change is meant, build with --update";
-      throw new Failure(exit.rejected, `${shown(request.url)} has the digest ${digest}, not ${wanted}`, hint);
-    }
+  const { url, digest: wantedDigest } = request;
+  const hasValidDigest = wantedDigest === undefined || /^sha256:[0-9a-f]{64}$/.test(wantedDigest);
+  if (!URL.canParse(url) || !hasValidDigest)
+    throw new Failure(exit.failed, `${printable(url)} or its digest is not valid`, "check the spec and its lock");
+  const cacheFolder = join(downloader.cache, "downloads");
+  const cachePathOf = (digest: string): string => join(cacheFolder, digest.slice("sha256:".length));
+  // Requests for one digest share their draft, even if their URLs differ.
+  const draftFolder = join(downloader.cache, "partial", hash("sha256", wantedDigest ?? url).slice(0, 32));
+  const draft: Draft = { path: join(draftFolder, "part"), validatorPath: join(draftFolder, "part.version") };
+  await mkdir(cacheFolder, { recursive: true });
+
+  // `alone` locks the folder. A second build that wants the same file waits here, and then looks into the cache.
+  return alone(draftFolder, async () => {
+    if (wantedDigest !== undefined && (await isIntact(cachePathOf(wantedDigest), wantedDigest)))
+      return { path: cachePathOf(wantedDigest), digest: wantedDigest };
+    const digest = await fetchVerified(request, draft, downloader);
+    await rename(draft.path, cachePathOf(digest));
+    return { path: cachePathOf(digest), digest };
   });
 }
 
-/** Resolves with whether it kept bytes of an earlier attempt. */
-async function fetchWhole(request: Download, draft: string, downloader: Downloader): Promise<boolean> {
+/** A file in the cache is hashed again at each use, so that damage to the cache is never signed. A damaged file is downloaded again. */
+async function isIntact(path: string, digest: string): Promise<boolean> {
+  const actualHash = await hashFile(path).catch(ifMissing(null));
+  return actualHash !== null && `sha256:${actualHash}` === digest;
+}
+
+/** Completes the draft, and resolves with its digest. A draft with another digest than the requested one is deleted. */
+async function fetchVerified(request: Download, draft: Draft, downloader: Downloader): Promise<string> {
+  for (let round = 1; ; round++) {
+    const transfer = await fetchWithRetries(request, draft, downloader);
+    const digest = `sha256:${await hashFile(draft.path)}`;
+    await rm(draft.validatorPath, { force: true });
+    if (request.digest === undefined || digest === request.digest) return digest;
+    await rm(draft.path);
+    // After a resumed transfer the earlier bytes may be the wrong ones, so the file gets one more round from its start.
+    if (transfer === "resumed" && round === 1) continue;
+    const hint = "the file has changed at its source, or on the way; if a change is meant, build with --update";
+    throw new Failure(exit.rejected, `${urlText(request.url)} has the digest ${digest}, not ${request.digest}`, hint);
+  }
+}
+
+/** The pauses between the attempts are 0 ms, 250 ms and 1 s. An attempt counts even if it has made progress. */
+async function fetchWithRetries(request: Download, draft: Draft, downloader: Downloader): Promise<Transfer> {
+  const notDownloaded = (error: unknown, hint: string): Failure =>
+    new Failure(exit.failed, `${urlText(request.url)} was not downloaded: ${printable(faultText(error))}`, hint);
   for (let attempt = 1; ; attempt++) {
     try {
-      return await fetchRest(request, draft, downloader);
+      return await fetchOnce(request, draft, downloader);
     } catch (error) {
+      // A Failure, such as one from the request's `headers` function, already has its message for the user.
       if (error instanceof Failure) throw error;
-      if (error instanceof Refusal || attempt === attemptsMax || request.url.startsWith("file:")) {
-        const hint =
-          error instanceof Refusal
-            ? "check the spec; if the lock names a version that is gone, build with --update"
-            : "check the network and HTTPS_PROXY; the same command resumes";
-        throw new Failure(exit.failed, `${shown(request.url)} was not downloaded: ${printable(faultText(error))}`, hint);
-      }
+      if (error instanceof Refusal)
+        throw notDownloaded(error, "check the spec; if the lock names a version that is gone, build with --update");
+      // A local file gets one attempt only.
+      if (attempt === attemptsMax || request.url.startsWith("file:"))
+        throw notDownloaded(error, "check the network and HTTPS_PROXY; the same command resumes");
       await sleep(250 * (attempt - 1) ** 2);
     }
   }
 }
 
-async function fetchRest(request: Download, draft: string, { env, report }: Downloader): Promise<boolean> {
+/** One attempt to complete the draft. */
+async function fetchOnce(request: Download, draft: Draft, { env, report }: Downloader): Promise<Transfer> {
   const url = new URL(request.url);
-  if (url.protocol === "file:") return pipeline(createReadStream(fileURLToPath(url)), createWriteStream(draft)).then(() => false);
-  const version = await readIfThere(`${draft}.version`);
-  // Without a digest to check, only the server can say that the first part is of the same file.
-  const held = request.digest === undefined && !version ? 0 : ((await stat(draft).catch(ifMissing(null)))?.size ?? 0);
-  const range = held === 0 ? {} : { range: `bytes=${held}-`, ...(version && { "if-range": version }) };
-  const own = typeof request.headers === "function" ? await request.headers() : request.headers;
-  const answer = await follow(url, own ?? {}, range, env);
-  const { statusCode = 0, headers } = answer;
-  const isRest = statusCode === 206 && headers["content-range"]?.startsWith(`bytes ${held}-`) === true;
-  if (statusCode !== 200 && !isRest) {
-    answer.destroy();
-    const isBadRange = statusCode === 206 || statusCode === 416;
-    if (isBadRange) await rm(draft, { force: true });
-    const why = `the server answers ${statusCode} ${answer.statusMessage}`;
-    throw isBadRange || statusCode === 429 || statusCode >= 500 ? new Error(why) : new Refusal(why);
+  if (url.protocol === "file:") {
+    await pipeline(createReadStream(fileURLToPath(url)), createWriteStream(draft.path));
+    return "from-start";
   }
-  if (!isRest) {
-    await writeFile(draft, "");
-    await writeFile(`${draft}.version`, (headers.etag?.startsWith('"') === true ? headers.etag : headers["last-modified"]) ?? "");
+  const validator = (await readIfThere(draft.validatorPath)) ?? "";
+  // Earlier bytes are used only if a digest or the server's validator can show that they are of the same file.
+  const canResume = request.digest !== undefined || validator !== "";
+  const heldBytes = canResume ? await sizeOrZero(draft.path) : 0;
+  const ownHeaders = typeof request.headers === "function" ? await request.headers() : request.headers;
+  const answer = await openFollowingRedirects(url, ownHeaders ?? {}, rangeHeaders(heldBytes, validator), env);
+
+  const isRequestedRest =
+    answer.statusCode === 206 && answer.headers["content-range"]?.startsWith(`bytes ${heldBytes}-`) === true;
+  if (isRequestedRest) {
+    await appendAll(draft.path, withProgress(answer, heldBytes, request.url, report));
+    return "resumed";
   }
-  let bytes = isRest ? held : 0;
-  const total = bytes + Number(headers["content-length"]);
-  // In tenths, or without a length in steps of 64 MiB, so that a log gets few lines.
-  const step = Math.max(total > 0 ? total / 10 : 64 << 20, 4 << 20);
-  async function* counted(): AsyncGenerator<Buffer> {
-    for await (const chunk of answer.body) {
-      if (Math.floor(bytes / step) < Math.floor((bytes += chunk.length) / step))
-        report(`downloading ${shown(request.url)}: ${bytesText(bytes)}${total > 0 ? ` of ${bytesText(total)}` : ""}`);
-      yield chunk;
-    }
-  }
-  await appendAll(draft, counted());
-  return isRest;
+  if (answer.statusCode !== 200) return failAttempt(answer, draft);
+  // The server sends the whole file, also if it ignores ranges or the file has changed. The draft then begins again.
+  await writeFile(draft.path, "");
+  await writeFile(draft.validatorPath, validatorOf(answer));
+  await appendAll(draft.path, withProgress(answer, 0, request.url, report));
+  return "from-start";
 }
 
-/** Not a stream, which would drop what it has buffered when the source fails. */
+async function sizeOrZero(path: string): Promise<number> {
+  const stats = await stat(path).catch(ifMissing(null));
+  return stats?.size ?? 0;
+}
+
+/** With `if-range`, a server whose file has changed sends the whole new file instead of the rest. */
+function rangeHeaders(heldBytes: number, validator: string): RequestHeaders {
+  if (heldBytes === 0) return {};
+  const range = `bytes=${heldBytes}-`;
+  return validator === "" ? { range } : { range, "if-range": validator };
+}
+
+/** `if-range` takes only a strong ETag, which begins with a quote; a weak one begins with `W/`. Otherwise the date is used, or "". */
+function validatorOf({ headers }: OpenAnswer): string {
+  if (headers.etag?.startsWith('"') === true) return headers.etag;
+  return headers["last-modified"] ?? "";
+}
+
+/** Throws for an answer that is neither the file nor its requested rest: a plain Error if another attempt may help, else a Refusal. */
+async function failAttempt(answer: OpenAnswer, draft: Draft): Promise<never> {
+  const { statusCode = 0 } = answer;
+  answer.destroy();
+  const message = `the server answers ${statusCode} ${answer.statusMessage}`;
+  // The server has sent another range (206), or has no such range (416). Without the draft, the next attempt asks for the whole file.
+  if (statusCode === 206 || statusCode === 416) {
+    await rm(draft.path, { force: true });
+    throw new Error(message);
+  }
+  const isTemporary = statusCode === 429 || statusCode >= 500;
+  throw isTemporary ? new Error(message) : new Refusal(message);
+}
+
+/** Yields the answer's body. A log should get few lines, so progress is reported at each tenth, but at most once in 4 MiB. */
+async function* withProgress(
+  answer: OpenAnswer,
+  heldBytes: number,
+  url: string,
+  report: Downloader["report"],
+): AsyncGenerator<Buffer> {
+  // Without a Content-Length the total is NaN. Progress is then reported at every 64 MiB.
+  const totalBytes = heldBytes + Number(answer.headers["content-length"]);
+  const isTotalKnown = totalBytes > 0;
+  const stepBytes = isTotalKnown ? Math.max(totalBytes / 10, 4 * mebibyte) : 64 * mebibyte;
+  const ofTotal = isTotalKnown ? ` of ${bytesText(totalBytes)}` : "";
+  let receivedBytes = heldBytes;
+  for await (const chunk of answer.body) {
+    const stepsBefore = Math.floor(receivedBytes / stepBytes);
+    receivedBytes += chunk.length;
+    if (Math.floor(receivedBytes / stepBytes) > stepsBefore)
+      report(`downloading ${urlText(url)}: ${bytesText(receivedBytes)}${ofTotal}`);
+    yield chunk;
+  }
+}
+
+/** A write stream would drop what it has buffered when the source fails, and the next attempt could not resume from those bytes. */
 const appendAll = (path: string, chunks: AsyncIterable<Buffer>): Promise<void> => writeFile(path, chunks, { flag: "a" });
 
-async function follow(first: URL, own: RequestHeaders, range: object, env: Shell["env"]): Promise<OpenAnswer> {
-  for (let url = first, redirects = 0; ; redirects++) {
-    const headers = { "user-agent": "aether", ...(url.origin === first.origin && own), ...range };
+/** Follows up to eight redirects. A redirect may lead to HTTPS or to the protocol of the first URL, so HTTPS never falls back to HTTP. */
+async function openFollowingRedirects(
+  firstUrl: URL,
+  ownHeaders: RequestHeaders,
+  range: RequestHeaders,
+  env: Shell["env"],
+): Promise<OpenAnswer> {
+  let url = firstUrl;
+  for (let redirects = 0; ; redirects++) {
+    // The request's own headers may hold a login, so they go only to the origin of the first URL. The range goes to every server.
+    const headers = { "user-agent": "aether", ...(url.origin === firstUrl.origin && ownHeaders), ...range };
     const answer = await open(url, { env, headers, withinMs: Infinity, silenceMs, bytesMax: indexLimits.fileBytes });
+    const { statusCode = 0 } = answer;
     const { location } = answer.headers;
-    if (location === undefined || Math.floor((answer.statusCode ?? 0) / 100) !== 3) return answer;
+    const isRedirect = statusCode >= 300 && statusCode < 400 && location !== undefined;
+    if (!isRedirect) return answer;
     answer.destroy();
     url = new URL(location, url);
     if (redirects === redirectsMax) throw new Refusal("it redirects without end");
-    if (url.protocol !== "https:" && url.protocol !== first.protocol) throw new Refusal(`it redirects to ${url.protocol}`);
+    if (url.protocol !== "https:" && url.protocol !== firstUrl.protocol) throw new Refusal(`it redirects to ${url.protocol}`);
   }
 }
 
-/** A signed URL has its secret in the query. */
-const shown = (url: string): string => printable(url.replace(/[?#].*$/s, ""));
+/** A URL for messages, without its query and fragment, because a signed URL has its secret in the query. */
+const urlText = (url: string): string => printable(url.replace(/[?#].*$/s, ""));
