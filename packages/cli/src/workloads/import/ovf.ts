@@ -1,199 +1,353 @@
-/** Reads an OVF descriptor (DMTF DSP0243, versions 1 and 2), with the extensions of VMware and VirtualBox. */
+/**
+ * Reads an OVF descriptor (DMTF DSP0243, versions 1 and 2), with the extensions of VMware and VirtualBox, into one machine for each
+ * `VirtualSystem`. It opens no other file.
+ *
+ * 1. The XML is simplified, so that the spellings of all exporters look alike.
+ * 2. The tables that the machines share are indexed: files, disks and properties. Of an appliance's sizes the default one is chosen.
+ * 3. Each machine's devices are listed for that size, and read by their type. Disks and NICs are put into the order of their addresses, and
+ *    the boot disk is moved to the front.
+ *
+ * A device or setting that Aether has no key for is named in the machine's `left`, and the import goes on. A missing disk or file, a disk
+ * that is a snapshot, and a size that cannot be read fail the whole descriptor with `cannotImport`.
+ */
 import { errorText } from "@aether/core/internal/kernel/text/error-text";
 import { parseXml, XmlElement } from "@rgrove/parse-xml";
 import { cannotImport, type ForeignDisk, type ForeignFile, type ForeignMachine, type ForeignNic } from "./machine.ts";
 
-/** `ResourceType` of CIM_ResourceAllocationSettingData. */
-const resource = { cpu: [3], memory: [4], nic: [10], optical: [15, 16], disk: [17, 31] };
-/** Controllers, a floppy drive, the graphics card: Aether's machine has its own, or needs none. */
-const replacedTypes = [5, 6, 14, 20, 24];
-const replacedSubtypes = ["vmware.vmci", "vmware.vtpm"];
-
-/** An element without namespace prefixes and in lower case, since exporters differ in both. */
+/**
+ * An XML element. Its name and the names of its attributes are in lower case and without namespace prefixes, since exporters differ in both.
+ * Values keep their case.
+ */
 interface Element {
   readonly name: string;
   readonly attributes: ReadonlyMap<string, string>;
   readonly children: readonly Element[];
+  /** Empty for an element with children. */
   readonly text: string;
 }
 
-const localName = (name: string): string => name.slice(name.indexOf(":") + 1).toLowerCase();
-
-function simplify({ name, attributes, children }: XmlElement): Element {
-  const inner = children.filter((child) => child instanceof XmlElement);
-  const text = inner.length > 0 ? "" : children.map((child) => ("text" in child ? child.text : "")).join("");
-  const named = Object.entries(attributes).map(([key, value]) => [localName(key), value] as const);
-  // The draft 0.9, which old versions of VMware and VirtualBox write, has <Section xsi:type="ovf:DiskSection_Type"> for <DiskSection>.
-  const typed = /^(?:section|content)$/.test(localName(name)) ? new Map(named).get("type")?.replace(/_Type$/, "") : undefined;
-  return { name: localName(typed ?? name), attributes: new Map(named), children: inner.map(simplify), text: text.trim() };
-}
-
-/** At any depth, in the order of the file. */
-const findAll = (root: Element, ...names: readonly string[]): readonly Element[] =>
-  root.children.flatMap((child) => (names.includes(child.name) ? [child] : findAll(child, ...names)));
-const field = (element: Element, name: string): string => element.children.find((child) => child.name === name)?.text ?? "";
-const attribute = (element: Element | undefined, name: string): string => element?.attributes.get(name) ?? "";
-const indexBy = (elements: readonly Element[], name: string) => new Map(elements.map((each) => [attribute(each, name), each]));
-
-/** What the machines of one descriptor share. */
+/** The tables that the machines of one descriptor share, each by its id or key. */
 interface Envelope {
   readonly files: ReadonlyMap<string, Element>;
   readonly disks: ReadonlyMap<string, Element>;
   readonly properties: ReadonlyMap<string, Element>;
-  /** The id of the default deployment option, such as "small". */
-  readonly option: string;
+  /** The id of the chosen deployment option, which is a size such as "small". Empty if the descriptor offers none. */
+  readonly deploymentOption: string;
 }
 
+/** The source of a drive's content: an entry of the envelope's disks or files, or nothing that the export holds. */
+type HostResource = { readonly kind: "disk" | "file"; readonly id: string } | { readonly kind: "none" };
+
+/** The values of `ResourceType` in CIM_ResourceAllocationSettingData that are imported. */
+const importedTypes = { cpu: [3], memory: [4], nic: [10], optical: [15, 16], disk: [17, 31] };
+/** Controllers, a floppy drive and the graphics card are dropped without a word: Aether's machine has its own, or needs none. */
+const replacedTypes = [5, 6, 14, 20, 24];
+/** VMware's channel to the guest is dropped in the same way, and its TPM becomes the machine's `tpm`. */
+const replacedSubtypes = ["vmware.vmci", "vmware.vtpm"];
+
+/** `path` only names the descriptor in messages. */
 export function readOvf(text: string, path: string): readonly ForeignMachine[] {
-  let root: Element;
-  try {
-    root = simplify(parseXml(text.trimStart()).root!);
-  } catch (error) {
-    throw cannotImport(`${path} is not well-formed XML: ${errorText(error).split("\n")[0]}`);
-  }
+  const root = parseDescriptor(text, path);
   const systems = root.name === "envelope" ? findAll(root, "virtualsystem") : [];
   if (systems.length === 0) throw cannotImport(`${path} describes no virtual machine`, "name the .ovf or .ova file of an export");
-  const options = findAll(root, "deploymentoptionsection").flatMap((section) => findAll(section, "configuration"));
-  const envelope: Envelope = {
-    files: indexBy(
-      findAll(root, "references").flatMap(({ children }) => children),
-      "id",
-    ),
-    disks: indexBy(
-      findAll(root, "disksection").flatMap(({ children }) => children),
-      "diskid",
-    ),
-    properties: indexBy(
-      findAll(root, "productsection").flatMap((section) => findAll(section, "property")),
-      "key",
-    ),
-    option: attribute(options.find((each) => attribute(each, "default") === "true") ?? options[0], "id"),
-  };
+  const envelope = readEnvelope(root);
   return systems.map((system) => readSystem(system, envelope));
 }
 
+function readEnvelope(root: Element): Envelope {
+  const files = findAll(root, "references").flatMap(({ children }) => children);
+  const disks = findAll(root, "disksection").flatMap(({ children }) => children);
+  const properties = findAll(root, "productsection").flatMap((section) => findAll(section, "property"));
+  const options = findAll(root, "deploymentoptionsection").flatMap((section) => findAll(section, "configuration"));
+  const defaultOption = options.find((option) => attribute(option, "default") === "true") ?? options[0];
+  return {
+    files: indexBy(files, "id"),
+    disks: indexBy(disks, "diskid"),
+    properties: indexBy(properties, "key"),
+    deploymentOption: attribute(defaultOption, "id"),
+  };
+}
+
+/** Processors, memory and firmware are undefined if the descriptor does not state them. */
 function readSystem(system: Element, envelope: Envelope): ForeignMachine {
-  const items = listItems(system, envelope.option);
-  const typeOf = (item: Element): number => Number(field(item, "resourcetype"));
-  const ofType = (types: readonly number[]) => items.filter((item) => types.includes(typeOf(item)));
-  const [cpu] = ofType(resource.cpu);
-  const [memory] = ofType(resource.memory);
-  const vmware = indexBy(findAll(system, "config", "extraconfig"), "key");
-  const setting = (key: string): string => attribute(vmware.get(key), "value").toLowerCase();
-  const [virtualBox] = findAll(system, "machine").flatMap(({ children }) => children.filter(({ name }) => name === "hardware"));
-  const boxType = (name: string): string => attribute(virtualBox && findAll(virtualBox, name)[0], "type").toLowerCase();
-  const firmware = setting("firmware") || (virtualBox === undefined ? "" : boxType("firmware") || "bios");
-  const adapters = virtualBox === undefined ? [] : findAll(virtualBox, "adapter");
-  const macs = adapters.filter((each) => attribute(each, "enabled") === "true").map((each) => attribute(each, "macaddress"));
-  const media = ofType(resource.optical).flatMap((item) => findMedium(item, envelope) ?? []);
-  const known = [...Object.values(resource).flat(), ...replacedTypes];
-  const others = items.filter(
-    (item) => !known.includes(typeOf(item)) && !replacedSubtypes.includes(field(item, "resourcesubtype")),
-  );
-  const disks = sortByAddress(ofType(resource.disk), items);
+  const devices = listDevices(system, envelope.deploymentOption);
+  const [cpu] = ofType(devices, importedTypes.cpu);
+  const [memory] = ofType(devices, importedTypes.memory);
+  const media = ofType(devices, importedTypes.optical).flatMap((drive) => findMedium(drive, envelope) ?? []);
+  const disks = sortByAddress(ofType(devices, importedTypes.disk), devices);
   const bootDisk = findBootDisk(disks, system);
-  const properties = [...envelope.properties.keys()];
+  // Without a stated boot disk, the disk with the first address boots.
+  const disksInBootOrder = bootDisk === undefined ? disks : [bootDisk, ...disks.filter((disk) => disk !== bootDisk)];
   return {
     name: field(system, "name") || attribute(system, "id"),
     cpus: cpu && readQuantity(field(cpu, "virtualquantity"), "", envelope),
     memoryBytes: memory && readQuantity(field(memory, "virtualquantity"), field(memory, "allocationunits") || "MB", envelope),
-    firmware: firmware === "" ? undefined : firmware.startsWith("efi") ? "uefi" : "bios",
-    secureBoot: ["bootOptions.efiSecureBootEnabled", "uefi.secureBoot.enabled"].some((key) => setting(key) === "true"),
-    tpm:
-      items.some((item) => field(item, "resourcesubtype") === "vmware.vtpm") || boxType("trustedplatformmodule").startsWith("v"),
-    disks: disks.toSorted((a, b) => Number(b === bootDisk) - Number(a === bootDisk)).map((item) => readDisk(item, envelope)),
+    firmware: readFirmware(system),
+    secureBoot: hasSecureBoot(system),
+    tpm: hasTpm(system, devices),
+    disks: disksInBootOrder.map((disk) => readDisk(disk, envelope)),
     isBootDiskGuessed: disks.length > 1 && bootDisk === undefined,
     cdrom: media[0],
-    nics: sortByAddress(ofType(resource.nic), items).map((item, at) => readNic(item, macs[at])),
-    left: [
-      ...others.map((item) => `the device ${field(item, "elementname") || field(item, "caption") || `of type ${typeOf(item)}`}`),
-      ...media.slice(1).map(({ name }) => `the further CD ${name}`),
-      ...(envelope.option === "" ? [] : [`the sizes other than ${envelope.option}`]),
-      ...(properties.length === 0 ? [] : [`the OVF environment, with ${properties.length} properties such as ${properties[0]}`]),
-    ],
+    nics: readNics(system, devices),
+    left: listLeftOut(devices, media, envelope),
   };
 }
 
-/** The devices of the first hardware section. Items with one InstanceID are one device, and a later item's fields win (DSP0243, 9.8). */
-function listItems(system: Element, option: string): readonly Element[] {
-  const [hardware] = findAll(system, "virtualhardwaresection");
-  const merged = new Map<unknown, Element>();
-  for (const item of hardware === undefined ? [] : findAll(hardware, "item", "storageitem", "ethernetportitem")) {
-    const options = attribute(item, "configuration");
-    const bound = attribute(item, "bound");
-    if ((options !== "" && !options.split(/\s+/).includes(option)) || bound === "min" || bound === "max") continue;
-    const id = `${field(item, "resourcetype")}/${field(item, "instanceid") || merged.size}`;
-    merged.set(id, { ...item, children: [...item.children, ...(merged.get(id)?.children ?? [])] });
-  }
-  return [...merged.values()];
+/** Names what the import leaves out: unknown devices, each CD after the first, the other sizes, and the OVF environment's properties. */
+function listLeftOut(devices: readonly Element[], media: readonly ForeignFile[], envelope: Envelope): readonly string[] {
+  const knownTypes = [...Object.values(importedTypes).flat(), ...replacedTypes];
+  const unknownDevices = devices.filter(
+    (device) => !knownTypes.includes(typeOf(device)) && !replacedSubtypes.includes(field(device, "resourcesubtype")),
+  );
+  const left = unknownDevices.map((device) => `the device ${deviceName(device)}`);
+  for (const { name } of media.slice(1)) left.push(`the further CD ${name}`);
+  if (envelope.deploymentOption !== "") left.push(`the sizes other than ${envelope.deploymentOption}`);
+  const keys = [...envelope.properties.keys()];
+  if (keys.length > 0) left.push(`the OVF environment, with ${keys.length} properties such as ${keys[0]}`);
+  return left;
 }
 
-/** The guest finds devices by bus and unit, whatever their order in the file. Kinds of controller stay in the file's order. */
-function sortByAddress(devices: readonly Element[], items: readonly Element[]): readonly Element[] {
-  const byId = new Map(items.map((item) => [field(item, "instanceid"), item]));
-  const located = devices.map((device) => {
-    const parent = field(device, "parent") === "" ? undefined : byId.get(field(device, "parent"));
-    const [kind, bus] = ["resourcetype", "address"].map((name) => (parent === undefined ? "" : field(parent, name)));
-    return { device, kind, bus: Number(bus) || 0, unit: Number(field(device, "addressonparent")) || 0 };
+// Devices
+
+/**
+ * The devices of the first hardware section; later sections are ignored. Items with the same type and InstanceID are one device, and a
+ * later item's fields win (DSP0243, 9.8).
+ */
+function listDevices(system: Element, deploymentOption: string): readonly Element[] {
+  const [hardware] = findAll(system, "virtualhardwaresection");
+  if (hardware === undefined) return [];
+  const devices = new Map<string, Element>();
+  for (const item of findAll(hardware, "item", "storageitem", "ethernetportitem")) {
+    if (!belongsToOption(item, deploymentOption) || isRangeLimit(item)) continue;
+    // An item without an InstanceID is numbered by its position.
+    const key = `${field(item, "resourcetype")}/${field(item, "instanceid") || devices.size}`;
+    const earlierFields = devices.get(key)?.children ?? [];
+    // `field` takes the first child of a name, so the later item's fields stand in front.
+    devices.set(key, { ...item, children: [...item.children, ...earlierFields] });
+  }
+  return [...devices.values()];
+}
+
+/** An item that names no deployment option belongs to all of them. */
+function belongsToOption(item: Element, deploymentOption: string): boolean {
+  const options = attribute(item, "configuration");
+  return options === "" || options.split(/\s+/).includes(deploymentOption);
+}
+
+/** Such an item states the least or the most that a resource may have, and not its actual amount. */
+const isRangeLimit = (item: Element): boolean => ["min", "max"].includes(attribute(item, "bound"));
+
+const typeOf = (device: Element): number => Number(field(device, "resourcetype"));
+
+const ofType = (devices: readonly Element[], types: readonly number[]): readonly Element[] =>
+  devices.filter((device) => types.includes(typeOf(device)));
+
+const deviceName = (device: Element): string =>
+  field(device, "elementname") || field(device, "caption") || `of type ${typeOf(device)}`;
+
+/**
+ * The guest finds devices by bus and unit, whatever their order in the file. So the devices are grouped by the type of their controller, in
+ * the order in which they first name each type, and each group is sorted by bus and then by unit. A missing address counts as 0.
+ */
+function sortByAddress(unsorted: readonly Element[], allDevices: readonly Element[]): readonly Element[] {
+  const byInstanceId = new Map(allDevices.map((device) => [field(device, "instanceid"), device]));
+  const located = unsorted.map((device) => {
+    const controllerId = field(device, "parent");
+    const controller = controllerId === "" ? undefined : byInstanceId.get(controllerId);
+    return {
+      device,
+      controllerType: field(controller, "resourcetype"),
+      bus: Number(field(controller, "address")) || 0,
+      unit: Number(field(device, "addressonparent")) || 0,
+    };
   });
-  return [...Map.groupBy(located, ({ kind }) => kind).values()]
+  const groups = Map.groupBy(located, ({ controllerType }) => controllerType);
+  return [...groups.values()]
     .flatMap((group) => group.toSorted((a, b) => a.bus - b.bus || a.unit - b.unit))
     .map(({ device }) => device);
 }
 
+/** VirtualBox states MAC addresses only in its own section. Its enabled adapters are matched with the NICs by position. */
+function readNics(system: Element, devices: readonly Element[]): readonly ForeignNic[] {
+  const virtualBox = findVirtualBoxHardware(system);
+  const adapters = virtualBox === undefined ? [] : findAll(virtualBox, "adapter");
+  const virtualBoxMacs = adapters
+    .filter((adapter) => attribute(adapter, "enabled") === "true")
+    .map((adapter) => attribute(adapter, "macaddress"));
+  return sortByAddress(ofType(devices, importedTypes.nic), devices).map((nic, position) => {
+    const network = field(nic, "connection");
+    const usesNat = /^(?:nat)?$/i.test(network);
+    return {
+      network: usesNat ? undefined : network,
+      mac: field(nic, "address") || virtualBoxMacs[position],
+      isVirtio: /virtio/i.test(field(nic, "resourcesubtype")),
+    };
+  });
+}
+
+// Disks and CDs
+
+/** The disk that the first `BootOrderSection` of the type "disk" names. Undefined without such a section, or if it names no disk. */
 function findBootDisk(disks: readonly Element[], system: Element): Element | undefined {
-  const order = findAll(system, "bootordersection").find((section) => attribute(section, "type") === "disk");
-  return order && disks.find((item) => field(item, "instanceid") === attribute(order, "instanceid"));
+  const bootOrder = findAll(system, "bootordersection").find((section) => attribute(section, "type") === "disk");
+  if (bootOrder === undefined) return undefined;
+  return disks.find((disk) => field(disk, "instanceid") === attribute(bootOrder, "instanceid"));
 }
 
-/** "ovf:/disk/ID" or "ovf:/file/ID". VirtualBox leaves out "ovf:". */
-function readHostResource(item: Element): readonly [kind: string, id: string] {
-  const [, kind = "", id = ""] = /^(?:ovf:)?\/*(disk|file)\/(.+)$/.exec(field(item, "hostresource")) ?? [];
-  return [kind, id];
+/** Reads "ovf:/disk/ID" or "ovf:/file/ID". VirtualBox leaves out "ovf:". */
+function readHostResource(drive: Element): HostResource {
+  const [, kind, id = ""] = /^(?:ovf:)?\/*(disk|file)\/(.+)$/.exec(field(drive, "hostresource")) ?? [];
+  return kind === "disk" || kind === "file" ? { kind, id } : { kind: "none" };
 }
 
-function readDisk(item: Element, envelope: Envelope): ForeignDisk {
-  const [kind, id] = readHostResource(item);
-  if (kind === "file") return { file: readFile(id, envelope), bytes: 0 };
-  const disk = envelope.disks.get(id);
-  const named = field(item, "hostresource") || field(item, "elementname");
-  if (kind === "" || disk === undefined) throw cannotImport(`the disk ${named} is not part of the export`);
-  if (attribute(disk, "parentref") !== "")
-    throw cannotImport(`the disk ${id} holds only the changes to another`, "delete the machine's snapshots, and export it again");
-  const file = attribute(disk, "fileref");
-  if (file !== "") return { file: readFile(file, envelope), bytes: 0 };
+/** A disk with a file gets `bytes: 0`, and its stated capacity is not read. A disk without a file is an empty one of that capacity. */
+function readDisk(drive: Element, envelope: Envelope): ForeignDisk {
+  const resource = readHostResource(drive);
+  if (resource.kind === "file") return { file: readFile(resource.id, envelope), bytes: 0 };
+  const disk = resource.kind === "disk" ? envelope.disks.get(resource.id) : undefined;
+  if (disk === undefined) {
+    const diskName = field(drive, "hostresource") || field(drive, "elementname");
+    throw cannotImport(`the disk ${diskName} is not part of the export`);
+  }
+  const isSnapshot = attribute(disk, "parentref") !== "";
+  if (isSnapshot) {
+    const hint = "delete the machine's snapshots, and export it again";
+    throw cannotImport(`the disk ${attribute(disk, "diskid")} holds only the changes to another`, hint);
+  }
+  const fileId = attribute(disk, "fileref");
+  if (fileId !== "") return { file: readFile(fileId, envelope), bytes: 0 };
   return { bytes: readQuantity(attribute(disk, "capacity"), attribute(disk, "capacityallocationunits"), envelope) };
 }
 
-function findMedium(item: Element, envelope: Envelope): ForeignFile | undefined {
-  const [kind, id] = readHostResource(item);
-  const file = kind === "disk" ? attribute(envelope.disks.get(id), "fileref") : id;
-  return file === "" ? undefined : readFile(file, envelope);
+/** The CD in an optical drive. The drive counts as empty if it names nothing of the export, an unknown disk, or a disk without a file. */
+function findMedium(drive: Element, envelope: Envelope): ForeignFile | undefined {
+  const resource = readHostResource(drive);
+  if (resource.kind === "none") return undefined;
+  const fileId = resource.kind === "file" ? resource.id : attribute(envelope.disks.get(resource.id), "fileref");
+  return fileId === "" ? undefined : readFile(fileId, envelope);
 }
 
+/** Looks a file up in the descriptor's References. */
 function readFile(id: string, { files }: Envelope): ForeignFile {
   const file = files.get(id);
-  if (id === "" || file === undefined) throw cannotImport(`the descriptor uses the file ${id}, which its References lack`);
-  const isGzipped = attribute(file, "compression") === "gzip";
-  return { name: attribute(file, "href"), isGzipped, isChunked: Number(attribute(file, "chunksize")) > 0 };
-}
-
-function readNic(item: Element, virtualBoxMac: string | undefined): ForeignNic {
-  const network = field(item, "connection");
+  if (file === undefined) throw cannotImport(`the descriptor uses the file ${id}, which its References lack`);
   return {
-    network: /^(?:nat)?$/i.test(network) ? undefined : network,
-    mac: field(item, "address") || virtualBoxMac,
-    isVirtio: /virtio/i.test(field(item, "resourcesubtype")),
+    name: attribute(file, "href"),
+    isGzipped: attribute(file, "compression") === "gzip",
+    isChunked: Number(attribute(file, "chunksize")) > 0,
   };
 }
 
-/** The amount may name a property. Units are those of DMTF DSP0004, such as "byte * 2^20", or VirtualBox's "MegaBytes". */
-function readQuantity(written: string, units: string, { properties }: Envelope): number {
-  const amount = written.replace(/^\$\{(.+)\}$/, (_, key: string) => attribute(properties.get(key), "value"));
-  const [unit = "", ...factors] = units.replaceAll(/\s/g, "").toLowerCase().split("*");
-  const [isKnown, prefix = " "] = /^(?:([kmgt])(?:ilo|ega|iga|era|i)?)?(?:b|bytes?)$|^$/.exec(unit) ?? [];
-  const powers = factors.map((factor) => factor.split("^").map(Number)).map(([base = NaN, exponent = 1]) => base ** exponent);
-  const quantity = powers.reduce((product, power) => product * power, Number(amount) * 1_024 ** " kmgt".indexOf(prefix));
-  if (isKnown !== undefined && quantity > 0 && quantity <= Number.MAX_SAFE_INTEGER) return Math.ceil(quantity);
-  throw cannotImport(`the descriptor has a size that cannot be read: "${written}" in "${units}"`);
+// The extensions of VMware and VirtualBox
+
+/** VMware's setting wins. A machine of VirtualBox has a BIOS unless it says otherwise; for any other machine the firmware is unknown. */
+function readFirmware(system: Element): ForeignMachine["firmware"] {
+  const stated = vmwareSetting(system, "firmware") || virtualBoxType(system, "firmware");
+  if (stated.startsWith("efi")) return "uefi";
+  const isKnown = stated !== "" || findVirtualBoxHardware(system) !== undefined;
+  return isKnown ? "bios" : undefined;
 }
+
+/** Only VMware's two keys for Secure Boot are read. */
+const hasSecureBoot = (system: Element): boolean =>
+  ["bootOptions.efiSecureBootEnabled", "uefi.secureBoot.enabled"].some((key) => vmwareSetting(system, key) === "true");
+
+/** VMware lists a TPM as a device. VirtualBox states its version as the type, such as "v2_0". */
+const hasTpm = (system: Element, devices: readonly Element[]): boolean =>
+  devices.some((device) => field(device, "resourcesubtype") === "vmware.vtpm") ||
+  virtualBoxType(system, "trustedplatformmodule").startsWith("v");
+
+/** The value of VMware's last `Config` or `ExtraConfig` with this key, in lower case. Empty if there is none. */
+function vmwareSetting(system: Element, key: string): string {
+  const setting = findAll(system, "config", "extraconfig").findLast((element) => attribute(element, "key") === key);
+  return attribute(setting, "value").toLowerCase();
+}
+
+/** The `type` of the first element with this name in VirtualBox's hardware, in lower case. Empty if there is none. */
+function virtualBoxType(system: Element, name: string): string {
+  const hardware = findVirtualBoxHardware(system);
+  if (hardware === undefined) return "";
+  return attribute(findAll(hardware, name)[0], "type").toLowerCase();
+}
+
+/** VirtualBox embeds its own description of the machine, as `Machine` with the child `Hardware`. */
+const findVirtualBoxHardware = (system: Element): Element | undefined =>
+  findAll(system, "machine")
+    .flatMap(({ children }) => children)
+    .find(({ name }) => name === "hardware");
+
+// Quantities
+
+/**
+ * An amount times its units, rounded up to a whole number. The amount may name a property, as in "${disk_size}". Fails for an unknown unit,
+ * and for a result that is no number, not positive or too large.
+ */
+function readQuantity(amountText: string, units: string, { properties }: Envelope): number {
+  const amount = amountText.replace(/^\$\{(.+)\}$/, (_, key: string) => attribute(properties.get(key), "value"));
+  const quantity = unitFactors(units).reduce((product, factor) => product * factor, Number(amount));
+  if (quantity > 0 && quantity <= Number.MAX_SAFE_INTEGER) return Math.ceil(quantity);
+  throw cannotImport(`the descriptor has a size that cannot be read: "${amountText}" in "${units}"`);
+}
+
+/** Units are those of DMTF DSP0004, such as "byte * 2^20", or VirtualBox's "MegaBytes". A part that cannot be read gives NaN. */
+function unitFactors(units: string): readonly number[] {
+  const [baseUnit = "", ...powers] = units.replaceAll(/\s/g, "").toLowerCase().split("*");
+  return [bytesOfUnit(baseUnit), ...powers.map(parsePower)];
+}
+
+/** Every prefix counts in 1,024s, so "mb", "mib" and "megabytes" are the same. No unit at all counts as 1. */
+function bytesOfUnit(unit: string): number {
+  if (unit === "") return 1;
+  const match = /^(?:([kmgt])(?:ilo|ega|iga|era|i)?)?(?:b|bytes?)$/.exec(unit);
+  if (match === null) return NaN;
+  const [, prefix = ""] = match;
+  return 1_024 ** ["", "k", "m", "g", "t"].indexOf(prefix);
+}
+
+/** "2^20" or "1024". */
+function parsePower(text: string): number {
+  const [base = NaN, exponent = 1] = text.split("^").map(Number);
+  return base ** exponent;
+}
+
+// XML
+
+function parseDescriptor(text: string, path: string): Element {
+  try {
+    return simplify(parseXml(text.trimStart()).root!);
+  } catch (error) {
+    throw cannotImport(`${path} is not well-formed XML: ${errorText(error).split("\n")[0]}`);
+  }
+}
+
+function simplify(xml: XmlElement): Element {
+  const attributes = new Map(Object.entries(xml.attributes).map(([name, value]) => [localName(name), value]));
+  const childElements = xml.children.filter((child) => child instanceof XmlElement);
+  const text = childElements.length > 0 ? "" : xml.children.map((child) => ("text" in child ? child.text : "")).join("");
+  return { name: elementName(xml, attributes), attributes, children: childElements.map(simplify), text: text.trim() };
+}
+
+/** The draft 0.9, which old versions of VMware and VirtualBox write, has <Section xsi:type="ovf:DiskSection_Type"> for <DiskSection>. */
+function elementName(xml: XmlElement, attributes: ReadonlyMap<string, string>): string {
+  const name = localName(xml.name);
+  const type = attributes.get("type");
+  const isNamedByType = (name === "section" || name === "content") && type !== undefined;
+  return isNamedByType ? localName(type.replace(/_Type$/, "")) : name;
+}
+
+/** "disksection" of "ovf:DiskSection". */
+const localName = (name: string): string => name.slice(name.indexOf(":") + 1).toLowerCase();
+
+/** The elements with one of these names at any depth, in the order of the file. The search does not enter an element that it has found. */
+const findAll = (root: Element, ...names: readonly string[]): readonly Element[] =>
+  root.children.flatMap((child) => (names.includes(child.name) ? [child] : findAll(child, ...names)));
+
+/** The text of the first child with this name. Empty if the child or the element is missing. */
+const field = (element: Element | undefined, name: string): string =>
+  element?.children.find((child) => child.name === name)?.text ?? "";
+
+/** Empty if the attribute or the element is missing. */
+const attribute = (element: Element | undefined, name: string): string => element?.attributes.get(name) ?? "";
+
+const indexBy = (elements: readonly Element[], attributeName: string): ReadonlyMap<string, Element> =>
+  new Map(elements.map((element) => [attribute(element, attributeName), element]));
