@@ -123,39 +123,6 @@ describe("source files", () => {
     expect(code.filter((file) => file.startsWith("packages/") && !live.has(file))).toEqual([]);
   });
 
-  it("declare no name with a word that the field has another for", () => {
-    const fieldWords: Readonly<Record<string, string>> = {
-      say: "report",
-      said: "output",
-      look: "poll",
-      judge: "evaluate",
-      standing: "status",
-      sound: "healthy",
-      news: "notification",
-      sight: "observation",
-      trouble: "condition",
-      anew: "again",
-      wish: "desired",
-      surroundings: "environment",
-      textOf: "format",
-      refusalOf: "validate",
-    };
-    // Commands and rows in the log, and a public module. Members are not checked: those of released exports keep their names.
-    const released = /commands\.ts: Judge(Alerts|Deployment)$|alert\/state\.ts: news$|http-client\.ts: refusalOf$/;
-    const found = code
-      .filter((file) => file.startsWith("packages/") && !/\.test\.|\/testing[/.]|^packages\/compat/.test(file))
-      .flatMap((file) =>
-        [
-          ...text(file).matchAll(/^ *(?:export |async |readonly )*(?:(?:const|let|function|class|interface|type) |#)(\w+)/gm),
-        ].flatMap(([, name = ""]) => {
-          const words = name.replace(/look(Up|Back)/i, "").split(/(?=[A-Z])/);
-          const word = [name, ...words.map((one) => one.toLowerCase())].find((one) => Object.hasOwn(fieldWords, one));
-          return word === undefined || released.test(`${file}: ${name}`) ? [] : [`${file}: ${name}: use ${fieldWords[word]}`];
-        }),
-      );
-    expect(found).toEqual([]);
-  });
-
   it("import only what exists", () => {
     const missing = code.flatMap((file) =>
       importsOf(file)

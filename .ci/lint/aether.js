@@ -2,7 +2,7 @@
 import { dirname, join } from "node:path";
 import { domainOrder, isDeclaration, partOf } from "./domains.js";
 import { circleThrough, folderGraph, folderOf, isTest } from "./folders.js";
-import { oneValueAStatementRule } from "./readability.js";
+import { noOneLetterMembersRule, noPrivateWordsRule, oneValueAStatementRule } from "./readability.js";
 
 /** A package may import those listed and nothing else of ours. */
 const floors = {
@@ -303,5 +303,7 @@ export default {
     purity: purityRule,
     "deep-effect": deepEffectRule,
     "one-value-a-statement": oneValueAStatementRule,
+    "no-one-letter-members": noOneLetterMembersRule,
+    "no-private-words": noPrivateWordsRule,
   },
 };

@@ -46,7 +46,7 @@ function makeFleet() {
     ]);
     world.apply([NodeRoleAssigned.of(node, { role, bundle: bundleId, incarnation: world.get(agents, node)!.row.incarnation })]);
   };
-  const tell = (node: string, state: RoleReport["state"]): void => {
+  const reportRole = (node: string, state: RoleReport["state"]): void => {
     const installed = state === "installed" ? { id: bundleId, role: "sdcore", version: "1" } : null;
     const report = { state, why: "", installed, drift: [], driftCount: 0 };
     world.apply([
@@ -56,16 +56,16 @@ function makeFleet() {
   };
   return {
     bench,
-    tell,
+    reportRole,
     settle,
     enrol,
-    join: (...given: Parameters<typeof enrol>) => void [enrol(...given), tell(given[0], "installing")],
+    join: (...given: Parameters<typeof enrol>) => void [enrol(...given), reportRole(given[0], "installing")],
     declare(id = "core", changes: Partial<Rke2Selection> = {}, first?: string) {
       const outcome = bench.outcome(SetRke2Cluster.of(id, { selection: { ...selection, ...changes }, ...(first && { first }) }));
       settle(`rke2-cluster/${id}`);
       return outcome;
     },
-    install: (node: string) => tell(node, "installed"),
+    install: (node: string) => reportRole(node, "installed"),
     revoke: (node: string) => void [world.apply([AgentRevoked.of(node, { reason: "" })]), settle(`agent/${node}`)],
     relabel: (node: string, role: string) =>
       void [world.apply([AgentLabelled.of(node, { profile: profile(role) })]), settle(`agent/${node}`)],
@@ -89,7 +89,7 @@ it("of servers that come at once, one is the first, and the others wait until it
 it("a node that is silent or has failed does not become the first server", () => {
   const fleet = makeFleet();
   for (const host of [1, 2]) fleet.enrol(`core-${host}`, "sdcore", host);
-  fleet.tell("core-2", "failed");
+  fleet.reportRole("core-2", "failed");
   fleet.declare();
   fleet.join("core-3", "sdcore", 3);
   expect(fleet.parts()).toEqual({ "core-1": "server -", "core-2": "server -", "core-3": "first-server -" });

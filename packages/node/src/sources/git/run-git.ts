@@ -78,7 +78,7 @@ export async function runGit(words: readonly string[], call: GitCall, noCode?: n
   const child = startGit(words, call);
   const chunks: Buffer[] = [];
   let bytes = 0;
-  let said = "";
+  let errorOutput = "";
   let why = "";
   const giveUp = (reason: string): void => {
     why ||= reason;
@@ -89,13 +89,13 @@ export async function runGit(words: readonly string[], call: GitCall, noCode?: n
   child.stdout.on("data", (chunk: Buffer) =>
     (bytes += chunk.length) > bytesMax ? giveUp(`git ${words[0]} gives more than ${bytesMax / 2 ** 20} MiB`) : chunks.push(chunk),
   );
-  child.stderr.on("data", (chunk: Buffer) => (said = (said + chunk.toString()).slice(-4_000)));
+  child.stderr.on("data", (chunk: Buffer) => (errorOutput = (errorOutput + chunk.toString()).slice(-4_000)));
   child.on("error", ({ code }: NodeJS.ErrnoException) => (why = code === "ENOENT" ? noGit : `git cannot be started (${code})`));
   const code = await new Promise<number | null>((resolve) => child.once("close", resolve));
   clearTimeout(timer);
   signal.throwIfAborted();
   if (why === "" && (code === 0 || code === noCode)) return code === 0 ? Buffer.concat(chunks) : null;
-  throw new GitFault(why || explain(said));
+  throw new GitFault(why || explain(errorOutput));
 }
 
 const noGit = "the leader's machine has no git; install it on every member: apt-get install git";
@@ -114,9 +114,9 @@ const remedies: readonly (readonly [RegExp, string])[] = [
  * The same fault gives the same text, so that it is recorded once. What the server itself says ("remote:") is left out, since it may
  * repeat a credential or change with each request.
  */
-function explain(said: string): string {
-  const remedy = remedies.find(([pattern]) => pattern.test(said))?.[1];
-  const first = said.split(/[\r\n]+/).find((line) => /^(?:fatal|error|ssh):/.test(line) && !line.includes("remote error"));
+function explain(errorOutput: string): string {
+  const remedy = remedies.find(([pattern]) => pattern.test(errorOutput))?.[1];
+  const first = errorOutput.split(/[\r\n]+/).find((line) => /^(?:fatal|error|ssh):/.test(line) && !line.includes("remote error"));
   const text = (first ?? "git has failed").replace(/^(?:fatal|error): /, "").replace(/ after \d+ ms/, "");
   return remedy ?? text;
 }

@@ -296,8 +296,8 @@ function unmountedDataPath(definition: Node, shown: Shown): string | undefined {
  */
 function ignoredVolumeKeys(declaration: Node, overrides: Table): readonly string[] {
   const hasLocalDriver = textAt(declaration, "driver") === "local";
-  const overridesSayWhereDataIs = "driver" in overrides || "volume" in overrides || "location" in overrides;
-  if (overridesSayWhereDataIs) return ["name", "driver", "driver_opts", "external"];
+  const overridesLocateData = "driver" in overrides || "volume" in overrides || "location" in overrides;
+  if (overridesLocateData) return ["name", "driver", "driver_opts", "external"];
   return hasLocalDriver ? ["name", "driver"] : ["name"];
 }
 
