@@ -101,7 +101,6 @@ export const releasedNames = [
       "packages/node/src/cluster/upgrade/trial.ts": ["judge"],
       "packages/node/src/daemon/folder.ts": ["v"],
       "packages/node/src/daemon/phase.ts": ["p"],
-      "packages/node/src/daemon/stale-services.ts": ["sight"],
       "packages/node/src/installer/attempt.ts": ["say"],
       "packages/node/src/installer/console.ts": ["say"],
       "packages/node/src/monitoring/alerts/service.ts": ["sight"],

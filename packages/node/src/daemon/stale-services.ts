@@ -35,7 +35,7 @@ export interface StaleServices {
   readonly reads: WorldParts;
   readonly access: StreamService;
   /** What this member hears of the others, for `aether health`. */
-  readonly sight: PeerObserver;
+  readonly observer: PeerObserver;
   /** Resolves when the port for agents is free again. */
   stop(): Promise<void>;
 }
@@ -55,7 +55,7 @@ export function isServedStale({ route, url }: Call): boolean {
 export function orStale(handlers: readonly Handler<Aetherd>[]): Handler<Aetherd>[] {
   const stale: readonly Handler<StaleServices>[] = [
     ...provide(declaredHandlers(allRoutes), ({ reads }: StaleServices) => reads),
-    ...provide(verdictHandlers, ({ reads, sight: observer }: StaleServices) => ({ store: reads.store, sight: observer })),
+    ...provide(verdictHandlers, ({ reads, observer }: StaleServices) => ({ store: reads.store, sight: observer })),
     ...provide(accessHandlers(), ({ access }: StaleServices) => access),
   ];
   const byRoute = new Map(stale.map((handler) => [handler.route, handler]));
@@ -103,7 +103,7 @@ export function startStaleServices(
   return {
     reads: { node: node.name, store, gateway, registry, cluster, clock: d.clock.now },
     access,
-    sight: observer,
+    observer,
     stop: async () => {
       access.stop();
       (await port)?.();
