@@ -68,7 +68,7 @@ function approve(tx: MachineTx, options: VerbOptions): Decision {
   if (!isBeforePlan && hasChoice(options))
     return wrongPhase(tx, `to give it another class: aether machine reinstall ${tx.id} --class CLASS`);
   if (phase === "retired") return wrongPhase(tx, `to use it again: aether machine forget ${tx.id}`);
-  // A duplicate shares a part of its identity with another machine. The approval of a failed one lifts only that hold: it stays failed.
+  // A duplicate shares a part of its identity with another machine. A failed duplicate gets its approval, but stays failed.
   const isDuplicate = duplicateHold(tx) !== null;
   if (phase === "failed" && !isDuplicate) {
     if (!serves) return wrongPhase(tx, `it has no system that has served: aether machine install ${tx.id}`);

@@ -147,7 +147,8 @@ function nodeFault(world: World, { order, state }: VolumeJobRow): string | null 
 function volumeFault(world: World, job: VolumeJobRow): string | null {
   const { volume, task, requested, order } = job;
   const workload = world.get(workloads, workloadOfVolume(world, volume))?.row;
-  // `isOfWorkload` is false if the workload is gone, or if the job is older than the present workload of that name.
+  // `isOfWorkload` is false if the workload is gone, or if the job is older than the present workload of that name. A standalone volume
+  // counts from its own creation instead, and a volume that another workload has adopted always passes.
   if (!isOfWorkload(world, volume, requested.index) || workload?.wanted === "purged") return "its workload is purged";
 
   // A restore, rollback or clone may have completed in the entries that a recovery lost. A second run would replace what was written since.

@@ -106,7 +106,7 @@ function callerRefusal(world: World, context: DecideContext, request: VolumeRequ
 }
 
 function nameRefusal(world: World, { id, tenant }: VolumeRequest): Rejection | null {
-  // A workload of this name, and all volumes whose id is or begins with this name, must have the same tenant as the new volume.
+  // A workload of this name, and all volumes whose id is NAME or NAME.SLOT.VOLUME, must have the same tenant as the new volume.
   const namesakeTenants = world.by(volumes, "name", id).map(({ row }) => row.tenant);
   const workload = world.get(workloads, id);
   if (workload !== undefined) namesakeTenants.push(workload.row.spec.tenant ?? null);

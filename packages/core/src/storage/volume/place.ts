@@ -210,13 +210,16 @@ function planGrowth(world: World, volume: Volume): VolumeStep | null {
   return planBid(world, volume, row.node, events, sizeBytes - row.sizeBytes);
 }
 
-/** A job that a node has been given comes first. A job that is only queued does not. */
+/** A job that a node has been given comes first. Of the queued jobs, only one that writes the volume does, through `operationObstacle`. */
 function runningJobObstacle(world: World, id: string): string | null {
   const job = world.by(volumeJobs, "volume", id).find(({ row }) => row.order !== null);
   return job === undefined ? null : `the ${job.row.task.kind} ${job.id} comes first`;
 }
 
-/** An operation that holds the volume or the instance, such as a migration, counts on both staying as they are. */
+/**
+ * An operation that holds the volume or the instance, such as a migration, counts on both staying as they are. An open restore, rollback or
+ * clone that writes the volume is an obstacle too.
+ */
 const operationObstacle = (world: World, id: string, instance: string | undefined): string | null =>
   busyRefusal(world, id, instance)?.message ?? null;
 
