@@ -74,9 +74,9 @@ export function compareConfigurations(
   );
   return keys.flatMap(([section, name]): Difference[] => {
     const key = `${section}.${name}`;
-    const [before = null, after = null] = [now, wanted].map(
-      (tree) => valueAt(tree, section, name) ?? valueAt(defaults, section, name),
-    );
+    const usual = valueAt(defaults, section, name);
+    const before = valueAt(now, section, name) ?? usual;
+    const after = valueAt(wanted, section, name) ?? usual;
     if (JSON.stringify(before) === JSON.stringify(after) || (before !== null && before === references[key])) return [];
     // A machine gets the unit of its agent when it is made.
     const needsUnit = key === "members.agents" && after === true && valueAt(wanted, "cloud", "provider") !== "local";

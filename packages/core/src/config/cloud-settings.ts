@@ -112,9 +112,12 @@ const StoredSections = Schema.Struct({
 });
 const decodeStored = Schema.decodeUnknownResult(StoredSections, { onExcessProperty: "ignore" });
 // Only the chosen vendor's section is stored. The others are filled in with their defaults.
-const [noHetzner, noAws, noGcp, noAzure] = [hetzner, aws, gcp, azure].map((section) =>
-  Schema.decodeUnknownSync(section as Schema.Decoder<unknown>)({}),
-) as [typeof hetzner.Type, typeof aws.Type, typeof gcp.Type, typeof azure.Type];
+const defaultsOf = <S extends Schema.Top>(section: S) =>
+  Schema.decodeUnknownSync(section as unknown as Schema.Decoder<unknown>)({}) as S["Type"];
+const noHetzner = defaultsOf(hetzner);
+const noAws = defaultsOf(aws);
+const noGcp = defaultsOf(gcp);
+const noAzure = defaultsOf(azure);
 
 /**
  * The settings in a cluster's row (`row.configuration`), which `redactConfiguration` wrote. Null when the cluster is local, or was

@@ -2,9 +2,16 @@ import { describe, expect, it } from "vitest";
 import { replaceReferences, secretVariable, type ReferenceSources } from "./references.ts";
 
 const asked: string[] = [];
+const secretFiles = new Map([
+  ["file/secret", "from-file\n"],
+  ["hollow", "\n"],
+]);
 const sources: ReferenceSources = {
   env: { HOST: "edge", EMPTY: "", AETHER_SECRET_A_B: "from-env", LOOP: "${env:HOST}" },
-  readSecret: (path) => (asked.push(path), path === "file/secret" ? "from-file\n" : path === "hollow" ? "\n" : undefined),
+  readSecret: (path) => {
+    asked.push(path);
+    return secretFiles.get(path);
+  },
   secretsFolder: "/home/ops/secrets",
 };
 const text = (value: string): string => {

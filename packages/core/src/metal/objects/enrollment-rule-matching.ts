@@ -89,7 +89,8 @@ export function explainRules(world: World, inventory: MachineInventory): readonl
   ): RuleVerdict => {
     const wins = source === won.source && won.winners.some(({ id }) => id === name);
     const lost = checks.every(({ met }) => met) ? "outranked" : "no-match";
-    return { source, name, priority, verdict: wins ? (won.winners.length > 1 ? "tied" : "chosen") : lost, checks };
+    const winning = won.winners.length > 1 ? "tied" : "chosen";
+    return { source, name, priority, verdict: wins ? winning : lost, checks };
   };
   return [
     ...fixedNodesNear(world, inventory).map(({ id, row }) =>

@@ -121,15 +121,15 @@ export class EnvFiles {
     const literally = "put the value in single quotes, or write $$ for a plain $";
     let done = "";
     for (let at = 0; at < text.length;) {
-      const [[wholeReference, inner] = [], [head, bare, braced, colon, operator] = []] = [reference, variable].map(
-        (pattern) => matchAt(pattern, text, at) ?? [],
-      );
+      const [wholeReference, inner] = matchAt(reference, text, at) ?? [];
+      const [head, bare, braced, colon, operator] = matchAt(variable, text, at) ?? [];
       if (wholeReference !== undefined) {
         done = `${done}${referenceMark}${inner}}`;
         at = at + wholeReference.length;
-      } else if (head === undefined && !text.startsWith("${", at))
-        [done, at] = [done + text.charAt(at), at + (text.startsWith("$$", at) ? 2 : 1)];
-      else {
+      } else if (head === undefined && !text.startsWith("${", at)) {
+        done += text.charAt(at);
+        at += text.startsWith("$$", at) ? 2 : 1;
+      } else {
         const from = at + (head?.length ?? 0);
         const end = operator === undefined ? from : closingBrace(text, from);
         if (head === undefined || end < 0 || depth > nestingMax) throw new Malformed(`${owner} has a malformed \${…}`, literally);
@@ -155,7 +155,8 @@ export class EnvFiles {
 
 function closingBrace(text: string, from: number): number {
   for (let at = from, open = 1; at < text.length; at++) {
-    open += text[at] === "{" ? 1 : text[at] === "}" ? -1 : 0;
+    if (text[at] === "{") open += 1;
+    if (text[at] === "}") open -= 1;
     if (open === 0) return at;
   }
   return -1;

@@ -18,8 +18,10 @@ export function interpolate(
 ) {
   const faults: ReferenceFault[] = [];
   const candidates: string[] = [];
-  const escaped = (text: string): string =>
-    keepsSecrets ? text.split("${").join("$${") : references === undefined ? text : escapeInCommand(text);
+  const escaped = (text: string): string => {
+    if (keepsSecrets) return text.split("${").join("$${");
+    return references === undefined ? text : escapeInCommand(text);
+  };
   let done = "";
   let plain = "";
   for (const [at, piece] of written.split(pieces).entries()) {

@@ -117,7 +117,8 @@ function readItem(item: string, field: Field): string | CronFault {
   }
   if (/^H\b|~/.test(item)) return wrong("Aether picks no random time; write a number");
   const [, star, from = "", to, step] = /^(?:(\*)|([a-z]+|\d+)(?:-([a-z]+|\d+))?)(?:\/(\d+))?$/i.exec(item) ?? [];
-  const [first, last] = star === undefined ? [parseValue(from, field), parseValue(to ?? from, field)] : [min, max];
+  const first = star === undefined ? parseValue(from, field) : min;
+  const last = star === undefined ? parseValue(to ?? from, field) : max;
   if (![first, last].every((value) => value >= min && value <= max)) return wrong(`write ${min} to ${max}${field.more ?? ""}`);
   const stride = Number(step ?? 1);
   if (stride === 0) return wrong("write a step of at least 1");

@@ -7,7 +7,12 @@ const inUrl = /(?<=:\/\/[^\s/:@]{0,256}:)[^\s/]+(?=@)/;
 
 /** The whole value, or the password of a URL in it. */
 export function findPassword(name: string, value: string): { readonly text: string; readonly at: number } | undefined {
-  const url = inUrl.exec(value);
-  const found = url === null ? (passwordName.test(name) ? { text: value, at: 0 } : undefined) : { text: url[0], at: url.index };
+  const found = findCandidate(name, value);
   return found === undefined || noPassword.test(found.text) ? undefined : found;
+}
+
+function findCandidate(name: string, value: string): ReturnType<typeof findPassword> {
+  const url = inUrl.exec(value);
+  if (url !== null) return { text: url[0], at: url.index };
+  return passwordName.test(name) ? { text: value, at: 0 } : undefined;
 }

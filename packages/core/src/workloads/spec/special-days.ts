@@ -15,8 +15,14 @@ export function matchesSpecialDay(item: string, { day, weekday, last }: Day): bo
   // The nearest day from Monday to Friday that is in the same month.
   const wanted = item === "LW" ? last : Number.parseInt(item, 10);
   const itsWeekday = (weekday + wanted - day + 35) % 7;
-  const shift = itsWeekday === 6 ? (wanted === 1 ? 2 : -1) : itsWeekday === 0 ? (wanted === last ? -2 : 1) : 0;
-  return wanted <= last && day === wanted + shift;
+  return wanted <= last && day === wanted + daysToWorkday(wanted, itsWeekday, last);
+}
+
+/** Saturday moves to Friday and Sunday to Monday, unless that would leave the month. */
+function daysToWorkday(day: number, weekday: number, last: number): number {
+  if (weekday === 6) return day === 1 ? 2 : -1;
+  if (weekday === 0) return day === last ? -2 : 1;
+  return 0;
 }
 
 export const matchesSpecialWeekday = (item: string, { day, weekday, last }: Day): boolean =>

@@ -45,8 +45,11 @@ export const migratesInPlace = (driver: string): boolean => isShared(driver) || 
 export const isOnNodeDisk = ({ driver, location }: Storage): boolean => !isShared(driver) && location === undefined;
 
 /** Its storage pool, if it is neither shared nor in the agent's data folder: "zfs", "lvm", or its location. */
-export const storagePoolOf = ({ driver, location }: Storage): string | undefined =>
-  driver === "zfs" ? driver : driver === "lvm" || driver === "drbd" ? "lvm" : isShared(driver) ? undefined : location;
+export function storagePoolOf({ driver, location }: Storage): string | undefined {
+  if (driver === "zfs") return "zfs";
+  if (driver === "lvm" || driver === "drbd") return "lvm";
+  return isShared(driver) ? undefined : location;
+}
 
 /** What so many bytes of a volume take of a node. */
 export function roomFor(storage: Storage, bytes: number): Room {
