@@ -60,8 +60,10 @@ export const scalar = <A>(rule: string, convert: (value: unknown) => A | undefin
   },
 });
 
-const textIn = (value: unknown): string | undefined =>
-  value instanceof Unquoted ? value.text : typeof value === "string" ? value : undefined;
+function textIn(value: unknown): string | undefined {
+  if (value instanceof Unquoted) return value.text;
+  return typeof value === "string" ? value : undefined;
+}
 
 /** The length is checked before the pattern, which so never meets a long text. */
 export const text = (pattern: RegExp, rule: string, charactersMax = 1_024): Shape<string> =>
@@ -118,7 +120,8 @@ export const refused = (why: string, hint: string): Shape<undefined> => ({
 /** Beyond this, unknown keys are no longer told: finding the nearest known one for a million of them would take minutes. */
 const faultsMax = 1_000;
 
-const isMapping = (value: unknown): value is Readonly<Record<string, unknown>> => isRecord(value) && !(value instanceof Unquoted);
+export const isMapping = (value: unknown): value is Readonly<Record<string, unknown>> =>
+  isRecord(value) && !(value instanceof Unquoted);
 const mapping = scalar("a mapping of keys to values", (value) => (isMapping(value) ? value : undefined));
 
 /** Refuses unknown keys. A misspelt key is not also reported as missing under its right name. */

@@ -1,13 +1,22 @@
-/** Reads a role's spec from YAML, with all of its errors at once (docs/reference/role-bundle-spec.md). */
-import { isAlias, isMap, isScalar, isSeq, Lexer, LineCounter, parseDocument, visit, type Document, type Node } from "yaml";
-import { isRecord } from "../../kernel/json.ts";
+/**
+ * Reads a role's spec from YAML (docs/reference/role-bundle-spec.md), and decides the role's name, sequence and target.
+ *
+ * The steps, of which each of the first three ends the reading if it fails:
+ * 1. The text must not have too many tokens. This is asked first, because parsing a megabyte of short words takes seconds.
+ * 2. The text must be YAML. Only its first error or warning is reported, since the later ones are mostly its echo.
+ * 3. With its aliases followed, the tree must not be too large (yaml-tree.ts).
+ * 4. Each section is read, and then the rules between sections are checked. All these faults are reported at once, together with repeated
+ *    keys and unknown aliases from step 3, in the order of their lines.
+ */
+import { isMap, isScalar, isSeq, Lexer, LineCounter, parseDocument, type Document, type Node } from "yaml";
 import { roleName } from "../format/parse-index.ts";
 import type { Requirements } from "../format/role-index.ts";
 import { sequenceOf } from "../format/sequence.ts";
-import { formatFault, record, Unquoted, type Fault, type Path } from "../format/shape.ts";
+import { formatFault, isMapping, record, type Fault, type Path } from "../format/shape.ts";
 import { listConflicts, listMissingPaths, type HasPath } from "./across-sections.ts";
 import { codenameOf } from "./apt.ts";
 import { specSections, type RoleSpec } from "./sections.ts";
+import { toTree } from "./yaml-tree.ts";
 
 /** A spec, and what follows from it. */
 export interface Role {
@@ -24,7 +33,15 @@ export interface SpecError {
   readonly hint?: string | undefined;
 }
 
-const limits = { errors: 100, tokens: 50_000, values: 100_000, depth: 32 } as const;
+/** An error whose place is still an offset into the text. */
+type ErrorAtOffset = Omit<SpecError, "line" | "column"> & { readonly offset: number };
+/** The top-level keys as they were written, also those whose values are wrong. */
+type Written = Readonly<Record<string, unknown>>;
+
+const tokensMax = 50_000;
+/** Of the first `locatedFaultsMax` faults that were found, the `errorsMax` that stand first in the file are reported. */
+const locatedFaultsMax = 1_000;
+const errorsMax = 100;
 
 /** `fileName`: without its ending. It is the role's name unless the spec has the key `role`. */
 export function readSpec(
@@ -32,129 +49,126 @@ export function readSpec(
   fileName: string,
   hasPath: HasPath = () => true,
 ): Role | { readonly errors: readonly SpecError[] } {
-  if (isTooLong(text)) {
+  if (hasTooManyTokens(text)) {
     const hint = "a folder as the source of files takes one entry";
-    return { errors: [{ line: 1, column: 1, message: `it has more than ${limits.tokens} words and signs`, hint }] };
+    return { errors: [{ line: 1, column: 1, message: `it has more than ${tokensMax} words and signs`, hint }] };
   }
+
   const lines = new LineCounter();
-  // Without a schema no value is converted: see `Unquoted`. yaml's own check of repeated keys takes quadratic time.
+  // The failsafe schema converts no value, so `1.10` stays as written. yaml's own check of repeated keys takes quadratic time.
   const document = parseDocument(text, { schema: "failsafe", lineCounter: lines, prettyErrors: false, uniqueKeys: false });
-  const refuse = (errors: readonly (Omit<SpecError, "line" | "column"> & { readonly offset: number })[]) => ({
-    errors: errors
-      .toSorted((a, b) => a.offset - b.offset)
-      .slice(0, limits.errors)
-      .map(({ offset, ...error }) => ({ line: lines.linePos(offset).line, column: lines.linePos(offset).col, ...error })),
-  });
-  // What follows a fault of syntax is mostly its echo.
-  const [syntax] = [...document.errors, ...document.warnings];
-  if (syntax !== undefined) {
-    const why = syntax.code === "MULTIPLE_DOCS" ? "a second document starts here, and a file holds one role" : syntax.message;
-    const hint = text.includes("\u00A0") ? "the file has no-break spaces, as from a web page: type plain ones" : undefined;
-    return refuse([{ offset: syntax.pos[0], message: `the YAML cannot be read: ${why}`, hint }]);
-  }
+  const syntaxError = findSyntaxError(document, text);
+  if (syntaxError !== undefined) return { errors: locateErrors([syntaxError], lines) };
+
   const faults: Fault[] = [];
   const tree = toTree(document, faults);
-  const role = tree === tooLarge ? undefined : readRole(tree ?? {}, fileName, hasPath, faults);
-  if (role !== undefined) return role;
-  return refuse(
-    faults
-      .slice(0, 10 * limits.errors)
-      .map((fault) => ({ offset: offsetOf(document, fault.path), message: formatFault(fault), hint: fault.hint })),
-  );
+  if (tree.kind === "converted") {
+    // An empty file is read as a mapping without keys, so that its errors name what is missing.
+    const role = readRole(tree.value ?? {}, fileName, hasPath, faults);
+    if (role !== undefined) return role;
+  }
+  const errors = faults
+    .slice(0, locatedFaultsMax)
+    .map((fault) => ({ offset: offsetOf(document, fault.path), message: formatFault(fault), hint: fault.hint }));
+  return { errors: locateErrors(errors, lines) };
 }
 
-/** Asked before parsing, which takes seconds for a megabyte of short words. */
-function isTooLong(text: string): boolean {
+/** White space and the lexer's own control marks do not count. */
+function hasTooManyTokens(text: string): boolean {
   let count = 0;
-  for (const token of new Lexer().lex(text)) if (/[^\s\p{Cc}]/u.test(token) && ++count > limits.tokens) return true;
+  for (const token of new Lexer().lex(text)) {
+    if (/[^\s\p{Cc}]/u.test(token)) count += 1;
+    if (count > tokensMax) return true;
+  }
   return false;
 }
 
+/** A warning of the parser, such as an unknown tag, counts as an error too. */
+function findSyntaxError(document: Document, text: string): ErrorAtOffset | undefined {
+  const first = document.errors[0] ?? document.warnings[0];
+  if (first === undefined) return undefined;
+  const cause = first.code === "MULTIPLE_DOCS" ? "a second document starts here, and a file holds one role" : first.message;
+  const hint = text.includes("\u00A0") ? "the file has no-break spaces, as from a web page: type plain ones" : undefined;
+  return { offset: first.pos[0], message: `the YAML cannot be read: ${cause}`, hint };
+}
+
+/** Undefined if `faults` has any entry afterwards, also one that it had before. */
 function readRole(tree: unknown, fileName: string, hasPath: HasPath, faults: Fault[]): Role | undefined {
+  // `record` reports unknown, missing and wrong keys, and a tree that is no mapping. In `spec` a wrong key is absent or incomplete.
   const spec = record(specSections).read(tree, [], faults);
-  if (!isRecord(tree) || tree instanceof Unquoted) return undefined;
-  const fault = (key: string, message: string, hint: string) => void faults.push({ path: [key], message, hint });
-  if (tree["debian"] === undefined && tree["ubuntu"] === undefined)
-    fault("debian", "or ubuntu is missing", "for example: debian: {suites: [bookworm], architectures: [amd64]}");
-  if (tree["debian"] !== undefined && tree["ubuntu"] !== undefined)
-    fault("ubuntu", "stands beside debian, and a role bundle fits one release", "write a spec for each");
+  if (!isMapping(tree)) return undefined;
+
+  // The rules below ask `tree` whether a key was written, so that a key with a wrong value is not also reported as missing.
+  faults.push(...distributionFaults(tree));
+
+  // The faults of the file's name are discarded: a name that is not valid is just undefined.
   const name = spec.role ?? roleName.read(fileName, [], []);
   if (tree["role"] === undefined && !name)
-    fault("role", "is missing, and the file's name is not one of a role", "for example: role: gnb");
+    faults.push({
+      path: ["role"],
+      message: "is missing, and the file's name is not one of a role",
+      hint: "for example: role: gnb",
+    });
+
+  // `sequenceOf` knows versions of up to four numbers with dots. A missing or wrong version has its own fault, so "1" stands in for it.
   const sequence = spec.sequence ?? sequenceOf(spec.bundle_version || "1");
-  if (tree["sequence"] === undefined && sequence === undefined)
-    fault(
-      "sequence",
-      "is missing, and bundle_version is not up to four numbers with dots",
-      "write sequence: 1, and raise it with each version",
-    );
+  if (tree["sequence"] === undefined && sequence === undefined) {
+    const message = "is missing, and bundle_version is not up to four numbers with dots";
+    faults.push({ path: ["sequence"], message, hint: "write sequence: 1, and raise it with each version" });
+  }
+
+  // Sections that need each other, and files on this computer that the spec names.
   faults.push(...listConflicts(spec), ...listMissingPaths(spec, hasPath));
+
+  if (faults.length > 0 || sequence === undefined) return undefined;
+  const target = targetOf(spec);
+  return target && { name, sequence, spec, target };
+}
+
+/** A spec has exactly one of `debian` and `ubuntu`. */
+function distributionFaults(written: Written): readonly Fault[] {
+  const hasDebian = written["debian"] !== undefined;
+  const hasUbuntu = written["ubuntu"] !== undefined;
+  if (!hasDebian && !hasUbuntu) {
+    const hint = "for example: debian: {suites: [bookworm], architectures: [amd64]}";
+    return [{ path: ["debian"], message: "or ubuntu is missing", hint }];
+  }
+  if (hasDebian && hasUbuntu) {
+    const message = "stands beside debian, and a role bundle fits one release";
+    return [{ path: ["ubuntu"], message, hint: "write a spec for each" }];
+  }
+  return [];
+}
+
+/** The first suite gives the codename, and the first architecture counts. Undefined if the spec has no valid distribution. */
+function targetOf(spec: RoleSpec): Role["target"] | undefined {
   const distribution = spec.debian ?? spec.ubuntu;
-  if (faults.length > 0 || distribution === undefined || sequence === undefined) return undefined;
-  const os = { id: spec.debian === undefined ? "ubuntu" : "debian", codename: codenameOf(distribution.suites[0] ?? "") } as const;
-  return { name, sequence, spec, target: { os, architecture: distribution.architectures[0] ?? "amd64" } };
+  if (distribution === undefined) return undefined;
+  const id = spec.debian === undefined ? "ubuntu" : "debian";
+  const codename = codenameOf(distribution.suites[0] ?? "");
+  return { os: { id, codename }, architecture: distribution.architectures[0] ?? "amd64" };
 }
 
-const tooLarge = Symbol("too large");
-
-/** Follows aliases and `<<`. An empty value is undefined, as if its key were left out. */
-function toTree(document: Document, faults: Fault[]): unknown {
-  let room: number = limits.values;
-  // In one pass: yaml's own `resolve` walks the whole document for each alias.
-  const anchors = new Map<string, Node>();
-  const targets = new Map<Node, Node | undefined>();
-  visit(document, {
-    Node(_, node) {
-      if (isAlias(node)) targets.set(node, anchors.get(node.source));
-      else if (node.anchor !== undefined) anchors.set(node.anchor, node);
-    },
-  });
-  const convert = (node: unknown, path: Path): unknown => {
-    // Aliases multiply, and may name what holds them.
-    if (path.length > limits.depth) room = 0;
-    if (--room < 0) return undefined;
-    if (isAlias(node)) {
-      if (targets.get(node) === undefined) faults.push({ path, message: "names an anchor that is not set above it" });
-      return convert(targets.get(node), path);
-    }
-    if (isSeq(node)) return node.items.map((item, at) => convert(item, [...path, at]));
-    if (isMap(node)) {
-      const own = new Map<string, unknown>();
-      const merged: unknown[] = [];
-      for (const { key, value } of node.items) {
-        const name = isScalar(key) ? String(key.value) : "?";
-        const found = convert(value, [...path, name]);
-        if (own.has(name)) faults.push({ path: [...path, name], message: "is given twice", hint: "keep one of the two" });
-        if (name === "<<" && [found].flat().every((one) => isRecord(one) && !(one instanceof Unquoted))) merged.push(found);
-        else own.set(name, found);
-      }
-      return Object.fromEntries([
-        ...merged
-          .flat()
-          .toReversed()
-          .flatMap((one) => Object.entries(one as object)),
-        ...own,
-      ]);
-    }
-    if (!isScalar(node)) return undefined;
-    const written = typeof node.value === "string" ? node.value : "";
-    if (node.type !== "PLAIN" || node.tag !== undefined) return written;
-    return /^(?:|~|null|Null|NULL)$/.test(written) ? undefined : new Unquoted(written);
-  };
-  const tree = convert(document.contents, []);
-  if (room >= 0) return tree;
-  faults.push({ path: [], message: `has more than ${limits.values} values or ${limits.depth} levels` });
-  return tooLarge;
-}
-
-/** Of the key, or of the nearest one above it that is written. */
+/**
+ * The place of the key at this path, or else of the nearest key above it that is written. A repeated key has the place of its last
+ * occurrence. Aliases and `<<` are not followed, so a fault inside them stands where they are used. Without any such key the offset is 0.
+ */
 function offsetOf(document: Document, path: Path): number {
   let node: unknown = document.contents;
-  let offset: number = 0;
-  for (const part of path) {
-    const pair = isMap(node) ? node.items.findLast(({ key }) => isScalar(key) && key.value === part) : undefined;
-    node = isSeq(node) ? node.items[Number(part)] : pair?.value;
-    offset = ((pair?.key ?? node) as Node | undefined)?.range?.[0] ?? offset;
+  let offset = 0;
+  for (const step of path) {
+    const pair = isMap(node) ? node.items.findLast(({ key }) => isScalar(key) && key.value === step) : undefined;
+    node = isSeq(node) ? node.items[Number(step)] : pair?.value;
+    const keyOrItem = (pair?.key ?? node) as Node | undefined;
+    offset = keyOrItem?.range?.[0] ?? offset;
   }
   return offset;
+}
+
+function locateErrors(errors: readonly ErrorAtOffset[], lines: LineCounter): readonly SpecError[] {
+  const firstInFile = errors.toSorted((a, b) => a.offset - b.offset).slice(0, errorsMax);
+  return firstInFile.map(({ offset, ...error }) => {
+    const { line, col: column } = lines.linePos(offset);
+    return { line, column, ...error };
+  });
 }
