@@ -1,4 +1,10 @@
-/** Reads the tables that only a blueprint has. Faults collect in the reader. */
+/**
+ * Reads the tables that only a blueprint has: `[deployment]` with its steps, and a service's routes.
+ *
+ * Nothing here throws or stops at a fault. Faults collect in the reader, a wrong key is left out of the result, and the result counts only
+ * if the reader has no fault in the end. `reader.isBroken(path)` says that a key, or a table above it, has a fault already. A rule asks it
+ * in order not to report what only follows from that fault.
+ */
 import type { Path } from "../../config/toml/positions.ts";
 import { unknownKeyHint } from "../../config/toml/reader.ts";
 import { nearest } from "../../kernel/nearest.ts";
@@ -15,6 +21,9 @@ import { deploymentKeys, routeKeys, serviceKeys, stepKeys, type DeploymentTable 
 
 export type { Table };
 
+type HttpKeys = Omit<Decoded<typeof routeKeys>, "port">;
+type StepTable = Decoded<typeof stepKeys>;
+
 /** Decodes the `keys` of a table, and reports unknown ones. `others` are further known keys, which the caller reads itself. */
 export function readTable<K extends Keys>(
   reader: WorkloadReader,
@@ -24,111 +33,171 @@ export function readTable<K extends Keys>(
   others: readonly string[] = [],
 ): Decoded<K> {
   const known = [...Object.keys(keys), ...others];
-  for (const name of Object.keys(table).filter((each) => !known.includes(each))) {
-    // In TOML, a service's key that is written below one of its sub-tables lands in that table.
-    const isOfService =
-      path[0] === "services" && path.length > 2 && (Object.hasOwn(topKeys, name) || Object.hasOwn(serviceKeys, name));
-    const hint = isOfService ? "move it to just below [[services]]" : unknownKeyHint(nearest(name.toLowerCase(), known), known);
-    reader.fault([...path, name], `${name} is not known here`, hint);
+  for (const name of Object.keys(table)) {
+    if (!known.includes(name)) reader.fault([...path, name], `${name} is not known here`, explainUnknownKey(name, known, path));
   }
-  return reader.readKeys(Object.fromEntries(Object.entries(table).filter(([name]) => Object.hasOwn(keys, name))), keys, path);
+  const ownEntries = Object.entries(table).filter(([name]) => Object.hasOwn(keys, name));
+  // `readKeys` fills in `${env:…}`, and reports each wrong value and each required key that is missing.
+  return reader.readKeys(Object.fromEntries(ownEntries), keys, path);
 }
 
-/** `header`: how a person writes one entry. */
+function explainUnknownKey(name: string, known: readonly string[], tablePath: Path): string {
+  // In TOML, a service's key that is written below one of its sub-tables lands in that table. A service itself has the path services.N.
+  const isInSubTableOfService = tablePath[0] === "services" && tablePath.length > 2;
+  const isKeyOfService = Object.hasOwn(topKeys, name) || Object.hasOwn(serviceKeys, name);
+  if (isInSubTableOfService && isKeyOfService) return "move it to just below [[services]]";
+  return unknownKeyHint(nearest(name.toLowerCase(), known), known);
+}
+
+/**
+ * The entries of a list of tables, not yet decoded. A value that is no such list, or has more than `max` entries, is one fault and gives no
+ * entry at all. `header`: how a person writes one entry.
+ */
 export function readList(reader: WorkloadReader, written: unknown, path: Path, header: string, max: number): readonly Table[] {
   if (written === undefined) return [];
   return reader.readEntries(written, path, max, `write ${header} on a line, and its keys below`) ?? [];
 }
 
+// The deployment
+
+/** Only the written keys are returned, so a service's table can be laid over the application's. That holds for `steps` too. */
 export function readDeployment(reader: WorkloadReader, written: unknown, path: Path): DeploymentTable {
   if (written === undefined) return {};
-  if (!isTable(written))
-    return reader.fault(path, "deployment must be a table", 'write [deployment], and below it strategy = "canary"') ?? {};
+  if (!isTable(written)) {
+    reader.fault(path, "deployment must be a table", 'write [deployment], and below it strategy = "canary"');
+    return {};
+  }
   const table = readTable(reader, written, deploymentKeys, path, ["steps"]);
   if (written["steps"] === undefined) return table;
-  const steps = readList(reader, written["steps"], [...path, "steps"], "[[deployment.steps]]", stepsMax - 1).map((step, at) =>
-    readTable(reader, step, stepKeys, [...path, "steps", at]),
-  );
-  for (const [at, { percent }] of steps.entries()) {
-    const before = steps[at - 1]?.percent;
+  return { ...table, steps: readSteps(reader, written["steps"], [...path, "steps"]) };
+}
+
+/** Each step must have a larger share than the step just before it. Beside a step without a valid `percent`, nothing is compared. */
+function readSteps(reader: WorkloadReader, written: unknown, path: Path): readonly StepTable[] {
+  // A rollout gets one more step than is written, the last one to 100 %.
+  const tables = readList(reader, written, path, "[[deployment.steps]]", stepsMax - 1);
+  const steps = tables.map((table, index) => readTable(reader, table, stepKeys, [...path, index]));
+  for (const [index, { percent }] of steps.entries()) {
+    const percentBefore = steps[index - 1]?.percent;
+    if (percent === undefined || percentBefore === undefined) continue;
     // Shares are stored in hundredths of a percent, so they must differ after that rounding.
-    if (percent !== undefined && before !== undefined && Math.round(percent * 100) <= Math.round(before * 100))
+    const grows = Math.round(percent * 100) > Math.round(percentBefore * 100);
+    if (!grows)
       reader.fault(
-        [...path, "steps", at, "percent"],
-        `the step before has ${before}% already`,
+        [...path, index, "percent"],
+        `the step before has ${percentBefore}% already`,
         "let the share grow with each step",
       );
   }
-  return { ...table, steps };
+  return steps;
 }
 
+// Routes
+
+/** Reads each route, and then checks that they agree on the protocol. */
 export function readRoutes(reader: WorkloadReader, written: unknown, path: Path): readonly Route[] {
-  const routes = readList(reader, written, path, "[[services.routes]]", routesMax).map((table, at): Route => {
-    const place = [...path, at];
-    const plain = normalised(table);
-    const wrongHost = typeof plain["host"] === "string" ? hostFault(plain["host"]) : undefined;
-    if (wrongHost !== undefined) {
-      reader.fault([...place, "host"], wrongHost.message, wrongHost.hint);
-      delete plain["host"];
-    }
-    const { port, ...http } = readTable(reader, plain, routeKeys, place);
-    if (port !== undefined) {
-      if (Object.keys(http).length > 0)
-        reader.fault(
-          [...place, "port"],
-          "a TCP route has only a port",
-          "leave port out for HTTP; the entrances have their own ports for that",
-        );
-      return { port };
-    }
-    const { host = anyHost, path: prefix = "/", tls_secret: secret } = http;
-    const wrongPath = pathFault(withUpperEscapes(prefix));
-    if (wrongPath !== undefined) reader.fault([...place, "path"], wrongPath.message, wrongPath.hint);
-    if (secret !== undefined && http.tls !== undefined)
-      reader.fault([...place, "tls_secret"], "tls is given as well", "write only one of the two");
-    const tls = secret === undefined ? http.tls : { secret };
-    if (tls !== undefined && host === anyHost && !reader.isBroken([...place, "host"]))
-      reader.fault([...place, "host"], "a route with TLS must name its host", 'for example: host = "shop.example.com"');
-    if (tls === "acme" && isWildcard(host))
-      reader.fault([...place, "tls"], "ACME issues a wildcard only by a DNS challenge", 'write tls_secret, or tls = "cluster"');
-    return { host, path: withUpperEscapes(prefix), ...(tls !== undefined && { tls }), ...toRouteOptions(http) };
-  });
-  const http1At = routes.findIndex((route) => isHttp(route) && route.protocol === undefined);
-  if (http1At >= 0 && usesHttp2({ routes }) && !reader.isBroken([...path, http1At, "protocol"]))
-    reader.fault(
-      [...path, http1At],
-      "all routes lead to one port, and another says that it speaks HTTP/2",
-      "give each route that protocol",
-    );
+  const tables = readList(reader, written, path, "[[services.routes]]", routesMax);
+  const routes = tables.map((table, index) => readRoute(reader, table, [...path, index]));
+  checkOneProtocol(reader, routes, path);
   return routes;
 }
 
-/** Defaults are left out, so that they need no newer cluster. */
-const toRouteOptions = (keys: Omit<Decoded<typeof routeKeys>, "port">): Partial<HttpRoute> => ({
+/** A table with a valid `port` is a TCP route. Any other is an HTTP route, also an empty one. */
+function readRoute(reader: WorkloadReader, written: Table, path: Path): Route {
+  const table = normaliseRoute(written);
+  const wrongHost = typeof table["host"] === "string" ? hostFault(table["host"]) : undefined;
+  if (wrongHost !== undefined) {
+    reader.fault([...path, "host"], wrongHost.message, wrongHost.hint);
+    // The route is read on as one without a host, so that the host's Schema adds no second, vaguer fault.
+    delete table["host"];
+  }
+  const { port, ...httpKeys } = readTable(reader, table, routeKeys, path);
+  if (port === undefined) return buildHttpRoute(reader, httpKeys, path);
+  if (Object.keys(httpKeys).length > 0) {
+    const hint = "leave port out for HTTP; the entrances have their own ports for that";
+    reader.fault([...path, "port"], "a TCP route has only a port", hint);
+  }
+  return { port };
+}
+
+/** Without `host` a route takes any host ("*"), and without `path` all paths ("/"). */
+function buildHttpRoute(reader: WorkloadReader, keys: HttpKeys, path: Path): HttpRoute {
+  const { host = anyHost, tls_secret: secret } = keys;
+  // Requests are matched by spelling, so "%2f" is stored as "%2F". `pathFault` refuses a segment . or .., and a % that begins no escape.
+  const prefix = withUpperEscapes(keys.path ?? "/");
+  const wrongPrefix = pathFault(prefix);
+  if (wrongPrefix !== undefined) reader.fault([...path, "path"], wrongPrefix.message, wrongPrefix.hint);
+
+  if (secret !== undefined && keys.tls !== undefined)
+    reader.fault([...path, "tls_secret"], "tls is given as well", "write only one of the two");
+  // Where both are given, the rules below see only `tls_secret`.
+  const tls = secret === undefined ? keys.tls : { secret };
+  if (tls !== undefined && host === anyHost && !reader.isBroken([...path, "host"]))
+    reader.fault([...path, "host"], "a route with TLS must name its host", 'for example: host = "shop.example.com"');
+  // A wildcard is a host such as "*.example.com". The "*" of any host is none.
+  if (tls === "acme" && isWildcard(host))
+    reader.fault([...path, "tls"], "ACME issues a wildcard only by a DNS challenge", 'write tls_secret, or tls = "cluster"');
+
+  return { host, path: prefix, ...(tls !== undefined && { tls }), ...toRouteOptions(keys) };
+}
+
+/** Defaults are left out, so that a route which spells them out needs no newer cluster. `protocol = "http"` is such a default. */
+const toRouteOptions = (keys: HttpKeys): Partial<HttpRoute> => ({
   ...(keys.redirect_https === true && { redirectHttps: true }),
   ...(keys.redirect_host !== undefined && { redirectHost: keys.redirect_host }),
   ...(keys.strip_prefix === true && { stripPrefix: true }),
   ...(keys.protocol !== undefined && keys.protocol !== "http" && { protocol: keys.protocol }),
 });
 
-/** Explains the common mistakes in a route's host. One with `$` is skipped, because its variables are not filled in yet. */
+/**
+ * All routes lead to the service's first port, so if one HTTP route has `http2` or `grpc`, each must have one of the two. TCP routes do not
+ * count. Only the first route with plain HTTP is reported, and none if that route's own `protocol` was wrong.
+ */
+function checkOneProtocol(reader: WorkloadReader, routes: readonly Route[], path: Path): void {
+  const plainIndex = routes.findIndex((route) => isHttp(route) && route.protocol === undefined);
+  if (plainIndex < 0 || !usesHttp2({ routes }) || reader.isBroken([...path, plainIndex, "protocol"])) return;
+  const message = "all routes lead to one port, and another says that it speaks HTTP/2";
+  reader.fault([...path, plainIndex], message, "give each route that protocol");
+}
+
+/** Explains the common mistakes in a route's host: a star elsewhere than in a leading "*.", a port, letters outside ASCII. */
 function hostFault(host: string): { readonly message: string; readonly hint: string } | undefined {
-  if (host.includes("$") || host === anyHost) return undefined;
-  if (host.includes("*", isWildcard(host) ? 1 : 0))
+  if (hasVariables(host) || host === anyHost) return undefined;
+  const afterWildcard = isWildcard(host) ? host.slice(1) : host;
+  if (afterWildcard.includes("*"))
     return {
       message: "a wildcard stands for the whole first label of a host",
       hint: 'write host = "*.example.com", or leave host out to take all other names',
     };
-  const name = /^([^:/]+):\d+$/.exec(host)?.[1];
-  if (name !== undefined)
-    return { message: "a host has no port; routes answer on the entrances' ports", hint: `write host = "${name}"` };
-  const ascii = /\P{ASCII}/u.test(host) ? URL.parse(`http://${host}`)?.hostname : undefined;
-  return ascii === undefined ? undefined : { message: "clients send this host as punycode", hint: `write host = "${ascii}"` };
+  const nameBeforePort = /^([^:/]+):\d+$/.exec(host)?.[1];
+  if (nameBeforePort !== undefined)
+    return { message: "a host has no port; routes answer on the entrances' ports", hint: `write host = "${nameBeforePort}"` };
+  const punycode = /\P{ASCII}/u.test(host) ? URL.parse(`http://${host}`)?.hostname : undefined;
+  if (punycode !== undefined) return { message: "clients send this host as punycode", hint: `write host = "${punycode}"` };
+  return undefined;
 }
 
-/** Host names ignore case and a last dot; "/api/" and "/api/*" are "/api". */
-function normalised({ host, path, ...rest }: Table): Table {
-  const plainHost = typeof host === "string" && !host.includes("$") ? host.toLowerCase().replace(/\.$/, "") : host;
-  const plainPath = typeof path === "string" && path.startsWith("/") ? path.replace(/\/\*?$/, "") || "/" : path;
-  return { ...rest, ...(host !== undefined && { host: plainHost }), ...(path !== undefined && { path: plainPath }) };
+/** The `${env:…}` of a host is not filled in yet. Such a host is neither normalised nor explained; only its Schema checks it later. */
+const hasVariables = (host: string): boolean => host.includes("$");
+
+/** A copy with `host` and `path` in their usual spelling. A value of another type is left for the reader to refuse. */
+function normaliseRoute({ host, path, ...otherKeys }: Table): Table {
+  return {
+    ...otherKeys,
+    ...(host !== undefined && { host: normaliseHost(host) }),
+    ...(path !== undefined && { path: normalisePath(path) }),
+  };
+}
+
+/** Host names ignore case and a last dot. */
+function normaliseHost(host: unknown): unknown {
+  if (typeof host !== "string" || hasVariables(host)) return host;
+  return host.toLowerCase().replace(/\.$/, "");
+}
+
+/** "/api/" and "/api/*" are "/api", and "/*" is "/". */
+function normalisePath(path: unknown): unknown {
+  if (typeof path !== "string" || !path.startsWith("/")) return path;
+  const prefix = path.replace(/\/\*?$/, "");
+  return prefix === "" ? "/" : prefix;
 }
