@@ -1,126 +1,169 @@
-/** What a spec's volumes must keep to. */
+/**
+ * Decides whether the volumes of a spec can work. Every rule is asked of every volume, and no fault hides another unless a comment says so.
+ * For each volume the order is: whether the workload may move with it, its storage, access, replication, DRBD, and a standalone volume.
+ *
+ * Words of this file:
+ * - A shared volume has the driver `shared` or `nfs`, so every node reaches it.
+ * - A reader is an entry with both `from` and read-only access. It opens the volume of another workload, which is its writer.
+ * - A standalone volume was made by `aether volume create`, and an entry names it by `volume`.
+ *
+ * Agents load this file, so it imports nothing of Effect.
+ */
 import { firmwarePath } from "./firmware.ts";
-import { isReader, isShared, withStorage, type Storage } from "./storage.ts";
 import { isPortable } from "./lease.ts";
 import type { SpecFault } from "./rules.ts";
 import type { Template, WorkloadSpec } from "./spec.ts";
+import { isReader, isShared, withStorage, type Storage } from "./storage.ts";
 
 type Entry = Template["volumes"][number];
-/** The field, what is wrong, and what to do. */
-type Fault = readonly [field: string | null, message: string, hint: string];
+/** `path` starts at the entry. */
+type EntryFault = readonly [path: readonly string[], message: string, hint: string];
 
+const wholeEntry: readonly string[] = [];
+const entryRules = [storageFaults, accessFaults, replicationFaults, drbdFaults, standaloneFaults];
+
+/** An absolute path without `.`, `..` or a slash at its end. */
 const folderPath = /^(?:\/(?!\.\.?(?:\/|$))[^/]+)+$/;
+/** SERVER:/…, where the server may be an IPv6 address in brackets. */
 const nfsExport = /^(?:[A-Za-z0-9][\w.-]*|\[[\dA-Fa-f:.]+\]):\//;
-/** They would make mount(8) do something else, or let it return before the share is there. */
-const foreignOption = /(?:^|,)(r?bind|move|remount|loop|bg|ro|suid|dev|helper|[Xx]-[^,=]*)(?:[,=]|$)/;
-
-/** A feature of level 4: older members and agents must not meet it. */
-export const hasLevel4Volumes = ({ volumes }: Pick<Template, "volumes">): boolean =>
-  volumes.some(
-    ({ driver, replication, location, from, owner, mode, readOnly }) =>
-      driver === "qcow2" ||
-      (driver === "zfs" && replication !== undefined) ||
-      (location ?? from ?? owner ?? mode ?? readOnly) !== undefined,
-  );
+/** These options would make mount(8) do something else, or let it return before the share is there. */
+const refusedMountOption = /(?:^|,)(r?bind|move|remount|loop|bg|ro|suid|dev|helper|[Xx]-[^,=]*)(?:[,=]|$)/;
 
 export function* volumeFaults(spec: WorkloadSpec): Iterable<SpecFault> {
-  const { type, template } = spec;
-  for (const [at, volume] of template.volumes.entries()) {
-    const path = ["template", "volumes", at];
-    if (isPortable(volume)) {
-      const what = isShared(volume.driver) ? "a shared volume" : "a replicated volume";
-      if (type === "daemon" || template.stay === true)
-        yield { path, message: `${what} is for a workload that can move`, hint: "use a plain volume" };
-      else if (!template.singleton)
-        yield { path: ["template", "singleton"], message: `${what} must have one writer`, hint: "write singleton = true" };
+  for (const [index, entry] of spec.template.volumes.entries()) {
+    const entryPath = ["template", "volumes", index];
+    yield* portabilityFaults(entry, entryPath, spec);
+    for (const rule of entryRules) {
+      for (const [path, message, hint] of rule(entry, spec)) yield { path: [...entryPath, ...path], message, hint };
     }
-    for (const faults of [storageFaults, accessFaults, replicationFaults, drbdFaults, standaloneFaults])
-      for (const [field, message, hint] of faults(volume, spec))
-        yield { path: field === null ? path : [...path, field], message, hint };
   }
 }
 
-/** What the spec lacks for a volume that a migration puts on shared storage, or null. */
-export function whyNotShared({ type, template }: WorkloadSpec): string | null {
-  if (type === "daemon" || template.stay === true) return "its workload cannot move, as a daemon or by stay = true";
-  return template.singleton ? null : "its workload needs singleton = true, so that it has one writer";
+/** A volume that lets its instance go on at another node needs a workload that can move, and that never runs twice at a time. */
+function* portabilityFaults(entry: Entry, entryPath: SpecFault["path"], spec: WorkloadSpec): Iterable<SpecFault> {
+  // A volume is portable if it is shared, replicated or on DRBD. A reader's entry never is, because a reader writes nothing.
+  if (!isPortable(entry)) return;
+  const subject = isShared(entry.driver) ? "a shared volume" : "a replicated volume";
+  // A workload that cannot move is not also told to become a singleton.
+  if (!canMove(spec))
+    yield { path: entryPath, message: `${subject} is for a workload that can move`, hint: "use a plain volume" };
+  else if (!spec.template.singleton)
+    yield { path: ["template", "singleton"], message: `${subject} must have one writer`, hint: "write singleton = true" };
 }
 
-function* storageFaults(volume: Entry, { template }: WorkloadSpec): Iterable<Fault> {
-  if (volume.driver === "qcow2" && template.vm?.engine !== "qemu")
-    yield ["driver", "only a virtual machine under QEMU can use qcow2", "leave the driver out"];
-  yield* locationFaults(volume);
+const canMove = ({ type, template }: WorkloadSpec): boolean => type !== "daemon" && template.stay !== true;
+const runsUnderQemu = ({ template }: WorkloadSpec): boolean => template.vm?.engine === "qemu";
+
+function* storageFaults(entry: Entry, spec: WorkloadSpec): Iterable<EntryFault> {
+  if (entry.driver === "qcow2" && !runsUnderQemu(spec))
+    yield [["driver"], "only a virtual machine under QEMU can use qcow2", "leave the driver out"];
+  yield* locationFaults(entry);
 }
 
-export function* locationFaults({ driver, location, options }: Storage): Iterable<Fault> {
-  if (driver === "nfs") {
-    if (!nfsExport.test(location ?? ""))
-      yield [location === undefined ? null : "location", "an NFS volume needs its export", 'write location = "SERVER:/EXPORT"'];
-    const [, option] = foreignOption.exec(options ?? "") ?? [];
-    if (option !== undefined) yield ["options", `an NFS volume cannot have the option ${option}`, "leave it out"];
-    return;
-  }
-  if (options !== undefined) yield ["options", "only an NFS volume has options", 'leave them out, or write driver = "nfs"'];
+/** NFS needs a location and may have options. `folder` and `qcow2` may have a location. Other drivers take neither. */
+export function* locationFaults(storage: Storage): Iterable<EntryFault> {
+  const { driver, location, options } = storage;
+  if (driver === "nfs") return yield* nfsFaults(storage);
+  if (options !== undefined) yield [["options"], "only an NFS volume has options", 'leave them out, or write driver = "nfs"'];
   if (location === undefined) return;
   if (driver !== "folder" && driver !== "qcow2")
-    yield ["location", `the agent's settings say where ${driver} volumes are`, "leave the location out"];
+    yield [["location"], `the agent's settings say where ${driver} volumes are`, "leave the location out"];
   else if (!folderPath.test(location))
-    yield ["location", "the location is no absolute path", 'name a folder of the node, or write driver = "nfs"'];
+    yield [["location"], "the location is no absolute path", 'name a folder of the node, or write driver = "nfs"'];
 }
 
-function* accessFaults(volume: Entry, { template }: WorkloadSpec): Iterable<Fault> {
-  const given = (["owner", "mode"] as const).find((field) => volume[field] !== undefined);
-  if (template.kind === "vm" && (given !== undefined || volume.readOnly === true))
-    yield [given ?? null, "a machine gets a disk, which has no owner, mode or access", "set them inside the machine"];
-  if (isReader(volume)) {
-    if (given !== undefined || volume.replication !== undefined)
-      yield [given ?? null, "owner, mode and replication are up to the volume's writer", "leave them out here"];
-    return;
+/** Only the first refused option is named. */
+function* nfsFaults({ location, options = "" }: Storage): Iterable<EntryFault> {
+  if (location === undefined || !nfsExport.test(location)) {
+    const path = location === undefined ? wholeEntry : ["location"];
+    yield [path, "an NFS volume needs its export", 'write location = "SERVER:/EXPORT"'];
   }
-  if (volume.from?.includes(".") === true)
-    yield ["from", "only a reader can name a slot", 'leave the slot out, or write access = "read-only"'];
+  const refusedOption = refusedMountOption.exec(options)?.[1];
+  if (refusedOption !== undefined) yield [["options"], `an NFS volume cannot have the option ${refusedOption}`, "leave it out"];
 }
 
-function* replicationFaults({ driver, replication }: Entry, { template }: WorkloadSpec): Iterable<Fault> {
+function* accessFaults(entry: Entry, { template }: WorkloadSpec): Iterable<EntryFault> {
+  const ownershipField = (["owner", "mode"] as const).find((field) => entry[field] !== undefined);
+  const setsOwnership = ownershipField !== undefined;
+  const path = setsOwnership ? [ownershipField] : wholeEntry;
+  if (template.kind === "vm" && (setsOwnership || entry.readOnly === true))
+    yield [path, "a machine gets a disk, which has no owner, mode or access", "set them inside the machine"];
+  if (isReader(entry) && (setsOwnership || entry.replication !== undefined))
+    yield [path, "owner, mode and replication are up to the volume's writer", "leave them out here"];
+  // `from` is NAME or NAME.SLOT. With a slot, all instances would open the volume of that one slot.
+  const namesSlot = entry.from?.includes(".") === true;
+  if (namesSlot && !isReader(entry))
+    yield [["from"], "only a reader can name a slot", 'leave the slot out, or write access = "read-only"'];
+}
+
+function* replicationFaults({ driver, replication }: Entry, spec: WorkloadSpec): Iterable<EntryFault> {
   if (replication === undefined) return;
-  if (isShared(driver)) yield ["driver", "a volume on shared storage cannot be replicated", "leave the driver out"];
-  if (driver === "lvm" && template.vm?.engine !== "qemu")
-    yield ["driver", "of LVM volumes, only the disk of a machine under QEMU can be replicated", "use a folder or ZFS"];
-  if (template.volumes.length > 1)
-    yield [null, "a replicated volume must be the workload's only one", "use folders in one volume, which are copied together"];
-  if ((replication.maxLossMs ?? Infinity) <= replication.everyMs)
-    yield [null, "max_loss is not above the time between two copies", "allow for replicate_every, a copy and a fence"];
+  if (isShared(driver)) yield [["driver"], "a volume on shared storage cannot be replicated", "leave the driver out"];
+  if (driver === "lvm" && !runsUnderQemu(spec))
+    yield [["driver"], "of LVM volumes, only the disk of a machine under QEMU can be replicated", "use a folder or ZFS"];
+  // Any further entry counts, also a shared volume or a reader's.
+  if (spec.template.volumes.length > 1) {
+    const hint = "use folders in one volume, which are copied together";
+    yield [wholeEntry, "a replicated volume must be the workload's only one", hint];
+  }
+  const { maxLossMs, everyMs } = replication;
+  if (maxLossMs !== undefined && maxLossMs <= everyMs)
+    yield [wholeEntry, "max_loss is not above the time between two copies", "allow for replicate_every, a copy and a fence"];
 }
 
-/** Two volumes could be current on different nodes, and the instance could then start on neither. */
-function* drbdFaults(entry: Entry, { template }: WorkloadSpec): Iterable<Fault> {
+/** These rules bind only the writer of a DRBD volume. */
+function* drbdFaults(entry: Entry, { template }: WorkloadSpec): Iterable<EntryFault> {
   if (entry.driver !== "drbd" || isReader(entry)) return;
-  if (template.volumes.some((other) => other !== entry && !isShared(other.driver)))
-    yield [null, "a DRBD volume must be the workload's only one, besides shared ones", "use folders or partitions in one volume"];
+  // Two volumes could be current on different nodes, and the instance could then start on neither. A shared one is current everywhere.
+  if (template.volumes.some((other) => other !== entry && !isShared(other.driver))) {
+    const hint = "use folders or partitions in one volume";
+    yield [wholeEntry, "a DRBD volume must be the workload's only one, besides shared ones", hint];
+  }
   if (entry.replication !== undefined)
-    yield ["driver", "a DRBD volume is copied at each write", "leave replicate_every out; see: aether site replicate --help"];
+    yield [["driver"], "a DRBD volume is copied at each write", "leave replicate_every out; see: aether site replicate --help"];
   if (entry.volume !== undefined)
-    yield ["volume", "a standalone volume cannot be on DRBD", "leave it out: the instance gets its own"];
+    yield [["volume"], "a standalone volume cannot be on DRBD", "leave it out: the instance gets its own"];
 }
 
-/** The same for a volume that a migration puts on DRBD. */
-export function whyNotDrbd(spec: WorkloadSpec, entry: Entry): string | null {
-  const moved = withStorage(entry, { driver: "drbd" });
-  const volumes = spec.template.volumes.map((each) => (each.name === entry.name ? moved : each));
-  const [fault] = drbdFaults(moved, { ...spec, template: { ...spec.template, volumes } });
-  return fault?.[1] ?? whyNotShared(spec);
-}
-
-function* standaloneFaults(entry: Entry, { type, replicas, template }: WorkloadSpec): Iterable<Fault> {
+function* standaloneFaults(entry: Entry, { type, replicas, template }: WorkloadSpec): Iterable<EntryFault> {
   if (entry.volume === undefined) return;
   if (type === "daemon" || replicas > 1)
-    yield ["volume", "only a workload with one instance can name a standalone volume", "leave it out: each gets its own"];
-  if (entry.from !== undefined) yield ["from", "a standalone volume has its own name", "leave out from or volume"];
+    yield [["volume"], "only a workload with one instance can name a standalone volume", "leave it out: each gets its own"];
+  if (entry.from !== undefined) yield [["from"], "a standalone volume has its own name", "leave out from or volume"];
   if (entry.replication !== undefined)
-    yield ["volume", "a standalone volume cannot be replicated", "leave it out: the instance gets its own"];
-  // That further volume would be deleted with the workload, and the disk may not boot without it.
-  if (entry.path === "/" && template.volumes.some(({ path }) => path === firmwarePath))
-    yield ["driver", "on this driver a standalone root disk cannot hold UEFI's variables and the TPM", "use the driver folder"];
-  if (template.volumes.find(({ volume }) => volume === entry.volume) !== entry)
-    yield ["volume", `the volume ${entry.volume} is named twice`, "remove one entry"];
+    yield [["volume"], "a standalone volume cannot be replicated", "leave it out: the instance gets its own"];
+  // A machine has a further volume for the state of its UEFI or TPM if its root disk's driver cannot hold files. That volume would be
+  // deleted with the workload, and the standalone disk may not boot without it.
+  const hasFirmwareVolume = template.volumes.some(({ path }) => path === firmwarePath);
+  if (entry.path === "/" && hasFirmwareVolume)
+    yield [["driver"], "on this driver a standalone root disk cannot hold UEFI's variables and the TPM", "use the driver folder"];
+  const firstToNameIt = template.volumes.find(({ volume }) => volume === entry.volume);
+  if (firstToNameIt !== entry) yield [["volume"], `the volume ${entry.volume} is named twice`, "remove one entry"];
+}
+
+// Questions that the scheduler and volume migrations ask
+
+/** Why the spec could not keep a volume that a migration puts on shared storage. Null if it could. */
+export function whyNotShared(spec: WorkloadSpec): string | null {
+  if (!canMove(spec)) return "its workload cannot move, as a daemon or by stay = true";
+  return spec.template.singleton ? null : "its workload needs singleton = true, so that it has one writer";
+}
+
+/** The same for DRBD: the first fault that the entry would have under the rules of DRBD, or else the answer for shared storage. */
+export function whyNotDrbd(spec: WorkloadSpec, entry: Entry): string | null {
+  // `withStorage` also drops the entry's location and options.
+  const moved = withStorage(entry, { driver: "drbd" });
+  const volumes = spec.template.volumes.map((other) => (other.name === entry.name ? moved : other));
+  const [firstFault] = drbdFaults(moved, { ...spec, template: { ...spec.template, volumes } });
+  if (firstFault === undefined) return whyNotShared(spec);
+  const [, message] = firstFault;
+  return message;
+}
+
+/** Whether a volume uses something of feature level 4, which older members and agents must not be given. */
+export const hasLevel4Volumes = ({ volumes }: Pick<Template, "volumes">): boolean => volumes.some(isOfLevel4);
+
+function isOfLevel4({ driver, replication, location, from, owner, mode, readOnly }: Entry): boolean {
+  if (driver === "qcow2" || (driver === "zfs" && replication !== undefined)) return true;
+  return (location ?? from ?? owner ?? mode ?? readOnly) !== undefined;
 }
