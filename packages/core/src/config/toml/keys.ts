@@ -12,6 +12,8 @@ export interface Value<A = unknown, Encoded = unknown> {
   readonly json?: Readonly<Record<string, unknown>>;
   /** For a value that is refused: a better hint than the key's example. */
   readonly remedy?: (written: unknown) => string | undefined;
+  /** Turns the value back into the written one, where the two differ. */
+  readonly write?: (value: never) => unknown;
 }
 
 export interface KeyText {

@@ -3,12 +3,10 @@
  * back, its line in the reference, and its JSON Schema.
  */
 import * as Schema from "effect/Schema";
-import { durationText } from "../../config/backup-settings.ts";
+import * as amounts from "../../config/toml/amounts.ts";
 import type { Fault } from "../../config/toml/file.ts";
 import { word, type KeyText, type Value as PlainValue } from "../../config/toml/keys.ts";
-import { between, listOf } from "../../kernel/fields.ts";
-import { exactSizeText, parseBytes, sizeRemedy } from "../../kernel/text/parse-amount.ts";
-import { durationRemedy, parseDurationMs } from "../../kernel/text/parse-duration.ts";
+import { listOf } from "../../kernel/fields.ts";
 
 export type { Fault };
 export { choice, labels, truth, whole, word } from "../../config/toml/keys.ts";
@@ -20,7 +18,6 @@ export const faultIf = (isWrong: boolean, path: Fault["path"], message: string, 
 export interface Value<A = unknown> extends PlainValue<A, A> {
   /** `read` turns the written form into the stored one, which `schema` then checks. `write` turns it back. */
   readonly read?: (written: unknown) => unknown;
-  readonly write?: (stored: never) => unknown;
   /** A better message than `rule` for what `read` gave. */
   readonly fault?: (read: unknown) => string | undefined;
   /** For a table: its keys, by their stored names. */
@@ -124,20 +121,15 @@ export const objectName = word(
   "a name of 1 to 63 letters, digits and inner . _ -",
 );
 
-export const size = (leastMiB: number): Value<number> => ({
-  schema: between(leastMiB * 2 ** 20, 2 ** 50),
-  rule: `a size with its unit, at least ${leastMiB}MiB`,
+const readFromText = (amount: amounts.Amount, rule: string): Value<number> => ({
+  ...amount,
+  rule,
   json: { type: "string" },
-  read: (written) => (typeof written === "string" ? Math.round(parseBytes(written)) : null),
-  remedy: sizeRemedy,
-  write: exactSizeText,
+  read: (written) => (typeof written === "string" ? amount.read(written) : null),
 });
 
-export const duration = (minMs: number): Value<number> => ({
-  schema: between(minMs, 86_400_000),
-  rule: `a time from ${minMs === 0 ? "0s" : durationText(minMs)} to 24h`,
-  json: { type: "string" },
-  read: (written) => (typeof written === "string" ? parseDurationMs(written) : null),
-  remedy: durationRemedy,
-  write: (ms: number) => (ms === 0 ? "0s" : durationText(ms)),
-});
+export const size = (leastMiB: number): Value<number> =>
+  readFromText(amounts.size(leastMiB), `a size with its unit, at least ${leastMiB}MiB`);
+
+export const duration = (minMs: number): Value<number> =>
+  readFromText(amounts.duration(minMs, 86_400_000), `a time from ${amounts.timeText(minMs)} to 24h`);
