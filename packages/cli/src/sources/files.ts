@@ -10,7 +10,7 @@ import {
   type ReadFiles,
   type TextDocument,
 } from "@aether/core/internal/sources/file/read";
-import { isName, name as nameValue } from "@aether/core/internal/workloads/file/values";
+import { isName, name as nameValue } from "@aether/core/internal/workloads/spec/keys/values";
 import { buildFault, noEnvironment } from "@aether/node/internal/sources/git/commit-rules";
 import type { Invocation } from "../base/terminal/command.ts";
 import { exit, Failure, usage } from "../base/terminal/failure.ts";

@@ -1,5 +1,5 @@
 /** An AetherVirtualDeployment: its spec is the file of a virtual machine (docs/reference/workload-toml.md), with the keys in camel case. */
-import { containerKeys, containerSections } from "@aether/core/internal/workloads/file/container-keys";
+import { containerKeys, containerSections } from "@aether/core/internal/workloads/spec/keys/container";
 import { sectionsByName, topKeys, type Keys } from "@aether/core/internal/workloads/file/schema";
 import type { KubeObject } from "../kube/objects.ts";
 import type { Address, Status } from "./resources.ts";

@@ -4,7 +4,7 @@ import { declaredJob } from "@aether/core/internal/delivery/blueprint/job";
 import { parseBlueprint, type Blueprint } from "@aether/core/internal/delivery/blueprint/parse";
 import { declaredService } from "@aether/core/internal/delivery/blueprint/service";
 import { decodeToml } from "@aether/core/internal/config/toml/text";
-import { isName, name as nameValue } from "@aether/core/internal/workloads/file/values";
+import { isName, name as nameValue } from "@aether/core/internal/workloads/spec/keys/values";
 import { level6RouteKeys } from "@aether/core/internal/delivery/routing/features";
 import { artifactsIn } from "@aether/core/internal/sources/object/routes";
 import type { Consent } from "@aether/core/internal/storage/stakes/commands";

@@ -2,7 +2,7 @@
 import { lstat, mkdir, writeFile } from "node:fs/promises";
 import { join, resolve } from "node:path";
 import { quoted } from "@aether/core/internal/kernel/text/shell-quote";
-import { isName } from "@aether/core/internal/workloads/file/values";
+import { isName } from "@aether/core/internal/workloads/spec/keys/values";
 import type { Run } from "../../base/terminal/command.ts";
 import { exit, Failure, usage } from "../../base/terminal/failure.ts";
 import { printable } from "../../base/terminal/printable.ts";

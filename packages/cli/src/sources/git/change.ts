@@ -2,7 +2,7 @@
 import { agentAddressOf } from "@aether/core/internal/cluster/agent-protocol/endpoint";
 import { movedTokenRefusal } from "@aether/core/internal/sources/git-source/decide";
 import { webhookPath } from "@aether/core/internal/sources/git-source/state";
-import { isName, name as nameValue } from "@aether/core/internal/workloads/file/values";
+import { isName, name as nameValue } from "@aether/core/internal/workloads/spec/keys/values";
 import { clientOf, once, type Api } from "../../base/context/api.ts";
 import type { Invocation, Run } from "../../base/terminal/command.ts";
 import { confirm } from "../../base/terminal/confirm.ts";

@@ -6,7 +6,7 @@ import { pipeline } from "node:stream/promises";
 import { bytesText } from "@aether/core/internal/kernel/text/bytes-text";
 import { shellWord } from "@aether/core/internal/kernel/text/shell-quote";
 import { parseWorkloadFile } from "@aether/core/internal/workloads/file/parse";
-import { isName, name as nameValue } from "@aether/core/internal/workloads/file/values";
+import { isName, name as nameValue } from "@aether/core/internal/workloads/spec/keys/values";
 import type { Run } from "../../base/terminal/command.ts";
 import { counted } from "../../base/terminal/counted.ts";
 import { exit, usage } from "../../base/terminal/failure.ts";

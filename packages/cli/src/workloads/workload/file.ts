@@ -6,7 +6,7 @@ import { decodeToml } from "@aether/core/internal/config/toml/text";
 import { decodeIncluded } from "@aether/core/internal/workloads/file/included-text";
 import { parseWorkloadFile, type ParsedWorkload } from "@aether/core/internal/workloads/file/parse";
 import type { FileEnvironment } from "@aether/core/internal/workloads/file/reader";
-import { isName, name as nameValue } from "@aether/core/internal/workloads/file/values";
+import { isName, name as nameValue } from "@aether/core/internal/workloads/spec/keys/values";
 import { specBytesMax } from "@aether/core/internal/workloads/spec/spec";
 import { counted } from "../../base/terminal/counted.ts";
 import { usage, type Failure } from "../../base/terminal/failure.ts";

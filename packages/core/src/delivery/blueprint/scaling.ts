@@ -8,7 +8,7 @@ import { isTable } from "../../config/toml/file.ts";
 import type { WorkloadReader, FileEnvironment } from "../../workloads/file/reader.ts";
 import { key } from "../../config/toml/keys.ts";
 import type { Decoded } from "../../workloads/file/schema.ts";
-import * as is from "../../workloads/file/values.ts";
+import * as is from "../../workloads/spec/keys/values.ts";
 import { readTable } from "./tables.ts";
 
 const { fields } = ScalingPolicy;

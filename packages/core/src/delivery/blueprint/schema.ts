@@ -10,7 +10,7 @@ import { ServiceName, totalMax, Version } from "../release/release.ts";
 import { Match, Strategy } from "../release/rollout.ts";
 import { key } from "../../config/toml/keys.ts";
 import type { Decoded } from "../../workloads/file/schema.ts";
-import * as is from "../../workloads/file/values.ts";
+import * as is from "../../workloads/spec/keys/values.ts";
 import { Host, HostName, Path } from "../routing/spec.ts";
 
 const weekMs = 7 * 86_400_000;

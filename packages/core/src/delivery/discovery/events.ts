@@ -2,7 +2,8 @@ import * as Schema from "effect/Schema";
 import { GroupName } from "../../kernel/labels.ts";
 import { defineEvent, type EventOf } from "../../kernel/define.ts";
 import { between, diagnostic, Index, listOf, matching, NodeName, text } from "../../kernel/fields.ts";
-import { HostName, PeerGroup } from "../../workloads/spec/container.ts";
+import { HostName } from "../../workloads/spec/container.ts";
+import { PeerGroup } from "../../workloads/spec/keys/container.ts";
 import { Name } from "../../workloads/spec/spec.ts";
 import { FeedTarget } from "./feed-target.ts";
 

@@ -23,7 +23,7 @@ import type { JobTask } from "../job/shapes.ts";
 import { copyTargetsOf, parentOf, replacesData, stemsOfJob, volumeJobs, type VolumeJob } from "../job/state.ts";
 import { volumes } from "../volume/state.ts";
 import { backendOf, type BackupPolicy } from "../../workloads/spec/backup.ts";
-import { requiredCapabilities } from "../../workloads/spec/needs.ts";
+import { requiredCapabilities } from "../../workloads/spec/required-capabilities.ts";
 import { isShared, roomFor, slotOf, storageKey, storageOf } from "../../workloads/spec/storage.ts";
 import { specOfVolume } from "../volume/replicas.ts";
 import { listMisdated } from "./dates.ts";

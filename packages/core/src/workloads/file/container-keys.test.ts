@@ -2,7 +2,7 @@ import { expect, it } from "vitest";
 import { hostAccessOf } from "../../identity/admin/host-access.ts";
 import { artifactsOf } from "../spec/artifacts.ts";
 import { level6Keys } from "../spec/level6.ts";
-import { requiredCapabilities } from "../spec/needs.ts";
+import { requiredCapabilities } from "../spec/required-capabilities.ts";
 import { parseWorkloadFile } from "./parse.ts";
 import { toSpec } from "./to-spec.ts";
 

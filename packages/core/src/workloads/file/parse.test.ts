@@ -9,7 +9,7 @@ import { level6Keys } from "../spec/level6.ts";
 import { specFaults } from "../spec/rules.ts";
 import { WorkloadSpec } from "../spec/spec.ts";
 import { specOf } from "../spec/testing/specs.ts";
-import { containerSections } from "./container-keys.ts";
+import { containerSections } from "../spec/keys/container.ts";
 import { parseWorkloadFile } from "./parse.ts";
 import { generatedMark, renderKeys } from "./reference.ts";
 import { headerOf, sectionsByName, topKeys, type Keys } from "./schema.ts";

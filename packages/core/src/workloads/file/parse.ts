@@ -1,18 +1,17 @@
 /** Reads a workload file (docs/reference/workload-toml.md). Pure. All errors are reported at once, each with its place and a remedy. */
 import type { Path } from "../../config/toml/positions.ts";
 import { locateFaults, parseTomlFile, remedies, type ConfigError } from "../../config/toml/file.ts";
-import { containerFields } from "../spec/container-rules.ts";
 import { splitZone } from "../spec/cron.ts";
-import { deviceKeys } from "../spec/device-rules.ts";
+import { isName } from "../spec/keys/values.ts";
 import { resolves } from "../spec/references.ts";
 import { specFaults } from "../spec/rules.ts";
 import { liveBackupWarnings } from "./live-backup.ts";
+import { locateKey } from "./locate-key.ts";
 import { misspelling } from "./misspelt-reference.ts";
 import { WorkloadReader, type FileEnvironment } from "./reader.ts";
 import type { WorkloadFile } from "./schema.ts";
 import { slippedKeyWarnings } from "./slipped-keys.ts";
-import { inferKind, machineKeyIn, toSpec, type Pinned } from "./to-spec.ts";
-import { isName } from "./values.ts";
+import { inferKind, toSpec, type Pinned } from "./to-spec.ts";
 
 /** Something that the file names, and that has to be pinned to a digest for `toSpec`. */
 export interface Source {
@@ -168,28 +167,4 @@ function checkSpec({ file, sources }: ParsedWorkload, reader: WorkloadReader): v
     if (place[0] === "tpm" && isLost("tpm_key")) continue;
     if (!followsFromOtherFault && !reader.isBroken(place)) reader.faults.push({ path: place, message, hint });
   }
-}
-
-/** Fields of the stored spec that the file calls otherwise. */
-const keysOfFields: Readonly<Record<string, Path>> = {
-  "schedule.timeZone": ["time_zone"],
-  timeoutMs: ["timeout"],
-  waitFor: ["wait_for"],
-  onSecretChange: ["on_secret_change"],
-  "stop.graceMs": ["stop", "grace"],
-  "restart.delayMaxMs": ["restart", "max_delay"],
-  "resources.cpuMillis": ["cpu"],
-  ...Object.fromEntries(Object.entries(deviceKeys).map(([field, key]) => [`vm.${field}`, [key]])),
-  "vm.kernel": ["kernel"],
-  "vm.kernelArgs": ["kernel_args"],
-  "vm.network.mac": ["network", "mac"],
-  "vm.network.address": ["network", "address"],
-  "vm.userData": ["cloud_init", "user_data"],
-};
-
-function locateKey(field: Path, file: WorkloadFile): Path {
-  const path = field[0] === "template" ? field.slice(1) : field;
-  if (path[0] === "hostAliases") return ["host_aliases", ...path.slice(1)];
-  if (path[0] === "container") return [containerFields[path[1] as keyof typeof containerFields], ...path.slice(2)];
-  return keysOfFields[path.join(".")] ?? (path[0] === "vm" ? [machineKeyIn(file) ?? "kind"] : path);
 }

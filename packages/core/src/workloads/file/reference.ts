@@ -1,7 +1,8 @@
-/** Renders the tables of docs/reference/workload-toml.md, which follow its written introduction. */
+/** Renders the tables of docs/reference/workload-toml.md, which follow its written introduction, and the rows of the tenants' guide. */
 import { renderKeyTable } from "../../config/toml/reference.ts";
-import { containerKeys } from "./container-keys.ts";
-import { headerOf, machineKeys, placingKeys, runKeys, sectionsByName } from "./schema.ts";
+import { containerKeys } from "../spec/keys/container.ts";
+import type { TenantAccess, WorkloadKeys } from "../spec/keys/declaration.ts";
+import { headerOf, machineKeys, placingKeys, runKeys, sections, sectionsByName, topKeys } from "./schema.ts";
 
 export const generatedMark = "<!-- The rest is generated from packages/core/src/workloads/file/schema.ts. -->";
 
@@ -15,3 +16,26 @@ export const renderKeys = (): string =>
       renderKeyTable(headerOf(name), entriesMax === undefined ? doc : `${doc} At most ${entriesMax} entries.`, keys),
     ),
   ].join("\n");
+
+/** The rows of "Which keys a tenant's people may set" in docs/guides/workloads/pools-and-tenants.md, without those of a blueprint. */
+export function renderTenantRows(): string {
+  const sectionRows = Object.entries(sections).map(([name, { keys }]) => renderTenantRow(name, keys));
+  return renderTenantRow("workload, service, job", topKeys) + sectionRows.join("");
+}
+
+const tenantColumns: readonly (readonly TenantAccess["kind"][])[] = [
+  ["free"],
+  ["withinPolicy"],
+  ["operatorsOnly", "operatorsByRule"],
+];
+
+function renderTenantRow(table: string, keys: WorkloadKeys): string {
+  const cells = tenantColumns.map((kinds) => {
+    const inColumn = Object.entries(keys).filter(([, { tenants }]) => kinds.includes(tenants.kind));
+    const plain = inColumn.flatMap(([name, { tenants }]) => (tenants.note === undefined ? `\`${name}\`` : []));
+    const noted = inColumn.flatMap(([name, { tenants }]) => (tenants.note === undefined ? [] : `\`${name}\` ${tenants.note}`));
+    const text = [plain.join(" "), ...noted].filter((part) => part !== "").join("; ");
+    return text === "" ? " " : ` ${text} `;
+  });
+  return `| ${table} |${cells.join("|")}|\n`;
+}

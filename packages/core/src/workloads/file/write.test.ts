@@ -34,7 +34,7 @@ const someOf = (keys: Keys): fc.Arbitrary<Table> => {
     .map((names) => Object.fromEntries([...required, ...names].map((name) => [name, all[name]])));
 };
 
-it("gives back every key of the reference, in any company; a new key must be added to write.ts", () => {
+it("gives back every key of the reference, in any company", () => {
   const sections = Array.from(sectionsByName, ([name, { keys, entriesMax }]) => [
     name,
     entriesMax === undefined ? someOf(keys) : fc.array(someOf(keys), { maxLength: 2 }),

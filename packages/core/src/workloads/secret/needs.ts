@@ -2,7 +2,7 @@ import { arePortsPrivate } from "../../cluster/cluster/port-policy.ts";
 import type { World } from "../../kernel/world.ts";
 import { storeFor } from "../secret-store/state.ts";
 import { isolationNeeds } from "../placement/isolation.ts";
-import { requiredCapabilities } from "../spec/needs.ts";
+import { requiredCapabilities } from "../spec/required-capabilities.ts";
 import { needsPortFilter, privatePortsNeed } from "../spec/private-ports.ts";
 import type { WorkloadSpec } from "../spec/spec.ts";
 import { fetchNeed, purposeOf } from "./names.ts";

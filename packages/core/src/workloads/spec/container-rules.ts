@@ -1,22 +1,18 @@
 /** What a container's own settings must keep to. Paths are fields of the template. */
 import type { Fault } from "../../config/toml/file.ts";
+import { placedKeys } from "./keys/places.ts";
+import { containerRefusalOrder, inOrder } from "./keys/released-order.ts";
 import type { Template } from "./spec.ts";
 
-/** The fields of `container`, with their keys in the file. */
-export const containerFields = {
-  args: "args",
-  workingDir: "working_dir",
-  readOnlyRoot: "read_only_root",
-  capabilities: "capabilities",
-  dropCapabilities: "drop_capabilities",
-  sysctls: "sysctls",
-  devices: "devices",
-  tmpfs: "tmpfs",
-  assets: "assets",
-  requireVolumes: "require_volumes",
-  peerGroup: "peer_group",
-  peerNames: "peer_names",
-} as const;
+/** By a key of the file: its field in `container`. */
+const containerFields: Readonly<Record<string, string>> = inOrder(
+  containerRefusalOrder,
+  Object.fromEntries(
+    placedKeys
+      .filter(({ storedPath }) => storedPath[1] === "container" && storedPath.length === 3)
+      .map(({ filePath, storedPath }) => [filePath[0], storedPath[2]]),
+  ),
+);
 
 /** These belong to the container's network and IPC namespaces. Any other would change the whole node. */
 const namespaced =
@@ -26,7 +22,7 @@ export function* containerFaults({ kind, command, resources, container }: Templa
   if (container === undefined) return;
   const fault = (path: Fault["path"], message: string, hint: string): Fault => ({ path: ["container", ...path], message, hint });
   if (kind !== "container") {
-    for (const [field, key] of Object.entries(containerFields).filter(([each]) => each in container))
+    for (const [key, field] of Object.entries(containerFields).filter(([, each]) => each in container))
       yield fault([field], `only a container has ${key}`, key === "args" ? "add them to command" : "leave it out");
     return;
   }

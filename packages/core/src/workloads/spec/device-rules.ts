@@ -4,7 +4,7 @@ import { firmwarePath, rootWithoutFiles } from "./firmware.ts";
 import type { Template } from "./spec.ts";
 
 /** The fields that need QEMU's q35, with their keys in the file. */
-export const deviceKeys = {
+const deviceKeys = {
   firmware: "firmware",
   secureBoot: "secure_boot",
   tpm: "tpm",
@@ -23,12 +23,7 @@ export function* deviceFaults(template: Template): Iterable<Fault> {
     yield {
       path: ["volumes", volumes.indexOf(root), "driver"],
       message: `on ${root.driver}, UEFI's variables and the TPM take a further volume, which this machine cannot have`,
-      hint:
-        root.driver === "drbd"
-          ? "boot it by BIOS, or use shared storage"
-          : root.replication === undefined
-            ? "remove a volume"
-            : "to replicate the root disk, leave the driver out",
+      hint: noRoomHint(root),
     };
   if (vm !== undefined && kept !== undefined && kept.driver !== "folder")
     yield {
@@ -60,4 +55,10 @@ export function* deviceFaults(template: Template): Iterable<Fault> {
   // OVMF starts a kernel that QEMU hands over even when its signature is not valid.
   if (vm.secureBoot === true && vm.kernel !== undefined)
     yield { path: ["vm", "secureBoot"], message: "Secure Boot does not check a kernel of the file", hint: "boot from the image" };
+}
+
+/** The remedy for each of the three reasons for which `firmwareVolumes` adds no volume. */
+function noRoomHint(root: Template["volumes"][number]): string {
+  if (root.driver === "drbd") return "boot it by BIOS, or use shared storage";
+  return root.replication === undefined ? "remove a volume" : "to replicate the root disk, leave the driver out";
 }

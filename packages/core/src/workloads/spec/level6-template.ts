@@ -1,38 +1,31 @@
-/** The keys of level 6 that an agent must know (see `level6.ts`). Agents load this file, so it imports nothing of Effect. */
-import { containerFields } from "./container-rules.ts";
+/** What an agent must know of feature level 6 to run a template (see `level6.ts`). */
+import { isSet, keysOfLevel } from "./keys/places.ts";
+import { inOrder, level6Order } from "./keys/released-order.ts";
 import type { Template } from "./spec.ts";
 
-const templateKeys: Readonly<Record<string, (template: Template) => boolean>> = {
-  "a folder or archive to unpack": ({ unpack }) => unpack !== undefined,
-  "[init]": ({ init }) => init !== undefined,
-  "${ports:…}, ${volumes:…}, ${instance:…} or ${services:…}": ({ references }) => references !== undefined,
-  "[readiness]": ({ readiness }) => readiness !== undefined,
-  "a check with headers": ({ health }) => health?.headers !== undefined,
-  when_cut_off: ({ whenCutOff }) => whenCutOff !== undefined,
-  "[network]": ({ vm }) => vm?.network !== undefined,
-  timeout: ({ timeoutMs }) => timeoutMs !== undefined,
-  "ports.service": ({ ports }) => ports.some(({ service }) => service !== undefined),
-  firmware: ({ vm }) => vm?.firmware !== undefined,
-  secure_boot: ({ vm }) => vm?.secureBoot !== undefined,
-  tpm: ({ vm }) => vm?.tpm !== undefined,
-  cdrom: ({ vm }) => vm?.cdrom !== undefined,
-  disk_bus: ({ vm }) => vm?.diskBus !== undefined,
-  nic_model: ({ vm }) => vm?.nicModel !== undefined,
-  display: ({ vm }) => vm?.display !== undefined,
-  "a machine without an image": ({ vm, image }) => vm !== undefined && (image ?? vm.initrd ?? vm.cdrom) === undefined,
-  "volumes.volume": ({ volumes }) => volumes.some(({ volume }) => volume !== undefined),
-  "replicate_every on qcow2 or lvm": ({ volumes }) =>
-    volumes.some(({ driver, replication }) => replication !== undefined && (driver === "qcow2" || driver === "lvm")),
-  'driver = "drbd"': ({ volumes }) => volumes.some(({ driver }) => driver === "drbd"),
-  "a volume without a path": ({ volumes }) => volumes.some(({ path }) => path === ""),
-  host_aliases: ({ hostAliases }) => hostAliases !== undefined,
-  wait_for: ({ waitFor }) => waitFor !== undefined,
-  "a variable with . or - in its name": ({ environment }) => Object.keys(environment).some((name) => /[.-]/.test(name)),
-  ...Object.fromEntries(
-    Object.entries(containerFields).map(([field, key]) => [key, ({ container = {} }: Template) => field in container]),
-  ),
+type IsUsed = (spec: { readonly template: Template }) => boolean;
+
+const declaredKeys = keysOfLevel(6)
+  .filter(({ isInTemplate }) => isInTemplate)
+  .map((key): [string, IsUsed] => [key.name, (spec) => isSet(key, spec)]);
+
+/** Level 6 also gave new values and combinations to older keys, which the key table cannot say. */
+const newUses: Readonly<Record<string, IsUsed>> = {
+  "${ports:…}, ${volumes:…}, ${instance:…} or ${services:…}": ({ template }) => template.references !== undefined,
+  "a machine without an image": ({ template: { vm, image } }) =>
+    vm !== undefined && (image ?? vm.initrd ?? vm.cdrom) === undefined,
+  "replicate_every on qcow2 or lvm": ({ template }) =>
+    template.volumes.some(({ driver, replication }) => replication !== undefined && (driver === "qcow2" || driver === "lvm")),
+  'driver = "drbd"': ({ template }) => template.volumes.some(({ driver }) => driver === "drbd"),
+  "a volume without a path": ({ template }) => template.volumes.some(({ path }) => path === ""),
+  "a variable with . or - in its name": ({ template }) => Object.keys(template.environment).some((name) => /[.-]/.test(name)),
 };
 
-export const level6AgentKeys = (template: Template): readonly string[] =>
-  Object.keys(templateKeys).filter((key) => templateKeys[key]?.(template));
+const features = Object.entries(inOrder(level6Order, { ...Object.fromEntries(declaredKeys), ...newUses }));
+
+export function level6AgentKeys(template: Template): readonly string[] {
+  const spec = { template };
+  return features.filter(([, isUsed]) => isUsed(spec)).map(([name]) => name);
+}
+
 export const needsLevel6Agent = (template: Template): boolean => level6AgentKeys(template).length > 0;

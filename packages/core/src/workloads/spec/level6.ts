@@ -2,9 +2,14 @@
  * What feature level 6 added to a spec. Older members and agents would drop such a key without a word, so a cluster below that level
  * refuses the spec, and only agents of that level bid for the template. Each entry is the key as people write it, and whether it is used.
  */
+import { isSet, keysOfLevel } from "./keys/places.ts";
 import { level6AgentKeys } from "./level6-template.ts";
 import { needsLevel6 } from "./schedule.ts";
 import type { WorkloadSpec } from "./spec.ts";
+
+const declaredKeys = keysOfLevel(6)
+  .filter(({ isInTemplate }) => !isInTemplate)
+  .map((key) => [key.name, (spec: WorkloadSpec) => isSet(key, spec)] as const);
 
 /** Those that only members read. */
 const specKeys: Readonly<Record<string, (spec: WorkloadSpec) => boolean>> = {
@@ -14,7 +19,7 @@ const specKeys: Readonly<Record<string, (spec: WorkloadSpec) => boolean>> = {
   checkRoute: ({ template }) => template.checkRoute !== undefined,
   // Files of earlier releases have this key, so the command leaves `limitsRollouts` out below level 6, where no rollout runs.
   "a daemon's max_unavailable for rollouts": ({ limitsRollouts }) => limitsRollouts !== undefined,
-  on_drain: ({ onDrain }) => onDrain !== undefined,
+  ...Object.fromEntries(declaredKeys),
   "[[jobs]]": ({ application }) => application !== undefined,
 };
 

@@ -1,11 +1,14 @@
-/** What a template asks of a node besides room. The node checks each before it bids (docs/internals/workloads/workloads.md). */
-import { level6AgentKeys } from "./level6-template.ts";
+/**
+ * What a template asks of a node besides room. The node checks each before it bids (docs/internals/workloads/workloads.md).
+ * Agents load this file, so it imports nothing of Effect, and therefore not the key table.
+ */
 import { devicePaths, extraCapabilities } from "./privileges.ts";
 import { storageKey } from "./storage.ts";
 import type { Template } from "./spec.ts";
 import { hasLevel4Volumes } from "./volume-rules.ts";
 
-export function requiredCapabilities(template: Template, tenant: string | undefined): readonly string[] {
+/** `levelNeeds` name the template's newer keys. Members pass them (required-capabilities.ts); an agent that has the template needs none. */
+export function listNeeds(template: Template, tenant: string | undefined, levelNeeds: readonly string[]): readonly string[] {
   const { kind, user, vm, ports, volumes, mounts } = template;
   return [
     ...new Set([
@@ -17,8 +20,7 @@ export function requiredCapabilities(template: Template, tenant: string | undefi
       ...volumes.flatMap(({ owner }) => (owner === undefined ? [] : `user:${owner}`)),
       ...(hasLevel4Volumes(template) ? ["volume-settings"] : []),
       ...(hasNameSettings(template) ? ["names"] : []),
-      // An older agent answers that it does not know this need, and so names the key.
-      ...level6AgentKeys(template).map((key) => `level-6:${key}`),
+      ...levelNeeds,
       ...mounts.map(({ source }) => `folder:${source}`),
       ...devicePaths(template).map((path) => `device:${path}`),
       ...extraCapabilities(template).map((name) => `capability:${name}`),

@@ -6,6 +6,7 @@ import { tenantOf } from "../../kernel/tenancy.ts";
 import type { World } from "../../kernel/world.ts";
 import { templateOf } from "../placement/decide.ts";
 import type { PlacementRow } from "../placement/state.ts";
+import { operatorKeysBesideTemplate, operatorKeysInTemplate } from "../spec/operator-keys.ts";
 import { devicePaths, extraCapabilities } from "../spec/privileges.ts";
 import type { Template, WorkloadSpec } from "../spec/spec.ts";
 import type { Storage } from "../spec/storage.ts";
@@ -15,18 +16,17 @@ import { noTenant, tenants } from "./state.ts";
 /** No processes: they share their node's network, and only a root agent confines them. */
 export const defaultPolicy: Policy = { kinds: ["container", "vm"], pools: ["default"], priorityMax: 50 };
 
-export const specRefusal = (
-  world: World,
-  caller: Identity,
-  { template, constraints: { pool }, priority }: WorkloadSpec,
-): Rejection | null =>
-  refusal(world, caller, (policy) => [
+export function specRefusal(world: World, caller: Identity, spec: WorkloadSpec): Rejection | null {
+  const { template, constraints, priority } = spec;
+  return refusal(world, caller, (policy) => [
     ...isolationFaults(policy, template),
     ...(template.resources.cpuMillis > 0 && template.resources.memoryBytes > 0 ? [] : ["0 cpu or memory, which no quota counts"]),
     ...(template.volumes.some(({ driver, location }) => driver !== "nfs" && location) ? ["a volume's location"] : []),
-    ...(policy.pools.includes(pool) ? [] : [`the pool ${pool}`]),
+    ...(policy.pools.includes(constraints.pool) ? [] : [`the pool ${constraints.pool}`]),
     ...(priority <= policy.priorityMax ? [] : [`a priority above ${policy.priorityMax}`]),
+    ...operatorKeysBesideTemplate(spec),
   ]);
+}
 
 /** For a standalone volume. `pool`: that of the node which the caller names. */
 export const storageRefusal = (
@@ -51,12 +51,12 @@ export const execRefusal = (world: World, caller: Pick<Identity, "name">, placem
 export const isolationRefusal = (world: World, caller: Pick<Identity, "name">, template: Template): Rejection | null =>
   refusal(world, caller, (policy) => isolationFaults(policy, template));
 
-const isolationFaults = (policy: Policy, { kind, mounts, user, volumes, ...others }: Template): readonly string[] => [
-  ...privilegeFaults(policy, others),
-  ...(policy.kinds.includes(kind) ? [] : [`the kind ${kind}`]),
-  ...(mounts.length === 0 ? [] : ["mounts of a node's folders"]),
-  ...(volumes.some(({ driver }) => driver === "nfs") ? ["a volume that names an NFS server"] : []),
-  ...(kind === "process" && user !== undefined ? ["a process that names its user"] : []),
+const isolationFaults = (policy: Policy, template: Template): readonly string[] => [
+  ...privilegeFaults(policy, template),
+  ...(policy.kinds.includes(template.kind) ? [] : [`the kind ${template.kind}`]),
+  ...operatorKeysInTemplate(template),
+  ...(template.volumes.some(({ driver }) => driver === "nfs") ? ["a volume that names an NFS server"] : []),
+  ...(template.kind === "process" && template.user !== undefined ? ["a process that names its user"] : []),
 ];
 
 const privilegeFaults = (

@@ -2,7 +2,7 @@
 import { realpath, stat } from "node:fs/promises";
 import type { BidRequest } from "@aether/core/internal/workloads/bid/protocol";
 import type { Assignment } from "@aether/core/internal/workloads/placement/assignment";
-import { requiredCapabilities } from "@aether/core/internal/workloads/spec/needs";
+import { listNeeds } from "@aether/core/internal/workloads/spec/needs";
 import { isHostNeed, isOpenLabel, openLabel } from "@aether/core/internal/identity/admin/host-access";
 import { trustInView } from "@aether/core/internal/identity/signature/trust";
 import { lackOfFilter } from "../../delivery/dns/tenant-filter.ts";
@@ -57,7 +57,7 @@ export class Risks {
   async findRefusal({ template, isolation = [] }: Assignment, lackOf: (need: string) => Promise<string | null>) {
     const probed: Record<string, string> = {};
     for (const need of isolation) await lackOf(need).then((why) => why !== null && (probed[need] = why));
-    return Object.values(await this.lacks([{ needs: requiredCapabilities(template, undefined) }], probed))[0] ?? null;
+    return Object.values(await this.lacks([{ needs: listNeeds(template, undefined, []) }], probed))[0] ?? null;
   }
 
   /** How meeting this need could give a workload the secrets of the member on this machine, as the subject of a sentence; or null. */

@@ -1,24 +1,21 @@
 /** The kinds of value in a workload file: how each is decoded, and its rule in words. */
 import * as Schema from "effect/Schema";
 import * as SchemaGetter from "effect/SchemaGetter";
-import { GroupName } from "../../kernel/labels.ts";
-import { durationText } from "../../config/backup-settings.ts";
-import type { Value as PlainValue } from "../../config/toml/keys.ts";
-import { between, listOf, matching, text } from "../../kernel/fields.ts";
-import { exactSizeText, parseBytes, parseCpuMillis, sizeNote, sizeRemedy } from "../../kernel/text/parse-amount.ts";
-import { durationRemedy, parseDurationMs } from "../../kernel/text/parse-duration.ts";
-import { splitZone } from "../spec/cron.ts";
-import { Name, UnicastMac, User } from "../spec/spec.ts";
+import { GroupName } from "../../../kernel/labels.ts";
+import * as amounts from "../../../config/toml/amounts.ts";
+import type { Value as PlainValue } from "../../../config/toml/keys.ts";
+import { between, listOf, matching, text } from "../../../kernel/fields.ts";
+import { parseCpuMillis, sizeNote } from "../../../kernel/text/parse-amount.ts";
+import { splitZone } from "../cron.ts";
+import { Name, UnicastMac, User } from "./stored-values.ts";
 
-export { choice, labels, truth, whole } from "../../config/toml/keys.ts";
+export { choice, labels, truth, whole } from "../../../config/toml/keys.ts";
 
 export interface Value<A> extends PlainValue<A> {
   /** For a valid value: why it may surprise. It completes `KEY = VALUE …`. */
   readonly note?: (written: unknown) => string | undefined;
   /** It may refer to the instance, as by `${ports:…}`. */
   readonly refers?: true;
-  /** Turns the decoded value into the written one, where they differ. */
-  readonly write?: (decoded: never) => unknown;
 }
 
 export const value = <A>(schema: Schema.Codec<A, unknown>, rule: string): Value<A> => ({ schema, rule });
@@ -52,20 +49,16 @@ export const cores: Value<number> = {
   write: (millis: number) => millis / 1_000,
 };
 
-export const size = (leastMiB: number): Value<number> => ({
-  schema: converted(Schema.String, between(leastMiB * 2 ** 20, 2 ** 50), (written) => Math.round(parseBytes(written))),
-  rule: `a size with its unit${leastMiB === 0 ? "" : `, at least ${leastMiB}MiB`}`,
-  remedy: sizeRemedy,
-  note: sizeNote,
-  write: exactSizeText,
+/** The reader of workload files asks only the Schema, so the Schema itself must convert the written text. */
+const decodedFromText = ({ schema, read, rule, remedy, write }: amounts.Amount): Value<number> => ({
+  schema: converted(Schema.String, schema, read),
+  rule,
+  remedy,
+  write,
 });
 
-export const duration = (minMs: number, maxMs = 86_400_000): Value<number> => ({
-  schema: converted(Schema.String, between(minMs, maxMs), parseDurationMs),
-  rule: `a time from ${minMs === 0 ? "0s" : durationText(minMs)} to ${durationText(maxMs)}`,
-  remedy: durationRemedy,
-  write: (ms: number) => (ms === 0 ? "0s" : durationText(ms)),
-});
+export const size = (leastMiB: number): Value<number> => ({ ...decodedFromText(amounts.size(leastMiB)), note: sizeNote });
+export const duration = (minMs: number, maxMs = 86_400_000): Value<number> => decodedFromText(amounts.duration(minMs, maxMs));
 
 /** Any short text is accepted here. The rules of the spec check that it is a schedule. */
 export const schedule: Value<string> = {

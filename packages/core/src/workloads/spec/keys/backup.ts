@@ -1,0 +1,184 @@
+/** The section `[backup]` of a workload file, and the policy that it is stored as. */
+import * as Schema from "effect/Schema";
+import { key } from "../../../config/toml/keys.ts";
+import { between, listOf, text } from "../../../kernel/fields.ts";
+import {
+  convertedByCode,
+  field,
+  free,
+  operatorsByRule,
+  optional,
+  partOf,
+  storedFields,
+  type WorkloadKeys,
+  type WorkloadSection,
+} from "./declaration.ts";
+import { inOrder, storedOrder } from "./released-order.ts";
+import { dayMs, HostKey, Location, Method, Name, Region, Schedule, SecretReference, Words } from "./stored-values.ts";
+import * as is from "./values.ts";
+
+const secret = (name: string, doc: string) => ({
+  ...key(is.value(SecretReference, "a reference to a secret"), `"\${secrets:backup/${name}}"`, "none", doc),
+  secret: true as const,
+});
+const keep = (example: number, doc: string) => key(is.whole(1, 10_000), String(example), "none", doc);
+const Kept = optional(between(1, 10_000));
+
+const backupKeys = {
+  repository: {
+    ...key(
+      is.value(Location, "/FOLDER, sftp:USER@HOST:PATH, sftp://USER@HOST:PORT//PATH or s3:https://HOST/BUCKET"),
+      '"/mnt/backups/web"',
+      "only snapshots",
+      "Where restic keeps the backups.",
+    ),
+    stored: field("repository.location", Location),
+    tenants: operatorsByRule(),
+  },
+  password: {
+    ...secret("password", "It encrypts the repository. Keep a copy outside the cluster."),
+    stored: field("repository.password", optional(SecretReference)),
+    tenants: operatorsByRule(),
+  },
+  access_key: {
+    ...secret("access-key", "For S3."),
+    stored: field("repository.accessKey", optional(SecretReference)),
+    tenants: operatorsByRule(),
+  },
+  secret_key: {
+    ...secret("secret-key", "For S3."),
+    stored: field("repository.secretKey", optional(SecretReference)),
+    tenants: operatorsByRule(),
+  },
+  region: {
+    ...key(is.value(Region, "the name of a region"), '"eu-central-1"', "the server is asked", "For S3."),
+    stored: field("repository.region", optional(Region)),
+    tenants: operatorsByRule(),
+  },
+  ssh_key: {
+    ...secret("ssh-key", "For SFTP: a private key without a passphrase."),
+    stored: field("repository.sshKey", optional(SecretReference)),
+    tenants: operatorsByRule(),
+  },
+  host_key: {
+    ...key(
+      is.value(HostKey, "a public key, as in /etc/ssh/ssh_host_ed25519_key.pub"),
+      '"ssh-ed25519 AAAAC3NzaC1lZDI1NTE5AAAA"',
+      "none",
+      "For SFTP: the server's public key.",
+    ),
+    stored: field("repository.hostKey", optional(HostKey)),
+    tenants: operatorsByRule(),
+  },
+  schedule: {
+    ...key(is.schedule, '"30 2 * * *"', "only by hand", "When backups are made: see [schedules](#schedules)."),
+    stored: convertedByCode("schedule", optional(Schedule)),
+    tenants: free,
+  },
+  snapshot_schedule: {
+    ...key(is.schedule, '"@hourly"', "only by hand", "When snapshots are taken."),
+    stored: convertedByCode("snapshotSchedule", optional(Schedule)),
+    tenants: free,
+  },
+  time_zone: {
+    ...key(is.textValue(64), '"Europe/Berlin"', "UTC", "Of both schedules."),
+    stored: partOf("schedule.timeZone"),
+    tenants: free,
+  },
+  volumes: {
+    ...key(is.names(Name, 8), '["data"]', "all", "The volumes that the schedules are for."),
+    stored: field("volumes", optional(listOf(text(40), 8))),
+    tenants: free,
+  },
+  before: {
+    ...key(is.command, '"pg_dumpall -f data/dump.sql"', "none", "Runs inside the instance first. It must exit with 0."),
+    stored: field("before", optional(Words)),
+    tenants: free,
+  },
+  after: {
+    ...key(is.command, '"rm -f data/dump.sql"', "none", "Runs inside the instance afterwards, also after a failure."),
+    stored: field("after", optional(Words)),
+    tenants: free,
+  },
+  hook_timeout: {
+    ...key(is.duration(100), '"1h"', '`"10m"`', "Then a hook is killed, and has failed."),
+    stored: field("hookTimeoutMs", between(100, dayMs), { default: 600_000 }),
+    tenants: free,
+  },
+  method: {
+    ...key(
+      is.oneOf(Method),
+      '"snapshot"',
+      "live",
+      "Whether the backup of a folder reads the live files, or a copy made while the instance is frozen. A machine's disk is never read live.",
+    ),
+    stored: field("method", optional(Method)),
+    tenants: free,
+  },
+  max_pause: {
+    ...key(is.duration(0, 600_000), '"20s"', '`"5s"`', "How long the instance may be frozen while a snapshot is copied."),
+    stored: field("maxPauseMs", between(0, 600_000), { default: 5_000 }),
+    tenants: free,
+  },
+  keep_last: {
+    ...keep(3, "Keeps so many of the newest backups. Without any such rule, all are kept."),
+    stored: field("keep.last", Kept),
+    tenants: free,
+  },
+  keep_hourly: {
+    ...keep(24, "Keeps the last backup of so many hours that have one."),
+    stored: field("keep.hourly", Kept),
+    tenants: free,
+  },
+  keep_daily: {
+    ...keep(7, "The same for days."),
+    stored: field("keep.daily", Kept),
+    tenants: free,
+  },
+  keep_weekly: {
+    ...keep(4, "The same for weeks."),
+    stored: field("keep.weekly", Kept),
+    tenants: free,
+  },
+  keep_monthly: {
+    ...keep(12, "The same for months."),
+    stored: field("keep.monthly", Kept),
+    tenants: free,
+  },
+  keep_yearly: {
+    ...keep(3, "The same for years."),
+    stored: field("keep.yearly", Kept),
+    tenants: free,
+  },
+  keep_snapshots: {
+    ...key(is.whole(1, 50), "24", "`3`", "So many scheduled snapshots are kept."),
+    stored: field("keepSnapshots", between(1, 50), { default: 3 }),
+    tenants: free,
+  },
+  verify_percent: {
+    ...key(is.whole(0, 100), "100", "`10`", "The share of the repository that is read back after each backup."),
+    stored: field("verifyPercent", between(0, 100), { default: 10 }),
+    tenants: free,
+  },
+} satisfies WorkloadKeys;
+
+export const Repository = Schema.Struct(storedFields(backupKeys, "repository."));
+export type Repository = typeof Repository.Type;
+
+export const BackupPolicy = Schema.Struct(
+  inOrder(storedOrder.backup, {
+    ...storedFields(backupKeys),
+    /** Absent: only snapshots. */
+    repository: optional(Repository),
+    /** Options of `restic forget`. Empty: all backups are kept. */
+    keep: Schema.Struct(storedFields(backupKeys, "keep.")),
+  }),
+);
+export type BackupPolicy = typeof BackupPolicy.Type;
+
+export const backupSection = {
+  doc: "[Snapshots and backups](../guides/storage/volume-backups.md) of the volumes. A change restarts nothing.",
+  keys: backupKeys,
+  stored: convertedByCode("backup", optional(BackupPolicy)),
+  level: 4,
+} satisfies WorkloadSection;

@@ -1,0 +1,83 @@
+/** The sections `[health]` and `[readiness]` of a workload file, which have the same keys. */
+import * as Schema from "effect/Schema";
+import { key } from "../../../config/toml/keys.ts";
+import { between, text } from "../../../kernel/fields.ts";
+import { field, free, optional, storedFields, type WorkloadKeys, type WorkloadSection } from "./declaration.ts";
+import { dayMs, Name, Path, Words } from "./stored-values.ts";
+import * as is from "./values.ts";
+
+const checkKeys = {
+  type: {
+    ...key(
+      is.choice("exec", "tcp", "http"),
+      '"http"',
+      "exec with `command`, http with `path` or `headers`, else tcp",
+      "How to check.",
+    ),
+    stored: field("type", Schema.Literals(["exec", "tcp", "http"])),
+    tenants: free,
+  },
+  command: {
+    ...key(is.command, '["pg_isready"]', "none", "Runs inside the instance. Exit code 0 passes."),
+    stored: field("command", optional(Words)),
+    tenants: free,
+  },
+  port: {
+    ...key(is.name, '"web"', "the first TCP port", "The name of the port to check."),
+    stored: field("port", optional(Name)),
+    tenants: free,
+  },
+  path: {
+    ...key(is.textValue(1_024), '"/healthz"', "/", "What an http check gets. A status from 200 to 399 passes."),
+    stored: field("path", optional(Path)),
+    tenants: free,
+  },
+  headers: {
+    ...key(
+      is.headers,
+      '{ Host = "shop.example.com" }',
+      "[those of the first route](../guides/workloads/workloads.md#health-and-readiness)",
+      "What an http check sends.",
+    ),
+    secret: true,
+    stored: field("headers", optional(Schema.Record(Schema.String, text(4_096)))),
+    tenants: free,
+  },
+  interval: {
+    ...key(is.duration(100), '"2s"', '`"10s"`', "Between two checks."),
+    stored: field("intervalMs", between(100, dayMs), { default: 10_000 }),
+    tenants: free,
+  },
+  timeout: {
+    ...key(is.duration(100), '"1s"', '`"5s"`', "A slower check has failed."),
+    stored: field("timeoutMs", between(100, dayMs), { default: 5_000 }),
+    tenants: free,
+  },
+  grace: {
+    ...key(is.duration(0), '"2m"', '`"30s"`; 5m for a vm', "After a start, failures do not count for so long, or until a pass."),
+    stored: field("graceMs", between(0, dayMs)),
+    tenants: free,
+  },
+  failures: {
+    ...key(is.whole(1, 1_000), "5", "`3`", "So many in a row count as a crash."),
+    stored: field("failures", between(1, 1_000), { default: 3 }),
+    tenants: free,
+  },
+} satisfies WorkloadKeys;
+
+const Check = Schema.Struct(storedFields(checkKeys));
+const checkLink = "[check](../guides/workloads/workloads.md#health-and-readiness)";
+
+export const healthSection = {
+  doc: `An instance that fails this ${checkLink} is restarted. Until it passes, it is not ready.`,
+  // Headers are newer than `[health]`. In `[readiness]` the level of the whole section covers them.
+  keys: { ...checkKeys, headers: { ...checkKeys.headers, level: 6, levelName: "a check with headers" } },
+  stored: field("template.health", optional(Check)),
+} satisfies WorkloadSection;
+
+export const readinessSection = {
+  doc: `An instance that fails this ${checkLink} gets no traffic, and is never restarted for it.`,
+  keys: { ...checkKeys, failures: { ...checkKeys.failures, doc: "So many in a row end its traffic. One pass brings it back." } },
+  stored: field("template.readiness", optional(Check)),
+  level: 6,
+} satisfies WorkloadSection;

@@ -1,0 +1,219 @@
+/** The keys and sections of a workload file that only a container has. */
+import * as Schema from "effect/Schema";
+import { key } from "../../../config/toml/keys.ts";
+import { between, listOf, matching, text } from "../../../kernel/fields.ts";
+import { Capability, DevicePath, DroppedCapability, HostName, SysctlValue } from "../container.ts";
+import {
+  field,
+  free,
+  notStored,
+  optional,
+  pinnedField,
+  storedFields,
+  withinPolicy,
+  type WorkloadKeys,
+  type WorkloadSection,
+} from "./declaration.ts";
+import { ArtifactFile, Path, Permissions, Words } from "./stored-values.ts";
+import * as is from "./values.ts";
+
+export const PeerGroup = matching(/^[a-z0-9][a-z0-9-]{0,62}$/, "up to 63 small letters, digits and -");
+
+const capabilities = (item: Schema.Codec<string>) =>
+  is.value(listOf(item, 48), "a list of capabilities, in capitals and without CAP_");
+const device = is.value(DevicePath, "a path below /dev, without colons");
+const inContainer = "An absolute path in the container.";
+
+export const containerKeys = {
+  args: {
+    ...key(
+      is.referring(is.value(listOf(text(16_384), 256), "a list of at most 256 texts")),
+      '["--port", "8000"]',
+      "the image's `CMD`",
+      "Arguments for the image's `ENTRYPOINT`. Not together with `command`.",
+    ),
+    stored: field("template.container.args", optional(Words), { omitted: [] }),
+    tenants: free,
+    level: 6,
+  },
+  working_dir: {
+    ...key(is.path, '"/srv/app"', "the image's own", "Where it starts. The folder must exist."),
+    stored: field("template.container.workingDir", optional(Path)),
+    tenants: free,
+    level: 6,
+  },
+  read_only_root: {
+    ...key(is.truth, "true", "`false`", "It can write only to volumes, mounts, tmpfs, /tmp, /var/tmp and /run."),
+    stored: field("template.container.readOnlyRoot", optional(Schema.Literal(true)), { omitted: false }),
+    tenants: free,
+    level: 6,
+  },
+  capabilities: {
+    ...key(capabilities(Capability), '["NET_ADMIN"]', "the usual ones", "Further capabilities of Linux."),
+    stored: field("template.container.capabilities", optional(listOf(Capability, 48)), { omitted: [] }),
+    tenants: withinPolicy(),
+    level: 6,
+  },
+  drop_capabilities: {
+    ...key(capabilities(DroppedCapability), '["ALL"]', "none", "Taken away before `capabilities` are added."),
+    stored: field("template.container.dropCapabilities", optional(listOf(DroppedCapability, 48)), { omitted: [] }),
+    tenants: free,
+    level: 6,
+  },
+  sysctls: {
+    ...key(
+      is.textTable(SysctlValue, "a table of numbers and words, with its names in quotes"),
+      '{ "net.core.somaxconn" = 1024 }',
+      "none",
+      "Kernel settings of its own network and IPC namespaces.",
+    ),
+    stored: field("template.container.sysctls", optional(Schema.Record(Schema.String, SysctlValue)), { omitted: {} }),
+    tenants: withinPolicy(),
+    level: 6,
+  },
+  require_volumes: {
+    ...key(
+      is.truth,
+      "true",
+      "`false`",
+      "It does not start if its image declares a `VOLUME` at which nothing is mounted, and whose data a restart would lose.",
+    ),
+    stored: field("template.container.requireVolumes", optional(Schema.Literal(true)), { omitted: false }),
+    tenants: free,
+    level: 6,
+  },
+  /** A group belongs to one tenant. Containers join and leave it without a restart of the others. */
+  peer_group: {
+    ...key(
+      is.value(PeerGroup, "up to 63 small letters, digits and -"),
+      '"shop"',
+      "none",
+      "It reaches the services of this [group](../guides/delivery/names.md#peer-groups) by name, also those that join later.",
+    ),
+    stored: field("template.container.peerGroup", optional(PeerGroup)),
+    tenants: free,
+    level: 6,
+  },
+  peer_names: {
+    ...key(
+      is.value(listOf(HostName, 16), "a list of at most 16 host names"),
+      '["db", "shop_db"]',
+      "none",
+      "Further names by which its group finds it.",
+    ),
+    stored: field("template.container.peerNames", optional(listOf(HostName, 16)), { omitted: [] }),
+    tenants: free,
+    level: 6,
+  },
+} satisfies WorkloadKeys;
+
+const buildKeys = {
+  context: {
+    ...key(is.location, '"./web"', null, "The folder to build."),
+    stored: notStored,
+    tenants: free,
+  },
+  dockerfile: {
+    ...key(is.location, '"Dockerfile.prod"', "the engine's default", "Relative to `context`."),
+    stored: notStored,
+    tenants: free,
+  },
+  target: {
+    ...key(is.location, '"runtime"', "the last", "The stage to build."),
+    stored: notStored,
+    tenants: free,
+  },
+  platform: {
+    ...key(is.location, '"linux/amd64"', "your computer's", "That of the nodes."),
+    stored: notStored,
+    tenants: free,
+  },
+  args: {
+    ...key(is.variables, '{ VERSION = "1.4" }', "none", "Values for the Dockerfile's `ARG`."),
+    stored: notStored,
+    tenants: free,
+  },
+} satisfies WorkloadKeys;
+
+const assetKeys = {
+  source: {
+    ...key(is.location, '"./html"', null, "A file or folder on your computer, or an artifact."),
+    stored: pinnedField("file", ArtifactFile),
+    tenants: free,
+  },
+  path: {
+    ...key(is.path, '"/usr/share/nginx/html"', null, inContainer),
+    stored: field("path", Path, { default: "" }),
+    tenants: free,
+  },
+  /** A packed folder is unpacked, and keeps its own modes. */
+  mode: {
+    ...key(is.mode, '"755"', '`"644"`', "The permissions of a single file."),
+    stored: field("mode", Permissions, { default: 0o644 }),
+    tenants: free,
+  },
+} satisfies WorkloadKeys;
+
+const tmpfsKeys = {
+  path: {
+    ...key(is.path, '"/dev/shm"', null, inContainer),
+    stored: field("path", Path, { default: "" }),
+    tenants: free,
+  },
+  size: {
+    ...key(is.size(1), '"64MiB"', "as `memory`", "The most that it holds."),
+    stored: field("sizeBytes", optional(between(1, 2 ** 50))),
+    tenants: { ...free, note: "is part of the memory that the quota counts" },
+  },
+} satisfies WorkloadKeys;
+
+const deviceKeys = {
+  source: {
+    ...key(device, '"/dev/net/tun"', null, "A device, or a folder of devices such as /dev/dri."),
+    stored: field("source", DevicePath, { default: "" }),
+    tenants: withinPolicy(),
+  },
+  path: {
+    ...key(device, '"/dev/zigbee"', "as `source`", "In the container."),
+    stored: field("path", DevicePath),
+    tenants: free,
+  },
+  read_only: {
+    ...key(is.truth, "true", "`false`", "Refuses writes."),
+    stored: field("readOnly", Schema.Boolean, { default: false }),
+    tenants: free,
+  },
+} satisfies WorkloadKeys;
+
+export const containerSections = {
+  /** The built image is pinned as `image`. */
+  build: {
+    doc: "In place of `image`: your computer [builds the image](../guides/workloads/containers.md#build-an-image), and uploads it.",
+    keys: buildKeys,
+    stored: notStored,
+  } satisfies WorkloadSection,
+  assets: {
+    doc: "Files and folders that are uploaded as artifacts, and shown read-only in a container. Their content is not interpreted.",
+    entriesMax: 16,
+    keys: assetKeys,
+    stored: field("template.container.assets", optional(listOf(Schema.Struct(storedFields(assetKeys)), 16)), { omitted: [] }),
+    level: 6,
+    levelName: "assets",
+  } satisfies WorkloadSection,
+  tmpfs: {
+    doc: "Folders of a container in memory, empty at each start. What they hold counts against `memory`.",
+    entriesMax: 16,
+    keys: tmpfsKeys,
+    stored: field("template.container.tmpfs", optional(listOf(Schema.Struct(storedFields(tmpfsKeys)), 16)), { omitted: [] }),
+    level: 6,
+    levelName: "tmpfs",
+  } satisfies WorkloadSection,
+  devices: {
+    doc: "Devices of the node, shown in a container. Only nodes that have the device bid.",
+    entriesMax: 16,
+    keys: deviceKeys,
+    stored: field("template.container.devices", optional(listOf(Schema.Struct(storedFields(deviceKeys)), 16)), { omitted: [] }),
+    level: 6,
+    levelName: "devices",
+  } satisfies WorkloadSection,
+};

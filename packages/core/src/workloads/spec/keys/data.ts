@@ -1,0 +1,219 @@
+/** The sections of a workload file that give an instance its data: `[[files]]`, `[[volumes]]` and `[[mounts]]`. */
+import * as Schema from "effect/Schema";
+import { key } from "../../../config/toml/keys.ts";
+import { between, listOf, text } from "../../../kernel/fields.ts";
+import {
+  field,
+  free,
+  holdsSecrets,
+  notStored,
+  operatorsByRule,
+  operatorsOnly,
+  optional,
+  pinnedField,
+  storedFields,
+  type WorkloadKeys,
+  type WorkloadSection,
+} from "./declaration.ts";
+import { inOrder, storedOrder } from "./released-order.ts";
+import {
+  ArtifactFile,
+  Bytes,
+  dayMs,
+  MountOptions,
+  Name,
+  Path,
+  Permissions,
+  User,
+  VolumeDriver,
+  VolumeLocation,
+  VolumeSource,
+} from "./stored-values.ts";
+import * as is from "./values.ts";
+
+const inside = "In a process's working folder; absolute in a container or machine.";
+
+const fileKeys = {
+  path: {
+    ...key(is.path, '"app.conf"', null, inside),
+    stored: field("path", Path, { default: "" }),
+    tenants: free,
+  },
+  content: {
+    ...key(is.textValue(65_536), '"token = ${secrets:shop/token}"', "from `source`", "The file's text."),
+    ...holdsSecrets,
+    stored: field("content", text(65_536), { default: "" }),
+    tenants: free,
+  },
+  source: {
+    ...key(is.location, '"./app.conf"', "none", "A file on your computer to read `content` from."),
+    stored: notStored,
+    tenants: free,
+  },
+  mode: {
+    ...key(is.mode, '"755"', '`"644"`', "Its permissions."),
+    stored: field("mode", Permissions, { default: 0o644 }),
+    tenants: free,
+  },
+} satisfies WorkloadKeys;
+
+export const filesSection = {
+  doc: "Text files that are written before each start. They are part of the spec, which may have 96 KiB in all.",
+  entriesMax: 64,
+  keys: fileKeys,
+  stored: field("template.files", listOf(Schema.Struct(storedFields(fileKeys)), 64), { default: [] }),
+} satisfies WorkloadSection;
+
+const volumeKeys = {
+  name: {
+    ...key(is.name, '"data"', null, "Another name is another volume."),
+    stored: field("name", Name, { default: "" }),
+    tenants: free,
+  },
+  /** A machine's volume with the path "" is a plain disk. */
+  path: {
+    ...key(is.path, '"data"', "only in a machine: a plain disk", `${inside} A machine's volume at / is its root disk.`),
+    stored: field("path", Path, { default: "" }),
+    tenants: free,
+  },
+  image: {
+    ...key(is.location, '"./data.qcow2"', "none", "A raw or qcow2 file that is copied into a machine's plain disk once."),
+    stored: pinnedField("image", optional(ArtifactFile)),
+    tenants: free,
+  },
+  size: {
+    ...key(is.size(1), '"1GiB"', null, "Reserved on the node. It can grow."),
+    stored: field("sizeBytes", Bytes, { default: 0 }),
+    tenants: free,
+  },
+  driver: {
+    ...key(
+      is.oneOf(VolumeDriver),
+      '"zfs"',
+      '`"folder"`',
+      "Where it is kept. One that is `shared` or `nfs` moves with its instance, and `drbd` can have synchronous copies.",
+    ),
+    stored: field("driver", VolumeDriver, { default: "folder" }),
+    tenants: operatorsByRule("as nfs"),
+  },
+  location: {
+    ...key(
+      is.value(VolumeLocation, "an absolute path or SERVER:/EXPORT, without spaces"),
+      '"/mnt/ssd"',
+      "the agent's data folder",
+      "For `folder` and `qcow2`, a folder of the node. For `nfs`, SERVER:/EXPORT.",
+    ),
+    stored: field("location", optional(VolumeLocation)),
+    tenants: operatorsByRule(),
+    level: 4,
+  },
+  options: {
+    ...key(is.value(MountOptions, "mount options, with commas between them"), '"vers=4.2"', "none", "For `nfs`: see nfs(5)."),
+    stored: field("options", optional(MountOptions)),
+    tenants: operatorsByRule(),
+  },
+  from: {
+    ...key(
+      is.value(VolumeSource, "NAME or NAME.SLOT"),
+      '"db"',
+      "the workload's name",
+      "What its id begins with: a renamed workload or a reader finds the data by it.",
+    ),
+    stored: field("from", optional(VolumeSource)),
+    tenants: free,
+    level: 4,
+  },
+  volume: {
+    ...key(is.name, '"scratch"', "the instance's own", "A volume of `aether volume create`. Repeat its size and driver."),
+    stored: field("volume", optional(Name)),
+    tenants: free,
+    level: 6,
+  },
+  access: {
+    ...key(is.choice("read-write", "read-only"), '"read-only"', '`"read-write"`', "A volume has one writer at a time."),
+    stored: field("readOnly", optional(Schema.Literal(true)), {
+      omitted: "read-write",
+      toStored: () => true,
+      toFile: () => "read-only",
+    }),
+    tenants: free,
+    level: 4,
+  },
+  owner: {
+    ...key(is.user, '"postgres"', "the instance's user", "Who owns its top folder."),
+    stored: field("owner", optional(User)),
+    tenants: free,
+    level: 4,
+  },
+  mode: {
+    ...key(is.mode, '"750"', "left as it is", "The permissions of its top folder."),
+    stored: field("mode", optional(Permissions)),
+    tenants: free,
+    level: 4,
+  },
+  replicate_every: {
+    ...key(is.duration(1_000), '"5m"', "never; 5m with one of the next two keys", "How often it is copied to a second node."),
+    stored: field("replication.everyMs", between(1_000, dayMs)),
+    tenants: free,
+  },
+  max_loss: {
+    ...key(
+      is.duration(0, 7 * 86_400_000),
+      '"10m"',
+      "an operator decides",
+      "After a fence, a replica that lacks no more is promoted.",
+    ),
+    stored: field("replication.maxLossMs", optional(between(0, 7 * dayMs))),
+    tenants: free,
+  },
+  max_pause: {
+    ...key(
+      is.duration(0, 600_000),
+      '"20s"',
+      "5s, if it is replicated",
+      "How long the instance may be frozen to complete a copy.",
+    ),
+    stored: field("replication.maxPauseMs", between(0, 600_000)),
+    tenants: free,
+  },
+} satisfies WorkloadKeys;
+
+/** Without `maxLossMs` only an operator promotes the replica. */
+export const Replication = Schema.Struct(storedFields(volumeKeys, "replication."));
+export type Replication = typeof Replication.Type;
+
+const Volume = Schema.Struct(inOrder(storedOrder.volume, { ...storedFields(volumeKeys), replication: optional(Replication) }));
+
+export const volumesSection = {
+  doc: "Data that outlives restarts and updates. Each instance has its own. With a shared or replicated one it is a singleton.",
+  entriesMax: 8,
+  keys: volumeKeys,
+  stored: field("template.volumes", listOf(Volume, 8), { default: [] }),
+} satisfies WorkloadSection;
+
+const noMounts = operatorsOnly("mounts of a node's folders");
+
+const mountKeys = {
+  source: {
+    ...key(is.path, '"/srv/media"', null, "On the node."),
+    stored: field("source", Path, { default: "" }),
+    tenants: noMounts,
+  },
+  path: {
+    ...key(is.path, '"/media"', null, "In the container or machine."),
+    stored: field("path", Path, { default: "" }),
+    tenants: noMounts,
+  },
+  read_only: {
+    ...key(is.truth, "true", "false", "Refuses writes."),
+    stored: field("readOnly", Schema.Boolean, { default: false }),
+    tenants: noMounts,
+  },
+} satisfies WorkloadKeys;
+
+export const mountsSection = {
+  doc: "Folders of the node, shown in a container or a QEMU machine. Only nodes that have the folder bid.",
+  entriesMax: 8,
+  keys: mountKeys,
+  stored: field("template.mounts", listOf(Schema.Struct(storedFields(mountKeys)), 8), { default: [] }),
+} satisfies WorkloadSection;

@@ -1,0 +1,42 @@
+/**
+ * Every key of a workload file, in the order of the reference page. Each is declared once, in a file of this folder, and all else is
+ * derived from this table:
+ *
+ * - the reader, its errors, the reference page, the JSON Schema and the CRD (file/schema.ts)
+ * - the Schema and the type of the stored spec (spec.ts)
+ * - the conversion to the stored spec and back (convert.ts)
+ * - the checks of feature levels and of tenants, and the line of a rule's fault (places.ts)
+ */
+import { backupSection } from "./backup.ts";
+import { healthSection, readinessSection } from "./checks.ts";
+import { containerKeys, containerSections } from "./container.ts";
+import { filesSection, mountsSection, volumesSection } from "./data.ts";
+import { initSection, restartSection, stopSection } from "./lifecycle.ts";
+import { machineKeys, machineSections } from "./machine.ts";
+import { constraintsSection, portsSection } from "./placing.ts";
+import { placingKeys, runKeys } from "./run.ts";
+
+/** The keys that stand above the first section. */
+export const topKeys = { ...runKeys, ...placingKeys, ...containerKeys, ...machineKeys };
+
+/** The reference page has `[network]` before the other sections of a machine. */
+const { network, ...otherMachineSections } = machineSections;
+
+export const sections = {
+  ports: portsSection,
+  files: filesSection,
+  volumes: volumesSection,
+  init: initSection,
+  backup: backupSection,
+  mounts: mountsSection,
+  ...containerSections,
+  health: healthSection,
+  readiness: readinessSection,
+  restart: restartSection,
+  stop: stopSection,
+  constraints: constraintsSection,
+  network,
+  ...otherMachineSections,
+};
+
+export const rootKeys = { ...topKeys, ...sections };
