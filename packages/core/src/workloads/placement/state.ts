@@ -193,7 +193,9 @@ export function evolvePlacement(
     case "PlacementDiskOrdered": {
       const { type: _type, v: _v, id: _id, ...disk } = event;
       const disks = [...disksWithout(row, disk.volume), { ...disk, index }];
-      return { ...row, ...(row.exclusive !== true && { exclusive: true, exclusiveForDisks: true }), level: 6, disks };
+      // Attached disks need an agent of level 6. The template may need a newer one.
+      const level = Math.max(row.level ?? 0, 6);
+      return { ...row, ...(row.exclusive !== true && { exclusive: true, exclusiveForDisks: true }), level, disks };
     }
     case "PlacementDiskReleased": {
       const { exclusive: _exclusive, exclusiveForDisks, ...shared } = row;

@@ -128,8 +128,8 @@ export class Awards {
       ...(tenant !== undefined && { tenant }),
       ...(vlan !== null && { vlan }),
       ...(nicOffer && { nic: nicOffer.nic }),
-      // Attached disks make any placement exclusive, and their level replaces the template's.
-      ...(disks.length > 0 && { disks, exclusive: true, level: 6 }),
+      // Attached disks make any placement exclusive, and need an agent of level 6. The template may need a newer one.
+      ...(disks.length > 0 && { disks, exclusive: true, level: Math.max(agentLevel, 6) }),
       ...(disks.length > 0 && !isExclusiveBySpec && { exclusiveForDisks: true }),
       ...(rebound.length > 0 && { rebound }),
     });
