@@ -7,7 +7,8 @@
  * 2. one by one: the tenant may have the host or port, and no other routing has the route;
  * 3. against the cluster and its entrances, which must be able to serve their features.
  *
- * The first refusal is the answer. A routing whose `tenant` is null belongs to the cluster's operators, and has none of a tenant's limits.
+ * The first refusal is the answer. A routing whose `tenant` is null belongs to the cluster's operators. It may have hosts and ports
+ * that a tenant may not.
  */
 import { agentRefusal, clusterRefusal } from "../ingress/abilities.ts";
 import { isIpAddress } from "../ingress/settings.ts";

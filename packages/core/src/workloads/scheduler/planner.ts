@@ -9,8 +9,9 @@
  * 6. A service's instance must leave its node. It migrates live, starts elsewhere first, or stops first.
  * 7. A rollout is about to change the node of a service's instance in place. The instance moves only if it can do so without a gap.
  *
- * Cases 1 to 4 ignore `maxUnavailable`; the later ones keep to it (availability-budget.ts). Cases 6 and 7 leave out jobs, which run to
- * their end, and daemons, whose instances belong to their nodes and become unwanted instead.
+ * Cases 1 to 4 ignore `maxUnavailable`; the later ones keep to it (availability-budget.ts), unless a drain itself uses it up
+ * (`isBudgetHeldByDrain`). Cases 6 and 7 leave out jobs, which run to their end, and daemons, whose instances belong to their nodes and
+ * become unwanted instead.
  *
  * A placement is *active* while it has neither ended nor been ordered to stop. An instance has two active placements while it moves, and
  * the newer one is called `current`. A placement is *ready* if it is active, runs, passes its checks, and its node is not lost.
