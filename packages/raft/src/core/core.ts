@@ -17,50 +17,50 @@ export function makeCore(options: CoreOptions, boot: Boot, log: LogView): RaftCo
 }
 
 class Core implements RaftCore {
-  private readonly state: RaftState;
+  private readonly raft: RaftState;
   private readonly marks: Marks;
   private readonly whole: WholeChecks | null;
 
-  constructor(state: RaftState) {
-    becomeFollower(state, state.term, 0);
-    this.state = state;
-    this.marks = marksOf(state);
-    this.whole = state.options.checks === "full" ? new WholeChecks() : null;
+  constructor(raft: RaftState) {
+    becomeFollower(raft, raft.term, 0);
+    this.raft = raft;
+    this.marks = marksOf(raft);
+    this.whole = raft.options.checks === "full" ? new WholeChecks() : null;
   }
 
   step(i: Input): Outcome | undefined {
-    const outcome = step(this.state, i);
-    checkStep(this.state, this.marks);
-    this.whole?.check(this.state);
+    const outcome = step(this.raft, i);
+    checkStep(this.raft, this.marks);
+    this.whole?.check(this.raft);
     return outcome;
   }
 
   pending(): boolean {
-    return hasReady(this.state);
+    return hasReady(this.raft);
   }
 
   take(): Ready {
-    return collect(this.state);
+    return collect(this.raft);
   }
 
   status(): CoreStatus {
-    const { state } = this;
+    const { raft } = this;
     const progress = new Map<NodeId, Progress>();
-    if (state.state === "leader") for (const peer of state.tracker.peers) progress.set(peer.id, peer.view());
+    if (raft.state === "leader") for (const peer of raft.tracker.peers) progress.set(peer.id, peer.view());
     return {
-      id: state.id,
-      role: { state: state.state, term: state.term, leader: state.leader },
-      hard: { term: state.term, vote: state.vote, commit: state.log.committed },
-      applied: state.log.applied,
-      last: state.log.last(),
-      membership: state.membership(),
+      id: raft.id,
+      role: { state: raft.state, term: raft.term, leader: raft.leader },
+      hard: { term: raft.term, vote: raft.vote, commit: raft.log.committed },
+      applied: raft.log.applied,
+      last: raft.log.last(),
+      membership: raft.membership(),
       progress,
-      transferee: state.transferee,
-      rejectedMessages: state.rejectedMessages,
+      transferee: raft.transferee,
+      rejectedMessages: raft.rejectedMessages,
     };
   }
 
   digest(): string {
-    return digestState(this.state);
+    return digestState(this.raft);
   }
 }
