@@ -5,7 +5,7 @@
  * The envelope is checked first, then the body by its type. A message of an old term, or from an unknown member, is not malformed: only the
  * receiver's state can tell that.
  *
- * Members of different releases exchange these fields, so the short names stay: an envelope's `m` is the message, and a message's `t` is its
+ * The types `Envelope` and `Msg` are released, so their short names stay: an envelope's `m` is the message, and a message's `t` is its
  * type. "app" is an append, "hb" a heartbeat, "snapOffer" the offer of a snapshot, and "…Resp" the response to such a message.
  */
 import type { EntryId, Envelope, Membership, Msg, NodeId, SnapMeta, Term } from "../types.ts";

@@ -6,7 +6,7 @@
  * 4. A higher term makes this member a follower of that term, with three exceptions (`meetHigherTerm`). A lower term gets at most an answer.
  * 5. A message of the present term is handled by this member's role. Requests for votes are answered in every role.
  *
- * Members of different releases exchange these fields, so the short names stay: an envelope's `m` is the message, and a message's `t` is its
+ * The types `Envelope` and `Msg` are released, so their short names stay: an envelope's `m` is the message, and a message's `t` is its
  * type. "app" is an append, "hb" a heartbeat, "snapOffer" the offer of a snapshot, and "…Resp" the response to such a message.
  * A "preVote" asks whether a vote would be granted in the next term, and changes neither a term nor a vote.
  *

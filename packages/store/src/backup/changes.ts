@@ -9,6 +9,7 @@ export function changeKindOf(before: unknown, after: unknown): ChangeKind {
   if (before === null) return "created";
   return after === null ? "removed" : "changed";
 }
+
 /** So many changes are named in a message: the first by noun and id. */
 const namedMax = 20;
 const nameCharsMax = 80;

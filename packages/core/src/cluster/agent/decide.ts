@@ -88,7 +88,7 @@ function decideCompleteHandover(world: World, { id, since }: typeof commands.Com
   return { events: [handedOver, ...completionEvents(id, row, row.report.state)] };
 }
 
-/** An agent that asks to leave begins its shutdown from any duty. Unlike an operator's shutdown, this needs no drain, whatever its volumes. */
+/** An agent that asks to leave begins its shutdown from any duty. Unlike an operator's shutdown, this rule asks for no drain. */
 function decideLeave(row: AgentRow, { id }: typeof commands.LeaveAgent.Type): Decision {
   if (row.duty === "shutting-down") return nothing;
   return { events: [events.AgentShutdownStarted.of(id, { forced: false, reason: "it asked to leave" })] };
@@ -176,7 +176,7 @@ function decideShutDown(row: AgentRow, command: typeof commands.ShutDownAgent.Ty
   if (isActive && !force) {
     if (row.duty !== "decommissioned")
       return illegalTransition(id, row, `drain it first: aether node drain ${id}; or add --force --reason TEXT`);
-    // The reason of this refusal is `conflict`.
+    // `volumeRefusal` gives `conflict` if only this node has the data of some volume.
     const dataLoss = volumeRefusal(id, volumesOn(world, id));
     if (dataLoss !== null) return dataLoss;
   }

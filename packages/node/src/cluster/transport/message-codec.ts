@@ -19,7 +19,7 @@
  * Numbers are little-endian. A `safe` is an integer from 0 to 2^53 - 1 in 8 bytes, a `flag` is one byte that is 0 or 1, and an `id` names a
  * log entry by its term (safe) and index (safe). `messageBytes`, `writeMessage` and `readBody` each spell out the layout, so they change together.
  *
- * Raft's short field names are spoken between releases, and stay: an envelope's `m` is the message, and a message's `t` is its type.
+ * Raft's types are released, so their short names stay: an envelope's `m` is the message, and a message's `t` is its type.
  * Only the layout is checked here. Raft's core checks whether the values make sense (malformed.ts).
  */
 import type { EntryId, Entry, Envelope, Kind, Membership, Msg, NodeId, SnapMeta } from "@aether/raft/internal/types";
