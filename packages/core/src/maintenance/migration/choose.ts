@@ -259,7 +259,8 @@ function planArrival(world: World, id: string, lot: Lot, target: Begun["target"]
     incarnation: target.incarnation,
     n: auction.n,
     serial: highestSerial + 1,
-    level: MigrationBegun.level,
+    // The template may need a newer agent than the migration does.
+    level: Math.max(row.level ?? 0, MigrationBegun.level),
     arrival: { migration: id, wasReady: isServing(row) },
     ...(generation > 1 && { generation }),
     ...(whenCutOff !== undefined && { whenCutOff }),

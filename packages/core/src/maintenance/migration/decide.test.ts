@@ -1,5 +1,6 @@
 import { expect, it } from "vitest";
 import { agents } from "../../cluster/agent/state.ts";
+import { FeatureLevelRaised } from "../../cluster/cluster/events.ts";
 import { reportedEndpoint } from "../../delivery/discovery/state.ts";
 import { servingInstances } from "../../delivery/routing/instances.ts";
 import { planDispatch } from "../../storage/backup/dispatch.ts";
@@ -13,7 +14,7 @@ import { incomingAt, migrationPeer, migrations } from "../../workloads/migration
 import { imageUploaded, localVolume, machineTemplate } from "../../workloads/migration/testing/machine.ts";
 import { placements } from "../../workloads/placement/state.ts";
 import { sumAccount } from "../../workloads/scheduler/ledger.ts";
-import { GiB } from "../../workloads/spec/testing/specs.ts";
+import { GiB, specOf } from "../../workloads/spec/testing/specs.ts";
 import { workloads } from "../../workloads/workload/state.ts";
 import { operations } from "../operation/state.ts";
 import { MigrationBench } from "./testing/migration-bench.ts";
@@ -35,6 +36,19 @@ it("the target holds room for the machine and its volumes, and after the commit 
   expect(disks()).toEqual([11, 11]);
   bench.settle();
   expect(disks()).toEqual([0, 11]);
+});
+
+it("a machine with a private port asks for the same level of agent on its target", () => {
+  const bench = new MigrationBench();
+  bench.apply([FeatureLevelRaised.of("home", { from: 6, level: 7 })]);
+  const ports = [{ name: "sql", protocol: "tcp", to: 5432, private: true }] as const;
+  bench.try({ type: "DeclareWorkload", id: "db", spec: specOf({}, { ...machineTemplate, ports }) });
+  bench.settle();
+  bench.migrate("a2");
+  bench.settle("transfer");
+  bench.transfer();
+  bench.settle();
+  expect(bench.world.by(placements, "node", "a2").map(({ row }) => row.level)).toEqual([7]);
 });
 
 it("a cancellation wins over a later receipt, also before any controller has run", () => {
