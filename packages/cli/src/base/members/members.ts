@@ -63,7 +63,7 @@ export interface ClusterView {
   /** The highest commit index seen. */
   readonly index: number;
   readonly quorum: { readonly voters: number; readonly needed: number; readonly answering: number; readonly holds: boolean };
-  /** Do the members' states agree? Null when no two of them answered for the same index. */
+  /** Do the members' states agree? Null if no two differ, but not all answered for the same index. */
   readonly digests: { readonly equal: boolean | null; readonly index: number | null };
   readonly members: readonly MemberView[];
   readonly agents?: AgentSummary;

@@ -211,7 +211,7 @@ function quorumText({ quorum }: ClusterView, paint: Paint): string {
   return quorum.holds ? paint("green", `quorum holds: ${counts}`) : paint("red", `NO QUORUM: ${counts}`);
 }
 
-/** Whether the members have the same state. `digests.equal` is null when no two of them answered for the same index of the log. */
+/** Whether the members have the same state. `digests.equal` is null if no two differ, but not all answered for the same index of the log. */
 function agreementText({ digests, members }: ClusterView, paint: Paint): string {
   if (digests.equal === true) return paint("green", `states equal at index ${digests.index}`);
   if (digests.equal === false) return paint("red", `STATES DIFFER at index ${digests.index}`);

@@ -125,7 +125,7 @@ export function stateText({ state, split, step, steps, reason, waitsFor, from }:
   }
 }
 
-/** The command that a person can type now. Undefined while the deployment moves by itself, and after its end. */
+/** The command that a person can type now. Undefined unless the deployment is holding, waiting or observing. */
 export function nextText({ state, waitsFor, id }: DeploymentSummary): string | undefined {
   if (state === "holding") return `to end the hold: aether app complete ${id}`;
   // A paused deployment is in the state "waiting" too, so this case must come first.

@@ -12,6 +12,7 @@
  * | --status | show the newest one                    | show it                                        |
  *
  * Showing always exits with 0. Following exits with 0 when the rotation is done, 1 when it was aborted, and 5 when `--timeout` has passed.
+ * With `--detach`, following ends at the cluster's first answer, and a rotation that still runs gives 0.
  *
  * A rotation runs through the phases distributing, reissuing, switching and retiring, and ends as done or aborted. The overlap is the time in
  * which the old and the new CA are both accepted. A pin identifies a secret by its CA, without revealing it.
