@@ -5,7 +5,7 @@ import { errorText } from "@aether/core/internal/kernel/text/error-text";
 import { listParts } from "./jobs.ts";
 import { recordResults } from "./record.ts";
 import { formatSections } from "./report.ts";
-import { mergeResults, readResults, writeResults, type Results } from "./results.ts";
+import { mergeResults, readLastResults, readResults, writeResults, type Results } from "./results.ts";
 import { suites } from "./table.ts";
 import { readTree } from "./tree.ts";
 
@@ -22,6 +22,10 @@ if (paths.includes("--help")) {
 }
 
 const tree = readTree();
+const lastTree = readLastResults()?.tree ?? tree.hash;
+// Without this refusal one stray file in the checkout would replace the results of hours by none.
+if (paths.length === 0 && lastTree !== tree.hash)
+  refuse(`the last run was on tree ${lastTree}, and files have changed since; undo the change, or run the shards again`);
 const results = mergeResults(tree.hash, [readResults(tree.hash), ...paths.map(readShard)]);
 writeResults(results);
 recordResults(tree, results.passed, results.failed);

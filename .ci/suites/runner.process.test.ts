@@ -7,15 +7,16 @@ import { expect, it, onTestFinished } from "vitest";
 import type { TestRecord } from "./record.ts";
 import { isTest, recordPath, root } from "./tree.ts";
 
-/** The test fails while the ignored file `broken` exists, and changes the tree while the ignored file `editing` does. */
+/** Three ignored files steer the test: with `broken` it fails, with `editing` it changes the tree, and with `undoing` it undoes that change. */
 const secondTest = `import { existsSync, writeFileSync } from "node:fs";
 it("works", () => {
   if (existsSync("editing")) writeFileSync("first/source.ts", "edited");
+  if (existsSync("undoing")) writeFileSync("first/source.ts", "");
   expect(existsSync("broken")).toBe(false);
 });`;
 const table = ["first", "second"].map((name) => ({ name, about: "", unit: [name], covers: [name] }));
 const checkoutFiles = {
-  ".gitignore": "node_modules/\nbroken\nediting\n",
+  ".gitignore": "node_modules/\nbroken\nediting\nundoing\n",
   "package.json": '{ "type": "module" }',
   ".ci/build-first.ts": "export const setup = () => undefined;",
   ".ci/vitest.config.ts": 'export default { test: { name: "unit", globals: true } };',
@@ -76,9 +77,12 @@ it("--resume goes on for the same tree, and for no other", () => {
   expect(checkout.merge().output).toMatch(/also failed on this tree.*\n {2}second\/b\.test\.ts/);
 });
 
-it("a pass is not recorded when the tree changes under the run", () => {
+it.for([
+  { change: "stays", files: ["editing"] },
+  { change: "is undone before the job ends", files: ["editing", "undoing"] },
+])("a pass is not recorded when the tree changes under the run, and the change $change", ({ files }) => {
   const checkout = makeCheckout();
-  checkout.write("editing");
+  for (const file of files) checkout.write(file);
   expect(checkout.all("second")).toMatchObject({
     status: 1,
     output: expect.stringContaining("the tree changed: first/source.ts"),
@@ -98,6 +102,7 @@ it("shards of two computers are merged, and what is missing or of another tree i
 
   here.write("first/source.ts", "changed");
   expect(here.merge(there.results)).toMatchObject({ status: 2, output: expect.stringContaining("is of tree") });
+  expect(here.merge()).toMatchObject({ status: 2, output: expect.stringContaining("files have changed") });
   here.write("first/source.ts");
   expect(here.merge(there.results)).toMatchObject({ status: 0, output: expect.stringContaining("every suite has passed") });
   expect(here.record().allPassedOn).toBe(here.record().passed["second"]?.tree);

@@ -1,6 +1,6 @@
 /** The files of the checkout, which suite each test file belongs to, and the hashes of the tree and of a suite's subject. None of it needs git. */
 import { createHash, hash } from "node:crypto";
-import { readdirSync, readFileSync } from "node:fs";
+import { readdirSync, readFileSync, statSync } from "node:fs";
 import { join, resolve } from "node:path";
 import ignore from "ignore";
 import type { Suite } from "./suite.ts";
@@ -42,6 +42,8 @@ export interface Tree {
   readonly files: readonly string[];
   /** Of each file's contents. */
   readonly digests: ReadonlyMap<string, string>;
+  /** When each file was last written. These times are no part of the hash. */
+  readonly modifiedAtMs: ReadonlyMap<string, number>;
   /** Of all names and contents. */
   readonly hash: string;
 }
@@ -49,14 +51,18 @@ export interface Tree {
 export function readTree(top = root): Tree {
   // The record is written under another name first.
   const files = listFiles(top).filter((file) => !file.startsWith(recordPath));
+  const modifiedAtMs = new Map(files.map((file) => [file, statSync(join(top, file)).mtimeMs]));
   const digests = new Map(files.map((file) => [file, hash("sha256", readFileSync(join(top, file)))]));
-  return { files, digests, hash: hashFiles(files, digests) };
+  return { files, digests, modifiedAtMs, hash: hashFiles(files, digests) };
 }
 
-/** The files that were added, changed or removed. */
+/** The files that were added, written or removed. A change that was undone counts too, because a test may have read the file meanwhile. */
 export function listChanges(before: Tree, after: Tree): readonly string[] {
   const files = new Set([...before.files, ...after.files]);
-  return [...files].filter((file) => before.digests.get(file) !== after.digests.get(file));
+  return [...files].filter(
+    (file) =>
+      before.digests.get(file) !== after.digests.get(file) || before.modifiedAtMs.get(file) !== after.modifiedAtMs.get(file),
+  );
 }
 
 /** Of the suite's own tests and of what it covers. Tests of other suites are no part of a subject. */
