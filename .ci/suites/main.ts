@@ -61,6 +61,10 @@ if (shard === null) refuse("--shard takes K/N with K from 1 to N, such as 2/4");
 if (mode !== "all" && (names.length > 0 || values.resume || shard !== undefined))
   refuse("names, --shard and --resume belong to test:all");
 if (mode !== "changed" && values.minutes !== undefined) refuse("--minutes belongs to test:changed");
+// These variables change how many cases a property test tries, so the record would call another test passed.
+for (const variable of ["AETHER_STORIES", "AETHER_PROPERTY_RUNS"])
+  if (mode === "all" && variable in process.env)
+    refuse(`${variable} is set; unset it, or run the file with \`npm test -- FILE\``);
 
 useTools();
 // The record holds the times and passes of whole suites, so test:all never runs their short forms.
