@@ -4,7 +4,7 @@ import { containerKeys } from "../spec/keys/container.ts";
 import type { TenantAccess, WorkloadKeys } from "../spec/keys/declaration.ts";
 import { headerOf, machineKeys, placingKeys, runKeys, sections, sectionsByName, topKeys } from "./schema.ts";
 
-export const generatedMark = "<!-- The rest is generated from packages/core/src/workloads/file/schema.ts. -->";
+export const generatedMark = "<!-- The rest is generated from packages/core/src/workloads/spec/keys. -->";
 
 export const renderKeys = (): string =>
   [
