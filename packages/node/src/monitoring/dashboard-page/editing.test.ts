@@ -8,17 +8,12 @@ import { parseWorkloadFile } from "@aether/core/internal/workloads/file/parse";
 import fc from "fast-check";
 import { parse, stringify } from "smol-toml";
 import { describe, expect, it, onTestFinished } from "vitest";
-import {
-  fieldName,
-  formOf,
-  parseCommand,
-  withAnswers,
-  withNewService,
-  type FormField,
-  type Table,
-} from "../../../page/text/file-form.ts";
+import { fieldName, formOf, withAnswers, withNewService } from "../../../page/text/file-form.ts";
+import type { FormField } from "../../../page/text/form-fields.ts";
+import { parseCommand } from "../../../page/text/form-values.ts";
 import { packFolder as packInPage } from "../../../page/text/pack.ts";
 import { complete, pathAtLine, schemaKindOf } from "../../../page/text/toml-place.ts";
+import type { Table } from "../../../page/text/toml-tree.ts";
 import { shellWord } from "../../../page/text/words.ts";
 import { packFolder } from "../../workloads/artifacts/pack-folder.ts";
 
