@@ -1,6 +1,14 @@
 /**
- * The frame around every view: navigation, the state of the connection, the slider for the past, and the outcome of an action. `state.live`
- * is the overview that the stream keeps current, and `shown()` is that or the overview of a past moment.
+ * The root of the page, and the frame around every view: navigation, the state of the connection, the slider for the past, and the outcome
+ * of an action. Three decisions follow each other, each in the order of its early returns:
+ *
+ * 1. {@link App}: the frame, the sign-in, the news that no member answers, or "Loading…".
+ * 2. {@link drawMoment}: whether the moment that the address names can be shown.
+ * 3. {@link Content}: the view that the address names, or why there is none.
+ *
+ * `state.live` is the overview that the stream keeps current. The top bar and the warnings read it even while the views show the past.
+ * `state.place` is the address `#/VIEW/ID?at=INDEX`: an empty view is the overview, an empty id is the view's list, and `at` names a past
+ * moment (`isPast()`).
  */
 import { apiPaths } from "@aether/core/internal/api/client-paths";
 import { useEffect, useErrorBoundary, useLayoutEffect, useRef, useState } from "preact/hooks";
@@ -8,7 +16,7 @@ import { clockText, zoneText } from "./data/clock.ts";
 import { adjust, href, readPast } from "./data/navigation.ts";
 import { signOut } from "./data/session.ts";
 import { isPast, may, state, stateListeners, update } from "./data/state.ts";
-import { isOffered, loadAllViews, loadedViews, loadView } from "./data/views.ts";
+import { isOffered, loadAllViews, loadedViews, loadView, type View } from "./data/views.ts";
 import { Overview } from "./overview.tsx";
 import { Callout, Command, Empty, Failure, Heading, Loading, Mark, Status } from "./parts/basics.tsx";
 import { Navigation } from "./parts/navigation.tsx";
@@ -16,17 +24,29 @@ import { loadPalette, SearchButton } from "./parts/search-button.tsx";
 import { SignIn } from "./parts/sign-in.tsx";
 import { Slider } from "./parts/slider.tsx";
 import { isDown } from "./parts/verdict.tsx";
+import type { Tone } from "./text/tones.ts";
 import { viewLines } from "./text/views.ts";
+
+/** The overview is part of the first screen. Every other view is a file that is fetched later. */
+const overviewView: View = { List: Overview };
+
+/** A page that opens on the overview waits so long before it fetches the other views. On any other view it does not wait. */
+const preloadDelayMs = 300;
+const successNoticeMs = 12_000;
 
 export function App() {
   const [, redraw] = useState(state);
   useLayoutEffect(() => {
     stateListeners.add(() => redraw(state));
+    // The state may have changed between the first drawing and this effect.
     redraw(state);
   }, []);
+  // Once the first overview has come, the frame stays for as long as the session does, also while no member answers.
   if (state.session !== null && state.live !== null) return <Frame />;
+  // `state.signedOut` says why there is no session. It is null while the page still asks.
   const isSignedOut = state.signedOut !== null && state.session === null;
   if (!isSignedOut && !state.isOffline) return <Loading />;
+  // The sign-in takes precedence for somebody who is both signed out and offline.
   return (
     <main class="gate">
       <Logo size={32} />
@@ -47,27 +67,27 @@ const Logo = ({ size }: { readonly size: number }) => (
 );
 
 function Frame() {
-  const { view, id, at } = state.place;
+  const { view, id, at: pastIndex } = state.place;
   const { cluster } = state.live!;
   const main = useRef<HTMLElement>(null);
-  const isFirst = useRef(true);
+  const isFirstView = useRef(true);
   const [isMenuOpen, setMenuOpen] = useState(false);
-  // A layout effect, because after the next frame the focus may already be in a field of the new view.
+  // This effect runs for another view or id, but not for another filter or moment. It is a layout effect, because after the browser's next
+  // frame the focus may already be in a field of the new view.
   useLayoutEffect(() => {
-    document.title = `${id || (view === "" ? "Overview" : (viewLines.get(view)?.title ?? "Not found"))} · ${cluster.name} · Aether`;
-    // As when a page is loaded: reading begins at the top of what is new.
-    if (!isFirst.current) {
+    document.title = `${titleOf(view, id)} · ${cluster.name} · Aether`;
+    // Reading begins at the top of the new view, as when a page is loaded. For the first view the browser has seen to that.
+    if (!isFirstView.current) {
       main.current?.focus({ preventScroll: true });
       scrollTo(0, 0);
       update({ notice: null });
     }
-    isFirst.current = false;
+    isFirstView.current = false;
   }, [view, id]);
-  useEffect(() => void readPast(), [at]);
-  // Views and charts are loaded ahead of need, because the member that serves the files may be gone when they are wanted.
+  // `readPast` fetches the overview of a past moment into `state.past`, or its failure into `state.pastProblem`. In the present it does nothing.
+  useEffect(() => void readPast(), [pastIndex]);
   useEffect(() => {
-    const load = (): void => void Promise.all([loadAllViews(), loadPalette(), import("./parts/plot.ts")]).catch(Boolean);
-    setTimeout(load, view === "" ? 300 : 0);
+    setTimeout(preloadChunks, view === "" ? preloadDelayMs : 0);
   }, []);
   return (
     <>
@@ -82,26 +102,46 @@ function Frame() {
       <main ref={main} tabIndex={-1}>
         <Staleness />
         <AwayFromHome />
-        {!isPast() || state.past !== null ? (
-          <Content key={`${view}/${id}`} />
-        ) : state.pastProblem === null ? (
-          <Loading />
-        ) : (
-          <Failure problem={state.pastProblem} />
-        )}
+        {drawMoment(`${view}/${id}`)}
         <Notice />
       </main>
     </>
   );
 }
 
+function titleOf(view: string, id: string): string {
+  if (id !== "") return id;
+  if (view === "") return "Overview";
+  return viewLines.get(view)?.title ?? "Not found";
+}
+
+/**
+ * Fetches all views, the search and the charts ahead of need, because the member that serves the files may be gone when they are wanted.
+ * A failure is not reported here.
+ */
+function preloadChunks(): void {
+  Promise.all([loadAllViews(), loadPalette(), import("./parts/plot.ts")]).catch(() => undefined);
+}
+
+/**
+ * The content, or in the past why it cannot be shown yet. While the slider's next moment is read, `state.past` still holds the one before,
+ * so the content stays. A new `contentKey` makes the content start afresh, without the state or the error of the view before it.
+ */
+function drawMoment(contentKey: string) {
+  const hasOverview = !isPast() || state.past !== null;
+  if (hasOverview) return <Content key={contentKey} />;
+  if (state.pastProblem !== null) return <Failure problem={state.pastProblem} />;
+  return <Loading />;
+}
+
 function TopBar({ isMenuOpen, onMenu }: { readonly isMenuOpen: boolean; readonly onMenu: () => void }) {
-  const { cluster, status, index } = state.live!;
+  const { cluster, index: newestIndex } = state.live!;
   const { name, role } = state.session!;
-  const online = status.stale
-    ? (["warn", `Stale, from ${status.member}`] as const)
-    : (["good", `Live from ${status.member}`] as const);
-  const [tone, connection] = state.isOffline ? (["bad", "Offline"] as const) : online;
+  const connection = describeConnection();
+  // Only a session that may read the past is offered to look back. The way back to the present is always offered.
+  const hasPastButton = isPast() || may(apiPaths.overview.moments);
+  // Looking back begins at the newest entry of the log.
+  const togglePast = (): void => adjust({ at: isPast() ? null : newestIndex });
   return (
     <div class="bar-of-links">
       <a class="brand" href={href({})}>
@@ -112,10 +152,8 @@ function TopBar({ isMenuOpen, onMenu }: { readonly isMenuOpen: boolean; readonly
         Menu
       </button>
       <div class="tools">
-        {!isPast() && <Status of={connection} tone={tone} children={connection} />}
-        {(isPast() || may(apiPaths.overview.moments)) && (
-          <button onClick={() => adjust({ at: isPast() ? null : index })}>{isPast() ? "Back to now" : "Look back"}</button>
-        )}
+        {!isPast() && <Status of={connection.text} tone={connection.tone} children={connection.text} />}
+        {hasPastButton && <button onClick={togglePast}>{isPast() ? "Back to now" : "Look back"}</button>}
         <span class="quiet person">{role === "viewer" ? `${name} (viewer)` : name}</span>
         <button class="plain" onClick={() => void signOut()}>
           Sign out
@@ -125,71 +163,98 @@ function TopBar({ isMenuOpen, onMenu }: { readonly isMenuOpen: boolean; readonly
   );
 }
 
-/** Warns that the page is offline or stale. The overview gets no warning of staleness, because its verdict tells of a lost quorum. */
-function Staleness() {
+/** Offline: no member answers. Stale: a member answers, but knows no leader. */
+function describeConnection(): { readonly tone: Tone; readonly text: string } {
+  const { status } = state.live!;
+  if (state.isOffline) return { tone: "bad", text: "Offline" };
+  if (status.stale) return { tone: "warn", text: `Stale, from ${status.member}` };
+  return { tone: "good", text: `Live from ${status.member}` };
+}
+
+const Staleness = () => <div role="alert">{drawConnectionWarning()}</div>;
+
+/** Every view warns that the page is offline, also in the past. That warning takes the place of the one about a stale member. */
+function drawConnectionWarning() {
   const { status, now, cluster } = state.live!;
-  const isStale = status.stale && state.place.view !== "" && !isPast();
+  if (state.isOffline) {
+    const text = `No member answers. You see the fleet as of ${clockText(now)} ${zoneText(now)}. This page keeps trying.`;
+    return (
+      <Callout tone="bad" text={text}>
+        <Command text={cluster.provider === "local" ? "aether cluster start" : "aether cluster status"} />
+      </Callout>
+    );
+  }
+  // The overview needs no warning, because its own verdict reports a lost quorum. The past cannot be out of date.
+  const isOverview = state.place.view === "";
+  if (!status.stale || isOverview || isPast()) return null;
   return (
-    <div role="alert">
-      {state.isOffline ? (
-        <Callout
-          tone="bad"
-          text={`No member answers. You see the fleet as of ${clockText(now)} ${zoneText(now)}. This page keeps trying.`}
-        >
-          <Command text={cluster.provider === "local" ? "aether cluster start" : "aether cluster status"} />
-        </Callout>
-      ) : (
-        isStale && (
-          <Callout
-            tone="warn"
-            text={`${status.member} knows no leader. What you see may be out of date, and nothing can be changed.`}
-          >
-            <a href={href({})}>See why</a>
-          </Callout>
-        )
-      )}
-    </div>
+    <Callout tone="warn" text={`${status.member} knows no leader. What you see may be out of date, and nothing can be changed.`}>
+      <a href={href({})}>See why</a>
+    </Callout>
   );
 }
 
-/** Warns when the member at the page's own address (`state.home`) is down: without the service worker, a reload ends on an error page. */
+/**
+ * Warns against a reload while the member at the page's own address (`state.home`) is down and another one serves the stream. Without the
+ * service worker (`state.survivesReload`), a reload would end on the browser's error page. Behind a forwarder there is no home, and no warning.
+ */
 function AwayFromHome() {
-  const { members, status } = state.live!;
-  const isAway = status.member !== state.home && members.some((one) => one.name === state.home && isDown(one, state.live!));
-  return !isAway || state.isOffline || state.survivesReload ? null : (
+  const live = state.live!;
+  const isServedByAnother = live.status.member !== state.home;
+  const isAway = isServedByAnother && live.members.some((member) => member.name === state.home && isDown(member, live));
+  if (!isAway || state.isOffline || state.survivesReload) return null;
+  // Making a link is a write, which needs a leader.
+  const canMakeLink = !live.status.stale;
+  return (
     <p class="quiet aside">
       This page's address is that of {state.home}, so do not reload it now.{" "}
-      {!status.stale && [<code>aether dashboard</code>, " gives a new link."]}
+      {canMakeLink && [<code>aether dashboard</code>, " gives a new link."]}
     </p>
   );
 }
 
+/** The view that the address names. `viewLines` lists the views that exist, and `loadedViews` those whose file has arrived or failed to. */
 function Content() {
-  const [error] = useErrorBoundary() as [unknown, unknown];
+  const [drawingError] = useErrorBoundary() as [unknown, unknown];
   const { view, id } = state.place;
-  useLayoutEffect(() => void (viewLines.has(view) && loadView(view)), []);
-  if (id === "" && !isOffered(view)) return <Heading title="This view is not open to you" />;
-  const loaded = view === "" ? { List: Overview, One: undefined } : loadedViews.get(view);
-  if (loaded === undefined && viewLines.has(view)) return <Loading />;
-  const Chosen = loaded === "failed" ? undefined : id === "" ? loaded?.List : loaded?.One;
-  const isBroken = error !== undefined || loaded === "failed";
-  if (Chosen !== undefined && !isBroken) return <Chosen id={id} />;
-  return (
-    <>
-      <Heading title={isBroken ? "This view cannot be drawn" : "There is no such page"} />
-      <Empty>
-        {isBroken && "The cluster may run a newer release than this page: load the page again. "}
-        <a href={href({})}>Go to the overview</a>
-      </Empty>
-    </>
-  );
+  const hasFile = viewLines.has(view);
+  useLayoutEffect(() => {
+    if (hasFile) void loadView(view);
+  }, []);
+  // `isOffered` says whether the session may read the view's list. The page of one object is not checked here: its own read decides.
+  const isList = id === "";
+  if (isList && !isOffered(view)) return <Heading title="This view is not open to you" />;
+  const loaded = view === "" ? overviewView : loadedViews.get(view);
+  if (loaded === undefined && hasFile) return <Loading />;
+  // The view has thrown while it was drawn, or its file did not arrive.
+  if (drawingError !== undefined || loaded === "failed")
+    return drawDeadEnd("This view cannot be drawn", "The cluster may run a newer release than this page: load the page again. ");
+  const Page = isList ? loaded?.List : loaded?.One;
+  // No view has this name, or the view has no such page: some have only a list, and some only pages of single objects.
+  if (Page === undefined) return drawDeadEnd("There is no such page");
+  return <Page id={id} />;
 }
 
-/** A failure stays until it is closed, or another view is opened. */
+const drawDeadEnd = (title: string, advice?: string) => (
+  <>
+    <Heading title={title} />
+    <Empty>
+      {advice}
+      <a href={href({})}>Go to the overview</a>
+    </Empty>
+  </>
+);
+
+/**
+ * The outcome of the last action. A notice ends when it is closed, when the next one replaces it, or when another view or object is opened.
+ * Only a success also ends by itself: a failure and a notice of progress do not.
+ */
 function Notice() {
   const { notice } = state;
   useEffect(() => {
-    const timer = setTimeout(() => notice?.tone === "good" && update({ notice: null }), 12_000);
+    const timer = setTimeout(() => {
+      if (notice?.tone === "good") update({ notice: null });
+    }, successNoticeMs);
     return () => clearTimeout(timer);
   }, [notice]);
   return (

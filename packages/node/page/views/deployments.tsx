@@ -1,8 +1,19 @@
-/** The list of deployments, and one with both versions side by side. */
+/**
+ * The list of deployments, and the page of one, with its stable version and its candidate side by side.
+ *
+ * The page of a deployment decides, in this order, because each step needs the one before:
+ * 1. which comparison of the two versions it shows: the live one while traffic is measured, and otherwise the last one on record;
+ * 2. which buttons it offers: those that the deployment's state allows, without "Promote" for a candidate that is judged worse;
+ * 3. where the buttons stand: those that end a wait in the callout that explains the wait, and all others in the heading.
+ *
+ * Every button is an `Action`, which is not drawn for a viewer, in the past, offline or without a quorum. Shares of traffic are counted in
+ * 1/10,000, and `shareText` writes them as percentages.
+ */
 import { apiPaths } from "@aether/core/internal/api/client-paths";
 import type { DeploymentShown, DeploymentSummary, SideShown } from "@aether/core/internal/delivery/application/shapes";
 import type { Counts, Judgement } from "@aether/core/internal/delivery/deployment/canary-analysis";
 import type { WorkloadShown } from "@aether/core/internal/workloads/scheduler/shapes";
+import type { ComponentChild } from "preact";
 import { call } from "../data/api.ts";
 import { isPast, shown } from "../data/state.ts";
 import { useRead, useWorld } from "../data/use-read.ts";
@@ -18,24 +29,44 @@ import type { Hit } from "../text/search.ts";
 import { toneOf } from "../text/tones.ts";
 import { durationText, numberText, sentenceCase, shareText } from "../text/words.ts";
 
+interface DeploymentList {
+  readonly deployments: readonly DeploymentSummary[];
+}
+
+interface EvaluatedDeployment {
+  readonly deployment: DeploymentShown;
+  /** The comparison of the candidate's traffic with the stable version's. Null if there is none. */
+  readonly judgement: Judgement | null;
+}
+
+type DeploymentState = DeploymentSummary["state"];
+
+/** In these states the page asks for the live comparison. */
+const measuredStates: ReadonlySet<DeploymentState> = new Set(["observing", "waiting", "holding"]);
+/** In these states the deployment does not go forward, and a callout says why. */
+const stoppedStates: ReadonlySet<DeploymentState> = new Set(["waiting", "rolling-back", "rolled-back", "failed"]);
+/** Measurements are not in the log, so no event announces new ones. The comparison is read again once it is this old. */
+const trafficAgeMsMax = 3_000;
+
 export const view: View = { List: Deployments, One: Deployment, search };
 
+/** The search finds an action's button by its label. A summary has no verdict, so "Promote" is listed even for a candidate that is judged worse. */
 async function search(): Promise<readonly Hit[]> {
-  const { deployments } = await call<{ readonly deployments: readonly DeploymentSummary[] }>(
-    `${apiPaths.deployments.list}?consistency=stale`,
-  );
-  return deployments.map((one) => ({
+  const { deployments } = await call<DeploymentList>(`${apiPaths.deployments.list}?consistency=stale`);
+  return deployments.map((deployment) => ({
     kind: "Deployment",
-    name: one.id,
-    to: { view: "deployments", id: one.id },
-    state: one.state,
-    detail: `${one.application} ${one.version}`,
-    actions: allowedVerbs(one).map((verb) => (verb === "rollback" ? "Roll back" : sentenceCase(verb))),
+    name: deployment.id,
+    to: { view: "deployments", id: deployment.id },
+    state: deployment.state,
+    detail: `${deployment.application} ${deployment.version}`,
+    actions: allowedVerbs(deployment).map(buttonLabel),
   }));
 }
 
+const buttonLabel = (verb: Verb): string => (verb === "rollback" ? "Roll back" : sentenceCase(verb));
+
 function Deployments() {
-  const read = useWorld<{ readonly deployments: readonly DeploymentSummary[] }>(apiPaths.deployments.list, ["deployment"]);
+  const read = useWorld<DeploymentList>(apiPaths.deployments.list, ["deployment"]);
   return (
     <>
       <Heading title="Deployments">
@@ -46,10 +77,9 @@ function Deployments() {
           {({ deployments }) => (
             <Table
               label="Deployments, the newest first"
-              rows={matching(deployments, (one) => [one.id, one.application, one.version, one.state, one.by]).toSorted(
-                (a, b) => b.requestedAt - a.requestedAt,
-              )}
+              rows={filterAndSort(deployments)}
               keyOf={({ id }) => id}
+              // With null, a table whose rows are all filtered out says "Nothing matches."
               empty={
                 deployments.length === 0 ? (
                   <Empty command="aether deploy --help">Nothing was deployed. To learn how:</Empty>
@@ -58,7 +88,7 @@ function Deployments() {
               columns={{
                 Deployment: ({ id }) => <ThingLink thing={`deployment/${id}`} />,
                 State: ({ state }) => <Status of={state} />,
-                Traffic: (one) => allowedVerbs(one).length > 0 && shareText(one.split),
+                Traffic: (deployment) => isSteerable(deployment) && shareText(deployment.split),
                 Application: ({ application }) => application,
                 Version: ({ version }) => version,
                 Strategy: ({ strategy }) => strategy,
@@ -74,67 +104,85 @@ function Deployments() {
   );
 }
 
-/** The view of operations draws it too. */
+/** The deployments that match the filter in the address, the newest first. */
+function filterAndSort(deployments: readonly DeploymentSummary[]): readonly DeploymentSummary[] {
+  const matches = matching(deployments, ({ id, application, version, state, by }) => [id, application, version, state, by]);
+  return matches.toSorted((a, b) => b.requestedAt - a.requestedAt);
+}
+
+/** True from "queued" to "holding". False once the deployment drains, rolls back or has ended: the list then shows no share of traffic. */
+const isSteerable = (deployment: DeploymentSummary): boolean => allowedVerbs(deployment).length > 0;
+
+/** The page of one deployment. The view of operations draws it too. */
 export function Deployment({ id }: { readonly id: string }) {
   const read = useWorld<DeploymentShown>(apiPaths.deployments.get(id), ["deployment", "placement", "routing"]);
-  const { value } = read;
-  const isMeasured = !isPast() && ["observing", "waiting", "holding"].includes(value?.state ?? "");
+  const deployment = read.value;
+  const isMeasured = !isPast() && deployment !== undefined && measuredStates.has(deployment.state);
+  // Without a path, `useRead` sends no request and has no value.
   const traffic = useRead<{ readonly judgement: Judgement | null }>(isMeasured ? apiPaths.deployments.traffic(id) : null, {
     nouns: ["deployment"],
-    maxAgeMs: 3_000,
+    maxAgeMs: trafficAgeMsMax,
   });
-  // While traffic is measured, the live comparison of both sides replaces the one on record.
-  const judgement = traffic.value?.judgement ?? value?.judgement ?? null;
-  // A candidate that is judged worse gets no button to promote it: that is left to the CLI, which wants --force.
-  const isWorse = [value?.judgement, judgement].some((one) => one?.verdict === "worse");
-  const verbs = (value === undefined ? [] : allowedVerbs(value)).filter((verb) => verb !== "promote" || !isWorse);
-  const atGate = value?.state === "waiting" ? verbs.filter((verb) => verb !== "rollback") : [];
-  const hasStopped = ["waiting", "rolling-back", "rolled-back", "failed"].includes(value?.state ?? "");
-  const isHindered = value?.rollsBackAt != null || (value?.state === "queued" && value.reason !== "");
+  const judgement = traffic.value?.judgement ?? deployment?.judgement ?? null;
+  const verbs = deployment === undefined ? [] : offeredVerbs({ deployment, judgement });
+  // "Roll back" stays in the heading during a wait, too.
+  const standsAtGate = (verb: Verb): boolean => deployment?.state === "waiting" && verb !== "rollback";
   return (
     <>
-      <Heading title={id} status={value && <Status of={value.state} />}>
-        <Steering id={id} verbs={verbs.filter((verb) => !atGate.some((each) => each === verb))} />
+      <Heading title={id} status={deployment && <Status of={deployment.state} />}>
+        <Steering id={id} verbs={verbs.filter((verb) => !standsAtGate(verb))} />
       </Heading>
       <section aria-label="Gate" aria-live="polite">
-        {value && hasStopped && (
-          <Callout tone={toneOf(value.state)} text={sentenceCase(value.reason || value.state)}>
-            <Steering id={id} verbs={atGate} />
+        {deployment && stoppedStates.has(deployment.state) && (
+          <Callout tone={toneOf(deployment.state)} text={sentenceCase(deployment.reason || deployment.state)}>
+            <Steering id={id} verbs={verbs.filter(standsAtGate)} />
           </Callout>
         )}
-        {value && isHindered && (
-          <Callout tone={value.state === "queued" ? "busy" : "warn"} text={sentenceCase(value.reason)}>
-            {value.candidate && <ThingLink thing={`workload/${value.workload}`}>Open {value.workload}</ThingLink>}
+        {deployment && (isStartBlocked(deployment) || isQueuedWithReason(deployment)) && (
+          <Callout tone={deployment.state === "queued" ? "busy" : "warn"} text={sentenceCase(deployment.reason)}>
+            {deployment.candidate && <ThingLink thing={`workload/${deployment.workload}`}>Open {deployment.workload}</ThingLink>}
           </Callout>
         )}
       </section>
-      {value?.rollsBackAt != null && <SecretsOf workload={value.workload} />}
-      <Loaded read={read}>{(deployment) => <Details deployment={deployment} judgement={judgement} />}</Loaded>
+      {deployment && isStartBlocked(deployment) && <SecretsOf workload={deployment.workload} />}
+      <Loaded read={read}>{(loaded) => <Details deployment={loaded} judgement={judgement} />}</Loaded>
     </>
   );
 }
 
-/** One that is not set is the usual reason why a release does not start. */
+/**
+ * `allowedVerbs` gives the verbs that the cluster accepts in the deployment's state. A candidate that is judged worse gets no button to
+ * promote it: that is left to the command line, which demands --force. The verdict on record counts even if the live one is better.
+ */
+function offeredVerbs({ deployment, judgement }: EvaluatedDeployment): readonly Verb[] {
+  const isJudgedWorse = deployment.judgement?.verdict === "worse" || judgement?.verdict === "worse";
+  return allowedVerbs(deployment).filter((verb) => verb !== "promote" || !isJudgedWorse);
+}
+
+/** The member sets `rollsBackAt` only while something keeps the candidate's instances from starting. */
+const isStartBlocked = ({ rollsBackAt }: DeploymentShown): boolean => rollsBackAt != null;
+
+/** The reason names what the deployment waits for, such as a job that runs before the release. */
+const isQueuedWithReason = ({ state, reason }: DeploymentShown): boolean => state === "queued" && reason !== "";
+
+/** The candidate's secrets, because a secret that is not set is the usual reason why a release does not start. */
 function SecretsOf({ workload }: { readonly workload: string }) {
   const { value } = useWorld<WorkloadShown>(apiPaths.workloads.get(workload), ["workload"]);
   return value === undefined ? null : <Secrets workload={value} />;
 }
 
-interface EvaluatedDeployment {
-  readonly deployment: DeploymentShown;
-  readonly judgement: Judgement | null;
-}
-
 function Details({ deployment, judgement }: EvaluatedDeployment) {
   const { application, service, version, strategy, state, by, requestedAt, until, rollsBackAt, steps, step, timeline } =
     deployment;
-  const titles = steps.map(
-    ({ split, observeMs, gate }) =>
-      `${gate ? "gate, " : ""}${shareText(split)}${observeMs ? ` for ${durationText(observeMs)}` : ""}`,
-  );
+  // `shown().now` is the time of the moment that the page shows, which may be a past one.
+  const isStageEndAhead = until !== null && until > shown().now;
+  const stageEndLabel = isStageEndAhead ? "This stage ends" : "This stage was due";
+  // The API counts steps from 1. An index after the last step marks all of them as done.
+  const currentStepIndex = state === "completed" ? steps.length : step - 1;
   return (
     <>
       <div class="card">
+        {/* `Facts` leaves out a line whose value is false or empty. */}
         <Facts
           of={{
             Application: <ThingLink thing={`application/${application}`} />,
@@ -142,24 +190,24 @@ function Details({ deployment, judgement }: EvaluatedDeployment) {
             Version: version,
             Strategy: strategy,
             Requested: [<Time at={requestedAt} />, ` by ${by}`],
-            [(until ?? 0) > shown().now ? "This stage ends" : "This stage was due"]: until !== null && <Time at={until} />,
+            [stageEndLabel]: until !== null && <Time at={until} />,
             "Rolls back": rollsBackAt !== null && <Time at={rollsBackAt} />,
           }}
         />
-        <Steps titles={titles} current={state === "completed" ? steps.length : step - 1} />
+        <Steps titles={steps.map(stepTitle)} current={currentStepIndex} />
       </div>
       <div class="columns">
         <Sides deployment={deployment} judgement={judgement} />
         <Card title="Timeline">
           <ol class="lines">
-            {timeline.toReversed().map(({ at, by: person, what, text }) => (
+            {timeline.toReversed().map((entry) => (
               <li>
-                <Mark tone={toneOf(what)} />
+                <Mark tone={toneOf(entry.what)} />
                 <p>
-                  {sentenceCase(what.replace("-", " "))}
-                  {text !== "" && `: ${text}`} {person !== null && <span class="quiet">· {person}</span>}
+                  {sentenceCase(entry.what.replace("-", " "))}
+                  {entry.text !== "" && `: ${entry.text}`} {entry.by !== null && <span class="quiet">· {entry.by}</span>}
                 </p>
-                <Time at={at} />
+                <Time at={entry.at} />
               </li>
             ))}
           </ol>
@@ -169,11 +217,44 @@ function Details({ deployment, judgement }: EvaluatedDeployment) {
   );
 }
 
-const ofRequests = (count: number, { requests }: Counts): string =>
-  count === 0 ? "0" : `${numberText(count)} (${numberText((100 * count) / requests)}%)`;
+/** Such as "gate, 25% for 10 min". */
+function stepTitle({ split, observeMs, gate }: DeploymentShown["steps"][number]): string {
+  const gateText = gate ? "gate, " : "";
+  const observationText = observeMs ? ` for ${durationText(observeMs)}` : "";
+  return `${gateText}${shareText(split)}${observationText}`;
+}
 
-function Sides({ deployment: { stable, candidate }, judgement }: EvaluatedDeployment) {
-  const figures: Readonly<Record<string, (side: SideShown | null, counts?: Counts) => preact.ComponentChild>> = {
+/** Both sides are null unless the deployment is under way. The counts of requests outlast them, in the judgement on record. */
+function Sides({ deployment, judgement }: EvaluatedDeployment) {
+  const stableShare = deployment.stable?.share ?? 0;
+  const candidateShare = deployment.candidate?.share ?? 0;
+  return (
+    <Card title="Both versions" tools={judgement && <Status of={judgement.verdict} />}>
+      {stableShare + candidateShare > 0 && (
+        <p class="split">
+          <span>Stable {shareText(stableShare)}</span> <b>Candidate {shareText(candidateShare)}</b>
+          <span class="bar busy" aria-hidden="true">
+            <span style={{ width: shareText(candidateShare) }} />
+          </span>
+        </p>
+      )}
+      <Table
+        label="Figures of both versions"
+        rows={figureRows({ deployment, judgement })}
+        empty={<Empty>Neither version runs any more.</Empty>}
+        columns={{ Figure: (row) => row.title, Stable: (row) => row.stable, Candidate: (row) => row.candidate }}
+      />
+      {judgement !== null && <p class="more">{sentenceCase(judgement.why)}</p>}
+    </Card>
+  );
+}
+
+/** One figure of one version. Null or undefined if that version lacks it. */
+type Figure = (side: SideShown | null, counts: Counts | undefined) => ComponentChild;
+
+/** One row for each figure that at least one of the two versions has. */
+function figureRows({ deployment, judgement }: EvaluatedDeployment) {
+  const figures: Record<string, Figure> = {
     Release: (side) =>
       side && (
         <ThingLink thing={`workload/${side.workload}`}>
@@ -182,37 +263,25 @@ function Sides({ deployment: { stable, candidate }, judgement }: EvaluatedDeploy
       ),
     "Ready instances": (side) => side && `${side.ready} of ${side.desired}`,
     Requests: (_side, counts) => counts && numberText(counts.requests),
-    Errors: (_side, counts) => counts && ofRequests(counts.errors, counts),
+    Errors: (_side, counts) => counts && countWithPercent(counts.errors, counts.requests),
     "Latency, p95": (_side, counts) => (counts?.p95Ms == null ? null : `≤ ${counts.p95Ms} ms`),
-    [`Over ${judgement?.slowMs} ms`]: (_side, counts) =>
-      judgement?.slowMs == null ? null : counts && ofRequests(counts.slow, counts),
   };
-  const rows = Object.entries(figures)
-    .map(([title, of]) => [title, of(stable, judgement?.stable), of(candidate, judgement?.candidate)] as const)
-    .filter(([, left, right]) => (left ?? right) != null);
-  const old = stable?.share ?? 0;
-  const next = candidate?.share ?? 0;
-  return (
-    <Card title="Both versions" tools={judgement && <Status of={judgement.verdict} />}>
-      {old + next > 0 && (
-        <p class="split">
-          <span>Stable {shareText(old)}</span> <b>Candidate {shareText(next)}</b>
-          <span class="bar busy" aria-hidden="true">
-            <span style={{ width: shareText(next) }} />
-          </span>
-        </p>
-      )}
-      <Table
-        label="Figures of both versions"
-        rows={rows}
-        empty={<Empty>Neither version runs any more.</Empty>}
-        columns={{ Figure: (row) => row[0], Stable: (row) => row[1], Candidate: (row) => row[2] }}
-      />
-      {judgement !== null && <p class="more">{sentenceCase(judgement.why)}</p>}
-    </Card>
-  );
+  // Slow requests have a row only if the judgement names the latency from which a request counts as slow.
+  if (judgement?.slowMs != null)
+    figures[`Over ${judgement.slowMs} ms`] = (_side, counts) => counts && countWithPercent(counts.slow, counts.requests);
+  const rows = Object.entries(figures).map(([title, figure]) => ({
+    title,
+    stable: figure(deployment.stable, judgement?.stable),
+    candidate: figure(deployment.candidate, judgement?.candidate),
+  }));
+  return rows.filter(({ stable, candidate }) => stable != null || candidate != null);
 }
 
+/** Such as "3 (1.5%)". A count of zero has no percentage, so a version without requests causes no division by zero. */
+const countWithPercent = (count: number, requests: number): string =>
+  count === 0 ? "0" : `${numberText(count)} (${numberText((100 * count) / requests)}%)`;
+
+/** The buttons for `verbs`. "Roll back" and "Complete" ask first, because they stop instances. The others act at the first click. */
 function Steering({ id, verbs }: { readonly id: string; readonly verbs: readonly Verb[] }) {
   const paths = apiPaths.deployments;
   return (
