@@ -80,7 +80,7 @@ export async function request(
       ...(body !== undefined && { "content-type": isBytes ? "application/octet-stream" : "application/json" }),
       ...(ifVersion !== undefined && { "if-match": `"${ifVersion}"` }),
     },
-    body: body === undefined ? null : isBytes ? (body as BodyInit) : JSON.stringify(body),
+    body: encodeBody(body),
     signal: signal ?? AbortSignal.timeout(answerMs),
     cache: "no-store",
   });
@@ -89,6 +89,11 @@ export async function request(
   const problem: Problem = { ...unread, ...((await response.json().catch(() => null)) as Problem | null) };
   if (response.status === 401 && used !== null && used === token) endSession("Your session has ended.");
   throw refusal(problem);
+}
+
+function encodeBody(body: unknown): BodyInit | null {
+  if (body === undefined) return null;
+  return body instanceof Uint8Array ? (body as BodyInit) : JSON.stringify(body);
 }
 
 const notAllowed = { reason: "forbidden", message: "this is not open to you", hint: "ask an operator of the cluster" };

@@ -66,7 +66,7 @@ export async function planDraft(draft: Draft, options: { check?: boolean; replac
     for (const { path: written, what } of answer.needs) {
       const { path, found } = findLocal(draft.files, written);
       const isFile = found instanceof File;
-      let known: Beside = { ...beside.get(written), type: isFile ? "file" : found === undefined ? "none" : "folder" };
+      let known: Beside = { ...beside.get(written), type: typeOfLocal(found) };
       if (what === "content")
         known = { ...known, content: isFile && found.size <= includedBytesMax ? base64Of(await readBytes(found, path)) : null };
       if (what === "artifact" && found !== undefined) {
@@ -94,4 +94,9 @@ async function hashLocal(found: File | LocalFiles, name: string, work: Work): Pr
   });
   if (packed === null) throw failure(`cannot pack ${name}: it has no files`, "check its .aetherignore");
   return hashFile(packed, name + packedFolderEnding, work);
+}
+
+function typeOfLocal(found: File | LocalFiles | undefined): "file" | "folder" | "none" {
+  if (found === undefined) return "none";
+  return found instanceof File ? "file" : "folder";
 }

@@ -16,12 +16,19 @@ export async function readBytes(blob: Blob, name: string): Promise<Uint8Array<Ar
 export async function readText(file: File): Promise<string> {
   if (file.size > 2 ** 18) throw failure(`${file.name} is larger than 256 KiB`, "apply it in a terminal: aether apply FILE");
   const bytes = await readBytes(file, file.name);
-  const encoding = bytes[0] === 0xff ? "utf-16le" : bytes[0] === 0xfe ? "utf-16be" : "utf-8";
+  const encoding = detectEncoding(bytes);
   try {
     return new TextDecoder(encoding, { fatal: true }).decode(bytes).replaceAll(/\r\n?/g, "\n");
   } catch {
     throw failure(`${file.name} is not UTF-8`, "save it as UTF-8");
   }
+}
+
+/** Goes by the first byte of UTF-16's byte order mark. Neither value occurs in UTF-8. */
+function detectEncoding(bytes: Uint8Array): string {
+  if (bytes[0] === 0xff) return "utf-16le";
+  if (bytes[0] === 0xfe) return "utf-16be";
+  return "utf-8";
 }
 
 /** The file at a path as it is written, or the files of that folder by their paths within it. Nothing above the opened folder is known. */

@@ -92,6 +92,23 @@ export function Timeline({ things }: { readonly things: readonly string[] }) {
 export function LogPage({ query }: { readonly query: Query }) {
   const [frozen, freeze] = useState<Found | null>(null);
   const read = useSearch(frozen === null ? query : null, "before" in query ? [] : "all");
+  /** Below the entries stands the end of the log, the button that opens the next page, or that page. */
+  const drawContinuation = (found: Found) => {
+    if (found.next === null)
+      return (
+        <Empty>
+          {found.entries.length === 0 ? "Nothing matches" : "Nothing more"}, back to entry {found.first}, the oldest that this
+          member holds.
+        </Empty>
+      );
+    if (frozen === null)
+      return (
+        <p class="more">
+          <button onClick={() => freeze(found)}>Search older entries</button> Read back to entry {found.next}.
+        </p>
+      );
+    return <LogPage query={{ ...query, before: found.next }} />;
+  };
   return (
     <Loaded read={frozen === null ? read : { value: frozen }}>
       {(found) => (
@@ -101,18 +118,7 @@ export function LogPage({ query }: { readonly query: Query }) {
               <Entry key={entry.index} entry={entry} />
             ))}
           </ol>
-          {found.next === null ? (
-            <Empty>
-              {found.entries.length === 0 ? "Nothing matches" : "Nothing more"}, back to entry {found.first}, the oldest that this
-              member holds.
-            </Empty>
-          ) : frozen === null ? (
-            <p class="more">
-              <button onClick={() => freeze(found)}>Search older entries</button> Read back to entry {found.next}.
-            </p>
-          ) : (
-            <LogPage query={{ ...query, before: found.next }} />
-          )}
+          {drawContinuation(found)}
         </>
       )}
     </Loaded>

@@ -24,8 +24,7 @@ export function FleetMap() {
   // The same elements while no node changes, so that a heartbeat draws nothing.
   const map = useMemo(() => {
     const groups = [...Map.groupBy(nodes, (node) => groupOf(node, by))].toSorted(([a], [b]) => byName(a, b));
-    // The side of a cell, in CSS pixels.
-    const pitch = nodes.length > 1_500 ? 9 : nodes.length > 300 ? 14 : 20;
+    const pitch = cellPitch(nodes.length);
     return (
       <>
         <p class="legend">
@@ -35,7 +34,7 @@ export function FleetMap() {
             </a>
           ))}
         </p>
-        <div class={groups.length <= 8 ? "map" : pitch < 10 ? "map most" : "map many"}>
+        <div class={mapClass(groups.length, pitch)}>
           {groups.slice(0, groupsMax).map(([name, members]) => (
             <div key={name}>
               <h3>
@@ -62,6 +61,18 @@ export function FleetMap() {
   );
 }
 
+/** The side of a cell, in CSS pixels. */
+function cellPitch(nodeCount: number): number {
+  if (nodeCount > 1_500) return 9;
+  if (nodeCount > 300) return 14;
+  return 20;
+}
+
+function mapClass(groupCount: number, pitch: number): string {
+  if (groupCount <= 8) return "map";
+  return pitch < 10 ? "map most" : "map many";
+}
+
 /** The worst first. */
 function countByState(nodes: readonly NodeLine[]): readonly (readonly [string, number])[] {
   const counts = new Map<string, number>();
@@ -74,7 +85,8 @@ function countByState(nodes: readonly NodeLine[]): readonly (readonly [string, n
 
 export function roleOf(name: string): string {
   const { status, members } = shown();
-  return name === status.leader ? "leader" : members.some((member) => member.name === name) ? "member" : "agent";
+  if (name === status.leader) return "leader";
+  return members.some((member) => member.name === name) ? "member" : "agent";
 }
 
 const Tiles = ({ nodes }: { readonly nodes: readonly NodeLine[] }) => (

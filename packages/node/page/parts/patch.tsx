@@ -16,6 +16,13 @@ export const Download = ({ name, text }: { readonly name: string; readonly text:
 
 const linesMax = 2_000;
 
+/** The lines that begin with `+++` and `---` name a file, and are no changes. */
+function drawLine(line: string) {
+  if (/^\+(?!\+\+ )/.test(line)) return <ins>{line}</ins>;
+  if (/^-(?!-- )/.test(line)) return <del>{line}</del>;
+  return line;
+}
+
 export function Patch({
   name,
   of: { commit, patch, notes },
@@ -27,9 +34,7 @@ export function Patch({
       {patch !== "" && (
         <>
           <pre role="group" aria-label="The patch" tabIndex={0}>
-            {lines
-              .slice(0, linesMax)
-              .map((line) => (/^\+(?!\+\+ )/.test(line) ? <ins>{line}</ins> : /^-(?!-- )/.test(line) ? <del>{line}</del> : line))}
+            {lines.slice(0, linesMax).map(drawLine)}
             {lines.length > linesMax && "… The download has all lines."}
           </pre>
           <p class="next">

@@ -71,7 +71,8 @@ function quantity(key: string, value: number): string {
   if (key.endsWith("Millis")) return String(value / 1_000);
   if (key === "mode") return value.toString(8);
   if (!key.endsWith("Ms")) return String(value);
+  if (value === 0) return "0s";
   // The largest unit that loses nothing.
-  const [unit, ms] = value === 0 ? ["s", 1] : (timeUnits.find(([, each]) => value % each === 0) ?? ["ms", 1]);
+  const [unit, ms] = timeUnits.find(([, each]) => value % each === 0) ?? ["ms", 1];
   return `${value / ms}${unit}`;
 }

@@ -75,6 +75,13 @@ export function findHits(index: readonly Indexed[], query: string, limit: number
 /** The lowest is the best: the whole name, its start, a part of it, something beside it. */
 function rankOf({ name }: Indexed, words: readonly string[]): number {
   if (words.length === 0) return 2_000;
-  const ranks = words.map((word) => (name === word ? 0 : name.startsWith(word) ? 1 : name.includes(word) ? 2 : 3));
+  const ranks = words.map((word) => rankOfWord(name, word));
   return 1_000 * (name === words.join(" ") ? 0 : Math.min(...ranks)) + Math.min(name.length, 499);
+}
+
+function rankOfWord(name: string, word: string): number {
+  if (name === word) return 0;
+  if (name.startsWith(word)) return 1;
+  if (name.includes(word)) return 2;
+  return 3;
 }

@@ -21,6 +21,11 @@ export interface Sentence {
 type Phrase = string | readonly [string, Tone];
 const because = (reason: unknown): string => (typeof reason === "string" && reason !== "" ? `: ${cut(reason, 200)}` : "");
 
+function toneOfPhase(phase: string): Tone {
+  if (phase === "failed" || phase === "refused") return "bad";
+  return phase === "restarting" ? "warn" : "idle";
+}
+
 /** By the start of an event's type: what its thing is called, and the noun of the view that shows it. */
 const subjects: readonly (readonly [RegExp, string, string])[] = [
   [/^NodeReboot/, "The reboot of", "node"],
@@ -84,8 +89,7 @@ const phraseBuilders: Readonly<Record<string, (event: LogEvent) => Phrase>> = {
     if (health === "unhealthy") return [`is unhealthy${because(message)}`, "bad"];
     if (phase === "running") return health === "unknown" ? "has started" : ["is running", "good"];
     if (phase === "restarting" && message === "a restart was ordered") return ["is restarting, as ordered", "busy"];
-    const tone = phase === "failed" || phase === "refused" ? "bad" : phase === "restarting" ? "warn" : "idle";
-    return [`${phase.endsWith("ing") ? "is" : "has"} ${phase}${because(message)}`, tone];
+    return [`${phase.endsWith("ing") ? "is" : "has"} ${phase}${because(message)}`, toneOfPhase(phase)];
   },
   PlacementStopOrdered: () => "is told to stop",
   PlacementRestartOrdered: () => "is told to restart",
@@ -145,7 +149,8 @@ export function describeEvent(event: LogEvent): Sentence {
   const isBare = Object.keys(event).every((key) => ["type", "v", "id"].includes(key));
   const phrase =
     phraseBuilder === undefined || (isBare && phraseBuilder.length > 0) ? spelledOut(rest, event) : phraseBuilder(event);
-  const [after, tone] = typeof phrase === "string" ? [phrase, "idle" as const] : phrase;
+  const after = typeof phrase === "string" ? phrase : phrase[0];
+  const tone = typeof phrase === "string" ? "idle" : phrase[1];
   if (noun === "" && nameless.test(type)) return { before, name: "", after, thing: null, tone };
   const subject: string = (type === "LeaderElected" ? event["node"] : null) ?? id;
   // A placement is named as its instance, without its random end. A digest is cut to 12 digits.

@@ -97,9 +97,9 @@ export function complete(schema: JsonSchema, before: string): { readonly typed: 
   return { typed, offers: [...new Set(values.map((value) => JSON.stringify(value)))].map((text) => described(text, text, {})) };
 }
 
-export const schemaKindOf = (text: string): string =>
-  /^\s*(?:\[+\s*)?(?:services|slices|jobs|deployment)\s*[\].=]/m.test(text)
-    ? "blueprint"
-    : /^\s*\[/.test(text.replaceAll(/^\s*#.*/gm, ""))
-      ? "fleet"
-      : "workload";
+export function schemaKindOf(text: string): string {
+  const hasBlueprintKey = /^\s*(?:\[+\s*)?(?:services|slices|jobs|deployment)\s*[\].=]/m.test(text);
+  if (hasBlueprintKey) return "blueprint";
+  const beginsWithTable = /^\s*\[/.test(text.replaceAll(/^\s*#.*/gm, ""));
+  return beginsWithTable ? "fleet" : "workload";
+}

@@ -26,10 +26,9 @@ export function estimateLoss(volume: VolumeShown, catalog: CatalogShown | undefi
   if (ms === Infinity) return { tone: "warn", text: "everything", why: "it has no backup, and no replica has a copy" };
   // The cluster cannot tell where a folder is mounted from.
   const caveat = catalog?.repository?.startsWith("/") === true ? ", if the repository's folder is on another disk" : "";
-  const [why, isFailing] =
-    replicaMs <= backupMs
-      ? [`its replica is on ${replication?.node}`, replication?.fault != null]
-      : [`the rest is in its newest backup${caveat}`, catalog!.problems.length > 0];
+  const isReplicaBest = replicaMs <= backupMs;
+  const why = isReplicaBest ? `its replica is on ${replication?.node}` : `the rest is in its newest backup${caveat}`;
+  const isFailing = isReplicaBest ? replication?.fault != null : catalog!.problems.length > 0;
   return { tone: isFailing ? "warn" : "good", text: ms === 0 ? "nothing" : `${durationText(ms)} of writes`, why };
 }
 
@@ -38,15 +37,13 @@ export const usageText = ({ usedBytes, sizeBytes }: VolumeShown): string | undef
   usedBytes === undefined ? undefined : `${sizeText(usedBytes)} (${Math.floor((100 * usedBytes) / sizeBytes)} %)`;
 
 const prepositions = { reserved: "for", attaching: "to", attached: "to", detaching: "from" };
+const attachmentTones = { reserved: "idle", attaching: "busy", attached: "good", detaching: "busy" } as const;
 
 export function volumeState({ deleting, inUse, replication, standalone }: VolumeShown): readonly [string, Tone] {
   const attachment = standalone?.attachment;
   if (attachment != null) {
     const { state, instance } = attachment;
-    return [
-      `${state} ${prepositions[state]} ${instance}`,
-      state === "attached" ? "good" : state === "reserved" ? "idle" : "busy",
-    ];
+    return [`${state} ${prepositions[state]} ${instance}`, attachmentTones[state]];
   }
   if (deleting) return ["deleting", "busy"];
   if (replication?.promoting === true) return ["promoting", "busy"];

@@ -39,7 +39,8 @@ export const view: View = {
   actionsOn({ kind, detail = "", application }) {
     if (kind === "Workload")
       return [...(application === undefined ? ["Edit", "Scale", "Remove"] : []), ...(detail.startsWith("vm") ? ["Migrate"] : [])];
-    return kind === "Application" ? ["New release", "Edit", "Remove"] : kind === "Service" ? ["Scale", "Go back"] : [];
+    if (kind === "Application") return ["New release", "Edit", "Remove"];
+    return kind === "Service" ? ["Scale", "Go back"] : [];
   },
   slots: { "workload.tools": WorkloadTools, "application.tools": ApplicationTools, "service.tools": ServiceTools },
 };

@@ -29,7 +29,8 @@ export const view: View = {
 };
 
 function Logs({ id }: { readonly id: string }) {
-  const [[kind, name = ""], service = ""] = [id.split("/"), state.place.query["service"]];
+  const [kind, name = ""] = id.split("/");
+  const service = state.place.query["service"] ?? "";
   const path = kind === "application" ? withQuery(apiPaths.applications.list, { application: name }) : null;
   const read = useWorld<ServiceList>(path, serviceNouns);
   const services = read.value?.services.filter(({ application }) => application === name) ?? [];

@@ -12,7 +12,10 @@ import { Steps } from "../parts/steps.tsx";
 import { matching, Search, Table } from "../parts/table.tsx";
 import { FindingsAbout } from "../parts/verdict.tsx";
 import type { Hit } from "../text/search.ts";
-import { toneOf, worstFirst } from "../text/tones.ts";
+import { toneOf, worstFirst, type Tone } from "../text/tones.ts";
+
+/** The tones of the verdicts on a rule that stand out. */
+const verdictTones: Readonly<Record<string, Tone>> = { chosen: "good", tied: "warn" };
 
 /** The way into service. The other phases are shown after the last step that leads to them. */
 const usualPhases: readonly Phase[] = [
@@ -163,9 +166,7 @@ function Rules({ name }: { readonly name: string }) {
               empty={<Empty>No rule is declared.</Empty>}
               columns={{
                 Rule: (rule) => rule.name,
-                Verdict: ({ verdict }) => (
-                  <Status of={verdict} tone={verdict === "chosen" ? "good" : verdict === "tied" ? "warn" : "idle"} />
-                ),
+                Verdict: ({ verdict }) => <Status of={verdict} tone={verdictTones[verdict] ?? "idle"} />,
                 "Not met": ({ checks }) =>
                   checks
                     .filter(({ met }) => !met)

@@ -150,6 +150,11 @@ function Logins() {
 const isOwn = ({ name, expires }: Pick<SessionLine, "name" | "expires">): boolean =>
   name === state.session?.name && expires === state.session.expires;
 
+function describeSession(session: SessionLine): string {
+  if (isOwn(session)) return "this browser";
+  return session.state === "link" ? "an unused link" : "signed in";
+}
+
 function Sessions() {
   const read = useWorld<{ readonly sessions: readonly SessionLine[] }>(apiPaths.dashboard.list, [
     "dashboard",
@@ -166,7 +171,7 @@ function Sessions() {
             keyOf={({ id }) => id}
             columns={{
               Person: ({ name }) => name,
-              Is: (one) => (isOwn(one) ? "this browser" : one.state === "link" ? "an unused link" : "signed in"),
+              Is: describeSession,
               Role: ({ role }) => role,
               From: ({ from }) => from,
               Ends: ({ expires }) => <Time at={expires} />,

@@ -140,6 +140,12 @@ const certificateTones: Readonly<Record<HostCertificate["state"], Tone>> = {
   failed: "bad",
 };
 
+function drawCertificateSource({ source, secret }: HostCertificate, acme: Certificates["acme"]) {
+  if (source === "secret") return <ThingLink thing={`secret/${secret}`} />;
+  if (source === "acme") return acme ?? "ACME";
+  return "the cluster's CA";
+}
+
 function CertificateCard() {
   const read = useWorld<Certificates>(apiPaths.tls.list, ["certificate", "acme"]);
   return (
@@ -160,14 +166,7 @@ function CertificateCard() {
                   <Status of={state} tone={certificateTones[state]} />
                 ),
               Expires: ({ notAfter }) => notAfter !== null && <Time at={notAfter} />,
-              From: ({ source, secret }) =>
-                source === "secret" ? (
-                  <ThingLink thing={`secret/${secret}`} />
-                ) : source === "acme" ? (
-                  (acme ?? "ACME")
-                ) : (
-                  "the cluster's CA"
-                ),
+              From: (certificate) => drawCertificateSource(certificate, acme),
               Problem: ({ message }) => message,
               Actions: ({ host, source }) =>
                 may(apiPaths.tls.renew(host), "POST") &&

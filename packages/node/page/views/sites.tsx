@@ -15,8 +15,11 @@ import { counted, durationText, numberText } from "../text/words.ts";
 const useSites = <T,>(path: string) =>
   useRead<T>(`${path}?consistency=stale`, { nouns: ["site", "site-report"], maxAgeMs: 10_000 });
 
-const rankOf = ({ health, contact }: SiteListed): string =>
-  contact === "suspect" ? "critical" : health === "unknown" ? "warning" : health;
+function rankOf({ health, contact }: SiteListed): string {
+  if (contact === "suspect") return "critical";
+  return health === "unknown" ? "warning" : health;
+}
+
 const labelOf = ({ health, contact }: SiteListed): string => (health === "unknown" && contact !== "file" ? contact : health);
 const Health = ({ of }: { readonly of: SiteListed }) => <Status of={labelOf(of)} tone={toneOf(rankOf(of))} />;
 const NotPast = () => (isPast() ? <Callout tone="warn" text="Sites are shown as they are now." /> : null);

@@ -57,7 +57,8 @@ async function findCopies(): Promise<readonly Hit[]> {
 }
 
 const VolumeStatus = ({ of }: { readonly of: VolumeShown | undefined }) => {
-  const [text, tone] = of === undefined ? (["absent", "idle"] as const) : volumeState(of);
+  if (of === undefined) return <Status of="absent" tone="idle" children="absent" />;
+  const [text, tone] = volumeState(of);
   return <Status of={text} tone={tone} children={text} />;
 };
 

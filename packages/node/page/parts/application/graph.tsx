@@ -1,4 +1,5 @@
 /** An application's services and jobs, each above those that it uses. */
+import type { JobShown } from "@aether/core/internal/delivery/application/shapes";
 import type { ComponentChildren } from "preact";
 import { href } from "../../data/navigation.ts";
 import { layOut, type Application, type Cell } from "../../text/applications.ts";
@@ -12,6 +13,8 @@ const visitors = "Visitors";
 const boxHeight = 48;
 const rowHeight = 80;
 const boxWidthMin = 100;
+
+const jobRank = ({ outcome, state }: JobShown): string => (outcome === "failed" ? "failed" : state);
 
 export function Graph({ application: { services } }: { readonly application: Application }) {
   const jobs = services[0]?.jobs ?? [];
@@ -36,7 +39,7 @@ export function Graph({ application: { services } }: { readonly application: App
         </p>
       );
     const workload = job?.name ?? service!.sides[0]?.workload;
-    const tone = toneOf(job === undefined ? stateToRank(service!) : job.outcome === "failed" ? "failed" : job.state);
+    const tone = toneOf(job === undefined ? stateToRank(service!) : jobRank(job));
     return (
       <a
         class={tone}

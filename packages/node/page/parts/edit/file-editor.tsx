@@ -29,7 +29,8 @@ export function FileEditor({ text, faults, onChange }: Props) {
   const listener = useRef(onChange);
   const lastFaults = useRef(faults);
   const [editor, setEditor] = useState<Editor | "failed" | null>(null);
-  [listener.current, lastFaults.current] = [onChange, faults ?? lastFaults.current];
+  listener.current = onChange;
+  lastFaults.current = faults ?? lastFaults.current;
   useEffect(() => {
     const opened = import("./code-mirror.ts").then(
       ({ openEditor }) => host.current && openEditor(host.current, text, (typed) => listener.current(typed), schemaOf),

@@ -79,9 +79,7 @@ export function Review({ draft, object, onClose, onApplied }: Props) {
           {plan !== null && <PlanDetails planned={planned!} plan={plan} object={object} />}
           {barred && <Callout tone="warn" text={barredText(barred)} />}
         </div>
-        {problem !== undefined && (
-          <Failure problem={problem.reason === "stale" ? { ...problem, hint: "nothing was changed" } : problem} />
-        )}
+        {problem !== undefined && <Failure problem={explainStalePlan(problem)} />}
         {progress !== undefined && <ProgressLine of={progress} />}
         <div class="tools">
           <CloseButton>{canApply || planned === undefined ? "Cancel" : "Back"}</CloseButton>
@@ -110,6 +108,10 @@ export function Review({ draft, object, onClose, onApplied }: Props) {
     </Dialog>
   );
 }
+
+/** The member refuses a plan as "stale" if the cluster has changed since the plan was made. */
+const explainStalePlan = (problem: Problem): Problem =>
+  problem.reason === "stale" ? { ...problem, hint: "nothing was changed" } : problem;
 
 /** Without the values for `${env:NAME}`, which are often passwords. The command takes them from its shell, and names those that are missing. */
 function formatCommand(draft: Draft, replace: boolean, plan: Plan | null): string {

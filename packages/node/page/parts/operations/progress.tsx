@@ -24,17 +24,18 @@ interface StripProps {
   readonly isTitled?: boolean;
 }
 
+function stepClass({ failed, isDone }: Pick<StepShown, "failed" | "isDone">): string | undefined {
+  if (failed > 0) return "failed";
+  return isDone ? "done" : undefined;
+}
+
 /** Nodes may be in different steps at once, so several can be current. */
 export const StepStrip = ({ label, steps, commitPoint, isTitled }: StripProps) => (
   <>
     {isTitled && <p class="quiet strip-title">{label}</p>}
     <ol class="steps" aria-label={label}>
       {steps.map(({ name, isDone, running, failed }) => (
-        <li
-          key={name}
-          class={failed > 0 ? "failed" : isDone ? "done" : undefined}
-          aria-current={running > 0 ? "step" : undefined}
-        >
+        <li key={name} class={stepClass({ failed, isDone })} aria-current={running > 0 ? "step" : undefined}>
           {name.replaceAll("-", " ")}
           {isDone && <span class="unseen"> (done)</span>}
           {running > 0 && <small> {counted(running, "node")}</small>}

@@ -104,8 +104,13 @@ export function Backups({ volume, catalog }: VolumeProps) {
   );
 }
 
+function roleOfCopy(copyNode: string, { node, handover }: VolumeShown): string {
+  if (copyNode === node) return "primary";
+  return copyNode === handover ? "next primary" : "secondary";
+}
+
 export function Replicas({ volume }: { readonly volume: VolumeShown }) {
-  const { id, node, replication, copies, handover } = volume;
+  const { id, node, replication, copies } = volume;
   if (replication === null && copies === undefined) return null;
   const diverged = copies?.find(
     (copy) => copy.node !== node && !copy.onTrial && (copy.state === "diverged" || copy.link === "differs"),
@@ -141,7 +146,7 @@ export function Replicas({ volume }: { readonly volume: VolumeShown }) {
           rows={copies}
           columns={{
             Node: (copy) => copy.node,
-            Role: (copy) => (copy.node === node ? "primary" : copy.node === handover ? "next primary" : "secondary"),
+            Role: (copy) => roleOfCopy(copy.node, volume),
             State: ({ state, onTrial }) =>
               onTrial ? (
                 <Status of="not verified yet" tone="busy" />

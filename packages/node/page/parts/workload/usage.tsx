@@ -23,7 +23,9 @@ export function Usage({ workload: { name, spec }, instances }: UsageProps) {
     maxAgeMs,
   });
   const { cpuMillis, memoryBytes } = spec.template.resources;
-  const [unit, unitBytes] = memoryBytes > 4 * 2 ** 30 ? ["GiB", 2 ** 30] : ["MiB", 2 ** 20];
+  const isLarge = memoryBytes > 4 * 2 ** 30;
+  const unit = isLarge ? "GiB" : "MiB";
+  const unitBytes = isLarge ? 2 ** 30 : 2 ** 20;
   return (
     <Card title="CPU and memory" tools={choice}>
       <Loaded read={read}>

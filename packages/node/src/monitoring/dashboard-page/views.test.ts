@@ -62,11 +62,11 @@ describe("output", () => {
     const piece = fc.oneof(fc.string(), fc.constant("\n"), fc.constant("x".repeat(lineCharsMax - 1)));
     fc.assert(
       fc.property(fc.array(piece), (pieces) => {
-        let lines: string[] = [];
+        const lines: string[] = [];
         let rest: string = "";
         for (const next of pieces) {
           const split = splitLines(rest + next);
-          lines = [...lines, ...split.lines];
+          lines.push(...split.lines);
           rest = split.rest;
         }
         expect({ lines, rest }).toEqual(splitLines(pieces.join("")));
