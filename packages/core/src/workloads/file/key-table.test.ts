@@ -5,6 +5,7 @@ import { beforeAll, describe, expect, it } from "vitest";
 import { placedKeys } from "../spec/keys/places.ts";
 import { renderTenantRows } from "./reference.ts";
 import type { Report } from "./testing/made-up-keys.ts";
+import { toSpec } from "./to-spec.ts";
 
 describe("a key that is added to the table, and nowhere else", () => {
   let report: Report;
@@ -53,6 +54,14 @@ describe("a key that is added to the table, and nowhere else", () => {
 it("no two keys are stored in one field", () => {
   const paths = placedKeys.map(({ storedPath }) => storedPath.join("."));
   expect(paths.filter((path, index) => paths.indexOf(path) < index)).toEqual([]);
+});
+
+it("fields that no single key gives keep the places in which a dry run of 0.6.0 names them", () => {
+  const job = toSpec({ schedule: "@daily", tenant: "shop", references: true }, {});
+  expect(Object.keys(job).slice(0, 5)).toEqual(["type", "replicas", "schedule", "labels", "tenant"]);
+  expect(Object.keys(job.template).slice(0, 4)).toEqual(["kind", "command", "references", "resources"]);
+  const daemon = toSpec({ type: "daemon", max_unavailable: 1, on_secret_change: "none" }, {});
+  expect(Object.keys(daemon).slice(-3)).toEqual(["limitsRollouts", "onSecretChange", "template"]);
 });
 
 it("the tenants' guide lists the keys as they are declared (rewrite it with AETHER_WRITE_DOCS=1)", () => {

@@ -13,7 +13,7 @@ import { unpacksByDefault } from "../spec/archives.ts";
 import { normaliseSchedule } from "../spec/cron.ts";
 import { firmwareVolumes } from "../spec/firmware.ts";
 import { storeKeys } from "../spec/keys/convert.ts";
-import { conversionOrder, inOrder } from "../spec/keys/released-order.ts";
+import { conversionOrder, inOrder, storedOrder } from "../spec/keys/released-order.ts";
 import { rootKeys } from "../spec/keys/table.ts";
 import type { Template, WorkloadSpec } from "../spec/spec.ts";
 import { buildBackupPolicy } from "./backup-section.ts";
@@ -45,7 +45,7 @@ export function toSpec(file: WorkloadFile, pinned: Pinned): WorkloadSpec {
   // 1 is also the default, so the spec must note that the file has written it: only then do host rollouts keep to it.
   if (spec.type === "daemon" && file.max_unavailable === 1) spec.limitsRollouts = true;
   if (file.backup !== undefined) spec.backup = buildBackupPolicy(file.backup);
-  return spec;
+  return withAddedFieldsInPlace(spec);
 }
 
 function completeTemplate(template: Draft<Template>, file: WorkloadFile): void {
@@ -56,6 +56,13 @@ function completeTemplate(template: Draft<Template>, file: WorkloadFile): void {
   template.volumes = [...template.volumes, ...firmwareVolumes(template)];
   // Without the key, a packed folder is unpacked, and so is an archive that the workload does not handle itself. Both need a command.
   if (file.unpack === undefined && unpacksByDefault(template)) template.unpack = true;
+}
+
+/** A dry run names the new fields of a spec and of its template in their order, so the fields of step 3 must not simply stand last. */
+function withAddedFieldsInPlace(spec: Draft<WorkloadSpec>): WorkloadSpec {
+  if (spec.template.references !== undefined) spec.template = inOrder(["kind", "command", "init", "references"], spec.template);
+  const hasAddedField = spec.schedule !== undefined || spec.limitsRollouts !== undefined;
+  return hasAddedField ? inOrder(storedOrder.spec, spec) : spec;
 }
 
 /** A stored asset must have a file. Until the asset is pinned, that file has the written name and an empty digest. */

@@ -28,7 +28,7 @@ export const storedOrder = {
     repository schedule snapshotSchedule volumes before after hookTimeoutMs method maxPauseMs keep keepSnapshots verifyPercent`),
 };
 
-/** The keys in the order in which `toSpec` stores them. A dry run prints the spec, and names its new fields, in this order. */
+/** The keys in the order in which `toSpec` stores them. A dry run names the new fields of a spec and of its template in this order. */
 export const conversionOrder = names(`
   type replicas labels tenant priority pool constraints spread spread_strict max_unavailable on_secret_change on_drain
   kind command init artifact image cpu memory disk ports environment files volumes mounts health readiness restart stop timeout
