@@ -12,6 +12,7 @@ export interface GitControllerPorts extends FollowerPorts {
 export function gitControllers(ports: GitControllerPorts, followers: Map<string, Follower>): readonly NodeController[] {
   const follow: NodeController = {
     name: "git-sources",
+    // Needs no wake-up for any other table: it polls each source at its interval, and a commit's health until that is good.
     watches: [gitSources.name, "ownership", "deployment", "operator"],
     gapMs: 50,
     start: (context) => {

@@ -20,6 +20,7 @@ const ofAll = [nodeClasses, roleBundles, hostDeployments, rollouts, pools, clust
 
 export const nodeRoleController: Controller = {
   name: "node-roles",
+  // Late for `node`: `isMemberNode` needs the row only for a member whose name is not of the form `n1`.
   watches: [...ofNodes, ...ofAll].map(({ name }) => name),
   reconcile(world, wakeup) {
     if (featureLevelOf(world) < NodeRoleAssigned.level) return [];

@@ -8,6 +8,8 @@ import { rke2Clusters, rke2Nodes } from "./state.ts";
 
 export const rke2Controller: Controller = {
   name: "rke2",
+  // Needs no wake-up for `class`: a change of a node's role also changes its `node-role` row.
+  // Late for `node`, `role-bundle`: they tell whether a node is a member's, and whether its installed bundle has RKE2.
   watches: [rke2Clusters.name, rke2Nodes.name, nodeRoles.name, agents.name, signerPolicies.name],
   reconcile(world, wakeup) {
     if (world.count(rke2Clusters) + world.count(rke2Nodes) === 0) return [];

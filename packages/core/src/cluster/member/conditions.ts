@@ -13,6 +13,7 @@ export const memberDown: Condition<NodeRow> = {
   about: "the leader has lost contact with a member",
   severity: "warning",
   forMs: 0,
+  // Needs no wake-up for `cluster`: the provider only chooses the advice.
   wokenBy: { "node-reboot": (_world, name) => [name], [targets.name]: (_world, id) => id.split("/").slice(1) },
   check(row, name, world) {
     if (!isExpected(row) || row.contact === "reachable") return null;

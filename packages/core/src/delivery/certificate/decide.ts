@@ -117,6 +117,7 @@ function isWorthKeeping(world: World, row: CertificateRow, now: number): boolean
 
 export const certificateController: Controller = {
   name: "host-certificates",
+  // Late for `certificate`, `cluster`: they decide whether a certificate without a route is still worth keeping.
   watches: [routings.name, secrets.name],
   reconcile: (world, wakeup, now) => {
     const changed = wakeup.sweep ? [...world.all(routings)].map(({ id }) => id) : changedIds(wakeup, routings.name);

@@ -43,6 +43,8 @@ export const fenceUnproven: Condition = {
   recheckMs: 30_000,
   // Singletons may wait for an earlier host of a name that never had a fence.
   alsoOf: "agent",
+  // Late for `cluster`, `fencing`, `instance`, `machine`, `node`, `pool`, `volume`, `workload`: they decide whether work is stranded, and
+  // which levels the fence has.
   wokenBy: { placement: nodeOfPlacement },
   check,
 };

@@ -143,6 +143,7 @@ export const vmMigration: Kind<MigrationSpec> = {
   wayBack: [abort],
   attemptsMax: 1,
   keptMs: 86_400_000,
+  // Late for `vm-snapshot`, `volume-backup`: a snapshot can make the machine immovable.
   watches: [migrations.name, volumeJobs.name],
   whyPastCancel(world, id) {
     const row = world.get(migrations, id)?.row;

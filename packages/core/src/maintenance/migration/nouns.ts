@@ -21,6 +21,8 @@ const read = [migrations, operations, targets, placements, workloads, volumes, a
 
 const controller: Controller = {
   name: "migrations",
+  // Late for `class`, `node`, `node-role`, `node-system`, `vm-snapshot`, `volume-backup`: they describe the nodes as candidates, and the
+  // snapshots that make a machine immovable.
   watches: read.map(({ name }) => name),
   reconcile(world, wakeup) {
     if (world.count(migrations) === 0) return [];

@@ -14,6 +14,8 @@ export const operationStopped: Condition<OperationRow> = {
   severity: "warning",
   forMs: 0,
   recheckMs: 10_000,
+  // Late for `agent`, `node`, `operation-target`, `reboot`: they tell whether a newer operation has taken a node over, and whether a node
+  // is still drained.
   check(row, id, world) {
     // Things that such an operation has failed on are as they were, unless it says that they need an operator.
     if (row.stopped === null || (row.holds !== undefined && row.ended?.as !== "needs-operator")) return null;
@@ -38,6 +40,7 @@ export const operationBlocked = (catalog: Catalog): Condition<OperationRow> => (
   severity: "warning",
   forMs: 15 * 60_000,
   recheckMs: 10_000,
+  // Late for `node`, `advance()`: the check asks the runner what the operation waits for. Only a target's or an agent's change asks again.
   wokenBy: {
     [targets.name]: (_world, id) => id.split("/", 1),
     [agents.name]: (world) => world.by(operations, "is", "open").map(({ id }) => id),

@@ -46,6 +46,8 @@ const guards = [disruptions, nodeReboots, upgrades, fences, fencings, powers];
 
 const operationController = ({ kinds }: Catalog): Controller => ({
   name: "operations",
+  // Needs no wake-up for `machine`: it only decides whether the end of a target also ends its drain.
+  // Needs no wake-up for `reboot`: the nodes that a reboot keeps busy are in `node-reboot`.
   watches: [...new Set([...[...read, ...guards].map(({ name }) => name), ...kinds.flatMap(({ watches = [] }) => watches)])],
   reconcile(world, wakeup, now) {
     const open = world.by(operations, "is", "open");

@@ -19,6 +19,11 @@ import { nodeRebootView } from "./view.ts";
 
 const controller: Controller = {
   name: "reboots",
+  // Needs no wake-up for `machine`: it only decides whether the end of a node's turn also ends its drain.
+  // Needs no wake-up for `operation`: the nodes that an operation keeps busy are in `operation-target`.
+  // Needs no wake-up for `fencing`, `upgrade`, `fence`, `power`: a node that they hold back fails, and does not wait.
+  // Late for `class`, `cluster`, `node-role`, `node-system`, `operator`, `pool`, `signers`: the runner of operations reads them for
+  // approvals, for upgrades, and to tell which daemons a node must run.
   watches: [
     reboots.name,
     nodeReboots.name,

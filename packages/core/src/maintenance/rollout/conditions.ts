@@ -19,6 +19,8 @@ export const rolloutBlocked: Condition<RolloutRow> = {
   forMs: 60_000,
   recheckMs: 10_000,
   cost,
+  // Needs no wake-up for any other table: the check gives a finding or "unknown" for as long as the rollout waits, so `recheckMs` repeats
+  // it.
   wokenBy: ofDeployment,
   check(row, name, world, now) {
     if (row.state !== "requested" || !isCovered(world, name)) return null;
@@ -35,6 +37,8 @@ export const systemDrift: Condition<RolloutRow> = {
   severity: "warning",
   forMs: 600_000,
   cost,
+  // Needs no wake-up for `advance()`: `showRollout` asks it why a rollout cannot start, which this check does not use.
+  // Late for `agent`, `artifact`, `machine`, `role-bundle`: they tell which system the deployment names, and which one a node runs.
   wokenBy: { ...ofDeployment, [nodeSystems.name]: ofNode, [pins.name]: ofNode },
   check(row, name, world, now) {
     const deployment = world.get(hostDeployments, name)?.row;

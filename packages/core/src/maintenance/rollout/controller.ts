@@ -26,6 +26,9 @@ const ofWork = [rollouts, operations, reboots];
 
 export const rolloutController: Controller = {
   name: "rollouts",
+  // Late for `start()`: a rollout whose start was refused is not tried again when the cause ends, unless that was other work.
+  // Late for `artifact`, `class`, `machine`, `node-reboot`, `operation-target`, `role-bundle`, `site-profile`: they tell which system a
+  // node runs and is owed, whether other work holds the node, and the terms and the outcome of a rollout.
   watches: [...ofNodes, ...ofSelection, ...ofWork].map(({ name }) => name),
   reconcile(world, wakeup, now) {
     if (featureLevelOf(world) < RolloutStarted.level) return [];

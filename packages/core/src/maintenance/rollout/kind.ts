@@ -314,6 +314,9 @@ export const rolloutKind: Kind<RolloutSpec, Params> = {
   wayBack: [awaitReturn, reset, awaitReset, resetAgain, drainAgain, revert],
   attemptsMax: 10,
   keptMs: 30 * 86_400_000,
+  // Late for `class`, `entrance`, `generation`, `host-deployment`, `instance`, `machine`, `node-pin`, `node-role`, `node-system`, `pool`,
+  // `reboot`, `rollout`, `successor`, `tenant`: the exclusions, the conflicts between nodes, and the steps that vacate, drain and reset a
+  // node read them.
   watches: [signerPolicies.name, endorsements.name, operators.name, auctions.name],
   blocker(world, { systems }, now) {
     if (signerPolicyOf(world) === null) return null;

@@ -144,6 +144,8 @@ export const volumeMigration: Kind<MoveSpec> = {
   commitPoint: switchOver.name,
   wayBack: [abort],
   attemptsMax: 1,
+  // Late for `class`, `generation`, `node-role`, `node-system`, `pool`, `vm-snapshot`, `volume-backup`: `planMove` reads them to tell
+  // whether the migration is still possible.
   watches: [volumeMigrations.name, volumes.name, volumeJobs.name],
   whyPastCancel: (world, id) => (world.get(volumeMigrations, id)?.row.commit == null ? null : "the volume has moved already"),
 };

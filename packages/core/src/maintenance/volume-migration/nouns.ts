@@ -21,6 +21,8 @@ const read = [volumeMigrations, operations, targets, placements, workloads, volu
 
 const controller: Controller = {
   name: "volume-migrations",
+  // Late for `class`, `migration`, `node`, `node-role`, `node-system`, `pool`, `vm-snapshot`, `volume-backup`: they tell whether an
+  // undecided migration is still possible, and which snapshots its commit concerns.
   watches: read.map(({ name }) => name),
   reconcile(world, wakeup, now) {
     if (world.count(volumeMigrations) === 0) return [];

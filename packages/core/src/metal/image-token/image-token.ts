@@ -41,6 +41,7 @@ export const imageToken = defineNoun({
   routes: [imageTokenRoutes],
   controller: {
     name: "image-tokens",
+    // Needs no wake-up for `generation`: once there is a generation's row, the controller `generation` keeps it current.
     watches: [imageTokens.name],
     // Members open their port for agents with the first generation.
     reconcile: (world) =>

@@ -17,6 +17,7 @@ export const machineConditions: readonly Condition<MachineRow>[] = [
     name: "machine-held",
     about: "a machine waits for an operator",
     forMs: 0,
+    // Late for `describeWait()`: it asks the machine's rules what they wait for. Only a change of the machine or its agent asks again.
     check({ phase }, name, world, now) {
       const waits = phase === "failed" ? null : describeWait(world, name, now);
       if (waits?.for.startsWith("an operator") !== true) return null;
@@ -32,6 +33,7 @@ export const machineConditions: readonly Condition<MachineRow>[] = [
     name: "machine-failed",
     about: "a machine has failed",
     forMs: 0,
+    // Needs no wake-up for `describeWait()`: it only chooses the advice.
     check({ phase, failure }, name, world, now) {
       if (phase !== "failed") return null;
       const command = describeWait(world, name, now)?.next ?? null;

@@ -29,6 +29,11 @@ const declared = [
 
 export const machineController: Controller = {
   name: "machines",
+  // Needs no wake-up for `inventory`: the machine's own row names its latest inventory.
+  // Needs no wake-up for `setting`: an installer's own request takes a slot, so the limit only words the wait here.
+  // Needs no wake-up for `placement`: it only tells whether a drain that begins has instances to move.
+  // Late for `cluster`, `fence`, `node-reboot`, `operation-target`, `power`: they give the cluster's id, and tell whether the quorum can
+  // spare a member for its rescue.
   watches: [
     machines.name,
     agents.name,

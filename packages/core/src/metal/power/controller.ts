@@ -8,6 +8,8 @@ import { findPowerTarget } from "./target.ts";
 
 export const virtualMediaController: Controller = {
   name: "virtual-media",
+  // Late for `agent`, `cluster`, `disruption`, `fence`, `fencing`, `generation`, `instance`, `node`, `node-reboot`, `operation-target`,
+  // `placement`, `pool`, `power`, `protection`: they tell whether an image is inserted, and whether a power order is allowed now.
   watches: [machines.name],
   reconcile: (world, wakeup) => {
     if (world.count(powers) === 0) return [];

@@ -26,6 +26,7 @@ function review(world: World, node: string): readonly DomainEvent[] {
 
 const controller: Controller = {
   name: "node-facts",
+  // Late for `node-facts`: a node's row is compared with its agent's row only when the latter changes.
   watches: [agents.name],
   reconcile: (world, wakeup) =>
     (wakeup.sweep ? Array.from(world.all(agents), ({ id }) => id).toSorted() : changedIds(wakeup, agents.name))

@@ -295,5 +295,7 @@ export const replicationUpgrade: Kind<UpgradeSpec> = {
   steps: [snapshot, add, sync, verify, switchOver],
   wayBack: [detach],
   attemptsMax: 1,
+  // Late for `class`, `generation`, `node-role`, `node-system`, `pool`, `successor`, `tenant`, `volume-backup`: the steps read them for a
+  // node's report, for snapshots and for the tenant's quota.
   watches: [volumes.name, volumeJobs.name, protections.name, "audit-sink"],
 };

@@ -31,6 +31,7 @@ export const gitSourceConditions: readonly Condition<GitSourceRow>[] = [
     about: "a commit waits for approval, or a git source has stopped until somebody resumes it",
     severity: "warning",
     forMs: 0,
+    // Late for `cluster`, `tenant`: the source's settings are valid only while its tenant exists, and some only with the local provider.
     wokenBy: { operator: allSources },
     check(row, name, world, now) {
       const stopped = whyStopped(world, row, now);

@@ -12,6 +12,7 @@ export const volumeDegraded: Condition<VolumeRow> = {
   about: "a synchronous copy of a volume is behind, has diverged, or was lost with its node",
   severity: "warning",
   forMs: 60_000,
+  // Late for `generation`: it tells whether a node's report is of this cluster.
   wokenBy: { fence: volumesAt, agent: volumesAt },
   check(row, id, world) {
     const why = whyDegraded(world, { row });

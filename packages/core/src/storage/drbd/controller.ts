@@ -14,6 +14,8 @@ import { reviewDrbd } from "./review.ts";
 
 export const drbdController: Controller = {
   name: "drbd",
+  // Late for `class`, `cluster`, `node`, `node-role`, `node-system`, `operation-target`, `pool`: `findRival` reads them to tell whether a
+  // node that claims a volume could run its workload.
   watches: [volumes, agents, fences, placements, workloads, migrations, volumeJobs, generations].map(({ name }) => name),
   reconcile(world, wakeup) {
     if (world.countBy(volumes, "is", "drbd") === 0) return [];

@@ -16,6 +16,8 @@ export const volumeWaits: Condition<VolumeRow> = {
   about: "a person must decide which node goes on with a volume: its own is off, or a recovery has left two",
   severity: "critical",
   forMs: 10_000,
+  // Late for `class`, `cluster`, `generation`, `node`, `node-role`, `node-system`, `operation-target`, `placement`, `pool`, `workload`:
+  // they tell whether a rival could run the workload, and whether an instance still uses the volume.
   wokenBy: { fence: volumesAt, agent: volumesAt },
   check(row, id, world) {
     const volume = world.get(volumes, id);

@@ -48,6 +48,8 @@ export const workloadConditions: readonly Condition<WorkloadRow>[] = [
     forMs: 300_000,
     recheckMs: 15_000,
     cost,
+    // Needs no wake-up for `showInstance()`: it only words the summary.
+    // Late for `fence`: it tells whether an instance's node is proven off.
     wokenBy,
     check: checkFailing,
   },
@@ -66,6 +68,8 @@ export const workloadConditions: readonly Condition<WorkloadRow>[] = [
     forMs: 120_000,
     recheckMs: 15_000,
     cost,
+    // Late for `summariseWorkload()`: it plans the workload. An auction that finds no node changes the `auction` row, which is watched.
+    // Late for `fence`: it tells whether an instance's node is proven off.
     wokenBy: { ...wokenBy, auction: (_world, name) => [name] },
     check: checkUnplaced,
   },

@@ -70,6 +70,7 @@ function membershipController({ node, member, now, heardAgoMs, log }: LeaderDuti
   const silenceOf = (members: readonly NodeId[]) => contact.ages(members, heardAt);
   return {
     name: "membership",
+    // Late for `disruption`: a disrupted member does not count for the quorum that the removal of a voter needs.
     watches: [clusters.name, memberTable.name],
     gapMs: sampleMs,
     onRole: (role) => contact.onRole(role),
@@ -156,6 +157,7 @@ function checkpointController({
 function clockController(o: LeaderDutiesOptions): NodeController {
   return {
     name: "clocks",
+    // Needs no wake-up for any other table: it runs once in each `gapMs`.
     watches: [],
     // What it knows of the clocks comes with these rounds.
     gapMs: roundMs,

@@ -58,6 +58,7 @@ interface Advice {
 
 export const certificateIssuer = (p: CertificatePorts): NodeController => ({
   name: "issue-certificates",
+  // Needs no wake-up for `agent`, `balancer`, `entrance`: an order polls them while it waits for the entrances to take its challenge.
   watches: [certificates.name, acmeServers.name, secrets.name],
   start: (context) => new Issuer(p, context),
 });

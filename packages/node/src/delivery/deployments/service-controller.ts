@@ -24,6 +24,10 @@ import type { NodeController } from "../../cluster/runner/controller.ts";
 
 export const serviceController: NodeController = {
   name: "services",
+  // Late for `planWorkload()`: the scheduler carries that plan out, and its placements and auctions wake this controller.
+  // Late for `chassis`, `cluster`, `fencing`, `instance`, `machine`, `nic`, `node`, `operation`, `ownership`, `tenant`, `vm-address-hold`,
+  // `vm-network`, `vm-snapshot`, `volume`, `volume-backup`, `volume-migration`: they lead from a restore to its workload, describe the job
+  // that a deployment waits for, and decide what a removal forgets.
   watches: [
     services,
     deployments,

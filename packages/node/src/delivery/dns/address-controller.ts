@@ -18,6 +18,8 @@ const recheckMs = 500;
 
 export const addressController: NodeController = {
   name: "service-addresses",
+  // Needs no wake-up for `service-address`: this controller writes it, and polls until a row is as wanted.
+  // Late for `agent`, `fence`: they tell whether an instance's node is lost or off, and so whether the instance counts as ready.
   watches: [workloads, services, deployments, placements, clusters].map(({ name }) => name),
   gapMs: 20,
   start({ world, wakeIn }) {

@@ -35,6 +35,7 @@ const batchesMax = 5;
 
 export const endpointController = (ports: EndpointPorts): NodeController => ({
   name: "endpoints",
+  // Late for `volume`, `workload`: they give the template with an instance's ports, and its service's alias.
   watches: [placements.name, agents.name, endpoints.name, clusters.name, services.name, deployments.name],
   gapMs: pauseMs.min,
   start(context) {

@@ -35,6 +35,7 @@ interface Progress {
 
 export const feedController = (ports: FeedPorts): NodeController => ({
   name: "feeds",
+  // Needs no wake-up for `cluster`: it only gives the cluster's name, which never changes.
   watches: [feeds.name, endpoints.name],
   gapMs: 250,
   start(context) {

@@ -35,6 +35,8 @@ const pauseMsPerFence = 2;
 
 export const fenceController = (ports: FencePorts): NodeController => ({
   name: "fences",
+  // Late for `cluster`, `disruption`, `generation`, `machine`, `node-reboot`, `operation-target`, `volume`, `workload`: the guards and
+  // levels of a fence read them. Any wake-up reviews all open fences.
   watches: [fences, fencings, agents, members, cloudInstances, placements, pools, powers, protections].map(({ name }) => name),
   gapMs: 100,
   start: (context) => new Fencer(context, ports),

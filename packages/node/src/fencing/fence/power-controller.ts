@@ -34,6 +34,8 @@ const handOversMax = 5;
 
 export const powerController = (ports: PowerPorts): NodeController => ({
   name: "power",
+  // Late for `chassis`, `cluster`, `fencing`, `instance`, `machine`, `placement`: they name a node's switches, which a request reads when
+  // it is carried out, and when its trial is evaluated.
   watches: [powers.name, agents.name, members.name],
   gapMs: 100,
   start: (context) => {

@@ -31,6 +31,8 @@ const retryMs = 600_000;
 
 export const uuidController = (ports: Ports): NodeController => ({
   name: "fence-uuids",
+  // Late for `chassis`, `cluster`, `instance`, `machine`, `node`, `placement`: they name a node's switches, and tell whether the cluster
+  // verifies devices yet.
   watches: [fencings.name, agents.name],
   gapMs: 100,
   start: (context) => new UuidChecks(context, ports),

@@ -48,6 +48,8 @@ const reconnectMs = 60_000;
 
 export const cloudInstanceController = (p: CloudInstanceControllerParts): NodeController => ({
   name: "instances",
+  // Late for `disruption`, `generation`, `node-reboot`, `operation-target`, `placement`, `pool`, `power`, `protection`, `volume`: they can
+  // hold back the replacement of a lost machine.
   watches: [clusters.name, cloudInstanceConditions.name, entrances.name, ...plannedNouns],
   // Also the least time between two calls about one node.
   gapMs: 500,

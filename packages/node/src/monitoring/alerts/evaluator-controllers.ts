@@ -22,6 +22,7 @@ export function evaluatorControllers({ registry, timers, samples, onReports }: E
   const shared = { isLeading: false, wake: (): void => undefined };
   const evaluating: NodeController = {
     name: "alerts",
+    // Needs no wake-up for `setting`: each round of telemetry reads the thresholds.
     watches: [...new Set([clusters.name, ...watchedNouns(conditions)])],
     runsOn: "member",
     gapMs: 500,

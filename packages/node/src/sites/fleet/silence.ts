@@ -28,6 +28,7 @@ export const heartbeatController = (heartbeats: Heartbeats, forget: (site: strin
 
 export const silenceController = (heartbeats: Pick<Heartbeats, "of" | "fetch">): NodeController => ({
   name: "site-silence",
+  // Needs no wake-up for `site`: it is read when a site's time is over, which the controller polls for.
   watches: [siteReports.name],
   gapMs: everyMs,
   start({ world, wake }) {

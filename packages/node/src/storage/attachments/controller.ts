@@ -22,6 +22,9 @@ const lotsMax = 64;
 
 export const attachmentController = (ports: AuctionPorts): NodeController => ({
   name: "volume-attachments",
+  // Late for `class`, `cluster`, `fence`, `migration`, `node`, `node-role`, `node-system`, `operation`, `operation-target`, `pool`,
+  // `successor`, `tenant`, `volume-backup`, `volume-job`, `volume-migration`, `workload`: a volume that has a step ahead is polled, but
+  // these do not make the controller notice a new step.
   watches: [volumes, placements, agents, generations].map(({ name }) => name),
   start({ world, wakeIn }) {
     /** The volumes that have a step ahead, with the time before which their node is not asked again. */

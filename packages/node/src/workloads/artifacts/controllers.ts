@@ -52,6 +52,7 @@ const copies = (service: ArtifactService): NodeController => ({
 /** Collects garbage and verifies the files. It is separate from `copies`, so that hashing old files does not hold up new ones. */
 const upkeep = (service: ArtifactService): NodeController => ({
   name: "artifact-upkeep",
+  // Needs no wake-up for any other table: it runs once in each `collectMs`.
   watches: [],
   runsOn: "member",
   start: (context) => {
@@ -100,6 +101,7 @@ export async function collectGarbage(
 /** On the leader: copies the artifacts to the backups' git remote, once a backup has been pushed there. */
 const remoteCopies = (service: ArtifactService): NodeController => ({
   name: "artifact-remote",
+  // Late for `cluster`: a fault is recorded only from feature level 6 on.
   watches: [artifacts.name, backups.name],
   gapMs: 500,
   start: (context) => {

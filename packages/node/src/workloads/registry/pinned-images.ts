@@ -25,6 +25,9 @@ const dayMs = 24 * hourMs;
 
 export const pinnedImageController = (ports: PinnedImagePorts): NodeController => ({
   name: "pinned-images",
+  // Needs no wake-up for `pinned-image`: only this controller writes it.
+  // Needs no wake-up for `secret`: a tenant's login is read when its image is asked for, which a timer decides.
+  // Late for `cluster`: images are recorded only from a certain feature level on.
   watches: [workloads.name, services.name],
   // Each pass asks for at most one image, so this is also the pause between two requests.
   gapMs: 1_000,

@@ -64,6 +64,11 @@ const pauseMsPerInstance = 0.1;
 
 export const workloadController = (ports: SchedulerPorts): NodeController => ({
   name: "workloads",
+  // Needs no wake-up for `auction`: it holds the results of this controller's own auctions.
+  // Needs no wake-up for `whyNoTurn()`: a migration that waits for its turn is polled.
+  // Late for `app-service`, `artifact`, `chassis`, `cluster`, `fencing`, `instance`, `machine`, `nic`, `node`, `operation`, `routing`,
+  // `vm-address-hold`, `vm-network`, `volume-backup`: they shape a workload's plan and its bids: its networks, its routing, what can
+  // migrate, and how its nodes are fenced.
   watches: [
     workloads,
     placements,

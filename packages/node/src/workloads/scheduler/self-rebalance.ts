@@ -11,6 +11,7 @@ import { planRebalance } from "./rebalance.ts";
 
 export const rebalanceController = ({ askAgents }: AuctionPorts): NodeController => ({
   name: "rebalance",
+  // Needs no wake-up for any other table: it runs at each pool's interval.
   watches: [pools.name],
   start({ world, wakeIn, submit }) {
     // A new leader waits a whole interval, so that elections cannot raise the rate of moves.
