@@ -96,7 +96,7 @@ function workloadGroups(tree: Table): readonly FieldGroup[] {
   ];
 }
 
-/** Follows core's `workloads/file/to-spec.ts`, which the page may not import. */
+/** Follows core's `workloads/file/dependent-defaults.ts`, which the page may not import. Core knows more keys of machines, such as `tpm`. */
 function inferKind(tree: Table): "vm" | "container" | "process" {
   if (machineKeys.some((key) => key in tree)) return "vm";
   if ("image" in tree || "build" in tree) return "container";

@@ -4,7 +4,7 @@
  * The page of a deployment decides, in this order, because each step needs the one before:
  * 1. which comparison of the two versions it shows: the live one while traffic is measured, and otherwise the last one on record;
  * 2. which buttons it offers: those that the deployment's state allows, without "Promote" for a candidate that is judged worse;
- * 3. where the buttons stand: those that end a wait in the callout that explains the wait, and all others in the heading.
+ * 3. where the buttons stand: in the heading, except that during a wait those that go on stand in the callout that explains the wait.
  *
  * Every button is an `Action`, which is not drawn for a viewer, in the past, offline or without a quorum. Shares of traffic are counted in
  * 1/10,000, and `shareText` writes them as percentages.

@@ -105,7 +105,7 @@ export class Site {
   }
 
   async #handleRequest(req: IncomingMessage, res: ServerResponse, entry: Entry): Promise<Outcome> {
-    // Every answer has the headers against framing, sniffing and caching, also a refusal.
+    // The headers against framing, sniffing and caching come first, so that a refusal has them too.
     res.setHeaders(new Map(Object.entries(guardHeaders)));
     // Without TLS the host must be a loopback name. An `Origin`, if there is one, must be the request's own or a member's.
     const foreignRefusal = browserRefusal(req.headers, entry);
@@ -189,7 +189,8 @@ export class Site {
     if (typeof code !== "string")
       return reject("invalid", `send {"code": "…"} as application/json, in at most ${signInBytesMax} bytes`);
     const opened = await this.#parts.sessions.signIn(code, addressOf(req));
-    // Only a wrong, used or expired code is recorded. Other failures, such as a member that lags, say nothing against the caller.
+    // Only a code that is wrong, used or expired, or whose person has lost access, is recorded. Other failures, such as a member that lags,
+    // say nothing against the caller.
     const isCodeInvalid = "rejected" in opened && opened.reason === "unauthenticated";
     if (isCodeInvalid) this.#parts.onRefused("dashboard: invalid link", "", addressOf(req));
     return this.#sendNewSession(opened, res, entry);
