@@ -199,7 +199,7 @@ async function* withProgress(
 /** A write stream would drop what it has buffered when the source fails, and the next attempt could not resume from those bytes. */
 const appendAll = (path: string, chunks: AsyncIterable<Buffer>): Promise<void> => writeFile(path, chunks, { flag: "a" });
 
-/** Follows up to eight redirects. A redirect may lead to HTTPS or to the protocol of the first URL, so HTTPS never falls back to HTTP. */
+/** Follows up to eight redirects. A redirect may lead to HTTPS or to the protocol of the first URL, so an HTTPS URL is never fetched by HTTP. */
 async function openFollowingRedirects(
   firstUrl: URL,
   ownHeaders: RequestHeaders,
