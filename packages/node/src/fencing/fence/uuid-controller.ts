@@ -44,8 +44,10 @@ class UuidChecks implements Reconciler {
   readonly #abort = new AbortController();
   /** For each node, the host and the levels that this leader has noticed. */
   readonly #subjects = new Map<string, string>();
-  /** The nodes that are to be checked, and when, by the monotonic clock. */
-  readonly #dueAt = new Map<string, number>();
+  /** The nodes that have not been checked since their subject changed, oldest first. */
+  readonly #unchecked = new Set<string>();
+  /** The nodes that are to be checked again, and when, by the monotonic clock. */
+  readonly #retryAt = new Map<string, number>();
   readonly #running = new Map<string, Promise<void>>();
 
   constructor(context: ControllerContext, ports: Ports) {
@@ -54,11 +56,13 @@ class UuidChecks implements Reconciler {
   }
 
   reconcile(wakeup: Wakeup): readonly Command[] {
+    for (const node of concernedNodes(this.#context.world, wakeup)) this.#notice(node);
+    // The newest comes first. A new leader has all nodes to check, and a BMC that has just been declared must not wait for them.
+    for (const node of [...this.#unchecked].toReversed()) this.#startIfFree(node);
     const now = this.#ports.timers.now();
-    for (const node of concernedNodes(this.#context.world, wakeup)) this.#notice(node, now);
-    for (const [node, dueAt] of this.#dueAt) {
-      if (dueAt > now) this.#context.wakeIn(dueAt - now);
-      else if (!this.#running.has(node) && this.#running.size < nodesAtOnceMax) this.#start(node);
+    for (const [node, retryAt] of this.#retryAt) {
+      if (retryAt > now) this.#context.wakeIn(retryAt - now);
+      else this.#startIfFree(node);
     }
     return [];
   }
@@ -68,21 +72,24 @@ class UuidChecks implements Reconciler {
     await Promise.all(this.#running.values());
   }
 
-  #notice(node: string, now: number): void {
+  #notice(node: string): void {
     const { world } = this.#context;
     const levels = comparedLevels(world, node);
     if (levels.length === 0) return void this.#subjects.delete(node);
     const subject = JSON.stringify([keyOf(world, node), levels]);
     if (subject === this.#subjects.get(node)) return;
     this.#subjects.set(node, subject);
-    this.#dueAt.set(node, now);
+    this.#unchecked.delete(node);
+    this.#unchecked.add(node);
   }
 
-  #start(node: string): void {
-    this.#dueAt.delete(node);
+  #startIfFree(node: string): void {
+    if (this.#running.has(node) || this.#running.size >= nodesAtOnceMax) return;
+    this.#unchecked.delete(node);
+    this.#retryAt.delete(node);
     const done = this.#check(node).then((hasMatched) => {
       this.#running.delete(node);
-      if (!hasMatched && !this.#dueAt.has(node)) this.#dueAt.set(node, this.#ports.timers.now() + retryMs);
+      if (!hasMatched) this.#retryAt.set(node, this.#ports.timers.now() + retryMs);
       this.#context.wake();
     });
     this.#running.set(node, done);

@@ -15,6 +15,8 @@ export class Rack extends Market {
   readonly orders: string[] = [];
   /** Laid over every switch. */
   faults: Partial<FenceDevice> = {};
+  /** Laid over the switches of one node, after `faults`. */
+  readonly faultsOf = new Map<string, Partial<FenceDevice>>();
   openSwitches = 0;
   #fencer = this.#lead();
 
@@ -52,7 +54,7 @@ export class Rack extends Market {
       handOver: () => Promise.resolve(),
       timers: clock,
       gateway: { barrier: () => Promise.resolve(this.world.index) },
-      openSwitch: (node: string) => Promise.resolve({ ...this.#switchOf(node), ...this.faults }),
+      openSwitch: (node: string) => Promise.resolve({ ...this.#switchOf(node), ...this.faults, ...this.faultsOf.get(node) }),
     };
     const log = makeLog(
       (line) => this.logged.push(line),
