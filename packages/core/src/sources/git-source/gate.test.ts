@@ -94,6 +94,16 @@ describe("a commit that renames a volume", () => {
     approve();
     expect(commit("rename", renamed)).toBe("GitCommitApplied");
   });
+
+  it("is refused if it has more volumes than an approval can name", () => {
+    const withEight = (prefix: string): Texts => {
+      const tables = Array.from({ length: 8 }, (_, n) => `[[volumes]]\nname = "${prefix}${n}"\npath = "${n}"\nsize = "1GiB"`);
+      return { "db.toml": workloadText(["replicas = 626", ...tables].join("\n")) };
+    };
+    const { commit, shown } = following(withEight("old"));
+    expect(commit("rename", withEight("new"))).toBe("it puts 5008 volumes at stake, which is more than one approval can name");
+    expect(shown().waiting).toBeNull();
+  });
 });
 
 describe("pruning waits", () => {
