@@ -37,6 +37,9 @@ export class PodmanRules {
     this.#reloaded = new Set(lacking.map(({ pid }) => pid));
     if (due.length === 0) return;
     await podman("network", "reload", ...due.map(({ task }) => containerName(task)));
+    // The firewall may flush again before the next check, which could not tell that from a reload that has not helped.
+    const rulesAfter = await readRules();
+    for (const { task, pid } of due) if (hasRules(rulesAfter, task)) this.#reloaded.delete(pid);
     await admitPublishedPorts();
   }
 }

@@ -1,0 +1,49 @@
+/** Scripts stand in for podman and the firewall. The rented servers' journey flushes real rules. */
+import { mkdtempSync, rmSync, writeFileSync } from "node:fs";
+import { tmpdir } from "node:os";
+import { join } from "node:path";
+import { describe, expect, it, onTestFinished, vi } from "vitest";
+import { textIn } from "../../../monitoring/telemetry/reading.ts";
+import { taskAt } from "../../private-ports/testing/rig.ts";
+import { makeRunFolder } from "../launcher.ts";
+import { PodmanRules } from "./podman-rules.ts";
+import { pidFile } from "./podman.ts";
+
+/** A node with one container, whose rules are gone. `restored` is what iptables lists after a reload. */
+function flushedNode(restored: string) {
+  const folder = mkdtempSync(join(tmpdir(), "aether-podman-"));
+  const task = taskAt(25_432, {}, { kind: "container", folder });
+  const runFolder = makeRunFolder(task);
+  writeFileSync(pidFile(task), String(process.pid));
+  const scripts = { podman: `echo "$*" >>reloads; echo ${restored} >rules`, iptables: "cat rules", nft: "exit 1" };
+  for (const [name, script] of Object.entries(scripts))
+    writeFileSync(join(folder, name), `#!/bin/sh\ncd ${folder}\n${script}`, { mode: 0o700 });
+  vi.stubEnv("PATH", `${folder}:${process.env["PATH"]}`);
+  onTestFinished(() => {
+    vi.unstubAllEnvs();
+    for (const path of [folder, runFolder]) rmSync(path, { recursive: true });
+  });
+  return {
+    rules: new PodmanRules(folder, () => [task]),
+    flush: () => rmSync(join(folder, "rules")),
+    countReloads: () => textIn(join(folder, "reloads")).match(/network reload/g)?.length,
+  };
+}
+
+describe.skipIf(process.getuid?.() !== 0)("a container's network", () => {
+  it("is reloaded after each flush, also if no check lies between a reload and the next flush", async () => {
+    const { rules, flush, countReloads } = flushedNode("NETAVARK 25432");
+    await rules.check();
+    flush();
+    await rules.check();
+    await rules.check();
+    expect(countReloads()).toBe(2);
+  });
+
+  it("is not reloaded again if that has not helped", async () => {
+    const { rules, countReloads } = flushedNode("");
+    await rules.check();
+    await rules.check();
+    expect(countReloads()).toBe(1);
+  });
+});
