@@ -98,7 +98,9 @@ function formatMove({ volumes, instance, mode, leftBehind }: MovePlanShown): str
   const pause = mode === "live" ? "pauses" : "stops";
   const effect = instance === null ? "" : `; ${instance} ${pause} for the last changes`;
   const names = volumes.map(({ id, sizeBytes }) => `${id} (${bytesText(sizeBytes)})`).join(", ");
-  const warnings = leftBehindLines(leftBehind).map((line) => `warning: ${line}, and is erased with the node\n`);
+  const warnings = leftBehindLines(leftBehind).map(
+    (line) => `warning: ${line}, in a copy that is erased only with your consent\n`,
+  );
   return `first to move to another node: ${names}${effect}\n${warnings.join("")}`;
 }
 
