@@ -27,6 +27,7 @@ function clusterWith(more: object, migration?: object): Api {
 
 it.each<[string, string, object, object?]>([
   ["move", "moves to another node", { kind: "process" }],
+  ["move", "moves to another node, if one fits", { kind: "process", complete: false }],
   ["stop", "stops until n1 is back on duty", { kind: "process", ...local }],
   ["move", "moves to another node", { kind: "process", volumes: [{ node: "n1", driver: "drbd", hasCurrentCopy: true }] }],
   ["stop", "stops and stays down, since no other node is known to fit (nodes: no other is on duty)", withoutNode(true)],
@@ -49,6 +50,12 @@ it("a drain warns of the machines that it will switch off, of what stays down, a
   expect(await warnOfStops(clusterWith({ kind: "process" }), ["n1"])).toBe("");
   expect(await warnOfStops(clusterWith({ kind: "process", ...local }), ["n1"])).toBe(
     "warning: db.0 stops until n1 is back on duty\n",
+  );
+});
+
+it("a drain says when the members could not check every instance", async () => {
+  expect(await warnOfStops(clusterWith({ kind: "process", complete: false }), ["n1"])).toBe(
+    "warning: the node has too many instances to check each: 1 instance may find no other node\n",
   );
 });
 

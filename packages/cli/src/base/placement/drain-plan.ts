@@ -18,6 +18,8 @@ export interface DrainStep {
   readonly text: string;
   /** It stops, and can run on no other node. Not set for a daemon, which belongs to its node. */
   readonly staysDown?: true;
+  /** Its node has so many instances that the members did not check for each whether another node fits. */
+  readonly unchecked?: true;
 }
 
 type Outcome = Omit<DrainStep, "instance" | "kind">;
@@ -30,52 +32,66 @@ export async function planDrain(api: Api, nodes: readonly string[], pool?: strin
   for (const node of nodes) for (const { workload } of (await readCarried(api, node)).instances) names.add(workload);
   if (pool !== undefined)
     for (const { name, kind } of (await allItems(api, workloadsRoute)).items) if (kind === "vm") names.add(name);
-  const unplaced = await readUnplaced(api, nodes);
+  const { unplaced, uncheckedNodes } = await readFits(api, nodes);
   for (const name of [...names].toSorted()) {
     const workload = await readWorkload(api, name);
     const isDrained = ({ node }: InstanceShown): boolean => nodes.includes(node) || workload.spec.constraints.pool === pool;
-    for (const instance of workload.instances.filter((each) => isDrained(each) && !hasEnded(each)))
-      steps.push({ instance: instance.name, kind: workload.kind, ...planStep(instance, workload, unplaced.get(instance.name)) });
+    for (const instance of workload.instances.filter((each) => isDrained(each) && !hasEnded(each))) {
+      const planned = planStep(instance, workload, unplaced.get(instance.name));
+      const outcome = uncheckedNodes.has(instance.node) ? withDoubt(planned) : planned;
+      steps.push({ instance: instance.name, kind: workload.kind, ...outcome });
+    }
   }
   return steps;
 }
 
 /** A line for each instance that would stay down, and each machine that would be switched off. */
 export const warnOfStops = async (api: Api, nodes: readonly string[], pool?: string): Promise<string> =>
-  formatWarnings(await listStops(api, nodes, pool));
+  formatWarnings(await readSteps(api, nodes, pool));
 
 /**
  * Prints those lines, and asks a person before an instance is left without a node. A script is not asked, because those that drain a
  * database's node or a last node must keep working. Nor is anybody asked who would not see the question.
  */
 export async function confirmStops(api: Api, shell: Shell, node: string, yes: boolean): Promise<void> {
-  const stops = await listStops(api, [node]);
-  shell.err(formatWarnings(stops));
-  const down = stops.filter(({ staysDown }) => staysDown === true);
+  const steps = await readSteps(api, [node]);
+  shell.err(formatWarnings(steps));
+  const down = steps.filter(({ staysDown }) => staysDown === true);
   if (down.length === 0 || !shell.inIsTerminal || !shell.errIsTerminal) return;
   await confirm(shell, `this stops ${counted(down.length, "instance")} that can run nowhere else`, yes);
 }
 
 /** The warning is only a courtesy, so a plan that cannot be read gives none. */
-async function listStops(api: Api, nodes: readonly string[], pool?: string): Promise<readonly DrainStep[]> {
-  const steps = (await orNull(planDrain(api, nodes, pool))) ?? [];
-  return steps.filter(({ kind, action, staysDown }) => staysDown === true || (kind === "vm" && action === "stop"));
+async function readSteps(api: Api, nodes: readonly string[], pool?: string): Promise<readonly DrainStep[]> {
+  return (await orNull(planDrain(api, nodes, pool))) ?? [];
 }
 
-const formatWarnings = (stops: readonly DrainStep[]): string =>
-  stops
-    .map(({ instance, kind, text }) => `warning: ${kind === "vm" ? "the machine " : ""}${instance} ${printable(text)}\n`)
-    .join("");
+function formatWarnings(steps: readonly DrainStep[]): string {
+  const stops = steps.filter(({ kind, action, staysDown }) => staysDown === true || (kind === "vm" && action === "stop"));
+  const warnings = stops.map(
+    ({ instance, kind, text }) => `${kind === "vm" ? "the machine " : ""}${instance} ${printable(text)}`,
+  );
+  const uncheckedCount = steps.filter(({ unchecked }) => unchecked === true).length;
+  if (uncheckedCount > 0)
+    warnings.push(`the node has too many instances to check each: ${counted(uncheckedCount, "instance")} may find no other node`);
+  return warnings.map((warning) => `warning: ${warning}\n`).join("");
+}
 
-/** By instance. Each node is judged as if it drained alone. Members before 0.7.0 cannot tell. */
-async function readUnplaced(api: Api, nodes: readonly string[]): Promise<ReadonlyMap<string, Unplaced>> {
+/** `unplaced` is by instance. Each node is judged as if it drained alone. Members before 0.7.0 cannot tell. */
+async function readFits(api: Api, nodes: readonly string[]) {
   const unplaced = new Map<string, Unplaced>();
+  const uncheckedNodes = new Set<string>();
   for (const node of nodes) {
     const fit = await orNull(clientOf(api).plans.drain(node));
     for (const each of fit?.unplaced ?? []) unplaced.set(each.instance, each);
+    if (fit?.complete === false) uncheckedNodes.add(node);
   }
-  return unplaced;
+  return { unplaced, uncheckedNodes };
 }
+
+/** A move is not promised without evidence that another node fits. */
+const withDoubt = (outcome: Outcome): Outcome =>
+  outcome.action === "move" ? { ...outcome, text: `${outcome.text}, if one fits`, unchecked: true } : outcome;
 
 const hasEnded = ({ state }: InstanceShown): boolean => ["succeeded", "failed", "stopped"].includes(state);
 
