@@ -37,7 +37,8 @@ case $2 in
     mount -t sysfs -o ro sysfs sys
     mount --bind "$group/boot" sys/fs/cgroup
     mount -t tmpfs -o mode=755 tmpfs dev
-    for device in null zero full random urandom tty; do touch dev/$device; mount --bind /dev/$device dev/$device; done
+    # A machine gets device files of its own. Through a bind mount, a change of their owner would reach those of this computer.
+    for device in null zero full random urandom tty; do cp -a /dev/$device dev/$device; done
     withheld=-sys_time,-sys_module,-sys_rawio,-sys_boot,-syslog,-audit_control,-audit_read
     if [ -d "$machine/engine" ]; then
       # The engines and ufw set the values below /proc/sys/net, which belong to the machine's own network namespace.
@@ -51,6 +52,6 @@ case $2 in
     fi
     pivot_root . mnt
     umount -l /mnt
-    exec setpriv --bounding-set $withheld env -i container=lab /lib/systemd/systemd
+    exec setpriv --bounding-set $withheld env -i container=lab /lib/systemd/systemd </dev/null
     ;;
 esac
