@@ -15,7 +15,11 @@ function flushedNode(restored: string) {
   const task = taskAt(25_432, {}, { kind: "container", folder });
   const runFolder = makeRunFolder(task);
   writeFileSync(pidFile(task), String(process.pid));
-  const scripts = { podman: `echo "$*" >>reloads; echo ${restored} >rules`, iptables: "cat rules", nft: "exit 1" };
+  const scripts = {
+    podman: `rm podman.fails && exit 1; echo "$*" >>reloads; echo ${restored} >rules`,
+    iptables: "rm iptables.fails && exit 1; cat rules",
+    nft: "exit 1",
+  };
   for (const [name, script] of Object.entries(scripts))
     writeFileSync(join(folder, name), `#!/bin/sh\ncd ${folder}\n${script}`, { mode: 0o700 });
   vi.stubEnv("PATH", `${folder}:${process.env["PATH"]}`);
@@ -26,6 +30,7 @@ function flushedNode(restored: string) {
   return {
     rules: new PodmanRules(folder, () => [task]),
     flush: () => rmSync(join(folder, "rules")),
+    failOnce: (program: string) => writeFileSync(join(folder, `${program}.fails`), ""),
     countReloads: () => textIn(join(folder, "reloads")).match(/network reload/g)?.length,
   };
 }
@@ -38,6 +43,22 @@ describe.skipIf(process.getuid?.() !== 0)("a container's network", () => {
     await rules.check();
     await rules.check();
     expect(countReloads()).toBe(2);
+  });
+
+  it("is reloaded at the next check if podman has failed", async () => {
+    const { rules, failOnce, countReloads } = flushedNode("NETAVARK 25432");
+    failOnce("podman");
+    await expect(rules.check()).rejects.toThrow("podman");
+    await rules.check();
+    expect(countReloads()).toBe(1);
+  });
+
+  it("is left alone if only one listing of the rules has failed", async () => {
+    const { rules, failOnce, countReloads } = flushedNode("NETAVARK 25432");
+    await rules.check();
+    failOnce("iptables");
+    await rules.check();
+    expect(countReloads()).toBe(1);
   });
 
   it("is not reloaded again if that has not helped", async () => {

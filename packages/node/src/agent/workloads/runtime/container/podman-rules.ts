@@ -10,6 +10,15 @@ import { chooseEngine } from "./engine-choice.ts";
 import { containerName, pidFile, podman } from "./podman.ts";
 import { admitPublishedPorts } from "./published-ports.ts";
 
+interface Container {
+  readonly task: Task;
+  /** Of its first process. */
+  readonly pid: number;
+}
+
+/** A reload that keeps failing may still interrupt some containers, so it is tried only this often in a row. */
+const failedReloadsMax = 5;
+
 export class PodmanRules {
   readonly #dataDir: string;
   readonly #tasks: () => readonly Task[];
@@ -18,6 +27,7 @@ export class PodmanRules {
    * not repeated until it has helped: podman may use a firewall whose rules cannot be read here.
    */
   #reloaded = new Set<number>();
+  #failedReloads = 0;
 
   constructor(dataDir: string, tasks: () => readonly Task[]) {
     this.#dataDir = dataDir;
@@ -31,20 +41,37 @@ export class PodmanRules {
     if (containers.length === 0 || process.getuid?.() !== 0 || chooseEngine(this.#dataDir)?.name !== "podman") return;
     // A container that starts or ends has no rules for a moment. So only one counts that runs both before and after they are read.
     const started = containers.map((task) => ({ task, pid: Number(textIn(pidFile(task))) })).filter(isRunning);
-    const rules = await readRules();
-    const lacking = started.filter(isRunning).filter(({ task }) => !hasRules(rules, task));
+    // A listing also fails while another program holds the firewall's lock. So rules count as lost only if a second listing lacks them too.
+    const lacking = await filterLacking(await filterLacking(started));
     const due = lacking.filter(({ pid }) => !this.#reloaded.has(pid));
     this.#reloaded = new Set(lacking.map(({ pid }) => pid));
     if (due.length === 0) return;
-    await podman("network", "reload", ...due.map(({ task }) => containerName(task)));
+    await this.#reload(due);
     // The firewall may flush again before the next check, which could not tell that from a reload that has not helped.
     const rulesAfter = await readRules();
     for (const { task, pid } of due) if (hasRules(rulesAfter, task)) this.#reloaded.delete(pid);
     await admitPublishedPorts();
   }
+
+  async #reload(containers: readonly Container[]): Promise<void> {
+    try {
+      await podman("network", "reload", ...containers.map(({ task }) => containerName(task)));
+      this.#failedReloads = 0;
+    } catch (error) {
+      this.#failedReloads += 1;
+      if (this.#failedReloads < failedReloadsMax) for (const { pid } of containers) this.#reloaded.delete(pid);
+      throw error;
+    }
+  }
 }
 
-const isRunning = ({ pid }: { readonly pid: number }): boolean => pid > 0 && isAlive(processOf(pid));
+async function filterLacking(containers: readonly Container[]): Promise<readonly Container[]> {
+  if (containers.length === 0) return [];
+  const rules = await readRules();
+  return containers.filter(isRunning).filter(({ task }) => !hasRules(rules, task));
+}
+
+const isRunning = ({ pid }: Container): boolean => pid > 0 && isAlive(processOf(pid));
 
 /** A node has only one of netavark's two firewalls, and may lack the other's program. */
 async function readRules(): Promise<string> {
