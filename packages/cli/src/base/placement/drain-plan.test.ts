@@ -4,7 +4,7 @@ import { expect, it } from "vitest";
 import type { Api } from "../context/api.ts";
 import { exit } from "../terminal/failure.ts";
 import type { Shell } from "../terminal/shell.ts";
-import { confirmStops, planDrain, warnOfStops } from "./drain-plan.ts";
+import { confirmStops, planDrain, warnOfDeadline, warnOfStops } from "./drain-plan.ts";
 
 const firecracker = "only machines under QEMU migrate";
 const local = { volumes: [{ id: "db.0.data", node: "n1", driver: "folder" }] };
@@ -29,7 +29,11 @@ it.each<[string, string, object, object?]>([
   ["move", "moves to another node", { kind: "process" }],
   ["move", "moves to another node, if one fits", { kind: "process", complete: false }],
   ["stop", "stops until n1 is back on duty", { kind: "process", ...local }],
-  ["move", "moves to another node", { kind: "process", volumes: [{ node: "n1", driver: "drbd", hasCurrentCopy: true }] }],
+  [
+    "move",
+    "moves to the node of its copy, if it fits there",
+    { kind: "process", volumes: [{ node: "n1", driver: "drbd", hasCurrentCopy: true }] },
+  ],
   ["stop", "stops and stays down, since no other node is known to fit (nodes: no other is on duty)", withoutNode(true)],
   ["wait", "runs on, and the drain waits: no other node is known to fit (nodes: no other is on duty)", withoutNode(false)],
   ["finish", "runs to its end", { type: "job" }, { blocker: "it is a job" }],
@@ -51,6 +55,15 @@ it("a drain warns of the machines that it will switch off, of what stays down, a
   expect(await warnOfStops(clusterWith({ kind: "process", ...local }), ["n1"])).toBe(
     "warning: db.0 stops until n1 is back on duty\n",
   );
+});
+
+it("a drain with a deadline names what it will stop without a successor, apart from what migrates before it", async () => {
+  expect(await warnOfDeadline(clusterWith(withoutNode(false)), "n1", "2 minutes", [])).toBe(
+    "warning: db.0 is stopped if it still runs on n1 after 2 minutes\n",
+  );
+  const database = clusterWith({ kind: "process", ...local });
+  expect(await warnOfDeadline(database, "n1", "2 minutes", [])).toBe("warning: db.0 stops until n1 is back on duty\n");
+  expect(await warnOfDeadline(database, "n1", "2 minutes", ["db.0"])).toBe("");
 });
 
 it("a drain says when the members could not check every instance", async () => {

@@ -50,6 +50,19 @@ export const warnOfStops = async (api: Api, nodes: readonly string[], pool?: str
   formatWarnings(await readSteps(api, nodes, pool));
 
 /**
+ * The same for a drain that stops whatever still runs after `deadline`, such as "2 minutes". The instances in `migrated` will have left the
+ * node before it begins.
+ */
+export async function warnOfDeadline(api: Api, node: string, deadline: string, migrated: readonly string[]): Promise<string> {
+  const steps = (await readSteps(api, [node])).filter(({ instance }) => !migrated.includes(instance));
+  const cutShort = steps.filter(({ action }) => action === "wait" || action === "finish");
+  const warnings = cutShort.map(
+    ({ instance }) => `warning: ${instance} is stopped if it still runs on ${node} after ${deadline}\n`,
+  );
+  return formatWarnings(steps) + warnings.join("");
+}
+
+/**
  * Prints those lines, and asks a person before an instance is left without a node. A script is not asked, because those that drain a
  * database's node or a last node must keep working. Nor is anybody asked who would not see the question.
  */
@@ -104,7 +117,10 @@ function planStep(instance: InstanceShown, workload: WorkloadShown, unplaced: Un
   const stays = spec.template.stay === true || volumes.some((each) => tiesTo(node, each));
   const stop = stays ? `stops until ${node} is back on duty` : "stops, and boots on another node";
   const stopping = (text: string): Outcome => ({ action: "stop", text, ...(stays && { staysDown: true }) });
-  if (kind !== "vm") return stays ? stopping(stop) : { action: "move", text: "moves to another node" };
+  // The members' estimate leaves out an instance with a synchronous copy, which can move only to where that copy is.
+  const followsCopy = volumes.some((each) => each.node === node && each.hasCurrentCopy === true);
+  const move = followsCopy ? "moves to the node of its copy, if it fits there" : "moves to another node";
+  if (kind !== "vm") return stays ? stopping(stop) : { action: "move", text: move };
   const loss = describeLoss(instance);
   if (spec.onDrain === "stop") return stopping(`${stop}, since on_drain is "stop"${loss}`);
   // Members before 0.6.0 send no `migration`.

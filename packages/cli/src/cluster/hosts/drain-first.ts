@@ -1,6 +1,7 @@
 /** Drains a node before `aether node replace` stops it, so that its instances move first and its entrance answers its open requests. */
 import type { Api, NodeAnswer } from "../../base/context/api.ts";
 import { readNode } from "../../base/members/row.ts";
+import { warnOfDeadline } from "../../base/placement/drain-plan.ts";
 import { Failure } from "../../base/terminal/failure.ts";
 import type { follow } from "../../base/terminal/progress.ts";
 import { drain } from "../../base/members/drain.ts";
@@ -9,6 +10,12 @@ import { drain } from "../../base/members/drain.ts";
 const deadlineMs = 120_000;
 /** After the deadline, instances still get their time to stop. */
 const withinMs = deadlineMs + 180_000;
+
+/** Names the instances that the drain would leave without a node. Those in `migrated` move with their volumes before it. */
+export async function warnOfDrain(api: Api, node: NodeAnswer, migrated: readonly string[]): Promise<string> {
+  if (!canConfirmDrain(node)) return "";
+  return warnOfDeadline(api, node.name, `${deadlineMs / 60_000} minutes`, migrated);
+}
 
 /** Does nothing if the node has no agent that answers, because only an agent can confirm a drain. */
 export async function drainFirst(api: Api, name: string, progress: ReturnType<typeof follow>): Promise<void> {

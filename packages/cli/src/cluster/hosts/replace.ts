@@ -25,7 +25,7 @@ import type { Shell } from "../../base/terminal/shell.ts";
 import { waitFor } from "../../base/terminal/wait.ts";
 import { readDiskStakes, readLastBackups } from "../../storage/volume/disk-stakes.ts";
 import { confirmErasure, unconfirmedData } from "./confirm-erasure.ts";
-import { drainFirst } from "./drain-first.ts";
+import { drainFirst, warnOfDrain } from "./drain-first.ts";
 import { HostsCluster } from "./hosts-cluster.ts";
 import { moveVolumes, planVolumeMoves } from "./move-volumes.ts";
 import { nodeOn } from "./placement.ts";
@@ -171,6 +171,8 @@ async function placeReplacement(r: Replacing, connection: Connection, row: NodeA
   const ignoresRsync = call.texts("ignore-check").some((check) => check === "rsync" || check === "all");
   if (!ignoresRsync) await requireRsync(api, cluster.instances, name, moves);
   await confirmLoss(r, { volumes: stuck, serving: [] });
+  const migrated = moves.flatMap(({ instance }) => instance ?? []);
+  shell.err(await warnOfDrain(api, row, migrated));
   const first = moves.length === 0 ? "" : "moves those volumes, ";
   const question = `this ${first}gives up the disk of ${name} on ${old.name} and reinstalls ${name} on ${host.name}`;
   await confirmByName(shell, question, name, call.switched("yes"));
