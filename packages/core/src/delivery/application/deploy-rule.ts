@@ -292,7 +292,7 @@ function declarationFault({ settings, content }: DeclaredService, tenant: string
   const [faultOfPath] = routes.filter(isHttp).flatMap(({ path }) => pathFault(path) ?? []);
   if (faultOfPath !== undefined) return faultOfPath.message;
   if (spec.type !== "service" || spec.tenant !== tenant) return "its spec must be of a service of the application's tenant";
-  if ((spec.application ?? spec.before) !== undefined) return "only a job has application and before";
+  if ((spec.application ?? spec.before ?? spec.shortName) !== undefined) return "only a job has application and before";
   if ((settings.minAvailable ?? 0) > settings.instances) return "min_available is above instances";
   if (routes.length > 0 && spec.template.ports.length === 0) return "it has routes, but no port";
 

@@ -2,12 +2,19 @@
 import * as Schema from "effect/Schema";
 import { defineEvent, type EventOf } from "../../kernel/define.ts";
 import { text } from "../../kernel/fields.ts";
-import { ServiceRelease, Settings, Total } from "../release/release.ts";
+import { ServiceName, ServiceRelease, Settings, Total } from "../release/release.ts";
 import { Name } from "../../workloads/spec/spec.ts";
 
 const first = { v: 1, level: 4 } as const;
 
-const declaration = { application: Name, tenant: Schema.NullOr(Name), stage: Schema.NullOr(Name), settings: Settings };
+const declaration = {
+  application: Name,
+  tenant: Schema.NullOr(Name),
+  stage: Schema.NullOr(Name),
+  settings: Settings,
+  /** Its name within the application. Absent if that is its id, also where the row had another name before. Feature level 7. */
+  shortName: Schema.optionalKey(ServiceName),
+};
 const size = { total: Total, floor: Total };
 
 const Sizing = Schema.Struct({ ...size, settings: Settings });

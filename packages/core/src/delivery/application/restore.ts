@@ -68,8 +68,16 @@ export const serviceBackup: BackupCodec<ServiceRow> = {
  * although it is not deployed yet.
  */
 function toDesiredState(row: ServiceRow): Wanted {
-  const { application, tenant, stage, stable, restored, removing } = row;
-  return { application, tenant, stage, ...stableSizing(row), release: restored ?? stable, ...(removing && { removing }) };
+  const { application, tenant, stage, shortName, stable, restored, removing } = row;
+  return {
+    application,
+    tenant,
+    stage,
+    ...(shortName !== undefined && { shortName }),
+    ...stableSizing(row),
+    release: restored ?? stable,
+    ...(removing && { removing }),
+  };
 }
 
 /** Puts a row together again from its wanted and its observed part. The observed fields win. */
@@ -82,7 +90,8 @@ function rebuildRow(wanted: unknown, observed: unknown): ServiceRow {
 
 /** The level that the release's keys need. 0 stands for no more than the events need themselves. */
 function requiredFeatureLevel(wanted: unknown): number {
-  const { release } = wanted as Wanted;
+  const { release, shortName } = wanted as Wanted;
+  if (shortName !== undefined) return 7;
   if (!release) return 0;
   if (level7Keys(release.spec).length > 0) return 7;
   if (level6RouteKeys(release).length > 0 || level6Keys(release.spec).length > 0) return 6;

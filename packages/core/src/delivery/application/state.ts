@@ -20,10 +20,11 @@ export interface ServiceRow extends Omit<Desired, "release"> {
 }
 export type Service = Stored<ServiceRow>;
 
-export const services: Table<ServiceRow, "application" | "tenant" | "artifact" | "scaling"> = {
+export const services: Table<ServiceRow, "application" | "tenant" | "artifact" | "scaling" | "shortName"> = {
   name: "app-service",
   indexes: {
     application: ({ application }) => [application],
+    shortName: ({ shortName }) => (shortName === undefined ? [] : [shortName]),
     tenant: ({ tenant }) => (tenant === null ? [] : [tenant]),
     scaling: ({ settings }) => (settings.scaling === undefined ? [] : [""]),
     artifact: ({ stable, previous, restored, settings }) => [
@@ -44,6 +45,7 @@ export function visibleService(world: World, caller: Pick<Identity, "name">, nam
 const fresh = { stable: null, previous: null, restored: null, scaled: null, removing: false } as const;
 
 const settled = ({ before: _before, ...row }: ServiceRow): ServiceRow => row;
+const withoutShortName = ({ shortName: _shortName, ...row }: ServiceRow): ServiceRow => row;
 
 export function evolveService(
   row: ServiceRow | undefined,
@@ -51,19 +53,25 @@ export function evolveService(
   { at, actor }: EventContext,
 ): ServiceRow | undefined {
   if (event.type === "ServiceDeclared") {
-    const { application, tenant, stage, settings } = event;
+    const { application, tenant, stage, settings, shortName } = event;
     return {
-      ...(row ?? { ...fresh, total: settings.instances, floor: floorOf(settings) }),
+      ...(row === undefined ? { ...fresh, total: settings.instances, floor: floorOf(settings) } : withoutShortName(row)),
       application,
       tenant,
       stage,
       settings,
+      ...(shortName !== undefined && { shortName }),
     };
   }
   if (event.type === "ServiceRestored") {
     const { type: _type, v: _v, id: _id, release, interrupts, ...declared } = event;
     if (row === undefined) return { ...fresh, ...declared, stable: release };
-    return { ...settled(row), ...declared, ...releasesAfterRestore(row.stable, release, interrupts === true), removing: false };
+    return {
+      ...withoutShortName(settled(row)),
+      ...declared,
+      ...releasesAfterRestore(row.stable, release, interrupts === true),
+      removing: false,
+    };
   }
   if (row === undefined) throw new Error(`${event.type} of service ${event.id}, which does not exist`);
   switch (event.type) {

@@ -51,8 +51,12 @@ export function ownerRefusal(world: World, workload: Workload, command: string):
 export function claimRefusal(world: World, actor: Identity, id: string, spec: WorkloadSpec): Rejection | null {
   if (spec.service !== undefined)
     return reject("invalid", "only a deployment makes a workload of a service", "leave service out of the spec");
-  if ((spec.application ?? spec.before) !== undefined)
-    return reject("invalid", "only a deployment makes a job of an application", "leave application and before out of the spec");
+  if ((spec.application ?? spec.before ?? spec.shortName) !== undefined)
+    return reject(
+      "invalid",
+      "only a deployment makes a job of an application",
+      "leave application, before and shortName out of the spec",
+    );
   const workload = world.get(workloads, id);
   const owner =
     (workload && (findOwningService(world, workload) ?? findOwningApplication(world, workload))) ?? serviceNamed(world, id);

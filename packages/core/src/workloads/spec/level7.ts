@@ -11,8 +11,10 @@ const keys = keysOfLevel(7);
 const agentKeys = keys.filter(({ name, isInTemplate }) => isInTemplate && name !== "ports.private");
 
 /** The keys that the spec uses, as people write them. */
-export const level7Keys = (spec: WorkloadSpec): readonly string[] =>
-  keys.filter((key) => isSet(key, spec)).map(({ name }) => name);
+export const level7Keys = (spec: WorkloadSpec): readonly string[] => [
+  ...keys.filter((key) => isSet(key, spec)).map(({ name }) => name),
+  ...(spec.shortName === undefined ? [] : ["a job with a name that is used elsewhere"]),
+];
 
 export const needsLevel7Agent = (template: Template): boolean =>
   privatePortsOf(template, false).length > 0 || agentKeys.some((key) => isSet(key, { template }));

@@ -90,6 +90,8 @@ export const WorkloadSpec = Schema.Struct(
     application: optional(Name),
     /** Of an application's job: the services whose new releases wait for a run of it. */
     before: optional(listOf(Name, 32)),
+    /** Set by the cluster: a job's name within its application, if that is not its id. Feature level 7. */
+    shortName: optional(Name),
   }),
 );
 export type WorkloadSpec = typeof WorkloadSpec.Type;

@@ -39,7 +39,7 @@ export const removedKeptMs = 7 * 86_400_000;
 
 export const workloads: Table<
   WorkloadRow,
-  "application" | "artifact" | "backupSecret" | "port" | "secret" | "service" | "tenant" | "type" | "uses"
+  "application" | "artifact" | "backupSecret" | "port" | "secret" | "service" | "shortName" | "tenant" | "type" | "uses"
 > = {
   name: "workload",
   indexes: {
@@ -61,6 +61,7 @@ export const workloads: Table<
     ],
     tenant: ({ spec }) => (spec.tenant === undefined ? [] : [spec.tenant]),
     service: ({ spec }) => (spec.service === undefined ? [] : [spec.service]),
+    shortName: ({ spec }) => (spec.shortName === undefined ? [] : [spec.shortName]),
     type: ({ spec }) => [spec.type],
     uses: ({ spec, earlier }) => [...new Set([spec, ...earlier].flatMap(({ template }) => template.uses ?? []))],
   },
