@@ -1,7 +1,8 @@
 /** Reads a command line, loads the one command that it names, and answers with its exit code. */
 import { InvalidCommand } from "@aether/core/internal/kernel/command";
 import { commands, groups } from "./commands.ts";
-import type { CommandSpec } from "./base/terminal/command.ts";
+import { runWithNames } from "./base/names/run.ts";
+import type { CommandSpec, Run } from "./base/terminal/command.ts";
 import { exit, Failure, refused } from "./base/terminal/failure.ts";
 import { machineFault } from "./base/terminal/machine-fault.ts";
 import { parseCommandLine } from "./base/terminal/parse.ts";
@@ -25,8 +26,9 @@ export async function main(words: readonly string[], shell: Shell): Promise<numb
     ({ command } = parsed.call);
     shell.begin?.();
     const context = parsed.call.text("context") ?? shell.env["AETHER_CONTEXT"] ?? "";
-    if (/[*?,]/.test(context)) return await (await import("./base/context/many.ts")).runOnMany(context, parsed.call, shell);
-    const { run } = await command.load();
+    const { load } = command;
+    const run: Run = async (call, ownShell) => runWithNames((await load()).run, call, ownShell);
+    if (/[*?,]/.test(context)) return await (await import("./base/context/many.ts")).runOnMany(context, parsed.call, shell, run);
     return await run(parsed.call, shell);
   } catch (thrown) {
     const error = asFailure(thrown);

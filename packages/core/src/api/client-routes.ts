@@ -457,6 +457,9 @@ export const clientRoutes = {
   images: {
     resolve: "GET /v1/images/digest",
   },
+  names: {
+    resolve: "GET /v1/names",
+  },
   failureDomains: {
     list: "GET /v1/failure-domains",
   },
@@ -612,6 +615,7 @@ export interface DeclaredGroups {
   owners: typeof import("../sources/ownership/routes.ts").ownerRoutes;
   rebalance: typeof import("../workloads/rebalance/routes.ts").rebalanceRoutes;
   images: typeof import("../workloads/secret/image-routes.ts").imageRoutes;
+  names: typeof import("../workloads/names/routes.ts").nameRoutes;
   failureDomains: typeof import("../metal/machine/failure-domain-routes.ts").failureDomainRoutes;
   nodes: typeof import("../maintenance/nodes/routes.ts").rosterRoutes;
   agentUpgrades: typeof import("../maintenance/agent-upgrade/routes.ts").agentUpgradeRoutes;

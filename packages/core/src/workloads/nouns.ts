@@ -15,6 +15,7 @@ import { memberSecretUsers } from "./secret/member-users.ts";
 import { successor } from "./successor/successor.ts";
 import { tenant } from "./tenant/tenant.ts";
 import { workload } from "./workload/workload.ts";
+import { nameRoutes } from "./names/routes.ts";
 import { addressHold, nic, vmNetwork } from "./network/nouns.ts";
 
 export const workloadsDomain: Domain = {
@@ -35,6 +36,6 @@ export const workloadsDomain: Domain = {
     successor,
     pinnedImage,
   ],
-  routes: [rebalanceRoutes, imageRoutes],
+  routes: [rebalanceRoutes, imageRoutes, nameRoutes],
   secretGrants: [workloadGrant, memberSecretUsers],
 };

@@ -19,6 +19,7 @@ import { withQuery } from "../text/place.ts";
 import type { Hit } from "../text/search.ts";
 import { toneOf, worstFirst } from "../text/tones.ts";
 import { cut, shareText } from "../text/words.ts";
+import { nameInApplication, withoutApplication } from "@aether/core/internal/workloads/names/words";
 
 export const view: View = { List: Applications, One: OneApplication, search };
 
@@ -30,7 +31,7 @@ async function search(): Promise<readonly Hit[]> {
       { kind: "Application", name, to, state, detail: addresses.join(" ") },
       ...own.map((service) => ({
         kind: "Service",
-        name: service.name,
+        name: nameInApplication(service),
         to,
         state: service.state,
         detail: `of ${name}`,
@@ -45,7 +46,7 @@ const wordsOf = ({ name, state, tenant, addresses, services }: Application): rea
   state,
   tenant,
   ...addresses,
-  ...services.map((service) => service.name),
+  ...services.flatMap((service) => [service.name, service.fullName]),
 ];
 
 function Applications() {
@@ -72,7 +73,7 @@ function Applications() {
                 State: ({ state }) => <ServiceState of={state} />,
                 Address: (one) => <Addresses of={one} max={2} />,
                 Ready: ({ ready, total }) => `${ready} of ${total}`,
-                Services: ({ services }) => cut(services.map(({ name }) => name).join(", "), 60),
+                Services: ({ services }) => cut(services.map(nameInApplication).join(", "), 60),
                 Version: ({ versions }) => cut(versions.join(", "), 40),
                 Tenant: ({ tenant }) => tenant,
               }}
@@ -119,7 +120,7 @@ function Details({ application }: { readonly application: Application }) {
         (one) =>
           one.trouble !== null &&
           (one.state === "degraded" || one.state === "deploying") && (
-            <Callout key={one.name} tone={toneOf(one.state)} text={`${one.name} is ${one.state}: ${one.trouble}`} />
+            <Callout key={one.name} tone={toneOf(one.state)} text={`${nameInApplication(one)} is ${one.state}: ${one.trouble}`} />
           ),
       )}
       <div class="card">
@@ -133,7 +134,7 @@ function Details({ application }: { readonly application: Application }) {
           }}
         />
       </div>
-      {routed.length > 0 && !isPast() && <Traffic services={routed.map((service) => service.name)} />}
+      {routed.length > 0 && !isPast() && <Traffic services={routed} />}
       <div class="columns">
         <Services services={services} />
         <Graph application={application} />
@@ -152,8 +153,11 @@ const Services = ({ services }: { readonly services: readonly ServiceShown[] }) 
       rows={services}
       keyOf={({ name }) => name}
       columns={{
-        Service: ({ name, sides: [first] }) =>
-          first ? <ThingLink thing={`workload/${first.workload}`}>{name}</ThingLink> : name,
+        Service: (service) => {
+          const name = nameInApplication(service);
+          const [first] = service.sides;
+          return first ? <ThingLink thing={`workload/${first.workload}`}>{name}</ThingLink> : name;
+        },
         State: ({ state, deployment }) =>
           state === "deploying" && deployment !== null ? (
             <ThingLink thing={`deployment/${deployment.id}`}>
@@ -197,7 +201,7 @@ function Releases({ application: { name, services } }: { readonly application: A
             empty={<Empty>No deployment of it is on record.</Empty>}
             columns={{
               Deployment: (one) => [
-                <ThingLink thing={`deployment/${one.id}`} />,
+                <ThingLink thing={`deployment/${one.id}`}>{withoutApplication(one.fullName ?? one.id)}</ThingLink>,
                 isStable(one) && <span class="count">stable</span>,
               ],
               State: ({ state }) => <Status of={state} />,

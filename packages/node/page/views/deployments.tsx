@@ -28,6 +28,7 @@ import { allowedVerbs, type Verb } from "../text/steering.ts";
 import type { Hit } from "../text/search.ts";
 import { toneOf } from "../text/tones.ts";
 import { durationText, numberText, sentenceCase, shareText } from "../text/words.ts";
+import { shownName, splitEnding, withoutApplication } from "@aether/core/internal/workloads/names/words";
 
 interface DeploymentList {
   readonly deployments: readonly DeploymentSummary[];
@@ -55,7 +56,7 @@ async function search(): Promise<readonly Hit[]> {
   const { deployments } = await call<DeploymentList>(`${apiPaths.deployments.list}?consistency=stale`);
   return deployments.map((deployment) => ({
     kind: "Deployment",
-    name: deployment.id,
+    name: shownName(deployment.id, deployment.fullName),
     to: { view: "deployments", id: deployment.id },
     state: deployment.state,
     detail: `${deployment.application} ${deployment.version}`,
@@ -86,7 +87,7 @@ function Deployments() {
                 ) : null
               }
               columns={{
-                Deployment: ({ id }) => <ThingLink thing={`deployment/${id}`} />,
+                Deployment: ({ id, fullName }) => <ThingLink thing={`deployment/${id}`}>{shownName(id, fullName)}</ThingLink>,
                 State: ({ state }) => <Status of={state} />,
                 Traffic: (deployment) => isSteerable(deployment) && shareText(deployment.split),
                 Application: ({ application }) => application,
@@ -106,7 +107,14 @@ function Deployments() {
 
 /** The deployments that match the filter in the address, the newest first. */
 function filterAndSort(deployments: readonly DeploymentSummary[]): readonly DeploymentSummary[] {
-  const matches = matching(deployments, ({ id, application, version, state, by }) => [id, application, version, state, by]);
+  const matches = matching(deployments, ({ id, fullName, application, version, state, by }) => [
+    id,
+    fullName,
+    application,
+    version,
+    state,
+    by,
+  ]);
   return matches.toSorted((a, b) => b.requestedAt - a.requestedAt);
 }
 
@@ -129,7 +137,7 @@ export function Deployment({ id }: { readonly id: string }) {
   const standsAtGate = (verb: Verb): boolean => deployment?.state === "waiting" && verb !== "rollback";
   return (
     <>
-      <Heading title={id} status={deployment && <Status of={deployment.state} />}>
+      <Heading title={shownName(id, deployment?.fullName)} status={deployment && <Status of={deployment.state} />}>
         <Steering id={id} verbs={verbs.filter((verb) => !standsAtGate(verb))} />
       </Heading>
       <section aria-label="Gate" aria-live="polite">
@@ -186,7 +194,7 @@ function Details({ deployment, judgement }: EvaluatedDeployment) {
         <Facts
           of={{
             Application: <ThingLink thing={`application/${application}`} />,
-            Service: service,
+            Service: splitEnding(withoutApplication(deployment.fullName ?? service)).name,
             Version: version,
             Strategy: strategy,
             Requested: [<Time at={requestedAt} />, ` by ${by}`],

@@ -10,6 +10,7 @@ import { serviceNouns, type ServiceList } from "../parts/applications.tsx";
 import { Empty, Failure, Heading, Loaded, ThingLink } from "../parts/basics.tsx";
 import { Output } from "../parts/output.tsx";
 import { withQuery } from "../text/place.ts";
+import { nameInApplication } from "@aether/core/internal/workloads/names/words";
 
 const LogsLink = ({ id, query = {} }: { readonly id: string; readonly query?: Readonly<Record<string, string>> }) =>
   isPast() ? null : (
@@ -45,7 +46,9 @@ function Logs({ id }: { readonly id: string }) {
           <select aria-label="Service" value={service} onChange={(event) => setFilter("service", event.currentTarget.value)}>
             <option value="">All services</option>
             {services.map((one) => (
-              <option key={one.name}>{one.name}</option>
+              <option key={one.name} value={one.name}>
+                {nameInApplication(one)}
+              </option>
             ))}
           </select>
         )}

@@ -17,6 +17,7 @@ import { aether } from "../text/command.ts";
 import type { Hit } from "../text/search.ts";
 import type { Tone } from "../text/tones.ts";
 import { counted, shareText } from "../text/words.ts";
+import { nameCell } from "@aether/core/internal/workloads/names/words";
 
 type Routings = { readonly routings: readonly RoutingShown[] };
 type Certificates = { readonly acme: string | null; readonly certificates: readonly HostCertificate[] };
@@ -82,10 +83,17 @@ function RouteTable() {
           const rows = routings.flatMap((routing) =>
             routing.routes.map((route, at) => ({ ...routing, route, url: routing.addresses?.[at] })),
           );
+          const serviceName = nameCell(routings, ({ service }) => service);
           return (
             <Table
               label="Routes"
-              rows={matching(rows, ({ url, route, service, tenant }) => [url, routeText(route), service, tenant])}
+              rows={matching(rows, ({ url, route, service, fullName, tenant }) => [
+                url,
+                routeText(route),
+                service,
+                fullName,
+                tenant,
+              ])}
               keyOf={({ service, route }) => `${service} ${routeText(route)}`}
               empty={rows.length === 0 ? <Empty>No service has a route. An application declares them in its file.</Empty> : null}
               columns={{
@@ -98,7 +106,7 @@ function RouteTable() {
                     </a>
                   ),
                 State: (row) => <RouteStatus routing={row} hasEntrance={row.url !== undefined} />,
-                Service: ({ service }) => <ThingLink thing={`app-service/${service}`} />,
+                Service: (row) => <ThingLink thing={`app-service/${row.service}`}>{serviceName(row)}</ThingLink>,
                 Traffic: ({ sides }) =>
                   sides.map(({ name, weight, instances }) => (
                     <div key={name}>

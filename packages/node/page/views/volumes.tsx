@@ -19,6 +19,7 @@ import { aether } from "../text/command.ts";
 import type { Hit } from "../text/search.ts";
 import { estimateLoss, usageText, volumeState } from "../text/volumes.ts";
 import { sentenceCase, sizeText } from "../text/words.ts";
+import { nameCell, shownName } from "@aether/core/internal/workloads/names/words";
 
 type List<T> = { readonly volumes: readonly T[] };
 
@@ -35,9 +36,9 @@ export const view: View = {
 
 async function findVolumes(): Promise<readonly Hit[]> {
   const { volumes } = await call<List<VolumeShown>>(`${apiPaths.workloads.volumes}?consistency=stale`);
-  return volumes.map(({ id, node, standalone }) => ({
+  return volumes.map(({ id, fullName, node, standalone }) => ({
     kind: "Volume",
-    name: id,
+    name: shownName(id, fullName),
     to: { view: "volumes", id },
     detail: node,
     actions: ["Take a snapshot", "Back up now", "Restore", "Migrate", ...(standalone ? ["Grow", "Delete"] : [])],
@@ -88,7 +89,15 @@ function VolumeTable({ volumes, catalogs }: List<VolumeShown> & { readonly catal
     ...catalogs.flatMap((catalog) => (present.has(catalog.volume) || !catalog.backups[0] ? [] : { id: catalog.volume, catalog })),
   ];
   const faultOf = ({ volume, catalog }: (typeof rows)[number]) => volume?.replication?.fault ?? catalog?.problems[0];
-  const found = matching(rows, ({ id, volume }) => [id, volume?.node, volume?.driver, volume?.tenant, volume?.workload]);
+  const nameOf = nameCell(volumes, ({ id }) => id);
+  const found = matching(rows, ({ id, volume }) => [
+    id,
+    volume?.fullName,
+    volume?.node,
+    volume?.driver,
+    volume?.tenant,
+    volume?.workload,
+  ]);
   return (
     <Table
       label="Volumes, those with a problem first"
@@ -96,7 +105,7 @@ function VolumeTable({ volumes, catalogs }: List<VolumeShown> & { readonly catal
       keyOf={({ id }) => id}
       empty={rows.length === 0 ? <Empty>There are no volumes. A workload declares its own in its file.</Empty> : null}
       columns={{
-        Volume: ({ id }) => <ThingLink thing={`volume/${id}`} />,
+        Volume: ({ id, volume }) => <ThingLink thing={`volume/${id}`}>{volume && nameOf(volume)}</ThingLink>,
         "Could lose": ({ volume, catalog }) => volume && <CouldLose volume={volume} catalog={catalog} />,
         State: ({ volume }) => <VolumeStatus of={volume} />,
         Node: ({ volume }) => volume?.node,
@@ -124,7 +133,7 @@ function Volume({ id: address }: { readonly id: string }) {
   const isGone = read.problem?.reason === "not_found";
   return (
     <>
-      <Heading title={id} status={(volume ?? (isGone && catalog)) && <VolumeStatus of={volume} />}>
+      <Heading title={shownName(id, volume?.fullName)} status={(volume ?? (isGone && catalog)) && <VolumeStatus of={volume} />}>
         {catalog && (volume ?? isGone) && <VolumeTools volume={volume} catalog={catalog} />}
       </Heading>
       <Loaded read={catalogRead}>

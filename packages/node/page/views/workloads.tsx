@@ -24,6 +24,7 @@ import { aether } from "../text/command.ts";
 import type { Hit } from "../text/search.ts";
 import { worstFirst } from "../text/tones.ts";
 import { counted } from "../text/words.ts";
+import { nameInApplication, shownName } from "@aether/core/internal/workloads/names/words";
 
 const nouns = ["workload", "placement", "auction", "agent"];
 
@@ -31,14 +32,14 @@ export const view: View = { List: Workloads, One: Workload, search };
 
 async function search(): Promise<readonly Hit[]> {
   const { workloads } = await call<typeof WorkloadsAnswer.Type>(`${apiPaths.workloads.list}?consistency=stale`);
-  return workloads.map(({ name, state: now, kind, type, application, nextRunAt }) => {
+  return workloads.map(({ name, fullName, state: now, kind, type, application, nextRunAt }) => {
     const whileRunning = [
       nextRunAt === null ? "Restart" : "Run now",
       ...(application === undefined || type === "job" ? ["Stop"] : []),
     ];
     return {
       kind: "Workload",
-      name,
+      name: shownName(name, fullName),
       to: { view: "workloads", id: name },
       state: now,
       application,
@@ -53,7 +54,7 @@ function Workloads() {
   const { query } = state.place;
   const rows = useMemo(() => {
     const chosen = read.value?.workloads.filter((one) => (query["state"] ?? one.state) === one.state) ?? [];
-    const found = matching(chosen, (one) => [one.name, one.application, one.state, one.kind, one.type, one.tenant, one.node]);
+    const found = matching(chosen, (one) => [one.name, one.fullName, one.state, one.kind, one.type, one.tenant, one.node]);
     return worstFirst(found, (one) => one.state);
   }, [read.value, query]);
   return (
@@ -76,7 +77,7 @@ function Workloads() {
                 ) : null
               }
               columns={{
-                Workload: ({ name }) => <ThingLink thing={`workload/${name}`} />,
+                Workload: (one) => <ThingLink thing={`workload/${one.name}`}>{nameInApplication(one)}</ThingLink>,
                 State: (one) => <Status of={one.state} />,
                 Ready: ({ ready, desired }) => `${ready} of ${desired}`,
                 Kind: ({ kind, type }) => `${kind} ${type}`,
@@ -99,7 +100,7 @@ function Workload({ id }: { readonly id: string }) {
   const read = useWorld<WorkloadShown>(apiPaths.workloads.get(id), nouns);
   return (
     <>
-      <Heading title={id} status={read.value && <Status of={read.value.state} />}>
+      <Heading title={shownName(id, read.value?.fullName)} status={read.value && <Status of={read.value.state} />}>
         {read.value && <Slot name="workload.tools" of={{ workload: read.value }} />}
         {read.value && <Steering workload={read.value} />}
       </Heading>

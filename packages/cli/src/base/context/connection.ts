@@ -7,6 +7,7 @@ import type { Api } from "./api.ts";
 import { chooseContext, readContexts, type Context } from "./contexts.ts";
 import { readCredentials } from "./credentials.ts";
 import { openHttpsApi } from "./https-api.ts";
+import { recordResolvedContext } from "./resolved-context.ts";
 import { renewCertificates } from "./certificate-renewal.ts";
 
 export interface Connection {
@@ -30,6 +31,7 @@ export async function resolveContext(call: Invocation, shell: Shell): Promise<Co
   const context = endpoint === undefined ? saved : { ...saved, endpoints: [endpoint] };
   // Completion runs on a TAB: it must neither wait nor print.
   if (call.command.path[0] !== "__complete") await renewCertificates(context, shell);
+  recordResolvedContext(shell, context);
   return shell.onlyReads ? { ...context, onlyReads: true } : context;
 }
 

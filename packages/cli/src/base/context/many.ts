@@ -28,13 +28,12 @@ const readingVerbs = new Set(["list", "show", "status", "history", "health", "le
 const localCommands = /^(?:context|lab|agent status)\b/;
 const endless = ["watch", "follow", "wait"];
 
-export async function runOnMany(pattern: string, call: Invocation, shell: Shell): Promise<number> {
+export async function runOnMany(pattern: string, call: Invocation, shell: Shell, run: Run): Promise<number> {
   refuseUnlessReading(call);
   const all = (await readContexts(shell.home)).contexts.map(({ name }) => name);
   const names = all.filter((name) => matchesList(name, pattern)).toSorted();
   if (names.length === 0)
     throw new Failure(exit.notFound, `no context matches ${JSON.stringify(pattern)}`, "see: aether context list");
-  const { run } = await call.command.load();
   let done = 0;
   const runAndCount = async (name: string): Promise<Outcome> => {
     const outcome = await runOn(name, run, call, shell);

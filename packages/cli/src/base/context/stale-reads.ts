@@ -17,18 +17,21 @@ const againMs = 30_000;
 const lacksQuorum = ({ reason, hint }: Failure): boolean =>
   reason === "no_leader" || reason === "deadline" || (reason === "not_ready" && hint.includes("?consistency=stale"));
 
+/** When a read was last refused, by the command's shell. A command's connections share it, so that it waits and prints the note once. */
+const refusals = new WeakMap<object, number>();
+
 export function withStaleReads(api: Api, shell: Pick<Shell, "err">): StaleReads {
-  let refusedAt: number | null = null;
   const read = async <A>(path: string, get: (path: string) => Promise<A>): Promise<A> => {
-    if (refusedAt === null || performance.now() > refusedAt + againMs) {
+    const refusedAt = refusals.get(shell);
+    if (refusedAt === undefined || performance.now() > refusedAt + againMs) {
       try {
         const answer = await get(path);
-        refusedAt = null;
+        refusals.delete(shell);
         return answer;
       } catch (error) {
         if (!(error instanceof Failure) || !lacksQuorum(error)) throw error;
-        if (refusedAt === null) shell.err(staleNote);
-        refusedAt = performance.now();
+        if (!refusals.has(shell)) shell.err(staleNote);
+        refusals.set(shell, performance.now());
       }
     }
     return get(`${path}${path.includes("?") ? "&" : "?"}consistency=stale`);
@@ -38,6 +41,6 @@ export function withStaleReads(api: Api, shell: Pick<Shell, "err">): StaleReads 
     call: (method, path, options) =>
       method === "GET" ? read(path, (asked) => api.call(method, asked, options)) : api.call(method, path, options),
     bytes: (path, options) => read(path, (asked) => api.bytes(asked, options)),
-    isStale: () => refusedAt !== null,
+    isStale: () => refusals.has(shell),
   };
 }

@@ -1,6 +1,7 @@
 /**
  * A command is data: parsing, help and completions are all made from it, and its code is loaded only when it runs.
  */
+import type { NameKind } from "@aether/core/internal/workloads/names/words";
 import type { Shell } from "./shell.ts";
 
 export type FlagKind = "switch" | "text" | "integer" | "duration";
@@ -10,6 +11,25 @@ export type Completion = string | readonly string[];
 
 /** The names of a kind that exist. `typed` is the beginning of the name, and may narrow the request. */
 export type Complete = (kind: string, typed: string, call: Invocation, shell: Shell) => Promise<readonly string[]>;
+
+/** A place in the value of an argument or flag where a name such as `shop/db` stands. The command gets the id there. */
+export interface NameSlot {
+  /** Tried in this order. */
+  readonly kinds: readonly NameKind[];
+  /** A global pattern that matches each name in the value. Default: the whole value. */
+  readonly within?: RegExp;
+  /** The value agrees to what a plan says of volumes, of which some may not exist yet. */
+  readonly isConsent?: true;
+  /** A full name that matches nothing is left as it is, because it may be a local folder and file. */
+  readonly mayBePath?: true;
+}
+
+/** What was typed for an argument or flag that takes names. */
+export interface NamedValue {
+  readonly name: string;
+  readonly slots: readonly NameSlot[];
+  readonly texts: readonly string[];
+}
 
 /** All that a domain adds to the command line. */
 export interface Domain {
@@ -34,6 +54,8 @@ export interface Flag {
   /** It is given instead of the command's argument. */
   readonly replacesArgument?: boolean;
   readonly completion?: Completion;
+  /** Default: the whole value is a name, if its completion is "workload", "app" or "volume". */
+  readonly names?: readonly NameSlot[];
 }
 
 export interface Argument {
@@ -48,6 +70,8 @@ export interface Argument {
   /** The last argument may take all remaining words. */
   readonly many?: boolean;
   readonly completion?: Completion;
+  /** Default: the whole value is a name, if its completion is "workload", "app" or "volume". */
+  readonly names?: readonly NameSlot[];
 }
 
 export interface Example {
@@ -85,6 +109,8 @@ export interface Invocation {
   readonly command: CommandSpec;
   readonly output: OutputFormat;
   readonly args: Readonly<Record<string, string | undefined>>;
+  /** The arguments before their names became ids. Absent if they had none. */
+  readonly typedArgs?: Readonly<Record<string, string | undefined>>;
   text(flag: string): string | undefined;
   /** All values of a flag or argument that may be given many times, in their order. */
   texts(flag: string): readonly string[];
@@ -107,6 +133,31 @@ export interface Group {
 /** The flags that help, completion and the reference show. */
 export const listedFlags = ({ flags, args }: CommandSpec): readonly Flag[] =>
   flags.filter(({ name }) => !args.some(({ flag }) => flag === name));
+
+const slotsByCompletion = new Map<Completion | undefined, readonly NameSlot[]>([
+  ["workload", [{ kinds: ["workload"] }]],
+  ["app", [{ kinds: ["app"] }]],
+  ["volume", [{ kinds: ["volume"] }]],
+]);
+
+export const nameSlotsOf = ({ names, completion }: Argument | Flag): readonly NameSlot[] =>
+  names ?? slotsByCompletion.get(completion) ?? [];
+
+export function namedValues(call: Invocation): readonly NamedValue[] {
+  const { args, flags } = call.command;
+  const textsOf = (declared: Argument | Flag): readonly (string | undefined)[] => {
+    if (declared.many === true) return call.texts(declared.name);
+    return ["kind" in declared ? call.text(declared.name) : call.args[declared.name]];
+  };
+  return [...args, ...flags].flatMap((declared) => {
+    const slots = nameSlotsOf(declared);
+    const texts = slots.length === 0 ? [] : textsOf(declared).filter((text) => text !== undefined);
+    return texts.length === 0 ? [] : { name: declared.name, slots, texts };
+  });
+}
+
+/** A required argument in the person's own words, for a question or a result. */
+export const typedArgument = (call: Invocation, name: string): string => call.typedArgs?.[name] ?? call.arg(name);
 
 /** "FILE", "[NAME]" or "FILE...". */
 export function formatArgument({ name, optional, many }: Argument): string {

@@ -38,13 +38,14 @@ export async function askForConsent(shell: Shell, stakes: Stakes | undefined, co
   const [first] = missing;
   if (first === undefined) return consent;
 
-  const subject = missing.length === 1 ? `volume ${first.volume}` : `${missing.length} volumes`;
+  const firstName = first.fullName ?? first.volume;
+  const subject = missing.length === 1 ? `volume ${firstName}` : `${missing.length} volumes`;
   const advice = adviseOn(missing);
   if (!shell.inIsTerminal) {
     const hint = [`if that is what you want, add ${formatConfirmFlag(missing)}`, ...advice].join("; ");
     throw new Failure(exit.rejected, `this needs your consent for ${subject}, and there is no terminal to ask on`, hint);
   }
-  const word = missing.length === 1 ? first.volume : subject;
+  const word = missing.length === 1 ? firstName : subject;
   const typed = await shell.ask(`This needs your consent for ${subject}.\nType ${word} to go on: `);
   if (typed.trim() !== word) throw new Failure(exit.rejected, "not confirmed: nothing was changed", advice.join("; "));
   return consent;

@@ -15,7 +15,10 @@ export const duration = (name: string, about: string): Flag => ({ name, kind: "d
 export const timeout = (about: string): Flag => duration("timeout", about);
 export const detach: Flag = { name: "detach", kind: "switch", about: "return as soon as it is decided; do not follow it" };
 export const yes: Flag = { name: "yes", kind: "switch", about: "do not ask" };
-export const confirmVolume: Flag = texts("confirm-volume", "ID", "agree to what happens to this volume's data");
+export const confirmVolume: Flag = {
+  ...texts("confirm-volume", "ID", "agree to what happens to this volume's data"),
+  names: [{ kinds: ["volume"], within: /[^,]+/g, isConsent: true }],
+};
 export const reason: Flag = { name: "reason", kind: "text", placeholder: "TEXT", about: "why, for the record" };
 export const from: Flag = {
   name: "from-index",

@@ -1,7 +1,14 @@
 /** `aether events`, `history` and `audit …`, as data. */
-import type { CommandSpec } from "../../base/terminal/command.ts";
+import { nounsByKind } from "@aether/core/internal/workloads/names/words";
+import type { CommandSpec, NameSlot } from "../../base/terminal/command.ts";
 import { file, from, tableAndJson } from "../../base/terminal/flags.ts";
 import { stale } from "../../base/terminal/stale.ts";
+
+/** The name after the noun, as in `workload/shop/db`. */
+const namesOfThings: readonly NameSlot[] = (["workload", "volume"] as const).map((kind) => ({
+  kinds: [kind],
+  within: new RegExp(`(?<=^(?:${nounsByKind[kind].join("|")})/).+`, "g"),
+}));
 
 export const logCommands: readonly CommandSpec[] = [
   {
@@ -20,7 +27,14 @@ export const logCommands: readonly CommandSpec[] = [
       { name: "last", kind: "integer", placeholder: "N", about: "begin with the newest N entries" },
       { name: "since", kind: "text", placeholder: "TIME", about: "begin at a time: 10m, 2d, '2026-11-21 12:00' (UTC)" },
       { name: "follow", short: "f", kind: "switch", about: "go on as entries commit, until Ctrl-C" },
-      { name: "for", kind: "text", placeholder: "THING", about: "only about this thing, node/n2", completion: "thing" },
+      {
+        name: "for",
+        kind: "text",
+        placeholder: "THING",
+        about: "only about this thing, node/n2",
+        completion: "thing",
+        names: namesOfThings,
+      },
       { name: "limit", kind: "integer", placeholder: "N", about: "at most so many entries, the oldest first" },
     ],
     outputs: tableAndJson,
@@ -33,7 +47,9 @@ export const logCommands: readonly CommandSpec[] = [
       { line: "aether cluster history node/n2", about: "its whole life" },
       { line: "aether cluster history setting/cpu_warning -o json", about: "one entry a line" },
     ],
-    args: [{ name: "thing", about: "NOUN/ID: node/n2, setting/cpu_warning, cluster/local", completion: "thing" }],
+    args: [
+      { name: "thing", about: "NOUN/ID: node/n2, setting/cpu_warning, cluster/local", completion: "thing", names: namesOfThings },
+    ],
     flags: [
       from,
       { name: "limit", kind: "integer", placeholder: "N", about: "at most so many entries, the oldest first" },

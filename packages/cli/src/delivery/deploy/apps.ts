@@ -10,6 +10,7 @@ import { renderTable, type Column } from "../../base/terminal/table.ts";
 import { jobsTable } from "./jobs.ts";
 import { readServices, servicesNamed, withApplications } from "./targets.ts";
 import { paintState, releaseText } from "./text.ts";
+import { nameInApplication, shownName } from "@aether/core/internal/workloads/names/words";
 
 /** `aether app list` and `aether app show NAME`. */
 export const run: Run = (call, shell) =>
@@ -36,11 +37,16 @@ export const run: Run = (call, shell) =>
 
 const readyText = ({ sides }: ServiceShown): string =>
   sides.map(({ ready, desired }) => `${ready}/${desired}`).join(" + ") || "-";
-const cellsOf = (one: ServiceShown): readonly string[] => [one.name, one.state, releaseText(one), readyText(one)];
+const cellsOf = (one: ServiceShown): readonly string[] => [
+  shownName(one.name, one.fullName),
+  one.state,
+  releaseText(one),
+  readyText(one),
+];
 
 const columns = (list: readonly ServiceShown[], paint: Paint): readonly Column<ServiceShown>[] => [
   { title: "APPLICATION", cell: ({ application }) => application },
-  { title: "SERVICE", cell: ({ name }) => name },
+  { title: "SERVICE", cell: nameInApplication },
   { title: "STATE", cell: ({ state }) => paintState(state, paint) },
   { title: "RELEASE", cell: releaseText },
   { title: "READY", cell: readyText, right: true },
@@ -49,6 +55,7 @@ const columns = (list: readonly ServiceShown[], paint: Paint): readonly Column<S
     title: "ADDRESS",
     cell: ({ addresses, routes }) => (addresses.length > 0 ? addresses : routes.map(routeText)).join("\n") || "-",
   },
+  { title: "ID", cell: ({ name }) => name, wide: true },
   { title: "FLOOR", cell: ({ floor }) => String(floor), right: true, wide: true },
   { title: "STAGE", cell: ({ stage }) => stage ?? "-", wide: true },
   { title: "TENANT", cell: ({ tenant }) => tenant ?? "-", wide: true },

@@ -1,5 +1,5 @@
 /** `aether init`, `aether deploy` and `aether app …`, as data. */
-import type { CommandSpec, Flag } from "../../base/terminal/command.ts";
+import type { CommandSpec, Flag, NameSlot } from "../../base/terminal/command.ts";
 import { allOutputs, confirmVolume, detach, reason, tableAndJson, timeout, yes } from "../../base/terminal/flags.ts";
 import { composeFlags } from "../compose/commands.ts";
 
@@ -13,6 +13,8 @@ const target = {
   optional: true,
   completion: "app",
 } as const;
+/** In the coordinates GROUP:NAME:VERSION, NAME is the service. */
+const nameOrCoordinates: readonly NameSlot[] = [{ kinds: ["app"], within: /^[^:]+$|(?<=^[^:]+:)[^:]+(?=:[^:]+$)/g }];
 /** The flags of every command that follows a deployment. */
 const following = [detach, timeout("how long to follow it without progress")];
 const wait: Flag = { name: "wait", kind: "switch", about: "follow it through all steps, to its end" };
@@ -145,7 +147,7 @@ export const deployCommands: readonly CommandSpec[] = [
     summary: "Set the number of a service's instances",
     about: "It is also the floor for scaling by itself. For nodes: aether cluster scale.",
     examples: [{ line: "aether app scale my-service --instances 5", about: "" }],
-    args: [{ name: "service", about: "its name", completion: "app" }],
+    args: [{ name: "service", about: "its name", completion: "app", names: nameOrCoordinates }],
     flags: [
       { name: "instances", short: "n", kind: "integer", placeholder: "N", about: "how many", required: true },
       reason,

@@ -12,7 +12,7 @@ import type { Shell } from "../../base/terminal/shell.ts";
 import { waitFor, type Probed } from "../../base/terminal/wait.ts";
 import { logTail } from "../../workloads/workload/conclusion.ts";
 import { readDeployment, readService } from "./targets.ts";
-import { nextText, stateText, stuckText } from "./text.ts";
+import { nextText, stateLine, stuckText } from "./text.ts";
 import { giveUpIfUnrunnable } from "./unrunnable.ts";
 
 export interface Following {
@@ -93,13 +93,12 @@ async function followDeployments(following: Following, ids: readonly string[], g
 export function progressLines(isTerminal: boolean): (all: readonly DeploymentSummary[], tell: (line: string) => void) => string {
   let told = new Set<string>();
   let last = "";
-  const formatDeployment = (one: DeploymentSummary): string => `${one.id} ${stateText(one)}`;
   return (all, tell) => {
     const behind = all.toSorted((a, b) => states.indexOf(a.state) - states.indexOf(b.state));
-    const lines = behind.map(formatDeployment);
+    const lines = behind.map(stateLine);
     if (isTerminal)
       return `${lines[0]}${all.length > 1 ? ` (${all.filter(({ state }) => isFinal(state)).length} of ${all.length} done)` : ""}`;
-    const changed = all.map(formatDeployment).filter((line) => !told.has(line));
+    const changed = all.map(stateLine).filter((line) => !told.has(line));
     told = new Set(lines);
     last = changed.pop() ?? last;
     for (const line of changed) tell(line);
@@ -130,7 +129,7 @@ async function conclude(
     // Several deployments may have failed for one job. Its log lines are shown once, below the last of them.
     const isLast = (one: DeploymentShown): boolean => bad.findLast(({ reason }) => reason === one.reason) === one;
     const lines = await Promise.all(
-      bad.map(async (one) => [`${one.id} ${stateText(one)}`, ...(isLast(one) ? await lastLines(connection, one) : [])]),
+      bad.map(async (one) => [stateLine(one), ...(isLast(one) ? await lastLines(connection, one) : [])]),
     );
     throw new Failure(exit.failed, lines.flat().join("\n"), `see: aether app deployment show ${bad[0].id}`);
   }
@@ -140,7 +139,7 @@ async function conclude(
     const isUnserved = service !== null && service.routes.length > 0 && service.addresses.length === 0;
     if (isUnserved) shell.err("note: no entrance serves its routes; see: aether ingress --help\n");
     shell.out(
-      [`${one.id} ${stateText(one)}`, nextText(one) ?? [], service?.addresses ?? []]
+      [stateLine(one), nextText(one) ?? [], service?.addresses ?? []]
         .flat()
         .map((line) => `${line}\n`)
         .join(""),

@@ -4,6 +4,7 @@ import { momentText } from "../../base/terminal/moment.ts";
 import { printable } from "../../base/terminal/printable.ts";
 import type { Shell } from "../../base/terminal/shell.ts";
 import { renderTable } from "../../base/terminal/table.ts";
+import { nameInApplication } from "@aether/core/internal/workloads/names/words";
 
 const whenText = ({ schedule, before }: Pick<JobShown, "schedule" | "before">): string =>
   schedule === null ? `before ${before.join(", ")}` : printable(schedule);
@@ -19,7 +20,7 @@ export function jobPlanLine(job: JobPlanned, is: string): string {
     remove: `${is} removed${together}; its volumes stay`,
     none: "needs no change",
   };
-  return `job ${job.name} ${texts[job.action]}`;
+  return `job ${nameInApplication(job)} ${texts[job.action]}`;
 }
 
 /** Empty without jobs. */
@@ -36,7 +37,7 @@ export function jobsTable(services: readonly ServiceShown[], { paint, columns }:
   const table = renderTable<(typeof rows)[number]>(
     [
       { title: "APPLICATION", cell: ({ application }) => application },
-      { title: "JOB", cell: ({ name }) => name },
+      { title: "JOB", cell: nameInApplication },
       { title: "STATE", cell: stateText },
       { title: "RUNS", cell: whenText },
       { title: "LAST RUN", cell: ({ outcome }) => outcome ?? "-" },

@@ -8,6 +8,7 @@ import type { Paint } from "../../base/terminal/shell.ts";
 import { renderTable, type Column } from "../../base/terminal/table.ts";
 import { readDeployments, readServices, servicesNamed, withApplications } from "./targets.ts";
 import { paintState, percent } from "./text.ts";
+import { nameCell } from "@aether/core/internal/workloads/names/words";
 
 /** `aether app deployment list` and `aether app history [NAME]`. */
 export const run: Run = (call, shell) =>
@@ -15,7 +16,7 @@ export const run: Run = (call, shell) =>
     const deployments = await chosen(api, call);
     if (call.output === "json") shell.out(`${JSON.stringify({ deployments })}\n`);
     else if (deployments.length === 0) shell.out("there are no deployments; see: aether deploy --help\n");
-    else shell.out(renderTable(columns(shell.paint), deployments, call.output === "wide", shell.columns));
+    else shell.out(renderTable(columns(deployments, shell.paint), deployments, call.output === "wide", shell.columns));
     return exit.done;
   });
 
@@ -28,8 +29,8 @@ async function chosen(api: Api, call: Invocation): Promise<readonly DeploymentSu
   return (await readDeployments(api, names.length === 1 ? names[0] : undefined)).filter(({ service }) => names.includes(service));
 }
 
-const columns = (paint: Paint): readonly Column<DeploymentSummary>[] => [
-  { title: "ID", cell: ({ id }) => id },
+const columns = (rows: readonly DeploymentSummary[], paint: Paint): readonly Column<DeploymentSummary>[] => [
+  { title: "ID", cell: nameCell(rows, ({ id }) => id) },
   { title: "APPLICATION", cell: ({ application }) => application, wide: true },
   { title: "VERSION", cell: ({ version }) => printable(version) || "-" },
   { title: "STRATEGY", cell: ({ cause, strategy }) => (cause === "deploy" ? strategy : cause), spare: 1 },

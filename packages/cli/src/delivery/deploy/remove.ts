@@ -1,6 +1,6 @@
 import { clientOf, once } from "../../base/context/api.ts";
 import { readAllStakes } from "../../base/placement/stakes.ts";
-import type { Run } from "../../base/terminal/command.ts";
+import { typedArgument, type Run } from "../../base/terminal/command.ts";
 import { stakesText } from "../../base/terminal/confirm-stakes.ts";
 import { confirmByName } from "../../base/terminal/confirm.ts";
 import { exit } from "../../base/terminal/failure.ts";
@@ -8,6 +8,8 @@ import { printResult } from "../../base/terminal/result.ts";
 import { followUntil } from "./follow.ts";
 import { readServices, serviceOf, servicesNamed, withApplications } from "./targets.ts";
 import { RemoveService } from "@aether/core/internal/delivery/application/commands";
+import type { ServiceShown } from "@aether/core/internal/delivery/application/shapes";
+import { nameCell } from "@aether/core/internal/workloads/names/words";
 
 const patienceMs = 600_000;
 
@@ -16,22 +18,18 @@ export const run: Run = (call, shell) =>
   withApplications(call, shell, async (connection) => {
     const { api } = connection;
     const only = call.text("service");
-    const name = only ?? call.arg("name");
+    const name = only ?? typedArgument(call, "name");
     const all = await readServices(api);
-    const named = only === undefined ? servicesNamed(all, name) : [serviceOf(all, call.arg("name"), only)];
+    const named = only === undefined ? servicesNamed(all, call.arg("name")) : [serviceOf(all, call.arg("name"), only)];
     const services = named.map((each) => each.name);
     const isWhole = all.every((each) => each.application !== named[0]?.application || named.includes(each));
-    const jobs = (isWhole ? named[0]?.jobs : undefined)?.map((job) => job.name) ?? [];
+    const jobs = (isWhole ? named[0]?.jobs : undefined) ?? [];
+    const stopped = [...named, ...jobs].map(nameCell<Pick<ServiceShown, "name" | "fullName">>(all, (each) => each.name));
     const removals = services.map((service) => RemoveService.unparsed(service, {}));
     // The question below says what stops serving.
     const { volumes } = await readAllStakes(api, removals);
     shell.err(stakesText({ volumes, serving: [] }));
-    await confirmByName(
-      shell,
-      `this stops ${[...services, ...jobs].join(", ")} and removes the routes`,
-      name,
-      call.switched("yes"),
-    );
+    await confirmByName(shell, `this stops ${stopped.join(", ")} and removes the routes`, name, call.switched("yes"));
     for (const service of services) await clientOf(api).applications.remove(service, once());
     const state = call.switched("detach")
       ? "being removed"

@@ -9,6 +9,7 @@ import { confirmedVolumes, confirmStakes } from "../../base/terminal/confirm-sta
 import { exit, Failure, usage } from "../../base/terminal/failure.ts";
 import { followToConclusion } from "./follow.ts";
 import { ofOneApplication, readServices, servicesNamed, withApplications } from "./targets.ts";
+import { nameCell } from "@aether/core/internal/workloads/names/words";
 
 /** `aether app rollback [NAME]`. */
 export const run: Run = (call, shell) =>
@@ -16,7 +17,8 @@ export const run: Run = (call, shell) =>
     const { api } = connection;
     const following = { connection, call, shell };
     const to = call.integer("to");
-    const named = servicesNamed(await readServices(api), call.args["name"], to === undefined ? "application" : "service");
+    const all = await readServices(api);
+    const named = servicesNamed(all, call.args["name"], to === undefined ? "application" : "service");
     const open = named.flatMap(({ deployment }) =>
       deployment === null || isFinal(deployment.state) || deployment.state === "draining" ? [] : [deployment],
     );
@@ -34,7 +36,10 @@ export const run: Run = (call, shell) =>
     const services = ofOneApplication(named, call);
     if (services.length === 0) throw new Failure(exit.notFound, "there is no application", "see: aether deploy --help");
     if (to !== undefined && services.length > 1)
-      throw usage("--to is a release of one service", `name one of ${services.map(({ name }) => name).join(", ")}`);
+      throw usage(
+        "--to is a release of one service",
+        `name one of ${services.map(nameCell(all, ({ name }) => name)).join(", ")}`,
+      );
     const reverted = to === undefined ? releasedLast(services) : services;
     const release = to === undefined ? {} : { to };
     const reverts = reverted.map(({ name }) => RevertService.unparsed(name, release));

@@ -11,7 +11,7 @@ import { exit, usage } from "../../base/terminal/failure.ts";
 import { printable } from "../../base/terminal/printable.ts";
 import { printResult } from "../../base/terminal/result.ts";
 import { followUntil } from "./follow.ts";
-import { readService, readServices, servicesNamed, withApplications } from "./targets.ts";
+import { readService, readServices, oneServiceNamed, withApplications } from "./targets.ts";
 import { scaledText } from "./text.ts";
 
 const patienceMs = 600_000;
@@ -38,16 +38,14 @@ export const run: Run = (call, shell) =>
     return exit.done;
   });
 
-/** Resolves a service's name, its application's name, or coordinates GROUP:NAME:VERSION, of which only NAME counts. */
+/** The id for a service's name, its application's name, or coordinates GROUP:NAME:VERSION, of which only NAME counts. */
 async function serviceMeant(api: Api, given: string): Promise<string> {
-  const name = /^[\w.-]+:([\w.-]+):[^:]+$/.exec(given)?.[1] ?? given;
+  const name = /^[\w.-]+:([\w./-]+):[^:]+$/.exec(given)?.[1] ?? given;
   const all = await readServices(api);
   const isKnown = all.some((each) => each.name === name || each.application === name);
   // A plain workload's name is passed on, so that the cluster's refusal tells how to scale it.
   if (!isKnown && /^[a-z][a-z0-9-]{0,31}$/.test(name) && (await orNull(readWorkload(api, name))) !== null) return name;
-  const names = servicesNamed(all, name, "service").map((each) => each.name);
-  if (names[0] === undefined || names.length > 1) throw usage(`${name} has several services`, `name one of ${names.join(", ")}`);
-  return names[0];
+  return oneServiceNamed(all, name).name;
 }
 
 async function surplusText(api: Api, { sides }: ServiceShown): Promise<string | null> {

@@ -10,6 +10,7 @@ import type { Invocation } from "../../base/terminal/command.ts";
 import { exit, Failure, usage } from "../../base/terminal/failure.ts";
 import { printable } from "../../base/terminal/printable.ts";
 import type { Shell } from "../../base/terminal/shell.ts";
+import { nameCell, nameInApplication } from "@aether/core/internal/workloads/names/words";
 
 const servicesRoute = listRoute("applications", "list", "services", ({ name }) => name);
 const deploymentsRoute = listRoute("deployments", "list", "deployments", ({ id }) => id);
@@ -28,7 +29,10 @@ export async function readDeployments(api: Api, service?: string): Promise<reado
   return items.toSorted((a, b) => a.requestedAt - b.requestedAt || a.release - b.release);
 }
 
-/** An application's services, or one service. Without a name: all. `prefers` decides where both have the name. */
+/**
+ * An application's services, or one service. Without a name: all. `given` has passed base/names/arguments.ts, so it is an application's
+ * name, or a service's full name or id. `prefers` decides where an application and a service have the same name.
+ */
 export function servicesNamed(
   all: readonly ServiceShown[],
   given: string | undefined,
@@ -37,7 +41,11 @@ export function servicesNamed(
   if (given === undefined) return all;
   const name = given.toLowerCase();
   const ofApplication = all.filter(({ application }) => application === name);
-  const own = all.filter((each) => each.name === name);
+  // An application's name has not been resolved as a service's. It stands for a service only if no other service could be meant.
+  const namesakes = all.filter((each) => nameInApplication(each) === name);
+  const isOnlyNamesake = (each: ServiceShown): boolean => namesakes.length === 1 && namesakes.includes(each);
+  const isMeant = (each: ServiceShown): boolean => fullNameOfService(each) === name || each.name === name;
+  const own = all.filter(ofApplication.length > 0 ? isOnlyNamesake : isMeant);
   const found = (prefers === "application" ? [ofApplication, own] : [own, ofApplication]).find(({ length }) => length > 0);
   if (found !== undefined) return found;
   const meant = nearest(name, namesOf(all));
@@ -45,18 +53,37 @@ export function servicesNamed(
   throw new Failure(exit.notFound, message, meant === undefined ? "see: aether app list" : `did you mean ${meant}?`, "not_found");
 }
 
+/** For a command that takes one service. An application that has only one stands for it. */
+export function oneServiceNamed(all: readonly ServiceShown[], name: string): ServiceShown {
+  const named = servicesNamed(all, name, "service");
+  const [first, other] = named;
+  if (first !== undefined && other === undefined) return first;
+  throw usage(`${name} has several services`, `name one of ${named.map(nameCell(all, (each) => each.name)).join(", ")}`);
+}
+
 /** One service of an application, whatever else has its name. */
 export function serviceOf(all: readonly ServiceShown[], application: string, given: string): ServiceShown {
   const own = servicesNamed(all, application);
-  const found = own.find(({ name }) => name === given.toLowerCase());
+  const name = given.toLowerCase();
+  const found = own.find((each) => [nameInApplication(each), fullNameOfService(each)].includes(name));
   if (found !== undefined) return found;
   const message = `${printable(application)} has no service ${printable(given.slice(0, 60))}`;
-  throw new Failure(exit.notFound, message, `it has ${own.map(({ name }) => name).join(", ")}`, "not_found");
+  throw new Failure(exit.notFound, message, `it has ${own.map(nameInApplication).join(", ")}`, "not_found");
 }
 
 const namesOf = (all: readonly ServiceShown[]): readonly string[] => [
-  ...new Set(all.flatMap(({ application, name }) => [application, name])),
+  ...new Set([...all.map(({ application }) => application), ...offeredNames(all)]),
 ];
+
+/** Every full name, and the names that only one of them has. */
+export function offeredNames(all: readonly { readonly name: string; readonly fullName?: string }[]): readonly string[] {
+  const single = [...Map.groupBy(all, nameInApplication)].flatMap(([name, same]) => (same.length === 1 ? name : []));
+  // A workload outside an application has no other name.
+  return [...new Set([...single, ...all.map(({ name, fullName = name }) => fullName)])];
+}
+
+/** A member before 0.7.0 gives none, and its ids are names. */
+export const fullNameOfService = ({ application, name, fullName }: ServiceShown): string => fullName ?? `${application}/${name}`;
 
 export const completedNames = (call: Invocation, shell: Shell, timeoutMs: number): Promise<readonly string[]> =>
   withApplications(call, shell, async ({ api }) => namesOf(await readServices(api, { stale: true, timeoutMs })));

@@ -21,6 +21,7 @@ import { momentText } from "../../base/terminal/moment.ts";
 import { printable } from "../../base/terminal/printable.ts";
 import type { Paint } from "../../base/terminal/shell.ts";
 import { humanDuration, renderTable } from "../../base/terminal/table.ts";
+import { shownName } from "@aether/core/internal/workloads/names/words";
 
 type ServicePlan = DeployPlan["services"][number];
 
@@ -89,6 +90,10 @@ function observationText(observeMs: number | null): string {
 
 // A deployment's state
 
+/** "web.3 is complete", or "shop/web.3 is complete" where the id is not what people wrote. */
+export const stateLine = (deployment: DeploymentSummary): string =>
+  `${shownName(deployment.id, deployment.fullName)} ${stateText(deployment)}`;
+
 /** The words that follow a deployment's id, such as "is observing 5% (step 1 of 4)". `split` is the candidate's share of requests. */
 export function stateText({ state, split, step, steps, reason, waitsFor, from }: DeploymentSummary): string {
   const whichStep = steps.length === 1 ? "" : ` (step ${step} of ${steps.length})`;
@@ -136,27 +141,27 @@ export function nextText({ state, waitsFor, id }: DeploymentSummary): string | u
 }
 
 /** While a deployment's instances do not start: when it will be rolled back, and how to do that now. Undefined at other times. */
-export function stuckText({ id, service, rollsBackAt }: DeploymentShown): string | undefined {
+export function stuckText({ id, fullName, service, rollsBackAt }: DeploymentShown): string | undefined {
   if (rollsBackAt === null) return undefined;
   const timeOfDay = momentText(rollsBackAt).slice("YYYY-MM-DD ".length);
-  return `unless its instances start, ${id} is rolled back at ${timeOfDay} UTC; to do that now: aether app rollback ${service}`;
+  return `unless its instances start, ${shownName(id, fullName)} is rolled back at ${timeOfDay} UTC; to do that now: aether app rollback ${service}`;
 }
 
 /** During a deployment the instances of both releases add up to more than the total, so each release is counted by itself. */
-export function scaledText({ name, total, ready, sides }: ServiceShown): string {
+export function scaledText({ name, fullName, total, ready, sides }: ServiceShown): string {
   const readyOfEach = sides.map((side) => `${side.ready} ready of release ${side.release}`);
   const readyText = sides.length > 1 ? readyOfEach.join(", ") : `${ready} ready`;
-  return `${name} is scaled to ${total}: ${readyText}`;
+  return `${shownName(name, fullName)} is scaled to ${total}: ${readyText}`;
 }
 
 // The full status
 
 /** `live`: a comparison of the two sides that is newer than the one in the log, and is shown in its place. */
 export function statusText(deployment: DeploymentShown, live: Judgement | null, paint: Paint): string {
-  const { id, strategy, steps, from, stable, candidate } = deployment;
+  const { strategy, steps, from, stable, candidate } = deployment;
   const comparison = live ?? deployment.judgement;
   const lines = [
-    `${id} ${stateText(deployment)}${timingText(deployment)}`,
+    `${stateLine(deployment)}${timingText(deployment)}`,
     `release   ${releaseText(deployment)}${from === null ? "" : `, after ${from}`}`,
     `strategy  ${strategy}: ${stepsText(steps)}`,
   ];

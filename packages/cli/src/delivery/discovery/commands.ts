@@ -20,7 +20,15 @@ export const serviceCommands: readonly CommandSpec[] = [
     path: ["service", "show"],
     summary: "Show where a service's instances answer",
     examples: [{ line: "aether service show db", about: "" }],
-    args: [{ name: "name", about: "the service, or its DNS name", completion: "workload" }],
+    // A DNS name holds the id already.
+    args: [
+      {
+        name: "name",
+        about: "the service, or its DNS name",
+        completion: "workload",
+        names: [{ kinds: ["workload"], within: /^[^.]+$/g }],
+      },
+    ],
     flags: [],
     outputs: allOutputs,
     load: async () => ({ run: (await import("./show.ts")).show }),

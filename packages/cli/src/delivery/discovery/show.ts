@@ -11,6 +11,7 @@ import { renderTable, type Column } from "../../base/terminal/table.ts";
 import { checked } from "../../workloads/tenancy/change.ts";
 import { factLines } from "../../workloads/workload/spec-text.ts";
 import { withServices } from "./with-services.ts";
+import { nameCell } from "@aether/core/internal/workloads/names/words";
 
 type Instance = ServiceShown["instances"][number];
 
@@ -19,8 +20,8 @@ const servicesRoute = listRoute("services", "list", "services", ({ name }) => na
 const portsText = (ports: ServiceSummary["ports"]): string =>
   ports.map(({ name, port }) => (port === null ? name : `${name}=${port}`)).join(", ") || "-";
 
-const columns: readonly Column<ServiceSummary>[] = [
-  { title: "NAME", cell: ({ name }) => name },
+const columns = (rows: readonly ServiceSummary[]): readonly Column<ServiceSummary>[] => [
+  { title: "NAME", cell: nameCell(rows, ({ name }) => name) },
   { title: "DNS NAME", cell: ({ dnsName }) => dnsName },
   { title: "LISTED", cell: ({ listed }) => String(listed), right: true },
   { title: "POOL", cell: ({ pool }) => pool, wide: true },
@@ -38,7 +39,7 @@ const instanceColumns: readonly Column<Instance>[] = [
 
 export const list = withServices(async (api, call, shell) => {
   const { index, items } = await allItems(api, servicesRoute);
-  const table = renderTable(columns, items, call.output === "wide", shell.columns).trimEnd();
+  const table = renderTable(columns(items), items, call.output === "wide", shell.columns).trimEnd();
   printResult(
     call,
     shell,

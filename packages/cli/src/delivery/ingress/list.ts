@@ -6,14 +6,15 @@ import { printResult } from "../../base/terminal/result.ts";
 import { renderTable, type Column } from "../../base/terminal/table.ts";
 import { noEntrance, readEntrances, warnOf, withEntrances } from "./entrances.ts";
 import { routeUrl } from "./url.ts";
+import { nameCell } from "@aether/core/internal/workloads/names/words";
 
 type Row = RoutingShown & { readonly urls: readonly string[] };
 
 const routingsRoute = listRoute("routings", "list", "routings", ({ service }) => service);
 const lines = (texts: readonly string[]): string => texts.join("\n") || "-";
 
-const columns: readonly Column<Row>[] = [
-  { title: "SERVICE", cell: ({ service }) => service },
+const columns = (rows: readonly Row[]): readonly Column<Row>[] => [
+  { title: "SERVICE", cell: nameCell(rows, ({ service }) => service) },
   { title: "URL", cell: ({ urls }) => lines(urls) },
   { title: "SIDE", cell: ({ sides }) => lines(sides.map(({ name }) => name)) },
   { title: "SHARE", cell: ({ sides }) => lines(sides.map(({ weight }) => `${weight / 100}%`)), right: true },
@@ -33,7 +34,7 @@ export const run: Run = (call, shell) =>
   withEntrances(call, shell, async ({ api }) => {
     const [{ index, items }, { entrances }] = await Promise.all([allItems(api, routingsRoute, {}), readEntrances(api)]);
     const routings = items.map((routing) => ({ ...routing, urls: routing.routes.map((route) => routeUrl(route, entrances)) }));
-    const table = renderTable(columns, routings, call.output === "wide", shell.columns).trimEnd();
+    const table = renderTable(columns(routings), routings, call.output === "wide", shell.columns).trimEnd();
     printResult(call, shell, { index, routings }, routings.length === 0 ? "there are no routes" : table);
     if (!entrances.some(({ state }) => state === "serving"))
       shell.err(`warning: ${entrances.length === 0 ? noEntrance : "no entrance serves; see: aether ingress list"}\n`);

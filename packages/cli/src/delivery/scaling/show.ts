@@ -7,6 +7,7 @@ import { exit } from "../../base/terminal/failure.ts";
 import { momentText } from "../../base/terminal/moment.ts";
 import { clearScreen } from "../../base/terminal/screen.ts";
 import { headline, scalingText } from "./text.ts";
+import { lookUpNames } from "../../base/names/lookup.ts";
 
 /** `aether app autoscale SERVICE`. */
 export const run: Run = (call, shell) =>
@@ -15,7 +16,11 @@ export const run: Run = (call, shell) =>
     call,
     shell,
     async ({ api }) => {
-      const read = () => clientOf(api).scaling.get(call.arg("service").toLowerCase());
+      const given = call.arg("service").toLowerCase();
+      // A service comes with its full name, and the route takes an id or an application's name.
+      const matches = await lookUpNames(api, "workload", given.includes("/") ? [given] : []);
+      const id = matches.get(given)?.[0]?.id ?? given;
+      const read = () => clientOf(api).scaling.get(id);
       const text = (shown: ScalingShown): string =>
         call.output === "json" ? `${JSON.stringify(shown)}\n` : scalingText(shown, shell.columns);
       if (!call.switched("watch")) {

@@ -14,7 +14,14 @@ export const replicateCommand: CommandSpec = {
     { line: "aether site replicate", about: "all DRBD volumes, to two copies" },
     { line: "aether site replicate db.0.data --to a2 --bandwidth 20MiB", about: "" },
   ],
-  args: [{ name: "volume", about: "only this volume, or several with commas", optional: true }],
+  args: [
+    {
+      name: "volume",
+      about: "only this volume, or several with commas",
+      optional: true,
+      names: [{ kinds: ["volume"], within: /[^,]+/g }],
+    },
+  ],
   flags: [
     { name: "copies", kind: "integer", placeholder: "N", about: "2, or 3 with DRBD 9 (default 2)" },
     { ...texts("to", "NODE", "a node that may get copies (default: any with DRBD)"), completion: "node" },

@@ -8,6 +8,8 @@ const from: Flag = {
   ...text("from-volume", "VOLUME", "the backups of this volume instead"),
   aliases: ["from"],
   completion: "volume",
+  // A repository holds ids, also of volumes that this cluster never had. So only a full name is looked up.
+  names: [{ kinds: ["volume"], within: /^.+\/.+$/g }],
 };
 
 export const volumeBackupCommands: readonly CommandSpec[] = [
@@ -87,7 +89,15 @@ export const volumeBackupCommands: readonly CommandSpec[] = [
     path: ["volume", "job", "list"],
     summary: "Show the snapshots, backups and restores under way, and the last ones",
     examples: [{ line: "aether volume job list db", about: "those of one workload" }],
-    args: [{ name: "volume", about: "only those of this volume or workload", optional: true, completion: "volume" }],
+    args: [
+      {
+        name: "volume",
+        about: "only those of this volume or workload",
+        optional: true,
+        completion: "volume",
+        names: [{ kinds: ["volume", "workload"] }],
+      },
+    ],
     flags: [],
     outputs: allOutputs,
     load: () => import("./jobs.ts"),
@@ -97,7 +107,7 @@ export const volumeBackupCommands: readonly CommandSpec[] = [
     summary: "Cancel a job on a volume",
     about: "A restore can be cancelled until its data is being swapped in.",
     examples: [{ line: "aether volume job cancel db.0.data.5f3a9c1e", about: "" }],
-    args: [{ name: "job", about: "an id of `aether volume job list`" }],
+    args: [{ name: "job", about: "an id of `aether volume job list`", names: [{ kinds: ["volume"] }] }],
     flags: following,
     outputs: tableAndJson,
     load: () => import("./cancel.ts"),

@@ -13,9 +13,12 @@ import { readCatalogs } from "./backup-api.ts";
 import { warningsOf } from "./backup-text.ts";
 import { mayLoseCell } from "./may-lose.ts";
 import { usageText } from "./usage-text.ts";
+import { nameCell } from "@aether/core/internal/workloads/names/words";
 
-const columns: readonly Column<VolumeShown & { readonly backup: CatalogShown | null }>[] = [
-  { title: "ID", cell: ({ id }) => id },
+type Row = VolumeShown & { readonly backup: CatalogShown | null };
+
+const columns = (rows: readonly Row[]): readonly Column<Row>[] => [
+  { title: "ID", cell: nameCell(rows, ({ id }) => id) },
   { title: "NODE", cell: ({ node }) => node || "-" },
   { title: "DRIVER", cell: ({ driver }) => driver, spare: 1 },
   { title: "SIZE", cell: ({ sizeBytes }) => bytesText(sizeBytes), right: true },
@@ -45,7 +48,7 @@ export const run: Run = (call, shell) =>
       readCatalogs(api, prefix),
     ]);
     const items = found.map((volume) => ({ ...volume, backup: catalogs.get(volume.id) ?? null }));
-    const table = renderTable(columns, items, call.output === "wide", shell.columns).trimEnd();
+    const table = renderTable(columns(items), items, call.output === "wide", shell.columns).trimEnd();
     printResult(
       call,
       shell,

@@ -13,6 +13,7 @@ import { readCatalogs } from "./backup-api.ts";
 import { catalogFacts, warningsOf } from "./backup-text.ts";
 import { mayLoseFact } from "./may-lose.ts";
 import { usageText } from "./usage-text.ts";
+import { shownName } from "@aether/core/internal/workloads/names/words";
 
 /** `aether volume show ID`. */
 export const run: Run = (call, shell) =>
@@ -22,7 +23,8 @@ export const run: Run = (call, shell) =>
     const { growingTo, origin } = volume.standalone ?? {};
     const backup = (await readCatalogs(api, id)).get(id) ?? null;
     const facts = factLines({
-      volume: id,
+      volume: shownName(id, volume.fullName),
+      id: shownName(id, volume.fullName) === id ? "" : id,
       state: stateText(volume),
       waits: volume.standalone?.attachment?.why ?? volume.standalone?.delay ?? "",
       refused: volume.standalone?.refusal ?? "",

@@ -1,8 +1,15 @@
-import type { CommandSpec, Flag } from "../../base/terminal/command.ts";
+import type { CommandSpec, Flag, NameSlot } from "../../base/terminal/command.ts";
 import { tableAndJson, text } from "../../base/terminal/flags.ts";
 
 export const workload = { name: "workload", about: "its name, or an instance such as web.1", completion: "workload" } as const;
-const instance = (otherwise: string): Flag => text("instance", "NAME", `which instance: web.1, or 1 (default: ${otherwise})`);
+const instance = (otherwise: string): Flag => ({
+  ...text("instance", "NAME", `which instance: web.1, or 1 (default: ${otherwise})`),
+  // Without a dot it is a slot, which for a daemon is the name of a node.
+  names: [{ kinds: ["workload"], within: /^.+\..+$/g }],
+});
+const remotePath: readonly NameSlot[] = [
+  { kinds: ["workload"], within: /^(?:[a-z][a-z0-9-]*\/)?[a-z][a-z0-9.-]*(?=:)/g, mayBePath: true },
+];
 export const oneInstance = instance("the first that runs");
 
 export const accessCommands: readonly CommandSpec[] = [
@@ -70,8 +77,8 @@ export const accessCommands: readonly CommandSpec[] = [
       { line: "aether workload cp nightly:dumps .", about: "the volume of a job that has ended" },
     ],
     args: [
-      { name: "source", about: "PATH or WORKLOAD:PATH", completion: "file" },
-      { name: "target", about: "WORKLOAD:PATH or PATH", completion: "file" },
+      { name: "source", about: "PATH or WORKLOAD:PATH", completion: "file", names: remotePath },
+      { name: "target", about: "WORKLOAD:PATH or PATH", completion: "file", names: remotePath },
     ],
     flags: [oneInstance],
     outputs: tableAndJson,

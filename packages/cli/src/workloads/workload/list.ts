@@ -12,6 +12,7 @@ import { clearScreen, rowsOnScreen } from "../../base/terminal/screen.ts";
 import type { Paint, Shell } from "../../base/terminal/shell.ts";
 import { renderTable, type Column } from "../../base/terminal/table.ts";
 import { withWorkloads } from "./with-workloads.ts";
+import { nameCell, shownName } from "@aether/core/internal/workloads/names/words";
 
 type List = readonly WorkloadSummary[];
 
@@ -34,7 +35,7 @@ const readyText = ({ ready, desired }: WorkloadSummary): string => (desired === 
 const lastRun = ({ state, outcome }: WorkloadSummary) => (state === "scheduled" ? outcome : null);
 
 const columns = (list: List, paint: Paint): readonly Column<WorkloadSummary>[] => [
-  { title: "NAME", cell: ({ name }) => name, long: "cut" },
+  { title: "NAME", cell: nameCell(list, ({ name }) => name), long: "cut" },
   { title: "TYPE", cell: ({ type }) => type, spare: 1 },
   { title: "KIND", cell: ({ kind }) => kind, spare: 3 },
   { title: "STATE", cell: ({ state }) => paintState(state, paint) },
@@ -82,4 +83,4 @@ function renderScreen(list: List, call: Invocation, shell: Shell): string {
 }
 
 const cellsOf = (one: WorkloadSummary): readonly string[] =>
-  [one.name, one.state, lastRun(one) ?? [], readyText(one), one.node ?? "-", one.address ?? "-"].flat();
+  [shownName(one.name, one.fullName), one.state, lastRun(one) ?? [], readyText(one), one.node ?? "-", one.address ?? "-"].flat();

@@ -17,6 +17,7 @@ import { renderTable, type Column } from "../../base/terminal/table.ts";
 import { formatNics } from "./nic-text.ts";
 import { factLines, specFacts } from "./spec-text.ts";
 import { withWorkloads } from "./with-workloads.ts";
+import { shownName } from "@aether/core/internal/workloads/names/words";
 
 const earlierShown = 3;
 
@@ -97,7 +98,8 @@ function render(workload: Awaited<ReturnType<typeof withUsage>>, shell: Shell, w
   const { name, state, ready, desired, waiting, nextRunAt, instances, earlier, volumes } = workload;
   const unenforced = [...new Set(instances.flatMap((instance) => instance.unenforced))];
   const facts = factLines({
-    workload: name,
+    workload: shownName(name, workload.fullName),
+    id: shownName(name, workload.fullName) === name ? "" : name,
     state: workload.type === "job" || desired === 0 ? state : `${state}, ${ready} of ${desired} ready`,
     ...(waiting && { waiting: reasonsText(waiting), retry: waiting.retry }),
     "last run": state === "scheduled" ? (workload.outcome ?? "") : "",

@@ -11,8 +11,11 @@ const Text = Schema.String;
 const Texts = Schema.Array(Schema.String);
 const maybe = Schema.NullOr;
 
+/** Such as `shop/db`, or `shop/db.3` for a deployment. `name` and `id` hold the id. Members before 0.7.0 leave it out. */
+const fullName = Schema.optionalKey(Text);
+
 /** A job has either a cron `schedule`, or the services `before` whose releases it runs. */
-const job = { name: Text, schedule: maybe(Text), before: Texts };
+const job = { name: Text, fullName, schedule: maybe(Text), before: Texts };
 
 const JobPlanned = Schema.Struct({
   ...job,
@@ -70,6 +73,7 @@ export const DeploymentSummary = named(
   "DeploymentSummary",
   Schema.Struct({
     id: Text,
+    fullName,
     application: Text,
     service: Text,
     release: Count,
@@ -127,6 +131,7 @@ export const ServiceShown = named(
   "ApplicationService",
   Schema.Struct({
     name: Text,
+    fullName,
     application: Text,
     tenant: maybe(Text),
     /** The `[stages.NAME]` of the blueprint that it was deployed with. */

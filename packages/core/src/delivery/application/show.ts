@@ -14,6 +14,7 @@ import type { DeploymentShown, DeploymentSummary, JobShown, ServiceShown, SideSh
 import { computeSides, type Side, type Sides } from "./sides.ts";
 import type { Service } from "./state.ts";
 import { stageEnd } from "./canary-verdict-rules.ts";
+import { fullNameOf, joinFullName } from "../../workloads/names/names.ts";
 
 export function showService(world: World, service: Service, now: number): ServiceShown {
   const { application, tenant, stage, total, floor, scaled, stable, previous } = service.row;
@@ -26,6 +27,7 @@ export function showService(world: World, service: Service, now: number): Servic
   const isDeploying = deploymentsOf(world, service.id, "open").length > 0;
   return {
     name: service.id,
+    fullName: fullNameOfService(service),
     application,
     tenant,
     stage,
@@ -47,6 +49,8 @@ export function showService(world: World, service: Service, now: number): Servic
   };
 }
 
+const fullNameOfService = ({ id, row }: Service): string => joinFullName(row.application, row.shortName ?? id);
+
 function serviceState({ row }: Service, isDeploying: boolean, lacksInstances: boolean): ServiceShown["state"] {
   if (row.removing) return "removing";
   if (isDeploying) return "deploying";
@@ -64,6 +68,7 @@ function showJob(world: World, job: Workload, now: number): JobShown {
   const changesWith = job.row.staged?.deployments ?? [];
   return {
     name,
+    fullName: fullNameOf(world, job.id),
     schedule: schedule?.cron ?? null,
     before,
     state,
@@ -82,6 +87,7 @@ export function summarise(service: Service, { id, row }: Deployment): Deployment
   const keepsSplit = allows(state, "rollback-requested") || state === "draining" || state === "completed";
   return {
     id,
+    fullName: `${fullNameOfService(service)}.${release.number}`,
     application: service.row.application,
     service: service.id,
     release: release.number,

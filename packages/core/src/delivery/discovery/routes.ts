@@ -20,9 +20,12 @@ import { EndpointFields } from "./events.ts";
 import { FeedTarget } from "./feed-target.ts";
 import { clusterDomain, instanceName, serviceName } from "./naming.ts";
 import { endpoints, feeds, reportedEndpoint, type FeedRow } from "./state.ts";
+import { fullNameField } from "../../workloads/names/resolve.ts";
 
 const summary = {
   name: Schema.String,
+  /** Of an application's release, such as `shop/web-r3`. From 0.7.0 on. */
+  fullName: Schema.optionalKey(Schema.String),
   dnsName: Schema.String,
   tenant: Schema.NullOr(Schema.String),
   pool: Schema.String,
@@ -106,6 +109,7 @@ function whyNoService({ row: { spec, wanted } }: Workload): string | undefined {
 
 const summariseService = (world: World, { id, row: { spec } }: Workload): ServiceSummary => ({
   name: id,
+  ...fullNameField(world, id),
   dnsName: `${serviceName(findAlias(world, id) ?? id)}.${clusterDomain}`,
   tenant: spec.tenant ?? null,
   pool: spec.constraints.pool,

@@ -6,11 +6,14 @@ import { routeAddresses } from "./addresses.ts";
 import { entrancesBehind } from "./confirmation.ts";
 import { Routing } from "./spec.ts";
 import { routings } from "./state.ts";
+import { fullNameField } from "../../workloads/names/resolve.ts";
 
 export const RoutingShown = named(
   "Routing",
   Schema.Struct({
     service: Schema.String,
+    /** Of its service, such as `shop/web`. From 0.7.0 on. */
+    fullName: Schema.optionalKey(Schema.String),
     revision: Count,
     /** The live entrances that have not confirmed this revision. */
     behind: Schema.Array(Schema.String),
@@ -39,7 +42,7 @@ export const routingRoutes = routeGroup("routings", "How the entrances send traf
         if (row === undefined || !sees(caller, row.routing.tenant)) return undefined;
         const behind = entrancesBehind(world, service, row.revision);
         const addresses = routeAddresses(world, row.routing.routes);
-        return { service, revision: row.revision, behind, addresses, ...row.routing };
+        return { service, ...fullNameField(world, service), revision: row.revision, behind, addresses, ...row.routing };
       },
     },
   }),

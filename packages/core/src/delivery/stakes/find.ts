@@ -10,7 +10,7 @@ import type { DomainEvent, EventContext } from "../../kernel/event.ts";
 import type { Registry } from "../../kernel/registry.ts";
 import type { Table, World } from "../../kernel/world.ts";
 import { noStakes, volumeEffects, type ServingAtStake, type Stakes, type VolumeAtStake } from "../../storage/stakes/shapes.ts";
-import { describeVolume, ownerOfVolume } from "../../storage/stakes/volume.ts";
+import { describeVolume, nameOfStake, ownerOfVolume } from "../../storage/stakes/volume.ts";
 import { VolumeKeptFor } from "../../storage/volume/events.ts";
 import { volumes, writerOf, type Volume } from "../../storage/volume/state.ts";
 import { isReader, isStandalone, volumeIdOf } from "../../workloads/spec/storage.ts";
@@ -165,7 +165,7 @@ function findEmpty(
       const insteadOf = renamed ?? left ?? leftEarlier ?? ofFirstInstance;
       const blank = { node: null, usedBytes: null, lastBackupAt: null };
       const stake = { volume: id, effect: "empty", needsConsent: renamed !== undefined, sizeBytes, owner: next.owner } as const;
-      return { ...stake, ...blank, ...(insteadOf !== undefined && { insteadOf }) };
+      return { ...stake, ...nameOfStake(after, id), ...blank, ...(insteadOf !== undefined && { insteadOf }) };
     });
   });
 }

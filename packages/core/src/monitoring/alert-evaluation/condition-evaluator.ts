@@ -6,6 +6,7 @@ import type { MemberFaults } from "../alert-rule/member-faults.ts";
 import type { Conditions, Rule } from "../alert-rule/rules.ts";
 import type { Finding } from "../../kernel/condition.ts";
 import { byName, type World } from "../../kernel/world.ts";
+import { withNames } from "./named-finding.ts";
 import { RuleEvaluator } from "./rule-evaluator.ts";
 import { rankSeverity } from "./streaks.ts";
 
@@ -132,7 +133,10 @@ export class ConditionEvaluator extends RuleEvaluator {
     const condition = this.#condition;
     const row = this.#rowOf(subject);
     if (row === undefined) return null;
-    if ("check" in condition) return condition.check(row, subject, this.world, clusterNow);
+    if ("check" in condition) {
+      const found = condition.check(row, subject, this.world, clusterNow);
+      return found === null || found === "unknown" ? found : withNames(this.world, this.noun, subject, found);
+    }
     const faults = this.#reports.get(subject);
     if (faults === undefined) return "unknown";
     const summary = faults[condition.name];

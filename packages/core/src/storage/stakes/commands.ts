@@ -26,6 +26,7 @@ const Texts = Schema.Array(Text);
 
 const VolumeAtStake = Schema.Struct({
   volume: Text,
+  fullName: Schema.optionalKey(Text),
   effect: Schema.Literals(volumeEffects),
   needsConsent: Schema.Boolean,
   node: Schema.NullOr(Text),

@@ -10,6 +10,8 @@ export type VolumeEffect = (typeof volumeEffects)[number];
 
 export interface VolumeAtStake {
   readonly volume: string;
+  /** Such as `shop/db.0.data`. Only where the id is ambiguous as a name, or is not the name that people wrote. */
+  readonly fullName?: string;
   readonly effect: VolumeEffect;
   /** The change is refused unless its consent names this volume. */
   readonly needsConsent: boolean;

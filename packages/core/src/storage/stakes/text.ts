@@ -14,7 +14,8 @@ export const formatStakes = ({ volumes, serving }: Stakes): readonly string[] =>
 ];
 
 export function formatVolumeAtStake(stake: VolumeAtStake): string {
-  const { volume, owner, insteadOf } = stake;
+  const { owner, insteadOf } = stake;
+  const volume = stake.fullName ?? stake.volume;
   switch (stake.effect) {
     case "deleted":
       return `volume ${volume} is deleted (${formatData(stake)})`;

@@ -13,6 +13,7 @@ import { VolumeKeptFor } from "../volume/events.ts";
 import { unbound, volumes, writerOf, type Volume } from "../volume/state.ts";
 import { usedBytesOf } from "../volume/usage.ts";
 import type { Stakes, VolumeAtStake, VolumeEffect } from "./shapes.ts";
+import { typableName } from "../../workloads/names/resolve.ts";
 
 export const applicationOwner = (name: string): string => `application ${name}`;
 export const workloadOwner = (name: string): string => `workload ${name}`;
@@ -37,11 +38,17 @@ export function recordOwner(world: World, service: string, application: string):
   return own.map(({ id }) => VolumeKeptFor.of(id, { application }));
 }
 
+export function nameOfStake(world: World, id: string): Pick<VolumeAtStake, "fullName"> {
+  const fullName = typableName(world, id, "volume");
+  return fullName === id ? {} : { fullName };
+}
+
 /** A volume that no instance has run with holds no data, and so needs no consent. */
 export function describeVolume(world: World, volume: Volume, effect: VolumeEffect): VolumeAtStake {
   const { id, row } = volume;
   return {
     volume: id,
+    ...nameOfStake(world, id),
     effect,
     needsConsent: row.used,
     node: row.node === unbound ? null : row.node,

@@ -55,6 +55,8 @@ export const VolumeShown = named(
   "Volume",
   Schema.Struct({
     ...volumeFields,
+    /** Of an application's volume, such as `shop/db.0.data`. From 0.7.0 on. */
+    fullName: Schema.optionalKey(Schema.String),
     tenant: TextOrNull,
     inUse: Schema.Boolean,
     /** What it holds, to about 5 %. Absent until its node has measured it, and for shared storage. */

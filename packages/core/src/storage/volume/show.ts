@@ -15,6 +15,7 @@ import { replicationOf } from "./replicas.ts";
 import { usedBytesOf } from "./usage.ts";
 import { keptUntil, spareRole, volumeMigrations } from "../migration/state.ts";
 import { copyOn } from "../drbd/state.ts";
+import { fullNameField } from "../../workloads/names/resolve.ts";
 
 export function showVolume(world: World, volume: Volume, now: number): VolumeShown {
   const { id, row } = volume;
@@ -35,6 +36,7 @@ export function showVolume(world: World, volume: Volume, now: number): VolumeSho
   };
   return {
     id,
+    ...fullNameField(world, id),
     node,
     driver,
     sizeBytes,

@@ -37,6 +37,7 @@ import { secretPathsOf } from "../spec/secrets.ts";
 import { successorId, successors } from "../successor/state.ts";
 import { hasInputs } from "./succession.ts";
 import { showNic } from "../network/show.ts";
+import { fullNameField } from "../names/resolve.ts";
 
 type WorkloadState = WorkloadSummary["state"];
 type PlacementState = InstanceShown["state"];
@@ -95,7 +96,7 @@ export function summariseWorkload(
     kind: spec.template.kind,
     type: spec.type,
     tenant: spec.tenant ?? null,
-    ...(application !== undefined && { application }),
+    ...(application !== undefined && { application, ...fullNameField(world, workload.id) }),
     labels: spec.labels,
     node: representative?.row.node ?? null,
     address: representative === undefined ? null : showInstance(world, representative).address,

@@ -6,6 +6,7 @@ import { layOut, type Application, type Cell } from "../../text/applications.ts"
 import { toneOf } from "../../text/tones.ts";
 import { stateToRank } from "../applications.tsx";
 import { Card, Mark } from "../basics.tsx";
+import { nameInApplication } from "@aether/core/internal/workloads/names/words";
 
 /** No service has a capital letter in its name. */
 const visitors = "Visitors";
@@ -48,7 +49,7 @@ export function Graph({ application: { services } }: { readonly application: App
         }
       >
         <b>
-          <Mark tone={tone} /> {name}
+          <Mark tone={tone} /> {nameInApplication(job ?? service!)}
         </b>{" "}
         <span>{job === undefined ? `${service!.ready} of ${service!.total} ready` : `job, ${job.state}`}</span>
         {told}

@@ -8,6 +8,7 @@ import { aether } from "../../text/command.ts";
 import { Action } from "../action.tsx";
 import { Card, Status, ThingLink, Time } from "../basics.tsx";
 import { Table } from "../table.tsx";
+import { nameInApplication } from "@aether/core/internal/workloads/names/words";
 
 const runsMax = 4;
 
@@ -18,7 +19,7 @@ export const Jobs = ({ jobs }: { readonly jobs: readonly JobShown[] }) => (
       rows={jobs}
       keyOf={({ name }) => name}
       columns={{
-        Job: ({ name }) => <ThingLink thing={`workload/${name}`} />,
+        Job: (job) => <ThingLink thing={`workload/${job.name}`}>{nameInApplication(job)}</ThingLink>,
         State: ({ state, overdueSince }) =>
           overdueSince === null ? <Status of={state} /> : <Status of="warning">overdue</Status>,
         When: ({ schedule, before }) =>

@@ -7,21 +7,26 @@ import { useRead } from "../../data/use-read.ts";
 import { withQuery } from "../../text/place.ts";
 import { Card, Empty, Loaded } from "../basics.tsx";
 import { Chart, chosenRange, hasValues } from "../chart.tsx";
+import type { ServiceShown } from "@aether/core/internal/delivery/application/shapes";
+import { nameInApplication } from "@aether/core/internal/workloads/names/words";
 
 /** `services` have routes. */
-export function Traffic({ services }: { readonly services: readonly string[] }) {
-  const service = services.find((name) => name === state.place.query["service"]) ?? services[0]!;
+export function Traffic({ services }: { readonly services: readonly ServiceShown[] }) {
+  const chosen = services.find(({ name }) => name === state.place.query["service"]) ?? services[0]!;
+  const service = chosen.name;
   const { lastMs, maxAgeMs, choice } = chosenRange();
   const read = useRead<TrafficSeries>(withQuery(apiPaths.telemetry.traffic(service), { lastMs }), { maxAgeMs });
   const chooser = services.length > 1 && (
     <select aria-label="Service" value={service} onChange={(event) => setFilter("service", event.currentTarget.value)}>
-      {services.map((name) => (
-        <option key={name}>{name}</option>
+      {services.map((each) => (
+        <option key={each.name} value={each.name}>
+          {nameInApplication(each)}
+        </option>
       ))}
     </select>
   );
   return (
-    <Card title={`Traffic of ${service}`} tools={[chooser, choice]}>
+    <Card title={`Traffic of ${nameInApplication(chosen)}`} tools={[chooser, choice]}>
       <Loaded read={read}>
         {(series) => {
           const { requests, errors, p50Ms, p95Ms } = series;

@@ -16,6 +16,7 @@ import { Check, Field, Select, type Answers } from "../form.tsx";
 import { TypedName } from "../guards.tsx";
 import { requireConsent, StakesOf } from "../stakes.tsx";
 import { OwnerBadge, useOwner } from "./owner.tsx";
+import { nameInApplication } from "@aether/core/internal/workloads/names/words";
 
 /** Leads to a view that plans a file. */
 export const PlanLink = ({ to, children }: { readonly to: Partial<Place> } & Children) =>
@@ -174,7 +175,7 @@ export function ApplicationTools({ name, services }: Slots["application.tools"])
   const owned = useOwner(`application/${name}`);
   const live = services.filter((service) => service.state !== "removing");
   if (live.length === 0) return null;
-  const meant = ({ service }: Answers) => live.filter((each) => !service || each.name === service);
+  const meant = ({ service }: Answers) => live.filter((each) => !service || nameInApplication(each) === service);
   const remove = async (answers: Answers): Promise<void> => {
     for (const service of meant(answers)) await request(apiPaths.applications.remove(service.name), { method: "DELETE" });
   };
@@ -193,7 +194,7 @@ export function ApplicationTools({ name, services }: Slots["application.tools"])
         question={`Remove ${name}?`}
         done={({ service }) => `${service || name} is being removed.`}
       >
-        {({ service }: Answers) => <Removal name={name} services={live.map((each) => each.name)} chosen={service} />}
+        {({ service }: Answers) => <Removal name={name} services={live} chosen={service} />}
       </Action>
     </>
   );
@@ -201,13 +202,14 @@ export function ApplicationTools({ name, services }: Slots["application.tools"])
 
 interface RemovalProps {
   readonly name: string;
-  readonly services: readonly string[];
+  readonly services: Slots["application.tools"]["services"];
   readonly chosen: string | undefined;
 }
 
 function Removal({ name, services, chosen }: RemovalProps) {
   // As they were when the dialog opened. Else "Only X" would become the whole application once X is being removed.
   const [offered] = useState(services);
+  const meant = offered.filter((each) => !chosen || nameInApplication(each) === chosen);
   return (
     <>
       <p>
@@ -218,10 +220,13 @@ function Removal({ name, services, chosen }: RemovalProps) {
         <Select
           label="What"
           name="service"
-          options={[["", "The whole application"], ...offered.map((each) => [each, `Only ${each}`] as const)]}
+          options={[
+            ["", "The whole application"],
+            ...offered.map(nameInApplication).map((each) => [each, `Only ${each}`] as const),
+          ]}
         />
       )}
-      <StakesOf commands={(chosen ? [chosen] : offered).map((id) => ({ type: "RemoveService", id }))} />
+      <StakesOf commands={meant.map((each) => ({ type: "RemoveService", id: each.name }))} />
       <TypedName name={chosen || name} />
     </>
   );

@@ -1,0 +1,116 @@
+import { describe, expect, it } from "vitest";
+import { ServiceDeclared } from "../../delivery/application/events.ts";
+import { services } from "../../delivery/application/state.ts";
+import { withNames } from "../../monitoring/alert-evaluation/named-finding.ts";
+import { blueprintText, workloadText } from "../../sources/testing/apply-bench.ts";
+import { serviceVolumeText, StakesBench } from "../../sources/testing/stakes-bench.ts";
+import { operator } from "../../testing/rules-bench.ts";
+import { fullNameOfPart, resolveName, withTypableHints } from "./resolve.ts";
+import type { NameKind } from "./words.ts";
+
+/** shop/db has the id db. */
+class NamesBench extends StakesBench {
+  constructor() {
+    super();
+    this.run({ "shop.toml": blueprintText("shop", serviceVolumeText(), "db") });
+  }
+
+  /** A service with the id APPLICATION-NAME. */
+  add(application: string, shortName: string, tenant: string | null = null): void {
+    const { settings } = this.world.get(services, "db")!.row;
+    this.apply([ServiceDeclared.of(`${application}-${shortName}`, { application, tenant, stage: null, settings, shortName })]);
+  }
+
+  means(word: string, kind: NameKind = "workload", caller = operator.name): string {
+    const matches = resolveName(this.world, { name: caller }, word, kind);
+    return matches.map(({ id, fullName }) => `${fullName}=${id}`).join(" ");
+  }
+}
+
+describe("a name in a command", () => {
+  it("needs no application while there is only one", () => {
+    const bench = new NamesBench();
+    expect(["db", "DB", "shop/db", "blog/db"].map((word) => bench.means(word))).toEqual([
+      "shop/db=db",
+      "shop/db=db",
+      "shop/db=db",
+      "",
+    ]);
+  });
+
+  it.each(["", ".0", ".3", "-r3", "-r3.1", ".0.data"])("keeps the ending '%s', and is ambiguous with it too", (ending) => {
+    const bench = new NamesBench();
+    bench.add("blog", "db");
+    expect(bench.means(`db${ending}`)).toBe(`blog/db${ending}=blog-db${ending} shop/db${ending}=db${ending}`);
+    expect(bench.means(`blog/db${ending}`)).toBe(`blog/db${ending}=blog-db${ending}`);
+    expect(bench.means(`blog-db${ending}`)).toBe(`blog/db${ending}=blog-db${ending}`);
+  });
+
+  it("matches nothing of another tenant", () => {
+    const bench = new NamesBench();
+    bench.add("blog", "db", "red");
+    bench.add("wiki", "db", "blue");
+    expect(["db", "wiki/db", "wiki-db", "shop/db"].map((word) => bench.means(word, "workload", "ann@red"))).toEqual([
+      "blog/db=blog-db",
+      "",
+      "",
+      "",
+    ]);
+    expect(bench.means("wiki", "app", "ann@red")).toBe("");
+  });
+
+  it("means the workload outside an application, which has no other name", () => {
+    const bench = new NamesBench();
+    bench.run({ "cache.toml": workloadText() });
+    bench.add("blog", "cache");
+    expect(bench.means("cache")).toBe("cache=cache");
+  });
+
+  it("means the application for a command of applications", () => {
+    const bench = new NamesBench();
+    bench.add("blog", "shop");
+    expect([bench.means("shop", "app"), bench.means("shop")]).toEqual(["shop=shop", "blog/shop=blog-shop"]);
+  });
+
+  it("is never a service where a whole volume is wanted, since a standalone volume may have the service's id", () => {
+    expect(new NamesBench().means("shop/db", "volume")).toBe("");
+  });
+
+  it("is ambiguous for a volume while a removed application keeps one", () => {
+    const bench = new NamesBench();
+    bench.add("blog", "db");
+    bench.must({ type: "RemoveService", id: "db" });
+    for (let step = 0; step < 4; step++) bench.must({ type: "ReconcileService", id: "db" }, { role: "member", name: "n1" });
+    expect(bench.world.get(services, "db")).toBeUndefined();
+    expect(bench.means("db")).toBe("blog/db=blog-db");
+    expect(bench.means("db.0.data", "volume")).toBe("blog/db.0.data=blog-db.0.data shop/db.0.data=db.0.data");
+    expect(fullNameOfPart(bench.world, "db.0.data")).toBe("shop/db.0.data");
+  });
+});
+
+describe("a hint", () => {
+  const hint =
+    "see: aether logs db. Or: aether app rollback db --confirm-volume x,db.0.data; aether node drain db; aether logs shop/db";
+
+  it("stays as it is while its ids are names", () => {
+    expect(withTypableHints(new NamesBench().world, hint)).toBe(hint);
+  });
+
+  it("gets full names once they are ambiguous", () => {
+    const bench = new NamesBench();
+    bench.add("blog", "db");
+    expect(withTypableHints(bench.world, hint)).toBe(
+      "see: aether logs shop/db. Or: aether app rollback shop/db --confirm-volume x,shop/db.0.data; aether node drain db; aether logs shop/db",
+    );
+  });
+
+  it("of an alert does too, and so does its summary", () => {
+    const bench = new NamesBench();
+    bench.add("blog", "db");
+    const next = { when: "to go on", command: "aether deploy promote blog-db.2" };
+    expect(withNames(bench.world, "deployment", "blog-db.2", { summary: "deployment blog-db.2 waits", next })).toEqual({
+      summary: "deployment blog/db.2 waits",
+      next: { when: "to go on", command: "aether deploy promote blog/db.2" },
+    });
+  });
+});

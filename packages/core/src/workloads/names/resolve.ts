@@ -1,0 +1,106 @@
+/**
+ * What a name means outside an application: in a command, a hint or the dashboard (docs/internals/delivery/scopes.md#names-in-commands).
+ *
+ * A word is a name with an optional ending: `db`, the release `db-r3`, the instance `db.0`, the deployment `db.3`, the volume `db.0.data`.
+ * Only the name is looked up, and the ending is kept. The first of these steps that finds something gives the matches:
+ * 1. With a slash, the name within that application.
+ * 2. What belongs to no application and has this id. It has no other name, so it cannot be asked for in another way.
+ * 3. Every service and job that has this name or this id.
+ * 4. Removed services whose volumes are kept. For a volume they count in step 3 already, because their data can still be deleted.
+ *
+ * Several matches mean that the word is ambiguous. A tenant's people get no match of another tenant.
+ */
+import { services } from "../../delivery/application/state.ts";
+import type { Identity } from "../../kernel/event.ts";
+import { sees } from "../../kernel/tenancy.ts";
+import type { World } from "../../kernel/world.ts";
+import { volumes } from "../../storage/volume/state.ts";
+import { workloads } from "../workload/state.ts";
+import { findKeptByName, keptNameOf } from "./kept.ts";
+import { findByShortName, joinFullName, scopedNameOf, scopedNamesIn, splitFullName, type ScopedName } from "./names.ts";
+import { chooseTypable, replaceHintedNames, splitEnding, type NameKind, type NameMatch } from "./words.ts";
+
+type Caller = Pick<Identity, "name">;
+type Holder = Pick<ScopedName, "id" | "application" | "name" | "tenant">;
+
+/** An operator of the whole cluster sees every tenant. */
+const anyOperator: Caller = { name: "" };
+
+export function resolveName(world: World, caller: Caller, word: string, kind: NameKind): readonly NameMatch[] {
+  const { name, ending } = splitEnding(word.toLowerCase());
+  if (kind === "app" && ending === "" && isApplication(world, caller, name)) return [{ id: name, fullName: name }];
+  // A service's volumes all have an ending. Without one the word must not become a service's id, which a standalone volume may have too.
+  if (kind === "volume" && ending === "") return findVolume(world, caller, name);
+
+  const matches = findMatches(world, caller, name, kind);
+  const [, service, release] = /^(.+)(-r\d+)$/.exec(name) ?? [];
+  if (matches.length > 0 || service === undefined) return matches.map((match) => withEnding(match, ending));
+  const ofServices = findMatches(world, caller, service, kind).filter(({ id }) => world.get(services, id) !== undefined);
+  return ofServices.map((match) => withEnding(match, `${release}${ending}`));
+}
+
+/** `shop/db.0.data` for the id `db.0.data`, and the same for every other ending. Undefined for what belongs to no application. */
+export function fullNameOfPart(world: World, id: string): string | undefined {
+  const { name: stem, ending } = splitEnding(id);
+  const owner = world.get(workloads, stem)?.row.spec.service ?? stem;
+  const holder = scopedNameOf(world, owner) ?? keptNameOf(world, stem);
+  return holder && `${joinFullName(holder.application, holder.name)}${stem.slice(holder.id.length)}${ending}`;
+}
+
+/** The field of an answer in JSON. */
+export function fullNameField(world: World, id: string): { readonly fullName?: string } {
+  const fullName = fullNameOfPart(world, id);
+  return fullName === undefined ? {} : { fullName };
+}
+
+/** What is written for people: the id if it is the name and means nothing else, and otherwise the full name. */
+export const typableName = (world: World, id: string, kind: NameKind): string =>
+  chooseTypable(id, resolveName(world, anyOperator, id, kind));
+
+/** The text with a name that can be typed in each command that it suggests. */
+export const withTypableHints = (world: World, text: string): string =>
+  replaceHintedNames(text, ({ word, kind }) => typableName(world, word, kind));
+
+const withEnding = ({ id, fullName }: NameMatch, ending: string): NameMatch => ({ id: id + ending, fullName: fullName + ending });
+
+const isApplication = (world: World, caller: Caller, name: string): boolean =>
+  world.by(services, "application", name).some(({ row }) => sees(caller, row.tenant));
+
+function findVolume(world: World, caller: Caller, name: string): readonly NameMatch[] {
+  const volume = world.get(volumes, name);
+  return volume !== undefined && sees(caller, volume.row.tenant) ? [{ id: name, fullName: name }] : [];
+}
+
+function findMatches(world: World, caller: Caller, text: string, kind: NameKind): readonly NameMatch[] {
+  const { application, name } = splitFullName(text);
+  if (application === undefined && isOutside(world, caller, name, kind)) return [{ id: name, fullName: name }];
+
+  const isMeant = (holder: Holder): boolean =>
+    sees(caller, holder.tenant) && (application === undefined || (holder.application === application && holder.name === name));
+  const running =
+    application === undefined
+      ? [...findByShortName(world, name), scopedNameOf(world, name) ?? []].flat()
+      : scopedNamesIn(world, application);
+  const live: readonly Holder[] = running.filter(isMeant);
+  const countsKept = live.length === 0 || (kind === "volume" && application === undefined);
+  const kept = countsKept ? [...findKeptByName(world, name), keptNameOf(world, name) ?? []].flat().filter(isMeant) : [];
+
+  // A service that is deployed again may be in both lists, and its present name comes last.
+  const byId = new Map([...kept, ...live].map((holder) => [holder.id, holder]));
+  const matches = Array.from(byId.values(), (holder) => ({
+    id: holder.id,
+    fullName: joinFullName(holder.application, holder.name),
+  }));
+  return matches.toSorted((one, other) => (one.fullName < other.fullName ? -1 : 1));
+}
+
+/** Whether the id is that of a workload outside an application, or the stem of volumes that no application answers for. */
+function isOutside(world: World, caller: Caller, id: string, kind: NameKind): boolean {
+  if (fullNameOfPart(world, id) !== undefined) return false;
+  if (kind === "volume" && world.by(volumes, "name", id).some(({ id: volume, row }) => volume !== id && sees(caller, row.tenant)))
+    return true;
+  const spec = world.get(workloads, id)?.row.spec;
+  if (spec === undefined || !sees(caller, spec.tenant)) return false;
+  // What a removed service or job leaves under its own id must not hide another application's service of that name for a week.
+  return spec.service !== id && spec.application === undefined;
+}

@@ -1,0 +1,89 @@
+/** Names as words of a command line, and of the commands that hints suggest. The command line loads this file, so it imports nothing. */
+
+/** What a word stands for. `workload`: also a service, job, release, instance or deployment. `app`: the same, or an application. */
+export const nameKinds = ["workload", "app", "volume"] as const;
+export type NameKind = (typeof nameKinds)[number];
+
+/** The nouns whose ids begin with the id of a service or job. */
+export const nounsByKind = {
+  workload: ["access", "app-service", "auction", "deployment", "endpoint", "placement", "routing", "vm-snapshot", "workload"],
+  volume: ["volume", "volume-backup", "volume-job"],
+};
+
+/** So many fit the line of an HTTP request. */
+export const namesPerRequestMax = 50;
+
+/** `fullName` is the id for what belongs to no application. */
+export interface NameMatch {
+  readonly id: string;
+  readonly fullName: string;
+}
+
+/** An id in a hint. */
+export interface HintedName {
+  readonly word: string;
+  readonly kind: NameKind;
+}
+
+/** "shop/db" and ".0.data". */
+export function splitEnding(word: string): { readonly name: string; readonly ending: string } {
+  const dot = word.indexOf(".");
+  return dot < 0 ? { name: word, ending: "" } : { name: word.slice(0, dot), ending: word.slice(dot) };
+}
+
+/** "db.0" of "shop/db.0". */
+export const withoutApplication = (fullName: string): string => fullName.slice(fullName.indexOf("/") + 1);
+
+/** The word for the thing with this id, given what the id matches as a name. */
+export function chooseTypable(id: string, matches: readonly NameMatch[]): string {
+  const own = matches.find((match) => match.id === id);
+  if (own === undefined) return id;
+  return matches.length === 1 && withoutApplication(own.fullName) === id ? id : own.fullName;
+}
+
+/** The commands whose first argument is a name, also as 0.5.0 spelled them. cli/src/names.test.ts compares this with the table of commands. */
+const commandsByKind: Readonly<Record<NameKind, string>> = {
+  workload: [
+    "logs|exec|shell|service show|volume (?:job )?list",
+    "workload (?:snapshot [a-z]+|auction show|(?!import|network|cp|list|rebalance|snapshot|auction)[a-z]+)",
+  ].join("|"),
+  app: "app deployment show|app (?!deployment)[a-z]+|deploy (?:status|promote|rollback|resume|pause|complete)",
+  volume: "site replicate|volume (?:job cancel|backup [a-z]+|(?!create|list|job|backup)[a-z]+)",
+};
+
+/** A full stop after an id ends the sentence. A word before a slash is an application, and so the start of a full name. */
+const idPattern = String.raw`[a-z][a-z0-9-]*(?:\.[a-z0-9-]+)*(?!\.?[\w/-])`;
+
+const hintPatterns: readonly (readonly [NameKind, RegExp])[] = [
+  ...nameKinds.map((kind) => [kind, new RegExp(`(?<=\\baether (?:${commandsByKind[kind]}) )${idPattern}`, "g")] as const),
+  ["volume", new RegExp(`(?<=--confirm-volume (?:\\S+,)?)${idPattern}`, "g")],
+];
+
+/** Replaces the ids in the commands that a text suggests. So code writes `aether logs ${id}`, and need not know whether the id is ambiguous. */
+export const replaceHintedNames = (text: string, replace: (name: HintedName) => string): string =>
+  hintPatterns.reduce((result, [kind, pattern]) => result.replaceAll(pattern, (word) => replace({ word, kind })), text);
+
+export const findHintedNames = (text: string): readonly HintedName[] =>
+  hintPatterns.flatMap(([kind, pattern]) => Array.from(text.matchAll(pattern), ([word]) => ({ word, kind })));
+
+interface FullyNamed {
+  readonly fullName?: string | undefined;
+}
+
+/** A thing's id, or its full name if people wrote another name than the id. */
+export const shownName = (id: string, fullName: string | undefined): string =>
+  fullName === undefined || withoutApplication(fullName) === id ? id : fullName;
+
+/** The same for the rows of a table, in which a name that several applications have is written in full too. */
+export function nameCell<Row extends FullyNamed>(rows: readonly Row[], idOf: (row: Row) => string): (row: Row) => string {
+  const nameOf = (fullName: string): string => splitEnding(withoutApplication(fullName)).name.replace(/-r\d+$/, "");
+  const fullNames = rows.flatMap(({ fullName }) => fullName ?? []);
+  const isShared = (same: readonly string[]): boolean => new Set(same.map((fullName) => fullName.split("/", 1)[0])).size > 1;
+  const shared = new Set([...Map.groupBy(fullNames, nameOf)].flatMap(([name, same]) => (isShared(same) ? name : [])));
+  return (row) =>
+    row.fullName !== undefined && shared.has(nameOf(row.fullName)) ? row.fullName : shownName(idOf(row), row.fullName);
+}
+
+/** Of a service or job in an answer: its name in the blueprint, for places that show the application already. */
+export const nameInApplication = ({ name, fullName = name }: FullyNamed & { readonly name: string }): string =>
+  withoutApplication(fullName);
