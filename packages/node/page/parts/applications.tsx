@@ -1,7 +1,7 @@
 /** Applications with their addresses and state, for the first screen and their list. */
 import type { ServiceShown } from "@aether/core/internal/delivery/application/shapes";
 import { href } from "../data/navigation.ts";
-import type { Application } from "../text/applications.ts";
+import type { Application, ShownState } from "../text/applications.ts";
 import { Status } from "./basics.tsx";
 
 export interface ServiceList {
@@ -40,7 +40,7 @@ export const ApplicationLink = ({ name }: { readonly name: string }) => (
 );
 
 /** `empty` means that no release has completed, which is a warning here. */
-export const ServiceState = ({ of }: { readonly of: ServiceShown["state"] }) =>
+export const ServiceState = ({ of }: { readonly of: ShownState }) =>
   of === "empty" ? <Status of="warning">not released</Status> : <Status of={of} />;
 
 export const stateToRank = ({ state }: Pick<Application, "state">): string => (state === "empty" ? "warning" : state);

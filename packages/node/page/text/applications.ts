@@ -1,11 +1,16 @@
 /** An application is the services that name it. This sums them up, and lays out who uses whom. */
 import type { ServiceShown } from "@aether/core/internal/delivery/application/shapes";
 
+/** A service's state for people: a crash loop counts before a deployment. */
+export type ShownState = ServiceShown["state"] | "failing";
+
+export const shownState = ({ state, failing }: ServiceShown): ShownState => (failing === undefined ? state : "failing");
+
 export interface Application {
   readonly name: string;
   readonly tenant: string | null;
   /** That of its worst service. */
-  readonly state: ServiceShown["state"];
+  readonly state: ShownState;
   readonly services: readonly ServiceShown[];
   readonly addresses: readonly string[];
   readonly versions: readonly string[];
@@ -13,14 +18,14 @@ export interface Application {
   readonly total: number;
 }
 
-const worstStates: readonly ServiceShown["state"][] = ["degraded", "empty", "deploying", "removing", "running"];
+const worstStates: readonly ShownState[] = ["failing", "degraded", "empty", "deploying", "removing", "running"];
 
 export function groupApplications(all: readonly ServiceShown[]): readonly Application[] {
   const groups = [...Map.groupBy(all, ({ application }) => application)].toSorted(([a], [b]) => (a < b ? -1 : 1));
   return groups.map(([name, services]) => ({
     name,
     tenant: services[0]!.tenant,
-    state: worstStates.find((worst) => services.some(({ state }) => state === worst)) ?? services[0]!.state,
+    state: worstStates.find((worst) => services.some((one) => shownState(one) === worst)) ?? services[0]!.state,
     services,
     addresses: [...new Set(services.flatMap(({ addresses }) => addresses))],
     versions: [...new Set(services.flatMap(({ version }) => version || []))],

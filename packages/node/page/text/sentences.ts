@@ -92,6 +92,7 @@ const phraseBuilders: Readonly<Record<string, (event: LogEvent) => Phrase>> = {
     return [`${phase.endsWith("ing") ? "is" : "has"} ${phase}${because(message)}`, toneOfPhase(phase)];
   },
   PlacementStopOrdered: () => "is told to stop",
+  PlacementLinesKept: () => "left its last log lines",
   PlacementRestartOrdered: () => "is told to restart",
   ServiceScaled: ({ cause }) => `was scaled${because(cause)}`,
   DeploymentAdvanced: ({ state, reason }) =>
@@ -204,6 +205,6 @@ export function isRoutine({ type, state }: LogEvent): boolean {
   return (
     routine.test(type) ||
     steps.test(type) ||
-    /(Reported|Forgotten|Noted|Announced|Dropped|Used|Progressed|Expected|Placement(Made|Retired))$/.test(type)
+    /(Reported|Forgotten|Noted|Announced|Dropped|Used|Progressed|Expected|Placement(Made|Retired|LinesKept))$/.test(type)
   );
 }

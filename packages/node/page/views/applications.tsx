@@ -11,10 +11,11 @@ import { Jobs } from "../parts/application/jobs.tsx";
 import { Traffic } from "../parts/application/traffic.tsx";
 import { Addresses, ApplicationLink, serviceNouns, ServiceState, stateToRank, type ServiceList } from "../parts/applications.tsx";
 import { Callout, Card, Empty, Facts, Heading, Loaded, Status, ThingLink, Time } from "../parts/basics.tsx";
+import { LastLines } from "../parts/last-lines.tsx";
 import { Slot } from "../parts/slot.tsx";
 import { matching, Search, Table } from "../parts/table.tsx";
 import { FindingsAbout } from "../parts/verdict.tsx";
-import { groupApplications, type Application } from "../text/applications.ts";
+import { groupApplications, shownState, type Application } from "../text/applications.ts";
 import { withQuery } from "../text/place.ts";
 import type { Hit } from "../text/search.ts";
 import { toneOf, worstFirst } from "../text/tones.ts";
@@ -33,7 +34,7 @@ async function search(): Promise<readonly Hit[]> {
         kind: "Service",
         name: nameInApplication(service),
         to,
-        state: service.state,
+        state: shownState(service),
         detail: `of ${name}`,
         isRow: true,
       })),
@@ -116,13 +117,9 @@ function Details({ application }: { readonly application: Application }) {
   return (
     <>
       <FindingsAbout things={things} />
-      {services.map(
-        (one) =>
-          one.trouble !== null &&
-          (one.state === "degraded" || one.state === "deploying") && (
-            <Callout key={one.name} tone={toneOf(one.state)} text={`${nameInApplication(one)} is ${one.state}: ${one.trouble}`} />
-          ),
-      )}
+      {services.map((one) => (
+        <Condition key={one.name} service={one} />
+      ))}
       <div class="card">
         <Facts
           of={{
@@ -146,6 +143,20 @@ function Details({ application }: { readonly application: Application }) {
   );
 }
 
+function Condition({ service }: { readonly service: ServiceShown }) {
+  const { state, trouble, failing } = service;
+  const name = nameInApplication(service);
+  if (failing !== undefined)
+    return (
+      <>
+        <Callout tone="bad" text={`${name} is failing: ${failing.reason}`} />
+        <LastLines of={failing.lastLines} />
+      </>
+    );
+  if (trouble === null || (state !== "degraded" && state !== "deploying")) return null;
+  return <Callout tone={toneOf(state)} text={`${name} is ${state}: ${trouble}`} />;
+}
+
 const Services = ({ services }: { readonly services: readonly ServiceShown[] }) => (
   <Card title="Services">
     <Table
@@ -158,13 +169,13 @@ const Services = ({ services }: { readonly services: readonly ServiceShown[] }) 
           const [first] = service.sides;
           return first ? <ThingLink thing={`workload/${first.workload}`}>{name}</ThingLink> : name;
         },
-        State: ({ state, deployment }) =>
-          state === "deploying" && deployment !== null ? (
-            <ThingLink thing={`deployment/${deployment.id}`}>
-              <ServiceState of={state} />
+        State: (one) =>
+          one.state === "deploying" && one.deployment !== null ? (
+            <ThingLink thing={`deployment/${one.deployment.id}`}>
+              <ServiceState of={shownState(one)} />
             </ThingLink>
           ) : (
-            <ServiceState of={state} />
+            <ServiceState of={shownState(one)} />
           ),
         Ready: ({ ready, total }) => `${ready} of ${total}`,
         Release: ({ sides }) =>

@@ -20,6 +20,7 @@ import { useRead, useWorld } from "../data/use-read.ts";
 import type { View } from "../data/views.ts";
 import { Action, Field } from "../parts/action.tsx";
 import { Callout, Card, Empty, Facts, Heading, Loaded, Mark, Status, ThingLink, Time } from "../parts/basics.tsx";
+import { LastLines, WorkloadLogsLink } from "../parts/last-lines.tsx";
 import { Steps } from "../parts/steps.tsx";
 import { matching, Search, Table } from "../parts/table.tsx";
 import { Secrets } from "../parts/workload/definition.tsx";
@@ -45,7 +46,7 @@ type DeploymentState = DeploymentSummary["state"];
 /** In these states the page asks for the live comparison. */
 const measuredStates: ReadonlySet<DeploymentState> = new Set(["observing", "waiting", "holding"]);
 /** In these states the deployment does not go forward, and a callout says why. */
-const stoppedStates: ReadonlySet<DeploymentState> = new Set(["waiting", "rolling-back", "rolled-back", "failed"]);
+const stoppedStates: ReadonlySet<DeploymentState> = new Set(["waiting", "rolling-back", "rolled-back", "failed", "cancelled"]);
 /** Measurements are not in the log, so no event announces new ones. The comparison is read again once it is this old. */
 const trafficAgeMsMax = 3_000;
 
@@ -144,6 +145,7 @@ export function Deployment({ id }: { readonly id: string }) {
         {deployment && stoppedStates.has(deployment.state) && (
           <Callout tone={toneOf(deployment.state)} text={sentenceCase(deployment.reason || deployment.state)}>
             <Steering id={id} verbs={verbs.filter(standsAtGate)} />
+            {hasOnlyLogsOnNodes(deployment) && <WorkloadLogsLink workload={deployment.workload} />}
           </Callout>
         )}
         {deployment && (isStartBlocked(deployment) || isQueuedWithReason(deployment)) && (
@@ -152,6 +154,7 @@ export function Deployment({ id }: { readonly id: string }) {
           </Callout>
         )}
       </section>
+      <LastLines of={deployment?.lastLines} />
       {deployment && isStartBlocked(deployment) && <SecretsOf workload={deployment.workload} />}
       <Loaded read={read}>{(loaded) => <Details deployment={loaded} judgement={judgement} />}</Loaded>
     </>
@@ -170,6 +173,10 @@ function offeredVerbs({ deployment, judgement }: EvaluatedDeployment): readonly 
 /** The member sets `rollsBackAt` only while something keeps the candidate's instances from starting. */
 const isStartBlocked = ({ rollsBackAt }: DeploymentShown): boolean => rollsBackAt != null;
 
+/** A release that was rolled back for its answers has no instance that failed, so the members have kept no lines. */
+const hasOnlyLogsOnNodes = ({ state, lastLines }: DeploymentShown): boolean =>
+  lastLines === undefined && (state === "rolled-back" || state === "failed");
+
 /** The reason names what the deployment waits for, such as a job that runs before the release. */
 const isQueuedWithReason = ({ state, reason }: DeploymentShown): boolean => state === "queued" && reason !== "";
 
@@ -187,6 +194,7 @@ function Details({ deployment, judgement }: EvaluatedDeployment) {
   const stageEndLabel = isStageEndAhead ? "This stage ends" : "This stage was due";
   // The API counts steps from 1. An index after the last step marks all of them as done.
   const currentStepIndex = state === "completed" ? steps.length : step - 1;
+  const isTakenBack = stoppedStates.has(state) && state !== "waiting";
   return (
     <>
       <div class="card">
@@ -202,7 +210,8 @@ function Details({ deployment, judgement }: EvaluatedDeployment) {
             "Rolls back": rollsBackAt !== null && <Time at={rollsBackAt} />,
           }}
         />
-        <Steps titles={steps.map(stepTitle)} current={currentStepIndex} />
+        {/* A deployment that was taken back is at no step, and one at "100%" would look complete. */}
+        {!isTakenBack && <Steps titles={steps.map(stepTitle)} current={currentStepIndex} />}
       </div>
       <div class="columns">
         <Sides deployment={deployment} judgement={judgement} />
@@ -249,12 +258,21 @@ function Sides({ deployment, judgement }: EvaluatedDeployment) {
       <Table
         label="Figures of both versions"
         rows={figureRows({ deployment, judgement })}
-        empty={<Empty>Neither version runs any more.</Empty>}
+        empty={<Empty>{outcomeText(deployment)}</Empty>}
         columns={{ Figure: (row) => row.title, Stable: (row) => row.stable, Candidate: (row) => row.candidate }}
       />
       {judgement !== null && <p class="more">{sentenceCase(judgement.why)}</p>}
     </Card>
   );
+}
+
+/** What stands in the place of the figures, for a deployment that is not under way. */
+function outcomeText({ state, release, from }: DeploymentShown): string {
+  if (state === "queued") return `Release ${release} has not started yet.`;
+  if (state === "cancelled") return `Release ${release} was never started.`;
+  if (state === "draining" || state === "completed") return `Release ${release} became the stable version.`;
+  if (from === null) return `Release ${release} was stopped. The service had no earlier version.`;
+  return state === "failed" ? `The service did not recover with release ${from}.` : `The service went back to release ${from}.`;
 }
 
 /** One figure of one version. Null or undefined if that version lacks it. */

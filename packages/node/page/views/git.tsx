@@ -12,6 +12,7 @@ import { Action, type Running } from "../parts/action.tsx";
 import { Callout, Card, Command, Empty, Facts, Heading, Loaded, Mark, Status, ThingLink, Time } from "../parts/basics.tsx";
 import { Timeline } from "../parts/events.tsx";
 import { Field, Select } from "../parts/form.tsx";
+import { LastLines } from "../parts/last-lines.tsx";
 import { Patch } from "../parts/patch.tsx";
 import { matching, Search, Table } from "../parts/table.tsx";
 import { aether } from "../text/command.ts";
@@ -111,11 +112,12 @@ function Details({ source }: { readonly source: Source }) {
       {held.map(({ object, reason: why }) => (
         <Callout tone="warn" text={[<ThingLink thing={object} />, ` is held until its file changes: ${why}`]} />
       ))}
+      <LastLines of={applied?.lastLines} />
       <div class="card">
         <Facts
           of={{
             Repository: spec.url,
-            Branch: spec.ref,
+            Follows: spec.ref,
             Paths: spec.paths.join(" "),
             Polled: `every ${durationText(spec.intervalMs)}`,
             Objects: source.objects,

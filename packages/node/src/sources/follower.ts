@@ -5,6 +5,7 @@ import { EvaluateGitCommit, RecordGitStatus } from "@aether/core/internal/source
 import { evaluateCommit, isFollowing, needsReapply } from "@aether/core/internal/sources/git-source/progress";
 import type { DriftPatch } from "@aether/core/internal/sources/git-source/routes";
 import { gitSources, type DueStatus, type GitSource } from "@aether/core/internal/sources/git-source/state";
+import { withLastLines } from "@aether/core/internal/sources/git-source/status-lines";
 import type { DeclaredObject } from "@aether/core/internal/sources/object/object";
 import type { Clock } from "@aether/raft/internal/types";
 import type { Log } from "../base/process/log.ts";
@@ -70,7 +71,7 @@ export class Follower {
       this.#last.key = "";
       this.#rounds.ended = this.#rounds.asked;
     }
-    if (source.row.sponsor !== null) this.#reportIfDue(source);
+    if (source.row.sponsor !== null) this.#reportIfDue(source, now);
     this.#evaluate(source, now);
   }
 
@@ -136,17 +137,18 @@ export class Follower {
     return done;
   }
 
-  #reportIfDue(source: GitSource): void {
+  #reportIfDue(source: GitSource, clusterNow: number): void {
     const [status] = source.row.statuses;
     const backOff = this.#backOffs.report;
-    const { submit, isActive, wake, wakeIn } = this.#context;
+    const { world, submit, isActive, wake, wakeIn } = this.#context;
     if (status === undefined || this.#reporting !== null) return;
     const waitMs = backOff.until - this.#ports.timers.now();
     if (waitMs > 0) return wakeIn(waitMs);
     const report = async (): Promise<boolean> => {
       // A leader that has been replaced must stay quiet, or its "pending" could follow the next one's "success".
       if (!(await this.#ports.barrier()) || !isActive()) return false;
-      const { isDone, fault } = await this.#ports.report(source, status, this.#stopping.signal);
+      const described = withLastLines(world, source, status, clusterNow);
+      const { isDone, fault } = await this.#ports.report(source, described, this.#stopping.signal);
       await failpoints.at?.("afterGitStatus");
       if (this.#stopping.signal.aborted) return false;
       return (

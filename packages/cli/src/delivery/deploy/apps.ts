@@ -1,6 +1,7 @@
 import type { ServiceShown } from "@aether/core/internal/delivery/application/shapes";
 import { routeText } from "@aether/core/internal/delivery/routing/spec";
 import { changeLines, poll } from "../../base/context/poll.ts";
+import { formatLastLines } from "../../base/placement/last-lines.ts";
 import type { Run } from "../../base/terminal/command.ts";
 import { exit } from "../../base/terminal/failure.ts";
 import { printable } from "../../base/terminal/printable.ts";
@@ -22,7 +23,9 @@ export const run: Run = (call, shell) =>
     const table = (list: readonly ServiceShown[]): string =>
       list.length === 0
         ? "there are no applications; see: aether deploy --help\n"
-        : renderTable(columns(list, shell.paint), list, call.output === "wide", shell.columns) + jobsTable(list, shell);
+        : renderTable(columns(list, shell.paint), list, call.output === "wide", shell.columns) +
+          jobsTable(list, shell) +
+          (name === undefined ? "" : failuresText(list));
     if (!call.switched("watch")) {
       const services = await read();
       shell.out(call.output === "json" ? `${JSON.stringify({ services })}\n` : table(services));
@@ -35,11 +38,16 @@ export const run: Run = (call, shell) =>
     return exit.done;
   });
 
+const shownState = ({ state, failing }: ServiceShown): string => (failing === undefined ? state : "failing");
+
+const failuresText = (list: readonly ServiceShown[]): string =>
+  list.map(({ failing }) => (failing?.lastLines ? `\n${formatLastLines(failing.lastLines).join("\n")}\n` : "")).join("");
+
 const readyText = ({ sides }: ServiceShown): string =>
   sides.map(({ ready, desired }) => `${ready}/${desired}`).join(" + ") || "-";
 const cellsOf = (one: ServiceShown): readonly string[] => [
   shownName(one.name, one.fullName),
-  one.state,
+  shownState(one),
   releaseText(one),
   readyText(one),
 ];
@@ -47,7 +55,7 @@ const cellsOf = (one: ServiceShown): readonly string[] => [
 const columns = (list: readonly ServiceShown[], paint: Paint): readonly Column<ServiceShown>[] => [
   { title: "APPLICATION", cell: ({ application }) => application },
   { title: "SERVICE", cell: nameInApplication },
-  { title: "STATE", cell: ({ state }) => paintState(state, paint) },
+  { title: "STATE", cell: (one) => paintState(shownState(one), paint) },
   { title: "RELEASE", cell: releaseText },
   { title: "READY", cell: readyText, right: true },
   { title: "WORKLOAD", cell: ({ sides }) => sides.map(({ workload }) => workload).join(", ") || "-", spare: 1 },
@@ -62,8 +70,8 @@ const columns = (list: readonly ServiceShown[], paint: Paint): readonly Column<S
   { title: "SCALED", cell: ({ scaled }) => (scaled === null ? "-" : `${printable(scaled.cause)} (${scaled.by})`), wide: true },
   {
     title: "TROUBLE",
-    cell: ({ trouble }) => printable(trouble ?? ""),
+    cell: ({ trouble, failing }) => printable(failing?.reason ?? trouble ?? ""),
     long: "wrap",
-    wide: list.every(({ state }) => state !== "degraded"),
+    wide: list.every(({ state, failing }) => state !== "degraded" && failing === undefined),
   },
 ];

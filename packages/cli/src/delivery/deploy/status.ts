@@ -3,6 +3,7 @@ import type { Judgement } from "@aether/core/internal/delivery/deployment/canary
 import { isFinal } from "@aether/core/internal/delivery/deployment/transitions";
 import { clientOf, type Api } from "../../base/context/api.ts";
 import { poll } from "../../base/context/poll.ts";
+import { formatLastLines } from "../../base/placement/last-lines.ts";
 import { orNull } from "../../base/placement/read.ts";
 import type { Run } from "../../base/terminal/command.ts";
 import { exit } from "../../base/terminal/failure.ts";
@@ -55,6 +56,7 @@ function formatStatus(status: Status, withTimeline: boolean, shell: Shell): stri
   const parts = [
     statusText(status, status.live, shell.paint),
     withTimeline ? renderTable(timelineColumns, status.timeline, false, shell.columns) : [],
+    status.lastLines === undefined ? [] : `${formatLastLines(status.lastLines).join("\n")}\n`,
     next === undefined ? [] : `${next}\n`,
   ];
   return parts.flat().join("\n");

@@ -20,7 +20,7 @@ const name = { name: "name", about: "the source; not needed if there is only one
 const credential = (flag: string, about: string): Flag => text(flag, "@FILE", about);
 
 const settings: readonly Flag[] = [
-  text("ref", "NAME", "the branch or tag (default main)"),
+  text("ref", "NAME", "the branch or tag, HEAD, or a commit's id (default main)"),
   texts("path", "PATH", "a folder or file in the repository; * matches within a part (default .)"),
   text("stage", "NAME", "the stage of the blueprints that have stages"),
   duration("interval", "how often the leader polls (default 1m)"),
@@ -41,6 +41,7 @@ const settings: readonly Flag[] = [
   { ...text("forge", "TYPE", "send commit statuses to github, gitlab or forgejo"), completion: ["github", "gitlab", "forgejo"] },
   text("forge-url", "URL", "the repository's page (default: from its address)"),
   credential("forge-token", "a token that may write statuses (default: --token)"),
+  { ...text("forge-logs", "on|off", "log lines in a failed commit's status (default on)"), completion: ["on", "off"] },
   texts("registry", "HOST", "for a tenant's source: a registry whose tags it may use"),
 ];
 const credentials =

@@ -108,8 +108,8 @@ async function chooseForge(
 ): Promise<object | undefined> {
   const type = call.text("forge")?.toLowerCase().replace("gitea", "forgejo") ?? forge?.type;
   const page = call.text("forge-url");
-  if (type === undefined && (page ?? call.text("forge-token")) !== undefined)
-    throw usage("--forge-url and --forge-token need --forge", "add --forge TYPE");
+  if (type === undefined && (page ?? call.text("forge-token") ?? call.text("forge-logs")) !== undefined)
+    throw usage("--forge-url, --forge-token and --forge-logs need --forge", "add --forge TYPE");
   if (type === undefined) return undefined;
   const derived = url
     .replace(/^(?:ssh:\/\/(?:[^@/]+@)?([^:/]+)(?::\d+)?\/|[^@/]+@([^:/]+):\/?)/, "https://$1$2/")
@@ -117,7 +117,10 @@ async function chooseForge(
   const server = page ?? forge?.url ?? derived;
   const chosen = (await credential("forge-token", server)) ?? forge?.token ?? token;
   if (chosen === undefined) throw usage("commit statuses need a token", "give --forge-token @FILE");
-  return { type, url: server, token: chosen };
+  // A source from before 0.7.0 was promised that its statuses tell nothing of the cluster, so only a new forge gets lines unasked.
+  const logs = call.text("forge-logs") ?? (forge === undefined || forge.logs === true ? "on" : "off");
+  if (logs !== "on" && logs !== "off") throw usage("--forge-logs must be on or off", "see: aether git add --help");
+  return { type, url: server, token: chosen, ...(logs === "on" && { logs: true }) };
 }
 
 function parseSpec(given: object): SourceSpec {

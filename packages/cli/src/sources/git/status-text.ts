@@ -2,6 +2,7 @@
 import type { Commit, Summary } from "@aether/core/internal/sources/git-source/events";
 import type { GitSourceShown } from "@aether/core/internal/sources/git-source/show";
 import { explainWait } from "@aether/core/internal/sources/git-source/volume-reasons";
+import { formatLastLines } from "../../base/placement/last-lines.ts";
 import { counted } from "../../base/terminal/counted.ts";
 import { momentText } from "../../base/terminal/moment.ts";
 import { printable } from "../../base/terminal/printable.ts";
@@ -99,6 +100,7 @@ function appliedBlocks({ applied, held }: GitSourceShown): readonly Block[] {
       ...kept,
     ],
     ["health", reason === "" || held.length > 0 ? health : `${health}: ${reason}`],
+    ["log", ...formatLastLines(applied.lastLines)],
     ["held", ...held.map(({ object, reason: why }) => `${object}, until its file changes: ${why}`), ...retry],
   ];
 }

@@ -9,7 +9,7 @@ import { successors } from "../../workloads/successor/state.ts";
 import { workloads } from "../../workloads/workload/state.ts";
 import type { Side } from "./sides.ts";
 
-const crashesMax = 2;
+export const crashesMax = 2;
 /** An instance that is refused this many times fails the release. Each try is on another node, if there are enough. */
 const refusalsMax = 3;
 
@@ -114,10 +114,10 @@ export function findBlocker(world: World, { workload, placements }: Side, now: n
   return loading && `${loading.id} runs on while ${loading.row.node} loads the release`;
 }
 
-const nameOf = ({ row }: Placement): string => `${row.workload}.${row.slot}`;
+export const nameOf = ({ row }: Placement): string => `${row.workload}.${row.slot}`;
 
 /** Why an instance is not well, from its node's last report. */
-function statusText({ row: { report } }: Placement): string {
+export function statusText({ row: { report } }: Placement): string {
   if (report === null) return "its node has not reported";
   const { message, exit, phase } = report.state;
   if (message !== "") return message.replace(/; it restarts after .*/, "");

@@ -24,6 +24,7 @@ import { planJobEvents } from "./jobs.ts";
 import { advanceDeployment } from "./progress.ts";
 import { sizeReturned } from "./resizing.ts";
 import { computeSides } from "./sides.ts";
+import { settleSecrets } from "./staged-secrets.ts";
 import { services, type Service } from "./state.ts";
 import { planRouting } from "./traffic-plan.ts";
 import { hasOnly, planWorkloadEvents } from "./workload-plan.ts";
@@ -62,7 +63,9 @@ export function planService(world: World, service: Service, now: number): Servic
       ? betweenDeployments(world, service, now, isDue)
       : advanceDeployment({ world, now, service, sides, deployment, isRouted: routed.length === 0, routesFault, isDue });
   const sized = [...sizeReturned(world, service), ...planWorkloadEvents(world, service, sides.running)];
-  return { events: [...routed, ...takeDowns, ...sized, ...planJobEvents(world, service.row), ...next], againAt };
+  // A rollback in place starts the earlier release in this entry, which must find its own secrets again.
+  const settled = settleSecrets(world, service.id);
+  return { events: [...settled, ...routed, ...takeDowns, ...sized, ...planJobEvents(world, service.row), ...next], againAt };
 }
 
 function planRoutingEvents(

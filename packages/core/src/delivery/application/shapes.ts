@@ -4,6 +4,7 @@ import { Cause } from "../deployment/events.ts";
 import { Judgement } from "../deployment/canary-analysis.ts";
 import { states, waitReasons } from "../deployment/transitions.ts";
 import { Count, named } from "../../kernel/route-shapes.ts";
+import { LastLinesShown } from "../../workloads/placement/failure.ts";
 import { Rollout, Step, Strategy } from "../release/rollout.ts";
 import { Route } from "../routing/spec.ts";
 
@@ -111,6 +112,8 @@ export const DeploymentShown = named(
     candidate: maybe(SideShown),
     /** While something keeps its instances from starting: when it is rolled back if that lasts. */
     rollsBackAt: maybe(Count),
+    /** If it was taken back: of an instance or a job that has failed, for as long as the cluster has that placement. */
+    lastLines: Schema.optionalKey(LastLinesShown),
     /** The last verdict on the candidate that was recorded. */
     judgement: maybe(Judgement),
     timeline: Schema.Array(
@@ -148,6 +151,8 @@ export const ServiceShown = named(
     scaled: maybe(Schema.Struct({ at: Count, by: Text, cause: Text })),
     /** Why instances are missing. */
     trouble: maybe(Text),
+    /** An instance is in a crash loop or has failed, whatever `state` says. Commands and the dashboard then show the state as "failing". */
+    failing: Schema.optionalKey(Schema.Struct({ reason: Text, lastLines: Schema.optionalKey(LastLinesShown) })),
     routes: Schema.Array(Route),
     /** Its routes as they are reached through the first entrance. */
     addresses: Texts,

@@ -8,6 +8,7 @@ import { routeAddresses } from "../routing/addresses.ts";
 import { preparationDeadline, findBlocker, preparationText } from "./candidate-health.ts";
 import { summariseWorkload } from "../../workloads/scheduler/show.ts";
 import type { Workload } from "../../workloads/scheduler/instances.ts";
+import { findDeploymentLines, findServiceFailure } from "./failure.ts";
 import { findJobGate } from "./job-gate.ts";
 import { jobsOf } from "./jobs.ts";
 import type { DeploymentShown, DeploymentSummary, JobShown, ServiceShown, SideShown } from "./shapes.ts";
@@ -24,6 +25,7 @@ export function showService(world: World, service: Service, now: number): Servic
   const routes = sides.running[0]?.release.routes ?? [];
   const jobs = jobsOf(world, service.row).map((job) => showJob(world, job, now));
   const uses = [...new Set(sides.running.flatMap(({ release }) => release.spec.template.uses ?? []))];
+  const failing = shortSide && findServiceFailure(world, sides.running);
   const isDeploying = deploymentsOf(world, service.id, "open").length > 0;
   return {
     name: service.id,
@@ -40,6 +42,7 @@ export function showService(world: World, service: Service, now: number): Servic
     floor,
     scaled,
     trouble: shortSide === undefined ? null : preparationText(world, shortSide, now),
+    ...(failing && { failing }),
     routes,
     addresses: routeAddresses(world, routes),
     sides: sides.running.map((side) => showSide(side, sides)),
@@ -116,6 +119,7 @@ export function showDeployment(world: World, service: Service, deployment: Deplo
   // The service's sides are this deployment's only while it is the active one, and until its candidate has become the stable side.
   const { stable, candidate } = sides.deployment?.id === deployment.id && state !== "draining" ? sides : {};
   const gate = state === "queued" ? findJobGate(world, service, deployment, now) : undefined;
+  const lastLines = findDeploymentLines(world, deployment);
   const isHindered = state === "preparing" && candidate !== undefined && findBlocker(world, candidate, now) !== undefined;
   return {
     ...summarise(service, deployment),
@@ -125,6 +129,7 @@ export function showDeployment(world: World, service: Service, deployment: Deplo
     stable: stable === undefined ? null : showSide(stable, sides),
     candidate: candidate === undefined ? null : showSide(candidate, sides),
     rollsBackAt: isHindered ? preparationDeadline(world, candidate, deployment.row, now).at : null,
+    ...(lastLines && { lastLines }),
     judgement: timeline.findLast((entry) => entry.judgement !== undefined)?.judgement ?? null,
     timeline: timeline.map((entry) => ({ ...entry, step: entry.step + 1 })),
   };

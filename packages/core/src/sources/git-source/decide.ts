@@ -10,6 +10,7 @@
  * A source works on the access of its sponsor: the person who last set it. The source stops when that access ends.
  */
 import { actorRefusal, operatorOf } from "../../cluster/cluster/access.ts";
+import { featureLevelOf } from "../../cluster/cluster/state.ts";
 import { loginActorRefusal } from "../../identity/operator/decide.ts";
 import { isSameJson } from "../../kernel/canonical-json.ts";
 import { nothing, reject, type DecideContext, type Decision, type Rejection } from "../../kernel/command.ts";
@@ -91,6 +92,12 @@ function validateSettings(world: World, spec: SourceSpec, previous: SourceSpec |
   if (contradiction !== null) return contradiction;
   const movedToken = previous === undefined ? null : movedTokenRefusal(previous, spec);
   if (movedToken !== null) return movedToken;
+  if (spec.forge?.logs === true && featureLevelOf(world) < 7)
+    return reject(
+      "feature_level",
+      `--forge-logs needs feature level 7, the cluster is at ${featureLevelOf(world)}`,
+      "once every member runs the new version: aether cluster upgrade --finalize",
+    );
   // The faults are a file:// address in a cluster that is not local, and a tenant that does not exist.
   const fault = settingsFault(world, spec);
   return fault === null ? null : reject("conflict", fault, "see: aether git add --help");

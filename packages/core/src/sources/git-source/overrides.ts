@@ -8,6 +8,7 @@
  * | has changed | ends it |
  * | cannot be compared | ends it, once a person has approved |
  */
+import { services } from "../../delivery/application/state.ts";
 import { isSameJson } from "../../kernel/canonical-json.ts";
 import type { World } from "../../kernel/world.ts";
 import { secrets, type SecretChange } from "../../workloads/secret/state.ts";
@@ -39,7 +40,7 @@ export const listOverridden = (world: World, source: GitSource, commitSecrets: r
 
 export function findOverrides(world: World, source: GitSource, command: Apply): Overrides {
   const holds = decideHolds(world, source, command);
-  const values = decideSecrets(world, source, command);
+  const values = decideSecrets(world, source, command, holds.held);
   return {
     held: holds.held,
     secrets: values.secrets,
@@ -72,13 +73,20 @@ function decideHolds(world: World, source: GitSource, command: Apply): Pick<Over
   return { held, warnings };
 }
 
-function decideSecrets(world: World, source: GitSource, command: Apply): Omit<Overrides, "held"> {
+function decideSecrets(world: World, source: GitSource, command: Apply, held: ReadonlySet<string>): Omit<Overrides, "held"> {
   const kept = new Set<string>();
   const notes: string[] = [];
   const warnings: string[] = [];
   for (const secret of command.secrets) {
     const change = findChangeByHand(world, source, secret);
     if (change === undefined) continue;
+    const { revertedWith } = world.get(secrets, secret.path)?.row ?? {};
+    if (revertedWith !== undefined) {
+      // A rollback has taken it back with its release, so it is held for as long as that release, unless git has yet another value.
+      const isHeld = revertedWith.some((id) => held.has(`application/${world.get(services, id)?.row.application}`));
+      if (isHeld && compare(command, secretId(secret.path)) !== "changed") kept.add(secret.path);
+      continue;
+    }
     const what = `secret ${secret.path}, which ${change.by} has ${change.action}`;
     const inGit = isUnderOtherKey(world, secret) ? "unknown" : compare(command, secretId(secret.path));
     if (inGit === "unknown") warnings.push(`it overwrites ${what}`);

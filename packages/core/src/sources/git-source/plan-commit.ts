@@ -1,4 +1,5 @@
 /** What a commit would change: the plan of `aether apply`, with the commit's secrets, and without what the source leaves alone. */
+import { stageSecret } from "../../delivery/application/staged-secrets.ts";
 import type { DecideContext, Rejection } from "../../kernel/command.ts";
 import { DraftWorld } from "../../kernel/draft-world.ts";
 import type { DomainEvent } from "../../kernel/event.ts";
@@ -88,6 +89,7 @@ export function planCommit(
       notes: [...overrides.notes, ...moved, ...plan.notes],
     },
     events: [
+      ...secrets.changes.flatMap(({ name }) => stageSecret(world, name, planned.events)),
       ...secrets.events,
       ...planned.events.filter((event) => !isOfUntouched(event)),
       ...givenUp.map((id) => OwnerRemoved.of(id, {})),

@@ -1,12 +1,18 @@
 /** How a source stands, from the rows: whether it may work, what has drifted or is held, and whether its commit is healthy. */
 import { accessRefusal, operatorOf } from "../../cluster/cluster/access.ts";
 import { theCluster } from "../../cluster/cluster/state.ts";
+import { findDeploymentLines } from "../../delivery/application/failure.ts";
 import { services } from "../../delivery/application/state.ts";
+import { isTakenAlong } from "../../delivery/deployment/joint-rollback.ts";
 import { deployments, deploymentsOf, type Deployment } from "../../delivery/deployment/state.ts";
 import { serviceOf } from "../../delivery/release/release.ts";
+import { sees } from "../../kernel/tenancy.ts";
 import type { Stored, World } from "../../kernel/world.ts";
 import { RevertVm } from "../../storage/vm-snapshot/commands.ts";
+import { showLastLines, type LastLinesShown } from "../../workloads/placement/failure.ts";
+import { placements } from "../../workloads/placement/state.ts";
 import { summariseWorkload } from "../../workloads/scheduler/show.ts";
+import { owningTenant } from "../../workloads/secret/names.ts";
 import { chooseReaction } from "../../workloads/secret/restart-on-change.ts";
 import { secrets } from "../../workloads/secret/state.ts";
 import { newestPathsOf } from "../../workloads/spec/secrets.ts";
@@ -18,6 +24,8 @@ import { actorOf, type AppliedCommit, type GitSource, type GitSourceRow } from "
 
 /** Workloads that are not ready by then count as failed. Deployments have deadlines of their own. */
 export const readyWithinMs = 600_000;
+/** A release that never became ready gives its last lines when the rollback stops it. The verdict on its commit waits this long for them. */
+const linesWithinMs = 5_000;
 
 /** Why these settings cannot work in this cluster, or null. A restore may bring them from another. */
 export function settingsFault(world: World, { url, tenant }: SourceSpec): string | null {
@@ -50,22 +58,42 @@ function findRollback(world: World, id: string): Deployment | undefined {
   return deploymentsOf(world, serviceOf(id)).find(({ row }) => row.cause === "rollback" && row.release.number > number);
 }
 
+/** By the id of the commit's deployment. Those that were only taken along with another come last. */
+function listRollbacks(world: World, { row }: Pick<GitSource, "row">): readonly (readonly [string, Deployment])[] {
+  const found = (row.applied?.deployments ?? []).flatMap((id) => {
+    const rollback = findRollback(world, id);
+    return rollback === undefined ? [] : [[id, rollback] as const];
+  });
+  return found.toSorted(([, a], [, b]) => Number(isTakenAlong(a.row.reason)) - Number(isTakenAlong(b.row.reason)));
+}
+
 /**
  * The objects that were rolled back since a commit last changed them, each with why. Only a commit that changes them in git applies them
  * again (overrides.ts), so that a source and a rollback do not undo each other.
  */
 export function findHeld(world: World, source: Pick<GitSource, "id" | "row">): ReadonlyMap<string, string> {
   const held = new Map<string, string>();
-  for (const id of source.row.applied?.deployments ?? []) {
-    const rollback = findRollback(world, id);
+  for (const [id, rollback] of listRollbacks(world, source)) {
     const application = world.get(services, serviceOf(id))?.row.application;
-    if (rollback === undefined || application === undefined || held.has(`application/${application}`)) continue;
+    if (application === undefined || held.has(`application/${application}`)) continue;
     const how = rollback.id === id ? `: ${rollback.row.reason}` : ` by ${rollback.row.by}`;
     held.set(`application/${application}`, `${id} was rolled back${how}`);
   }
   for (const { id, row } of driftOf(world, source))
     if (row.drift?.command === RevertVm.type) held.set(id, `${id.replace("/", " ")} was reverted by ${row.drift.by}`);
   return held;
+}
+
+/** The secrets that a rollback has taken back with the applied commit's releases, by KIND/NAME. */
+export function findHeldSecrets(world: World, source: GitSource): ReadonlyMap<string, string> {
+  const actor = actorOf(source.id, source.row.spec);
+  const found = listRollbacks(world, source).flatMap(([id]) =>
+    world
+      .by(secrets, "reverted", serviceOf(id))
+      .filter((secret) => sees(actor, owningTenant(secret.id)))
+      .map((secret) => [`${secrets.name}/${secret.id}`, `it went back to its earlier value with ${id}`] as const),
+  );
+  return new Map(found);
 }
 
 /** Whether the applied commit must be applied again. */
@@ -82,7 +110,10 @@ export type Evaluation = Pick<AppliedCommit, "health" | "reason"> & { readonly w
 /** Once a commit was healthy, only a rollback changes that: what fails later has alerts of its own. */
 export function evaluateCommit(world: World, source: GitSource, applied: AppliedCommit, now: number): Evaluation {
   const [rollback] = findHeld(world, source).values();
-  if (rollback !== undefined) return { health: "failed", reason: rollback };
+  if (rollback !== undefined) {
+    const isEarly = applied.health === "pending" && areLinesDue(world, source, now);
+    return { health: isEarly ? "pending" : "failed", reason: rollback };
+  }
   if (applied.health === "healthy") return { health: "healthy", reason: "" };
   for (const id of applied.deployments) {
     const state = world.get(deployments, id)?.row.state ?? "completed";
@@ -106,6 +137,29 @@ export function evaluateCommit(world: World, source: GitSource, applied: Applied
       : because("pending", `is ${state}`);
   }
   return { health: "healthy", reason: "" };
+}
+
+function areLinesDue(world: World, source: GitSource, now: number): boolean {
+  const rollback = listRollbacks(world, source)[0]?.[1];
+  if (rollback?.row.state !== "rolling-back" || now >= rollback.row.since + linesWithinMs) return false;
+  return findDeploymentLines(world, rollback) === undefined;
+}
+
+/** The last lines of what has made the applied commit fail: a release that was taken back, or else the workload that the verdict names. */
+export function findCommitLines(world: World, source: GitSource, { workload }: Evaluation): LastLinesShown | undefined {
+  const rollback = listRollbacks(world, source)[0]?.[1];
+  const found =
+    rollback === undefined
+      ? showLastLines(workload === undefined ? [] : listCurrent(world, workload))
+      : findDeploymentLines(world, rollback);
+  // Another tenant may have taken the name since the commit was applied.
+  const tenant = found && world.get(workloads, found.workload)?.row.spec.tenant;
+  return sees(actorOf(source.id, source.row.spec), tenant) ? found : undefined;
+}
+
+function listCurrent(world: World, workload: string) {
+  const revision = world.get(workloads, workload)?.row.revision;
+  return world.by(placements, "workload", workload).filter(({ row }) => row.revision === revision);
 }
 
 /** The restart is ordered a moment after the secret has changed. Until then the workload runs with the old value. */

@@ -2,9 +2,10 @@
 import * as Schema from "effect/Schema";
 import { Count, named } from "../../kernel/route-shapes.ts";
 import type { World } from "../../kernel/world.ts";
+import { LastLinesShown } from "../../workloads/placement/failure.ts";
 import { ownerships } from "../ownership/state.ts";
 import { Commit, Faults, listedMax, Summary } from "./events.ts";
-import { driftOf, evaluateCommit, findHeld, whyStopped } from "./progress.ts";
+import { driftOf, evaluateCommit, findCommitLines, findHeld, findHeldSecrets, whyStopped } from "./progress.ts";
 import { SourceSpec } from "./spec.ts";
 import { actorOf, type GitSource, type GitSourceRow } from "./state.ts";
 
@@ -41,6 +42,8 @@ export const GitSourceShown = named(
         reason: Text,
         /** The one that `reason` is about, if any. */
         workload: Schema.optionalKey(Text),
+        /** Of an instance that keeps it from being healthy. */
+        lastLines: Schema.optionalKey(LastLinesShown),
       }),
     ),
     /** The newest commit, if it was refused. */
@@ -92,7 +95,7 @@ export function showSource(world: World, source: GitSource, now: number): GitSou
     applied,
     refused: blocked?.gate === null ? { commit: blocked.commit, since: blocked.since, faults: blocked.faults } : null,
     waiting: blocked !== null && "digest" in gate ? { commit: blocked.commit, since: blocked.since, ...gate } : null,
-    held: Array.from(findHeld(world, source), ([object, why]) => ({ object, reason: why })),
+    held: [...findHeld(world, source), ...findHeldSecrets(world, source)].map(([object, why]) => ({ object, reason: why })),
     drifted: drift.length,
     drift: drift
       .toSorted((a, b) => (a.id < b.id ? -1 : 1))
@@ -109,7 +112,9 @@ function showApplied(world: World, source: GitSource, now: number): GitSourceSho
   if (applied === null) return null;
   const found = evaluateCommit(world, source, applied, now);
   const { commit, at, index, plan, health, reason } = applied;
-  return { commit, at, index, plan, health, reason, ...(found.health !== "healthy" && found) };
+  if (found.health === "healthy") return { commit, at, index, plan, health, reason };
+  const lastLines = findCommitLines(world, source, found);
+  return { commit, at, index, plan, ...found, ...(lastLines && { lastLines }) };
 }
 
 function findState(

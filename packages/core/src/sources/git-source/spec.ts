@@ -71,6 +71,8 @@ export const SourceSpec = Schema.Struct({
       type: Schema.Literals(forgeTypes),
       url: matching(new RegExp(`^${web}$`), "https://HOST/OWNER/REPOSITORY"),
       token: Reference,
+      /** The status of a commit that has failed ends with the last log lines. Level 7. */
+      logs: optional(Schema.Literal(true)),
     }),
   ),
 });

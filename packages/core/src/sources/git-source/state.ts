@@ -174,7 +174,7 @@ function withSpec(row: GitSourceRow | undefined, spec: SourceSpec, sponsor: GitS
   return { ...row, spec, sponsor, revision, isOutdated, statuses, statusFault: null };
 }
 
-/** A repository may be public, so a description says nothing of the cluster. */
+/** A repository may be public, so a description says nothing of the cluster, unless the source has `forge.logs` (status-lines.ts). */
 function statusOf({ commit: { id: commit }, health }: AppliedCommit): DueStatus {
   if (health === "pending") return { commit, state: "pending", description: "Applied; not healthy yet" };
   return health === "healthy"

@@ -2,10 +2,15 @@ import * as Schema from "effect/Schema";
 import { Stamp } from "../../cluster/agent/events.ts";
 import { defineCommand } from "../../kernel/define.ts";
 import { listOf, text } from "../../kernel/fields.ts";
-import { PlacementReport, VolumePaths } from "./report.ts";
+import { LastLines, PlacementReport, VolumePaths } from "./report.ts";
 
-/** `paths` are of the volumes whose orders ask for them. They go into the volumes' rows, and not into the placement's. Level 7. */
-const Receipt = Schema.Struct({ ...PlacementReport.fields, paths: Schema.optionalKey(listOf(VolumePaths, 8)) });
+const Receipt = Schema.Struct({
+  ...PlacementReport.fields,
+  /** Of the volumes whose orders ask for them. They go into the volumes' rows, and not into the placement's. Level 7. */
+  paths: Schema.optionalKey(listOf(VolumePaths, 8)),
+  /** Of its latest failure. They get an event of their own, so that later reports do not repeat them in the log. Level 7. */
+  lastLines: Schema.optionalKey(LastLines),
+});
 
 export const ReportPlacement = defineCommand({
   type: "ReportPlacement",

@@ -1,6 +1,7 @@
 /** The rules for an agent's receipt about a placement, and for an operator's request to move one. */
 import { agents, agentLifecycle } from "../../cluster/agent/state.ts";
 import { featureLevelOf } from "../../cluster/cluster/state.ts";
+import { isSameJson } from "../../kernel/canonical-json.ts";
 import { reject } from "../../kernel/command.ts";
 import type { DomainEvent, Identity } from "../../kernel/event.ts";
 import { isNewer } from "../../kernel/view.ts";
@@ -12,14 +13,15 @@ import { isPlugged, isReader, isStandalone } from "../spec/storage.ts";
 import { templateAt, workloads } from "../workload/state.ts";
 import { MovePlacement, ReportPlacement } from "./commands.ts";
 import { answerTo, withDisks } from "./disks.ts";
-import { PlacementDiskReleased, PlacementMoveRequested, PlacementReported } from "./events.ts";
+import { PlacementDiskReleased, PlacementLinesKept, PlacementMoveRequested, PlacementReported } from "./events.ts";
+import { lastLinesLimits } from "./last-lines.ts";
 import type { VolumePaths } from "./report.ts";
-import { isActive, placements, withRebound, type PlacementRow } from "./state.ts";
+import { isActive, placements, runKey, withRebound, type PlacementRow } from "./state.ts";
 import { isFinal, type Phase } from "./transitions.ts";
 import { isCurrent, peersOf } from "../../storage/drbd/state.ts";
 
 export const placementRules = [
-  ReportPlacement.decidedBy((world, { id, stamp, state: { paths = [], ...state } }, { actor }) => {
+  ReportPlacement.decidedBy((world, { id, stamp, state: { paths = [], lastLines = [], ...state } }, { actor }) => {
     const row = world.get(placements, id)?.row;
     if (row === undefined || !speaksFor(world, actor, row))
       return reject("forbidden", `agent ${actor.name} has no placement ${id}`);
@@ -31,7 +33,9 @@ export const placementRules = [
       return reject("not_ready", `another boot of node ${row.node} may still run ${id}`);
     const derived = [...volumeEvents(world, row, state.phase), ...diskEvents(world, id, { ...row, report: { stamp, state } })];
     const ofPaths = state.phase === "refused" ? [] : pathEvents(world, row, paths);
-    return { events: [PlacementReported.of(id, { stamp, state }), ...derived, ...ofPaths] };
+    return {
+      events: [PlacementReported.of(id, { stamp, state }), ...derived, ...ofPaths, ...linesEvents(world, id, row, lastLines)],
+    };
   }),
   MovePlacement.decidedBy((world, { id }) => {
     const row = world.get(placements, id)?.row;
@@ -89,6 +93,14 @@ function pathEvents(world: World, row: PlacementRow, paths: readonly VolumePaths
     if (reported === undefined || processPaths !== undefined) return [];
     return VolumePathsRecorded.of(id, { path: reported.path, folder: reported.folder });
   });
+}
+
+/** A crash loop that prints the same each time writes its lines once. */
+function linesEvents(world: World, id: string, row: PlacementRow, lines: readonly string[]): readonly DomainEvent[] {
+  if (lines.length === 0 || featureLevelOf(world) < PlacementLinesKept.level) return [];
+  if (isSameJson(lines, row.lastLines?.lines ?? [])) return [];
+  const hasRoom = row.lastLines !== undefined || world.countBy(placements, "lastLines", runKey(row)) < lastLinesLimits.instances;
+  return hasRoom ? [PlacementLinesKept.of(id, { lines })] : [];
 }
 
 /** Only the answer to its newest order releases a disk. */

@@ -5,7 +5,7 @@ import { defineEvent, type EventOf } from "../../kernel/define.ts";
 import { between, Index, listOf, NodeName, text, Timestamp } from "../../kernel/fields.ts";
 import { pluggedDisksMax } from "./machine-record.ts";
 import { ContainerImage, Digest, Name, ReloadSignal, Resources, VolumeStorage, WorkloadType } from "../spec/spec.ts";
-import { PlacementReport } from "./report.ts";
+import { LastLines, PlacementReport } from "./report.ts";
 import { FoundAddress, Nic } from "../network/nic.ts";
 
 const first = { v: 1, level: 3 } as const;
@@ -138,6 +138,9 @@ export const PlacementCarriedOver = defineEvent({
   fields: { revision: Index, run: Index },
 });
 
+/** It has crashed, or was stopped without being ready, and its log ended with these lines. They replace those of an earlier failure. */
+export const PlacementLinesKept = defineEvent({ type: "PlacementLinesKept", v: 1, level: 7, fields: { lines: LastLines } });
+
 export const placementEvents = [
   PlacementMade,
   PlacementReported,
@@ -157,5 +160,6 @@ export const placementEvents = [
   PlacementDiskReleased,
   PlacementVolumeRebound,
   PlacementCarriedOver,
+  PlacementLinesKept,
 ];
 export type PlacementEvent = EventOf<(typeof placementEvents)[number]>;

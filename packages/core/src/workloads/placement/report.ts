@@ -2,6 +2,7 @@
 import * as Schema from "effect/Schema";
 import { between, Index, listOf, matching, text } from "../../kernel/fields.ts";
 import { Name } from "../spec/spec.ts";
+import { lastLinesLimits } from "./last-lines.ts";
 import { pluggedDisksMax, recordLimits } from "./machine-record.ts";
 import { phases } from "./transitions.ts";
 import { FoundAddress } from "../network/nic.ts";
@@ -39,6 +40,9 @@ export type DiskReport = typeof DiskReport.Type;
 /** Where a process sees a volume, and its working folder. */
 export const VolumePaths = Schema.Struct({ volume: text(200), path: text(4_096), folder: text(4_096) });
 export type VolumePaths = typeof VolumePaths.Type;
+
+/** Oldest first. The node has masked the instance's secrets in them. */
+export const LastLines = listOf(text(lastLinesLimits.lineChars), lastLinesLimits.lines);
 
 export const PlacementReport = Schema.Struct({
   phase: Schema.Literals(phases),

@@ -3,7 +3,7 @@ import { foreignEvent, type EventContext } from "../../kernel/event.ts";
 import type { Stamp } from "../../kernel/view.ts";
 import type { Stored, Table } from "../../kernel/world.ts";
 import type { Assignment, Preload } from "./assignment.ts";
-import type { PlacementEvent, PlacementMade, StopReason } from "./events.ts";
+import type { PlacementDiskOrdered, PlacementEvent, PlacementMade, StopReason } from "./events.ts";
 import type { PlacementReport } from "./report.ts";
 import { isFinal, livePhases, type finalPhases } from "./transitions.ts";
 import type { Template } from "../spec/spec.ts";
@@ -28,6 +28,8 @@ export interface PlacementRow extends Made {
   readonly migratedTo?: string;
   readonly migrationFault?: { readonly why: string; readonly failures: number; readonly index: number; readonly at: number };
   readonly report: { readonly stamp: Stamp; readonly state: PlacementReport } | null;
+  /** How its log ended at its latest failure, which was in the run `run`. */
+  readonly lastLines?: { readonly run: number; readonly lines: readonly string[] };
   readonly ended: (typeof finalPhases)[number] | "abandoned" | "fenced" | null;
   /** When its phase last changed. */
   readonly since: number;
@@ -53,6 +55,8 @@ function placementState({ report }: PlacementRow): string {
   return report.state.phase === "running" && report.state.health === "unhealthy" ? "unhealthy" : report.state.phase;
 }
 
+export const runKey = ({ workload, revision, run }: PlacementRow): string => `${workload}/${revision}/${run}`;
+
 export const hostKey = (node: string, incarnation: number): string => `${node}/${incarnation}`;
 
 /** The attached volumes that its machine may have open. The report counts too, since a recovery can lose an order. */
@@ -76,6 +80,7 @@ type PlacementIndex =
   | "movable"
   | "singleton"
   | "staying"
+  | "lastLines"
   | "state";
 
 /** `view` finds all of a node's placements, and `node` only those that have not ended. `instance` has only the exclusive ones. */
@@ -97,6 +102,7 @@ export const placements: Table<PlacementRow, PlacementIndex> = {
     movable: (row) => (endsByFence(row) ? [hostKey(row.node, row.incarnation)] : []),
     singleton: (row) => (endsByFence(row) && row.singleton === true ? [hostKey(row.node, row.incarnation)] : []),
     staying: (row) => (row.stay === true && isActive(row) ? [row.node] : []),
+    lastLines: (row) => (row.lastLines === undefined ? [] : [runKey(row)]),
     state: (row) => (row.ended === null ? [placementState(row)] : []),
   },
   sums: { node: (row) => row.reservation, tenant: (row) => row.reservation },
@@ -159,6 +165,8 @@ export function evolvePlacement(
       const since = row.report?.state.phase === state.phase ? row.since : at;
       return { ...row, report: { stamp, state }, ended: isFinal(state.phase) ? state.phase : null, since };
     }
+    case "PlacementLinesKept":
+      return { ...row, lastLines: { run: row.run, lines: event.lines } };
     case "PlacementStopOrdered":
       return { ...row, stop: event.reason };
     case "PlacementRestartOrdered": {
@@ -190,13 +198,8 @@ export function evolvePlacement(
       return { ...row, stop: "moved", moving: true, migratedTo: event.to, ended: "stopped", since: at };
     case "PlacementMigrationFailed":
       return { ...row, migrationFault: { why: event.why, failures: event.failures, index, at } };
-    case "PlacementDiskOrdered": {
-      const { type: _type, v: _v, id: _id, ...disk } = event;
-      const disks = [...disksWithout(row, disk.volume), { ...disk, index }];
-      // Attached disks need an agent of level 6. The template may need a newer one.
-      const level = Math.max(row.level ?? 0, 6);
-      return { ...row, ...(row.exclusive !== true && { exclusive: true, exclusiveForDisks: true }), level, disks };
-    }
+    case "PlacementDiskOrdered":
+      return withDiskOrder(row, event, index);
     case "PlacementDiskReleased": {
       const { exclusive: _exclusive, exclusiveForDisks, ...shared } = row;
       const disks = disksWithout(row, event.volume);
@@ -211,6 +214,14 @@ export function evolvePlacement(
     default:
       throw foreignEvent("placement", event);
   }
+}
+
+function withDiskOrder(row: PlacementRow, event: typeof PlacementDiskOrdered.Type, index: number): PlacementRow {
+  const { type: _type, v: _v, id: _id, ...disk } = event;
+  const disks = [...disksWithout(row, disk.volume), { ...disk, index }];
+  // Attached disks need an agent of level 6. The template may need a newer one.
+  const level = Math.max(row.level ?? 0, 6);
+  return { ...row, ...(row.exclusive !== true && { exclusive: true, exclusiveForDisks: true }), level, disks };
 }
 
 function carriedOver(row: PlacementRow, revision: number, run: number): PlacementRow {

@@ -1,7 +1,7 @@
 import * as Schema from "effect/Schema";
 import { parseSecretReference } from "../../config/references.ts";
 import { defineEvent, type EventOf } from "../../kernel/define.ts";
-import { hex, Index, matching } from "../../kernel/fields.ts";
+import { hex, Index, listOf, matching } from "../../kernel/fields.ts";
 import { Name } from "../spec/spec.ts";
 
 const first = { v: 1, level: 4 } as const;
@@ -31,5 +31,23 @@ export const SecretAnnounced = defineEvent({
 export const SecretRemoved = defineEvent({ ...first, type: "SecretRemoved", fields: {} });
 export const SecretForgotten = defineEvent({ ...first, type: "SecretForgotten", fields: {} });
 
-export const secretEvents = [SecretSet, SecretResealed, SecretAnnounced, SecretRemoved, SecretForgotten];
+const seventh = { v: 1, level: 7 } as const;
+
+/** The `SecretSet` that follows in this entry belongs to the new releases of these services. It restarts nobody, and the value before it is kept. */
+export const SecretStaged = defineEvent({ ...seventh, type: "SecretStaged", fields: { services: listOf(Name, 32) } });
+/** The staged value stays, and the one before it is dropped. */
+export const SecretReleased = defineEvent({ ...seventh, type: "SecretReleased", fields: {} });
+/** Its releases were taken back, so it has the value from before them again. The earlier releases have that value, and do not restart. */
+export const SecretReverted = defineEvent({ ...seventh, type: "SecretReverted", fields: {} });
+
+export const secretEvents = [
+  SecretSet,
+  SecretResealed,
+  SecretAnnounced,
+  SecretRemoved,
+  SecretForgotten,
+  SecretStaged,
+  SecretReleased,
+  SecretReverted,
+];
 export type SecretEvent = EventOf<(typeof secretEvents)[number]>;

@@ -18,6 +18,10 @@ export interface SecretRow {
   readonly changes: readonly [SecretChange, ...SecretChange[]];
   /** Workloads whose names sort after this have not been told of the newest change. Null: all have. */
   readonly untoldAfter: string | null;
+  /** The change `revision` belongs to the deployments that these services have under way. `previous` is the value before it. */
+  readonly staged?: { readonly services: readonly string[]; readonly revision: number; readonly previous: Sealed };
+  /** The newest change has taken a staged value back, with the releases of these services. */
+  readonly revertedWith?: readonly string[];
 }
 
 const changesMax = 50;
@@ -33,12 +37,14 @@ export const dueOf = ({ sealed, changes: [{ at }], untoldAfter }: SecretRow): nu
   return untoldAfter === null ? null : at + settleMs;
 };
 
-export const secrets: Table<SecretRow, "key" | "owner" | "removed"> = {
+export const secrets: Table<SecretRow, "key" | "owner" | "removed" | "staged" | "reverted"> = {
   name: "secret",
   indexes: {
     key: ({ sealed }) => (sealed === null ? [] : [sealed.keyId]),
     owner: (_row, id) => [ownerKey(owningTenant(id))],
     removed: ({ sealed }, id) => (sealed === null ? [ownerKey(owningTenant(id))] : []),
+    staged: ({ staged }) => staged?.services ?? [],
+    reverted: ({ revertedWith = [] }) => revertedWith,
   },
   due: dueOf,
 };
@@ -53,7 +59,11 @@ export function evolveSecret(row: SecretRow | undefined, event: SecretEvent, { a
     { revision: (row?.changes[0].revision ?? 0) + 1, action, by: actor.name, at },
     ...(row?.changes.slice(0, changesMax - 1) ?? []),
   ];
-  if (event.type === "SecretSet") return { sealed: event.sealed, changes: changed("set"), untoldAfter: "" };
+  if (event.type === "SecretSet") {
+    const changes = changed("set");
+    if (row?.staged?.revision !== changes[0].revision) return { sealed: event.sealed, changes, untoldAfter: "" };
+    return { sealed: event.sealed, changes, untoldAfter: null, staged: row.staged };
+  }
   if (event.type === "SecretRemoved") return { sealed: null, changes: changed("removed"), untoldAfter: null };
   if (row === undefined) throw new Error(`${event.type} of secret ${event.id}, which does not exist`);
   switch (event.type) {
@@ -61,6 +71,19 @@ export function evolveSecret(row: SecretRow | undefined, event: SecretEvent, { a
       return { ...row, sealed: event.sealed };
     case "SecretAnnounced":
       return { ...row, untoldAfter: event.upTo ?? null };
+    case "SecretStaged": {
+      // A release that replaces one under way goes back to the value of the stable release, too.
+      const previous = row.staged?.previous ?? row.sealed;
+      if (previous === null) throw new Error(`secret ${event.id} has no value to keep`);
+      return { ...row, staged: { services: event.services, revision: row.changes[0].revision + 1, previous } };
+    }
+    case "SecretReleased": {
+      const { staged: _staged, ...released } = row;
+      return released;
+    }
+    case "SecretReverted":
+      if (row.staged === undefined) throw new Error(`secret ${event.id} is not staged`);
+      return { sealed: row.staged.previous, changes: changed("set"), untoldAfter: null, revertedWith: row.staged.services };
     case "SecretForgotten":
       return undefined;
     default:

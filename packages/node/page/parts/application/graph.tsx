@@ -2,7 +2,7 @@
 import type { JobShown } from "@aether/core/internal/delivery/application/shapes";
 import type { ComponentChildren } from "preact";
 import { href } from "../../data/navigation.ts";
-import { layOut, type Application, type Cell } from "../../text/applications.ts";
+import { layOut, shownState, type Application, type Cell } from "../../text/applications.ts";
 import { toneOf } from "../../text/tones.ts";
 import { stateToRank } from "../applications.tsx";
 import { Card, Mark } from "../basics.tsx";
@@ -40,7 +40,7 @@ export function Graph({ application: { services } }: { readonly application: App
         </p>
       );
     const workload = job?.name ?? service!.sides[0]?.workload;
-    const tone = toneOf(job === undefined ? stateToRank(service!) : jobRank(job));
+    const tone = toneOf(job === undefined ? stateToRank({ state: shownState(service!) }) : jobRank(job));
     return (
       <a
         class={tone}

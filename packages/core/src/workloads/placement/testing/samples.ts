@@ -44,6 +44,7 @@ export const samples = [
   }),
   events.PlacementMoveRequested.of(id, {}),
   events.PlacementCarriedOver.of(id, { revision: 3, run: 3 }),
+  events.PlacementLinesKept.of(id, { lines: ["starting", "cannot log in with ***"] }),
   events.PlacementRetired.of(id, {}),
   events.PlacementAbandoned.of(id, {}),
   events.PlacementFenced.of(id, {}),

@@ -1,4 +1,13 @@
-import { SecretAnnounced, SecretForgotten, SecretRemoved, SecretResealed, SecretSet } from "../events.ts";
+import {
+  SecretAnnounced,
+  SecretForgotten,
+  SecretReleased,
+  SecretRemoved,
+  SecretResealed,
+  SecretReverted,
+  SecretSet,
+  SecretStaged,
+} from "../events.ts";
 
 export const sealedSample = (fill: string, keyId = "0123456789abcdef") => ({ keyId, data: fill.repeat(124) });
 
@@ -6,6 +15,9 @@ export const samples = [
   SecretSet.of("db/password", { sealed: sealedSample("A") }),
   SecretResealed.of("db/password", { sealed: sealedSample("B", "fedcba9876543210") }),
   SecretAnnounced.of("db/password", { revision: 1, upTo: "web" }),
+  SecretStaged.of("db/password", { services: ["web"] }),
+  SecretReverted.of("db/password", {}),
+  SecretReleased.of("db/password", {}),
   SecretRemoved.of("db/password", {}),
   SecretForgotten.of("db/password", {}),
 ];

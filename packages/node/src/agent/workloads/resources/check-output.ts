@@ -1,4 +1,4 @@
-/** What a failed check has printed, made fit for the replicated log: one short line of plain text without the task's secrets. */
+/** What a failed check or program has printed, made fit for the replicated log: short lines of plain text without the task's secrets. */
 import { stripVTControlCharacters } from "node:util";
 
 const shownCharsMax = 200;
@@ -15,6 +15,22 @@ export function redactedExcerpt(output: string, secrets: readonly string[], keep
   const shown = cut(marked, shownCharsMax).replaceAll(/\0+/g, "***").toWellFormed();
   if (whole.length <= shownCharsMax) return shown;
   return keep === "start" ? `${shown}…` : `…${shown}`;
+}
+
+/** Each line has at most `charsMax` characters, and empty ones are left out. A secret is also recognised where a line break divides it. */
+export function redactedLines(output: readonly string[], secrets: readonly string[], charsMax: number): readonly string[] {
+  // A password in an address is masked even if it is no secret of the cluster.
+  const whole = output.map((line) => plain(line).replaceAll(/(:\/\/[^\s:/@]*:)[^\s/]+@/g, "$1***@"));
+  const lines = whole.filter((line) => line !== "").map((line) => line.slice(0, charsMax + pieceChars));
+  const hidden = hiddenIn(lines.join(""), secrets);
+  let offset = 0;
+  return lines.map((line) => {
+    const marked = line.split("").map((unit, at) => (hidden[offset + at] === 1 ? "\0" : unit));
+    offset += line.length;
+    const shown = marked.slice(0, charsMax).join("").replaceAll(/\0+/g, "***");
+    const isCut = line.length > charsMax || shown.length > charsMax;
+    return (isCut ? `${shown.slice(0, charsMax - 1)}…` : shown).toWellFormed();
+  });
 }
 
 const plain = (text: string): string =>

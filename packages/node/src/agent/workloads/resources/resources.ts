@@ -12,9 +12,11 @@ import { accountFor, opensFolder } from "../runtime/account.ts";
 import { runtimeNameOf, type Runtimes } from "../runtime/list.ts";
 import { fillText } from "../runtime/references.ts";
 import type { Inputs, Task } from "../runtime/runtime.ts";
+import { logName } from "../runtime/shim.ts";
 import type { SecretOutage } from "../tasks/ports.ts";
 import { PortClaims } from "./addresses.ts";
 import { ownVariables } from "./environment.ts";
+import { readLastLines } from "./last-lines.ts";
 import { loadAhead, type LoadSources } from "./load-ahead.ts";
 import type { PortHolds } from "./port-holds.ts";
 import { listVolumePaths, withStablePaths } from "./process-paths.ts";
@@ -133,6 +135,10 @@ export class Resources {
     };
     await secrets.seal();
     return { ...inputs, node: this.#sources.node };
+  }
+
+  async lastLinesOf(task: Task): Promise<readonly string[]> {
+    return readLastLines(join(task.folder, logName), await this.#sources.secrets.valuesOf(task));
   }
 
   fetchSecrets(task: Task): Promise<SecretOutage | null> {

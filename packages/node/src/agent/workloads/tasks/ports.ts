@@ -34,6 +34,8 @@ export interface TaskRecord {
   readonly secretsAt?: number;
   /** Its files may have been rewritten, and it may not have had the signal. */
   readonly owesSignal?: boolean;
+  /** How its log ended at its latest failure. */
+  readonly lastLines?: readonly string[];
 }
 
 /** A task's newest secrets cannot be had. `hasCopy`: a start need not wait; it takes the values that it had last, or fails for one that is gone. */
@@ -83,6 +85,8 @@ export interface WorkPorts extends Pick<AgentPorts, "boot" | "clock" | "log"> {
     discardNewVolumes?(assignment: Assignment): Promise<void>;
     /** Reads secrets, and writes the template's files. */
     inputsOf(task: Task): Promise<Inputs>;
+    /** The end of the task's log, with its secrets masked. Rejects if they cannot be read. */
+    lastLinesOf?(task: Task): Promise<readonly string[]>;
     /** Frees all but record, log and volumes. The ports of `task` are held back for a while. */
     release(id: string, task?: Task): Promise<void>;
     deleteVolume(id: string, order: VolumeOrder): Promise<void>;

@@ -68,6 +68,10 @@ export class RunSupervisor {
     const { ports, state, lease } = this.#context;
     const { boot, clock } = ports;
     const cause = state.record.cause ?? (lease.isFenced ? leaseLost : fallbackCause);
+    for (const hook of this.#hooks) {
+      const work = hook.beforeExitReport?.(task, exit, cause);
+      if (work !== undefined) await work;
+    }
     // The record is about to get this boot's id, so a time limit on an earlier boot's clock must go.
     if (state.record.boot !== boot && state.record.endsAt !== undefined) state.remember({ endsAt: null });
     const ended = { ...state.record, cause, boot };

@@ -129,7 +129,11 @@ export class Supervisor implements Work {
       if (!isFinal(record.report.phase)) running.push(placementsInView.key(id));
       if (this.#quiet.has(id) && report?.phase === "starting" && report.message === "") continue;
       if (report !== null && (this.#placements.get(id)?.wanted ?? "ended") !== "ended")
-        states[placementsInView.key(id)] = { ...this.#withPreload(id, report), ...this.#unrecordedPaths(record) };
+        states[placementsInView.key(id)] = {
+          ...this.#withPreload(id, report),
+          ...this.#unrecordedPaths(record),
+          ...this.#lastLines(record),
+        };
     }
     for (const [id, { order, fault }] of this.#successorLoads.results)
       states[successorsInView.key(id)] = { index: order.index, fault };
@@ -162,6 +166,11 @@ export class Supervisor implements Work {
     const all = task === null ? paths : (this.#ports.resources.pathsOf?.(task) ?? []);
     const asked = all.filter(({ volume }) => this.#volumes.get(volume)?.processPaths === null);
     return asked.length === 0 ? {} : { paths: asked };
+  }
+
+  /** A member below level 7 would refuse the whole receipt. */
+  #lastLines({ lastLines = [] }: TaskRecord): { readonly lastLines?: readonly string[] } {
+    return lastLines.length > 0 && (this.#orders?.view.level ?? 0) >= 7 ? { lastLines } : {};
   }
 
   #withPreload(id: string, report: PlacementReport): PlacementReport {

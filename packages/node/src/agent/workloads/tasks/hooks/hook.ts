@@ -4,6 +4,7 @@
  *
  * A crash can end any step halfway. So a hook keeps in the record what it must not forget, and all its work can be repeated.
  */
+import type { Exit } from "@aether/core/internal/workloads/placement/report";
 import type { NodeAssignment, Task } from "../../runtime/runtime.ts";
 import type { StopCause, TaskRecord } from "../ports.ts";
 import type { Wanted } from "../supervision.ts";
@@ -36,6 +37,8 @@ export interface TaskHook {
    * run has exited, or the lease is lost.
    */
   beforeStop?(task: Task, cause: StopCause, mustGiveUp: () => boolean): Promise<void> | undefined;
+  /** A run has ended, and its exit is saved and reported after the returned work. Without a `cause` it has ended by itself. */
+  beforeExitReport?(task: Task, exit: Exit, cause: StopCause | null): Promise<void> | undefined;
   /** A run has ended, or a restart has failed. The returned changes are saved with the exit. */
   onExit?(): Partial<TaskRecord>;
   /** The agent is ending, and the workload keeps running. */

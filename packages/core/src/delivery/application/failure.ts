@@ -1,0 +1,50 @@
+/** Why a service or a deployment fails, for readers. Nothing of it is stored: it is derived from the placements. */
+import type { World } from "../../kernel/world.ts";
+import { showLastLines, type LastLinesShown } from "../../workloads/placement/failure.ts";
+import { isActive, placements, type Placement } from "../../workloads/placement/state.ts";
+import { placementPresence } from "../../workloads/scheduler/eligibility.ts";
+import { isReady } from "../../workloads/scheduler/instances.ts";
+import type { Deployment } from "../deployment/state.ts";
+import { serviceOf, workloadName } from "../release/release.ts";
+import { crashesMax, nameOf, statusText } from "./candidate-health.ts";
+import { isTakenBack } from "./jobs.ts";
+import type { ServiceShown } from "./shapes.ts";
+import type { Side } from "./sides.ts";
+
+/** Undefined unless an instance is in a crash loop, or has failed and is not started again. */
+export function findServiceFailure(world: World, sides: readonly Side[]): ServiceShown["failing"] {
+  for (const { placements: all, size } of sides) {
+    const wanted = all.filter(({ row }) => Number(row.slot) < size).toSorted((a, b) => a.row.serial - b.row.serial);
+    const newest = new Map(wanted.map((each) => [each.row.slot, each]));
+    const failing = [...newest.values()].filter((each) => hasGivenUp(each) || isInCrashLoop(world, each));
+    const shown = failing.find(({ row }) => row.lastLines !== undefined) ?? failing[0];
+    if (shown === undefined) continue;
+    const lastLines = showLastLines([shown]);
+    const reason = `${nameOf(shown)} ${hasGivenUp(shown) ? "has failed" : "keeps crashing"}: ${statusText(shown)}`;
+    return { reason, ...(lastLines && { lastLines }) };
+  }
+  return undefined;
+}
+
+const hasGivenUp = ({ row }: Placement): boolean => row.ended === "failed" && row.stop === null && !row.retired;
+
+function isInCrashLoop(world: World, placement: Placement): boolean {
+  const { row } = placement;
+  const report = row.report?.state;
+  if (report === undefined || report.restarts < crashesMax || !isActive(row)) return false;
+  if (isReady(world, placement) || placementPresence(world, row) !== "present") return false;
+  // The count of restarts is of the placement's whole life, so a restart by order must not look like one more crash.
+  return report.message.includes("; it restarts after ") || row.lastLines?.run === row.run;
+}
+
+/** Of an instance of the deployment's release, or of the job that has cancelled it. Undefined unless the deployment is taken back. */
+export function findDeploymentLines(world: World, { id, row }: Deployment): LastLinesShown | undefined {
+  if (!isTakenBack(row.state)) return undefined;
+  const job = /^job (\S+) /.exec(row.reason)?.[1];
+  // In place, the workload's placements before and after these times run other releases. So do a job's.
+  const takenBackAt = row.timeline.find(({ what }) => what === "rolling-back")?.at ?? row.since;
+  const own = world
+    .by(placements, "workload", job ?? workloadName(serviceOf(id), row.release))
+    .filter(({ row: { placed } }) => placed.at >= row.requestedAt && placed.at <= takenBackAt);
+  return showLastLines(own, row.reason);
+}

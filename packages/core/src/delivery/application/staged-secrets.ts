@@ -1,0 +1,57 @@
+/**
+ * A secret that a commit changes together with the releases of all its users belongs to those releases
+ * (docs/internals/sources/git.md#secrets-that-belong-to-a-release). The stable releases are not restarted for it, and a rollback takes it back.
+ */
+import { featureLevelOf } from "../../cluster/cluster/state.ts";
+import type { DomainEvent } from "../../kernel/event.ts";
+import type { Stored, World } from "../../kernel/world.ts";
+import { SecretReleased, SecretReverted, SecretStaged } from "../../workloads/secret/events.ts";
+import { repositoryPasswordRefusal } from "../../workloads/secret/repository-password.ts";
+import { secrets, type SecretRow } from "../../workloads/secret/state.ts";
+import { tpmKeyRefusal } from "../../workloads/secret/tpm-key.ts";
+import { workloads } from "../../workloads/workload/state.ts";
+import { isRemoved } from "../../workloads/workload/transitions.ts";
+import { DeploymentRequested } from "../deployment/events.ts";
+import { deploymentsOf } from "../deployment/state.ts";
+import { serviceOf } from "../release/release.ts";
+import { isTakenBack } from "./jobs.ts";
+import { services } from "./state.ts";
+
+/** What goes before the `SecretSet` of this path in an entry with these other events. `world` is the one before that entry. */
+export function stageSecret(world: World, path: string, events: readonly DomainEvent[]): readonly DomainEvent[] {
+  const row = world.get(secrets, path)?.row;
+  // An earlier change that has not reached every user yet must still be announced.
+  if (featureLevelOf(world) < SecretStaged.level || row?.sealed == null || row.untoldAfter !== null) return [];
+  const released = new Set(events.flatMap(({ type, id }) => (type === DeploymentRequested.type ? serviceOf(id) : [])));
+  const users = world.by(workloads, "secret", path).filter((user) => !isRemoved(user.row.wanted));
+  const ids = new Set<string>();
+  const applications = new Set<string | undefined>();
+  for (const { spec } of users.map((user) => user.row)) {
+    // A job of an application reads the secret at each run, so it has no old value to keep.
+    if (spec.application !== undefined) applications.add(spec.application);
+    // A user that is not released, such as the database whose password this is, changes over at once. Its clients must follow it.
+    else if (spec.service === undefined || !released.has(spec.service)) return [];
+    else ids.add(spec.service);
+  }
+  for (const id of ids) applications.add(world.get(services, id)?.row.application);
+  // Only the releases of one application are rolled back together.
+  return ids.size > 0 && applications.size === 1 ? [SecretStaged.of(path, { services: [...ids] })] : [];
+}
+
+/** Keeps or takes back the secrets that are staged for this service, once the deployments have decided it. */
+export const settleSecrets = (world: World, service: string): readonly DomainEvent[] =>
+  world.by(secrets, "staged", service).flatMap((secret) => settleSecret(world, secret));
+
+function settleSecret(world: World, { id, row: { staged, sealed } }: Stored<SecretRow>): readonly DomainEvent[] {
+  if (staged === undefined) return [];
+  // The newest deployment counts, so one that replaces the commit's own takes the secret over.
+  const newest = staged.services.flatMap((service) => deploymentsOf(world, service)[0]?.row ?? []);
+  if (!newest.some(({ state }) => isTakenBack(state))) {
+    const isStable = newest.every(({ state }) => state === "draining" || state === "completed");
+    return isStable ? [SecretReleased.of(id, {})] : [];
+  }
+  // After a rotation of the cluster secret the members may be unable to open the earlier value.
+  const isReadable = staged.previous.keyId === sealed?.keyId;
+  const locksData = (tpmKeyRefusal(world, id) ?? repositoryPasswordRefusal(world, id, staged.previous)) !== null;
+  return [(isReadable && !locksData ? SecretReverted : SecretReleased).of(id, {})];
+}

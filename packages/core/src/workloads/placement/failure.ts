@@ -1,0 +1,22 @@
+/** What readers are shown of an instance that fails. */
+import * as Schema from "effect/Schema";
+import { named } from "../../kernel/route-shapes.ts";
+import type { Placement } from "./state.ts";
+
+/** How an instance's log ended when it failed, with its secrets masked. `aether logs WORKLOAD` has the rest. */
+export const LastLinesShown = named(
+  "LastLines",
+  Schema.Struct({ instance: Schema.String, workload: Schema.String, lines: Schema.Array(Schema.String) }),
+);
+export type LastLinesShown = typeof LastLinesShown.Type;
+
+/** The lines of the instance that `reason` names, or else those of the newest placement that has any. */
+export function showLastLines(all: readonly Placement[], reason = ""): LastLinesShown | undefined {
+  const words = new Set(reason.split(/[\s:;]/));
+  const found = all
+    .toSorted((a, b) => b.row.placed.index - a.row.placed.index)
+    .flatMap(({ row: { workload, slot, lastLines } }) =>
+      lastLines === undefined ? [] : { instance: `${workload}.${slot}`, workload, lines: lastLines.lines },
+    );
+  return found.find(({ instance }) => words.has(instance)) ?? found[0];
+}
