@@ -2,6 +2,7 @@
 import { allKinds } from "@aether/core/internal/metal/fleet-file/kinds";
 import type { PlacedFault } from "@aether/core/internal/metal/fleet-file/read";
 import { fileKeyOf } from "@aether/core/internal/metal/objects/keys";
+import { noteForeign, type ForeignFile } from "@aether/core/internal/sources/file/foreign";
 import {
   kindOf,
   placeAt,
@@ -25,6 +26,10 @@ export interface Files extends Omit<ReadFiles, "faults"> {
   readonly others: readonly TextDocument[];
   /** They have nothing that the fleet files of 0.5.0 could not have. */
   readonly hasOnlyMachineTables: boolean;
+  /** The files of folders that are left out as other tools'. */
+  readonly foreign: readonly ForeignFile[];
+  /** They are read as a git source would read them from a commit. */
+  readonly isCommit: boolean;
 }
 
 const pages = { "workload file": "workload", blueprint: "blueprint", "fleet file": "fleet", "cluster file": "cluster" };
@@ -33,7 +38,9 @@ const pages = { "workload file": "workload", blueprint: "blueprint", "fleet file
 export async function readAllFiles(call: Invocation, shell: Shell, paths = call.texts("file"), isCommit = false): Promise<Files> {
   const stage = call.text("stage");
   if (stage !== undefined && !isName(stage)) throw usage(`--stage must be ${nameValue.rule}`, "for example --stage production");
-  const documents = await readDocuments(paths);
+  const foreign: ForeignFile[] = [];
+  const documents = await readDocuments(paths, (file) => foreign.push(file));
+  for (const note of noteForeign(foreign)) shell.err(`note: ${printable(note)}\n`);
   const around = (file: string) => ({ ...fileEnvironment(file, shell.env), ...(isCommit && noEnvironment) });
   const { faults: found, ...read } = readFiles(documents, { around, stage });
   const faults = isCommit ? [...found, ...read.objects.flatMap(refuseBuild)] : found;
@@ -44,6 +51,8 @@ export async function readAllFiles(call: Invocation, shell: Shell, paths = call.
   return {
     ...read,
     others,
+    foreign,
+    isCommit,
     hasOnlyMachineTables: others.every(({ tree }) => Object.keys(tree).every((key) => machineTables.has(key))),
   };
 }

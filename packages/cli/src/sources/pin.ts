@@ -21,9 +21,11 @@ export const hasUploads = ({ workloads, scalings }: FileObject): boolean =>
 export class Pinner {
   readonly #connection: Connection;
   readonly #shell: Shell;
+  readonly #isCommit: boolean;
   readonly #known: Pins = new Map();
 
-  constructor(connection: Connection, shell: Shell) {
+  constructor(connection: Connection, shell: Shell, isCommit = false) {
+    this.#isCommit = isCommit;
     this.#connection = connection;
     this.#shell = shell;
   }
@@ -45,7 +47,8 @@ export class Pinner {
     const { file } = object.document;
     return pinObject(
       object,
-      (workload) => pinnedSpec(withAbsolutePaths(file, workload), this.#connection, this.#shell, uploads, this.#known),
+      (workload) =>
+        pinnedSpec(withAbsolutePaths(file, workload), this.#connection, this.#shell, uploads, this.#known, this.#isCommit),
       (scaling) => pinnedPolicy(scaling, (written) => beside(file, written), this.#connection, this.#shell, uploads),
     );
   }

@@ -4,9 +4,10 @@ import type { DeclaredApplication } from "@aether/core/internal/delivery/bluepri
 import { objectsMax, type ApplyRequest } from "@aether/core/internal/sources/apply/commands";
 import { planBytesMax } from "@aether/core/internal/sources/apply/routes";
 import { withChangedSpecs, type Change, type PlanAnswer } from "@aether/core/internal/sources/apply/shapes";
+import { findMention, hasWellKnownName } from "@aether/core/internal/sources/file/foreign";
 import { placeAt } from "@aether/core/internal/sources/file/read";
 import { fleetKindOf } from "@aether/core/internal/sources/object/kinds";
-import { idOf, type DeclaredObject } from "@aether/core/internal/sources/object/object";
+import { idOf, objectText, type DeclaredObject } from "@aether/core/internal/sources/object/object";
 import { artifactsIn } from "@aether/core/internal/sources/object/routes";
 import { OnDrift, OwnerName } from "@aether/core/internal/sources/ownership/events";
 import type { Consent } from "@aether/core/internal/storage/stakes/commands";
@@ -18,12 +19,13 @@ import { withFeature } from "../base/context/with-feature.ts";
 import { sendWithConsent } from "../base/placement/stakes.ts";
 import type { Invocation } from "../base/terminal/command.ts";
 import { exit, Failure, usage } from "../base/terminal/failure.ts";
+import { printable } from "../base/terminal/printable.ts";
 import type { Shell } from "../base/terminal/shell.ts";
 import { followToConclusion, type Following } from "../delivery/deploy/follow.ts";
 import { warnOfImages } from "../maintenance/rollout/image-fault.ts";
 import { faultsFailure } from "../metal/fleet-file/files.ts";
 import { followStart } from "../workloads/workload/follow.ts";
-import { warnOfUnknownNames } from "../workloads/workload/warnings.ts";
+import { warn, warnOfUnknownNames } from "../workloads/workload/warnings.ts";
 import { pageOf, type Files } from "./files.ts";
 import { hasUploads, Pinner } from "./pin.ts";
 import { secretsOf, withReviewHint, type Review } from "./review.ts";
@@ -36,9 +38,13 @@ export interface MadePlan {
 }
 
 const timeoutMs = 60_000;
+const foreignHint = "correct its keys; if it is another tool's, name Aether's files instead of their folder";
 
 /** Throws on flags that do not fit each other, or the files. */
-export function parsePlanFlags(call: Invocation, { others, hasOnlyMachineTables }: Files): Omit<ApplyRequest, "objects"> {
+export function parsePlanFlags(
+  call: Invocation,
+  { others, foreign, hasOnlyMachineTables }: Files,
+): Omit<ApplyRequest, "objects"> {
   const owner = call.text("owner");
   const onDrift = call.text("drift");
   const prune = call.switched("prune");
@@ -51,6 +57,10 @@ export function parsePlanFlags(call: Invocation, { others, hasOnlyMachineTables 
     throw usage("--drift and --take-over need an owner", "add --owner NAME");
   if (owner === undefined && prune && !hasOnlyMachineTables)
     throw usage("beyond pools and the objects for machines, --prune removes only what an owner has", "add --owner NAME");
+  // Without an owner, all objects for machines that the files lack are pruned, so no file may be left out by a guess.
+  const guessed = foreign.find(({ file }) => !hasWellKnownName(file));
+  if (owner === undefined && prune && guessed !== undefined)
+    throw usage(`${printable(guessed.file)} has no key of Aether's, so --prune might remove what it was to declare`, foreignHint);
   // The piped output of a command that failed is an empty file too, and must not remove everything.
   if (prune && others.every(({ tree }) => Object.keys(tree).length === 0))
     throw usage(
@@ -84,7 +94,7 @@ export const withPlans = <A>(call: Invocation, shell: Shell, use: (connection: C
 
 /** Changes nothing. Throws a Failure with all faults that the cluster finds, each at its file and line. `review`: it is only shown. */
 export async function makePlan(files: Files, { connection, call, shell }: Following, review?: Review): Promise<MadePlan> {
-  const pinner = new Pinner(connection, shell);
+  const pinner = new Pinner(connection, shell, files.isCommit);
   const request = { ...parsePlanFlags(call, files), objects: await pinner.pin(files.objects) };
   const byId = new Map(files.objects.map((object) => [idOf(object), object]));
   const isUploaded = (object: DeclaredObject): boolean => [byId.get(idOf(object)) ?? []].flat().some(hasUploads);
@@ -104,10 +114,19 @@ export async function makePlan(files: Files, { connection, call, shell }: Follow
     return object === undefined ? fault : placeAt(object, fault);
   });
   if (faults[0] !== undefined) throw faultsFailure(faults, exit.rejected, pageOf(files.others, faults[0]));
+  const doubts = listDoubtfulRemovals(files, plan.changes);
+  if (doubts[0] !== undefined && review === undefined) throw new Failure(exit.rejected, printable(doubts[0]), foreignHint);
+  warn(shell, doubts);
   await warnOfChanges(request, plan.changes, connection, shell, secrets);
   const changed = plan.changes.flatMap((change) => (change.after === null ? [] : (byId.get(idOf(change)) ?? [])));
   return { request, plan, upload: () => pinner.upload(changed) };
 }
+
+const listDoubtfulRemovals = ({ foreign }: Files, changes: readonly Change[]): readonly string[] =>
+  changes.flatMap((change) => {
+    const file = change.action === "remove" ? findMention(foreign, change) : undefined;
+    return file === undefined ? [] : `this would remove ${objectText(change)}, whose name is in ${file}, which is left out`;
+  });
 
 async function warnOfChanges(
   { objects }: ApplyRequest,

@@ -53,6 +53,25 @@ describe("a SOPS file", () => {
   });
 });
 
+describe("a folder with other tools' files", () => {
+  const others = { "package.json": '{ "name": "web", "scripts": {} }', "Cargo.toml": "[package]" };
+
+  it("is read without them, and each that is left out is named", async () => {
+    expect(await aether("validate DIR", { ...web, ...others, "secrets.enc.yaml": sops() })).toBe(
+      "warning: DIR/secrets.enc.yaml sets no secrets: only *.sops.yaml and *.sops.json are decrypted\n" +
+        "note: left out as files of other tools: DIR/Cargo.toml, DIR/package.json\n" +
+        "no faults in 1 file: 1 object\n",
+    );
+  });
+
+  it("is still refused for a misspelt file, and so is such a file that is named", async () => {
+    await expect(aether("validate DIR", { ...web, ...others, "pools.toml": "[pols.a]" })).rejects.toThrow("pools.toml:1:2");
+    await expect(aether("validate DIR/package.json", others)).rejects.toThrow("is not known here");
+    await expect(aether("validate DIR", others)).rejects.toThrow("has no .toml or .json file of Aether's");
+    await expect(aether("apply DIR --prune", { "a.toml": "[classes]", "b.toml": "[xyz.a]" })).rejects.toThrow("might remove");
+  });
+});
+
 it.each([
   [workloadText('environment = { A = "${env:HOME}" }'), "a git source has no environment"],
   ['name = "web"\n[build]\ncontext = "."', "a git source runs no [build]"],

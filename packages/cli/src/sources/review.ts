@@ -3,7 +3,7 @@ import { readdir } from "node:fs/promises";
 import { basename, join } from "node:path";
 import { decodeText } from "@aether/core/internal/kernel/text/decode-text";
 import type { PlanFault } from "@aether/core/internal/sources/apply/shapes";
-import { findSecretFault, isSopsFile } from "@aether/node/internal/sources/git/commit-rules";
+import { findSecretFault, isSopsFile, looksEncrypted, noteUndecrypted } from "@aether/node/internal/sources/git/commit-rules";
 import type { Invocation } from "../base/terminal/command.ts";
 import { counted } from "../base/terminal/counted.ts";
 import { usage } from "../base/terminal/failure.ts";
@@ -11,7 +11,7 @@ import { throwAsFailure } from "../base/terminal/input-fault.ts";
 import { printable } from "../base/terminal/printable.ts";
 import type { Shell } from "../base/terminal/shell.ts";
 import { homePath, readTextFile } from "../base/terminal/text-file.ts";
-import { isDocumentName, realPathOf } from "../metal/fleet-file/files.ts";
+import { isDocumentName, readIfForeign, realPathOf } from "../metal/fleet-file/files.ts";
 import { warn } from "../workloads/workload/warnings.ts";
 import { inFile, readAllFiles, type Files } from "./files.ts";
 
@@ -30,7 +30,8 @@ const isGitOwner = (owner: string | undefined): boolean => owner?.startsWith("gi
 
 /** Prints which secrets the SOPS files have. Throws a Failure for the first of them that a source would refuse with any key. */
 export async function readForReview(call: Invocation, shell: Shell, owner?: string): Promise<ReviewedFiles> {
-  const { sopsFiles, others } = await findSopsFiles(call.texts("file"));
+  const { sopsFiles, undecrypted, others } = await findSopsFiles(call.texts("file"));
+  warn(shell, undecrypted.map(noteUndecrypted));
   const files = await readAllFiles(call, shell, others, isGitOwner(owner));
   const fileOf = new Map<string, string>();
   for (const file of sopsFiles) {
@@ -53,17 +54,25 @@ export async function readForReview(call: Invocation, shell: Shell, owner?: stri
 async function findSopsFiles(paths: readonly string[]) {
   const found = new Map<string, string>();
   const others: string[] = [];
+  const undecrypted: string[] = [];
   for (const path of paths.map(homePath)) {
     // If it is no folder, or one that cannot be read, its reader names the cause.
     const names = await readdir(path).catch(() => null);
     // The hidden .sops.yaml is the configuration of sops.
-    const files = (names?.toSorted().map((name) => join(path, name)) ?? [path]).filter(
-      (file) => isSopsFile(file) && !basename(file).startsWith("."),
+    const visible = (names?.toSorted().map((name) => join(path, name)) ?? [path]).filter(
+      (file) => !basename(file).startsWith("."),
     );
+    const files = visible.filter(isSopsFile);
+    if (names !== null) undecrypted.push(...visible.filter(looksEncrypted));
     for (const file of files) found.set(realPathOf(file), file);
-    if (files.length === 0 || names?.some(isDocumentName) === true) others.push(path);
+    if (files.length === 0 || (await hasOwnDocument(visible))) others.push(path);
   }
-  return { sopsFiles: [...found.values()], others };
+  return { sopsFiles: [...found.values()], undecrypted, others };
+}
+
+async function hasOwnDocument(files: readonly string[]): Promise<boolean> {
+  for (const file of files) if (isDocumentName(basename(file)) && (await readIfForeign(file)) === undefined) return true;
+  return false;
 }
 
 /** The names of the secrets that are set together with the objects. Only a git source sets any. */

@@ -1,9 +1,10 @@
 /** From the paths of `aether apply FILE` to parsed files. */
 import { realpathSync } from "node:fs";
-import { readdir, stat } from "node:fs/promises";
+import { readdir, readFile, stat } from "node:fs/promises";
 import { join } from "node:path";
 import { decodeToml } from "@aether/core/internal/config/toml/text";
 import { parseDocument, type Document, type PlacedFault } from "@aether/core/internal/metal/fleet-file/read";
+import { isForeign, isForeignBySize, type ForeignFile } from "@aether/core/internal/sources/file/foreign";
 import { counted } from "../../base/terminal/counted.ts";
 import { exit, Failure, usage, type ExitCode } from "../../base/terminal/failure.ts";
 import { printable } from "../../base/terminal/printable.ts";
@@ -13,10 +14,14 @@ const filesMax = 2_500;
 const bytesMax = 2 * 2 ** 20;
 const faultsShown = 20;
 
-export async function readDocuments(paths: readonly string[]): Promise<readonly (Document & { readonly text: string })[]> {
+/** `onForeign` gets each file of a folder that is left out as another tool's. */
+export async function readDocuments(
+  paths: readonly string[],
+  onForeign: (file: ForeignFile) => void = () => undefined,
+): Promise<readonly (Document & { readonly text: string })[]> {
   // By its real path, so that a file that is named twice is read once.
   const files = new Map<string, string>();
-  for (const path of paths) for (const file of await filesAt(homePath(path))) files.set(realPathOf(file), file);
+  for (const path of paths) for (const file of await filesAt(homePath(path), onForeign)) files.set(realPathOf(file), file);
   if (files.size > filesMax) throw usage(`these are ${files.size} files`, `name at most ${filesMax}`);
   const parsed: ((Document | PlacedFault) & { readonly text: string })[] = [];
   let characters = 0;
@@ -42,8 +47,8 @@ export function realPathOf(file: string): string {
 
 export const isDocumentName = (name: string): boolean => /^[^.].*\.(?:toml|(?<!\.sops\.)json)$/i.test(name);
 
-/** Of a folder: its TOML and JSON files, but no hidden ones, no SOPS files, and none of folders in it. */
-async function filesAt(path: string): Promise<readonly string[]> {
+/** Of a folder: its TOML and JSON files, but no hidden ones, no SOPS files, none of other tools, and none of folders in it. */
+async function filesAt(path: string, onForeign: (file: ForeignFile) => void): Promise<readonly string[]> {
   if (/\.nix$/i.test(path))
     throw usage(
       `${printable(path)} is Nix, which Aether does not evaluate`,
@@ -55,10 +60,28 @@ async function filesAt(path: string): Promise<readonly string[]> {
   const names = await readdir(path).catch((error: unknown) => {
     throw unreadable(`the folder ${path}`, error);
   });
-  const files = names.filter(isDocumentName).toSorted();
-  if (files.length === 0)
-    throw usage(`${printable(path)} has no .toml or .json file`, "folders inside it are not searched: name each of them");
-  return files.map((name) => join(path, name));
+  const candidates = names.filter(isDocumentName).toSorted();
+  const files: string[] = [];
+  for (const file of candidates.map((name) => join(path, name))) {
+    const foreign = await readIfForeign(file);
+    if (foreign === undefined) files.push(file);
+    else onForeign(foreign);
+  }
+  if (files.length > 0) return files;
+  throw usage(
+    `${printable(path)} has no .toml or .json file${candidates.length > 0 ? " of Aether's" : ""}`,
+    "folders inside it are not searched: name each of them",
+  );
+}
+
+/** Undefined also for a file that cannot be read: reading it as Aether's then names the cause. */
+export async function readIfForeign(file: string): Promise<ForeignFile | undefined> {
+  const found = await stat(file).catch(() => null);
+  if (found?.isFile() !== true) return undefined;
+  if (isForeignBySize(file, found.size)) return { file, text: "" };
+  const bytes = found.size > 4 * bytesMax ? null : await readFile(file).catch(() => null);
+  const decoded = bytes && decodeToml(bytes);
+  return decoded && "text" in decoded && isForeign({ file, text: decoded.text }) ? { file, text: decoded.text } : undefined;
 }
 
 export function faultsFailure(

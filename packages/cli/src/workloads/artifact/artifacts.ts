@@ -35,10 +35,10 @@ export async function uploadArtifact(connection: Connection, shell: Shell, path:
   return { digest, name: file };
 }
 
-/** `use` gets the file itself, or the packed folder. */
-export async function withUploadFile<T>(path: string, use: (file: string) => Promise<T>): Promise<T> {
+/** `use` gets the file itself, or the packed folder. `asCommit`: without what git ignores. */
+export async function withUploadFile<T>(path: string, use: (file: string) => Promise<T>, asCommit = false): Promise<T> {
   const isFolder = (await stat(path).catch(() => undefined))?.isDirectory() === true;
-  return isFolder ? (await import("./pack.ts")).withPackedFolder(path, use) : use(path);
+  return isFolder ? (await import("./pack.ts")).withPackedFolder(path, use, asCommit) : use(path);
 }
 
 /** `reference`: NAME, NAME:VERSION or a digest. */

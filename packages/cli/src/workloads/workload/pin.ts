@@ -18,12 +18,14 @@ import type { Shell } from "../../base/terminal/shell.ts";
 /** What has been asked or hashed for earlier workloads of the same command. So a name stands for one version in all of them. */
 export type Pins = Map<string, Promise<unknown>>;
 
+/** `asCommit`: a folder counts without what git ignores, as for a git source. */
 export async function pinnedSpec(
   { file, sources }: ParsedWorkload,
   connection: Connection,
   shell: Shell,
   uploads: boolean,
   known: Pins = new Map(),
+  asCommit = false,
 ): Promise<WorkloadSpec> {
   const remembered = <A>(what: unknown, find: () => Promise<A>): Promise<A> => {
     const key = JSON.stringify(what);
@@ -36,7 +38,9 @@ export async function pinnedSpec(
   const processors = () => readProcessors(connection.api, toSpec(file, {}).constraints.pool);
   const pin = async ({ key, from, text }: Source): Promise<Pinned["image"]> => {
     if (from === "file")
-      return key === "artifact" ? withRunnable(file, text, processors, pinFile) : withUploadFile(text, pinFile);
+      return key === "artifact"
+        ? withRunnable(file, text, processors, pinFile, asCommit)
+        : withUploadFile(text, pinFile, asCommit);
     if (from === "build")
       return pinFile(await (await import("../artifact/build-image.ts")).buildImage(text, file.build ?? {}, shell));
     if (from === "registry") {
@@ -81,8 +85,18 @@ export async function checkLocalArtifact({ file, sources }: ParsedWorkload): Pro
     );
 }
 
-const withRunnable = <T>(file: ParsedWorkload["file"], path: string, processors: Processors, use: (path: string) => Promise<T>) =>
-  withUploadFile(path, async (packed) => {
-    await expectRunnable(toSpec(file, { artifact: { digest: "", name: basename(packed) } }).template, packed, processors);
-    return use(packed);
-  });
+const withRunnable = <T>(
+  file: ParsedWorkload["file"],
+  path: string,
+  processors: Processors,
+  use: (path: string) => Promise<T>,
+  asCommit = false,
+) =>
+  withUploadFile(
+    path,
+    async (packed) => {
+      await expectRunnable(toSpec(file, { artifact: { digest: "", name: basename(packed) } }).template, packed, processors);
+      return use(packed);
+    },
+    asCommit,
+  );

@@ -6,7 +6,7 @@ import { Sealed, SecretPath } from "../../workloads/secret/events.ts";
 import { Digest, Name } from "../../workloads/spec/spec.ts";
 import { objectsMax } from "../apply/commands.ts";
 import { DeclaredObject, ObjectId } from "../object/object.ts";
-import { Commit, CommitId, Fault, Faults, Lines, Pins, PlanDigest, StatusState } from "./events.ts";
+import { Commit, CommitId, Fault, Faults, lineCharsMax, Lines, Pins, PlanDigest, StatusState } from "./events.ts";
 import { SourceSpec } from "./spec.ts";
 
 const optional = Schema.optionalKey;
@@ -45,6 +45,10 @@ export type Comparison = typeof Comparison.Type;
 const Neighbour = Schema.Struct({ source: Name, objects: listOf(ObjectId, objectsMax), hasFaults: Schema.Boolean });
 export type Neighbour = typeof Neighbour.Type;
 
+/** The commit no longer declares the object, and a file that was skipped as another tool's has its name. */
+const Mention = Schema.Struct({ object: ObjectId, file: text(lineCharsMax) });
+export type Mention = typeof Mention.Type;
+
 /** `revision`: of the settings with which the commit was read. `base`: the commit that was applied then. */
 const read = { revision: Index, base: Schema.NullOr(CommitId), commit: Commit };
 
@@ -63,6 +67,7 @@ export const ApplyGitCommit = defineCommand({
     secrets: listOf(CommitSecret, commitSecretsMax),
     sinceBase: optional(listOf(Comparison, objectsMax + commitSecretsMax)),
     neighbours: optional(listOf(Neighbour, sourcesMax)),
+    mentions: optional(listOf(Mention, objectsMax)),
     pins: Pins,
     notes: Lines,
     uploads: listOf(Digest, objectsMax),

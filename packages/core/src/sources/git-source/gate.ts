@@ -8,6 +8,7 @@ import type { World } from "../../kernel/world.ts";
 import { noStakes, unconfirmedVolumes, type Stakes } from "../../storage/stakes/shapes.ts";
 import { formatServingAtStake, formatStakes } from "../../storage/stakes/text.ts";
 import type { Planned } from "../apply/plan.ts";
+import { idOf } from "../object/object.ts";
 import { ownerships } from "../ownership/state.ts";
 import type { ApplyGitCommit } from "./commands.ts";
 import { faultsMax, GitVolumesAtStake } from "./events.ts";
@@ -46,7 +47,7 @@ export const noteStakes = ({ volumes, serving }: Stakes = noStakes): readonly st
 function findGateReasons(
   world: World,
   { id, row }: GitSource,
-  { descends, base }: typeof ApplyGitCommit.Type,
+  { descends, base, mentions = [] }: typeof ApplyGitCommit.Type,
   { plan, events }: Planned,
 ): readonly string[] {
   const objects = plan.changes.filter(({ action }) => action === "remove");
@@ -63,6 +64,12 @@ function findGateReasons(
     pruneMax === undefined && 2 * objects.length > owned && `it removes ${objects.length} of the source's ${owned} objects`,
     row.isRestored && removals > 0 && "it is the first to remove anything after a restore",
     ...objects.filter(({ kind }) => kind === entrances.name).map(({ name }) => `it closes the entrance on ${name}`),
+    ...mentions
+      .filter(({ object }) => objects.some((each) => idOf(each) === object))
+      .map(
+        ({ object, file }) =>
+          `it removes ${object.replace("/", " ")}, whose name is in ${file}, which is left out as another tool's`,
+      ),
     // What `aether apply` would ask a person, such as a consent to wipe disks. Removals are counted above, and a commit may replace a release.
     ...[...plan.warnings, ...(plan.rollouts ?? [])].filter((warning) => !/^this (?:removes|rolls back)\b/.test(warning)),
   ];

@@ -36,7 +36,11 @@ export const driftModes = ["refuse", "record", "correct"] as const;
 
 export const SourceSpec = Schema.Struct({
   url: Url,
-  ref: matching(/^(?!.*(?:\.\.|\/\/|\/\.|[./]$))\w[\w.+@/-]{0,199}$/, "the name of a branch or a tag, such as main"),
+  /** A branch or a tag; `HEAD` for the repository's default branch; or the whole id of a commit. */
+  ref: matching(
+    /^(?!.*(?:\.\.|\/\/|\/\.|[./]$))\w[\w.+@/-]{0,199}$/,
+    "a branch or a tag such as main, HEAD, or the whole id of a commit",
+  ),
   /** Folders or files. `*` stands for any text within one part. */
   paths: listOf(
     matching(/^(?:\.|(?!(?:.*\/)?\.{0,2}(?:\/|$))[^\p{C}\\]{1,255})$/u, "a path in the repository such as live or apps/*, or ."),

@@ -3,29 +3,32 @@ import { posix } from "node:path";
 import { decodeToml } from "@aether/core/internal/config/toml/text";
 import { matchesList } from "@aether/core/internal/identity/signature/trust";
 import { parseDocument, type PlacedFault } from "@aether/core/internal/metal/fleet-file/read";
+import { kindsOfTree } from "@aether/core/internal/sources/file/file-kinds";
+import { isForeign, isForeignBySize, noteForeign, type ForeignFile } from "@aether/core/internal/sources/file/foreign";
 import { kindOf, readFiles, type FileObject, type ReadFiles, type TextDocument } from "@aether/core/internal/sources/file/read";
 import type { SourceSpec } from "@aether/core/internal/sources/git-source/spec";
 import { decodeIncluded } from "@aether/core/internal/workloads/file/included-text";
 import type { FileEnvironment } from "@aether/core/internal/workloads/file/reader";
 import { specBytesMax } from "@aether/core/internal/workloads/spec/spec";
 import { InputFault } from "../../base/process/input-fault.ts";
-import { isSopsFile, noEnvironment } from "./commit-rules.ts";
+import { isSopsFile, looksEncrypted, noEnvironment, noteUndecrypted } from "./commit-rules.ts";
 import type { CommitTree, TreeEntry } from "./commit-tree.ts";
 
 export interface CommitFiles {
   readonly objects: readonly FileObject[];
   readonly sopsFiles: readonly TreeEntry[];
+  readonly foreign: readonly ForeignFile[];
   readonly faults: readonly PlacedFault[];
   readonly notes: readonly string[];
 }
 
 const filesMax = 2_500;
 const bytesMax = 2 * 2 ** 20;
+/** With the files that turn out to be other tools'. */
+const examinedBytesMax = 8 * 2 ** 20;
 const includedBytesMax = 8 * 2 ** 20;
 const isSops = ({ path }: TreeEntry): boolean => isSopsFile(path);
 const isRead = (entry: TreeEntry): boolean => /\.(?:toml|json)$/i.test(entry.path) || isSops(entry);
-/** Other usual names of SOPS files, such as secrets.enc.yaml and app.sops.env. */
-const looksEncrypted = ({ path }: TreeEntry): boolean => /\.(?:enc|sops)\.\w+$/i.test(path);
 const isHidden = ({ path }: TreeEntry): boolean => posix.basename(path).startsWith(".");
 
 export class FileReader {
@@ -42,16 +45,21 @@ export class FileReader {
 
   /** Throws an InputFault for what concerns the whole. It reads one file at a time, so the leader goes on answering. */
   async readAll(): Promise<CommitFiles> {
-    const { entries, skipped } = this.#listFiles();
+    const { entries, foreign, skipped } = await this.#listFiles();
+    const documents: TextDocument[] = [];
     const parts: ReadFiles[] = [];
     const fleet: TextDocument[] = [];
     const faults: PlacedFault[] = [];
     const notes: string[] = [];
     for (const entry of entries.filter((each) => !isSops(each))) {
       const document = readDocument(entry.path, await this.#tree.read(entry));
-      if ("message" in document) faults.push(document);
+      if ("message" in document) {
+        faults.push(document);
+        continue;
+      }
+      documents.push(document);
       // Applying it hands out secrets and restarts members. An export has one, so it is no fault.
-      else if (kindOf(document) === "cluster file") notes.push(`${entry.path} is left out; for it: aether cluster apply FILE`);
+      if (kindOf(document) === "cluster file") notes.push(`${entry.path} is left out; for it: aether cluster apply FILE`);
       else if (kindOf(document) === "fleet file") fleet.push(document);
       else parts.push(await this.read([document]));
     }
@@ -59,8 +67,14 @@ export class FileReader {
     return {
       objects: parts.flatMap((part) => part.objects),
       sopsFiles: entries.filter(isSops),
-      faults: [...faults, ...parts.flatMap((part) => part.faults)],
-      notes: [...notes, ...skipped.filter(looksEncrypted).map(noteUndecrypted), ...parts.flatMap((part) => part.warnings)],
+      foreign,
+      faults: [...faults, ...parts.flatMap((part) => part.faults).map((fault) => withPathHint(fault, documents))],
+      notes: [
+        ...notes,
+        ...skipped.filter(looksEncrypted).map(noteUndecrypted),
+        ...noteForeign(foreign),
+        ...parts.flatMap((part) => part.warnings),
+      ],
     };
   }
 
@@ -100,30 +114,44 @@ export class FileReader {
     };
   }
 
-  /** Whatever cannot be read is a fault: skipping it would prune its objects. */
-  #listFiles(): { readonly entries: readonly TreeEntry[]; readonly skipped: readonly TreeEntry[] } {
-    const files = new Map<string, TreeEntry>();
-    const skipped = new Set<TreeEntry>();
-    for (const path of this.#spec.paths) {
-      const found = this.#expand(path).flatMap((entry) =>
-        entry.type === "folder"
-          ? this.#tree.childrenOf(entry).filter((each) => each.type !== "folder" && !isHidden(each))
-          : entry,
-      );
-      if (!found.some(isRead))
-        throw new InputFault(
-          `the commit has no .toml, .json or .sops.yaml file at ${path}`,
-          "folders inside it are not searched; name them with --path, such as --path 'apps/*'",
-        );
-      for (const { path: file } of found.filter(isRead)) files.set(file, this.#require(file));
-      for (const entry of found.filter((each) => !isRead(each))) skipped.add(entry);
-    }
-    if (files.size > filesMax || [...files.values()].reduce((sum, { bytes }) => sum + bytes, 0) > bytesMax)
+  /** Whatever cannot be read is a fault: skipping it would prune its objects. `skipped`: the paths of all files that are not read. */
+  async #listFiles() {
+    const listed = this.#spec.paths.map((path) => ({ path, found: this.#listAt(path) }));
+    const all = new Map(listed.flatMap(({ found }) => found.map((entry) => [entry.path, entry] as const)));
+    const foreign = await this.#findForeign([...all.values()].filter(isRead));
+    const isOwn = (entry: TreeEntry): boolean => isRead(entry) && !foreign.has(entry.path);
+    const empty = listed.find(({ found }) => !found.some(isOwn));
+    if (empty !== undefined)
       throw new InputFault(
-        `a source reads at most ${filesMax} files, of ${bytesMax / 2 ** 20} MiB in all`,
-        "split them among several sources",
+        `the commit has no .toml, .json or .sops.yaml file ${empty.found.some(isRead) ? "of Aether's " : ""}at ${empty.path}`,
+        "folders inside it are not searched; name them with --path, such as --path 'apps/*'",
       );
-    return { entries: [...files.values()], skipped: [...skipped] };
+    const entries = [...all.values()].filter(isOwn).map(({ path }) => this.#require(path));
+    requireFew(entries, bytesMax);
+    const skipped = [...all.values()].filter((entry) => !isOwn(entry)).map(({ path }) => path);
+    return { entries, foreign: [...foreign.values()], skipped };
+  }
+
+  #listAt(path: string): readonly TreeEntry[] {
+    return this.#expand(path).flatMap((entry) =>
+      entry.type === "folder" ? this.#tree.childrenOf(entry).filter((each) => each.type !== "folder" && !isHidden(each)) : entry,
+    );
+  }
+
+  /** By their paths. A file that a path of the source names without `*` is never among them. */
+  async #findForeign(entries: readonly TreeEntry[]): Promise<ReadonlyMap<string, ForeignFile>> {
+    const foreign = new Map<string, ForeignFile>();
+    const candidates = entries.filter((entry) => !isSops(entry) && !this.#spec.paths.includes(entry.path));
+    const isUnread = ({ path, bytes }: TreeEntry): boolean => isForeignBySize(path, bytes);
+    for (const { path } of candidates.filter(isUnread)) foreign.set(path, { file: path, text: "" });
+    const examined = candidates.filter((entry) => entry.type === "file" && !isUnread(entry));
+    requireFew(examined, examinedBytesMax);
+    for (const entry of examined) {
+      const decoded = decodeToml(await this.#tree.read(entry));
+      const candidate = "text" in decoded && { file: entry.path, text: decoded.text };
+      if (candidate && isForeign(candidate)) foreign.set(entry.path, candidate);
+    }
+    return foreign;
   }
 
   #expand(path: string): readonly TreeEntry[] {
@@ -150,8 +178,19 @@ export class FileReader {
   }
 }
 
-const noteUndecrypted = ({ path }: TreeEntry): string =>
-  `${path} sets no secrets: only *.sops.yaml and *.sops.json are decrypted`;
+function requireFew(entries: readonly TreeEntry[], bytesAllowed: number): void {
+  if (entries.length <= filesMax && entries.reduce((sum, { bytes }) => sum + bytes, 0) <= bytesAllowed) return;
+  throw new InputFault(
+    `a source reads at most ${filesMax} files, of ${bytesMax / 2 ** 20} MiB in all`,
+    "split them among several sources, or name fewer with --path",
+  );
+}
+
+/** A file without any key that tells its kind may be another tool's after all. */
+const withPathHint = (fault: PlacedFault, documents: readonly TextDocument[]): PlacedFault =>
+  documents.some(({ file, tree }) => file === fault.file && kindsOfTree(tree).length === 0)
+    ? { ...fault, hint: `${fault.hint}; if this is another tool's file, name Aether's files with --path` }
+    : fault;
 
 export function readDocument(file: string, bytes: Uint8Array): TextDocument | PlacedFault {
   const decoded = decodeToml(bytes);

@@ -9,6 +9,12 @@ export class AgeKeyFault extends InputFault {}
 
 export const isSopsFile = (path: string): boolean => /\.sops\.(?:ya?ml|json)$/i.test(path);
 
+/** Other usual names of SOPS files, such as secrets.enc.yaml and app.sops.env. */
+export const looksEncrypted = (path: string): boolean => /\.(?:enc|sops)\.\w+$/i.test(path) && !isSopsFile(path);
+
+export const noteUndecrypted = (path: string): string =>
+  `${path} sets no secrets: only *.sops.yaml and *.sops.json are decrypted`;
+
 export const buildFault = {
   message: "a git source runs no [build]",
   hint: "build and push the image in CI, and name it with image = …",

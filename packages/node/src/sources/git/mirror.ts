@@ -18,10 +18,12 @@ export interface MirrorParts {
 }
 
 export interface Head {
-  /** The whole name, such as refs/heads/main. */
+  /** The whole name, such as refs/heads/main. Or HEAD, or the id of the commit. */
   readonly ref: string;
   readonly commit: string;
 }
+
+const commitId = /^(?:[0-9a-f]{40}|[0-9a-f]{64})$/i;
 
 const fetchMs = 300_000;
 /** Each fetch adds a pack. Beyond this many the copy is made again, which also drops its history. */
@@ -45,11 +47,13 @@ export class Mirror {
   /** Asks the remote, and fetches nothing. */
   async findHead(): Promise<Head> {
     const { url, ref } = this.#parts.spec;
-    const names = ref.startsWith("refs/") ? [ref] : [`refs/heads/${ref}`, `refs/tags/${ref}`];
+    // A commit never moves. It wins over a branch of the same name, with which whoever may push could otherwise replace it.
+    if (commitId.test(ref)) return { ref: ref.toLowerCase(), commit: ref.toLowerCase() };
+    const names = ref === "HEAD" || ref.startsWith("refs/") ? [ref] : [`refs/heads/${ref}`, `refs/tags/${ref}`];
     const listed = await this.#reach(["ls-remote", "--", url, ...names.flatMap((name) => [name, `${name}^{}`])]);
     const ids = new Map(Array.from(listed.matchAll(/^([0-9a-f]{40}|[0-9a-f]{64})\t(.*)$/gm), ([, id, name]) => [name, id]));
     const [found, other] = names.filter((name) => ids.has(name));
-    if (found === undefined) throw new GitFault(`the repository has no branch or tag ${ref}`);
+    if (found === undefined) throw new GitFault(explainMissing(ref));
     // Whoever may push a branch could otherwise stand in for a protected tag, or the other way round.
     if (other !== undefined) throw new GitFault(`${ref} is both a branch and a tag; write --ref ${found} or ${other}`);
     return { ref: found, commit: ids.get(`${found}^{}`) ?? ids.get(found) ?? "" };
@@ -59,14 +63,17 @@ export class Mirror {
   async fetch(head: Head, base: string | null): Promise<{ readonly commit: string; readonly descends: boolean }> {
     await this.#prepare(head.commit);
     let { commit } = head;
-    if (!(await this.has(commit))) {
-      await this.#fetch(head.ref, (await this.has("refs/head")) ? [] : ["--depth=1"]);
-      commit = String(await runGit(["rev-parse", "--verify", "refs/head^{commit}"], this.call)).trim();
+    const wasThere = await this.has(commit);
+    if (!wasThere) {
+      await this.#fetchHead(head, (await this.has("refs/head")) ? [] : ["--depth=1"]);
     }
+    // An id may also be that of a tag, which stands for its commit.
+    if (commitId.test(head.ref)) commit = await this.#resolve(head.ref);
+    else if (!wasThere) commit = await this.#resolve("refs/head");
     if (base === null) return { commit, descends: true };
     for (const deeper of ["--deepen=64", "--deepen=2048", "--unshallow"]) {
       if ((await this.#descends(commit, base)) || !(await succeeds(stat(join(this.call.folder, "shallow"))))) break;
-      await this.#fetch(head.ref, [deeper]);
+      await this.#fetchHead(head, [deeper]);
     }
     return { commit, descends: await this.#descends(commit, base) };
   }
@@ -94,7 +101,23 @@ export class Mirror {
     await runGit(["init", "-q", "--bare", "--template=", ...(commit.length === 64 ? ["--object-format=sha256"] : [])], this.call);
   }
 
-  async #fetch(ref: string, depth: readonly string[]): Promise<void> {
+  async #fetchHead({ ref }: Head, depth: readonly string[]): Promise<void> {
+    try {
+      await this.#fetch([`+${ref}:refs/head`], depth);
+    } catch (error) {
+      if (!commitId.test(ref) || !(error instanceof GitFault)) throw error;
+      // A server with version 0 of git's protocol, as behind a plain sshd, gives only what a branch or a tag leads to.
+      await this.#prepare(ref);
+      await this.#fetch(["+refs/heads/*:refs/all/heads/*", "+refs/tags/*:refs/all/tags/*"], []);
+      if (!(await this.has(ref))) throw new GitFault(`the repository has no commit ${ref}`);
+    }
+  }
+
+  async #resolve(name: string): Promise<string> {
+    return String(await runGit(["rev-parse", "--verify", `${name}^{commit}`], this.call)).trim();
+  }
+
+  async #fetch(refspecs: readonly string[], depth: readonly string[]): Promise<void> {
     await writeFile(this.#mark, "", { flush: true });
     await failpoints.at?.("duringGitFetch");
     const watching = new AbortController();
@@ -106,16 +129,7 @@ export class Mirror {
         throw new GitFault("the leader's disk is too full for the repository");
     };
     const timer = setInterval(() => void check().catch((error: unknown) => watching.abort(error)), 250);
-    const words = [
-      "fetch",
-      "-q",
-      "--no-tags",
-      "--no-recurse-submodules",
-      ...depth,
-      "--",
-      this.#parts.spec.url,
-      `+${ref}:refs/head`,
-    ];
+    const words = ["fetch", "-q", "--no-tags", "--no-recurse-submodules", ...depth, "--", this.#parts.spec.url, ...refspecs];
     try {
       await this.#reach(words, { withinMs: fetchMs, signal: AbortSignal.any([this.#parts.signal, watching.signal]) });
       await check();
@@ -152,4 +166,10 @@ export class Mirror {
   #descends = async (commit: string, base: string): Promise<boolean> =>
     commit === base ||
     ((await this.has(base)) && (await runGit(["merge-base", "--is-ancestor", base, commit], this.call, 1)) !== null);
+}
+
+function explainMissing(ref: string): string {
+  if (ref === "HEAD") return "the repository has no default branch with a commit";
+  const isShortId = /^[0-9a-f]{7,63}$/i.test(ref);
+  return `the repository has no branch or tag ${ref}${isShortId ? "; for a commit, write its whole id" : ""}`;
 }

@@ -2,6 +2,7 @@
 import { decodeText } from "@aether/core/internal/kernel/text/decode-text";
 import { isSopsCiphertext } from "@aether/core/internal/kernel/text/sops-text";
 import type { PlacedFault } from "@aether/core/internal/metal/fleet-file/read";
+import type { ForeignFile } from "@aether/core/internal/sources/file/foreign";
 import { placeAt, type FileObject } from "@aether/core/internal/sources/file/read";
 import type { Faults } from "@aether/core/internal/sources/git-source/events";
 import type { SourceSpec } from "@aether/core/internal/sources/git-source/spec";
@@ -28,6 +29,7 @@ export interface Reading {
   readonly places: ReadonlyMap<string, FileObject>;
   readonly secrets: readonly { readonly path: string; readonly sealed: Sealed }[];
   readonly notes: readonly string[];
+  readonly foreign: readonly ForeignFile[];
 }
 
 export const placedText = ({ file, line, column, message, hint }: PlacedFault): Faults[number] => ({
@@ -56,9 +58,9 @@ export async function readCommit(tree: CommitTree, spec: SourceSpec, pinner: Pin
       faults.push(placeAt(object, { message: error.message, hint: error.hint }));
     }
   }
-  if (faults.length > 0) return { faults: faults.map(placedText), objects: [], places, secrets: [], notes: [] };
+  if (faults.length > 0) return { faults: faults.map(placedText), objects: [], places, secrets: [], notes: [], foreign: [] };
   const { secrets, notes } = await readSecrets(tree, files.sopsFiles, spec, ports);
-  return { faults: [], objects, places, secrets, notes: [...notes, ...files.notes] };
+  return { faults: [], objects, places, secrets, notes: [...notes, ...files.notes], foreign: files.foreign };
 }
 
 export async function readSecrets(

@@ -4,6 +4,7 @@ import type { Command } from "@aether/core/internal/kernel/command";
 import type { Identity } from "@aether/core/internal/kernel/event";
 import { failpoints } from "@aether/core/internal/kernel/failpoint";
 import type { World } from "@aether/core/internal/kernel/world";
+import { findMention } from "@aether/core/internal/sources/file/foreign";
 import { placeAt } from "@aether/core/internal/sources/file/read";
 import type { CommitAnswer } from "@aether/core/internal/sources/git-source/apply-commit";
 import {
@@ -11,6 +12,7 @@ import {
   RecordGitFetch,
   RefuseGitCommit,
   type Comparison,
+  type Mention,
   type Neighbour,
 } from "@aether/core/internal/sources/git-source/commands";
 import { faultsMax, type Commit, type Faults, type Pin } from "@aether/core/internal/sources/git-source/events";
@@ -21,7 +23,7 @@ import { needsReapply } from "@aether/core/internal/sources/git-source/progress"
 import type { DriftPatch } from "@aether/core/internal/sources/git-source/routes";
 import type { SourceSpec } from "@aether/core/internal/sources/git-source/spec";
 import { actorOf, type GitSource } from "@aether/core/internal/sources/git-source/state";
-import type { DeclaredObject } from "@aether/core/internal/sources/object/object";
+import { parseId, type DeclaredObject } from "@aether/core/internal/sources/object/object";
 import { artifacts, tagsFor } from "@aether/core/internal/workloads/artifact/state";
 import type { Answer } from "@aether/store/internal/types";
 import { InputFault } from "../../base/process/input-fault.ts";
@@ -33,7 +35,7 @@ import { compareWithBase, type ComparedCommits } from "./compare-base.ts";
 import { makeDriftPatch, proposePatch } from "./drift-patch.ts";
 import { Mirror } from "./mirror.ts";
 import { Pinner, withArtifactFile, type PinnerParts } from "./pins.ts";
-import { placedText, readCommit, type SecretPorts } from "./read-commit.ts";
+import { placedText, readCommit, type Reading, type SecretPorts } from "./read-commit.ts";
 import { readNeighbours } from "./read-neighbours.ts";
 import { GitFault, runGit } from "./run-git.ts";
 
@@ -160,6 +162,7 @@ export class Repository {
       secrets,
       sinceBase: commit.id === row.base ? [] : await this.#compareWithBase(source, mirror, { tree, reading }),
       neighbours: await this.#readNeighbours(source, tree, objects),
+      mentions: this.#findMentions(source, reading),
       pins: pinner.pins,
       notes: cutLines(notes),
     };
@@ -204,6 +207,14 @@ export class Repository {
   async #readNeighbours(source: GitSource, tree: CommitTree, objects: readonly DeclaredObject[]): Promise<readonly Neighbour[]> {
     const dropped = new Set(listDropped(this.#ports.world, source, objects).map(({ id }) => id));
     return dropped.size === 0 ? [] : readNeighbours(tree, listNeighbours(this.#ports.world, source), dropped);
+  }
+
+  #findMentions(source: GitSource, { objects, foreign }: Reading): readonly Mention[] {
+    const dropped = foreign.length === 0 ? [] : listDropped(this.#ports.world, source, objects);
+    return dropped.flatMap(({ id }) => {
+      const file = findMention(foreign, parseId(id));
+      return file === undefined ? [] : { object: id, file: cutLine(file) };
+    });
   }
 
   #makePinner({ id, row }: GitSource, commit: string, tree: CommitTree, signal: AbortSignal): Pinner {

@@ -7,7 +7,7 @@ import { generateX25519Identity, identityToRecipient } from "age-encryption";
 import fc from "fast-check";
 import { afterAll, describe, expect, it } from "vitest";
 import { InputFault } from "../../base/process/input-fault.ts";
-import { openSops } from "./sops.ts";
+import { listSops, openSops } from "./sops.ts";
 import { encryptWithSops, hasSops } from "./testing/upstream.ts";
 
 const folder = mkdtempSync(join(tmpdir(), "aether-sops-"));
@@ -59,6 +59,30 @@ describe.skipIf(!hasSops)("a SOPS file", { timeout: 60_000 }, () => {
   ])("is refused with %s, as by sops", async (_title, alter) => {
     expect([sopsAccepts(file), sopsAccepts(alter(file))]).toEqual([true, false]);
     await expect(open(alter(file))).rejects.toThrow("changed without sops");
+  });
+
+  it.each([
+    [
+      "yaml",
+      "0.0000001 1e21 -1.5e-9 123456789.125 1e300 5e-324 100.0 -0.0 .inf -.inf .nan 0x1F 2026-01-02 2026-01-02T03:04:05.5+01:00",
+    ],
+    ["json", "0.0000001 1e21 -1.5e-9 12345678901234567890 100.0 -0.0"],
+  ])("may have clear numbers and dates in %s, whose MAC sops computes in its own way", async (type, written) => {
+    const clear = written.split(" ").map((value, index) => `"n${index}_unencrypted": ${value}`);
+    const text = encryptWithSops(`{${clear.join(", ")}, "password": "x"}`, recipients, folder, type);
+    expect(await open(text)).toEqual({ password: "x" });
+  });
+
+  it("may have several documents, of which none can be dropped or moved", async () => {
+    const text = encryptWithSops("db:\n  password: a\n---\n# a comment\ndb:\n  user: b\n---\ntoken: c\n", recipients, folder);
+    expect(await open(text)).toEqual({ "db/password": "a", "db/user": "b", token: "c" });
+    expect(listSops(text).names).toEqual(["db/password", "db/user", "token"]);
+    const documents = text.split(/^---\n/m);
+    for (const altered of [documents.slice(1), documents.toReversed()].map((each) => each.join("---\n"))) {
+      expect(sopsAccepts(altered)).toBe(false);
+      await expect(open(altered)).rejects.toThrow("changed without sops");
+    }
+    await expect(open(encryptWithSops("a: x\n---\na: y\n", recipients, folder))).rejects.toThrow("it has a twice");
   });
 
   it("keeps a password's case when its type is changed, which no MAC covers", async () => {

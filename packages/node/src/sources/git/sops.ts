@@ -5,7 +5,7 @@
 import { createDecipheriv, createHash } from "node:crypto";
 import { isRecord } from "@aether/core/internal/kernel/json";
 import { armor, Decrypter } from "age-encryption";
-import { isMap, isScalar, parseDocument, type Scalar, type YAMLMap } from "yaml";
+import { isMap, isScalar, parseAllDocuments, type Scalar, type YAMLMap } from "yaml";
 import { InputFault } from "../../base/process/input-fault.ts";
 import { AgeKeyFault } from "./commit-rules.ts";
 
@@ -17,6 +17,7 @@ export interface Opened {
 }
 
 type Metadata = Readonly<Record<string, unknown>>;
+type Leaf = readonly [path: readonly string[], value: Scalar];
 
 const encrypted = /^ENC\[AES256_GCM,data:([^,]*),iv:([^,]+),tag:([^,]+),type:(str|int|float|bool|bytes|time)\]$/;
 /** The SHA-256 of "sops", with which the MAC begins if it covers only encrypted values. */
@@ -31,13 +32,13 @@ const notForKey = (key: string) =>
 
 /** `identities`: the text of an age key file. Throws an InputFault. */
 export async function openSops(text: string, identities: string): Promise<Opened> {
-  const { contents, metadata } = parseSops(text);
+  const { leaves, metadata } = parseSops(text);
   const key = await openDataKey(metadata, identities);
   const isMacPartial = metadata["mac_only_encrypted"] === true;
   const mac = createHash("sha512").update(isMacPartial ? onlyEncryptedStart : "");
   const values = new Map<string, Buffer>();
   const skipped: string[] = [];
-  for (const [path, leaf] of leavesOf(contents, [])) {
+  for (const [path, leaf] of leaves) {
     const name = path.join("/");
     const opened = typeof leaf.value === "string" ? decrypt(leaf.value, key, `${path.join(":")}:`, name) : undefined;
     if (opened !== undefined || !isMacPartial) mac.update(opened?.bytes ?? plainBytes(leaf));
@@ -60,13 +61,13 @@ export async function openSops(text: string, identities: string): Promise<Opened
 
 /** The names in a file, which takes no key. Throws an InputFault for what {@link openSops} would refuse with any key. */
 export function listSops(text: string): { readonly names: readonly string[]; readonly skipped: readonly string[] } {
-  const { contents, metadata } = parseSops(text);
+  const { leaves, metadata } = parseSops(text);
   if (listStanzas(metadata).length === 0) throw notForKey("an age key");
   const { mac, mac_only_encrypted: isMacPartial, unencrypted_suffix: suffix } = metadata;
   if (!encrypted.test(String(mac))) throw altered("it has no MAC");
   const names = new Set<string>();
   const skipped: string[] = [];
-  for (const [path, leaf] of leavesOf(contents, [])) {
+  for (const [path, leaf] of leaves) {
     const name = path.join("/");
     const value = plainBytes(leaf);
     if (names.has(name)) throw new InputFault(`it has ${name} twice`, "keep one of the two");
@@ -79,18 +80,20 @@ export function listSops(text: string): { readonly names: readonly string[]; rea
   return { names: [...names], skipped };
 }
 
-function parseSops(text: string): { readonly contents: YAMLMap; readonly metadata: Metadata } {
-  const { contents, errors } = parseDocument(text, { prettyErrors: false, intAsBigInt: true });
-  if (errors.length > 0 || !isMap(contents))
-    throw new InputFault("it is not one table of YAML or JSON", "see: sops decrypt FILE");
-  const node = contents.get("sops", true);
+/** A YAML file may have several documents. sops repeats the metadata in each, reads that of the first, and has one MAC for all. */
+function parseSops(text: string): { readonly leaves: readonly Leaf[]; readonly metadata: Metadata } {
+  const documents = parseAllDocuments(text, { prettyErrors: false, intAsBigInt: true });
+  const tables = documents.flatMap(({ contents, errors }) => (errors.length === 0 && isMap(contents) ? [contents] : []));
+  if (tables[0] === undefined || tables.length < documents.length)
+    throw new InputFault("it is not a table of YAML or JSON", "see: sops decrypt FILE");
+  const node = tables[0].get("sops", true);
   const metadata: unknown = isMap(node) ? readMetadata(node) : undefined;
   if (!isRecord(metadata))
     throw new InputFault(
       "it is not encrypted, so its values are known to all who read the repository",
       "change them, and: sops encrypt -i FILE",
     );
-  return { contents, metadata };
+  return { leaves: tables.flatMap((table) => [...leavesOf(table, [])]), metadata };
 }
 
 function readMetadata(node: YAMLMap): unknown {
@@ -102,7 +105,7 @@ function readMetadata(node: YAMLMap): unknown {
 }
 
 /** In the order of the file, on which the MAC depends. Comments are no part of it. */
-function* leavesOf(table: YAMLMap, above: readonly string[]): Generator<readonly [readonly string[], Scalar]> {
+function* leavesOf(table: YAMLMap, above: readonly string[]): Generator<Leaf> {
   for (const { key, value } of table.items) {
     const name = isScalar(key) ? key.value : undefined;
     if (typeof name !== "string" || above.length > depthMax)
@@ -116,9 +119,25 @@ function* leavesOf(table: YAMLMap, above: readonly string[]): Generator<readonly
 }
 
 /** As `ToBytes` of sops. */
-function plainBytes({ value }: Scalar): string {
+function plainBytes({ value, source }: Scalar): string {
   if (typeof value === "boolean") return value ? "True" : "False";
-  return typeof value === "string" || typeof value === "number" || typeof value === "bigint" ? String(value) : "";
+  if (typeof value === "number") return formatFloat(value);
+  // sops writes the float -0 as "-0", which reads as an integer without a sign.
+  if (typeof value === "bigint") return source === "-0" ? source : String(value);
+  return typeof value === "string" ? value : "";
+}
+
+/** As Go's `strconv.FormatFloat(value, 'f', -1, 64)`: the shortest digits that give the number back, and never an exponent. */
+function formatFloat(value: number): string {
+  if (Number.isNaN(value)) return "NaN";
+  if (!Number.isFinite(value)) return value > 0 ? "+Inf" : "-Inf";
+  const sign = value < 0 || Object.is(value, -0) ? "-" : "";
+  const [mantissa = "", exponent = ""] = Math.abs(value).toExponential().split("e");
+  const digits = mantissa.replace(".", "");
+  const wholeDigits = Number(exponent) + 1;
+  if (wholeDigits <= 0) return `${sign}0.${"0".repeat(-wholeDigits)}${digits}`;
+  if (wholeDigits >= digits.length) return `${sign}${digits.padEnd(wholeDigits, "0")}`;
+  return `${sign}${digits.slice(0, wholeDigits)}.${digits.slice(wholeDigits)}`;
 }
 
 /** Undefined for a text that is not encrypted. `place` is authenticated, so a value cannot be moved to another key. */

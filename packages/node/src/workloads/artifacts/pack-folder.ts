@@ -25,11 +25,18 @@ interface PackOptions {
   readonly shown?: string;
   /** Where the tar file is made. Default: the system's temporary folder. */
   readonly within?: string;
+  /** The only files and folders to take, by their paths in the folder. Default: all. */
+  readonly only?: ReadonlySet<string> | undefined;
+}
+
+interface Walk extends Pick<PackOptions, "only"> {
+  readonly folder: string;
+  readonly guard: EntryGuard;
 }
 
 /** `use` gets the path of a temporary tar file. It is not compressed, since zlib's output differs by version and processor. */
 export async function packFolder<T>(folder: string, use: (file: string) => Promise<T>, options: PackOptions): Promise<T> {
-  const { explain, shown = folder, within = tmpdir() } = options;
+  const { explain, shown = folder, within = tmpdir(), only } = options;
   const refuse = (error: unknown): never => {
     if (error instanceof InputFault) throw error;
     const why = error instanceof UnfitArchive ? `it ${error.message}` : explain(error);
@@ -38,7 +45,7 @@ export async function packFolder<T>(folder: string, use: (file: string) => Promi
   const rules = { prefix: "", patterns: newPatterns().add(leftOutByDefault) };
   const entries: Entry[] = [];
   try {
-    for await (const entry of entriesIn(folder, "", [rules], new EntryGuard())) entries.push(entry);
+    for await (const entry of entriesIn({ folder, only, guard: new EntryGuard() }, "", [rules])) entries.push(entry);
   } catch (error) {
     refuse(error);
   }
@@ -55,8 +62,9 @@ export async function packFolder<T>(folder: string, use: (file: string) => Promi
 }
 
 /** Walks a folder in sorted order. `above` holds the ignore rules, nearest first; as in git, the nearest that matches a path decides. */
-async function* entriesIn(top: string, prefix: string, above: readonly Rules[], guard: EntryGuard): AsyncGenerator<Entry> {
-  const names = (await readdir(join(top, prefix))).toSorted();
+async function* entriesIn(walk: Walk, prefix: string, above: readonly Rules[]): AsyncGenerator<Entry> {
+  const { folder: top, only, guard } = walk;
+  const names = (await readdir(join(top, prefix))).filter((name) => only?.has(prefix + name) !== false).toSorted();
   const rules = names.includes(ignoreFile)
     ? [{ prefix, patterns: await patternsIn(join(top, prefix, ignoreFile)) }, ...above]
     : above;
@@ -74,10 +82,9 @@ async function* entriesIn(top: string, prefix: string, above: readonly Rules[], 
     if (type !== "folder") continue;
     // The library hides all below a folder that its own patterns ignore, also when nearer ones have brought that folder back.
     yield* entriesIn(
-      top,
+      walk,
       `${path}/`,
       rules.map((each, at) => (verdicts[at]?.ignored === true ? withFolder(each, path) : each)),
-      guard,
     );
   }
 }
