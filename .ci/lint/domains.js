@@ -8,6 +8,7 @@ const domains = [
   "maintenance",
   "bundles",
   "delivery",
+  "network",
   "monitoring",
   "sources",
   "sites",
