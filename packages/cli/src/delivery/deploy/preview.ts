@@ -3,6 +3,7 @@ import type { DeployPlan } from "@aether/core/internal/delivery/application/shap
 import { declaredJob } from "@aether/core/internal/delivery/blueprint/job";
 import type { Blueprint } from "@aether/core/internal/delivery/blueprint/parse";
 import { isHttp, routeText, type Route } from "@aether/core/internal/delivery/routing/spec";
+import { nameInApplication } from "@aether/core/internal/workloads/names/words";
 import { previewText, unpinned, type Unpinned } from "../../workloads/workload/preview.ts";
 
 export interface Previewed extends Unpinned {
@@ -14,7 +15,7 @@ export interface Previewed extends Unpinned {
 export function buildPreview({ tenant, services, jobs = [] }: Blueprint, plan?: DeployPlan): readonly Previewed[] {
   const ofServices = services.map(({ name, workload, settings, content: { routes } }) => {
     const { spec, sources } = unpinned(workload);
-    const replicas = plan?.services.find((each) => each.name === name)?.total ?? settings.instances;
+    const replicas = plan?.services.find((each) => nameInApplication(each) === name)?.total ?? settings.instances;
     return { name, spec: { ...spec, replicas }, sources, routes };
   });
   const ofJobs = jobs.map((job) => {

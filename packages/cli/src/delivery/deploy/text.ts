@@ -21,7 +21,7 @@ import { momentText } from "../../base/terminal/moment.ts";
 import { printable } from "../../base/terminal/printable.ts";
 import type { Paint } from "../../base/terminal/shell.ts";
 import { humanDuration, renderTable } from "../../base/terminal/table.ts";
-import { shownName } from "@aether/core/internal/workloads/names/words";
+import { nameInApplication, shownName } from "@aether/core/internal/workloads/names/words";
 
 type ServicePlan = DeployPlan["services"][number];
 
@@ -54,7 +54,8 @@ export function planLines({ services, replaced, jobs = [] }: DeployPlan, isDry: 
 
 /** `verb` is "is" or "would be". Only a new release has a second line, with its strategy. */
 function servicePlanText(service: ServicePlan, verb: string): string {
-  const { name, action, deployment, changes, rollout } = service;
+  const { action, deployment, changes, rollout } = service;
+  const name = nameInApplication(service);
   const size = instancesText(service);
   const changed = changes.length === 0 ? "" : `; changed: ${changes.join(", ")}`;
   switch (action) {

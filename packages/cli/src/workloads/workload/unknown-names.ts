@@ -1,5 +1,6 @@
 /** Secrets and services that a file names, and that the cluster lacks. They may come later, so this only warns. */
 import { nearest } from "@aether/core/internal/kernel/nearest";
+import { nameInApplication } from "@aether/core/internal/workloads/names/words";
 import { inTenant, referencesIn, secretPathsOf } from "@aether/core/internal/workloads/spec/secrets";
 import type { WorkloadSpec } from "@aether/core/internal/workloads/spec/spec";
 import { clientOf, type Api } from "../../base/context/api.ts";
@@ -75,9 +76,10 @@ async function unknownServices(api: Api, all: readonly Named[], tenant?: string)
   ]);
   if (workloads === null) return [];
   const visible = [...(released?.items ?? []), ...workloads.items].filter((one) => tenant === undefined || one.tenant === tenant);
-  const known = [...own, ...visible.map(({ name }) => name)];
+  const known = [...own, ...visible.flatMap((one) => [one.name, nameInApplication(one)])];
+  // The cluster itself refuses a full name that leads nowhere.
   return wanted
-    .filter(({ used }) => !known.includes(used))
+    .filter(({ used }) => !known.includes(used) && !used.includes("/"))
     .map(({ user, used }) => {
       if (all.some(({ name }) => name === used)) return `${user} uses ${used}, which is a job or has no ports`;
       const near = nearest(used, known);

@@ -1,7 +1,8 @@
 /**
  * `DeployApplication`: compares a blueprint with what runs. All of it is accepted, or none, and the first refusal is the answer.
  *
- * 1. The blueprint as a whole is admitted: its caller, tenant, size and stage, the service policies, and its jobs.
+ * 1. The blueprint as a whole is admitted: its caller, tenant, size and stage, the service policies, and its jobs. Its names are
+ *    bound to ids there, so in this file a `name` is an id.
  * 2. Each service is compared with its stable release, and with the deployment that is under way. A blueprint that differs from what the
  *    application's deployments under way will bring is refused, unless `replace` rolls all of these back.
  * 3. Each service is checked, also one that has not changed.
@@ -10,14 +11,13 @@
  * A service of the application that the blueprint lacks is not removed. The answer lists it as `missing`.
  */
 import { featureLevelOf } from "../../cluster/cluster/state.ts";
-import { DeploymentRequested, servicesMax } from "../deployment/events.ts";
+import { DeploymentRequested } from "../deployment/events.ts";
 import { deploymentsOf, type Deployment } from "../deployment/state.ts";
 import { isForward } from "../deployment/transitions.ts";
-import { underPolicies } from "../../workloads/workload/policies.ts";
 import { isSameJson } from "../../kernel/canonical-json.ts";
 import { reject, type DecideContext, type Rejection } from "../../kernel/command.ts";
 import type { DomainEvent } from "../../kernel/event.ts";
-import { sees, tenantOf } from "../../kernel/tenancy.ts";
+import { sees } from "../../kernel/tenancy.ts";
 import type { World } from "../../kernel/world.ts";
 import { chooseCheckRoute, withCheckRoute } from "../release/check-route.ts";
 import type { DeclaredJob } from "../release/job.ts";
@@ -30,13 +30,15 @@ import { isHttp } from "../routing/spec.ts";
 import { routings } from "../routing/state.ts";
 import { declareRefusal, usedNameRefusal } from "../../workloads/workload/decide.ts";
 import { routeGrantRefusal } from "../../workloads/tenant/grants.ts";
-import { jsonBytes } from "../../workloads/spec/rules.ts";
 import { workloads } from "../../workloads/workload/state.ts";
-import { actorRefusal } from "../../cluster/cluster/access.ts";
+import { joinFullName } from "../../workloads/names/names.ts";
+import { admitBlueprint } from "./admit-blueprint.ts";
+import type { BoundBlueprint, BoundService } from "./bind-blueprint.ts";
 import { DeployApplication } from "./commands.ts";
 import { ServiceDeclared, ServiceReleased, ServiceScaled } from "./events.ts";
 import { forgottenLeftovers } from "./deployment-retention.ts";
 import { admitJobs, changesJobs, planJobChanges, plannedJob, type JobChange } from "./job-changes.ts";
+import { passedDataWarnings } from "./passed-data.ts";
 import { numbered } from "./plan.ts";
 import { hasSize, sizeAfter, stableSizing } from "./resizing.ts";
 import { handoverHint, tlsWarnings } from "./route-advice.ts";
@@ -45,11 +47,11 @@ import type { DeployPlan } from "./shapes.ts";
 import { services, type Service, type ServiceRow } from "./state.ts";
 import { abort } from "./steering-rules.ts";
 
-type Deploy = typeof DeployApplication.Type;
+type Deploy = BoundBlueprint;
 
 /** What the blueprint means for one service. */
 interface Change {
-  readonly declared: DeclaredService;
+  readonly declared: BoundService;
   /** Undefined for a new service. */
   readonly row: ServiceRow | undefined;
   /**
@@ -75,11 +77,6 @@ interface Comparison {
   readonly isRepetition: boolean;
 }
 
-const clusterServicesMax = 1_000;
-const tenantServicesMax = 100;
-/** A blueprint's events must fit one entry. */
-const blueprintBytesMax = 512 * 1024;
-
 export const deployRule = DeployApplication.decidedBy((world, given, context) => {
   const command = admitBlueprint(world, context, given);
   if ("rejected" in command) return command;
@@ -97,12 +94,15 @@ export const deployRule = DeployApplication.decidedBy((world, given, context) =>
 
   const jobChanges = planJobs(world, command, jobs, comparison, context.at);
   const answer: DeployPlan = {
-    services: changes.map(showChange),
+    services: changes.map((change) => showChange(command.id, change)),
     ...(jobChanges.length > 0 && { jobs: jobChanges.map(({ planned }) => planned) }),
     replaced: replaced.map(({ id }) => id),
     missing: existing.map(({ id }) => id).filter((id) => command.services.every(({ name }) => name !== id)),
     // A missing ACME server or TLS secret is only a warning, since both can be added later.
-    warnings: [...new Set(command.services.flatMap(({ content }) => tlsWarnings(world, content)))],
+    warnings: [
+      ...new Set(command.services.flatMap(({ content }) => tlsWarnings(world, content))),
+      ...passedDataWarnings(world, command),
+    ],
   };
   if (command.dryRun === true) return { events: [], answer };
   const events = [
@@ -114,67 +114,6 @@ export const deployRule = DeployApplication.decidedBy((world, given, context) =>
   ];
   return { events, answer };
 });
-
-/** The blueprint as it will be stored: each service's spec has the application's tenant, and the constraints of the service policies. */
-function admitBlueprint(world: World, context: DecideContext, given: Deploy): Deploy | Rejection {
-  const revoked = actorRefusal(world, context);
-  if (revoked !== null) return revoked;
-  const command = withTenant(given, given.tenant ?? tenantOf(context.actor));
-  const refusal = applicationRefusal(world, context, command);
-  if (refusal !== null) return refusal;
-
-  const constrained: DeclaredService[] = [];
-  for (const service of command.services) {
-    const spec = underPolicies(world, service.content.spec);
-    if ("rejected" in spec) return spec;
-    constrained.push({ ...service, content: { ...service.content, spec } });
-  }
-  return { ...command, services: constrained };
-}
-
-function withTenant(command: Deploy, tenant: string | undefined): Deploy {
-  if (tenant === undefined) return command;
-  const ofTenant = ({ content, ...rest }: DeclaredService): DeclaredService => ({
-    ...rest,
-    content: { ...content, spec: { ...content.spec, tenant } },
-  });
-  return { ...command, tenant, services: command.services.map(ofTenant) };
-}
-
-function applicationRefusal(world: World, { actor }: DecideContext, command: Deploy): Rejection | null {
-  const { id, tenant, stage, services: declared, jobs = [] } = command;
-  // An operator of the cluster sees every tenant. A tenant's person sees only its own, and is not told whose a taken name is.
-  if (!sees(actor, tenant))
-    return reject("forbidden", `you may deploy only for tenant ${tenantOf(actor)}`, "leave the tenant out of the blueprint");
-  const names = new Set(declared.map(({ name }) => name));
-  if (names.size < declared.length) return reject("invalid", "two services have the same name", "give each its own");
-  // A job's spec may stand in two events.
-  if (jsonBytes(declared) + 2 * jsonBytes(jobs) > blueprintBytesMax)
-    return reject("too_large", `a blueprint has at most ${blueprintBytesMax / 1024} KiB`, "move large files into an artifact");
-
-  // An application has no row of its own, so its first service stands for it.
-  const existing = world.by(services, "application", id);
-  const row = existing[0]?.row;
-  if (row !== undefined && row.tenant !== (tenant ?? null)) {
-    const message = sees(actor, row.tenant) ? `the tenant of ${id} cannot change` : `the name ${id} is taken`;
-    return reject("conflict", message, "choose another name");
-  }
-  // A blueprint may name another stage. Only a missing one is refused.
-  if (row !== undefined && row.stage !== null && stage === undefined)
-    return reject("conflict", `${id} runs with the stage ${row.stage}`, `add --stage ${row.stage}`);
-
-  // The limits are checked only if the blueprint adds a service.
-  const addedCount = [...names].filter((name) => world.get(services, name) === undefined).length;
-  if (addedCount === 0) return null;
-  if (existing.length + addedCount > servicesMax) return tooManyServices("an application", servicesMax);
-  if (tenant !== undefined && world.countBy(services, "tenant", tenant) + addedCount > tenantServicesMax)
-    return tooManyServices("a tenant", tenantServicesMax);
-  if (world.count(services) + addedCount > clusterServicesMax) return tooManyServices("a cluster", clusterServicesMax);
-  return null;
-}
-
-const tooManyServices = (holder: string, limit: number): Rejection =>
-  reject("too_large", `${holder} has at most ${limit} services`, "remove one first: aether app remove NAME");
 
 function compareBlueprint(
   world: World,
@@ -202,12 +141,7 @@ function compareBlueprint(
 }
 
 /** With `force`, the service gets a new release even if nothing has changed. */
-function planChange(
-  world: World,
-  declared: DeclaredService,
-  force: boolean | undefined,
-  underWay: readonly Deployment[],
-): Change {
+function planChange(world: World, declared: BoundService, force: boolean | undefined, underWay: readonly Deployment[]): Change {
   const { name, content, settings } = declared;
   const row = world.get(services, name)?.row;
   if (force === true) return planRelease(world, declared, row);
@@ -229,7 +163,7 @@ function planChange(
 /** The leader adds a `checkRoute` to each release. That route is copied into the blueprint's content, so that it never counts as a difference. */
 const comparableTo = ({ spec }: ServiceRelease, content: Content): Content => withCheckRoute(content, spec.template.checkRoute);
 
-function planRelease(world: World, declared: DeclaredService, row: ServiceRow | undefined): Change {
+function planRelease(world: World, declared: BoundService, row: ServiceRow | undefined): Change {
   const { name, content, settings } = declared;
   const checkRoute = featureLevelOf(world) < 6 ? undefined : chooseCheckRoute(content);
   const release = numbered(world, name, withCheckRoute(content, checkRoute));
@@ -343,11 +277,20 @@ function serviceEvents(
   all: readonly Change[],
 ): readonly DomainEvent[] {
   const { declared, row, action, release, rollout } = change;
-  const { name, settings } = declared;
+  const { name, shortName, settings } = declared;
   const events: DomainEvent[] = [];
-  const isDeclaredAlready = row !== undefined && row.stage === (stage ?? null) && isSameJson(row.settings, settings);
+  const isDeclaredAlready =
+    row !== undefined && row.stage === (stage ?? null) && row.shortName === shortName && isSameJson(row.settings, settings);
   if (!isDeclaredAlready)
-    events.push(ServiceDeclared.of(name, { application, tenant: tenant ?? null, stage: stage ?? null, settings }));
+    events.push(
+      ServiceDeclared.of(name, {
+        application,
+        tenant: tenant ?? null,
+        stage: stage ?? null,
+        settings,
+        ...(shortName !== undefined && { shortName }),
+      }),
+    );
   // A new service gets its size from its declaration.
   const size = sizeOf(change);
   if (row !== undefined && !hasSize(row, size)) events.push(ServiceScaled.of(name, { ...size, cause: "the blueprint changed" }));
@@ -369,10 +312,11 @@ const candidateOfAction = { release: "new", "under-way": "under-way", amend: "no
  */
 const sizeOf = ({ row, declared, action }: Change) => sizeAfter(row, declared.settings, candidateOfAction[action]);
 
-function showChange(change: Change): DeployPlan["services"][number] {
+function showChange(application: string, change: Change): DeployPlan["services"][number] {
   const { declared, row, action, release, rollout } = change;
   return {
     name: declared.name,
+    fullName: joinFullName(application, declared.shortName ?? declared.name),
     action,
     deployment: action === "release" || action === "under-way" ? deploymentOf(change) : null,
     changes: row?.stable ? changedFields(row.stable, release) : [],

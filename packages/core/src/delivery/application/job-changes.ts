@@ -11,6 +11,7 @@ import type { DomainEvent, Identity } from "../../kernel/event.ts";
 import type { World } from "../../kernel/world.ts";
 import { heldBy, jobFaults, type DeclaredJob } from "../release/job.ts";
 import { deploymentId, type DeclaredService } from "../release/release.ts";
+import { joinFullName } from "../../workloads/names/names.ts";
 import type { Workload } from "../../workloads/scheduler/instances.ts";
 import { declareRefusal } from "../../workloads/workload/decide.ts";
 import type { WorkloadSpec } from "../../workloads/spec/spec.ts";
@@ -108,10 +109,17 @@ export function planJobChanges(
 
 export const plannedJob = (
   name: string,
-  { schedule, before = [] }: WorkloadSpec,
+  { schedule, before = [], application = "", shortName = name }: WorkloadSpec,
   action: JobPlanned["action"],
   ids: readonly string[],
-): JobPlanned => ({ name, action, schedule: schedule?.cron ?? null, before, deployments: ids });
+): JobPlanned => ({
+  name,
+  fullName: joinFullName(application, shortName),
+  action,
+  schedule: schedule?.cron ?? null,
+  before,
+  deployments: ids,
+});
 
 /** The change takes effect at once, unless it has deployments to wait for, or the job has `before` and an earlier run has not ended. */
 function stageOrActivate(world: World, job: Workload, staged: Parameters<typeof activateStagedJob>[1]): readonly DomainEvent[] {

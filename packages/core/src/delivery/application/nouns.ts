@@ -3,6 +3,7 @@ import { deploymentConditions } from "../deployment/conditions.ts";
 import { deploymentEvents } from "../deployment/events.ts";
 import { deployments, evolveDeployment } from "../deployment/state.ts";
 import { defineNoun } from "../../kernel/noun.ts";
+import { renderServiceName } from "../../workloads/names/view.ts";
 import { scalingRoutes } from "../scaling/routes.ts";
 import { deployRule } from "./deploy-rule.ts";
 import { serviceEvents } from "./events.ts";
@@ -19,6 +20,7 @@ export const appService = defineNoun({
   commands: [deployRule, ...serviceRules],
   evolve: evolveService,
   routes: [applicationRoutes, scalingRoutes],
+  broadcast: { render: renderServiceName },
   backup: serviceBackup,
 });
 

@@ -44,6 +44,7 @@ export const DeployPlan = Schema.Struct({
   services: Schema.Array(
     Schema.Struct({
       name: Text,
+      fullName,
       /** `amend`: without new instances. `under-way`: this release is being deployed already. */
       action: Schema.Literals(["release", "amend", "under-way", "none"]),
       deployment: maybe(Text),

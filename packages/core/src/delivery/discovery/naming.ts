@@ -9,6 +9,9 @@ type Port = Endpoint["ports"][number];
 export const serviceName = (service: string): string => `${service}.service`;
 export const instanceName = ({ service, slot }: Pick<Endpoint, "service" | "slot">): string =>
   `${service}.${slot}.instance`.toLowerCase();
+/** It means the same in every application. An instance has its slot before it. */
+export const applicationServiceName = ({ application, name }: { readonly application: string; readonly name: string }): string =>
+  `${name}.${application}.app`;
 export const poolName = ({ pool }: Endpoint): string => `${pool}.pool`.toLowerCase();
 
 /** The labels that go before a name to ask for this port's SRV record (RFC 2782). */

@@ -9,14 +9,19 @@ export const variable = (name: string): string => name.toUpperCase().replaceAll(
 
 /**
  * `turn` picks the instance for `_HOST` and `_PORT`, so that clients spread over the instances. Without an instance those variables are
- * left out.
+ * left out. `service` is the name by which the workload knows it.
  */
-export function serviceVariables(service: string, instances: readonly Endpoint[], turn: number): Record<string, string> {
+export function serviceVariables(
+  service: string,
+  instances: readonly Endpoint[],
+  turn: number,
+  dnsName = `${serviceName(service)}.${clusterDomain}`,
+): Record<string, string> {
   const prefix = `AETHER_SERVICE_${variable(service)}`;
   const addresses = instances.slice(0, addressesMax).map(({ host, ports }) => addressText({ host, port: ports[0]?.port ?? 0 }));
   const chosen = instances[turn % instances.length];
   return {
-    [`${prefix}_NAME`]: `${serviceName(service)}.${clusterDomain}`,
+    [`${prefix}_NAME`]: dnsName,
     [`${prefix}_ADDRESSES`]: addresses.join(","),
     ...(chosen && {
       [`${prefix}_HOST`]: chosen.host,

@@ -92,7 +92,7 @@ export class Attempt {
     this.changes.push({ kind: kind.kind, name, action, before, after, ...(deployments.length > 0 && { deployments }) });
     this.events.push(...events);
     this.eventBytes += jsonBytes(events);
-    if (after !== null) this.draft.apply(kind.reserve?.(this.draft, after) ?? []);
+    if (after !== null) this.draft.apply(kind.reserve?.(this.draft, after, name) ?? []);
     return answers;
   }
 

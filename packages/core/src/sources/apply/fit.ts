@@ -49,7 +49,7 @@ export function listDemands(world: World, changes: readonly Change[]): readonly 
   });
   return changes.flatMap(({ kind, name, after }) => {
     if (after === null) return [];
-    if (kind === "workload") return demand(name, name, after as WorkloadSpec);
+    if (kind === "workload") return demand(name, name, world.get(workloads, name)?.row.spec ?? (after as WorkloadSpec));
     return (kind === "application" ? liveServices(world, name) : []).flatMap((service) => {
       const release = wantedRelease(world, service);
       return release === null

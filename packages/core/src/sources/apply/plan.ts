@@ -36,6 +36,7 @@ import { ownerships } from "../ownership/state.ts";
 import { Attempt } from "./attempt.ts";
 import type { ApplyRequest } from "./commands.ts";
 import { attemptFleet } from "./fleet-step.ts";
+import { withProvidersFirst } from "./order.ts";
 import { attemptDrift, attemptOwning } from "./owner-step.ts";
 import { withChangedSpecs, type Plan } from "./shapes.ts";
 
@@ -208,7 +209,7 @@ function attemptRemovals(attempt: Attempt, objects: readonly Named[]): void {
  */
 function attemptDeclarations(attempt: Attempt, world: World, objects: readonly DeclaredObject[], request: ApplyRequest): void {
   const options = { world: attempt.draft, replace: request.replace === true, prune: request.prune === true };
-  let pending = objects.filter(({ spec }) => spec !== undefined);
+  let pending = withProvidersFirst(objects.filter(({ spec }) => spec !== undefined));
   for (let pass = 1; pending.length > 0; pass++) {
     const refused: { readonly object: DeclaredObject; readonly rejection: Rejection }[] = [];
     for (const object of pending) {

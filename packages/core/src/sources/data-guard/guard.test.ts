@@ -30,8 +30,8 @@ class Bench extends StakesBench {
   declare = (volume: string): Command =>
     DeclareWorkload.of("db", { spec: this.specOf(workloadText(volumeText(volume))) as WorkloadSpec });
 
-  deploy(application: string, volume = "data", service = "db"): Command {
-    const spec = this.specOf(blueprintText(application, volume && serviceVolumeText(volume), service));
+  deploy(application: string, volume = "data", service = "db", more = ""): Command {
+    const spec = this.specOf(blueprintText(application, volume && serviceVolumeText(volume, more), service));
     return DeployApplication.unparsed(application, spec as DeclaredApplication);
   }
 
@@ -142,7 +142,7 @@ describe("the data of a removed application", () => {
     bench.ask(RemoveService.of("db", {}));
     return bench;
   }
-  const toTwo = "volume db.0.data goes with its data from application one to application two";
+  const toWorkload = "volume db.0.data goes with its data from application one to workload db";
 
   it("goes back to that application unasked", () => {
     const bench = withRemoved();
@@ -152,26 +152,25 @@ describe("the data of a removed application", () => {
 
   it("goes to no other application or workload, and the refusal says how to adopt or delete it", () => {
     const bench = withRemoved();
-    expect(bench.try(bench.deploy("two"))).toMatchObject({
-      message: expect.stringContaining(toTwo),
+    expect(bench.preview(bench.deploy("two"))).toEqual(["volume two/db.0.data starts empty"]);
+    expect(bench.try(bench.declare("data"))).toMatchObject({
+      message: expect.stringContaining(toWorkload),
       hint: expect.stringMatching(/--confirm-volume db.0.data.*aether volume remove db.0.data/),
     });
-    expect(bench.ask(bench.declare("data"))).toContain("from application one to workload db");
   });
 
   it("is still guarded after another application has had the service's name without the volume", () => {
     const bench = withRemoved();
     expect(bench.ask(bench.deploy("two", "cache"))).toBe("ok");
-    expect(bench.ask(bench.deploy("two"), { confirmVolumes: ["db.0.cache"] })).toContain(toTwo);
-    bench.ask(RemoveService.of("db", {}));
-    expect(bench.ask(bench.deploy("one"))).toBe("ok");
+    expect(bench.ask(bench.deploy("two"), { confirmVolumes: ["two-db.0.cache"] })).toBe("ok");
+    expect(bench.preview(bench.deploy("one"))).toEqual([]);
   });
 
   it("belongs to the application that has adopted it", () => {
     const bench = withRemoved();
-    expect(bench.ask(bench.deploy("two"), confirmed)).toBe("ok");
-    bench.ask(RemoveService.of("db", {}));
-    expect(bench.ask(bench.deploy("one"))).toContain("from application two to application one");
+    expect(bench.ask(bench.deploy("two", "data", "db", 'from = "one/db"'))).toBe("ok");
+    bench.ask(RemoveService.of("two-db", {}));
+    expect(bench.preview(bench.deploy("one"))).toEqual(["volume one/db.0.data starts empty"]);
   });
 
   it("is out of the way once it is deleted", () => {
@@ -185,7 +184,7 @@ describe("the data of a removed application", () => {
     const wanted = volumeBackup.wanted(withRemoved().world.get(volumes, "db.0.data")?.row as VolumeRow);
     const restored = new Bench();
     restored.apply(volumeBackup.restore("db.0.data", undefined, wanted) as never);
-    expect(restored.ask(restored.deploy("two"))).toContain(toTwo);
+    expect(restored.ask(restored.declare("data"))).toContain(toWorkload);
   });
 
   it("has no recorded owner below level 7: the plan says so, and after the upgrade it asks", () => {

@@ -15,6 +15,8 @@ import type { Command } from "../../kernel/command.ts";
 import type { DomainEvent } from "../../kernel/event.ts";
 import { isRecord } from "../../kernel/json.ts";
 import type { World } from "../../kernel/world.ts";
+import { specAsWritten } from "../../workloads/names/bind.ts";
+import { idOfName, shortNameOf } from "../../workloads/names/names.ts";
 import { workloads } from "../../workloads/workload/state.ts";
 import type { ObjectKind } from "./kind.ts";
 
@@ -55,7 +57,8 @@ function readApplication(world: World, name: string): DeclaredApplication | unde
     const release = wantedRelease(world, service);
     if (release === null) return [];
     const { number: _number, ...content } = release;
-    return { name: service.id, settings: service.row.settings, content: withCheckRoute(content, undefined) };
+    const written = withCheckRoute({ ...content, spec: specAsWritten(content.spec) }, undefined);
+    return { name: service.row.shortName ?? service.id, settings: service.row.settings, content: written };
   });
   const row = rows[0]?.row;
   if (row === undefined || declared.length === 0) return undefined;
@@ -80,8 +83,9 @@ function readJobs(world: World, application: Service["row"]): readonly DeclaredJ
     .toSorted((a, b) => a.position - b.position)
     .flatMap(({ id, row }) => {
       if (row.staged?.spec === null) return [];
-      const { application: _application, ...spec } = row.staged?.spec ?? row.spec;
-      return { name: id, spec };
+      const { application: _application, shortName = id, ...spec } = specAsWritten(row.staged?.spec ?? row.spec);
+      const before = spec.before?.map((service) => shortNameOf(world, service));
+      return { name: shortName, spec: { ...spec, ...(before && { before }) } };
     });
 }
 
@@ -91,17 +95,22 @@ const removeServices = (world: World, application: string, spec?: unknown): read
 /** The services that `spec` does not have. It is not parsed yet; if it is wrong, its own command is refused first. */
 export function undeclaredServices(world: World, application: string, spec?: unknown): readonly string[] {
   const listed = isRecord(spec) && Array.isArray(spec["services"]) ? (spec["services"] as readonly unknown[]) : [];
-  const isListed = (id: string): boolean => listed.some((each) => isRecord(each) && each["name"] === id);
-  return liveServices(world, application).flatMap(({ id }) => (isListed(id) ? [] : id));
+  const isListed = (name: string): boolean => listed.some((each) => isRecord(each) && each["name"] === name);
+  return liveServices(world, application).flatMap(({ id, row }) => (isListed(row.shortName ?? id) ? [] : id));
 }
 
 /** A deployment takes its routes only when it shifts traffic. Until then, two applications of one plan could both be promised the same. */
-function reserveRoutes(world: World, { tenant, services: declared }: DeclaredApplication): readonly DomainEvent[] {
+function reserveRoutes(
+  world: World,
+  { tenant, services: declared }: DeclaredApplication,
+  application: string,
+): readonly DomainEvent[] {
   return declared.flatMap(({ name, content: { routes, drain, concurrency } }) => {
     if (routes.length === 0) return [];
-    const held = world.get(routings, name)?.row.routing.routes ?? [];
+    const id = idOfName(world, application, name) ?? name;
+    const held = world.get(routings, id)?.row.routing.routes ?? [];
     const all = [...new Map([...held, ...routes].map((route) => [routeText(route), route])).values()];
-    const set = setRouting(world, name, {
+    const set = setRouting(world, id, {
       tenant: tenant ?? null,
       routes: all,
       sides: [],

@@ -23,7 +23,7 @@ export interface ObjectKind<S = unknown> {
   /** Absent: pruning keeps such objects. */
   remove?(world: World, name: string): readonly Command[];
   /** Events that are only tried, and never written: what later objects of the plan must find taken. */
-  reserve?(world: World, spec: S): readonly DomainEvent[];
+  reserve?(world: World, spec: S, name: string): readonly DomainEvent[];
 }
 
 export interface DeclareOptions {

@@ -17,6 +17,7 @@ import { alertRuleTable } from "../../monitoring/alert-rule/rules.ts";
 import { RemoveReceiver, SetReceiver } from "../../monitoring/receiver/commands.ts";
 import { receivers } from "../../monitoring/receiver/state.ts";
 import type { ReceiverSpec } from "../../monitoring/receiver/target.ts";
+import { specAsWritten } from "../../workloads/names/bind.ts";
 import type { WorkloadSpec } from "../../workloads/spec/spec.ts";
 import { SetTenant } from "../../workloads/tenant/commands.ts";
 import type { Tenant } from "../../workloads/tenant/events.ts";
@@ -75,7 +76,7 @@ const fencing: ObjectKind<FencingSpec> = {
 /** Removing one keeps its volumes, and it can be recovered. */
 const workload: ObjectKind<WorkloadSpec> = {
   ...rowsOf(workloads, ({ spec, wanted }) =>
-    isRemoved(wanted) || (spec.service ?? spec.application) !== undefined ? undefined : spec,
+    isRemoved(wanted) || (spec.service ?? spec.application) !== undefined ? undefined : specAsWritten(spec),
   ),
   command: DeclareWorkload.type,
   namesIn: (world, name) => world.by(workloads, "tenant", name).map(({ id }) => id),

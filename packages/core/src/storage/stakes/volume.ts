@@ -4,6 +4,7 @@ import { volumesOn } from "../../cluster/member/removal-risks.ts";
 import { services } from "../../delivery/application/state.ts";
 import type { DomainEvent } from "../../kernel/event.ts";
 import type { World } from "../../kernel/world.ts";
+import { shortNameField, shortNameOf } from "../../workloads/names/names.ts";
 import { userOfVolume } from "../../workloads/scheduler/volume-failover.ts";
 import { isShared } from "../../workloads/spec/storage.ts";
 import { workloads } from "../../workloads/workload/state.ts";
@@ -33,9 +34,10 @@ export function ownerOfVolume(world: World, volume: Volume): string | null {
 /** For the entry that removes a service, whose row is the last to say which application its volumes are of. */
 export function recordOwner(world: World, service: string, application: string): readonly DomainEvent[] {
   if (featureLevelOf(world) < VolumeKeptFor.level) return [];
-  // A volume with a record is an earlier application's, which this service has never used.
-  const own = world.by(volumes, "workload", service).filter(({ row }) => row.keptFor === undefined);
-  return own.map(({ id }) => VolumeKeptFor.of(id, { application }));
+  // A volume with another application's record is an earlier one's, which this service has never used.
+  const own = world.by(volumes, "workload", service).filter(({ row }) => (row.keptFor ?? application) === application);
+  const name = shortNameField(service, shortNameOf(world, service));
+  return own.map(({ id }) => VolumeKeptFor.of(id, { application, ...name }));
 }
 
 export function nameOfStake(world: World, id: string): Pick<VolumeAtStake, "fullName"> {

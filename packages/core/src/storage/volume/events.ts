@@ -125,8 +125,16 @@ export const VolumeRebound = defineEvent({ ...sixth, type: "VolumeRebound", fiel
 /** A migration of this shared volume is aborted. Its source may have closed the data, and may never be back to open it. */
 export const VolumeReopened = defineEvent({ ...sixth, type: "VolumeReopened", fields: { migration: text(64) } });
 
-/** The service that had it is removed, and only this application gets the data back unasked. Null: it has gone to another owner. */
-export const VolumeKeptFor = defineEvent({ v: 1, level: 7, type: "VolumeKeptFor", fields: { application: Schema.NullOr(Name) } });
+/**
+ * The service that had it is removed, and only this application gets the data back unasked. Null: it has gone to another owner.
+ * `shortName`: the name that the service had there, if that was not its id.
+ */
+export const VolumeKeptFor = defineEvent({
+  v: 1,
+  level: 7,
+  type: "VolumeKeptFor",
+  fields: { application: Schema.NullOr(Name), shortName: Schema.optionalKey(Name) },
+});
 
 /** A process has had the volume at `path`, and its working folder at `folder`. It is written once. */
 export const VolumePathsRecorded = defineEvent({

@@ -29,6 +29,7 @@ const Desired = Schema.Struct({
   location: Schema.optionalKey(Location.fields.location),
   workload: Schema.optionalKey(Name),
   keptFor: Schema.optionalKey(Name),
+  keptAs: Schema.optionalKey(Name),
   formerly: Schema.optionalKey(Schema.Array(VolumeStorage)),
   used: Schema.Boolean,
 });
@@ -48,6 +49,7 @@ export const volumeBackup: BackupCodec<VolumeRow> = {
       used,
       ...(workload !== undefined && { workload }),
       ...(row.keptFor !== undefined && { keptFor: row.keptFor }),
+      ...(row.keptAs !== undefined && { keptAs: row.keptAs }),
       ...standalone,
       ...(formerly && { formerly }),
       ...(origin && { origin }),
@@ -71,7 +73,20 @@ export const volumeBackup: BackupCodec<VolumeRow> = {
     return decoded(
       Desired,
       wanted,
-      ({ used, location, options, workload, requestedNode = null, attachedTo, node, formerly, origin, keptFor, ...binding }) => [
+      ({
+        used,
+        location,
+        options,
+        workload,
+        requestedNode = null,
+        attachedTo,
+        node,
+        formerly,
+        origin,
+        keptFor,
+        keptAs,
+        ...binding
+      }) => [
         isStandalone(id) || node === unbound
           ? VolumeCreated.of(id, { ...binding, requestedNode })
           : VolumeBound.of(id, { node, ...binding }),
@@ -80,7 +95,9 @@ export const volumeBackup: BackupCodec<VolumeRow> = {
         ...(isStandalone(id) && attachedTo !== undefined ? [VolumeAttachOrdered.of(id, { instance: attachedTo })] : []),
         ...(location === undefined ? [] : [VolumeLocated.of(id, { location, ...(options !== undefined && { options }) })]),
         ...(workload === undefined ? [] : [VolumeAdopted.of(id, { workload })]),
-        ...(keptFor === undefined ? [] : [VolumeKeptFor.of(id, { application: keptFor })]),
+        ...(keptFor === undefined
+          ? []
+          : [VolumeKeptFor.of(id, { application: keptFor, ...(keptAs !== undefined && { shortName: keptAs }) })]),
         // It goes through its former places, and back.
         ...(formerly === undefined ? [] : [...formerly, storageOf(wanted as Storage)]).map((storage) =>
           VolumeRebound.of(id, { storage }),

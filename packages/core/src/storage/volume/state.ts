@@ -27,6 +27,8 @@ export interface VolumeRow extends Binding, Pick<VolumeOrder, "wanted" | "index"
   readonly workload?: string;
   /** The application that had it when its service was removed. */
   readonly keptFor?: string;
+  /** The name that the service had there, if that was not its id. */
+  readonly keptAs?: string;
   /** These seven are of a standalone volume, whose `node` is `unbound` at first. `created` is a log index. */
   readonly created?: number;
   readonly requestedNode?: string | null;
@@ -129,7 +131,7 @@ export const viewersOf = (row: VolumeRow): readonly string[] => [
 /** `workload` lacks the standalone volumes, which are not deleted with it. `user` has those. */
 export const volumes: Table<
   VolumeRow,
-  "workload" | "user" | "attached" | "is" | "name" | "node" | "view" | "kept" | "copied" | "tenant"
+  "workload" | "user" | "attached" | "is" | "name" | "node" | "view" | "kept" | "keptAs" | "keptFor" | "copied" | "tenant"
 > = {
   name: "volume",
   indexes: {
@@ -145,6 +147,8 @@ export const volumes: Table<
     node: holdersOf,
     view: viewersOf,
     kept: ({ node, wanted, driver }) => (wanted === "kept" && !isShared(driver) ? [node] : []),
+    keptAs: ({ keptAs }) => (keptAs === undefined ? [] : [keptAs]),
+    keptFor: ({ keptFor }) => (keptFor === undefined ? [] : [keptFor]),
     copied: nodesWithCopy,
     tenant: ({ tenant }) => (tenant === null ? [] : [tenant]),
   },
@@ -211,7 +215,7 @@ export function evolveVolume(row: VolumeRow | undefined, event: VolumeEvent, con
     case "VolumeAdopted":
       return { ...row, workload: event.workload };
     case "VolumeKeptFor":
-      return withKeptFor(row, event.application);
+      return withKeptFor(row, event.application, event.shortName);
     case "VolumeReadersChanged":
       return { ...row, readers: event.readers };
     case "VolumeAttachOrdered":
@@ -234,8 +238,11 @@ const withSizes = ({ growingTo: _growingTo, ...row }: VolumeRow, sizeBytes: numb
   ...(growingTo > sizeBytes && { growingTo }),
 });
 
-const withKeptFor = ({ keptFor: _keptFor, ...row }: VolumeRow, application: string | null): VolumeRow =>
-  application === null ? row : { ...row, keptFor: application };
+const withKeptFor = (
+  { keptFor: _keptFor, keptAs: _keptAs, ...row }: VolumeRow,
+  application: string | null,
+  keptAs: string | undefined,
+): VolumeRow => (application === null ? row : { ...row, keptFor: application, ...(keptAs !== undefined && { keptAs }) });
 
 const isDrbdEvent = (event: VolumeEvent): event is DrbdEvent => event.type.startsWith("Drbd");
 

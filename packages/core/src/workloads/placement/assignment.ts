@@ -29,6 +29,8 @@ export interface Assignment {
   /** The due time that a scheduled job runs for, Unix milliseconds. */
   readonly dueAt: number | null;
   readonly tenant: string | null;
+  /** The id of the service or job of an application that it runs for. In DNS, the names of that application apply. Level 7. */
+  readonly scope?: string;
   readonly vlan: number | null;
   /** Of a bridged machine, which has no other NIC. Level 6. */
   readonly nic?: Nic;

@@ -1,6 +1,9 @@
 import { agents } from "../../cluster/agent/state.ts";
+import { featureLevelOf } from "../../cluster/cluster/state.ts";
 import type { NounView } from "../../kernel/view.ts";
 import type { World } from "../../kernel/world.ts";
+import { scopesFeatureLevel } from "../names/bind.ts";
+import { scopeOfWorkload } from "../names/view.ts";
 import { isolationNeeds } from "./isolation.ts";
 import { templateOf } from "./decide.ts";
 import type { Assignment, PlacementView } from "./assignment.ts";
@@ -12,15 +15,15 @@ export const placementView: NounView<PlacementRow, PlacementView> = {
   key: placementsInView,
   to: { index: "view" },
   needs: (row) => (row.ended !== null ? 0 : Math.max(row.level ?? 0, row.secretsChanged === undefined ? 0 : 4)),
-  render: (row, _level, world): PlacementView | undefined => {
+  render: (row, level, world): PlacementView | undefined => {
     if (world.get(agents, row.node)?.row.incarnation !== row.incarnation) return undefined;
-    return renderAssignment(world, row) ?? { wanted: "ended" };
+    return renderAssignment(world, row, level) ?? { wanted: "ended" };
   },
   receipt: ReportPlacement.type,
 };
 
 /** Undefined when it has ended. */
-export function renderAssignment(world: World, row: PlacementRow): Assignment | undefined {
+export function renderAssignment(world: World, row: PlacementRow, level = featureLevelOf(world)): Assignment | undefined {
   const { workload, slot, reservation, generation = 1, dueAt = null, tenant = null, vlan = null } = row;
   const { kept = [], leaving = [] } = Object.groupBy(row.disks ?? [], ({ unplug }) =>
     unplug === undefined ? "kept" : "leaving",
@@ -30,6 +33,7 @@ export function renderAssignment(world: World, row: PlacementRow): Assignment | 
   const isolation = tenant === null ? [] : isolationNeeds(world, workload, template);
   const unplugs = leaving.map(({ volume, index, unplug }) => ({ volume, index, force: unplug === "force" }));
   const wanted = row.stop === null ? "running" : "stopped";
+  const scope = level < scopesFeatureLevel ? undefined : scopeOfWorkload(world, workload);
   return {
     wanted,
     workload,
@@ -42,6 +46,7 @@ export function renderAssignment(world: World, row: PlacementRow): Assignment | 
     ...(row.preload && { preload: row.preload }),
     dueAt,
     tenant,
+    ...(scope !== undefined && { scope }),
     vlan,
     ...(row.nic && { nic: row.nic }),
     ...(isolation.length > 0 && { isolation }),

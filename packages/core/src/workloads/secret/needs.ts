@@ -1,6 +1,8 @@
 import { arePortsPrivate } from "../../cluster/cluster/port-policy.ts";
 import type { World } from "../../kernel/world.ts";
 import { storeFor } from "../secret-store/state.ts";
+import { hasShadowingName } from "../names/view.ts";
+import { scopedNamesNeed } from "../spec/needs.ts";
 import { isolationNeeds } from "../placement/isolation.ts";
 import { requiredCapabilities } from "../spec/required-capabilities.ts";
 import { needsPortFilter, privatePortsNeed } from "../spec/private-ports.ts";
@@ -11,7 +13,8 @@ import { sealedAt } from "./state.ts";
 import { vmNetworks } from "../network/state.ts";
 
 /** A workload's needs in this cluster: for a secret that members can give, a node needs no file, but must be able to fetch it. */
-export function needsIn(world: World, { template, tenant }: WorkloadSpec, workload = ""): readonly string[] {
+export function needsIn(world: World, spec: WorkloadSpec, workload = ""): readonly string[] {
+  const { template, tenant } = spec;
   const isGiven = (path: string): boolean =>
     purposeOf(path) === undefined && (sealedAt(world, path) ?? storeFor(world, path)) !== undefined;
   const network = template.vm?.network && world.get(vmNetworks, template.vm.network.name)?.row;
@@ -19,6 +22,7 @@ export function needsIn(world: World, { template, tenant }: WorkloadSpec, worklo
     ...requiredCapabilities(template, tenant),
     ...isolationNeeds(world, workload),
     ...(needsPortFilter(template, tenant ?? null, arePortsPrivate(world)) ? [privatePortsNeed] : []),
+    ...(hasShadowingName(world, spec) ? [scopedNamesNeed] : []),
     // An older agent would pull without the login, and share the image with all tenants.
     ...(loginPathsOf(template.image, tenant).some((path) => sealedAt(world, path) !== undefined)
       ? ["level-6:a registry's login"]

@@ -2,6 +2,7 @@
  * What feature level 7 added to a spec. Older members would drop such a key without a word, so a cluster below that level refuses the
  * spec.
  */
+import { listNames } from "./bindings.ts";
 import { isSet, keysOfLevel } from "./keys/places.ts";
 import { privatePortsOf } from "./private-ports.ts";
 import type { Template, WorkloadSpec } from "./spec.ts";
@@ -13,8 +14,29 @@ const agentKeys = keys.filter(({ name, isInTemplate }) => isInTemplate && name !
 /** The keys that the spec uses, as people write them. */
 export const level7Keys = (spec: WorkloadSpec): readonly string[] => [
   ...keys.filter((key) => isSet(key, spec)).map(({ name }) => name),
+  ...level7Names(spec.template),
   ...(spec.shortName === undefined ? [] : ["a job with a name that is used elsewhere"]),
 ];
 
+/** The template's ways to name a service that an older agent would get wrong. */
+export function level7Names(template: Template): readonly string[] {
+  const fullName = listNames(template).find(({ name }) => name.includes("/"))?.name;
+  const bound = fullName ?? template.bindings?.[0]?.written;
+  const alias = findReferencedAlias(template);
+  return [
+    ...(bound === undefined ? [] : [`the name ${bound}`]),
+    ...(alias === undefined ? [] : [`\${services:${alias}} for one of host_aliases`]),
+  ];
+}
+
+function findReferencedAlias(template: Template): string | undefined {
+  const { references, hostAliases, uses = [] } = template;
+  if (references === undefined || hostAliases === undefined) return undefined;
+  const referenced = Array.from(JSON.stringify(template).matchAll(/(?<!\$)\$\{services:([\w-]+)[.}]/g), ([, name = ""]) => name);
+  return referenced.find((name) => Object.hasOwn(hostAliases, name) && !uses.includes(name));
+}
+
 export const needsLevel7Agent = (template: Template): boolean =>
-  privatePortsOf(template, false).length > 0 || agentKeys.some((key) => isSet(key, { template }));
+  privatePortsOf(template, false).length > 0 ||
+  level7Names(template).length > 0 ||
+  agentKeys.some((key) => isSet(key, { template }));

@@ -35,6 +35,9 @@ export function listNeeds(template: Template, tenant: string | undefined, levelN
 /** `uses` and `dns` need feature level 4. */
 export const hasNameSettings = ({ uses, dns }: Template): boolean => uses !== undefined || dns !== undefined;
 
+/** The need of a workload for which a name is not an id. An older agent does not know the need, and so does not bid. */
+export const scopedNamesNeed = "scoped-names";
+
 /** Nodes give these to instances. They lie below the ports that Linux gives to outgoing connections. */
 export const dynamicPorts = [20_000, 32_000] as const;
 

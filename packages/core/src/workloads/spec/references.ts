@@ -2,10 +2,11 @@
  * `${ports:…}`, `${volumes:…}`, `${instance:…}` and `${services:…}`: what the node fills in at each start. They count only in a
  * template with `references`, because earlier releases passed such text on as it was.
  */
+import { seenName, writtenName } from "./bindings.ts";
 import type { Template } from "./spec.ts";
 
 /** What stands between the braces. A shell's `${ports:-80}` and `${services:0:3}` have no such form. */
-export const referenceForm = String.raw`(?:ports?|volumes?|services?|instance):[A-Za-z][\w.-]{0,100}`;
+export const referenceForm = String.raw`(?:services:[a-z][a-z0-9-]{0,39}/|(?:ports?|volumes?|services?|instance):)[A-Za-z][\w.-]{0,100}`;
 
 export type Reference =
   | { readonly kind: "ports" | "volumes"; readonly name: string }
@@ -23,12 +24,17 @@ export function parseReference(inner: string): Reference | null {
 }
 
 /** The names that a reference of each kind may have. */
-export const namesIn = ({ kind, ports, volumes, uses = [] }: Template): Record<Reference["kind"], readonly string[]> => ({
-  ports: ports.map(({ name }) => name),
-  volumes: volumes.map(({ name }) => name),
-  services: uses,
-  instance: kind === "process" ? ["host", "folder"] : ["host"],
-});
+export function namesIn(template: Template): Record<Reference["kind"], readonly string[]> {
+  const { kind, ports, volumes, uses = [], hostAliases = {} } = template;
+  const used = uses.flatMap((id) => [writtenName(template, "uses", id), seenName(template, id)]);
+  return {
+    ports: ports.map(({ name }) => name),
+    volumes: volumes.map(({ name }) => name),
+    // In a reference, a dot ends the service's name.
+    services: [...new Set([...used, ...Object.keys(hostAliases).filter((alias) => !alias.includes("."))])],
+    instance: kind === "process" ? ["host", "folder"] : ["host"],
+  };
+}
 
 export function resolves(template: Template, inner: string): boolean {
   const reference = parseReference(inner);

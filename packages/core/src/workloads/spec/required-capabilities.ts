@@ -1,10 +1,11 @@
 /** All that a template asks of a node besides room, as members put it into a call for bids. */
 import { level6AgentKeys } from "./level6-template.ts";
-import { listNeeds } from "./needs.ts";
+import { level7Names } from "./level7.ts";
+import { listNeeds, scopedNamesNeed } from "./needs.ts";
 import type { Template } from "./spec.ts";
 
 export function requiredCapabilities(template: Template, tenant: string | undefined): readonly string[] {
   // An older agent answers that it does not know such a need, and so names the key.
   const levelNeeds = level6AgentKeys(template).map((key) => `level-6:${key}`);
-  return listNeeds(template, tenant, levelNeeds);
+  return listNeeds(template, tenant, [...levelNeeds, ...(level7Names(template).length > 0 ? [scopedNamesNeed] : [])]);
 }

@@ -52,6 +52,10 @@ const Machine = Schema.Struct(
 
 const Container = Schema.Struct(inOrder(storedOrder.container, { ...storedFields(rootKeys, "template.container.") }));
 
+/** A peer group's name is the longest. */
+const BoundName = matching(/^[a-z0-9][a-z0-9/-]{0,80}$/, "a name or a full name");
+const NameBinding = Schema.Struct({ key: Schema.Literals(["uses", "from", "peer_group"]), written: BoundName, id: BoundName });
+
 /** What a node needs to run one instance. When it changes, the instances are replaced. */
 export const Template = Schema.Struct(
   inOrder(storedOrder.template, {
@@ -64,6 +68,8 @@ export const Template = Schema.Struct(
     references: optional(Schema.Literal(true)),
     /** Set by the cluster: the route that HTTP checks imitate (release/check-route.ts). Feature level 6. */
     checkRoute: optional(Schema.Struct({ host: matching(/^[a-z0-9.-]{1,253}$/, "a DNS name"), isTls: Schema.Boolean })),
+    /** Set by the cluster: the names that the file wrote, where this template has other ids in their place (bindings.ts). Feature level 7. */
+    bindings: optional(listOf(NameBinding, 128)),
   }),
 );
 export type Template = typeof Template.Type;

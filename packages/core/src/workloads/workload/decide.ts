@@ -57,6 +57,7 @@ import { planWorkload } from "../scheduler/plan.ts";
 import { replicasRefusal } from "../scheduler/tenant-quota.ts";
 import { visibleWorkload, noWorkload } from "../scheduler/tenant-visibility.ts";
 import { readerRefusal, volumesRefusal } from "../scheduler/volume-claims.ts";
+import { bindSpec, scopesFeatureLevel } from "../names/bind.ts";
 import { nicRefusal } from "../network/decide.ts";
 
 /** The rule of a command, once its workload is found and the caller may command it. */
@@ -93,8 +94,11 @@ export function declareWorkload(world: World, id: string, given: WorkloadSpec, c
   if (revoked !== null) return revoked;
 
   // Service policies add their constraints to the spec, or refuse it if no node could meet them all. A tenant's own refusal comes first.
-  const spec = underPolicies(world, withTenant);
-  if ("rejected" in spec) return tenantRefusal(world, actor, id, withTenant) ?? spec;
+  const constrained = underPolicies(world, withTenant);
+  if ("rejected" in constrained) return tenantRefusal(world, actor, id, withTenant) ?? constrained;
+  // So does it here, where a refusal may list the names of the spec's tenant.
+  const spec = bindWorkload(world, id, constrained);
+  if ("rejected" in spec) return tenantRefusal(world, actor, id, constrained) ?? spec;
 
   // Only a deployment may declare a part of an application, or take the name of one.
   const refusal = claimRefusal(world, actor, id, spec) ?? declareRefusal(world, actor, id, spec);
@@ -104,6 +108,13 @@ export function declareWorkload(world: World, id: string, given: WorkloadSpec, c
   // The recorded reasons of a failed auction are about the former spec, so that auction is closed.
   const closesAuction = changes.length > 0 && world.get(auctions, id) !== undefined;
   return { events: closesAuction ? [...changes, AuctionClosed.of(id, {})] : changes };
+}
+
+function bindWorkload(world: World, id: string, spec: WorkloadSpec): WorkloadSpec | Rejection {
+  if (featureLevelOf(world) < scopesFeatureLevel) return spec;
+  const existing = world.get(workloads, id)?.row.spec;
+  const earlier = existing !== undefined && existing.tenant === spec.tenant ? [existing.template] : [];
+  return bindSpec(world, { tenant: spec.tenant ?? null, earlier }, `workload ${id}`, spec);
 }
 
 function startWorkload(world: World, actor: Identity, workload: Workload): Decision {

@@ -1,5 +1,6 @@
 /** The noun `workload` (docs/internals/workloads/workloads.md). */
 import { defineNoun } from "../../kernel/noun.ts";
+import { renderJobName } from "../names/view.ts";
 import { workloadEvents } from "./events.ts";
 import { workloadBackup } from "./restore.ts";
 import { evolveWorkload, workloads } from "./state.ts";
@@ -13,6 +14,7 @@ export const workload = defineNoun({
   commands: workloadRules,
   evolve: evolveWorkload,
   routes: [workloadRoutes],
+  broadcast: { render: renderJobName },
   backup: workloadBackup,
   conditions: workloadConditions,
 });

@@ -167,9 +167,8 @@ describe("a scheduled job", () => {
     const site = await runningShop();
     expect(site.refusal({ type: "RemoveWorkload", id: "nightly" })).toMatch(/belongs to the application shop/);
     expect(site.refusal({ type: "DeclareWorkload", id: "nightly", spec: specOf() })).toMatch(/belongs to the application shop/);
-    expect(site.refusal(site.command(`name = "blog"\n${serviceText(1, "", "0", "blog")}${nightly(1)}`))).toMatch(
-      /nightly is taken/,
-    );
+    const { jobs } = await site.deploy(`name = "blog"\n${serviceText(1, "", "0", "blog")}${nightly(1)}`);
+    expect(jobs).toMatchObject([{ name: "blog-nightly", fullName: "blog/nightly" }]);
     await site.deploy(serviceText(1) + migrate(1));
     expect([site.show("nightly").state, site.show("migrate").state]).toEqual(["removed", "succeeded"]);
     await site.order("RemoveService", "web");

@@ -58,9 +58,9 @@ describe("deploying", () => {
     expect(site.show("web-r4").spec.template.environment["RELEASE"]).toBe("1");
   });
 
-  it("refuses a route or a name that another application has", async () => {
+  it("refuses a route that another application has", async () => {
     const site = await servingSite();
-    expect(site.refusal(site.command(`name = "blog"\n${serviceText(1)}`))).toMatch(/belongs to the application shop/);
+    expect(site.refusal(site.command(`name = "blog"\n${serviceText(1)}`))).toMatch(/web has the route/);
     expect(site.refusal(site.command(`name = "blog"\n${serviceText(1).replace('"web"', '"blog"')}`))).toMatch(
       /web has the route/,
     );

@@ -190,8 +190,9 @@ it("a tenant deploys again what it has without a grant, until it gives that up",
   expect(deploy(has(1))).toMatch(/no grant for the host old\.test/);
 });
 
-it("a tenant gets no name that a workload of the cluster uses", () => {
+it("a tenant gets no id that a workload of the cluster uses", () => {
   site.must("DeclareWorkload", "api", { spec: specOf({}, { uses: ["db"] }) });
-  expect(deploy(service("", "db"))).toBe("conflict: the name db is taken");
+  const planned = site.try(site.command(service("", "db"), { dryRun: true }), ann);
+  expect(planned).toMatchObject({ answer: { services: [{ name: "shop-db", fullName: "shop/db" }] } });
   expect(site.refusal({ type: "DeclareWorkload", id: "db", spec: specOf() }, ann)).toBe("conflict: the name db is taken");
 });

@@ -26,13 +26,14 @@ import {
   replicasMax,
   Schedule,
   SecretReaction,
+  UsedName,
   User,
   Words,
   WorkloadType,
 } from "./stored-values.ts";
 import * as is from "./values.ts";
 
-const ServiceNames = listOf(Name, 32);
+const ServiceNames = listOf(UsedName, 32);
 const withoutRepeats = (names: readonly string[]): readonly string[] => [...new Set(names)];
 
 export const runKeys = {
@@ -166,10 +167,10 @@ export const runKeys = {
   },
   uses: {
     ...key(
-      is.names(Name, 32),
+      is.names(UsedName, 32),
       '["db"]',
       "none",
-      "Services that it reaches at their [lasting addresses](../guides/delivery/names.md#lasting-addresses).",
+      "Services that it reaches at their [lasting addresses](../guides/delivery/names.md#lasting-addresses). `shop/db` is the `db` of `shop`.",
     ),
     stored: field("template.uses", optional(ServiceNames), { omitted: [], toStored: withoutRepeats }),
     tenants: free,
@@ -178,7 +179,7 @@ export const runKeys = {
   /** An empty list is stored, because it means something: a start waits for no service. */
   wait_for: {
     ...key(
-      is.names(Name, 32),
+      is.names(UsedName, 32),
       '["db"]',
       "all of `uses`, for up to 30 s",
       "Those of `uses` that must have a ready instance before a start: for up to 10 minutes at the first, then 30 s.",
@@ -189,12 +190,12 @@ export const runKeys = {
   },
   host_aliases: {
     ...key(
-      is.textTable(Name, "a table of names of services"),
+      is.textTable(UsedName, "a table of names of services"),
       '{ db = "shop-db" }',
       "none",
       "Further host names for services of `uses`.",
     ),
-    stored: field("template.hostAliases", optional(Schema.Record(Schema.String, Name)), { omitted: {} }),
+    stored: field("template.hostAliases", optional(Schema.Record(Schema.String, UsedName)), { omitted: {} }),
     tenants: free,
     level: 6,
   },

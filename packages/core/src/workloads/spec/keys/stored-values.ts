@@ -17,7 +17,14 @@ export const Bytes = between(0, 2 ** 50);
 export const VolumeDriver = Schema.Literals(["folder", "zfs", "lvm", "shared", "nfs", "qcow2", "drbd"]);
 export const VolumeLocation = matching(/^[^\s\p{Cc}]{1,512}$/u, "a path or SERVER:/EXPORT, without spaces");
 export const MountOptions = matching(/^[\w.:=,+-]{1,256}$/, "mount options, with commas between them");
-export const VolumeSource = matching(/^[a-z](?:[a-z0-9-]{0,38}[a-z0-9])?(?:\.[a-z0-9-]{1,63})?$/, "NAME or NAME.SLOT");
+
+/** A file may write a full name, such as `shop/db`. The cluster binds it to an id, which has no slash. */
+const usedName = "(?:[a-z](?:[a-z0-9-]{0,38}[a-z0-9])?/)?[a-z](?:[a-z0-9-]{0,38}[a-z0-9])?";
+export const UsedName = matching(
+  new RegExp(`^${usedName}$`),
+  "NAME or APPLICATION/NAME, in lower-case letters, digits and inner hyphens",
+);
+export const VolumeSource = matching(new RegExp(`^${usedName}(?:\\.[a-z0-9-]{1,63})?$`), "NAME or NAME.SLOT");
 
 export const User = matching(
   /^(?:[A-Za-z_][\w.-]{0,31}|\d{1,9})(?::(?:[A-Za-z_][\w.-]{0,31}|\d{1,9}))?$/,

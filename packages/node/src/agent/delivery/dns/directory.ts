@@ -14,6 +14,7 @@ import {
 } from "@aether/core/internal/delivery/discovery/endpoint";
 import { addressesInView, endpointsInView } from "@aether/core/internal/delivery/discovery/view-key";
 import type { Task } from "../../workloads/runtime/runtime.ts";
+import { ApplicationNames, isNameThing } from "./application-names.ts";
 import { Zone } from "./zone.ts";
 
 export type Changes = Omit<Frame<"broadcast">, "t">;
@@ -30,8 +31,9 @@ export class Directory {
   readonly #reportOf: (id: string) => PlacementReport | undefined;
   /** The endpoints of each service name, sorted by slot. */
   readonly #services = new Map<string, readonly Endpoint[]>();
-  /** The rows as they were broadcast, by "endpoint/ID" and "service-address/NAME". */
+  /** The rows as they were broadcast, by "endpoint/ID", "service-address/ID", "app-service/ID" and "workload/ID". */
   readonly things = new Map<string, unknown>();
+  #names = new ApplicationNames(this.things);
   #zone: Zone | undefined;
   /** The services of each "TENANT GROUP". */
   #peers: ReadonlyMap<string, readonly Peer[]> | undefined;
@@ -45,9 +47,13 @@ export class Directory {
   /** Applies a broadcast: `things` are new or changed rows, and with `whole` they replace all. Only the services that it changes are rebuilt. */
   take({ whole, things, removed }: Changes): void {
     if (whole) for (const known of [this.things, this.#services]) known.clear();
-    for (const thing of removed) if (addressesInView.owns(thing)) this.things.delete(thing);
-    for (const [thing, row] of Object.entries(things)) if (addressesInView.owns(thing)) this.things.set(thing, row);
-    if (whole || [...removed, ...Object.keys(things)].some((thing) => addressesInView.owns(thing))) this.#peers = undefined;
+    const isOfService = (thing: string): boolean => addressesInView.owns(thing) || isNameThing(thing);
+    for (const thing of removed) if (isOfService(thing)) this.things.delete(thing);
+    for (const [thing, row] of Object.entries(things)) if (isOfService(thing)) this.things.set(thing, row);
+    if (whole || [...removed, ...Object.keys(things)].some(isOfService)) {
+      this.#peers = undefined;
+      this.#names = new ApplicationNames(this.things);
+    }
     const changed = new Map<string, Map<string, Endpoint>>();
     const instancesOf = (name: string): Map<string, Endpoint> => {
       if (!changed.has(name)) changed.set(name, new Map(this.#services.get(name)?.map((one) => [one.id, one])));
@@ -77,7 +83,11 @@ export class Directory {
     this.onChange();
   }
 
-  zone = (): Zone => (this.#zone ??= new Zone(this.#services, (one) => this.#serves(one)));
+  zone = (): Zone => (this.#zone ??= new Zone(this.#services, (one) => this.#serves(one), this.#names));
+
+  get names(): ApplicationNames {
+    return this.#names;
+  }
 
   /** The healthy instances, as a workload of this tenant may see them. */
   instancesOf(service: string, tenant: string | null): readonly Endpoint[] {
@@ -99,7 +109,9 @@ export class Directory {
       const all = things.flatMap((thing) => {
         const { peers, tenant: owner = null } = this.things.get(thing) as AddressRow;
         const service = thing.slice(addressesInView.key("").length);
-        return peers === undefined ? [] : { key: `${owner ?? ""} ${peers.group}`, service, names: peers.names };
+        if (peers === undefined) return [];
+        const { name = service } = this.#names.serviceOf(service) ?? {};
+        return { key: `${owner ?? ""} ${peers.group}`, service, names: name === service ? peers.names : [...peers.names, name] };
       });
       this.#peers = Map.groupBy(all, ({ key }) => key);
     }

@@ -24,6 +24,8 @@ export class EndpointsFile {
   #saving: Promise<void> = Promise.resolve();
   #cancelPause: (() => void) | undefined;
   #isBehind = false;
+  #isUrgent = false;
+  #isSaving = false;
   #hasFailed = false;
   #isClosed = false;
 
@@ -39,11 +41,13 @@ export class EndpointsFile {
     if (things !== null) this.#directory.take({ whole: true, things, removed: [] });
   }
 
-  /** The first change is written at once, later ones after a pause. */
-  changed(): void {
+  /** The first change is written at once, later ones after a pause. One that `isUrgent` waits only for a write that is under way. */
+  changed(isUrgent = false): void {
     this.#isBehind = true;
-    if (this.#cancelPause !== undefined || this.#isClosed) return;
-    this.#cancelPause = () => undefined;
+    this.#isUrgent ||= isUrgent;
+    if (isUrgent && !this.#isSaving) this.#endPause();
+    if (this.#isSaving || this.#cancelPause !== undefined || this.#isClosed) return;
+    this.#isSaving = true;
     this.#saving = this.#save().then(() => this.#pause());
   }
 
@@ -54,7 +58,14 @@ export class EndpointsFile {
     if (this.#isBehind) await this.#save();
   }
 
+  #endPause(): void {
+    this.#cancelPause?.();
+    this.#cancelPause = undefined;
+  }
+
   #pause(): void {
+    this.#isSaving = false;
+    if (this.#isUrgent) return this.changed();
     this.#cancelPause = this.#ports.clock.after(pauseMs.min + pauseMs.perEndpoint * this.#directory.things.size, () => {
       this.#cancelPause = undefined;
       if (this.#isBehind) this.changed();
@@ -63,6 +74,7 @@ export class EndpointsFile {
 
   async #save(): Promise<void> {
     this.#isBehind = false;
+    this.#isUrgent = false;
     try {
       await this.#ports.folder.save(this.#file, Object.fromEntries(this.#directory.things));
       this.#hasFailed = false;

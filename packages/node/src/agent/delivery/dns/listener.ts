@@ -13,6 +13,8 @@ export interface Resolver {
   readonly forwarder: Forwarder;
   /** Whose workload has this address. Undefined: a stranger, who gets no answer. */
   readonly tenantAt: (source: string) => string | null | undefined;
+  /** The service or job whose tasks ask here (application-names.ts). */
+  readonly scope?: string | undefined;
 }
 
 export interface Listener extends HostPort {
@@ -37,7 +39,7 @@ async function bind(host: string, port: number, resolver: Resolver): Promise<Lis
   const answer = (bytes: Buffer, transport: Transport, source: string): Buffer | Promise<Buffer> | null => {
     const tenant = resolver.tenantAt(source);
     if (tenant === undefined) return null;
-    const result = respond(bytes, transport, resolver.zone, tenant);
+    const result = respond(bytes, transport, resolver.zone, tenant, resolver.scope);
     return result === null || Buffer.isBuffer(result) ? result : resolver.forwarder.forward(result, tenant);
   };
   const connections = new Set<Socket>();

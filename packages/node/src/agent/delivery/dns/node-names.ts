@@ -8,6 +8,8 @@ import { join } from "node:path";
 import type { SideReading } from "@aether/core/internal/delivery/routing/traffic";
 import { serviceOfWorkload } from "@aether/core/internal/delivery/discovery/naming";
 import { addressVariables, serviceVariables } from "@aether/core/internal/delivery/discovery/variables";
+import { placementsInView } from "@aether/core/internal/workloads/placement/view-key";
+import { seenName } from "@aether/core/internal/workloads/spec/bindings";
 import type { ServiceAddresses } from "../addresses/service-addresses.ts";
 import type { CheckPorts } from "../ingress/instance-checks.ts";
 import { addressesFile } from "../../folder.ts";
@@ -19,12 +21,14 @@ import type { Task } from "../../workloads/runtime/runtime.ts";
 import { failureMessage, runTool } from "../../workloads/runtime/tool.ts";
 import { reasonOf } from "../../workloads/tasks/record.ts";
 import type { Supervisor } from "../../workloads/tasks/supervisor.ts";
+import { isNameThing } from "./application-names.ts";
 import { Directory, type Changes } from "./directory.ts";
 import { EndpointsFile } from "./endpoints-file.ts";
 import { etcHosts, lackOfHostsMount, writeHostsFile } from "./hosts-file.ts";
 import { NodeResolver, readFileStamp, type NodeResolverOptions } from "./node-resolver.ts";
 import { dnsPort } from "./resolv-conf.ts";
 import { hasStandIn, startStandIn } from "./stand-in.ts";
+import { dnsNameOf, listHostNames } from "./task-hosts.ts";
 import { filterTenants, isFiltered, isFilterMissing } from "./tenant-filter.ts";
 
 interface NodeNamesOptions extends Omit<NodeResolverOptions, "zone">, Pick<CheckPorts, "checkInstance"> {
@@ -74,6 +78,7 @@ export class NodeNames {
    * name.
    */
   #hasAddresses = false;
+  #view: Orders["view"] | undefined;
 
   constructor(options: NodeNamesOptions) {
     this.directory = new Directory((id) => options.supervisor().recordOf(id)?.report);
@@ -91,13 +96,15 @@ export class NodeNames {
 
   obey({ view, leaseUntil }: Pick<Orders, "view" | "leaseUntil">): void {
     this.#leaseUntil = leaseUntil;
+    this.#view = view;
     this.#hasAddresses = (view.level ?? 0) >= 6;
   }
 
   /** Takes the changes of endpoints and service addresses that a member has broadcast. */
   take(changes: Changes): void {
     this.directory.take(changes);
-    this.#file.changed();
+    // After a crash, a name that the file lacked would lead to another application's service.
+    this.#file.changed([...changes.removed, ...Object.keys(changes.things)].some(isNameThing));
   }
 
   /** Call it every few seconds: it follows the node's resolv.conf and hosts, and repeats what has failed. */
@@ -109,6 +116,7 @@ export class NodeNames {
     this.#hostsStamp = stamp;
     for (const task of mounting) writeHostsFile(task);
     if (isStale || mounting.length > 0) await this.#resume();
+    await this.#resolver.prune(this.#options.supervisor().tasks);
     await this.#checkFilters();
     await (await this.#addresses)?.check();
     await this.#followPeers();
@@ -139,18 +147,20 @@ export class NodeNames {
     return { ...task, template: { ...task.template, uses: [...new Set([...(task.template.uses ?? []), ...peers])] } };
   }
 
-  /** Gives lasting addresses to the services that the task uses, and to its peers. A peer's further name never hides a service. */
+  /** Gives lasting addresses to the services that the task uses, and to its peers. */
   async #bindServices(task: Task) {
     const peers = this.directory.peersOf(task);
     const user = this.#withPeers(task);
     const { serviceAddresses = {}, hosts = {} } = this.#hasAddresses ? await (await this.#openAddresses()).attach(user) : {};
-    const further = peers.flatMap(({ service, names }) =>
-      names.flatMap((name) => (Object.hasOwn(hosts, name) ? [] : [[name, service] as const])),
-    );
-    return { serviceAddresses, names: hostNames(hosts, { ...Object.fromEntries(further), ...task.template.hostAliases }) };
+    const services = listHostNames(task, peers, this.directory.names);
+    const named = Object.entries(hostNames(hosts, Object.fromEntries(services)));
+    // An id that is not among the task's names could hide a host of that name.
+    const isNamed = (name: string): boolean => services.has(name) && Object.hasOwn(hosts, services.get(name) ?? "");
+    return { serviceAddresses, names: Object.fromEntries(named.filter(([name]) => isNamed(name))) };
   }
 
   async close(): Promise<void> {
+    await this.#resolver.prune(this.#options.supervisor().tasks, 0);
     await this.#resolver.close(hasStandIn(this.#options.folder.path));
     await this.#file.close();
     await (await this.#addresses)?.close();
@@ -188,10 +198,16 @@ export class NodeNames {
 
   /** Returns the task with its resolver, variables and host names filled in. Call it before each start. */
   async attach(task: Task): Promise<Task> {
-    const attached = { ...(await this.#withNames(task)), ...(await resolveEngineGroup(task)) };
+    const attached = { ...(await this.#withNames(this.#withScope(task))), ...(await resolveEngineGroup(task)) };
     // A filter that cannot be set up does not stop the start. The next `check` reports the fault.
     if (isFiltered(attached)) await this.#filter([attached]);
     return attached;
+  }
+
+  /** A task from before feature level 7 was stored without its scope. */
+  #withScope(task: Task): Task {
+    const assigned = this.#view && placementsInView.get(this.#view, task.id);
+    return assigned !== undefined && "scope" in assigned ? { ...task, scope: assigned.scope } : task;
   }
 
   /** Writes the firewall rules that keep tenants from each other's resolvers and lasting addresses. Returns why that failed, or null. */
@@ -225,12 +241,14 @@ export class NodeNames {
     if (uses.length + peers.length === 0) return { ...task, ...(resolver && { resolver }) };
     if (this.#hasAddresses) this.#peersGiven.set(task.id, JSON.stringify(peers));
     const { serviceAddresses, names } = await this.#bindServices(task);
-    const variables = uses.flatMap((service) =>
-      Object.entries({
-        ...serviceVariables(service, this.directory.instancesOf(service, task.tenant), randomInt(2 ** 30)),
-        ...addressVariables(service, serviceAddresses[service]),
-      }),
-    );
+    const variables = uses.flatMap((service) => {
+      const name = seenName(task.template, service);
+      const instances = this.directory.instancesOf(service, task.tenant);
+      return Object.entries({
+        ...serviceVariables(name, instances, randomInt(2 ** 30), dnsNameOf(this.directory.names, task.scope, service)),
+        ...addressVariables(name, serviceAddresses[service]),
+      });
+    });
     const attached = {
       ...task,
       ...(resolver && { resolver }),

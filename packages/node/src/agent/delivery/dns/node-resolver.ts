@@ -1,6 +1,6 @@
-/** The node's DNS resolver: the addresses at which it listens, and which tenant asks at each. See docs/internals/delivery/names.md. */
+/** The node's DNS resolver: the addresses at which it listens, and which tenant and application ask at each. See docs/internals/delivery/names.md. */
 import { createHmac } from "node:crypto";
-import { mkdirSync, statSync } from "node:fs";
+import { mkdirSync, rmSync, statSync } from "node:fs";
 import { BlockList, isIPv4 } from "node:net";
 import { join } from "node:path";
 import { addressText, isLoopback, type HostPort } from "@aether/core/internal/kernel/address";
@@ -10,7 +10,7 @@ import type { AgentPorts } from "../../ports.ts";
 import { readContainerSubnets } from "../../workloads/runtime/container/engine-choice.ts";
 import { remount, strictMountLines } from "../../workloads/runtime/resolver-mounts.ts";
 import type { Task, TaskResolver } from "../../workloads/runtime/runtime.ts";
-import { failureMessage, runTool, tolerate } from "../../workloads/runtime/tool.ts";
+import { failureMessage, runTool } from "../../workloads/runtime/tool.ts";
 import { textIn } from "../../monitoring/telemetry/reading.ts";
 import { reasonOf } from "../../workloads/tasks/record.ts";
 import { Forwarder } from "./forwarder.ts";
@@ -24,6 +24,7 @@ import {
   renderResolvConf,
   serversBeyondLoopback,
 } from "./resolv-conf.ts";
+import { ScopeHosts, scopeKeyOf } from "./scope-hosts.ts";
 import type { Zone } from "./zone.ts";
 
 export interface NodeResolverOptions {
@@ -51,6 +52,9 @@ export class NodeResolver {
   readonly #forwarder = new Forwarder(() => this.#upstreams);
   /** By address. */
   readonly #listeners = new Map<string, Promise<Listener>>();
+  readonly #scopeHosts = new ScopeHosts();
+  /** The names of the resolv.conf files that lead to each address of a scope. */
+  readonly #scopeFiles = new Map<string, Set<string>>();
   /** The tenant of each container network, by its subnet. */
   #subnets: ReadonlyMap<string, { readonly tenant: string | null; readonly range: BlockList }> = new Map();
   #subnetsSaved: Promise<unknown> | undefined;
@@ -77,10 +81,10 @@ export class NodeResolver {
     this.#leavePortTo([task]);
     try {
       if (task.template.dns === false) return undefined;
-      if (task.template.kind !== "container") return await this.#onLoopback(task);
+      if (task.template.kind !== "container") return await this.#onLoopback(task, task.scope);
       if (process.getuid?.() !== 0) return undefined;
       await this.#admit(task.tenant, await readContainerSubnets(this.#options.folder.path, task.tenant));
-      return await this.#forContainers();
+      return await this.#forContainers(task, task.scope);
     } catch (error) {
       return this.#warn(error);
     }
@@ -93,15 +97,34 @@ export class NodeResolver {
     const attached = tasks.filter(({ resolver }) => resolver !== undefined);
     const onHost = attached.filter(({ template }) => template.kind !== "container");
     const warn = (error: unknown): undefined => this.#warn(error);
+    for (const task of attached) this.#scopeHosts.adopt(task);
     // Tasks with the same file name share a listener and their files, so one of them stands for all.
-    for (const task of new Map(onHost.map((one) => [fileNameOf(one), one])).values()) await this.#onLoopback(task).catch(warn);
-    // Some are containers. Admitting no new subnet loads the stored ones.
-    if (onHost.length < attached.length)
+    for (const task of new Map(onHost.map((one) => [fileNameOf(one, one.resolver?.scope), one])).values())
+      await this.#onLoopback(task, task.resolver?.scope).catch(warn);
+    // Admitting no new subnet loads the stored ones.
+    const containers = attached.filter(({ template }) => template.kind === "container");
+    for (const task of new Map(containers.map((one) => [one.resolver?.address, one])).values())
       await this.#admit(null, [])
-        .then(() => this.#forContainers())
+        .then(() => this.#forContainers(task, task.resolver?.scope))
         .catch(warn);
     // Linux drops the mounts over the node's resolv.conf when that file is replaced.
     for (const task of onHost) await remount(task, pidOf(task)).catch(warn);
+  }
+
+  /** Gives up the addresses of the scopes that have had no task for `graceMs`. */
+  async prune(tasks: readonly Task[], graceMs?: number): Promise<void> {
+    for (const host of await this.#scopeHosts.takeUnused(tasks, graceMs)) {
+      const listening = this.#listeners.get(host);
+      this.#listeners.delete(host);
+      for (const name of this.#scopeFiles.get(host) ?? []) {
+        this.#machineFiles.delete(name);
+        rmSync(join(this.#options.folder.path, "names", name), { force: true });
+      }
+      this.#scopeFiles.delete(host);
+      (await listening?.catch(() => undefined))?.close();
+      if (!isLoopback(host)) await failureMessage(runTool("ip", ["address", "delete", `${host}/32`, "dev", "lo"]));
+      this.#scopeHosts.release(host);
+    }
   }
 
   /** Whether {@link resume} is due: the node's resolv.conf has changed, or something has failed. */
@@ -131,19 +154,25 @@ export class NodeResolver {
     this.#options.log.warn("resolver-port-taken", { why: "a workload has port 53", next: withoutPort });
   }
 
-  /** Serves a process or a virtual machine. Each tenant has a loopback address of its own, so the address that is asked tells the tenant. */
-  async #onLoopback(task: Task): Promise<TaskResolver> {
+  /** Serves a process or a virtual machine. Each tenant and each scope has a loopback address, so the address that is asked tells who asks. */
+  async #onLoopback(task: Task, scope: string | undefined): Promise<TaskResolver> {
     const { tenant } = task;
-    const [a, b, c] = this.#octets(`tenant ${tenant ?? ""}`);
+    const hostFor = (purpose: string): string => `127.${this.#octets(purpose).join(".")}`;
+    const key = scopeKeyOf(task, scope);
+    const isFree = async (candidate: string): Promise<boolean> => !this.#listeners.has(candidate);
+    const host = key === undefined ? hostFor(`tenant ${tenant ?? ""}`) : await this.#scopeHosts.hostOf(key, hostFor, isFree);
     const tenantAt = (source: string) => (isLoopback(source) ? tenant : undefined);
-    const listener = await this.#listen(`127.${a}.${b}.${c}`, tenantAt);
+    const listener = await this.#listen(host, tenantAt, scope);
+    const reached = { address: addressText(listener), ...(scope !== undefined && { scope }) };
     // A resolv.conf cannot name a port.
-    if (listener.port !== dnsPort) return { address: addressText(listener), nameservers: [], files: {} };
+    if (listener.port !== dnsPort) return { ...reached, nameservers: [], files: {} };
     const nameservers = nameserversOf(listener.host, this.#upstreams);
     const nsswitch = rewriteNsswitch(textIn(nsswitchConf));
-    if (task.template.kind === "vm") this.#machineFiles.add(fileNameOf(task));
+    const fileName = fileNameOf(task, scope);
+    if (task.template.kind === "vm") this.#machineFiles.add(fileName);
+    if (scope !== undefined) this.#scopeFiles.set(host, new Set(this.#scopeFiles.get(host)).add(fileName));
     const files = {
-      [resolvConf]: this.#write(fileNameOf(task), renderResolvConf(this.#nodeConf.text, nameservers)),
+      [resolvConf]: this.#write(fileName, renderResolvConf(this.#nodeConf.text, nameservers)),
       ...(nsswitch !== null && { [nsswitchConf]: this.#write("nsswitch.conf", nsswitch) }),
     };
     this.#canMount ??= failureMessage(
@@ -152,26 +181,31 @@ export class NodeResolver {
       if (why !== null) this.#options.log.warn("resolver-not-mounted", { why, next: "processes keep the node's resolv.conf" });
       return why === null;
     });
-    return { address: addressText(listener), nameservers, files: (await this.#canMount) ? files : {} };
+    return { ...reached, nameservers, files: (await this.#canMount) ? files : {} };
   }
 
   /** Containers reach a link-local address of the node through their gateway. Clouds have theirs in 169.254.169.0/24 and above. */
-  async #forContainers(): Promise<TaskResolver> {
-    const [a, b] = this.#octets("containers");
-    const host = `169.254.${32 + (a % 128)}.${b}`;
-    if (!this.#listeners.has(host))
-      await runTool("ip", ["address", "add", `${host}/32`, "dev", "lo", "scope", "host"]).catch(
-        tolerate(/File exists|already assigned/),
-      );
-    const listener = await this.#listen(
-      host,
-      (source) => [...this.#subnets.values()].find(({ range }) => range.check(source))?.tenant,
-    );
+  async #forContainers(task: Task, scope: string | undefined): Promise<TaskResolver> {
+    const hostFor = (purpose: string): string => {
+      const [a, b] = this.#octets(purpose);
+      return `169.254.${32 + (a % 128)}.${b}`;
+    };
+    const common = hostFor("containers");
+    const key = scopeKeyOf(task, scope);
+    const claim = async (candidate: string): Promise<boolean> => candidate !== common && (await addToLoopback(candidate));
+    const host = key === undefined ? common : await this.#scopeHosts.hostOf(key, hostFor, claim);
+    if (!this.#listeners.has(host)) await addToLoopback(host);
+    const tenantAt = (source: string) => {
+      const tenant = [...this.#subnets.values()].find(({ range }) => range.check(source))?.tenant;
+      return scope === undefined || tenant === task.tenant ? tenant : undefined;
+    };
+    const listener = await this.#listen(host, tenantAt, scope);
     const reachable = serversBeyondLoopback(this.#upstreams, () =>
       this.#options.upstreams ? "" : behindStubs.map((path) => textIn(path)).join("\n"),
     );
     return {
       address: addressText(listener),
+      ...(scope !== undefined && { scope }),
       nameservers: listener.port === dnsPort ? nameserversOf(host, reachable) : [],
       files: {},
     };
@@ -196,9 +230,9 @@ export class NodeResolver {
    * Opens the listener at `host`, once. `tenantAt` gives the tenant of a query's source address, or undefined for a source that gets no
    * answer.
    */
-  #listen(host: string, tenantAt: Resolver["tenantAt"]): Promise<Listener> {
+  #listen(host: string, tenantAt: Resolver["tenantAt"], scope: string | undefined): Promise<Listener> {
     const open = async (): Promise<Listener> => {
-      const resolver = { zone: this.#options.zone, forwarder: this.#forwarder, tenantAt };
+      const resolver = { zone: this.#options.zone, forwarder: this.#forwarder, tenantAt, scope };
       const listener = await listen(host, this.#port, resolver).catch((error: unknown) => {
         if (process.getuid?.() === 0) this.#options.log.warn("resolver-port-taken", { why: reasonOf(error), next: withoutPort });
         return listen(host, unprivilegedDnsPort, resolver);
@@ -245,7 +279,15 @@ export class NodeResolver {
   }
 }
 
-const fileNameOf = ({ tenant, template }: Task): string => `${template.kind === "vm" ? "qemu" : "resolv"}.${tenant ?? ""}.conf`;
+const fileNameOf = ({ tenant, template }: Task, scope: string | undefined): string =>
+  [template.kind === "vm" ? "qemu" : "resolv", tenant ?? "", scope ?? [], "conf"].flat().join(".");
+
+/** Resolves with false if the computer has that address already. */
+async function addToLoopback(host: string): Promise<boolean> {
+  const failure = await failureMessage(runTool("ip", ["address", "add", `${host}/32`, "dev", "lo", "scope", "host"]));
+  if (failure !== null && !/File exists|already assigned/.test(failure)) throw new Error(failure);
+  return failure === null;
+}
 
 /** Returns a text that changes when the file is written or replaced. */
 export function readFileStamp(path: string): string {

@@ -54,7 +54,13 @@ const preparedBytesMax = 2 ** 20;
 const turns = new WeakMap<Records, number>();
 
 /** Returns the answer; or the parsed query, if it is for another domain and must be forwarded; or null, if it gets no answer. */
-export function respond(bytes: Buffer, transport: Transport, zone: () => Zone, tenant: string | null): Buffer | Query | null {
+export function respond(
+  bytes: Buffer,
+  transport: Transport,
+  zone: () => Zone,
+  tenant: string | null,
+  scope?: string,
+): Buffer | Query | null {
   if (bytes.length < headerBytes) return null;
   if (prepared.zone !== zone() || prepared.bytes > preparedBytesMax) {
     prepared.byQuery.clear();
@@ -62,13 +68,13 @@ export function respond(bytes: Buffer, transport: Transport, zone: () => Zone, t
     prepared.bytes = 0;
   }
   // The first two bytes are the id, which differs between queries that are otherwise the same.
-  const key = `${transport} ${tenant ?? ""} ${bytes.toString("latin1", 2)}`;
+  const key = `${transport} ${tenant ?? ""} ${scope ?? ""} ${bytes.toString("latin1", 2)}`;
   let known = prepared.byQuery.get(key);
   if (known === undefined) {
     const query = read(bytes, transport);
     if (query === null || Buffer.isBuffer(query) || !isInZone(query.question.name)) return query;
     if (query.question.class !== classes.IN && query.question.class !== classes.ANY) return emptyAnswer(query, rcodes.REFUSED);
-    known = { query, records: prepared.zone.lookUp(tenant, query.question.name, query.question.type), answers: [] };
+    known = { query, records: prepared.zone.lookUp(tenant, query.question.name, query.question.type, scope), answers: [] };
     prepared.byQuery.set(key, known);
     prepared.bytes += 500 + 2 * bytes.length;
   }

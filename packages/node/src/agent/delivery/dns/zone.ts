@@ -1,10 +1,19 @@
 /**
  * The DNS records of the cluster's domain, for a fixed set of endpoints. An endpoint is the host and ports of one healthy instance.
- * Below the domain, the names are SERVICE.service, SERVICE.SLOT.instance, POOL.pool and SERVICE.POOL.pool. Each may follow `_PORT._tcp.` or
- * `_PORT._udp.`, to ask for the SRV record of a named port.
+ * Below the domain, the names are SERVICE.service, SERVICE.SLOT.instance, POOL.pool, SERVICE.POOL.pool, NAME.APPLICATION.app and
+ * SLOT.NAME.APPLICATION.app. Each may follow `_PORT._tcp.` or `_PORT._udp.`, to ask for the SRV record of a named port. SERVICE is a name of
+ * the application that asks, or else an id.
  */
 import { isVisibleTo, type Endpoint } from "@aether/core/internal/delivery/discovery/endpoint";
-import { clusterDomain, instanceName, poolName, portLabels, serviceName } from "@aether/core/internal/delivery/discovery/naming";
+import {
+  applicationServiceName,
+  clusterDomain,
+  instanceName,
+  poolName,
+  portLabels,
+  serviceName,
+} from "@aether/core/internal/delivery/discovery/naming";
+import { ApplicationNames } from "./application-names.ts";
 import { addressData, nameBytes, questionName, recordBytes, srvData, types, words } from "./wire.ts";
 
 /** The TTL of all records, and of negative answers. */
@@ -39,6 +48,7 @@ interface Holders {
 export class Zone {
   readonly #services: ReadonlyMap<string, readonly Endpoint[]>;
   readonly #serves: (endpoint: Endpoint) => boolean;
+  readonly #names: ApplicationNames;
   /** Indexes that are built on first use. Most queries name a service or an instance, and need none of them. */
   #endpoints: readonly Endpoint[] | undefined;
   #slots: ReadonlyMap<string, readonly Endpoint[]> | undefined;
@@ -46,18 +56,23 @@ export class Zone {
   readonly #cache = new Map<string, Records | null>();
   #cachedBytes = 0;
 
-  /** A zone caches its answers. Make a new one when `services` or the results of `serves` change. */
-  constructor(services: ReadonlyMap<string, readonly Endpoint[]>, serves = (_endpoint: Endpoint) => true) {
+  /** A zone caches its answers. Make a new one when `services`, `names` or the results of `serves` change. */
+  constructor(
+    services: ReadonlyMap<string, readonly Endpoint[]>,
+    serves = (_endpoint: Endpoint) => true,
+    names = new ApplicationNames(),
+  ) {
     this.#services = services;
     this.#serves = serves;
+    this.#names = names;
   }
 
   /** Null: for this tenant there is no such name, nor one below it (RFC 8020). `name` is in the zone. */
-  lookUp(tenant: string | null, name: string, type: number): Records | null {
-    const key = `${tenant ?? ""} ${type} ${name}`;
+  lookUp(tenant: string | null, name: string, type: number, scope?: string): Records | null {
+    const key = `${tenant ?? ""} ${scope ?? ""} ${type} ${name}`;
     let found = this.#cache.get(key);
     if (found !== undefined) return found;
-    found = this.#find(tenant, name.slice(0, -clusterDomain.length - 1), type);
+    found = this.#find(tenant, scope, name.slice(0, -clusterDomain.length - 1), type);
     if (this.#cachedBytes > cachedBytesMax) {
       this.#cache.clear();
       this.#cachedBytes = 0;
@@ -68,28 +83,30 @@ export class Zone {
   }
 
   /** `relative` is the name without the cluster's domain. */
-  #find(tenant: string | null, relative: string, type: number): Records | null {
+  #find(tenant: string | null, scope: string | undefined, relative: string, type: number): Records | null {
     if (relative === "")
       return type === types.SOA ? { answers: [recordBytes(questionName, type, ttlSeconds, soaData)], additionals: [] } : noData;
     // `labels` is the prefix of an SRV query, such as `_http._tcp.`, or only its protocol, or empty.
     const [, labels = "", name = ""] = /^((?:_[a-z0-9-]+\.)?_(?:tcp|udp)\.)?(.*)$/s.exec(relative) ?? [];
-    const { own = [], below = [] } = this.#holdersOf(name);
+    const { own = [], below = [] } = this.#holdersOf(scope, name);
+    const targetOf = (endpoint: Endpoint) => this.#targetOf(scope, endpoint);
     const isOffered = (endpoint: Endpoint): boolean => isVisibleTo(tenant, endpoint) && this.#serves(endpoint);
     const visible = own.filter(isOffered);
     if (labels === "") {
       if (visible.length === 0) return below.some(isOffered) ? noData : null;
-      return type === types.SRV ? srvRecords(visible, ({ ports }) => ports[0]) : addressRecords(visible, type);
+      return type === types.SRV ? srvRecords(visible, targetOf, ({ ports }) => ports[0]) : addressRecords(visible, type);
     }
-    const named = srvRecords(visible, ({ ports }) => ports.find((port) => `${portLabels(port)}.` === labels));
+    const named = srvRecords(visible, targetOf, ({ ports }) => ports.find((port) => `${portLabels(port)}.` === labels));
     if (type === types.SRV && named.answers.length > 0) return named;
     // A name with such a prefix exists if some port's labels are these, or end with them.
     return visible.some(({ ports }) => ports.some((port) => `.${portLabels(port)}.`.endsWith(`.${labels}`))) ? noData : null;
   }
 
   /** Parses a name of the forms that core's `naming.ts` makes. Parsing saves indexing all names after each change. */
-  #holdersOf(name: string): Holders {
+  #holdersOf(scope: string | undefined, name: string): Holders {
     const [first = "", ...rest] = name.split(".");
-    const instances = this.#services.get(first) ?? [];
+    if ((rest.at(-1) ?? first) === "app") return this.#holdersInApplication(name.split(".").slice(0, -1));
+    const instances = this.#instancesOf(this.#names.resolve(scope, first));
     if (name === "service" || name === "instance" || name === "pool") return { below: this.#all() };
     if (name === serviceName(first)) return { own: instances };
     if (name === `${first}.instance`)
@@ -103,6 +120,27 @@ export class Zone {
       // A pool's name may have dots.
       below: [...pools].flatMap(([pool, endpoints]) => (pool.endsWith(`.${name}`) ? endpoints : [])),
     };
+  }
+
+  /** `labels` stand before "app". A daemon's slot is a node's name, which may have dots. */
+  #holdersInApplication(labels: readonly string[]): Holders {
+    const [application, name, ...slotLabels] = labels.toReversed();
+    if (application === undefined || name === undefined)
+      return { below: this.#names.idsIn(application).flatMap((id) => this.#instancesOf(id)) };
+    const instances = this.#instancesOf(this.#names.idOf(application, name));
+    const asked = slotLabels.toReversed().join(".");
+    return { own: asked === "" ? instances : instances.filter(({ slot }) => slot.toLowerCase() === asked) };
+  }
+
+  #instancesOf(id: string | undefined): readonly Endpoint[] {
+    return (id === undefined ? undefined : this.#services.get(id)) ?? [];
+  }
+
+  /** The target of an SRV record: a name that leads to this instance also when the same client asks for it. Undefined if there is none. */
+  #targetOf(scope: string | undefined, endpoint: Endpoint): string | undefined {
+    if (!this.#names.isShadowed(scope, endpoint.service)) return instanceName(endpoint);
+    const named = this.#names.serviceOf(endpoint.service);
+    return named && `${endpoint.slot.toLowerCase()}.${applicationServiceName(named)}`;
   }
 
   #all(): readonly Endpoint[] {
@@ -119,6 +157,7 @@ function addressRecords(endpoints: readonly Endpoint[], type: number): Records {
 
 function srvRecords(
   endpoints: readonly Endpoint[],
+  targetOf: (endpoint: Endpoint) => string | undefined,
   portOf: (endpoint: Endpoint) => { readonly port: number } | undefined,
 ): Records {
   // While an instance moves it has two endpoints, and a set of records has no duplicates.
@@ -126,8 +165,9 @@ function srvRecords(
   const additionals = new Map<string, Buffer>();
   for (const endpoint of endpoints) {
     const port = portOf(endpoint)?.port;
-    if (port === undefined) continue;
-    const target = `${instanceName(endpoint)}.${clusterDomain}`;
+    const instance = targetOf(endpoint);
+    if (port === undefined || instance === undefined) continue;
+    const target = `${instance}.${clusterDomain}`;
     const { type, data } = addressData(endpoint.host);
     answers.set(`${target} ${port}`, recordBytes(questionName, types.SRV, ttlSeconds, srvData(port, target)));
     additionals.set(`${target} ${endpoint.host}`, recordBytes(nameBytes(target), type, ttlSeconds, data));

@@ -18,6 +18,7 @@ const runtimes: Makers<Runtime> = {
 /** Probes for the needs (bid/needs.ts) that are plain names, but no runtimes. Some only ask whether the agent knows that name. */
 const helpers: Makers<Pick<Runtime, "probe">> = {
   names: () => ({ probe: () => Promise.resolve(null) }),
+  "scoped-names": () => ({ probe: () => Promise.resolve(null) }),
   "volume-settings": () => ({ probe: () => Promise.resolve(null) }),
   virtiofs: async () => ({ probe: (await import("./vm/virtiofs.ts")).probeVirtiofs }),
   uefi: () => ({ probe: async () => (await import("./vm/firmware.ts")).probeUefi(false) }),

@@ -1,5 +1,6 @@
 /** The values of `${ports:…}`, `${volumes:…}`, `${instance:…}` and `${services:…}`, as the instance sees them. */
 import { isIPv6 } from "node:net";
+import { referencedService } from "@aether/core/internal/workloads/spec/bindings";
 import {
   fillInCommand,
   fillInText,
@@ -44,7 +45,7 @@ function resolveReference(task: Task, inner: string, rest: string): string {
 const hostBefore = (host: string, rest: string): string => (isIPv6(host) && /^:[\d$]/.test(rest) ? `[${host}]` : host);
 
 function serviceValue(task: Task, { name, part, port: portName }: Reference & { kind: "services" }, rest: string): string {
-  const address = task.serviceAddresses?.[name];
+  const address = task.serviceAddresses?.[referencedService(task.template, name) ?? name];
   if (address === undefined) throw new Error(`the service ${name} has no address; see: aether service list`);
   const { host, ports } = address;
   if (part === "host") return hostBefore(host, rest);

@@ -62,6 +62,8 @@ export interface ServiceAddress {
 export interface TaskResolver {
   /** "IP:PORT". */
   readonly address: string;
+  /** The `scope` whose names apply at that address. */
+  readonly scope?: string;
   /** For its resolv.conf. Empty when the port is not 53. */
   readonly nameservers: readonly string[];
   /** For each file in /etc, the file to mount over it. */

@@ -1,0 +1,72 @@
+/**
+ * The names that services have within their applications, as members have broadcast them. A *scope* is the id of the service or job that
+ * an asking task belongs to. It is undefined for a task outside applications.
+ */
+import { jobNamesInView, serviceNamesInView, type NameInView } from "@aether/core/internal/workloads/names/view-key";
+
+export const isNameThing = (thing: string): boolean => serviceNamesInView.owns(thing) || jobNamesInView.owns(thing);
+
+export class ApplicationNames {
+  readonly #things: ReadonlyMap<string, unknown>;
+  /** The id of each "APPLICATION/NAME". It is built on first use. */
+  #ids: ReadonlyMap<string, string> | undefined;
+
+  /** Make a new one when a name in `things` changes. */
+  constructor(things: ReadonlyMap<string, unknown> = new Map()) {
+    this.#things = things;
+  }
+
+  /** Undefined for an id that is no application's service. */
+  serviceOf(id: string): { readonly application: string; readonly name: string } | undefined {
+    const row = this.#things.get(serviceNamesInView.key(id)) as NameInView | undefined;
+    return row && { application: row.application, name: row.shortName ?? id };
+  }
+
+  idOf(application: string, name: string): string | undefined {
+    return this.#allIds().get(`${application}/${name}`);
+  }
+
+  /** The ids of the application's services, or of all applications'. */
+  idsIn(application?: string): readonly string[] {
+    const prefix = application === undefined ? "" : `${application}/`;
+    return [...this.#allIds()].flatMap(([fullName, id]) => (fullName.startsWith(prefix) ? id : []));
+  }
+
+  applicationOf(scope: string): string | undefined {
+    const row = this.#things.get(serviceNamesInView.key(scope)) ?? this.#things.get(jobNamesInView.key(scope));
+    return (row as NameInView | undefined)?.application;
+  }
+
+  /**
+   * The id that a short name stands for in this scope. Undefined while the node has not heard of the scope's application: no answer is
+   * better than another application's database.
+   */
+  resolve(scope: string | undefined, name: string): string | undefined {
+    if (scope === undefined) return name;
+    const application = this.applicationOf(scope);
+    if (application === undefined) return undefined;
+    const own = this.idOf(application, name);
+    if (own !== undefined) return own;
+    // A release has its service's name, and a number.
+    const [, service = "", number = ""] = /^(.+)(-r\d+)$/.exec(name) ?? [];
+    const released = this.idOf(application, service);
+    return released === undefined ? name : released + number;
+  }
+
+  /** Whether the id, written as a name in this scope, means another service. */
+  isShadowed(scope: string | undefined, id: string): boolean {
+    return (this.resolve(scope, id) ?? id) !== id;
+  }
+
+  #allIds(): ReadonlyMap<string, string> {
+    return (this.#ids ??= new Map(
+      [...this.#things.keys()]
+        .filter((thing) => serviceNamesInView.owns(thing))
+        .map((thing) => {
+          const id = thing.slice(serviceNamesInView.key("").length);
+          const { application, shortName = id } = this.#things.get(thing) as NameInView;
+          return [`${application}/${shortName}`, id];
+        }),
+    ));
+  }
+}

@@ -1,0 +1,39 @@
+/** The names by which one task knows the services that it uses, and its peers. */
+import { applicationServiceName, clusterDomain, serviceName } from "@aether/core/internal/delivery/discovery/naming";
+import { seenName } from "@aether/core/internal/workloads/spec/bindings";
+import type { Task } from "../../workloads/runtime/runtime.ts";
+import type { ApplicationNames } from "./application-names.ts";
+import type { Peer } from "./directory.ts";
+
+/**
+ * The service's id for each host name. Of these, a later one wins over an earlier: a peer's further names, its id, its name within the
+ * task's own application, the names in `uses`, and `host_aliases`.
+ */
+export function listHostNames(
+  { scope, template }: Pick<Task, "scope" | "template">,
+  peers: readonly Peer[],
+  names: ApplicationNames,
+): ReadonlyMap<string, string> {
+  const ofPeers = [
+    ...peers.flatMap(({ service, names: further }) => further.map((name) => [name, service] as const)),
+    ...peers.map(({ service }) => [service, service] as const),
+  ];
+  const ownPeers = peers.flatMap(({ service }) => {
+    const name = names.serviceOf(service)?.name;
+    return name !== undefined && scope !== undefined && names.resolve(scope, name) === service ? [[name, service] as const] : [];
+  });
+  // A name of the task's own application never leads to another's service, also while its own has no address.
+  const isOwnName = (name: string): boolean => names.isShadowed(scope, name);
+  return new Map([
+    ...ofPeers.filter(([name]) => !isOwnName(name)),
+    ...ownPeers,
+    ...(template.uses ?? []).map((id) => [seenName(template, id), id] as const),
+    ...Object.entries(template.hostAliases ?? {}),
+  ]);
+}
+
+/** The service's name in DNS for this scope. Its id is preferred, since no rename changes that. */
+export function dnsNameOf(names: ApplicationNames, scope: string | undefined, id: string): string {
+  const named = names.isShadowed(scope, id) ? names.serviceOf(id) : undefined;
+  return `${named === undefined ? serviceName(id) : applicationServiceName(named)}.${clusterDomain}`;
+}
