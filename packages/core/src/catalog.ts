@@ -371,6 +371,8 @@ const entries = [
   ["ServiceRestoreBegun", { noun: "app-service", times: [] }],
   ["ServiceRemovalOrdered", { noun: "app-service", times: [] }],
   ["ServiceRemoved", { noun: "app-service", times: [] }],
+  ["ServiceOriginSet", { noun: "app-service", times: [] }],
+  ["ServiceLifetimeSet", { noun: "app-service", times: [] }],
   ["DeploymentRequested", { noun: "deployment", times: [] }],
   ["DeploymentAdvanced", { noun: "deployment", times: [] }],
   ["DeploymentCountersNoted", { noun: "deployment", times: [] }],

@@ -17,6 +17,7 @@ import type { Invocation } from "../base/terminal/command.ts";
 import { exit, Failure, usage } from "../base/terminal/failure.ts";
 import { printable } from "../base/terminal/printable.ts";
 import type { Shell } from "../base/terminal/shell.ts";
+import { chosenName } from "../delivery/deploy/copies.ts";
 import { faultsFailure, readDocuments } from "../metal/fleet-file/files.ts";
 import { fileEnvironment } from "../workloads/workload/file.ts";
 import { warn } from "../workloads/workload/warnings.ts";
@@ -42,10 +43,11 @@ export async function readAllFiles(call: Invocation, shell: Shell, paths = call.
   const documents = await readDocuments(paths, (file) => foreign.push(file));
   for (const note of noteForeign(foreign)) shell.err(`note: ${printable(note)}\n`);
   const around = (file: string) => ({ ...fileEnvironment(file, shell.env), ...(isCommit && noEnvironment) });
-  const { faults: found, ...read } = readFiles(documents, { around, stage });
+  const { faults: found, ...read } = readFiles(documents, { around, stage, name: chosenName(call) });
   const faults = isCommit ? [...found, ...read.objects.flatMap(refuseBuild)] : found;
   if (faults[0] !== undefined) throw faultsFailure(faults, exit.usage, pageOf(documents, faults[0]));
   warn(shell, read.warnings);
+  if (call.text("name") !== undefined && read.objects.length === 0) throw usage("--name is for a blueprint, and these files have none", "leave it out");
   const others = documents.filter((document) => !read.clusters.includes(document));
   const machineTables = new Set(["$schema", ...allKinds.map(fileKeyOf)]);
   return {

@@ -21,6 +21,7 @@ import type { Invocation } from "../base/terminal/command.ts";
 import { exit, Failure, usage } from "../base/terminal/failure.ts";
 import { printable } from "../base/terminal/printable.ts";
 import type { Shell } from "../base/terminal/shell.ts";
+import { requireCopies } from "../delivery/deploy/copies.ts";
 import { followToConclusion, type Following } from "../delivery/deploy/follow.ts";
 import { warnOfImages } from "../maintenance/rollout/image-fault.ts";
 import { faultsFailure } from "../metal/fleet-file/files.ts";
@@ -96,6 +97,7 @@ export const withPlans = <A>(call: Invocation, shell: Shell, use: (connection: C
 export async function makePlan(files: Files, { connection, call, shell }: Following, review?: Review): Promise<MadePlan> {
   const pinner = new Pinner(connection, shell, files.isCommit);
   const request = { ...parsePlanFlags(call, files), objects: await pinner.pin(files.objects) };
+  await requireCopies(connection.api, applicationsIn(request.objects));
   const byId = new Map(files.objects.map((object) => [idOf(object), object]));
   const isUploaded = (object: DeclaredObject): boolean => [byId.get(idOf(object)) ?? []].flat().some(hasUploads);
   const uploads = [
@@ -146,9 +148,13 @@ async function warnOfChanges(
     const { services = [], jobs = [] } = kind === "application" ? (spec as DeclaredApplication) : {};
     return [...services.map((service) => ({ name: service.name, spec: service.content.spec })), ...jobs];
   });
+  const generated = applicationsIn(objects).flatMap(({ generatedSecrets = [] }) => generatedSecrets);
   for (const [tenant, all] of Map.groupBy(specs, ({ spec }) => spec.tenant))
-    await warnOfUnknownNames(connection, shell, all, tenant, secrets);
+    await warnOfUnknownNames(connection, shell, all, tenant, [...secrets, ...generated]);
 }
+
+const applicationsIn = (objects: readonly DeclaredObject[]): readonly DeclaredApplication[] =>
+  objects.flatMap(({ kind, spec }) => (kind === "application" ? (spec as DeclaredApplication) : []));
 
 export function commitPlan(
   { request, plan }: MadePlan,

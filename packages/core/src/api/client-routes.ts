@@ -283,6 +283,7 @@ export const clientRoutes = {
   },
   applications: {
     deploy: "PUT /v1/applications/{name}",
+    expire: "POST /v1/applications/{name}/expire",
     list: "GET /v1/app-services",
     get: "GET /v1/app-services/{name}",
     scale: "POST /v1/app-services/{name}/scale",

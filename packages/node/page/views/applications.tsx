@@ -76,6 +76,7 @@ function Applications() {
                 Ready: ({ ready, total }) => `${ready} of ${total}`,
                 Services: ({ services }) => cut(services.map(nameInApplication).join(", "), 60),
                 Version: ({ versions }) => cut(versions.join(", "), 40),
+                Expires: ({ services: [first] }) => first?.expiresAt !== undefined && <Time at={first.expiresAt} />,
                 Tenant: ({ tenant }) => tenant,
               }}
             />
@@ -104,6 +105,7 @@ function OneApplication({ id }: { readonly id: string }) {
 
 function Details({ application }: { readonly application: Application }) {
   const { name, services, versions, ready, total, tenant } = application;
+  const { copyOf, expiresAt } = services[0] ?? {};
   const jobs = services[0]?.jobs ?? [];
   const routed = services.filter(({ routes }) => routes.length > 0);
   const things = [
@@ -127,6 +129,8 @@ function Details({ application }: { readonly application: Application }) {
             Ready: `${ready} of ${total}`,
             Version: versions.join(", "),
             Stage: services[0]?.stage,
+            "Copy of": copyOf !== undefined && <ApplicationLink name={copyOf} />,
+            "Deleted with its volumes": expiresAt !== undefined && <Time at={expiresAt} />,
             Tenant: tenant,
           }}
         />

@@ -124,6 +124,7 @@ function Details({ source }: { readonly source: Source }) {
             "Changes by others": others,
             Prunes: spec.prune ? "yes" : "no",
             Stage: spec.stage,
+            "Deploys as": spec.appName,
             Tenant: spec.tenant,
           }}
         />

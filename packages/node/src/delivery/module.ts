@@ -4,6 +4,7 @@ import { defineModule } from "../cluster/module-contract.ts";
 import type { ClusterServices } from "../cluster/module.ts";
 import { certificateIssuer } from "./certificates/controller.ts";
 import { certificateInspector } from "./certificates/inspector.ts";
+import { secretGenerator } from "./deployments/secret-generator.ts";
 import { deploymentHandlers } from "./deployments/handlers.ts";
 import { canaryAnalysisController } from "./deployments/canary-analysis-controller.ts";
 import { serviceController } from "./deployments/service-controller.ts";
@@ -33,6 +34,7 @@ export const deliveryModule = defineModule({
         feedController({ gateway, timers, secrets }),
         certificateIssuer({ askAgents, keyring: secrets.keyring, authority: () => daemon.tls.authority() }),
         certificateInspector({ readSecrets: (references) => secrets.forAgent(references) }),
+        secretGenerator(secrets.keyring),
         ...scaling.controllers,
       ],
       interrupt: () => scaling.stop(),

@@ -3,6 +3,7 @@ import { confirmVolume, detach, tableAndJson, text, timeout } from "../../base/t
 
 const files = { name: "file", about: "a file, a folder, or - for standard input", many: true, completion: "file" } as const;
 const stage = text("stage", "NAME", "of the blueprints that have stages");
+const copyName = text("name", "NAME", "of the one blueprint, in place of its own; other files are left out");
 
 const planFlags: readonly Flag[] = [
   text("owner", "NAME", "it owns these objects from now on"),
@@ -11,6 +12,7 @@ const planFlags: readonly Flag[] = [
   { name: "prune", kind: "switch", about: "remove what no file has any more" },
   { name: "replace", kind: "switch", about: "roll back deployments under way that differ" },
   stage,
+  copyName,
 ];
 
 export const applyCommands: readonly CommandSpec[] = [
@@ -77,6 +79,7 @@ export const applyCommands: readonly CommandSpec[] = [
     args: [{ ...files, optional: true }],
     flags: [
       stage,
+      copyName,
       {
         ...text("schema", "KIND", "print the JSON Schema of workload, blueprint, fleet or cluster"),
         completion: ["workload", "blueprint", "fleet", "cluster"],

@@ -31,7 +31,7 @@ export function importProject(call: Invocation, env: Computer["env"], choices: C
   const path = resolve(to ?? join(dirname(files[0] ?? ""), "blueprint.toml"));
   try {
     const project = readProject({ files, envFiles: paths("variables"), profiles: call.texts("profile") }, computer);
-    const converted = convertProject(project, computer, dirname(path));
+    const converted = convertProject(project, computer, dirname(path), choices.name);
     const refusals = converted.notes.filter(({ kind }) => kind === "refused");
     if (refusals.length > 0) throw refusal(refusals);
     const parsed = parseBlueprint(converted.text, fileEnvironment(path, env), choices);

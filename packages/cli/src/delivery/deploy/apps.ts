@@ -4,6 +4,7 @@ import { changeLines, poll } from "../../base/context/poll.ts";
 import { formatLastLines } from "../../base/placement/last-lines.ts";
 import type { Run } from "../../base/terminal/command.ts";
 import { exit } from "../../base/terminal/failure.ts";
+import { momentText } from "../../base/terminal/moment.ts";
 import { printable } from "../../base/terminal/printable.ts";
 import { clearScreen } from "../../base/terminal/screen.ts";
 import type { Paint } from "../../base/terminal/shell.ts";
@@ -45,6 +46,7 @@ const failuresText = (list: readonly ServiceShown[]): string =>
 
 const readyText = ({ sides }: ServiceShown): string =>
   sides.map(({ ready, desired }) => `${ready}/${desired}`).join(" + ") || "-";
+const expiryText = ({ expiresAt }: ServiceShown): string => (expiresAt === undefined ? "-" : momentText(expiresAt).slice(0, 16));
 const cellsOf = (one: ServiceShown): readonly string[] => [
   shownName(one.name, one.fullName),
   shownState(one),
@@ -63,9 +65,11 @@ const columns = (list: readonly ServiceShown[], paint: Paint): readonly Column<S
     title: "ADDRESS",
     cell: ({ addresses, routes }) => (addresses.length > 0 ? addresses : routes.map(routeText)).join("\n") || "-",
   },
+  { title: "EXPIRES (UTC)", cell: expiryText, wide: list.every(({ expiresAt }) => expiresAt === undefined) },
   { title: "ID", cell: ({ name }) => name, wide: true },
   { title: "FLOOR", cell: ({ floor }) => String(floor), right: true, wide: true },
   { title: "STAGE", cell: ({ stage }) => stage ?? "-", wide: true },
+  { title: "COPY OF", cell: ({ copyOf }) => copyOf ?? "-", wide: true },
   { title: "TENANT", cell: ({ tenant }) => tenant ?? "-", wide: true },
   { title: "SCALED", cell: ({ scaled }) => (scaled === null ? "-" : `${printable(scaled.cause)} (${scaled.by})`), wide: true },
   {

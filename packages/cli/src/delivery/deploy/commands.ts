@@ -60,6 +60,7 @@ export const deployCommands: readonly CommandSpec[] = [
       { line: "aether deploy blueprint.toml --strategy canary", about: "5%, 25%, 50%, 100%" },
       { line: "aether deploy blueprint.toml --dry-run", about: "check it; show the plan" },
       { line: "aether deploy compose.yaml", about: "a Compose project" },
+      { line: "aether deploy --name shop-pr-12 --lifetime 3d", about: "a preview" },
     ],
     args: [
       {
@@ -72,6 +73,9 @@ export const deployCommands: readonly CommandSpec[] = [
     flags: [
       { name: "strategy", kind: "text", placeholder: "NAME", about: strategies.join(", "), completion: strategies },
       { name: "stage", kind: "text", placeholder: "NAME", about: "apply the blueprint's [stages.NAME]" },
+      { name: "name", kind: "text", placeholder: "NAME", about: "deploy a copy under this name, such as a preview" },
+      { name: "lifetime", kind: "text", placeholder: "TIME", about: "then the preview is DELETED with its volumes; or none" },
+      { name: "confirm", kind: "text", placeholder: "KEY", many: true, about: "agree to a sharing or a change of stage" },
       ...composeFlags,
       { name: "replace", kind: "switch", about: "first roll back what is under way" },
       { name: "force", kind: "switch", about: "also release services that have not changed" },
@@ -186,5 +190,15 @@ export const deployCommands: readonly CommandSpec[] = [
     flags: [{ name: "service", kind: "text", placeholder: "NAME", about: "only this one of its services" }, yes, ...following],
     outputs: tableAndJson,
     load: () => import("./remove.ts"),
+  },
+  {
+    path: ["app", "expire"],
+    summary: "End a preview's lifetime now, and delete its data",
+    about: "It is only for a copy that was deployed with --name and --lifetime.\nSee docs/guides/delivery/stages.md.",
+    examples: [{ line: "aether app expire shop-pr-12", about: "asks first" }],
+    args: [{ name: "name", about: "the preview", completion: "app" }],
+    flags: [yes, ...following],
+    outputs: tableAndJson,
+    load: () => import("./expire.ts"),
   },
 ];

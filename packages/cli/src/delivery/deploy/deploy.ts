@@ -31,6 +31,7 @@ import { listFitWarnings } from "../../workloads/workload/fit-warnings.ts";
 import { checkLocalArtifact, pinnedSpec } from "../../workloads/workload/pin.ts";
 import { warn, warnOfUnknownNames } from "../../workloads/workload/warnings.ts";
 import { blueprintDefault, strategies } from "./commands.ts";
+import { answerQuestions, chosenName, fitCopyFields, lifetimeLines, readCopyFields } from "./copies.ts";
 import { followToConclusion } from "./follow.ts";
 import { blueprintText, fileWarnings, buildPreview } from "./preview.ts";
 import { withApplications } from "./targets.ts";
@@ -42,6 +43,7 @@ export const run: Run = async (call, shell) => {
   const blueprint = await readBlueprint(call, shell);
   const { name } = blueprint;
   const isDry = call.switched("dry-run");
+  const copyFields = readCopyFields(call, blueprint);
   const warningsOfFile = warn(shell, fileWarnings(blueprint));
   if (isDry && (await readContexts(shell.home)).contexts.length === 0) {
     for (const { workload } of [...blueprint.services, ...(blueprint.jobs ?? [])]) await checkLocalArtifact(workload);
@@ -52,8 +54,12 @@ export const run: Run = async (call, shell) => {
   }
   return withApplications(call, shell, async (connection) => {
     // What would be refused is refused before anything is uploaded.
-    const request = await buildRequest(blueprint, connection, call, shell, true);
-    const planned = await submit(connection, name, request);
+    const copy = await fitCopyFields(connection.api, copyFields);
+    const unanswered = { ...(await buildRequest(blueprint, connection, call, shell, true)), ...copy };
+    const planned = await submit(connection, name, unanswered);
+    const answers = await answerQuestions(shell, name, planned, isDry);
+    const answered = { ...copy, ...(answers.length > 0 && { confirm: [...(copy.confirm ?? []), ...answers] }) };
+    const request = { ...unanswered, ...answered };
     const uploads = artifactsIn({ kind: "application", name, spec: request }).map(({ digest }) => digest);
     const stakes = await readStakes(connection.api, DeployApplication.unparsed(name, { ...request, dryRun: false }), uploads);
     const consent = isDry ? {} : await confirmStakes(shell, stakes, confirmedVolumes(call));
@@ -62,11 +68,11 @@ export const run: Run = async (call, shell) => {
     // A Compose project's secrets are stored after the last refusal, and before missing secrets are warned of.
     const storesSecrets = !isDry && "storeSecrets" in blueprint;
     if (storesSecrets) await requireAgents().then(() => blueprint.storeSecrets(connection.api));
-    const warningsOfNames = await warnOfUnknownNames(connection, shell, preview, blueprint.tenant);
+    const warningsOfNames = await warnOfUnknownNames(connection, shell, preview, blueprint.tenant, copy.generatedSecrets);
     if (!storesSecrets) await requireAgents();
     const plan = isDry
       ? await withFitWarnings(connection, name, request, planned)
-      : await submit(connection, name, await buildRequest(blueprint, connection, call, shell, false), consent);
+      : await submit(connection, name, { ...(await buildRequest(blueprint, connection, call, shell, false)), ...answered }, consent);
     const result = {
       application: name,
       ...plan,
@@ -76,12 +82,13 @@ export const run: Run = async (call, shell) => {
     for (const service of plan.missing)
       shell.err(`note: ${service} is not in the blueprint, and runs on; to stop it: aether app remove ${service}\n`);
     const ids = plan.services.flatMap(({ deployment }) => deployment ?? []);
+    const lines = [...planLines(plan, isDry), ...lifetimeLines(name, plan)].join("\n");
     if (isDry || ids.length === 0) {
-      const words = (isDry ? blueprintText(preview) + stakesText(stakes) : "") + planLines(plan, isDry).join("\n");
+      const words = (isDry ? blueprintText(preview) + stakesText(stakes) : "") + lines;
       printResult(call, shell, isDry ? { ...result, preview } : { ...result, deployments: [] }, words);
       return exit.done;
     }
-    shell.err(`${planLines(plan, false).join("\n")}\n`);
+    shell.err(`${lines}\n`);
     return followToConclusion({ connection, call, shell }, ids, call.switched("wait") ? "end" : "rest", result);
   });
 };
@@ -93,6 +100,7 @@ export async function readBlueprint(call: Invocation, shell: Shell): Promise<Blu
   const stage = call.text("stage");
   const strategy = strategies.find((each) => each === call.text("strategy"));
   if (stage !== undefined && !isName(stage)) throw usage(`--stage must be ${nameValue.rule}`, "for example --stage production");
+  const choices = { name: chosenName(call), stage, strategy };
   // A bare word in place of the file may be a mistyped verb: earlier releases had `aether deploy status` and the like.
   const verb = /[./]/.test(path)
     ? undefined
@@ -103,11 +111,11 @@ export async function readBlueprint(call: Invocation, shell: Shell): Promise<Blu
       : `did you mean: aether ${currentSpelling(`deploy ${verb}`)}`;
   if (/\.jar$/i.test(path)) throw usage("that is a program, not a blueprint", hint);
   const text = await readTextFile(path, { what: "the blueprint", hint, decode: decodeToml });
-  if (isYaml(path, text)) return (await import("../compose/deploy.ts")).readComposeBlueprint(call, shell, { stage, strategy });
+  if (isYaml(path, text)) return (await import("../compose/deploy.ts")).readComposeBlueprint(call, shell, choices);
   const stray = composeFlags.find((flag) => call.command.flags.includes(flag) && call.texts(flag.name).length > 0);
   if (stray !== undefined) throw usage(`--${stray.name} is only for a Compose file`, "a blueprint has stages: --stage NAME");
   refuseOtherKind(path, text, "blueprint");
-  const parsed = parseBlueprint(text, fileEnvironment(path, shell.env), { stage, strategy });
+  const parsed = parseBlueprint(text, fileEnvironment(path, shell.env), choices);
   if ("errors" in parsed) throw faultsFailure(path, parsed.errors, "docs/reference/blueprint-toml.md");
   return {
     ...parsed.ok,

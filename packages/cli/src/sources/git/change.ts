@@ -5,7 +5,7 @@ import type { SourceSpec } from "@aether/core/internal/sources/git-source/spec";
 import { webhookPath } from "@aether/core/internal/sources/git-source/state";
 import { isName, name as nameValue } from "@aether/core/internal/workloads/spec/keys/values";
 import { clientOf, once, type Api } from "../../base/context/api.ts";
-import { readFeatureLevel } from "../../base/context/require-feature-level.ts";
+import { readFeatureLevel, requireFeatureLevel } from "../../base/context/require-feature-level.ts";
 import type { Invocation, Run } from "../../base/terminal/command.ts";
 import { confirm } from "../../base/terminal/confirm.ts";
 import { counted } from "../../base/terminal/counted.ts";
@@ -58,6 +58,7 @@ async function store(
   shell: Shell,
 ) {
   const spec = await withSupportedForge(api, given, call);
+  if (spec.appName !== undefined) await requireFeatureLevel(api, 7, "--app-name");
   let isChanged = false;
   for (const [path, value] of secrets) {
     const { changed } = await clientOf(api).secrets.set(path, once({ body: { base64: Buffer.from(value).toString("base64") } }));

@@ -23,6 +23,7 @@ const settings: readonly Flag[] = [
   text("ref", "NAME", "the branch or tag, HEAD, or a commit's id (default main)"),
   texts("path", "PATH", "a folder or file in the repository; * matches within a part (default .)"),
   text("stage", "NAME", "the stage of the blueprints that have stages"),
+  text("app-name", "NAME", "deploy its one blueprint as a copy with this name, and nothing else"),
   duration("interval", "how often the leader polls (default 1m)"),
   { name: "prune", kind: "switch", about: "remove what the source owns, and no file has any more" },
   { name: "prune-max", kind: "integer", placeholder: "N", about: "more removals wait for approval (default 5, and half of all)" },

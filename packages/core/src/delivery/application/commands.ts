@@ -1,5 +1,6 @@
 /** What can be asked of applications and their services. */
 import * as Schema from "effect/Schema";
+import { copyFields } from "../copies/commands.ts";
 import { servicesMax } from "../deployment/events.ts";
 import { defineCommand } from "../../kernel/define.ts";
 import { listOf, text } from "../../kernel/fields.ts";
@@ -23,6 +24,7 @@ export const deployFields = {
   force: optional(Schema.Boolean),
   /** Answers with the plan, and changes nothing. */
   dryRun: optional(Schema.Boolean),
+  ...copyFields,
   ...consentFields,
 };
 /** `total`: the number of instances. `floor`: the least that scaling may go down to; if it is left out, the present floor holds. */

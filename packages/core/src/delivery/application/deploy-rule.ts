@@ -11,6 +11,7 @@
  * A service of the application that the blueprint lacks is not removed. The answer lists it as `missing`.
  */
 import { featureLevelOf } from "../../cluster/cluster/state.ts";
+import { planCopy } from "../copies/plan.ts";
 import { DeploymentRequested } from "../deployment/events.ts";
 import { deploymentsOf, type Deployment } from "../deployment/state.ts";
 import { isForward } from "../deployment/transitions.ts";
@@ -83,6 +84,9 @@ export const deployRule = DeployApplication.decidedBy((world, given, context) =>
   const jobs = admitJobs(world, context.actor, command);
   if ("rejected" in jobs) return jobs;
 
+  const copy = planCopy(world, context, command, jobs);
+  if ("rejected" in copy) return copy;
+
   const existing = world.by(services, "application", command.id);
   const comparison = compareBlueprint(world, command, jobs, existing);
   if ("rejected" in comparison) return comparison;
@@ -102,7 +106,9 @@ export const deployRule = DeployApplication.decidedBy((world, given, context) =>
     warnings: [
       ...new Set(command.services.flatMap(({ content }) => tlsWarnings(world, content))),
       ...passedDataWarnings(world, command),
+      ...copy.warnings,
     ],
+    ...copy.answer,
   };
   if (command.dryRun === true) return { events: [], answer };
   const events = [
@@ -111,6 +117,7 @@ export const deployRule = DeployApplication.decidedBy((world, given, context) =>
     ...changes.flatMap(({ declared, row }) => (row === undefined ? forgottenLeftovers(world, declared.name) : [])),
     ...changes.flatMap((change) => serviceEvents(command, change, changes)),
     ...jobChanges.flatMap((change) => change.events),
+    ...copy.events,
   ];
   return { events, answer };
 });

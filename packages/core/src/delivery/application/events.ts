@@ -2,6 +2,7 @@
 import * as Schema from "effect/Schema";
 import { defineEvent, type EventOf } from "../../kernel/define.ts";
 import { text } from "../../kernel/fields.ts";
+import { Origin, ServiceLifetimeSet, ServiceOriginSet } from "../copies/events.ts";
 import { ServiceName, ServiceRelease, Settings, Total } from "../release/release.ts";
 import { Name } from "../../workloads/spec/spec.ts";
 
@@ -21,7 +22,7 @@ const Sizing = Schema.Struct({ ...size, settings: Settings });
 export type Sizing = typeof Sizing.Type;
 
 /** A service in a backup. */
-export const Desired = Schema.Struct({ ...declaration, ...size, release: Schema.NullOr(ServiceRelease) });
+export const Desired = Schema.Struct({ ...declaration, ...Origin.fields, ...size, release: Schema.NullOr(ServiceRelease) });
 export type Desired = typeof Desired.Type;
 
 export const ServiceDeclared = defineEvent({ ...first, type: "ServiceDeclared", fields: declaration });
@@ -52,5 +53,7 @@ export const serviceEvents = [
   ServiceRestoreBegun,
   ServiceRemovalOrdered,
   ServiceRemoved,
+  ServiceOriginSet,
+  ServiceLifetimeSet,
 ];
 export type ServiceEvent = EventOf<(typeof serviceEvents)[number]>;

@@ -1,4 +1,6 @@
 /** The nouns `app-service` and `deployment`. Each rule of a deployment also plans its service, so both sets of rules stand here. */
+import { expiryRules, lifetimeController } from "../copies/expiry.ts";
+import { generateSecretRule } from "../copies/generated-secrets.ts";
 import { deploymentConditions } from "../deployment/conditions.ts";
 import { deploymentEvents } from "../deployment/events.ts";
 import { deployments, evolveDeployment } from "../deployment/state.ts";
@@ -17,7 +19,8 @@ import { verdictRules } from "./canary-verdict-rules.ts";
 export const appService = defineNoun({
   ...services,
   events: serviceEvents,
-  commands: [deployRule, ...serviceRules],
+  commands: [deployRule, ...serviceRules, ...expiryRules, generateSecretRule],
+  controller: lifetimeController,
   evolve: evolveService,
   routes: [applicationRoutes, scalingRoutes],
   broadcast: { render: renderServiceName },

@@ -1,5 +1,6 @@
 /** Compares a service with its routing, workloads and deployments, and says what comes next (docs/internals/delivery/deployments.md). */
 import { agents } from "../../cluster/agent/state.ts";
+import { deleteExpiredVolumes } from "../copies/expiry.ts";
 import { DeploymentRequested } from "../deployment/events.ts";
 import { advance, deploymentsOf } from "../deployment/state.ts";
 import { isFinal } from "../deployment/transitions.ts";
@@ -109,7 +110,7 @@ function betweenDeployments(world: World, service: Service, now: number, isDue: 
   }
   if (row.removing)
     return hasOnly(world, id, []) && world.get(routings, id) === undefined
-      ? [...forgottenAtRemoval(world, id), ...recordOwner(world, id, row.application), ServiceRemoved.of(id, {})]
+      ? [...forgottenAtRemoval(world, id), ...recordOwner(world, id, row.application), ...deleteExpiredVolumes(world, row), ServiceRemoved.of(id, {})]
       : [];
   if (row.restored === null) return forgottenSurplus(world, service);
   // The restore has only ended a deployment.

@@ -12,6 +12,7 @@
  */
 import type { PlannedThing } from "../../cluster/backup-format/plan.ts";
 import { featureLevelOf } from "../../cluster/cluster/state.ts";
+import { originOf } from "../copies/state.ts";
 import { deploymentsOf } from "../deployment/state.ts";
 import { isForward } from "../deployment/transitions.ts";
 import { isSameJson } from "../../kernel/canonical-json.ts";
@@ -50,7 +51,9 @@ export const serviceBackup: BackupCodec<ServiceRow> = {
   upcast: {},
   wanted: toDesiredState,
   // The observed part holds the rest of the row. It has `stable` and the candidate's size only if the wanted part holds others in their place.
-  observed: ({ stable, previous, restored, scaled, before, total, floor, settings }) => ({
+  observed: ({ stable, previous, restored, scaled, before, total, floor, settings, lifetime }) => ({
+    // A lifetime is not restored: the preview may have become permanent since the backup.
+    ...(lifetime && { lifetime }),
     previous,
     scaled,
     ...(restored !== null && { stable }),
@@ -74,6 +77,7 @@ function toDesiredState(row: ServiceRow): Wanted {
     tenant,
     stage,
     ...(shortName !== undefined && { shortName }),
+    ...originOf(row),
     ...stableSizing(row),
     release: restored ?? stable,
     ...(removing && { removing }),
@@ -92,6 +96,7 @@ function rebuildRow(wanted: unknown, observed: unknown): ServiceRow {
 function requiredFeatureLevel(wanted: unknown): number {
   const { release, shortName } = wanted as Wanted;
   if (shortName !== undefined) return 7;
+  if (Object.keys(originOf(wanted as Wanted)).length > 0) return 7;
   if (!release) return 0;
   if (level7Keys(release.spec).length > 0) return 7;
   if (level6RouteKeys(release).length > 0 || level6Keys(release.spec).length > 0) return 6;

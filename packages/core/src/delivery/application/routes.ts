@@ -1,5 +1,6 @@
 /** The routes of applications and deployments. */
 import * as Schema from "effect/Schema";
+import { ExpireApplication } from "../copies/commands.ts";
 import * as steering from "../deployment/commands.ts";
 import { Judgement } from "../deployment/canary-analysis.ts";
 import { deployments } from "../deployment/state.ts";
@@ -39,6 +40,13 @@ export const applicationRoutes = routeGroup("applications", "The services that b
     payload: Schema.Struct(commands.deployFields),
     success: writtenWith(DeployPlan.fields),
     command: (_world, { params, payload }) => commands.DeployApplication.unparsed(params.name, payload),
+  }),
+  expire: route({
+    ...write,
+    path: "/v1/applications/{name}/expire",
+    summary: "End a preview's lifetime now: remove it, and delete its volumes and its own secrets",
+    params: byName,
+    command: (_world, { params }) => ExpireApplication.unparsed(params.name, {}),
   }),
   list: route({
     ...read,

@@ -1,5 +1,6 @@
 /** What the API says of applications and deployments. */
 import * as Schema from "effect/Schema";
+import { CopyPlan, copyShownFields } from "../copies/shapes.ts";
 import { Cause } from "../deployment/events.ts";
 import { Judgement } from "../deployment/canary-analysis.ts";
 import { states, waitReasons } from "../deployment/transitions.ts";
@@ -64,6 +65,7 @@ export const DeployPlan = Schema.Struct({
   missing: Texts,
   /** What will not work, each with its remedy. */
   warnings: Texts,
+  ...CopyPlan.fields,
 });
 export type DeployPlan = typeof DeployPlan.Type;
 
@@ -140,6 +142,7 @@ export const ServiceShown = named(
     tenant: maybe(Text),
     /** The `[stages.NAME]` of the blueprint that it was deployed with. */
     stage: maybe(Text),
+    ...copyShownFields,
     /** `empty`: no release has completed. */
     state: Schema.Literals(["running", "degraded", "deploying", "empty", "removing"]),
     release: maybe(Count),

@@ -1,4 +1,5 @@
 /** Builds the API's answers about services and deployments from their rows. */
+import { lifetimeOf } from "../copies/state.ts";
 import { deploymentsOf, type Deployment } from "../deployment/state.ts";
 import { allows } from "../deployment/transitions.ts";
 import type { World } from "../../kernel/world.ts";
@@ -27,12 +28,16 @@ export function showService(world: World, service: Service, now: number): Servic
   const uses = [...new Set(sides.running.flatMap(({ release }) => release.spec.template.uses ?? []))];
   const failing = shortSide && findServiceFailure(world, sides.running);
   const isDeploying = deploymentsOf(world, service.id, "open").length > 0;
+  const { copyOf } = service.row;
+  const lifetime = lifetimeOf(service.row);
   return {
     name: service.id,
     fullName: fullNameOfService(service),
     application,
     tenant,
     stage,
+    ...(copyOf !== undefined && { copyOf }),
+    ...(lifetime && { expiresAt: lifetime.until }),
     state: serviceState(service, isDeploying, shortSide !== undefined),
     release: stable?.number ?? null,
     version: stable?.version ?? null,

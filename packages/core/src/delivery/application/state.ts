@@ -2,6 +2,8 @@
 import { foreignEvent, type EventContext, type Identity } from "../../kernel/event.ts";
 import { sees } from "../../kernel/tenancy.ts";
 import type { Stored, Table, World } from "../../kernel/world.ts";
+import type { Lifetime } from "../copies/events.ts";
+import { isExpired, nextLifetimeCheck, withLifetime, withOrigin } from "../copies/state.ts";
 import { floorOf, runsTheSame, type ServiceRelease } from "../release/release.ts";
 import { artifactsOf } from "../../workloads/spec/artifacts.ts";
 import type { Desired, ServiceEvent, Sizing } from "./events.ts";
@@ -17,14 +19,18 @@ export interface ServiceRow extends Omit<Desired, "release"> {
   /** The stable release's size and settings, while a candidate has brought others. */
   readonly before?: Sizing;
   readonly removing: boolean;
+  /** Of a preview. Read it with `lifetimeOf`. */
+  readonly lifetime?: Lifetime;
 }
 export type Service = Stored<ServiceRow>;
 
-export const services: Table<ServiceRow, "application" | "tenant" | "artifact" | "scaling" | "shortName"> = {
+export const services: Table<ServiceRow, "application" | "tenant" | "artifact" | "scaling" | "shortName" | "copyOf" | "generating"> = {
   name: "app-service",
   indexes: {
     application: ({ application }) => [application],
     shortName: ({ shortName }) => (shortName === undefined ? [] : [shortName]),
+    copyOf: ({ copyOf }) => (copyOf === undefined ? [] : [copyOf]),
+    generating: ({ generatedSecrets }) => (generatedSecrets === undefined ? [] : [""]),
     tenant: ({ tenant }) => (tenant === null ? [] : [tenant]),
     scaling: ({ settings }) => (settings.scaling === undefined ? [] : [""]),
     artifact: ({ stable, previous, restored, settings }) => [
@@ -35,6 +41,7 @@ export const services: Table<ServiceRow, "application" | "tenant" | "artifact" |
       ),
     ],
   },
+  due: nextLifetimeCheck,
 };
 
 export function visibleService(world: World, caller: Pick<Identity, "name">, name: string): Service | undefined {
@@ -66,8 +73,10 @@ export function evolveService(
   if (event.type === "ServiceRestored") {
     const { type: _type, v: _v, id: _id, release, interrupts, ...declared } = event;
     if (row === undefined) return { ...fresh, ...declared, stable: release };
+    // A restore ends a removal, and so the lifetime that has ordered it.
+    const rescued = isExpired(row) ? withLifetime(row, null) : row;
     return {
-      ...withoutShortName(settled(row)),
+      ...withOrigin(withoutShortName(settled(rescued)), {}),
       ...declared,
       ...releasesAfterRestore(row.stable, release, interrupts === true),
       removing: false,
@@ -87,6 +96,10 @@ export function evolveService(
       return { ...row, restored: null };
     case "ServiceRemovalOrdered":
       return { ...row, restored: null, removing: true };
+    case "ServiceOriginSet":
+      return withOrigin(row, event);
+    case "ServiceLifetimeSet":
+      return withLifetime(row, event.lifetime);
     case "ServiceRemoved":
       return undefined;
     default:

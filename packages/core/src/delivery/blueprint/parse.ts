@@ -1,12 +1,14 @@
 /** Reads a blueprint (docs/reference/blueprint-toml.md). Pure. All errors are reported at once, each with its place and a remedy. */
 import type { Path } from "../../config/toml/positions.ts";
 import { locateFaults, parseTomlFile, remedies, type ConfigError } from "../../config/toml/file.ts";
+import type { CopyDeclaration } from "../copies/commands.ts";
 import { servicesMax } from "../deployment/events.ts";
 import { jobsMax } from "../release/job.ts";
 import type { Strategy } from "../release/rollout.ts";
 import { routeText } from "../routing/spec.ts";
 import { WorkloadReader, type FileEnvironment } from "../../workloads/file/reader.ts";
 import { sectionsByName, topKeys } from "../../workloads/file/schema.ts";
+import { declareCopy, readCopyNames, type CopyNames } from "./copy.ts";
 import { readJobs, type ParsedJob } from "./job.ts";
 import { translate } from "./original-form.ts";
 import { readScaling } from "./scaling.ts";
@@ -19,6 +21,8 @@ export interface Blueprint {
   readonly name: string;
   readonly tenant: string | undefined;
   readonly stage?: string | undefined;
+  /** Absent where the application is no copy, and the blueprint says nothing of copies. */
+  readonly copy?: CopyDeclaration;
   readonly services: readonly ParsedService[];
   readonly jobs?: readonly ParsedJob[];
   readonly warnings: readonly string[];
@@ -26,6 +30,8 @@ export interface Blueprint {
 
 /** From the command line. */
 export interface Choices {
+  /** In place of the name in the file. */
+  readonly name?: string | undefined;
   readonly stage?: string | undefined;
   readonly strategy?: Strategy | undefined;
 }
@@ -33,7 +39,7 @@ export interface Choices {
 type Parsed = { readonly ok: Blueprint } | { readonly errors: readonly ConfigError[] };
 
 /** An error's `expected` is its remedy. */
-export function parseBlueprint(text: string, around: FileEnvironment, { stage: chosen, strategy }: Choices = {}): Parsed {
+export function parseBlueprint(text: string, around: FileEnvironment, { name, stage: chosen, strategy }: Choices = {}): Parsed {
   const parsed = parseTomlFile(text, remedies('name = "shop"'));
   if ("error" in parsed) return { errors: [parsed.error] };
   const { tree: written, positions } = parsed;
@@ -41,8 +47,9 @@ export function parseBlueprint(text: string, around: FileEnvironment, { stage: c
   const translated = translate(written);
   const stage = chosen ?? (typeof written["stage"] === "string" ? written["stage"] : undefined);
   const staged = applyStage(translated.tree, stage);
-  const reader = new WorkloadReader(around);
-  const blueprint = readBlueprint(reader, staged.tree, around, strategy, translated.slices);
+  const names = readCopyNames(translated.tree, staged.tree, around, { name, stage });
+  const reader = new WorkloadReader(names.around);
+  const blueprint = readBlueprint(reader, { ...staged.tree, ...(name !== undefined && { name }) }, names, strategy, translated.slices);
 
   /**
    * Where a key of the merged tree stands in the file. It may come from the chosen stage, and a variable in a service's environment may
@@ -75,7 +82,7 @@ export function parseBlueprint(text: string, around: FileEnvironment, { stage: c
 function readBlueprint(
   reader: WorkloadReader,
   tree: Table,
-  around: FileEnvironment,
+  names: CopyNames,
   strategy: Strategy | undefined,
   slices: ReadonlySet<number> | undefined,
 ): Omit<Blueprint, "warnings"> {
@@ -88,7 +95,9 @@ function readBlueprint(
   for (const key of strays)
     reader.fault([key], `${key} belongs to a service`, "move it below [[services]]; or run this file with: aether run FILE");
   const top = Object.fromEntries(Object.entries(tree).filter(([key]) => !strays.includes(key)));
-  const { name = "", version, tenant } = readTable(reader, top, applicationKeys, [], others);
+  const keys = readTable(reader, top, applicationKeys, [], others);
+  const { name = "", version, tenant } = keys;
+  const { around, written = name } = names;
   const tables = readList(reader, tree["services"], ["services"], "[[services]]", servicesMax);
   if (tables.length === 0 && !reader.faults.some(({ path }) => path[0] === "services"))
     reader.fault(
@@ -98,7 +107,7 @@ function readBlueprint(
     );
   const deployment = readDeployment(reader, tree["deployment"], ["deployment"]);
   // A single service takes the application's name, if that is short enough. "service" stands in for a missing one, which has its own fault.
-  const defaultName = tables.length === 1 && name.length <= 32 ? name || "service" : undefined;
+  const defaultName = tables.length === 1 && written.length <= 32 ? written || "service" : undefined;
   const scaling = readScaling(reader, tree["scaling"], ["scaling"]);
   const shared = { around, version, deployment, scaling, strategy, defaultName, environment: tree["environment"] };
   const services = tables.map((table, at) =>
@@ -117,5 +126,6 @@ function readBlueprint(
       requireUnique(`the route ${routeText(route)}`, ["services", at, "routes", place]);
   }
   const jobs = readJobs(reader, readList(reader, tree["jobs"], ["jobs"], "[[jobs]]", jobsMax), services, shared);
-  return { name, tenant, services, ...(jobs.length > 0 && { jobs }) };
+  const copy = declareCopy(keys, names);
+  return { name, tenant, ...(Object.keys(copy).length > 0 && { copy }), services, ...(jobs.length > 0 && { jobs }) };
 }

@@ -4,11 +4,14 @@
  * required.
  */
 import * as Schema from "effect/Schema";
+import { answersMax, sharedKinds } from "../copies/commands.ts";
+import { generatedSecretsMax } from "../copies/events.ts";
 import { servicesMax } from "../deployment/events.ts";
-import { matching } from "../../kernel/fields.ts";
+import { listOf, matching } from "../../kernel/fields.ts";
 import { ServiceName, totalMax, Version } from "../release/release.ts";
 import { Match, Strategy } from "../release/rollout.ts";
 import { key } from "../../config/toml/keys.ts";
+import { SecretPath } from "../../workloads/secret/events.ts";
 import type { Decoded } from "../../workloads/file/schema.ts";
 import * as is from "../../workloads/spec/keys/values.ts";
 import { Host, HostName, Path } from "../routing/spec.ts";
@@ -39,6 +42,22 @@ export const applicationKeys = {
   ),
   tenant: key(is.name, '"shop"', "none", "Whose application it is."),
   stage: key(is.name, '"production"', "none", "The stage that is deployed without `--stage`."),
+  generated_secrets: key(
+    is.value(listOf(SecretPath, generatedSecretsMax), `a list of at most ${generatedSecretsMax} paths of secrets`),
+    '["${env:app.name}/db"]',
+    "none",
+    "The cluster fills each that is missing with 32 random letters and digits.",
+  ),
+  shared: key(
+    is.value(
+      listOf(matching(new RegExp(`^(?:${sharedKinds.join("|")}):\\P{Cc}{1,1024}$`, "u"), "KIND:NAME"), answersMax / 2),
+      `a list of KIND:NAME, where KIND is one of ${sharedKinds.join(", ")}`,
+    ),
+    '["secret:mail/token"]',
+    "a deployment asks",
+    "What it may have in common with other copies of this blueprint.",
+  ),
+  copy_of: key(is.name, '"shop"', "the `name` at the top", "For a copy with a file of its own: the application that it copies."),
 };
 
 export const serviceKeys = {

@@ -1,4 +1,5 @@
 /** From what an application runs back to its blueprint: the inverse of parse.ts. */
+import type { CopyDeclaration } from "../copies/commands.ts";
 import { withoutDefaults, withoutUndefined } from "../../config/toml/defaults.ts";
 import type { Table } from "../../config/toml/file.ts";
 import { writeKeys, writeWorkload, type WriteOptions } from "../../workloads/file/write.ts";
@@ -12,7 +13,7 @@ import { applicationKeys, deploymentKeys, routeKeys, serviceKeys, stepKeys, type
 import { buildRollout } from "./strategies.ts";
 
 /** A blueprint with its artifacts and images pinned: what `DeployApplication` takes. */
-export interface DeclaredApplication {
+export interface DeclaredApplication extends CopyDeclaration {
   readonly tenant?: string;
   readonly stage?: string;
   readonly services: readonly DeclaredService[];
@@ -20,7 +21,8 @@ export interface DeclaredApplication {
 }
 
 /** Without `name`. What a stage has overridden is written as the services' own. */
-export function writeBlueprint({ tenant, stage, services, jobs = [] }: DeclaredApplication, options: WriteOptions): Table {
+export function writeBlueprint(application: DeclaredApplication, options: WriteOptions): Table {
+  const { tenant, stage, copyOf, generatedSecrets, services, jobs = [] } = application;
   const [first, ...others] = new Set(services.map(({ content }) => content.version));
   const isShared = others.length === 0 && options.withDefaults !== true;
   const workloadOf = (spec: WorkloadSpec): Table => {
@@ -28,7 +30,7 @@ export function writeBlueprint({ tenant, stage, services, jobs = [] }: DeclaredA
     return keys;
   };
   return {
-    ...writeKeys({ version: (isShared && first) || undefined, tenant, stage }, applicationKeys),
+    ...writeKeys({ version: (isShared && first) || undefined, tenant, stage, generated_secrets: generatedSecrets, copy_of: copyOf }, applicationKeys),
     services: services.map((service) => {
       const { replicas: _replicas, ...workload } = workloadOf(service.content.spec);
       const version = isShared && first !== "" ? undefined : service.content.version;

@@ -243,7 +243,8 @@ function noteOutcome(
     );
   }
   if (kind !== "application") return;
-  const { missing, replaced, warnings: advice } = answer as DeployPlan;
+  const { missing, replaced, warnings: advice, questions = [] } = answer as DeployPlan;
+  warnings.push(...questions.map(({ text, hint }) => `${text}; ${hint}`));
   const left = missing.filter((service) => world.get(services, service)?.row.removing === false);
   notes.push(
     ...advice,

@@ -6,6 +6,7 @@
  * or in `confirmVolumes`.
  */
 import { withRestored } from "../../cluster/restoration/expand.ts";
+import { isExpiredOwner } from "../../delivery/copies/expiry.ts";
 import { findStakesOfEvents } from "../../delivery/stakes/find.ts";
 import { reject, type Command, type CommandType, type DecideContext, type Decision } from "../../kernel/command.ts";
 import type { DomainEvent } from "../../kernel/event.ts";
@@ -75,7 +76,9 @@ function clusterRefusal(
 ): Decision | null {
   const mayDelete = events.some((event) => deletingEvents.has(event.type));
   const ofRows = mayDelete ? findStakesOfEvents(registry, world, events, context) : noStakes;
-  const stakes = withLostDisks(ofRows, world, events);
+  // The person who gave a preview its lifetime has ordered the deletion of its volumes.
+  const unordered = ofRows.volumes.filter(({ owner }) => !isExpiredOwner(world, owner));
+  const stakes = withLostDisks({ ...ofRows, volumes: unordered }, world, events);
   const lost = unconfirmedVolumes(stakes).find(({ effect }) => effect === "deleted");
   if (lost === undefined) return null;
   const hint = `only a person can order that: aether volume remove ${lost.volume}`;

@@ -3,6 +3,7 @@
  * listed here, and has no such field, cannot put a volume at stake.
  */
 import { DeployApplication, RemoveService } from "../../delivery/application/commands.ts";
+import { ExpireApplication } from "../../delivery/copies/commands.ts";
 import { RollBackDeployment } from "../../delivery/deployment/commands.ts";
 import type { Command } from "../../kernel/command.ts";
 import type { Identity } from "../../kernel/event.ts";
@@ -32,6 +33,8 @@ export const ownWords: ReadonlyMap<string, Covers> = new Map<string, Covers>([
   [DeleteVolume.type, ({ volume }, { id }) => volume === id],
   [RemoveWorkload.type, ({ effect }, { volumes }) => effect === "unused" || volumes === true],
   [RemoveService.type, keepsData],
+  // The deployment that gave the lifetime has agreed to more than this.
+  [ExpireApplication.type, keepsData],
   // The workload that is named gets the data that it had.
   [RecoverWorkload.type, ({ effect }) => effect === "handed-over"],
   // These two go back to what ran before, which must not wait. The volumes that they leave came with what is taken back.

@@ -52,9 +52,12 @@ export interface ReadOptions {
   readonly around: (file: string) => FileEnvironment;
   /** For the blueprints that have stages. */
   readonly stage?: string | undefined;
+  /** The name of the one blueprint among the files, in place of its own. Files of other kinds are then left out. */
+  readonly name?: string | undefined;
 }
 
 export function readFiles(documents: readonly TextDocument[], options: ReadOptions): ReadFiles {
+  if (options.name !== undefined) return readCopy(documents, options);
   const byKind = Object.groupBy(documents, kindOf);
   const parts = [
     readFleetFiles(byKind["fleet file"] ?? [], options),
@@ -69,6 +72,21 @@ export function readFiles(documents: readonly TextDocument[], options: ReadOptio
     warnings: parts.flatMap((part) => part.warnings),
   };
 }
+
+/** Other objects have no second name. A branch that applied them would change those of production. */
+function readCopy(documents: readonly TextDocument[], options: ReadOptions): ReadFiles {
+  const { blueprints = [], others = [] } = Object.groupBy(documents, (each) => (kindOf(each) === "blueprint" ? "blueprints" : "others"));
+  const parts = blueprints.map((document) => readApplication(document, options));
+  const objects = parts.flatMap((part) => part.objects);
+  return {
+    objects,
+    clusters: [],
+    faults: [...parts.flatMap((part) => part.faults), ...repeatedObjects(objects)],
+    warnings: [...parts.flatMap((part) => part.warnings), ...others.map(({ file }) => noteLeftOutOfCopy(file))],
+  };
+}
+
+export const noteLeftOutOfCopy = (file: string): string => `${file} is left out: only a blueprint is deployed under another name`;
 
 /** Only fleet files may be JSON. A file that shows no kind gets the faults of a fleet file, unless it has a name. */
 export function kindOf({ file, text, tree }: TextDocument): FileKind {
@@ -144,15 +162,16 @@ function readWorkload(document: Document, { around }: ReadOptions): Part {
   };
 }
 
-function readApplication(document: TextDocument, { around, stage: chosen }: ReadOptions): Part {
-  const parsed = parseBlueprint(document.text, around(document.file), { stage: "stages" in document.tree ? chosen : undefined });
+function readApplication(document: TextDocument, { around, stage: chosen, name: chosenName }: ReadOptions): Part {
+  const parsed = parseBlueprint(document.text, around(document.file), { name: chosenName, stage: "stages" in document.tree ? chosen : undefined });
   if ("errors" in parsed) return failed(document, parsed.errors);
-  const { name, tenant, stage, services, jobs = [], warnings } = parsed.ok;
+  const { name, tenant, stage, copy, services, jobs = [], warnings } = parsed.ok;
   const build = (pins: Pins): DeclaredApplication => {
     const specOf = (workload: ParsedWorkload) => ({ ...pins.spec(workload), ...(tenant !== undefined && { tenant }) });
     return {
       ...(tenant !== undefined && { tenant }),
       ...(stage !== undefined && { stage }),
+      ...copy,
       services: services.map((service) => {
         const settings = { ...service.settings, ...(service.scaling && { scaling: pins.policy(service.scaling) }) };
         return declaredService({ ...service, settings }, specOf(service.workload));

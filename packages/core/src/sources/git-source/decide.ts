@@ -9,6 +9,7 @@
  *
  * A source works on the access of its sponsor: the person who last set it. The source stops when that access ends.
  */
+import { featureLevelOf } from "../../cluster/cluster/state.ts";
 import { actorRefusal, operatorOf } from "../../cluster/cluster/access.ts";
 import { featureLevelOf } from "../../cluster/cluster/state.ts";
 import { loginActorRefusal } from "../../identity/operator/decide.ts";
@@ -90,6 +91,8 @@ function decideSet(world: World, id: string, spec: SourceSpec, context: DecideCo
 function validateSettings(world: World, spec: SourceSpec, previous: SourceSpec | undefined): Rejection | null {
   const contradiction = validateSpec(spec);
   if (contradiction !== null) return contradiction;
+  if (spec.appName !== undefined && featureLevelOf(world) < 7)
+    return reject("feature_level", "--app-name needs feature level 7", "see: aether cluster upgrade --help");
   const movedToken = previous === undefined ? null : movedTokenRefusal(previous, spec);
   if (movedToken !== null) return movedToken;
   if (spec.forge?.logs === true && featureLevelOf(world) < 7)

@@ -28,6 +28,7 @@ const backup: BackupCodec<GitSourceRow> = {
     const { spec, commit } = wanted as typeof Wanted.Type;
     return { ...freshSource, ...(observed as object | undefined), spec, base: commit };
   },
+  level: (wanted) => ((wanted as typeof Wanted.Type).spec.appName === undefined ? 0 : 7),
   restore: (id, _now, wanted) =>
     wanted === undefined ? [GitSourceRemoved.of(id, {})] : decoded(Wanted, wanted, (each) => [GitSourceRestored.of(id, each)]),
 };

@@ -48,6 +48,8 @@ export const SourceSpec = Schema.Struct({
   ).check(Schema.isMinLength(1, { expected: "at least one path" })),
   /** For the blueprints that have stages. */
   stage: optional(Name),
+  /** Its one blueprint is deployed under this name, and all other files are left out. Feature level 7. */
+  appName: optional(Name),
   /** Its commits can do only what this tenant's people can. */
   tenant: optional(Name),
   /** For a tenant's source: the registries that members may ask for the digest of a tag. */

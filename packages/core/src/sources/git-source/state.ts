@@ -165,7 +165,7 @@ export function evolveGitSource(
   }
 }
 
-const planInputs = ({ paths, stage, prune, drift }: SourceSpec) => [paths, stage ?? null, prune, drift];
+const planInputs = ({ paths, stage, appName, prune, drift }: SourceSpec) => [paths, stage ?? null, appName ?? null, prune, drift];
 
 function withSpec(row: GitSourceRow | undefined, spec: SourceSpec, sponsor: GitSourceRow["sponsor"], revision: number) {
   if (row === undefined) return { ...freshSource, spec, sponsor, revision };

@@ -3,6 +3,8 @@ import { DeployApplication, RemoveService } from "../../delivery/application/com
 import { jobsOf } from "../../delivery/application/jobs.ts";
 import { services, type Service } from "../../delivery/application/state.ts";
 import type { DeclaredApplication } from "../../delivery/blueprint/write.ts";
+import { CopyDeclaration, everyAnswer } from "../../delivery/copies/commands.ts";
+import { originOf } from "../../delivery/copies/state.ts";
 import { deployments, deploymentsOf } from "../../delivery/deployment/state.ts";
 import { isForward } from "../../delivery/deployment/transitions.ts";
 import { withCheckRoute } from "../../delivery/release/check-route.ts";
@@ -20,6 +22,8 @@ import { idOfName, shortNameOf } from "../../workloads/names/names.ts";
 import { workloads } from "../../workloads/workload/state.ts";
 import type { ObjectKind } from "./kind.ts";
 
+const declaredKeys = ["tenant", "stage", "services", "jobs", ...Object.keys(CopyDeclaration.fields)];
+
 export const applicationKind: ObjectKind<DeclaredApplication> = {
   kind: "application",
   command: DeployApplication.type,
@@ -34,7 +38,7 @@ export const applicationKind: ObjectKind<DeclaredApplication> = {
   tenantOf: ({ tenant }) => tenant,
   declare: (name, spec, { world, replace, prune }) => [
     // A spec from outside must not bring options such as `force`, or another `type` or `id`.
-    DeployApplication.unparsed(name, { ...only(spec, ["tenant", "stage", "services", "jobs"]), replace } as never),
+    DeployApplication.unparsed(name, { ...only(spec, declaredKeys), confirm: answersIn(spec), replace } as never),
     ...(prune ? removeServices(world, name, spec) : []),
   ],
   remove: (world, name) => removeServices(world, name),
@@ -43,6 +47,12 @@ export const applicationKind: ObjectKind<DeclaredApplication> = {
 
 const only = (spec: unknown, keys: readonly string[]): object =>
   Object.fromEntries(Object.entries(isRecord(spec) ? spec : {}).filter(([key]) => keys.includes(key)));
+
+/** The plan turns the questions that the blueprint leaves open into warnings, and a person agrees to those. */
+const answersIn = (spec: unknown): readonly unknown[] => [
+  everyAnswer,
+  ...(isRecord(spec) && Array.isArray(spec["confirm"]) ? (spec["confirm"] as readonly unknown[]) : []),
+];
 
 export const liveServices = (world: World, application: string): readonly Service[] =>
   world.by(services, "application", application).filter(({ row }) => !row.removing);
@@ -67,6 +77,7 @@ function readApplication(world: World, name: string): DeclaredApplication | unde
   return {
     ...(tenant !== null && { tenant }),
     ...(stage !== null && { stage }),
+    ...originOf(row),
     services: declared,
     ...(jobs.length > 0 && { jobs }),
   };

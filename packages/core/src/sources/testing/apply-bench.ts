@@ -1,4 +1,5 @@
 /** A cluster of rows at level 6 with the agents a1 and a2, to which files are applied. */
+import type { Choices } from "../../delivery/blueprint/parse.ts";
 import type { Rejection } from "../../kernel/command.ts";
 import type { Identity } from "../../kernel/event.ts";
 import { OperationBench } from "../../maintenance/operation/testing/operation-bench.ts";
@@ -12,7 +13,7 @@ import { withChangedSpecs } from "../apply/shapes.ts";
 import { objectText } from "../object/object.ts";
 import { objectsIn, type Texts } from "./files.ts";
 
-export type Options = Partial<PlanRequest> & { readonly as?: Identity } & Consent;
+export type Options = Partial<PlanRequest> & { readonly as?: Identity; readonly choices?: Choices } & Consent;
 
 export const workloadText = (more = ""): string => `command = ["sleep", "600"]\n${more}\n`;
 export const blueprintText = (name: string, more = "", service = name): string =>
@@ -32,8 +33,8 @@ export class ApplyBench extends OperationBench {
   }
 
   /** Throws if the request as a whole is refused. */
-  planned(texts: Texts, { as = operator, ...options }: Options = {}): Planned & { readonly request: PlanRequest } {
-    const request = { objects: objectsIn(texts, this.world, as), ...options };
+  planned(texts: Texts, { as = operator, choices, ...options }: Options = {}): Planned & { readonly request: PlanRequest } {
+    const request = { objects: objectsIn(texts, this.world, as, choices), ...options };
     const planned = planObjects(objectRegistry, this.world, request, { actor: as, at: this.now, bits: "0".repeat(32) });
     if ("rejected" in planned) throw new Error(planned.message);
     return { ...planned, request };

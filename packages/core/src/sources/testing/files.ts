@@ -1,4 +1,5 @@
 /** Files as texts, read as the command reads them, for the tests of plans and exports. */
+import type { Choices } from "../../delivery/blueprint/parse.ts";
 import { parseDocument } from "../../metal/fleet-file/read.ts";
 import { reject } from "../../kernel/command.ts";
 import type { Identity } from "../../kernel/event.ts";
@@ -14,7 +15,7 @@ import { listObjects } from "../object/routes.ts";
 /** Texts by their names. Those that do not end in .toml lie beside the others. */
 export type Texts = Readonly<Record<string, string>>;
 
-export function readTexts(texts: Texts, stage?: string): ReadFiles {
+export function readTexts(texts: Texts, stage?: string, name?: string): ReadFiles {
   const documents = Object.entries(texts).flatMap(([file, text]) => {
     const document = file.endsWith(".toml") ? parseDocument(file, text) : undefined;
     if (document !== undefined && "message" in document) throw new Error(`${file}: ${document.message}`);
@@ -25,12 +26,12 @@ export function readTexts(texts: Texts, stage?: string): ReadFiles {
     isFile: (path: string) => path in texts,
     readText: (path: string) => texts[path] ?? { cause: "not there" },
   };
-  return readFiles(documents, { around: () => around, stage });
+  return readFiles(documents, { around: () => around, stage, name });
 }
 
 /** Throws on a fault. Artifacts are those of `world`. */
-export function objectsIn(texts: Texts, world: World, caller: Identity): readonly DeclaredObject[] {
-  const { objects, faults } = readTexts(texts);
+export function objectsIn(texts: Texts, world: World, caller: Identity, { stage, name }: Choices = {}): readonly DeclaredObject[] {
+  const { objects, faults } = readTexts(texts, stage, name);
   if (faults.length > 0) throw new Error(JSON.stringify(faults));
   const artifactOf = (reference: string) => {
     const found = reference.startsWith("sha256:") ? reject("not_found", "") : findArtifacts(world, reference, caller);

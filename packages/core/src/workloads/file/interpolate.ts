@@ -5,6 +5,8 @@ import { escapeInCommand, referenceForm } from "../spec/references.ts";
 /** An escape, or what looks like a reference. `${env:-dev}` is a shell's default. */
 const pieces = new RegExp(String.raw`(\$\$\{|\$\{(?:env|secrets?):(?![-=+?])[^{}\n]{0,600}\}?|\$\{${referenceForm}\})`);
 const candidate = new RegExp(String.raw`^\$\{(${referenceForm})\}$`);
+/** An escape, or what a blueprint knows of its application (delivery/blueprint/copy.ts). No variable can have such a name. */
+const ofApplication = /\$\$\{|\$\{env:(app\.(?:name|stage))\}/g;
 
 /**
  * Fills in `${env:…}`. With `keepsSecrets` the node reads the result again, so every plain `${` in it is escaped.
@@ -24,7 +26,13 @@ export function interpolate(
   };
   let done = "";
   let plain = "";
-  for (const [at, piece] of written.split(pieces).entries()) {
+  // These are filled in first, so that they can stand in the path of a secret.
+  const named = written.replaceAll(ofApplication, (piece, name: string | undefined) => {
+    if (name === undefined) return piece;
+    if (env[name] === undefined) faults.push({ message: `${piece} has no value here`, expected: "a blueprint, and for app.stage a --stage" });
+    return env[name] ?? "none";
+  });
+  for (const [at, piece] of named.split(pieces).entries()) {
     const inner = at % 2 === 0 ? undefined : candidate.exec(piece)?.[1];
     const what = inner === undefined ? "secret" : "reference";
     if (inner !== undefined) candidates.push(inner);

@@ -1,6 +1,6 @@
 /** The rules of the cluster's secrets (docs/internals/workloads/secrets.md). */
 import { isSameJson } from "../../kernel/canonical-json.ts";
-import { reject, type CommandType, type DecideContext, type Rejection } from "../../kernel/command.ts";
+import { reject, type CommandType, type DecideContext, type Decision, type Rejection } from "../../kernel/command.ts";
 import type { Controller } from "../../kernel/controller.ts";
 import { sees, tenantOf } from "../../kernel/tenancy.ts";
 import type { World } from "../../kernel/world.ts";
@@ -9,7 +9,7 @@ import { tenants } from "../tenant/state.ts";
 import type { SecretGrant } from "../../kernel/domain.ts";
 import { announce } from "./restart-on-change.ts";
 import { ReconcileSecret, RemoveSecret, ResealSecret, SetSecret } from "./commands.ts";
-import { SecretAnnounced, SecretForgotten, SecretRemoved, SecretResealed, SecretSet } from "./events.ts";
+import { SecretAnnounced, SecretForgotten, SecretRemoved, SecretResealed, SecretSet, type Sealed } from "./events.ts";
 import { usersOf } from "./grants.ts";
 import { owningTenant } from "./names.ts";
 import { repositoryPasswordRefusal } from "./repository-password.ts";
@@ -23,26 +23,7 @@ export const noSecret = (path: string): Rejection =>
   reject("not_found", `there is no secret ${path}`, "aether secret list shows the secrets");
 
 export const secretRules = (grants: readonly SecretGrant[]): readonly CommandType[] => [
-  SetSecret.decidedBy((world, { id, sealed }, context) => {
-    const refusal = callerRefusal(world, id, context);
-    if (refusal !== null) return refusal;
-    const tenant = owningTenant(id);
-    const row = world.get(secrets, id)?.row;
-    if (tenant !== undefined && world.get(tenants, tenant) === undefined)
-      return reject("not_found", `there is no tenant ${tenant}`, `to create it: aether tenant set ${tenant}`);
-    if (isSameJson(row?.sealed, sealed)) return { events: [] };
-    const locksTpm = sealedAt(world, id) === undefined ? null : tpmKeyRefusal(world, id);
-    if (locksTpm !== null) return locksTpm;
-    const locksBackups = repositoryPasswordRefusal(world, id, sealed);
-    if (locksBackups !== null) return locksBackups;
-    const max = tenant === undefined ? secretsMax.cluster : secretsMax.tenant;
-    const set = SecretSet.of(id, { sealed });
-    if (row !== undefined || world.countBy(secrets, "owner", ownerKey(tenant)) < max) return { events: [set] };
-    const [oldest] = world.by(secrets, "removed", ownerKey(tenant)).toSorted((a, b) => a.at - b.at);
-    return oldest === undefined
-      ? reject("too_large", `a ${tenant === undefined ? "cluster" : "tenant"} has at most ${max} secrets`, "remove some first")
-      : { events: [set, SecretForgotten.of(oldest.id, {})] };
-  }),
+  SetSecret.decidedBy((world, { id, sealed }, context) => callerRefusal(world, id, context) ?? decideSetSecret(world, id, sealed)),
   RemoveSecret.decidedBy((world, { id, force }, context) => {
     const refusal = callerRefusal(world, id, context);
     if (refusal !== null) return refusal;
@@ -70,6 +51,35 @@ export const secretRules = (grants: readonly SecretGrant[]): readonly CommandTyp
     return { events: announce(world, id, { at: changes[0].at, untoldAfter }, told) };
   }),
 ];
+
+export function decideSetSecret(world: World, id: string, sealed: Sealed): Decision {
+    const tenant = owningTenant(id);
+    const row = world.get(secrets, id)?.row;
+    if (tenant !== undefined && world.get(tenants, tenant) === undefined)
+      return reject("not_found", `there is no tenant ${tenant}`, `to create it: aether tenant set ${tenant}`);
+    if (isSameJson(row?.sealed, sealed)) return { events: [] };
+    const locksTpm = sealedAt(world, id) === undefined ? null : tpmKeyRefusal(world, id);
+    if (locksTpm !== null) return locksTpm;
+    const locksBackups = repositoryPasswordRefusal(world, id, sealed);
+    if (locksBackups !== null) return locksBackups;
+    const set = SecretSet.of(id, { sealed });
+    if (row !== undefined || world.countBy(secrets, "owner", ownerKey(tenant)) < limitOf(tenant)) return { events: [set] };
+    const [oldest] = world.by(secrets, "removed", ownerKey(tenant)).toSorted((a, b) => a.at - b.at);
+    return oldest === undefined
+      ? tooManySecrets(tenant)
+      : { events: [set, SecretForgotten.of(oldest.id, {})] };
+}
+
+/** Why so many new secrets would not fit, or null. A removed secret gives its place up. */
+export function secretRoomRefusal(world: World, tenant: string | undefined, count: number): Rejection | null {
+  const present = world.countBy(secrets, "owner", ownerKey(tenant)) - world.countBy(secrets, "removed", ownerKey(tenant));
+  return present + count > limitOf(tenant) ? tooManySecrets(tenant) : null;
+}
+
+const limitOf = (tenant: string | undefined): number => (tenant === undefined ? secretsMax.cluster : secretsMax.tenant);
+
+const tooManySecrets = (tenant: string | undefined): Rejection =>
+  reject("too_large", `a ${tenant === undefined ? "cluster" : "tenant"} has at most ${limitOf(tenant)} secrets`, "remove some first");
 
 export const secretController: Controller = {
   name: "secrets",

@@ -5,7 +5,7 @@ import { matchesList } from "@aether/core/internal/identity/signature/trust";
 import { parseDocument, type PlacedFault } from "@aether/core/internal/metal/fleet-file/read";
 import { kindsOfTree } from "@aether/core/internal/sources/file/file-kinds";
 import { isForeign, isForeignBySize, noteForeign, type ForeignFile } from "@aether/core/internal/sources/file/foreign";
-import { kindOf, readFiles, type FileObject, type ReadFiles, type TextDocument } from "@aether/core/internal/sources/file/read";
+import { kindOf, noteLeftOutOfCopy, readFiles, type FileObject, type ReadFiles, type TextDocument } from "@aether/core/internal/sources/file/read";
 import type { SourceSpec } from "@aether/core/internal/sources/git-source/spec";
 import { decodeIncluded } from "@aether/core/internal/workloads/file/included-text";
 import type { FileEnvironment } from "@aether/core/internal/workloads/file/reader";
@@ -64,9 +64,12 @@ export class FileReader {
       else parts.push(await this.read([document]));
     }
     parts.push(await this.read(fleet));
+    // The secrets of a branch would replace those of production.
+    const isCopy = this.#spec.appName !== undefined;
+    if (isCopy) notes.push(...entries.filter(isSops).map(({ path }) => noteLeftOutOfCopy(path)));
     return {
       objects: parts.flatMap((part) => part.objects),
-      sopsFiles: entries.filter(isSops),
+      sopsFiles: isCopy ? [] : entries.filter(isSops),
       foreign,
       faults: [...faults, ...parts.flatMap((part) => part.faults).map((fault) => withPathHint(fault, documents))],
       notes: [
@@ -82,7 +85,7 @@ export class FileReader {
   async read(documents: readonly TextDocument[]): Promise<ReadFiles> {
     for (;;) {
       const missing = new Set<TreeEntry>();
-      const read = readFiles(documents, { around: (file) => this.#around(file, missing), stage: this.#spec.stage });
+      const read = readFiles(documents, { around: (file) => this.#around(file, missing), stage: this.#spec.stage, name: this.#spec.appName });
       if (missing.size === 0) return read;
       for (const entry of missing) {
         if ((this.#includedBytes += entry.bytes) > includedBytesMax)

@@ -10,6 +10,7 @@
  *
  * To pin an object of a file is to replace its paths, artifact names and image tags by digests, so that it compares with the cluster's.
  */
+import type { DeclaredApplication } from "@aether/core/internal/delivery/blueprint/write";
 import { valueAt } from "@aether/core/internal/config/cluster-reader";
 import type { Table } from "@aether/core/internal/config/toml/file";
 import { isSameJson } from "@aether/core/internal/kernel/canonical-json";
@@ -153,7 +154,14 @@ async function editLines(text: string, declared: FileObject, live: ObjectShown, 
   const edited = applyEdits(declared.document.file, text, edits);
   if (edited === undefined) return undefined;
   const result = await readBack(edited, declared, parts);
-  return result !== undefined && isSameJson(result.spec, live.spec) ? edited : undefined;
+  return result !== undefined && isSameJson(asStored(result), live.spec) ? edited : undefined;
+}
+
+/** Without what a blueprint says only to its own deployment. */
+function asStored({ kind, spec }: DeclaredObject): unknown {
+  if (kind !== "application") return spec;
+  const { isPreview: _isPreview, confirm: _confirm, ...stored } = spec as DeclaredApplication;
+  return stored;
 }
 
 /** The pinned object that an edited text declares. Undefined if the text has a fault, lacks the object, or names what cannot be pinned. */
@@ -181,6 +189,9 @@ function rewriteFile(text: string, declared: FileObject, live: ObjectShown | und
   if (document === undefined || exported.faults.length > 0) return { kind: "impossible" };
   // The cluster knows only the stage that was applied. To rewrite or delete a blueprint with stages would lose the others.
   if ("stages" in document.tree) return { kind: "impossible" };
+  // The same holds for a blueprint that is written for several copies, or that this source deploys under another name.
+  const isForCopies = "shared" in document.tree || text.includes("${env:app.") || document.tree["name"] !== declared.name;
+  if (kindOf(document) === "blueprint" && "name" in document.tree && isForCopies) return { kind: "impossible" };
 
   const exportedText = exported.files[0]?.text;
   if (kindOf(document) !== "fleet file")

@@ -37,10 +37,12 @@ export interface Converted {
 /** Compose has no limits by default, and Aether always has. Its own 256 MiB would kill most databases. */
 const assumedLimits = { cpu: 0.5, memory: "1GiB" };
 
-/** `target`: the folder of the blueprint. Throws a ComposeFault for a value of the wrong form. */
-export function convertProject(project: Project, computer: Computer, target: string): Converted {
+/** The name of the application, unless `--name` gives another. */
+export const applicationName = (project: Project): string => toName(project.name, "app");
+
+/** `target`: the folder of the blueprint. `name` is also the folder of its secrets. Throws a ComposeFault for a value of the wrong form. */
+export function convertProject(project: Project, computer: Computer, target: string, name = applicationName(project)): Converted {
   const c = new Conversion(project, computer, target);
-  const name = toName(project.name, "app");
   const nameOf = (key: string): string => serviceName(project, key);
   checkTop(c);
   const mentions = new Map([...project.services].map(([key, service]) => [key, readMentions(c, service)]));
@@ -96,7 +98,7 @@ export function convertProject(project: Project, computer: Computer, target: str
   storage.finish((service) => Number([...tables.values()].find((table) => table["name"] === service)?.["instances"] ?? 1));
   fillDefaults(c, tables, dependencies.jobs);
   c.reportLeftovers();
-  const rendered = render(project, name, tables, dependencies.jobs);
+  const rendered = render(project, applicationName(project), tables, dependencies.jobs);
   noteClearPasswords(c, rendered.text, rendered.originOf);
   const notes = c.notes.toSorted((a, b) => a.file.localeCompare(b.file) || a.line - b.line);
   return { name, notes, secrets: listSecrets(c), passwords: c.passwords, ...rendered };

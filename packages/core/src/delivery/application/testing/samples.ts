@@ -1,4 +1,5 @@
 import { releaseOf, rolloutOf } from "../../release/testing/releases.ts";
+import { ServiceLifetimeSet, ServiceOriginSet } from "../../copies/events.ts";
 import * as events from "../events.ts";
 
 const declared = {
@@ -16,4 +17,8 @@ export const samples = [
   events.ServiceRestoreBegun.of("web", {}),
   events.ServiceRemovalOrdered.of("web", {}),
   events.ServiceRemoved.of("web", {}),
+  ServiceOriginSet.of("web", { copyOf: "shop", generatedSecrets: ["shop-pr-12/db"] }),
+  ServiceLifetimeSet.of("web", {
+    lifetime: { application: "shop-pr-12", spanMs: 86_400_000, until: 1_795_347_900_000, dueAt: 1_795_265_100_000 },
+  }),
 ];

@@ -1,0 +1,32 @@
+import { clientOf, once } from "../../base/context/api.ts";
+import { requireFeatureLevel } from "../../base/context/require-feature-level.ts";
+import type { Run } from "../../base/terminal/command.ts";
+import { confirmByName } from "../../base/terminal/confirm.ts";
+import { exit } from "../../base/terminal/failure.ts";
+import { printResult } from "../../base/terminal/result.ts";
+import { followUntil } from "./follow.ts";
+import { readServices, withApplications } from "./targets.ts";
+
+const patienceMs = 600_000;
+
+/** `aether app expire NAME`. */
+export const run: Run = (call, shell) =>
+  withApplications(call, shell, async (connection) => {
+    const { api } = connection;
+    const name = call.arg("name");
+    await requireFeatureLevel(api, 7, "aether app expire");
+    const readOwn = async () => (await readServices(api)).filter(({ application }) => application === name);
+    // Anything but a preview with a lifetime gets the cluster's refusal, and no question before it.
+    if ((await readOwn()).some(({ expiresAt }) => expiresAt !== undefined))
+      await confirmByName(shell, `this removes ${name}, and deletes its volumes and its own secrets`, name, call.switched("yes"));
+    await clientOf(api).applications.expire(name, once());
+    const checkRemoved = async () => {
+      const left = (await readOwn()).map((service) => service.name);
+      return left.length === 0 ? { ready: "removed" } : { waiting: `draining ${left.join(", ")}` };
+    };
+    const state = call.switched("detach")
+      ? "being removed"
+      : await followUntil({ connection, call, shell }, `${name} is removed`, "it goes on; see: aether app list", patienceMs, checkRemoved);
+    printResult(call, shell, { name, state }, `${name} is ${state}`);
+    return exit.done;
+  });

@@ -1,0 +1,120 @@
+/**
+ * What a deployment means for its application as a copy (docs/internals/delivery/scopes.md#copies). The first refusal is the answer:
+ *
+ * 1. A preview may not replace an application that is no copy of its blueprint, and nothing is deployed into one that has expired.
+ * 2. A route of another copy is refused here, with the hint that fits copies. No consent could share it.
+ * 3. The generated secrets and the lifetime are checked.
+ * 4. Each open question refuses, except in a dry run. So a client that plans first meets every other refusal before it asks.
+ */
+import { featureLevelOf } from "../../cluster/cluster/state.ts";
+import { isSameJson } from "../../kernel/canonical-json.ts";
+import { reject, type DecideContext, type Rejection } from "../../kernel/command.ts";
+import type { DomainEvent, Identity } from "../../kernel/event.ts";
+import { sees } from "../../kernel/tenancy.ts";
+import type { World } from "../../kernel/world.ts";
+import type { DeployApplication } from "../application/commands.ts";
+import { services, type ServiceRow } from "../application/state.ts";
+import type { DeclaredJob } from "../release/job.ts";
+import { routeText } from "../routing/spec.ts";
+import { everyAnswer } from "./commands.ts";
+import { ServiceOriginSet } from "./events.ts";
+import { generatedSecretsRefusal } from "./generated-secrets.ts";
+import { planLifetime } from "./lifetime.ts";
+import { declaredCopy, listRelatives, readCopy, type Copy } from "./parts.ts";
+import { askAboutSharing, askAboutStage, questionsRefusal, warnOfSharing } from "./questions.ts";
+import type { CopyPlan } from "./shapes.ts";
+import { findSharings } from "./sharing.ts";
+import { isExpired, originOf } from "./state.ts";
+
+type Deploy = typeof DeployApplication.Type;
+
+export interface PlannedCopy {
+  readonly answer: CopyPlan;
+  readonly warnings: readonly string[];
+  /** They follow the declarations of the services. */
+  readonly events: readonly DomainEvent[];
+}
+
+/** The command's services, and `jobs`, are as they will be stored. */
+export function planCopy(world: World, context: DecideContext, command: Deploy, jobs: readonly DeclaredJob[]): PlannedCopy | Rejection {
+  if (featureLevelOf(world) < ServiceOriginSet.level) return levelRefusal(command) ?? { answer: {}, warnings: [], events: [] };
+  const existing = world.by(services, "application", command.id);
+  const row = existing[0]?.row;
+  const origin = originOf({ ...command, copyOf: command.copyOf ?? row?.copyOf });
+  const wanted = declaredCopy(command, jobs);
+  const running = readCopy(world, command.id);
+  const others = readOthers(world, context.actor, command.id, origin.copyOf);
+  const refusal =
+    replacementRefusal(command, row) ?? routeRefusal(wanted, running, others) ?? generatedSecretsRefusal(world, command, wanted);
+  if (refusal !== null) return refusal;
+
+  // Services that the blueprint lacks run on, and belong to the copy as before.
+  const ids = [...new Set([...existing.map(({ id }) => id), ...command.services.map(({ name }) => name)])];
+  const lifetime = planLifetime(world, context, command, wanted, ids);
+  if ("rejected" in lifetime) return lifetime;
+
+  const { confirm = [] } = command;
+  const sharings = findSharings(world, wanted, others).filter(({ key }) => !confirm.includes(key));
+  const sharedBefore = new Set(findSharings(world, running, others).map(({ key }) => key));
+  const { kept = [], added = [] } = Object.groupBy(sharings, ({ key }) => (sharedBefore.has(key) ? "kept" : "added"));
+  const questions = [...askIfStageChanges(command, row), ...added.map((sharing) => askAboutSharing(command.id, sharing))];
+  const unanswered = command.dryRun === true || confirm.includes(everyAnswer) ? null : questionsRefusal(questions);
+  if (unanswered !== null) return unanswered;
+
+  // The original is not warned of what its copies have chosen to share with it.
+  const warnings = origin.copyOf === undefined ? [] : kept.map((sharing) => warnOfSharing(command.id, sharing));
+  const outdated = ids.filter((id) => !isSameJson(originOf(world.get(services, id)?.row ?? {}), origin));
+  return {
+    answer: { ...(questions.length > 0 && { questions }), ...lifetime.answer },
+    warnings: [...warnings, ...lifetime.warnings],
+    events: [...outdated.map((id) => ServiceOriginSet.of(id, origin)), ...lifetime.events],
+  };
+}
+
+/** A stage with its own name is deployed as in 0.6.0, and is recorded as a copy by its first deployment after the upgrade. */
+function levelRefusal({ isPreview, generatedSecrets = [], lifetimeMs }: Deploy): Rejection | null {
+  const [used] = [
+    ...(isPreview ? ["--name"] : []),
+    ...(generatedSecrets.length > 0 ? ["generated_secrets"] : []),
+    ...(typeof lifetimeMs === "number" ? ["--lifetime"] : []),
+  ];
+  if (used === undefined) return null;
+  return reject("feature_level", `${used} needs feature level ${ServiceOriginSet.level}`, "see: aether cluster upgrade --help");
+}
+
+/** A tenant's people learn nothing of another tenant's application, whatever `copyOf` says. */
+function readOthers(world: World, actor: Identity, application: string, copyOf: string | undefined): readonly Copy[] {
+  const relatives = listRelatives(world, copyOf === undefined ? [application] : [application, copyOf]);
+  const names = relatives.flatMap((row) => (row.application !== application && sees(actor, row.tenant) ? row.application : []));
+  return [...new Set(names)].toSorted().map((name) => readCopy(world, name));
+}
+
+function replacementRefusal({ id, isPreview, copyOf }: Deploy, row: ServiceRow | undefined): Rejection | null {
+  if (isPreview && (copyOf === undefined || copyOf === id))
+    return reject("invalid", "a preview must name the blueprint that it copies", "set copyOf to another name than its own");
+  if (row === undefined) return null;
+  if (isExpired(row)) return reject("conflict", `${id} has expired, and is being removed`, "when that has ended: aether deploy FILE");
+  if (isPreview && row.copyOf !== copyOf)
+    return reject("conflict", `${id} is another application, and no copy of ${copyOf}`, "choose another --name");
+  return null;
+}
+
+function routeRefusal(wanted: Copy, running: Copy, others: readonly Copy[]): Rejection | null {
+  const routesOf = ({ parts }: Copy): readonly string[] => parts.flatMap(({ routes }) => routes.map(routeText));
+  const held = new Set(routesOf(running));
+  const added = new Set(routesOf(wanted).filter((route) => !held.has(route)));
+  for (const other of others) {
+    const taken = routesOf(other).find((route) => added.has(route));
+    if (taken === undefined) continue;
+    const hint = 'give each copy its own, such as host = "${env:app.name}.example.com", or other routes in its stage';
+    return reject("conflict", `${other.name} has the route ${taken}, so ${wanted.name} cannot have it`, hint);
+  }
+  return null;
+}
+
+/** A blueprint without a stage is refused earlier, if the application has one. */
+function askIfStageChanges({ id, stage, confirm = [] }: Deploy, row: ServiceRow | undefined) {
+  if (row === undefined || stage === undefined || row.stage === stage) return [];
+  const question = askAboutStage(id, row.stage, stage);
+  return confirm.includes(question.key) ? [] : [question];
+}
