@@ -47,7 +47,8 @@ export async function readAllFiles(call: Invocation, shell: Shell, paths = call.
   const faults = isCommit ? [...found, ...read.objects.flatMap(refuseBuild)] : found;
   if (faults[0] !== undefined) throw faultsFailure(faults, exit.usage, pageOf(documents, faults[0]));
   warn(shell, read.warnings);
-  if (call.text("name") !== undefined && read.objects.length === 0) throw usage("--name is for a blueprint, and these files have none", "leave it out");
+  if (call.text("name") !== undefined && read.objects.length === 0)
+    throw usage("--name is for a blueprint, and these files have none", "leave it out");
   const others = documents.filter((document) => !read.clusters.includes(document));
   const machineTables = new Set(["$schema", ...allKinds.map(fileKeyOf)]);
   return {

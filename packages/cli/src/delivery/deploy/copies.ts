@@ -58,7 +58,12 @@ export async function fitCopyFields(api: Api, fields: CopyFields): Promise<CopyF
 }
 
 /** Asks the plan's questions on the terminal, and fails without one. A dry run only shows them. Resolves with the keys that are agreed to. */
-export async function answerQuestions(shell: Shell, name: string, { questions = [] }: DeployPlan, isDry: boolean): Promise<readonly string[]> {
+export async function answerQuestions(
+  shell: Shell,
+  name: string,
+  { questions = [] }: DeployPlan,
+  isDry: boolean,
+): Promise<readonly string[]> {
   if (questions.length === 0) return [];
   const lines = questions.flatMap(({ text, hint }) => [`  ${text}`, `    ${hint}`]);
   shell.err(["This needs your consent:", ...lines.map(printable), ""].join("\n"));

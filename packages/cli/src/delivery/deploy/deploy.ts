@@ -72,7 +72,12 @@ export const run: Run = async (call, shell) => {
     if (!storesSecrets) await requireAgents();
     const plan = isDry
       ? await withFitWarnings(connection, name, request, planned)
-      : await submit(connection, name, { ...(await buildRequest(blueprint, connection, call, shell, false)), ...answered }, consent);
+      : await submit(
+          connection,
+          name,
+          { ...(await buildRequest(blueprint, connection, call, shell, false)), ...answered },
+          consent,
+        );
     const result = {
       application: name,
       ...plan,

@@ -26,7 +26,13 @@ export const run: Run = (call, shell) =>
     };
     const state = call.switched("detach")
       ? "being removed"
-      : await followUntil({ connection, call, shell }, `${name} is removed`, "it goes on; see: aether app list", patienceMs, checkRemoved);
+      : await followUntil(
+          { connection, call, shell },
+          `${name} is removed`,
+          "it goes on; see: aether app list",
+          patienceMs,
+          checkRemoved,
+        );
     printResult(call, shell, { name, state }, `${name} is ${state}`);
     return exit.done;
   });

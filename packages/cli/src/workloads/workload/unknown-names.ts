@@ -38,7 +38,10 @@ async function unknownSecrets(
   if (wanted.size === 0) return [];
   const [listed, declared] = await Promise.all([orNull(clientOf(api).secrets.list()), orNull(clientOf(api).secretStores.list())]);
   if (listed === null) return [];
-  const known = [...listed.secrets.map(({ name }) => inTenant(name, ownTenant)), ...coming.flatMap((name) => [ownTenant, tenant].map((owner) => inTenant(name, owner)))];
+  const known = [
+    ...listed.secrets.map(({ name }) => inTenant(name, ownTenant)),
+    ...coming.flatMap((name) => [ownTenant, tenant].map((owner) => inTenant(name, owner))),
+  ];
   const isInStore = (path: string): boolean => declared?.stores.some(({ prefix }) => path.startsWith(prefix)) === true;
   const folder = inTenant("", tenant);
   const written = known.filter((path) => path.startsWith(folder)).map((path) => path.slice(folder.length));

@@ -110,7 +110,12 @@ function betweenDeployments(world: World, service: Service, now: number, isDue: 
   }
   if (row.removing)
     return hasOnly(world, id, []) && world.get(routings, id) === undefined
-      ? [...forgottenAtRemoval(world, id), ...recordOwner(world, id, row.application), ...deleteExpiredVolumes(world, row), ServiceRemoved.of(id, {})]
+      ? [
+          ...forgottenAtRemoval(world, id),
+          ...recordOwner(world, id, row.application),
+          ...deleteExpiredVolumes(world, row),
+          ServiceRemoved.of(id, {}),
+        ]
       : [];
   if (row.restored === null) return forgottenSurplus(world, service);
   // The restore has only ended a deployment.

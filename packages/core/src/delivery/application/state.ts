@@ -24,7 +24,10 @@ export interface ServiceRow extends Omit<Desired, "release"> {
 }
 export type Service = Stored<ServiceRow>;
 
-export const services: Table<ServiceRow, "application" | "tenant" | "artifact" | "scaling" | "shortName" | "copyOf" | "generating"> = {
+export const services: Table<
+  ServiceRow,
+  "application" | "tenant" | "artifact" | "scaling" | "shortName" | "copyOf" | "generating"
+> = {
   name: "app-service",
   indexes: {
     application: ({ application }) => [application],

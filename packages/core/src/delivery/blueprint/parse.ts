@@ -49,7 +49,13 @@ export function parseBlueprint(text: string, around: FileEnvironment, { name, st
   const staged = applyStage(translated.tree, stage);
   const names = readCopyNames(translated.tree, staged.tree, around, { name, stage });
   const reader = new WorkloadReader(names.around);
-  const blueprint = readBlueprint(reader, { ...staged.tree, ...(name !== undefined && { name }) }, names, strategy, translated.slices);
+  const blueprint = readBlueprint(
+    reader,
+    { ...staged.tree, ...(name !== undefined && { name }) },
+    names,
+    strategy,
+    translated.slices,
+  );
 
   /**
    * Where a key of the merged tree stands in the file. It may come from the chosen stage, and a variable in a service's environment may

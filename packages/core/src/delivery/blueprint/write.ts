@@ -30,7 +30,10 @@ export function writeBlueprint(application: DeclaredApplication, options: WriteO
     return keys;
   };
   return {
-    ...writeKeys({ version: (isShared && first) || undefined, tenant, stage, generated_secrets: generatedSecrets, copy_of: copyOf }, applicationKeys),
+    ...writeKeys(
+      { version: (isShared && first) || undefined, tenant, stage, generated_secrets: generatedSecrets, copy_of: copyOf },
+      applicationKeys,
+    ),
     services: services.map((service) => {
       const { replicas: _replicas, ...workload } = workloadOf(service.content.spec);
       const version = isShared && first !== "" ? undefined : service.content.version;

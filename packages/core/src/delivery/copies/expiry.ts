@@ -99,7 +99,8 @@ export function deleteExpiredVolumes(world: World, service: ServiceRow): readonl
   const doomed = listOwnVolumes(world, application).filter((volume) => !isReadOutside(volume));
   return [...Map.groupBy(doomed, writerOf)].flatMap(([writer, written]): readonly DomainEvent[] => {
     const workload = world.get(workloads, writer)?.row;
-    if (workload === undefined) return written.flatMap(({ id, row }) => (row.wanted === "kept" ? VolumeDeletionOrdered.of(id, {}) : []));
+    if (workload === undefined)
+      return written.flatMap(({ id, row }) => (row.wanted === "kept" ? VolumeDeletionOrdered.of(id, {}) : []));
     // A purge deletes all of a workload's volumes, once its instances have ended.
     const hasOthers = world.countBy(volumes, "workload", writer) > written.length;
     return hasOthers || workload.wanted === "purged" ? [] : [WorkloadPurgeOrdered.of(writer, {})];

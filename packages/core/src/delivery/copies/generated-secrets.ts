@@ -35,11 +35,13 @@ export function generatedSecretsRefusal(
   for (const path of generatedSecrets) {
     const refuse = (cause: string, hint: string) => reject("invalid", `the secret ${path} cannot be generated: ${cause}`, hint);
     const byHand = `take it out of generated_secrets, and set it: aether secret set ${path} -`;
-    if (purposeOf(inTenant(path, tenant)) !== undefined) return refuse("its folder is for the members' own use", "choose another path");
+    if (purposeOf(inTenant(path, tenant)) !== undefined)
+      return refuse("its folder is for the members' own use", "choose another path");
     // No command shows a value, so nobody could open these backups once the cluster is lost.
     if (parts.some(({ spec }) => passwordPathOf(spec.backup?.repository, null) === path))
       return refuse("you need the password of a repository outside the cluster too", byHand);
-    if (!used.has(path)) return refuse("no service or job names it", `write \${secrets:${path}} where it is needed, or take it out`);
+    if (!used.has(path))
+      return refuse("no service or job names it", `write \${secrets:${path}} where it is needed, or take it out`);
   }
   const missing = generatedSecrets.filter((path) => isMissing(world, inTenant(path, tenant)));
   return missing.length === 0 ? null : secretRoomRefusal(world, tenant, missing.length);

@@ -52,7 +52,8 @@ export function planLifetime(
     };
   }
 
-  const refusal = (present === undefined ? olderDataRefusal(world, context, application) : null) ?? adoptionRefusal(world, wanted);
+  const refusal =
+    (present === undefined ? olderDataRefusal(world, context, application) : null) ?? adoptionRefusal(world, wanted);
   if (refusal !== null) return refusal;
   const lifetime = withNextCheck({ application, spanMs, until: context.at + spanMs }, context.at);
   const ownVolumes = wanted.parts.flatMap(({ name, spec }) =>

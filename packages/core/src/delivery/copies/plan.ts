@@ -36,7 +36,12 @@ export interface PlannedCopy {
 }
 
 /** The command's services, and `jobs`, are as they will be stored. */
-export function planCopy(world: World, context: DecideContext, command: Deploy, jobs: readonly DeclaredJob[]): PlannedCopy | Rejection {
+export function planCopy(
+  world: World,
+  context: DecideContext,
+  command: Deploy,
+  jobs: readonly DeclaredJob[],
+): PlannedCopy | Rejection {
   if (featureLevelOf(world) < ServiceOriginSet.level) return levelRefusal(command) ?? { answer: {}, warnings: [], events: [] };
   const existing = world.by(services, "application", command.id);
   const row = existing[0]?.row;
@@ -93,7 +98,8 @@ function replacementRefusal({ id, isPreview, copyOf }: Deploy, row: ServiceRow |
   if (isPreview && (copyOf === undefined || copyOf === id))
     return reject("invalid", "a preview must name the blueprint that it copies", "set copyOf to another name than its own");
   if (row === undefined) return null;
-  if (isExpired(row)) return reject("conflict", `${id} has expired, and is being removed`, "when that has ended: aether deploy FILE");
+  if (isExpired(row))
+    return reject("conflict", `${id} has expired, and is being removed`, "when that has ended: aether deploy FILE");
   if (isPreview && row.copyOf !== copyOf)
     return reject("conflict", `${id} is another application, and no copy of ${copyOf}`, "choose another --name");
   return null;

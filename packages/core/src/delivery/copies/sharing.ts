@@ -3,7 +3,6 @@ import type { World } from "../../kernel/world.ts";
 import { fullNameOf } from "../../workloads/names/names.ts";
 import { repositorySecretsOf } from "../../workloads/spec/backup.ts";
 import { inTenant, secretPathsOf } from "../../workloads/spec/secrets.ts";
-import { clusterDomain } from "../discovery/naming.ts";
 import { anyHost, isHttp } from "../routing/spec.ts";
 import type { sharedKinds } from "./commands.ts";
 import type { Copy, Part } from "./parts.ts";
@@ -61,7 +60,8 @@ function listResources(world: World, part: Part): readonly Resource[] {
   ];
 }
 
-const hostsOf = ({ routes }: Part): readonly string[] => routes.filter(isHttp).flatMap(({ host }) => (host === anyHost ? [] : host));
+const hostsOf = ({ routes }: Part): readonly string[] =>
+  routes.filter(isHttp).flatMap(({ host }) => (host === anyHost ? [] : host));
 
 /**
  * The words with a dot in the copy's commands, variables and files, and the hosts that it redirects to. A job that calls
@@ -85,8 +85,8 @@ function findMentioned(world: World, copy: Copy, mentioned: ReadonlySet<string>,
   const isMentioned = ({ id, name }: Part): boolean => {
     // Inside an application, NAME.service.aether is its own service of that name.
     const isShadowed = copy.parts.some((own) => own.name === id);
-    const byId = !isShadowed && mentioned.has(`${id}.service.${clusterDomain}`);
-    return byId || mentioned.has(`${name}.${other.name}.app.${clusterDomain}`);
+    const byId = !isShadowed && mentioned.has(`${id}.service.aether`);
+    return byId || mentioned.has(`${name}.${other.name}.app.aether`);
   };
   const hosts = other.parts.flatMap(hostsOf).filter((host) => mentioned.has(host));
   return [...other.parts.filter(isMentioned).map(({ id }) => service(world, id)), ...hosts.map((host) => resource("host", host))];

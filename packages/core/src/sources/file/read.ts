@@ -75,7 +75,9 @@ export function readFiles(documents: readonly TextDocument[], options: ReadOptio
 
 /** Other objects have no second name. A branch that applied them would change those of production. */
 function readCopy(documents: readonly TextDocument[], options: ReadOptions): ReadFiles {
-  const { blueprints = [], others = [] } = Object.groupBy(documents, (each) => (kindOf(each) === "blueprint" ? "blueprints" : "others"));
+  const { blueprints = [], others = [] } = Object.groupBy(documents, (each) =>
+    kindOf(each) === "blueprint" ? "blueprints" : "others",
+  );
   const parts = blueprints.map((document) => readApplication(document, options));
   const objects = parts.flatMap((part) => part.objects);
   return {
@@ -163,7 +165,10 @@ function readWorkload(document: Document, { around }: ReadOptions): Part {
 }
 
 function readApplication(document: TextDocument, { around, stage: chosen, name: chosenName }: ReadOptions): Part {
-  const parsed = parseBlueprint(document.text, around(document.file), { name: chosenName, stage: "stages" in document.tree ? chosen : undefined });
+  const parsed = parseBlueprint(document.text, around(document.file), {
+    name: chosenName,
+    stage: "stages" in document.tree ? chosen : undefined,
+  });
   if ("errors" in parsed) return failed(document, parsed.errors);
   const { name, tenant, stage, copy, services, jobs = [], warnings } = parsed.ok;
   const build = (pins: Pins): DeclaredApplication => {

@@ -30,8 +30,13 @@ export function readTexts(texts: Texts, stage?: string, name?: string): ReadFile
 }
 
 /** Throws on a fault. Artifacts are those of `world`. */
-export function objectsIn(texts: Texts, world: World, caller: Identity, { stage, name }: Choices = {}): readonly DeclaredObject[] {
-  const { objects, faults } = readTexts(texts, stage, name);
+export function objectsIn(
+  texts: Texts,
+  world: World,
+  caller: Identity,
+  choices: Choices = {},
+): readonly DeclaredObject[] {
+  const { objects, faults } = readTexts(texts, choices.stage, choices.name);
   if (faults.length > 0) throw new Error(JSON.stringify(faults));
   const artifactOf = (reference: string) => {
     const found = reference.startsWith("sha256:") ? reject("not_found", "") : findArtifacts(world, reference, caller);

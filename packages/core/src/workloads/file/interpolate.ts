@@ -29,7 +29,8 @@ export function interpolate(
   // These are filled in first, so that they can stand in the path of a secret.
   const named = written.replaceAll(ofApplication, (piece, name: string | undefined) => {
     if (name === undefined) return piece;
-    if (env[name] === undefined) faults.push({ message: `${piece} has no value here`, expected: "a blueprint, and for app.stage a --stage" });
+    if (env[name] === undefined)
+      faults.push({ message: `${piece} has no value here`, expected: "a blueprint, and for app.stage a --stage" });
     return env[name] ?? "none";
   });
   for (const [at, piece] of named.split(pieces).entries()) {

@@ -23,7 +23,9 @@ export const noSecret = (path: string): Rejection =>
   reject("not_found", `there is no secret ${path}`, "aether secret list shows the secrets");
 
 export const secretRules = (grants: readonly SecretGrant[]): readonly CommandType[] => [
-  SetSecret.decidedBy((world, { id, sealed }, context) => callerRefusal(world, id, context) ?? decideSetSecret(world, id, sealed)),
+  SetSecret.decidedBy(
+    (world, { id, sealed }, context) => callerRefusal(world, id, context) ?? decideSetSecret(world, id, sealed),
+  ),
   RemoveSecret.decidedBy((world, { id, force }, context) => {
     const refusal = callerRefusal(world, id, context);
     if (refusal !== null) return refusal;
@@ -53,21 +55,19 @@ export const secretRules = (grants: readonly SecretGrant[]): readonly CommandTyp
 ];
 
 export function decideSetSecret(world: World, id: string, sealed: Sealed): Decision {
-    const tenant = owningTenant(id);
-    const row = world.get(secrets, id)?.row;
-    if (tenant !== undefined && world.get(tenants, tenant) === undefined)
-      return reject("not_found", `there is no tenant ${tenant}`, `to create it: aether tenant set ${tenant}`);
-    if (isSameJson(row?.sealed, sealed)) return { events: [] };
-    const locksTpm = sealedAt(world, id) === undefined ? null : tpmKeyRefusal(world, id);
-    if (locksTpm !== null) return locksTpm;
-    const locksBackups = repositoryPasswordRefusal(world, id, sealed);
-    if (locksBackups !== null) return locksBackups;
-    const set = SecretSet.of(id, { sealed });
-    if (row !== undefined || world.countBy(secrets, "owner", ownerKey(tenant)) < limitOf(tenant)) return { events: [set] };
-    const [oldest] = world.by(secrets, "removed", ownerKey(tenant)).toSorted((a, b) => a.at - b.at);
-    return oldest === undefined
-      ? tooManySecrets(tenant)
-      : { events: [set, SecretForgotten.of(oldest.id, {})] };
+  const tenant = owningTenant(id);
+  const row = world.get(secrets, id)?.row;
+  if (tenant !== undefined && world.get(tenants, tenant) === undefined)
+    return reject("not_found", `there is no tenant ${tenant}`, `to create it: aether tenant set ${tenant}`);
+  if (isSameJson(row?.sealed, sealed)) return { events: [] };
+  const locksTpm = sealedAt(world, id) === undefined ? null : tpmKeyRefusal(world, id);
+  if (locksTpm !== null) return locksTpm;
+  const locksBackups = repositoryPasswordRefusal(world, id, sealed);
+  if (locksBackups !== null) return locksBackups;
+  const set = SecretSet.of(id, { sealed });
+  if (row !== undefined || world.countBy(secrets, "owner", ownerKey(tenant)) < limitOf(tenant)) return { events: [set] };
+  const [oldest] = world.by(secrets, "removed", ownerKey(tenant)).toSorted((a, b) => a.at - b.at);
+  return oldest === undefined ? tooManySecrets(tenant) : { events: [set, SecretForgotten.of(oldest.id, {})] };
 }
 
 /** Why so many new secrets would not fit, or null. A removed secret gives its place up. */
@@ -79,7 +79,11 @@ export function secretRoomRefusal(world: World, tenant: string | undefined, coun
 const limitOf = (tenant: string | undefined): number => (tenant === undefined ? secretsMax.cluster : secretsMax.tenant);
 
 const tooManySecrets = (tenant: string | undefined): Rejection =>
-  reject("too_large", `a ${tenant === undefined ? "cluster" : "tenant"} has at most ${limitOf(tenant)} secrets`, "remove some first");
+  reject(
+    "too_large",
+    `a ${tenant === undefined ? "cluster" : "tenant"} has at most ${limitOf(tenant)} secrets`,
+    "remove some first",
+  );
 
 export const secretController: Controller = {
   name: "secrets",

@@ -85,7 +85,11 @@ export class FileReader {
   async read(documents: readonly TextDocument[]): Promise<ReadFiles> {
     for (;;) {
       const missing = new Set<TreeEntry>();
-      const read = readFiles(documents, { around: (file) => this.#around(file, missing), stage: this.#spec.stage, name: this.#spec.appName });
+      const read = readFiles(documents, {
+        around: (file) => this.#around(file, missing),
+        stage: this.#spec.stage,
+        name: this.#spec.appName,
+      });
       if (missing.size === 0) return read;
       for (const entry of missing) {
         if ((this.#includedBytes += entry.bytes) > includedBytesMax)
