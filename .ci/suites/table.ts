@@ -40,7 +40,7 @@ export const suites: readonly Suite[] = [
     name: "journey",
     about: "the reference application through releases, scaling, drains and deaths",
     short: 0.65,
-    process: ["packages/cli/src/journey/journey.process.test.ts"],
+    process: ["packages/cli/src/journey/journey.process.test.ts", "packages/cli/src/journey/copies.process.test.ts"],
     covers: [
       "packages/core/src",
       "packages/node/src",

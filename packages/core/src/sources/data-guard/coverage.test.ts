@@ -74,6 +74,7 @@ it("only these commands agree to anything by their own words; a new one belongs 
     "ApplyGitCommit",
     "ApplyObjects",
     "DeleteVolume",
+    "ExpireApplication",
     "RecoverWorkload",
     "RemoveService",
     "RemoveWorkload",
