@@ -30,7 +30,9 @@ describe("a copy of a blueprint", () => {
     expect(bench.deploy(shopText(), staging).warnings).toEqual([]);
     expect(specOf(bench, "shop-staging-web")?.template.uses).toEqual(["shop-staging-db"]);
     expect(specOf(bench, "shop-staging-db")?.template.environment).toEqual({ PASSWORD: "${secrets:shop-staging/db}" });
-    expect(bench.world.get(services, "shop-staging-web")?.row.stable?.routes).toMatchObject([{ host: "shop-staging.example.com" }]);
+    expect(bench.world.get(services, "shop-staging-web")?.row.stable?.routes).toMatchObject([
+      { host: "shop-staging.example.com" },
+    ]);
     expect(sealedAt(bench.world, "shop-staging/db")).toBeDefined();
   });
 
@@ -150,7 +152,9 @@ describe("a change of an application's stage", () => {
   it("names both stages, and needs consent to just that change", () => {
     const bench = withProduction();
     const test = (fields: object) => bench.refusal(shopText(), { stage: "test", fields });
-    expect(test({ replace: true })).toBe("shop runs as the stage production, and the stage test would replace it and get its data");
+    expect(test({ replace: true })).toBe(
+      "shop runs as the stage production, and the stage test would replace it and get its data",
+    );
     expect(test({ confirm: ["stage:staging:test"] })).not.toBe("accepted");
     expect(bench.planned({ "shop.toml": shopText() }, { choices: { stage: "test" } }).plan.warnings).toHaveLength(1);
     expect(test({ confirm: ["stage:production:test"] })).toBe("accepted");

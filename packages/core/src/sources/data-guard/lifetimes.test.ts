@@ -51,7 +51,10 @@ describe("a preview with a lifetime", () => {
     bench.passTime(60_000);
     expect(bench.applications()).toEqual(["shop"]);
     expect(doomed(bench)).toEqual(["shop-pr-12-db.0.data"]);
-    expect(["shop/db", "mail/token", "shop-pr-12/db"].filter((path) => sealedAt(bench.world, path))).toEqual(["shop/db", "mail/token"]);
+    expect(["shop/db", "mail/token", "shop-pr-12/db"].filter((path) => sealedAt(bench.world, path))).toEqual([
+      "shop/db",
+      "mail/token",
+    ]);
     expect(listMissingSecrets(bench.world)).toEqual([]);
   });
 
@@ -87,7 +90,9 @@ describe("a preview with a lifetime", () => {
   it("can be ended at once, which production cannot", () => {
     const bench = withPreview();
     expect(bench.try(ExpireApplication.of("shop", {}))).toMatchObject({ message: "shop has no lifetime" });
-    expect(bench.try(ExpireApplication.of(name, {}), { name: "eve@other", role: "operator" })).toMatchObject({ reason: "not_found" });
+    expect(bench.try(ExpireApplication.of(name, {}), { name: "eve@other", role: "operator" })).toMatchObject({
+      reason: "not_found",
+    });
     bench.must(ExpireApplication.of(name, {}));
     expect(bench.refusal(shopText(), { name })).toBe("shop-pr-12 has expired, and is being removed");
     bench.settle();

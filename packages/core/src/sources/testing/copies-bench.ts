@@ -80,5 +80,6 @@ export class CopiesBench extends StakesBench {
     this.settle();
   }
 
-  applications = (): readonly string[] => [...new Set(Array.from(this.world.all(services), ({ row }) => row.application))].toSorted();
+  applications = (): readonly string[] =>
+    [...new Set(Array.from(this.world.all(services), ({ row }) => row.application))].toSorted();
 }

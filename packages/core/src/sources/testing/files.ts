@@ -30,12 +30,7 @@ export function readTexts(texts: Texts, stage?: string, name?: string): ReadFile
 }
 
 /** Throws on a fault. Artifacts are those of `world`. */
-export function objectsIn(
-  texts: Texts,
-  world: World,
-  caller: Identity,
-  choices: Choices = {},
-): readonly DeclaredObject[] {
+export function objectsIn(texts: Texts, world: World, caller: Identity, choices: Choices = {}): readonly DeclaredObject[] {
   const { objects, faults } = readTexts(texts, choices.stage, choices.name);
   if (faults.length > 0) throw new Error(JSON.stringify(faults));
   const artifactOf = (reference: string) => {
