@@ -66,7 +66,7 @@ function applicationRefusal(world: World, { actor }: DecideContext, command: Dep
     const message = sees(actor, row.tenant) ? `the tenant of ${id} cannot change` : `the name ${id} is taken`;
     return reject("conflict", message, "choose another name");
   }
-  // A blueprint may name another stage. Only a missing one is refused.
+  // A blueprint may name another stage. `planCopy` asks about that.
   if (row !== undefined && row.stage !== null && stage === undefined)
     return reject("conflict", `${id} runs with the stage ${row.stage}`, `add --stage ${row.stage}`);
   return null;

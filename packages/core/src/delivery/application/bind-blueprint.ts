@@ -71,7 +71,7 @@ function buildIdRequest(actor: Identity, command: Deploy): IdRequest {
       ...command.services.map(({ name }) => ({ kind: "service", name }) as const),
       ...(command.jobs ?? []).map(({ name }) => ({ kind: "job", name }) as const),
     ],
-    alwaysPrefix: false,
+    alwaysPrefix: command.isPreview === true,
   };
 }
 

@@ -3,11 +3,11 @@ import type { World } from "../../kernel/world.ts";
 import { scopedNamesIn } from "../../workloads/names/names.ts";
 import type { WorkloadSpec } from "../../workloads/spec/spec.ts";
 import { workloads } from "../../workloads/workload/state.ts";
-import type { DeployApplication } from "../application/commands.ts";
 import { services, type ServiceRow } from "../application/state.ts";
 import { deploymentsOf } from "../deployment/state.ts";
 import { isForward } from "../deployment/transitions.ts";
 import type { DeclaredJob } from "../release/job.ts";
+import type { DeclaredService } from "../release/release.ts";
 import type { Route } from "../routing/spec.ts";
 
 export interface Part {
@@ -22,8 +22,19 @@ export interface Copy {
   readonly parts: readonly Part[];
 }
 
-export function declaredCopy({ id, services: declared }: typeof DeployApplication.Type, jobs: readonly DeclaredJob[]): Copy {
-  const ofServices = declared.map(({ name, content: { spec, routes } }) => ({ id: name, name, spec, routes }));
+/** A blueprint whose names are bound: a service's `name` holds its id. */
+interface Bound {
+  readonly id: string;
+  readonly services: readonly (DeclaredService & { readonly shortName?: string })[];
+}
+
+export function declaredCopy({ id, services: declared }: Bound, jobs: readonly DeclaredJob[]): Copy {
+  const ofServices = declared.map(({ name, shortName = name, content: { spec, routes } }) => ({
+    id: name,
+    name: shortName,
+    spec,
+    routes,
+  }));
   const ofJobs = jobs.map(({ name, spec }) => ({ id: name, name: spec.shortName ?? name, spec, routes: [] }));
   return { name: id, parts: [...ofServices, ...ofJobs] };
 }

@@ -126,8 +126,10 @@ describe("what two copies would share", () => {
 
   it("tells a tenant nothing of another's application", () => {
     const bench = withProduction(shopText({ web: mail }));
-    bench.must(SetTenant.unparsed("acme", {} as never));
-    const text = `copy_of = "shop"\n${blueprintText("spy", 'environment = { A = "shop.example.com" }')}`;
+    bench.must(SetTenant.of("acme", { tenant: { quota: {}, vlan: null } }));
+    const keys = `image = "registry.example.com/spy@sha256:${"1".repeat(64)}"\nenvironment = { A = "shop.example.com" }`;
+    const text = `copy_of = "shop"\n${blueprintText("spy", keys)}`;
+    expect(bench.questions(text)).toEqual(["host:shop.example.com"]);
     expect(bench.questions(text, { as: { name: "ann@acme", role: "operator" } })).toEqual([]);
   });
 
@@ -140,7 +142,7 @@ describe("what two copies would share", () => {
     bench.must(SetGitSource.of("fleet", { spec: { ...plainSpec, appName: "shop-next" } }));
     const commit = (text: string): string => {
       const objects = objectsIn({ "shop.toml": text }, bench.world, operator, { name: "shop-next" });
-      return outcomeOf(bench.try(...commitCommand(bench.world, text, {}, { objects })));
+      return outcomeOf(bench.try(...commitCommand(bench.world, `${text.length} characters`, {}, { objects })));
     };
     expect(commit(texts["shop.toml"])).toBe("GitCommitGated");
     expect(sourceIn(bench.world).row.blocked?.gate?.reasons.join()).toContain("would share the secret mail/token");

@@ -69,7 +69,7 @@ describe("a preview with a lifetime", () => {
 
   it("leaves a secret and a volume that somebody else uses", () => {
     const bench = withPreview();
-    const reads = 'volumes = [{ name = "data", path = "data", from = "shop-pr-12-db", read_only = true }]';
+    const reads = 'volumes = [{ name = "data", path = "data", size = "1GiB", from = "shop-pr-12-db", access = "read-only" }]';
     bench.run({ "report.toml": workloadText(`environment = { A = "\${secrets:shop-pr-12/db}" }\n${reads}`) });
     bench.passTime(3 * hourMs);
     expect(bench.applications()).toEqual(["shop"]);

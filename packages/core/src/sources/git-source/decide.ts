@@ -9,7 +9,6 @@
  *
  * A source works on the access of its sponsor: the person who last set it. The source stops when that access ends.
  */
-import { featureLevelOf } from "../../cluster/cluster/state.ts";
 import { actorRefusal, operatorOf } from "../../cluster/cluster/access.ts";
 import { featureLevelOf } from "../../cluster/cluster/state.ts";
 import { loginActorRefusal } from "../../identity/operator/decide.ts";

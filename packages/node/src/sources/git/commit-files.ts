@@ -5,7 +5,14 @@ import { matchesList } from "@aether/core/internal/identity/signature/trust";
 import { parseDocument, type PlacedFault } from "@aether/core/internal/metal/fleet-file/read";
 import { kindsOfTree } from "@aether/core/internal/sources/file/file-kinds";
 import { isForeign, isForeignBySize, noteForeign, type ForeignFile } from "@aether/core/internal/sources/file/foreign";
-import { kindOf, noteLeftOutOfCopy, readFiles, type FileObject, type ReadFiles, type TextDocument } from "@aether/core/internal/sources/file/read";
+import {
+  kindOf,
+  noteLeftOutOfCopy,
+  readFiles,
+  type FileObject,
+  type ReadFiles,
+  type TextDocument,
+} from "@aether/core/internal/sources/file/read";
 import type { SourceSpec } from "@aether/core/internal/sources/git-source/spec";
 import { decodeIncluded } from "@aether/core/internal/workloads/file/included-text";
 import type { FileEnvironment } from "@aether/core/internal/workloads/file/reader";
