@@ -48,7 +48,7 @@ export function planCopy(
   const origin = originOf({ ...command, copyOf: command.copyOf ?? row?.copyOf });
   const wanted = declaredCopy(command, jobs);
   const running = readCopy(world, command.id);
-  const others = readOthers(world, context.actor, command.id, origin.copyOf);
+  const others = readOthers(world, context.actor, command, origin.copyOf);
   const refusal =
     replacementRefusal(command, row) ?? routeRefusal(wanted, running, others) ?? generatedSecretsRefusal(world, command, wanted);
   if (refusal !== null) return refusal;
@@ -87,10 +87,20 @@ function levelRefusal({ isPreview, generatedSecrets = [], lifetimeMs }: Deploy):
   return reject("feature_level", `${used} needs feature level ${ServiceOriginSet.level}`, "see: aether cluster upgrade --help");
 }
 
-/** A tenant's people learn nothing of another tenant's application, whatever `copyOf` says. */
-function readOthers(world: World, actor: Identity, application: string, copyOf: string | undefined): readonly Copy[] {
+/**
+ * Anybody can write any `copyOf`. So a tenant's people learn nothing of another tenant's application by it, and a copy in another tenant
+ * raises no question for the original.
+ */
+function readOthers(
+  world: World,
+  actor: Identity,
+  { id: application, tenant }: Deploy,
+  copyOf: string | undefined,
+): readonly Copy[] {
+  const counts = (row: ServiceRow): boolean =>
+    row.tenant === (tenant ?? null) || (row.application === copyOf && sees(actor, row.tenant));
   const relatives = listRelatives(world, copyOf === undefined ? [application] : [application, copyOf]);
-  const names = relatives.flatMap((row) => (row.application !== application && sees(actor, row.tenant) ? row.application : []));
+  const names = relatives.flatMap((row) => (row.application !== application && counts(row) ? row.application : []));
   return [...new Set(names)].toSorted().map((name) => readCopy(world, name));
 }
 
