@@ -117,14 +117,13 @@ function Details({ source }: { readonly source: Source }) {
         <Facts
           of={{
             Repository: spec.url,
-            Follows: spec.ref,
+            Follows: spec.appName === undefined ? spec.ref : `${spec.ref}, as the application ${spec.appName}`,
             Paths: spec.paths.join(" "),
             Polled: `every ${durationText(spec.intervalMs)}`,
             Objects: source.objects,
             "Changes by others": others,
             Prunes: spec.prune ? "yes" : "no",
             Stage: spec.stage,
-            "Deploys as": spec.appName,
             Tenant: spec.tenant,
           }}
         />
