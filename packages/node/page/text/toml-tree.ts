@@ -16,10 +16,16 @@ export const tablesAt = (tree: Table, path: Path): Table[] => [valueAt(tree, pat
 /**
  * Sets the key at `path`, and makes the tables and lists above it that are missing.
  *
- * An empty text or undefined removes the key instead, and with it each table or list above that becomes empty. Only the lists `services`
- * and `jobs` themselves stay when they are empty. When an entry of a list is removed, the later entries move up.
+ * An empty text or undefined removes the key instead, and with it each table or list above that becomes empty. When an entry of a list
+ * is removed, the later entries move up. So a service or a job stays when it is empty: the paths of the later fields have its place.
  */
 export function setAt(tree: Table, path: Path, value: unknown): void {
+  const isInEntry = path[0] === "services" || path[0] === "jobs";
+  setBelow(tree, path, value, isInEntry ? 2 : 0);
+}
+
+/** The tables at the first `keptLevels` parts of the path stay when they are empty. */
+function setBelow(tree: Table, path: Path, value: unknown, keptLevels: number): void {
   const key = path[0]!;
   const pathBelow = path.slice(1);
   if (pathBelow.length === 0) {
@@ -29,9 +35,8 @@ export function setAt(tree: Table, path: Path, value: unknown): void {
   }
   if (!isTable(tree[key])) tree[key] = typeof pathBelow[0] === "number" ? [] : {};
   const child = tree[key] as Table;
-  setAt(child, pathBelow, value);
-  const staysWhenEmpty = key === "services" || key === "jobs";
-  if (Object.keys(child).length === 0 && !staysWhenEmpty) removeKey(tree, key);
+  setBelow(child, pathBelow, value, keptLevels - 1);
+  if (Object.keys(child).length === 0 && keptLevels <= 0) removeKey(tree, key);
 }
 
 function removeKey(parent: Table, key: string | number): void {

@@ -54,6 +54,14 @@ it("the member asks for what the file names, and plans once it has that", async 
   expect(made).toMatchObject({ faults: [], plan: { objects: [{ spec: { template: { artifact, environment: { A: "1" } } } }] } });
 });
 
+it("a missing artifact of a slice, or of a job beside slices, is shown at its own line", async () => {
+  const text = (second: string, job: string) =>
+    `id = "org.example:shop:1"\n[[slices]]\nartifact = "org.example:app:1"\n[[slices]]\nname = "b"\nartifact = "${second}"\n` +
+    `[[jobs]]\nname = "c"\nbefore = ["b"]\nartifact = "${job}"\n`;
+  expect(faultsOf(await plan(text("gone:1", "app:1")))).toEqual([expect.stringMatching(/^6: .*gone/)]);
+  expect(faultsOf(await plan(text("app:1", "gone:1")))).toEqual([expect.stringMatching(/^10: .*gone/)]);
+});
+
 it("a short file cannot make the member build a huge text", async () => {
   const repeated = workloadText(`environment = { A = "${"${env:A}".repeat(20_000)}" }`);
   expect(faultsOf(await plan(repeated, { env: { A: "a".repeat(4_096) } }))).toEqual([expect.stringContaining("too often")]);

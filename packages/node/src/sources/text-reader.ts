@@ -267,10 +267,11 @@ export class TextReader {
 /** The table that declares the object's workload number `index`. A blueprint's workloads are its services, and then its jobs. */
 function findWorkloadTable({ kind, document }: FileObject, index: number): Path {
   if (kind === "workload") return [];
-  const services = document.tree["services"];
-  // A blueprint in the older form has `slices` and no `services`. It counts as having one service here.
+  // The original form of a blueprint calls its services `slices`.
+  const key = "slices" in document.tree ? "slices" : "services";
+  const services = document.tree[key];
   const serviceCount = Array.isArray(services) ? services.length : 1;
-  return index < serviceCount ? ["services", index] : ["jobs", index - serviceCount];
+  return index < serviceCount ? [key, index] : ["jobs", index - serviceCount];
 }
 
 /** Turns "volumes.0.image" into ["volumes", 0, "image"]. */

@@ -5,6 +5,7 @@ import type { Api } from "../context/api.ts";
 import { exit } from "../terminal/failure.ts";
 import type { Shell } from "../terminal/shell.ts";
 import { confirmStops, planDrain, warnOfDeadline, warnOfStops } from "./drain-plan.ts";
+import { Evacuation } from "./evacuation.ts";
 
 const firecracker = "only machines under QEMU migrate";
 const local = { volumes: [{ id: "db.0.data", node: "n1", driver: "folder" }] };
@@ -44,6 +45,24 @@ it.each<[string, string, object, object?]>([
   ["stop", "stops, and boots on another node, since it cannot migrate: the members are older than 0.6.0", {}],
 ])("a drain's plan says %s: %s", async (action, text, workload, migration) => {
   expect(await planDrain(clusterWith(workload, migration), ["n1"])).toMatchObject([{ instance: "db.0", action, text }]);
+});
+
+it("a drain says that it waits for the availability of a service whose other instance is down elsewhere", async () => {
+  const instances = [
+    { name: "db.0", placement: "db.0.a", workload: "db", node: "n1", state: "running", ready: true, message: "" },
+  ];
+  const volumesWith = (node: string) => [...local.volumes, { id: "db.1.data", node, driver: "folder" }];
+  const waiting = { reasons: [{ text: "volume: its node n2 is off duty" }] };
+  const database = { kind: "process", desired: 3, ready: 2, instances, waiting, spec: { ...specOf(), service: "db" } };
+  const api = clusterWith({ ...database, volumes: volumesWith("n2") });
+  const why = "1 of db not ready, and its min_available or max_unavailable keeps 2 of 3 ready";
+  expect(await planDrain(api, ["n1"])).toMatchObject([{ action: "wait", text: expect.stringContaining(why) }]);
+  const lines: string[] = [];
+  const evacuation = new Evacuation(api, "n1", (line) => lines.push(line));
+  await evacuation.begin();
+  await evacuation.look();
+  expect(lines).toEqual([`db.0 waits: ${why}`]);
+  expect(await planDrain(clusterWith({ ...database, volumes: volumesWith("n1") }), ["n1"])).toMatchObject([{ action: "stop" }]);
 });
 
 it("a drain warns of the machines that it will switch off, of what stays down, and of nothing else", async () => {

@@ -7,6 +7,7 @@ import { confirm } from "../terminal/confirm.ts";
 import { counted } from "../terminal/counted.ts";
 import { printable } from "../terminal/printable.ts";
 import type { Shell } from "../terminal/shell.ts";
+import { explainHeldStop } from "./availability.ts";
 import { orNull, readCarried, readWorkload, tiesTo, workloadsRoute } from "./read.ts";
 
 export interface DrainStep {
@@ -120,6 +121,9 @@ function planStep(instance: InstanceShown, workload: WorkloadShown, unplaced: Un
   // The members' estimate leaves out an instance with a synchronous copy, which can move only to where that copy is.
   const followsCopy = volumes.some((each) => each.node === node && each.hasCurrentCopy === true);
   const move = followsCopy ? "moves to the node of its copy, if it fits there" : "moves to another node";
+  const held = stays && kind !== "vm" ? explainHeldStop(instance, workload) : undefined;
+  if (held !== undefined)
+    return { action: "wait", text: `runs on, and the drain waits: ${held}; then it ${stop}`, staysDown: true };
   if (kind !== "vm") return stays ? stopping(stop) : { action: "move", text: move };
   const loss = describeLoss(instance);
   if (spec.onDrain === "stop") return stopping(`${stop}, since on_drain is "stop"${loss}`);

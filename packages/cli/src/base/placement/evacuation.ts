@@ -2,6 +2,7 @@
 import type { InstanceShown, WorkloadShown } from "@aether/core/internal/workloads/scheduler/shapes";
 import type { Api } from "../context/api.ts";
 import { counted } from "../terminal/counted.ts";
+import { explainHeldStop, limitText } from "./availability.ts";
 import { orNull, readCarried, readWorkload, tiesTo } from "./read.ts";
 import { reasonsText, statusText } from "./text.ts";
 
@@ -81,6 +82,10 @@ function describeMove({ name, placement, node }: InstanceShown, workload: Worklo
   if (workload.type === "daemon") return old === undefined ? resting("stopped") : resting("stops last");
   const migration = old === undefined ? undefined : describeMigration(old, workload);
   if (migration !== undefined && (workload.waiting === null || old?.migration?.operation != null)) return migration;
+  // What waits for a node may be another instance, whose absence is what keeps this one running.
+  const held =
+    old !== undefined && workload.volumes?.some((each) => tiesTo(node, each)) ? explainHeldStop(old, workload) : undefined;
+  if (held !== undefined) return resting(`waits: ${held}`);
   if (workload.waiting !== null && workload.waiting.reasons.length > 0)
     return resting(`waits for a node: ${reasonsText(workload.waiting)}`);
   if (old === undefined)
@@ -92,9 +97,7 @@ function describeMove({ name, placement, node }: InstanceShown, workload: Worklo
   const down = workload.desired - workload.ready;
   const { maxUnavailable } = workload.spec;
   return resting(
-    down >= maxUnavailable
-      ? `waits: ${down} of ${workload.name} not ready, and max_unavailable is ${maxUnavailable}`
-      : "has to move",
+    down >= maxUnavailable ? `waits: ${down} of ${workload.name} not ready, and ${limitText(workload)}` : "has to move",
   );
 }
 

@@ -98,6 +98,14 @@ describe("unpacking", () => {
     expect([tree(folder), statSync(join(folder, "bin/start")).mode & 0o7777]).toEqual([tree(source), 0o755]);
   });
 
+  it("a file that was appended again has its newer content and mode", async () => {
+    const from = folderOf({ twice: "a longer first text" });
+    const folder = folderOf();
+    sh("tar cf a.tar twice; echo second >twice; chmod 755 twice; tar rf a.tar twice", from);
+    await unpack(join(from, "a.tar"), folder);
+    expect(sh("cat twice; stat -c %a twice", folder).trim()).toBe("second\n755");
+  });
+
   it.skipIf(!hasPython)("a zip gives its files and modes (skipped without python3)", async () => {
     const file = join(folderOf(), "a.zip");
     const folder = folderOf();

@@ -78,7 +78,7 @@ export const serviceKeys = {
     is.whole(1, totalMax),
     "2",
     "all but `max_unavailable`",
-    "So many stay ready in a drain, and scaling never goes below it.",
+    "So many stay ready in a drain, a restart or a release in place, and scaling never goes below it. A release still replaces instances with volumes one at a time.",
   ),
   in_place: key(
     is.truth,

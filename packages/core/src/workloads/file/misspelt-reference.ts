@@ -34,14 +34,14 @@ export function misspelling(template: Template, inner: string, hasReferences: bo
   const known = namesIn(template)[kind];
   const near = nearest(name.toLowerCase(), known);
   const isMeant = near !== undefined || hasReferences || (kind !== "instance" && known.length > 0);
-  if (grafanaFormat.test(name) || (!isMeant && kind === "instance")) return undefined;
+  if (grafanaFormat.test(name)) return undefined;
   const message = `\${${inner}} names nothing that the workload has`;
   if (kind === "services" && part !== undefined && parseReference(inner) === null)
     return fault(message, `after the service's name, write .host, .port or .ports.NAME`);
   if (near !== undefined)
     return fault(message, `did you mean \${${kind}:${near}${kind === "services" ? inner.slice(`${kind}:${name}`.length) : ""}}?`);
   const others = known.map((each) => `\${${kind}:${each}}`).join(" or ");
-  if (kind === "instance" && name !== "folder") return fault(message, `write ${others}`);
+  if (kind === "instance" && name !== "folder") return fault(message, `write ${others}`, !isMeant);
   return fault(
     message,
     `${declarations[kind](name)}${others === "" || kind === "instance" ? "" : `, or write ${others}`}`,

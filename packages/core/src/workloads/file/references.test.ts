@@ -55,6 +55,7 @@ describe("references to the instance", () => {
 
 it.each([
   ['command = ["a", "${services:db}"]', /^\$\{services:db\} .* stays as text; add uses = \["db"\]/],
+  ['command = ["a", "${instance:colour}"]', /^\$\{instance:colour\} .* stays as text; write \$\{instance:host\}/],
   ['command = "a"\nenv_file = ".env"', /^env_file: A uses a variable that is not set, which counts as empty(?!.*hush)/],
 ])("warns of %j", (text, warning) => {
   const parsed = parseWorkloadFile(text, { env: {}, isFile: () => true, readText: () => "A=pa$hush" }, "web");

@@ -13,6 +13,7 @@ import { memberOf, readyCluster } from "@aether/core/internal/testing/rules-benc
 import { specOf } from "@aether/core/internal/workloads/spec/testing/specs";
 import { byName } from "@aether/core/internal/kernel/world";
 import { deployments } from "@aether/core/internal/delivery/deployment/state";
+import { placements } from "@aether/core/internal/workloads/placement/state";
 import { serviceText, servingSite, Site } from "./testing/site.ts";
 
 const scale = (total: number, id = "web") => ({ type: "ScaleService", id, total, floor: total, cause: "a test" });
@@ -114,6 +115,21 @@ describe("scaling", () => {
     expect(site.split()).toBe("web-r1 75% ×8, web-r2 25% ×2");
     expect(site.refusal({ type: "ScaleService", id: "web", total: 7, cause: "load" })).toMatch(/a floor of 8/);
     expect(site.refusal(scale(2))).toMatch(/min_available = 3/);
+  });
+
+  it("replaces instances with volumes one at a time, whatever min_available leaves to a drain", async () => {
+    const members = 'min_available = 2\nvolumes = [{ name = "data", path = "data", size = "1GiB" }]';
+    const site = await servingSite(serviceText(1, members));
+    site.stopsTo = "stopping";
+    await site.deploy(serviceText(2, members));
+    expect(site.events("PlacementStopOrdered")).toHaveLength(1);
+    site.stopsTo = "stopped";
+    for (const { id } of site.events("PlacementStopOrdered")) {
+      const { node, report } = site.world.get(placements, id)!.row;
+      site.receipt(node, "ReportPlacement", id, { ...report?.state, phase: "stopped" });
+    }
+    await site.pass(60_000);
+    expect([site.deployment("web.2").state, site.show("web").spec.maxUnavailable]).toEqual(["completed", 2]);
   });
 });
 

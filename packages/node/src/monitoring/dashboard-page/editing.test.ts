@@ -106,6 +106,12 @@ describe("a form", () => {
     expect(parseBlueprint(stringify(filledIn), around)).toHaveProperty("ok");
   });
 
+  it("keeps a service whose only key is emptied, and gives it its later answers", () => {
+    const tree = parse('name = "shop"\n[[services]]\nimage = "a:1"\n[[services]]\nname = "db"\nimage = "b:1"');
+    const answers = { "services.0.image": "", "services.0.memory": "1GiB" };
+    expect(withAnswers(tree, fieldsOf(tree), answers)["services"]).toEqual([{ memory: "1GiB" }, { name: "db", image: "b:1" }]);
+  });
+
   it("changes nothing of the reference application unless something is typed", () => {
     const text = readFileSync(join(import.meta.dirname, "../../../../../fixtures/applications/guestbook/blueprint.toml"), "utf8");
     expect(filled(text, {})).toEqual(parse(text));

@@ -10,9 +10,9 @@
  *
  * To pin an object of a file is to replace its paths, artifact names and image tags by digests, so that it compares with the cluster's.
  */
-import type { DeclaredApplication } from "@aether/core/internal/delivery/blueprint/write";
 import { valueAt } from "@aether/core/internal/config/cluster-reader";
 import type { Table } from "@aether/core/internal/config/toml/file";
+import type { DeclaredApplication } from "@aether/core/internal/delivery/blueprint/write";
 import { isSameJson } from "@aether/core/internal/kernel/canonical-json";
 import type { World } from "@aether/core/internal/kernel/world";
 import { objectRegistry } from "@aether/core/internal/registry";
@@ -26,6 +26,7 @@ import { idOf, objectText, parseId, type DeclaredObject } from "@aether/core/int
 import { showObject, type ObjectShown } from "@aether/core/internal/sources/object/routes";
 import { stringify } from "smol-toml";
 import { InputFault } from "../../base/process/input-fault.ts";
+import { inOrderOf, placeEdit } from "./blueprint-edits.ts";
 import type { FileReader } from "./commit-files.ts";
 import type { CommitTree, TreeEntry } from "./commit-tree.ts";
 import { applyEdits, listEdits, parseText, withValue } from "./line-edits.ts";
@@ -149,12 +150,17 @@ async function editLines(text: string, declared: FileObject, live: ObjectShown, 
   const toFileKeys = (object: DeclaredObject): Table => writeObject(object, { nameOf });
   // A workload or a blueprint is its whole file, and its `path` is that of the key `name`. Any other object is a table of a fleet file.
   const objectPath = declared.path[0] === "name" ? [] : declared.path;
-  const edits = listEdits(toFileKeys(await parts.pinner.pin(declared)), toFileKeys(live), objectPath);
+  const committed = await parts.pinner.pin(declared);
+  const application = declared.kind === "application" ? (committed.spec as DeclaredApplication) : undefined;
+  const wanted = application === undefined ? live : { ...live, spec: inOrderOf(application, live.spec as DeclaredApplication) };
+  const edits = listEdits(toFileKeys(committed), toFileKeys(wanted), objectPath).map((edit) =>
+    application === undefined ? edit : placeEdit(declared.document, application, edit),
+  );
 
   const edited = applyEdits(declared.document.file, text, edits);
   if (edited === undefined) return undefined;
   const result = await readBack(edited, declared, parts);
-  return result !== undefined && isSameJson(asStored(result), live.spec) ? edited : undefined;
+  return result !== undefined && isSameJson(asStored(result), wanted.spec) ? edited : undefined;
 }
 
 /** Without what a blueprint says only to its own deployment. */

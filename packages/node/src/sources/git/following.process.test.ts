@@ -1,6 +1,9 @@
-/** Which commit a source follows, and which of its files it reads, with the real `git`. */
+/** Which commit a source follows, which of its files it reads, and how it patches a blueprint, with the real `git`. */
 import { writeFileSync } from "node:fs";
 import { join } from "node:path";
+import { sourceIn } from "@aether/core/internal/sources/git-source/testing/source-bench";
+import { exportTexts, objectsIn } from "@aether/core/internal/sources/testing/files";
+import { operator } from "@aether/core/internal/testing/rules-bench";
 import { workloadText } from "@aether/core/internal/sources/testing/apply-bench";
 import { describe, expect, it, onTestFinished, vi } from "vitest";
 import { Leader } from "./testing/leader.ts";
@@ -44,6 +47,33 @@ function useProtocolZero(folder: string): void {
   vi.stubEnv("PATH", `${folder}:${path}`);
   onTestFinished(() => void vi.unstubAllEnvs());
 }
+
+it("an edit of a blueprint with stages and included files becomes a patch of one line", { timeout: 120_000 }, async () => {
+  const leader = new Leader({ stage: "production" });
+  const blueprint = `name = "blog"
+[[services]]
+name = "web"
+command = ["nginx"]
+memory = "64MiB"
+files = [{ path = "nginx.conf", source = "nginx.conf" }]
+[[services]]
+name = "db"
+command = ["mariadbd"]
+memory = "128MiB"
+[stages.production.services.db]
+memory = "384MiB" # measured
+`;
+  expect(await leader.push("one", { "live/blueprint.toml": blueprint, "live/nginx.conf": "daemon off;\n" })).toBe("applied one");
+  const changedLines = async (before: string, after: string) => {
+    const texts = Object.entries(exportTexts(leader.world, operator)).map(([name, text]) => [name, text.replace(before, after)]);
+    const proposed = objectsIn(Object.fromEntries(texts), leader.world, operator).filter(({ kind }) => kind === "application");
+    const source = sourceIn(leader.world);
+    const { patch, notes } = await leader.repository.makePatch(source, source.row.base!, new AbortController().signal, proposed);
+    return [...(patch.match(/^[-+]\w.*/gm) ?? []), ...notes];
+  };
+  expect(await changedLines("64MiB", "96MiB")).toEqual(['-memory = "64MiB"', '+memory = "96MiB"']);
+  expect(await changedLines("384MiB", "512MiB")).toEqual(['-memory = "384MiB" # measured', '+memory = "512MiB" # measured']);
+});
 
 describe("other tools' files", { timeout: 120_000 }, () => {
   const others = {

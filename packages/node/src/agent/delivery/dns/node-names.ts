@@ -269,7 +269,8 @@ export class NodeNames {
       [task.workload, serviceOfWorkload(task.workload)].flatMap((name) => this.directory.addressOf(name, task.tenant) ?? []);
     if (rows().length === 0) return;
     const { drain } = await import("../addresses/drain.ts");
-    await drain(task, { rows, directory: this.directory, cgroups: this.#options.launcher.locate(task).cgroups, isOver });
+    const { cgroups, pid } = this.#options.launcher.locate(task);
+    await drain(task, { rows, directory: this.directory, cgroups, pid, isOver });
   }
 
   /** Answers the leader's question `traffic`: the relay's counts of the answers that this node's tasks got from each release of a service. */

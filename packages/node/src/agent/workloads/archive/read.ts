@@ -14,6 +14,9 @@ export interface ArchiveEntry extends Entry {
   readonly content: () => Promise<AsyncIterable<Buffer>>;
 }
 
+/** Each chunk is a round trip to a thread, and on a busy machine each round trip waits for a processor. */
+const chunkBytes = 2 ** 20;
+
 const tarTypes: Readonly<Record<string, Entry["type"]>> = {
   file: "file",
   "contiguous-file": "file",
@@ -46,8 +49,8 @@ export async function readArchive(
 
 /** For gzip and zstd. A plain tar passes through. */
 function createDecompressor(magic: string): Transform {
-  if (magic.startsWith("1f8b")) return zlib.createGunzip();
-  if (magic === "28b52ffd") return zlib.createZstdDecompress();
+  if (magic.startsWith("1f8b")) return zlib.createGunzip({ chunkSize: chunkBytes });
+  if (magic === "28b52ffd") return zlib.createZstdDecompress({ chunkSize: chunkBytes });
   return new PassThrough();
 }
 
@@ -62,7 +65,13 @@ async function* tarEntries(file: string, magic: string, limits: typeof unpackLim
   }
   const tar = extract();
   // An error of any stage comes out of the loop.
-  pipeline(createReadStream(file), createDecompressor(magic), limited, tar as unknown as Writable, () => undefined);
+  pipeline(
+    createReadStream(file, { highWaterMark: chunkBytes }),
+    createDecompressor(magic),
+    limited,
+    tar as unknown as Writable,
+    () => undefined,
+  );
   for await (const entry of tar) {
     const { name: path, type, mode, size: bytes, linkname, pax } = entry.header;
     // The content of a sparse file is a map of its holes.

@@ -1,0 +1,130 @@
+/**
+ * Lists the clients' TCP connections to an instance, for its drain. Two kinds are no clients', and never end by themselves:
+ * - the instance's connections to itself, such as that of etcd's HTTP gateway to its gRPC port;
+ * - those of the service's other instances to a **peer port**. That is a port at which the instance is itself connected to one of them. The
+ *   first port is never one: replicas of PostgreSQL or Redis share it with the clients.
+ */
+import { readdir, readFile, readlink } from "node:fs/promises";
+import { isIPv6, SocketAddress } from "node:net";
+import { endianness } from "node:os";
+import type { Endpoint } from "@aether/core/internal/delivery/discovery/endpoint";
+import { isLoopback } from "@aether/core/internal/kernel/address";
+import { pidsIn } from "../../workloads/runtime/cgroups.ts";
+import { processOf } from "../../workloads/runtime/processes.ts";
+import type { Task } from "../../workloads/runtime/runtime.ts";
+
+export interface Processes {
+  readonly cgroups: readonly string[];
+  /** The leader of the task's session, by which a node without cgroups finds its processes. */
+  readonly pid?: number | undefined;
+}
+
+export interface InnerTraffic {
+  /** The local ends of the instance's own sockets. */
+  readonly ownEnds: ReadonlySet<string>;
+  /** By their names. */
+  readonly peerPorts: ReadonlySet<string>;
+  readonly peerHosts: ReadonlySet<string>;
+}
+
+export interface Client {
+  readonly peer: string;
+  readonly isOpen: boolean;
+}
+
+/** A line of /proc/net/tcp. Its ends are ADDRESS:PORT in hex, as proc_net_tcp.rst describes them. */
+interface Socket {
+  readonly local: string;
+  readonly remote: string;
+  readonly state: string;
+  readonly inode: string;
+}
+
+/** ESTABLISHED, SYN_RECV and CLOSE_WAIT in the kernel's tcp_states.h: an answer may still be due. */
+const openStates = new Set(["01", "03", "08"]);
+
+/** `others`: the service's other instances. What cannot be read counts as a client's. */
+export async function readInnerTraffic(task: Task, processes: Processes, others: readonly Endpoint[]): Promise<InnerTraffic> {
+  const inodes = await listOwnInodes(processes);
+  const tables = await readTables(task, processes);
+  const own = tables.flatMap(({ sockets }) => sockets).filter(({ inode, state }) => inodes.has(inode) && openStates.has(state));
+  const remoteEnds = new Set(own.map(({ remote }) => formatEnd(remote)));
+  const dialled = others.flatMap(({ host, ports }) => ports.filter(({ port }) => remoteEnds.has(`${normalise(host)} ${port}`)));
+  return {
+    ownEnds: new Set(own.map(({ local }) => formatEnd(local))),
+    peerPorts: new Set(dialled.map(({ name }) => name).filter((name) => name !== task.template.ports[0]?.name)),
+    peerHosts: new Set(others.map(({ host }) => normalise(host))),
+  };
+}
+
+export async function listClients(task: Task, processes: Processes, inner: InnerTraffic): Promise<readonly Client[]> {
+  // A connection between two addresses on loopback comes from 127.0.0.1, whichever its sender listens at.
+  const isPeer = (host: string): boolean => inner.peerHosts.has(host) || (isLoopback(host) && isLoopback(task.host));
+  return (await readTables(task, processes)).flatMap(({ isOfNode, sockets }) =>
+    task.template.ports.flatMap(({ name, to }) => {
+      const port = (isOfNode ? undefined : to) ?? task.ports[name] ?? 0;
+      return sockets
+        .filter(({ local, remote }) => portOf(local) === port && !inner.ownEnds.has(formatEnd(remote)))
+        .filter(({ remote }) => !inner.peerPorts.has(name) || !isPeer(hostOf(remote)))
+        .map(({ remote, state }) => ({ peer: remote, isOpen: openStates.has(state) }));
+    }),
+  );
+}
+
+async function listOwnInodes({ cgroups, pid: leader }: Processes): Promise<ReadonlySet<string>> {
+  const pids = cgroups.flatMap(pidsIn);
+  if (pids.length === 0 && leader !== undefined) {
+    const all = (await readdir("/proc")).map(Number).filter(Number.isInteger);
+    pids.push(...all.filter((pid) => processOf(pid)?.session === leader));
+  }
+  const inodes = new Set<string>();
+  for (const pid of new Set(pids)) {
+    const descriptors = await readdir(`/proc/${pid}/fd`).catch(() => []);
+    const targets = await Promise.all(descriptors.map((each) => readlink(`/proc/${pid}/fd/${each}`).catch(() => "")));
+    for (const target of targets) if (target.startsWith("socket:[")) inodes.add(target.slice("socket:[".length, -1));
+  }
+  return inodes;
+}
+
+/** The sockets of the node, and those of a container, which are in its own network namespace. */
+async function readTables(task: Task, { cgroups }: Processes) {
+  const readNamespace = (pid: number): Promise<string> => readlink(`/proc/${pid}/ns/net`).catch(() => "");
+  const pids = new Map<string, number>();
+  for (const pid of [...(task.template.kind === "container" ? cgroups.flatMap(pidsIn) : []), process.pid])
+    pids.set(await readNamespace(pid), pid);
+  pids.delete("");
+  const tables = Array.from(pids.values(), async (pid) => {
+    const read = reads.get(pid) ?? readSockets(pid).finally(() => reads.delete(pid));
+    reads.set(pid, read);
+    return { isOfNode: pid === process.pid, sockets: await read };
+  });
+  return Promise.all(tables);
+}
+
+/** The reads in progress, by pid. One read lists all connections of the node, so instances that drain at the same time share it. */
+const reads = new Map<number, Promise<readonly Socket[]>>();
+
+async function readSockets(pid: number): Promise<readonly Socket[]> {
+  const sockets: Socket[] = [];
+  for (const file of ["tcp", "tcp6"]) {
+    const text = await readFile(`/proc/${pid}/net/${file}`, "latin1").catch(() => "");
+    const lines = text.matchAll(/^ *\d+: (\w+:\w+) (\w+:\w+) (\w\w)(?: +\S+){5} +(\d+)/gm);
+    for (const [, local = "", remote = "", state = "", inode = ""] of lines) sockets.push({ local, remote, state, inode });
+  }
+  return sockets;
+}
+
+const portOf = (end: string): number => Number.parseInt(end.slice(-4), 16);
+
+/** The kernel prints each 32 bits of an address in the processor's byte order. */
+function hostOf(end: string): string {
+  const bytes = Buffer.from(end.slice(0, -5), "hex");
+  if (endianness() === "LE") bytes.swap32();
+  return bytes.length === 4 ? bytes.join(".") : normalise(bytes.toString("hex").replaceAll(/.{4}(?!$)/g, "$&:"));
+}
+
+const formatEnd = (end: string): string => `${hostOf(end)} ${portOf(end)}`;
+
+/** A socket that listens for both families shows an IPv4 address as ::ffff:ADDRESS. */
+const normalise = (host: string): string =>
+  isIPv6(host) ? new SocketAddress({ address: host, family: "ipv6" }).address.replace(/^::ffff:(?=\d+\.)/, "") : host;
