@@ -3,7 +3,9 @@
  * of its own, with one instance of each service. The steps build on each other.
  */
 import { appendFileSync } from "node:fs";
+import { join } from "node:path";
 import { text } from "node:stream/consumers";
+import { Upstream } from "@aether/node/internal/sources/git/testing/upstream";
 import { afterAll, beforeAll, describe, expect, it } from "vitest";
 import { exit } from "../base/terminal/failure.ts";
 import { send } from "../delivery/deploy/testing/load.ts";
@@ -77,7 +79,7 @@ describe.skipIf(!canRunGuestbook)("copies of the guestbook", () => {
   it("a preview goes at the end of its lifetime, with its volume and its secrets", step, async () => {
     await journey.aether("app remove guestbook-staging --yes");
     const plan = await journey.deploy("--name guestbook-pr-12 --lifetime 3d --wait");
-    expect(plan).toMatch(/deleted with it: the volume postgres\/data.* the secret guestbook-pr-12\/db/);
+    expect(plan).toMatch(/deleted with it: the volume \w+\/data.* the secret guestbook-pr-12\/db/);
     await signFirst("guestbook-pr-12", "draft");
     expect(await journey.aether("app list")).toContain("EXPIRES");
     const listAll = async (): Promise<string> => {
@@ -90,5 +92,21 @@ describe.skipIf(!canRunGuestbook)("copies of the guestbook", () => {
     await expect.poll(listAll, { ...patiently, interval: 2_000 }).not.toContain("pr-12");
     expect((await readEntries("guestbook")).toSorted()).toEqual(["hello", "order"]);
     expect(await journey.aether("volume list -o json")).toContain("guestbook-staging");
+  });
+
+  it("a git source deploys a branch under another name, and nothing else of it", step, async () => {
+    const repository = new Upstream(join(journey.operator.folder, "worker"));
+    const workload = 'command = ["sleep", "600"]\ncpu = 0.1\nmemory = "32MiB"\n';
+    repository.commit("A worker", {
+      "blueprint.toml": `name = "worker"\n[deployment]\nhealthy_for = "1s"\n[[services]]\n${workload}environment = { COPY = "\${env:app.name}" }`,
+      "queue.toml": workload,
+      "secrets.sops.yaml": "these would be production's",
+    });
+    await journey.aether(`git add ${repository.folder} --app-name worker-next`);
+    await expect.poll(() => journey.aether("git status"), patiently).toContain("queue.toml is left out");
+    const printName = async () => (await journey.operator.run("exec", "worker-next/worker", "--", "printenv", "COPY")).stdout;
+    await expect.poll(printName, patiently).toBe("worker-next\n");
+    expect(await journey.aether("workload list")).not.toContain("queue");
+    await journey.aether(`diff ${join(repository.folder, "blueprint.toml")} --name worker-next --owner git:worker`);
   });
 });

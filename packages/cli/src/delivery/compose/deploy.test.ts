@@ -27,3 +27,16 @@ it("a cluster of 0.6.0 takes the file as before, and the command says once that 
   expect(ports).toEqual([{ name: "tcp-5432", protocol: "tcp", to: 5432 }]);
   expect(warnings).toEqual([expect.stringContaining("stay OPEN")]);
 });
+
+it("a project under another name is a preview, with secrets and a peer group of its own", () => {
+  const folder = projectWith({
+    "compose.yaml": "name: shop\nservices:\n  db: { image: postgres, environment: { POSTGRES_PASSWORD: hunter22 } }\n",
+  });
+  const call = { args: { file: folder }, texts: () => [] } as unknown as Invocation;
+  const { name, copy, services } = readComposeBlueprint(call, { env: {} } as unknown as Shell, { name: "shop-pr-12" });
+  expect({ name, copy }).toEqual({ name: "shop-pr-12", copy: { copyOf: "shop", isPreview: true } });
+  expect(services[0]?.workload.file).toMatchObject({
+    peer_group: "shop-pr-12",
+    environment: { POSTGRES_PASSWORD: "${secrets:shop-pr-12/db.POSTGRES_PASSWORD}" },
+  });
+});
