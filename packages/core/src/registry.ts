@@ -2,6 +2,7 @@
 import { bundlesDomain } from "./bundles/nouns.ts";
 import { clusterDomain } from "./cluster/nouns.ts";
 import { deliveryDomain } from "./delivery/nouns.ts";
+import { withBlueprintRenames } from "./delivery/rename/blueprint-renames.ts";
 import { fencingDomain } from "./fencing/nouns.ts";
 import { withAdminGuard } from "./identity/admin/guard.ts";
 import { identityDomain } from "./identity/nouns.ts";
@@ -58,6 +59,7 @@ const listed = sortNouns([
   ...domains
     .flatMap((domain) => domain.nouns)
     .map(withPromotionGuard)
+    .map((noun) => withBlueprintRenames(() => objectRegistry, noun))
     .map((noun) => withDrainsFollowed(operationCatalog.kinds, noun)),
   secretNoun(secretGrants),
   ...operationNouns(operationCatalog),

@@ -35,7 +35,7 @@ export function planLines(changes: readonly Change[], owner = ""): readonly stri
 
 function changeLines(change: Change, owner: string, isBrief: boolean): readonly string[] {
   const { action, deployments = [] } = change;
-  const title = objectText(change);
+  const title = objectText(change) + (change.renamedFrom === undefined ? "" : `, renamed from ${change.renamedFrom}`);
   if (action === "remove") return [`- ${title}`];
   if (action === "consent") return [`~ ${title}: its automatic approval is recorded as yours`];
   if (action === "own") return [`~ ${title}: it is recorded as ${owner}'s`];
@@ -46,9 +46,10 @@ function changeLines(change: Change, owner: string, isBrief: boolean): readonly 
   const deploys = deployments.length === 0 ? "" : `: deploys ${deployments.join(", ")}`;
   return [
     `${action === "add" ? "+" : "~"} ${title}${deploys}`,
-    ...(keys.length === 0 && action !== "add" ? ["(no key: the order of entries, or what a deployment has left)"] : keys).map(
-      (line) => `    ${line}`,
-    ),
+    ...(keys.length === 0 && action !== "add" && change.renamedFrom === undefined
+      ? ["(no key: the order of entries, or what a deployment has left)"]
+      : keys
+    ).map((line) => `    ${line}`),
   ];
 }
 

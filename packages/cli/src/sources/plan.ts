@@ -14,7 +14,7 @@ import type { Consent } from "@aether/core/internal/storage/stakes/commands";
 import type { WorkloadSpec } from "@aether/core/internal/workloads/spec/spec";
 import { clientOf, once, type Written } from "../base/context/api.ts";
 import type { Connection } from "../base/context/connection.ts";
-import { readFeatureLevel } from "../base/context/require-feature-level.ts";
+import { readFeatureLevel, requireFeatureLevel } from "../base/context/require-feature-level.ts";
 import { withFeature } from "../base/context/with-feature.ts";
 import { sendWithConsent } from "../base/placement/stakes.ts";
 import type { Invocation } from "../base/terminal/command.ts";
@@ -30,6 +30,7 @@ import { warn, warnOfUnknownNames } from "../workloads/workload/warnings.ts";
 import { pageOf, type Files } from "./files.ts";
 import { hasUploads, Pinner } from "./pin.ts";
 import { secretsOf, withReviewHint, type Review } from "./review.ts";
+import { isRecord } from "@aether/core/internal/kernel/json";
 
 export interface MadePlan {
   readonly request: ApplyRequest;
@@ -98,6 +99,9 @@ export async function makePlan(files: Files, { connection, call, shell }: Follow
   const pinner = new Pinner(connection, shell, files.isCommit);
   const request = { ...parsePlanFlags(call, files), objects: await pinner.pin(files.objects) };
   await requireCopies(connection.api, applicationsIn(request.objects));
+  // A leader of 0.6.0 would drop the key, and start the renamed service empty.
+  if (request.objects.some(({ spec }) => isRecord(spec) && "renames" in spec))
+    await requireFeatureLevel(connection.api, 7, "renamed_from");
   const byId = new Map(files.objects.map((object) => [idOf(object), object]));
   const isUploaded = (object: DeclaredObject): boolean => [byId.get(idOf(object)) ?? []].flat().some(hasUploads);
   const uploads = [

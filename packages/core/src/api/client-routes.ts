@@ -296,6 +296,10 @@ export const clientRoutes = {
     live: "GET /v1/peer/scaling/{name}",
     histories: "POST /v1/peer/scaling-histories",
   },
+  renames: {
+    application: "POST /v1/applications/{name}/rename",
+    service: "POST /v1/app-services/{name}/rename",
+  },
   deployments: {
     list: "GET /v1/deployments",
     get: "GET /v1/deployments/{id}",
@@ -591,6 +595,7 @@ export interface DeclaredGroups {
   tls: typeof import("../delivery/certificate/routes.ts").tlsRoutes;
   applications: typeof import("../delivery/application/routes.ts").applicationRoutes;
   scaling: typeof import("../delivery/scaling/routes.ts").scalingRoutes;
+  renames: typeof import("../delivery/rename/routes.ts").renameRoutes;
   deployments: typeof import("../delivery/application/routes.ts").deploymentRoutes;
   dashboard: typeof import("../identity/dashboard-login/routes.ts").dashboardRoutes;
   alerts: typeof import("../monitoring/alert/routes.ts").alertRoutes;

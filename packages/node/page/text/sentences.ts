@@ -95,6 +95,8 @@ const phraseBuilders: Readonly<Record<string, (event: LogEvent) => Phrase>> = {
   PlacementLinesKept: () => "left its last log lines",
   PlacementRestartOrdered: () => "is told to restart",
   ServiceScaled: ({ cause }) => `was scaled${because(cause)}`,
+  ServiceRenamed: ({ id, application, shortName = id }) => `was renamed to ${application}/${shortName}`,
+  WorkloadRenamed: ({ id, application, shortName = id }) => `was renamed to ${application}/${shortName}`,
   DeploymentAdvanced: ({ state, reason }) =>
     state === "completed"
       ? ["is complete", "good"]

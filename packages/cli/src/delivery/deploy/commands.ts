@@ -179,6 +179,23 @@ export const deployCommands: readonly CommandSpec[] = [
     load: () => import("./apps.ts"),
   },
   {
+    path: ["app", "rename"],
+    summary: "Give an application, a service or a job another name",
+    about:
+      "Its data, history, routes and certificates stay, and no instance restarts.\nA blueprint does the same with renamed_from.",
+    examples: [
+      { line: "aether app rename shop/db postgres", about: "a service or a job" },
+      { line: "aether app rename shop store", about: "the application" },
+    ],
+    args: [
+      { name: "name", about: "an application, a service or a job", completion: "app" },
+      { name: "new", about: "its new name" },
+    ],
+    flags: [],
+    outputs: tableAndJson,
+    load: () => import("./rename.ts"),
+  },
+  {
     path: ["app", "remove"],
     summary: "Drain an application or a service, and stop it",
     about: "Its routes and history go; its volumes stay. Jobs go with the last service.",

@@ -155,11 +155,13 @@ async function buildRequest(
   for (const job of parsedJobs) jobs.push(declaredJob(job, await pinnedSpec(job.workload, connection, shell, !dryRun)));
   const routeKeys = level6RouteKeys({ routes: services.flatMap(({ content }) => content.routes) });
   await requireFeatureLevel(connection.api, 6, ...routeKeys, ...(jobs.length > 0 ? ["[[jobs]]"] : []));
+  if (blueprint.renames !== undefined) await requireFeatureLevel(connection.api, 7, "renamed_from");
   return {
     ...(tenant !== undefined && { tenant }),
     ...(stage !== undefined && { stage }),
     services,
     ...(jobs.length > 0 && { jobs }),
+    ...(blueprint.renames && { renames: blueprint.renames }),
     replace: call.switched("replace"),
     force: call.switched("force"),
     dryRun,

@@ -21,7 +21,7 @@ import { momentText } from "../../base/terminal/moment.ts";
 import { printable } from "../../base/terminal/printable.ts";
 import type { Paint } from "../../base/terminal/shell.ts";
 import { humanDuration, renderTable } from "../../base/terminal/table.ts";
-import { nameInApplication, shownName } from "@aether/core/internal/workloads/names/words";
+import { nameInApplication, shownName, splitEnding } from "@aether/core/internal/workloads/names/words";
 
 type ServicePlan = DeployPlan["services"][number];
 
@@ -42,10 +42,11 @@ interface SideRow {
 
 // The plan
 
-/** One entry for each deployment that is rolled back to make way, then for each service, then for each job. */
-export function planLines({ services, replaced, jobs = [] }: DeployPlan, isDry: boolean): readonly string[] {
+/** One entry for each rename, for each deployment that is rolled back to make way, then for each service, then for each job. */
+export function planLines({ services, replaced, renamed = [], jobs = [] }: DeployPlan, isDry: boolean): readonly string[] {
   const verb = isDry ? "would be" : "is";
   return [
+    ...renamed.map(({ from, to }) => `${from} ${verb} renamed to ${to}`),
     ...replaced.map((id) => `${id} ${verb} rolled back`),
     ...services.map((service) => servicePlanText(service, verb)),
     ...jobs.map((job) => jobPlanLine(job, verb)),
@@ -54,8 +55,9 @@ export function planLines({ services, replaced, jobs = [] }: DeployPlan, isDry: 
 
 /** `verb` is "is" or "would be". Only a new release has a second line, with its strategy. */
 function servicePlanText(service: ServicePlan, verb: string): string {
-  const { action, deployment, changes, rollout } = service;
+  const { action, changes, rollout } = service;
   const name = nameInApplication(service);
+  const deployment = `${shownName(service.name, service.fullName)}${splitEnding(service.deployment ?? "").ending}`;
   const size = instancesText(service);
   const changed = changes.length === 0 ? "" : `; changed: ${changes.join(", ")}`;
   switch (action) {

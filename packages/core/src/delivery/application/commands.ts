@@ -8,6 +8,7 @@ import { consentFields } from "../../storage/stakes/commands.ts";
 import { DeclaredJob, jobsMax } from "../release/job.ts";
 import { DeclaredService, ReleaseNumber, ServiceName, Total } from "../release/release.ts";
 import { Name } from "../../workloads/spec/spec.ts";
+import { Renames } from "../rename/commands.ts";
 
 const optional = Schema.optionalKey;
 const operator = { roles: ["operator"], tenants: "own" } as const;
@@ -18,6 +19,8 @@ export const deployFields = {
   services: listOf(DeclaredService, servicesMax).check(Schema.isMinLength(1)),
   /** Feature level 6. Jobs of the application that are not among them are removed. */
   jobs: optional(listOf(DeclaredJob, jobsMax)),
+  /** Feature level 7. They are carried out first, in the same entry. */
+  renames: optional(Renames),
   /** Rolls back the application's deployments that are under way. */
   replace: optional(Schema.Boolean),
   /** Releases also what has not changed. */

@@ -1,7 +1,7 @@
 /** What happens to the services of applications. */
 import * as Schema from "effect/Schema";
 import { defineEvent, type EventOf } from "../../kernel/define.ts";
-import { text } from "../../kernel/fields.ts";
+import { listOf, text } from "../../kernel/fields.ts";
 import { Origin, ServiceLifetimeSet, ServiceOriginSet } from "../copies/events.ts";
 import { ServiceName, ServiceRelease, Settings, Total } from "../release/release.ts";
 import { Name } from "../../workloads/spec/spec.ts";
@@ -21,8 +21,18 @@ const size = { total: Total, floor: Total };
 const Sizing = Schema.Struct({ ...size, settings: Settings });
 export type Sizing = typeof Sizing.Type;
 
+export const formerNamesMax = 8;
+/** The full names that a service has had, the latest last. Feature level 7. */
+const formerNames = Schema.optionalKey(listOf(text(80), formerNamesMax));
+
 /** A service in a backup. */
-export const Desired = Schema.Struct({ ...declaration, ...Origin.fields, ...size, release: Schema.NullOr(ServiceRelease) });
+export const Desired = Schema.Struct({
+  ...declaration,
+  ...Origin.fields,
+  ...size,
+  formerNames,
+  release: Schema.NullOr(ServiceRelease),
+});
 export type Desired = typeof Desired.Type;
 
 export const ServiceDeclared = defineEvent({ ...first, type: "ServiceDeclared", fields: declaration });
@@ -42,6 +52,13 @@ export const ServiceRestored = defineEvent({
 });
 /** A deployment of the restored release has been requested. */
 export const ServiceRestoreBegun = defineEvent({ ...first, type: "ServiceRestoreBegun", fields: {} });
+/** It has another name or application. Without `shortName` its name is its id. */
+export const ServiceRenamed = defineEvent({
+  type: "ServiceRenamed",
+  v: 1,
+  level: 7,
+  fields: { application: Name, shortName: declaration.shortName },
+});
 export const ServiceRemovalOrdered = defineEvent({ ...first, type: "ServiceRemovalOrdered", fields: {} });
 export const ServiceRemoved = defineEvent({ ...first, type: "ServiceRemoved", fields: {} });
 
@@ -51,6 +68,7 @@ export const serviceEvents = [
   ServiceReleased,
   ServiceRestored,
   ServiceRestoreBegun,
+  ServiceRenamed,
   ServiceRemovalOrdered,
   ServiceRemoved,
   ServiceOriginSet,

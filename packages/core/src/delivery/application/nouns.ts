@@ -15,15 +15,17 @@ import { serviceRules } from "./service-rules.ts";
 import { evolveService, services } from "./state.ts";
 import { steeringRules } from "./steering-rules.ts";
 import { verdictRules } from "./canary-verdict-rules.ts";
+import { renameRoutes } from "../rename/routes.ts";
+import { renameRules } from "../rename/rules.ts";
 
 export const appService = defineNoun({
   ...services,
   events: serviceEvents,
-  commands: [deployRule, ...serviceRules, ...expiryRules, generateSecretRule],
+  commands: [deployRule, ...serviceRules, ...renameRules, ...expiryRules, generateSecretRule],
   controller: lifetimeController,
   evolve: evolveService,
-  routes: [applicationRoutes, scalingRoutes],
   broadcast: { render: renderServiceName },
+  routes: [applicationRoutes, scalingRoutes, renameRoutes],
   backup: serviceBackup,
 });
 

@@ -78,6 +78,7 @@ function toDesiredState(row: ServiceRow): Wanted {
     stage,
     ...(shortName !== undefined && { shortName }),
     ...originOf(row),
+    ...(row.formerNames && { formerNames: row.formerNames }),
     ...stableSizing(row),
     release: restored ?? stable,
     ...(removing && { removing }),
@@ -95,7 +96,7 @@ function rebuildRow(wanted: unknown, observed: unknown): ServiceRow {
 /** The level that the release's keys need. 0 stands for no more than the events need themselves. */
 function requiredFeatureLevel(wanted: unknown): number {
   const { release, shortName } = wanted as Wanted;
-  if (shortName !== undefined) return 7;
+  if (shortName !== undefined || (wanted as Wanted).formerNames !== undefined) return 7;
   if (Object.keys(originOf(wanted as Wanted)).length > 0) return 7;
   if (!release) return 0;
   if (level7Keys(release.spec).length > 0) return 7;

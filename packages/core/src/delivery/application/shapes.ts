@@ -8,6 +8,7 @@ import { Count, named } from "../../kernel/route-shapes.ts";
 import { LastLinesShown } from "../../workloads/placement/failure.ts";
 import { Rollout, Step, Strategy } from "../release/rollout.ts";
 import { Route } from "../routing/spec.ts";
+import { Renamed } from "../rename/commands.ts";
 
 const Text = Schema.String;
 const Texts = Schema.Array(Schema.String);
@@ -59,6 +60,8 @@ export const DeployPlan = Schema.Struct({
   ),
   /** Absent if there are none. */
   jobs: Schema.optionalKey(Schema.Array(JobPlanned)),
+  /** What `renamed_from` renames. Absent if nothing. */
+  renamed: Schema.optionalKey(Renamed),
   /** Deployments that are rolled back for it. */
   replaced: Texts,
   /** Services of the application that the blueprint lacks. They run on. */

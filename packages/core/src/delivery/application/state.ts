@@ -6,7 +6,7 @@ import type { Lifetime } from "../copies/events.ts";
 import { isExpired, nextLifetimeCheck, withLifetime, withOrigin } from "../copies/state.ts";
 import { floorOf, runsTheSame, type ServiceRelease } from "../release/release.ts";
 import { artifactsOf } from "../../workloads/spec/artifacts.ts";
-import type { Desired, ServiceEvent, Sizing } from "./events.ts";
+import { formerNamesMax, type Desired, type ServiceEvent, type ServiceRenamed, type Sizing } from "./events.ts";
 
 export interface ServiceRow extends Omit<Desired, "release"> {
   /** Null until the first deployment has completed. */
@@ -26,7 +26,7 @@ export type Service = Stored<ServiceRow>;
 
 export const services: Table<
   ServiceRow,
-  "application" | "tenant" | "artifact" | "scaling" | "shortName" | "copyOf" | "generating"
+  "application" | "tenant" | "artifact" | "scaling" | "shortName" | "formerApplication" | "copyOf" | "generating"
 > = {
   name: "app-service",
   indexes: {
@@ -34,6 +34,7 @@ export const services: Table<
     shortName: ({ shortName }) => (shortName === undefined ? [] : [shortName]),
     copyOf: ({ copyOf }) => (copyOf === undefined ? [] : [copyOf]),
     generating: ({ generatedSecrets }) => (generatedSecrets === undefined ? [] : [""]),
+    formerApplication: ({ formerNames = [] }) => [...new Set(formerNames.flatMap((name) => name.split("/", 1)))],
     tenant: ({ tenant }) => (tenant === null ? [] : [tenant]),
     scaling: ({ settings }) => (settings.scaling === undefined ? [] : [""]),
     artifact: ({ stable, previous, restored, settings }) => [
@@ -55,6 +56,7 @@ export function visibleService(world: World, caller: Pick<Identity, "name">, nam
 const fresh = { stable: null, previous: null, restored: null, scaled: null, removing: false } as const;
 
 const settled = ({ before: _before, ...row }: ServiceRow): ServiceRow => row;
+const withoutFormerNames = ({ formerNames: _formerNames, ...row }: ServiceRow): ServiceRow => row;
 const withoutShortName = ({ shortName: _shortName, ...row }: ServiceRow): ServiceRow => row;
 
 export function evolveService(
@@ -79,7 +81,7 @@ export function evolveService(
     // A restore ends a removal, and so the lifetime that has ordered it.
     const rescued = isExpired(row) ? withLifetime(row, null) : row;
     return {
-      ...withOrigin(withoutShortName(settled(rescued)), {}),
+      ...withOrigin(withoutFormerNames(withoutShortName(settled(rescued))), {}),
       ...declared,
       ...releasesAfterRestore(row.stable, release, interrupts === true),
       removing: false,
@@ -95,6 +97,8 @@ export function evolveService(
       return row.stable?.number === event.release.number
         ? { ...row, stable: event.release }
         : { ...settled(row), stable: event.release, previous: row.stable };
+    case "ServiceRenamed":
+      return renamed(row, event);
     case "ServiceRestoreBegun":
       return { ...row, restored: null };
     case "ServiceRemovalOrdered":
@@ -108,6 +112,12 @@ export function evolveService(
     default:
       throw foreignEvent("app-service", event);
   }
+}
+
+function renamed(row: ServiceRow, { id, application, shortName }: typeof ServiceRenamed.Type): ServiceRow {
+  const former = `${row.application}/${row.shortName ?? id}`;
+  const formerNames = [...(row.formerNames ?? []).filter((name) => name !== former), former].slice(-formerNamesMax);
+  return { ...withoutShortName(row), application, ...(shortName !== undefined && { shortName }), formerNames };
 }
 
 /** A restored release that runs on the stable one's instances amends that. Any other waits in `restored` for its deployment. */

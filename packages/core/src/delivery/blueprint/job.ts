@@ -12,6 +12,7 @@ import { readTable, type Table } from "./tables.ts";
 
 export interface ParsedJob {
   readonly name: string;
+  readonly renamedFrom?: string;
   readonly before: readonly string[] | undefined;
   readonly workload: ParsedWorkload;
 }
@@ -39,12 +40,17 @@ export function readJobs(
 }
 
 function readJob(reader: WorkloadReader, written: Table, path: Path, shared: Shared): ParsedJob {
-  const { name: _name, before: _before, tenant, type = "job", ...table } = written;
-  const { name = "", before = [] } = readTable(reader, written, jobKeys, path, Object.keys(written));
+  const { name: _name, renamed_from: _renamedFrom, before: _before, tenant, type = "job", ...table } = written;
+  const { name = "", renamed_from: renamedFrom, before = [] } = readTable(reader, written, jobKeys, path, Object.keys(written));
   if (tenant !== undefined) reader.fault([...path, "tenant"], "a job has no tenant", "move it to the top of the file");
   if (type !== "job") reader.fault([...path, "type"], "an entry of [[jobs]] is a job", "leave type out");
   const environment = laid(shared.environment, table["environment"]);
   const filled = { ...table, type: "job", ...(environment !== undefined && { environment }) };
   const workload = readWorkload(reader, filled, path, shared.around);
-  return { name, before: before.length === 0 ? undefined : [...new Set(before)], workload };
+  return {
+    name,
+    ...(renamedFrom !== undefined && { renamedFrom }),
+    before: before.length === 0 ? undefined : [...new Set(before)],
+    workload,
+  };
 }

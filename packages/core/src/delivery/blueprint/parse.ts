@@ -16,6 +16,8 @@ import { applicationKeys } from "./schema.ts";
 import { readService, type ParsedService } from "./service.ts";
 import { applyStage } from "./stages.ts";
 import { readDeployment, readList, readTable, type Table } from "./tables.ts";
+import type { Renames } from "../rename/commands.ts";
+import { readRenames } from "./renames.ts";
 
 export interface Blueprint {
   readonly name: string;
@@ -25,6 +27,7 @@ export interface Blueprint {
   readonly copy?: CopyDeclaration;
   readonly services: readonly ParsedService[];
   readonly jobs?: readonly ParsedJob[];
+  readonly renames?: Renames;
   readonly warnings: readonly string[];
 }
 
@@ -56,6 +59,7 @@ export function parseBlueprint(text: string, around: FileEnvironment, { name, st
     strategy,
     translated.slices,
   );
+  const renames = readRenames(reader, translated.tree, stage, blueprint);
 
   /**
    * Where a key of the merged tree stands in the file. It may come from the chosen stage, and a variable in a service's environment may
@@ -80,7 +84,9 @@ export function parseBlueprint(text: string, around: FileEnvironment, { name, st
   const isUnrouted = hasSlices && blueprint.services.every(({ content }) => content.routes.length === 0);
   const unrouted = isUnrouted ? ['no slice has a route, so no entrance leads to any; add [[slices.routes]] with path = "/"'] : [];
   if (faults.length === 0)
-    return { ok: { ...blueprint, ...(stage !== undefined && { stage }), warnings: [...translated.warnings, ...unrouted] } };
+    return {
+      ok: { ...blueprint, ...renames, ...(stage !== undefined && { stage }), warnings: [...translated.warnings, ...unrouted] },
+    };
   const distinct = new Map(faults.map((fault) => [`${fault.path.join(".")} ${fault.message}`, fault]));
   return { errors: locateFaults([...distinct.values()], positions) };
 }

@@ -40,6 +40,12 @@ export const applicationKeys = {
     "the artifact's name",
     "Shown with each release. Changing only this releases nothing.",
   ),
+  renamed_from: key(
+    is.name,
+    '"old-shop"',
+    "none",
+    "The application of that name, if there is one, becomes this one, with its data.",
+  ),
   tenant: key(is.name, '"shop"', "none", "Whose application it is."),
   stage: key(is.name, '"production"', "none", "The stage that is deployed without `--stage`."),
   generated_secrets: key(
@@ -66,6 +72,12 @@ export const serviceKeys = {
     '"web"',
     "the application's, if there is one service",
     "Unique in the cluster.",
+  ),
+  renamed_from: key(
+    is.name,
+    '"site"',
+    "none",
+    "The service of that name, if there is one, becomes this one. No instance restarts.",
   ),
   version: key(applicationKeys.version, '"2.1.0"', "the application's", "For this service alone."),
   instances: key(
@@ -96,6 +108,7 @@ export const serviceKeys = {
 
 export const jobKeys = {
   name: key(is.name, '"migrate"', null, "Unique in the cluster: the name of its workload."),
+  renamed_from: key(is.name, '"setup"', "none", "The job of that name, if there is one, becomes this one."),
   before: key(
     is.names(ServiceName, servicesMax),
     '["api"]',

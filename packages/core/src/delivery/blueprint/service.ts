@@ -19,6 +19,7 @@ import { readDeployment, readRoutes, readTable, type Table } from "./tables.ts";
 
 export interface ParsedService {
   readonly name: string;
+  readonly renamedFrom?: string;
   readonly settings: Settings;
   /** The spec is added later, once the workload's files and artifacts have been resolved to digests. */
   readonly content: Omit<Content, "spec">;
@@ -103,6 +104,7 @@ export function readService(reader: WorkloadReader, table: Table, path: Path, sh
   const version = keys.version ?? shared.version ?? source.slice(source.lastIndexOf("/") + 1).slice(0, 64);
   return {
     name,
+    ...(keys.renamed_from !== undefined && { renamedFrom: keys.renamed_from }),
     settings: { instances, minAvailable, rollout, ...(scaling && { scaling: scaling.policy }) },
     scaling,
     content: { version, routes, drain, concurrency, inPlace: whyInPlace !== undefined },

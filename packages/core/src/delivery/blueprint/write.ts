@@ -11,6 +11,7 @@ import { defaultDrain, isHttp, type Route } from "../routing/spec.ts";
 import { buildPolicy, scalingKeys, type ScalingTable } from "./scaling.ts";
 import { applicationKeys, deploymentKeys, routeKeys, serviceKeys, stepKeys, type DeploymentTable } from "./schema.ts";
 import { buildRollout } from "./strategies.ts";
+import type { Renames } from "../rename/commands.ts";
 
 /** A blueprint with its artifacts and images pinned: what `DeployApplication` takes. */
 export interface DeclaredApplication extends CopyDeclaration {
@@ -18,6 +19,8 @@ export interface DeclaredApplication extends CopyDeclaration {
   readonly stage?: string;
   readonly services: readonly DeclaredService[];
   readonly jobs?: readonly DeclaredJob[];
+  /** Only in what a file declares. The cluster's own form has none. */
+  readonly renames?: Renames;
 }
 
 /** Without `name`. What a stage has overridden is written as the services' own. */

@@ -20,6 +20,7 @@ import { deployments } from "../deployment/state.ts";
 import { serviceOf } from "../release/release.ts";
 import { routings } from "../routing/state.ts";
 import { adoptsByName, claimOf, namedVolumes, namesVolume, usesVolume, type Claim } from "./claims.ts";
+import { adviseRename, findRenamedOwners } from "./renames.ts";
 
 export interface Change {
   readonly before: World;
@@ -57,11 +58,16 @@ export function findStakes({ before, after, touched, undeclared = [] }: Change):
 
   const unused = findUnused(comparison);
   const abandoned = undeclared.flatMap((name) => before.by(volumes, "workload", name)).filter(hasData);
+  const empty = findEmpty(comparison, unused, abandoned);
+  // A refusal has only the volumes that need consent, which may be the unused one alone.
+  const hints = new Map(
+    empty.flatMap(({ insteadOf, renameHint }) => (renameHint === undefined ? [] : [[insteadOf, { renameHint }] as const])),
+  );
   const found = [
     ...findDeleted(comparison, volumeIds),
-    ...unused,
+    ...unused.map((stake) => ({ ...stake, ...hints.get(stake.volume) })),
     ...findHandedOver(comparison),
-    ...findEmpty(comparison, unused, abandoned),
+    ...empty,
   ];
   // A volume is listed once, with the gravest of its effects, which is the first.
   const once = [...Map.groupBy(found, ({ volume }) => volume).values()].flatMap((same) => same.slice(0, 1));
@@ -124,13 +130,15 @@ function findUnused({ before, after, claims }: Comparison): readonly VolumeAtSta
 }
 
 /** It counts from when a spec names the volume, also for an instance that only scaling would add: nobody is asked then. */
-function findHandedOver({ before, claims }: Comparison): readonly VolumeAtStake[] {
+function findHandedOver({ before, after, claims }: Comparison): readonly VolumeAtStake[] {
+  const touched = claims.flatMap(({ old, next }) => (old ?? next)?.name ?? []);
+  const renamedOwners = findRenamedOwners(before, after, touched);
   return claims.flatMap(({ old, next }) => {
     if (next === undefined) return [];
     const isNew = ({ id }: Volume): boolean => old?.owner !== next.owner || !namesVolume(old, id);
     return namedVolumes(before, next).flatMap((volume) => {
       const owner = ownerOfVolume(before, volume);
-      if (!hasData(volume) || !isNew(volume) || owner === next.owner) return [];
+      if (!hasData(volume) || !isNew(volume) || owner === next.owner || renamedOwners.get(owner ?? "") === next.owner) return [];
       if (owner === null && isStandalone(volume.id)) return [];
       // Without records of owners, every application that is removed and deployed again would look like a stranger.
       const mayBeItsOwn = owner === null && featureLevelOf(before) < VolumeKeptFor.level;
@@ -145,7 +153,7 @@ function findHandedOver({ before, claims }: Comparison): readonly VolumeAtStake[
  * how a renamed service looks. If the old volume is left unused, the consent to that covers the new one.
  */
 function findEmpty(
-  { after, claims }: Comparison,
+  { before, after, claims }: Comparison,
   unused: readonly VolumeAtStake[],
   abandoned: readonly Volume[],
 ): readonly VolumeAtStake[] {
@@ -165,7 +173,12 @@ function findEmpty(
       const insteadOf = renamed ?? left ?? leftEarlier ?? ofFirstInstance;
       const blank = { node: null, usedBytes: null, lastBackupAt: null };
       const stake = { volume: id, effect: "empty", needsConsent: renamed !== undefined, sizeBytes, owner: next.owner } as const;
-      return { ...stake, ...nameOfStake(after, id), ...blank, ...(insteadOf !== undefined && { insteadOf }) };
+      return {
+        ...stake,
+        ...nameOfStake(after, id),
+        ...blank,
+        ...(insteadOf !== undefined && { insteadOf, ...adviseRename(before, after, next.name, insteadOf) }),
+      };
     });
   });
 }

@@ -63,10 +63,10 @@ export class Attempt {
 
   /**
    * Tries all commands of one object, and keeps their events only if all are accepted and the object changes. So a file that is as it was
-   * does not start a workload that somebody has stopped. Returns the commands' answers.
+   * does not start a workload that somebody has stopped. Returns the commands' answers. `formerName`: the object that they rename.
    */
-  change(kind: ObjectKind, name: string, commands: readonly Command[]): readonly unknown[] | Rejection {
-    const before = kind.read(this.draft, name) ?? null;
+  change(kind: ObjectKind, name: string, commands: readonly Command[], formerName = name): readonly unknown[] | Rejection {
+    const before = kind.read(this.draft, formerName) ?? null;
     const events: DomainEvent[] = [];
     const answers: unknown[] = [];
     const undos: (() => void)[] = [];
@@ -83,13 +83,21 @@ export class Attempt {
     }
     const after = kind.read(this.draft, name) ?? null;
     // Further commands remove parts that `read` may not show, such as a service whose first deployment has failed.
-    if (isSameJson(before, after) && commands.length === 1) {
+    if (isSameJson(before, after) && commands.length === 1 && formerName === name) {
       undo();
       return answers;
     }
     const deployments = events.flatMap(({ type, id }) => (type === DeploymentRequested.type ? id : []));
     const action = nameAction(before, after);
-    this.changes.push({ kind: kind.kind, name, action, before, after, ...(deployments.length > 0 && { deployments }) });
+    this.changes.push({
+      kind: kind.kind,
+      name,
+      action,
+      before,
+      after,
+      ...(deployments.length > 0 && { deployments }),
+      ...(formerName !== name && { renamedFrom: formerName }),
+    });
     this.events.push(...events);
     this.eventBytes += jsonBytes(events);
     if (after !== null) this.draft.apply(kind.reserve?.(this.draft, after, name) ?? []);

@@ -3,20 +3,22 @@ import type { World } from "../../kernel/world.ts";
 import { listWarning } from "../../metal/fleet-file/plan.ts";
 import { kindNamed } from "../object/kinds.ts";
 import { idOf, objectText, type Named } from "../object/object.ts";
-import { findOwnership, decideDrift, tenantOfSpec } from "../ownership/decide.ts";
+import { findOwnership, decideDrift, moveOwnership, tenantOfSpec } from "../ownership/decide.ts";
 import { DriftRecorded, OwnerRemoved, OwnerSet } from "../ownership/events.ts";
 import { ownedRefusal } from "../ownership/state.ts";
 import type { Attempt } from "./attempt.ts";
 import { ApplyObjects, type ApplyRequest } from "./commands.ts";
+import { asNamedNow } from "./renames.ts";
 
 /** For a plan without an owner. */
 export function attemptDrift(attempt: Attempt, world: World): void {
   for (const change of attempt.changes.filter(({ action }) => action !== "consent")) {
     const spec = change.after ?? change.before;
-    const drift = spec === null ? [] : decideDrift(world, change, spec, { command: ApplyObjects.type });
-    const owner = spec === null ? undefined : findOwnership(world, change, spec)?.owner;
+    const object = { kind: change.kind, name: change.renamedFrom ?? change.name };
+    const drift = spec === null ? [] : decideDrift(world, object, spec, { command: ApplyObjects.type });
+    const owner = spec === null ? undefined : findOwnership(world, object, spec)?.owner;
     if ("rejected" in drift) attempt.fault(change, drift, owner);
-    else attempt.events.push(...drift);
+    else attempt.events.push(...drift, ...moveOwnership(world, drift, object, change));
     if (!("rejected" in drift) && drift[0]?.type === DriftRecorded.type)
       attempt.notes.push(`${objectText(change)} belongs to the owner ${owner}: this is recorded as drift`);
   }
@@ -49,15 +51,18 @@ export function attemptOwning(
   for (const object of request.objects.filter((each) => !refused.has(idOf(each)))) {
     const spec = kindNamed(object.kind)?.read(attempt.draft, object.name);
     if (spec === undefined) continue;
-    const row = findOwnership(world, object, spec);
+    const former = asNamedNow(world, attempt.context.actor, object);
+    const isRenamed = former.name !== object.name;
+    const row = findOwnership(world, former, spec);
     if (row !== undefined && row.owner !== owner) {
       // Two owners would undo each other's changes for ever, so this is refused also where the first lets others change the object.
-      const refusal = { ...ownedRefusal(idOf(object), row), hint: howToTake(object, row.owner, owner) };
+      const refusal = { ...ownedRefusal(idOf(former), row), hint: howToTake(former, row.owner, owner) };
       if (request.takeOver === true) taken.push(`${objectText(object)} from ${row.owner}`);
       else attempt.fault(object, refusal);
     }
     const onDrift = request.onDrift ?? row?.onDrift ?? "refuse";
-    if (row?.owner === owner && row.onDrift === onDrift && row.drift === null) continue;
+    if (isRenamed && row !== undefined) attempt.events.push(OwnerRemoved.of(idOf(former), {}));
+    if (!isRenamed && row?.owner === owner && row.onDrift === onDrift && row.drift === null) continue;
     if (row?.drift != null && changed.has(idOf(object)))
       attempt.notes.push(`this overwrites what ${row.drift.by} has changed of ${objectText(object)}`);
     attempt.events.push(OwnerSet.of(idOf(object), { owner, tenant: tenantOfSpec(object, spec), onDrift }));

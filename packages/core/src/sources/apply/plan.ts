@@ -26,7 +26,7 @@ import { SecretSet } from "../../workloads/secret/events.ts";
 import { jsonBytes } from "../../workloads/spec/rules.ts";
 import { inTenant } from "../../workloads/spec/secrets.ts";
 import { workloads } from "../../workloads/workload/state.ts";
-import { applicationKind, undeclaredServices } from "../object/application.ts";
+import { applicationKind, renamedAwayServices, undeclaredServices } from "../object/application.ts";
 import type { ObjectKind } from "../object/kind.ts";
 import { fleetKindOf, fromFleetSpec, inPlanOrder, kindNamed, objectKinds, readVisible } from "../object/kinds.ts";
 import { idOf, objectText, parseId, type DeclaredObject, type Named } from "../object/object.ts";
@@ -39,6 +39,7 @@ import { attemptFleet } from "./fleet-step.ts";
 import { withProvidersFirst } from "./order.ts";
 import { attemptDrift, attemptOwning } from "./owner-step.ts";
 import { withChangedSpecs, type Plan } from "./shapes.ts";
+import { asNamedNow, renamedTwiceRefusal } from "./renames.ts";
 
 export interface PlanRequest extends ApplyRequest {
   readonly rollOut?: boolean;
@@ -61,7 +62,7 @@ const faultsMax = 100;
 const passesMax = 3;
 
 export function planObjects(registry: Registry, world: World, request: PlanRequest, context: DecideContext): Planned | Rejection {
-  const refusal = actorRefusal(world, context) ?? validateRequest(world, request);
+  const refusal = actorRefusal(world, context) ?? validateRequest(world, request) ?? renamedTwiceRefusal(request.objects);
   if (refusal !== null) return refusal;
   const attempt = new Attempt(registry, world, context);
   attempt.draft.apply((request.uploads ?? []).map((digest) => assumeUploaded(digest, context)));
@@ -161,7 +162,7 @@ function findUnlisted(
   owner: string | undefined,
   { actor }: Pick<DecideContext, "actor">,
 ): readonly Named[] {
-  const listed = new Set(objects.map(idOf));
+  const listed = new Set(objects.flatMap((object) => [object, asNamedNow(world, actor, object)]).map(idOf));
   const owned = world.by(ownerships, "owner", owner ?? "").flatMap(({ id, row }) => (sees(actor, row.tenant) ? parseId(id) : []));
   const ofFleet = () => (tenantOf(actor) === undefined && objects.every(isOfFleet) ? fromFleetSpec(readFleetSpec(world)) : []);
   const all: readonly Named[] = owner === undefined ? ofFleet() : owned;
@@ -170,14 +171,17 @@ function findUnlisted(
 
 /** The workloads and services that these files no longer declare, and that run on without `prune`. */
 export function listUndeclared(world: World, request: ApplyRequest, actor: Identity): readonly string[] {
-  if (request.prune === true) return [];
-  const unlisted =
-    request.owner === undefined ? [] : findUnlisted(world, request, qualified(request.owner, tenantOf(actor)), { actor });
   const isApplication = ({ kind }: Named): boolean => kind === applicationKind.kind;
   const blueprints = request.objects.filter((object) => isApplication(object) && object.spec !== undefined);
+  // A renamed application may have another owner, or none, and is then not pruned.
+  const renamedAway = blueprints.flatMap(({ name, spec }) => renamedAwayServices(world, actor, name, spec));
+  if (request.prune === true) return renamedAway;
+  const unlisted =
+    request.owner === undefined ? [] : findUnlisted(world, request, qualified(request.owner, tenantOf(actor)), { actor });
   return [
-    ...blueprints.flatMap(({ name, spec }) => undeclaredServices(world, name, spec)),
-    ...unlisted.filter(isApplication).flatMap(({ name }) => undeclaredServices(world, name)),
+    ...renamedAway,
+    ...blueprints.flatMap(({ name, spec }) => undeclaredServices(world, actor, name, spec)),
+    ...unlisted.filter(isApplication).flatMap(({ name }) => undeclaredServices(world, actor, name)),
     ...unlisted.filter(({ kind }) => kind === workloads.name).map(({ name }) => name),
   ];
 }
@@ -208,14 +212,16 @@ function attemptRemovals(attempt: Attempt, objects: readonly Named[]): void {
  * once the plan is sure to be refused.
  */
 function attemptDeclarations(attempt: Attempt, world: World, objects: readonly DeclaredObject[], request: ApplyRequest): void {
-  const options = { world: attempt.draft, replace: request.replace === true, prune: request.prune === true };
+  const { actor } = attempt.context;
+  const options = { world: attempt.draft, actor, replace: request.replace === true, prune: request.prune === true };
   let pending = withProvidersFirst(objects.filter(({ spec }) => spec !== undefined));
   for (let pass = 1; pending.length > 0; pass++) {
     const refused: { readonly object: DeclaredObject; readonly rejection: Rejection }[] = [];
     for (const object of pending) {
       if (refused.length === faultsMax || attempt.eventBytes > changesBytesMax) break;
       const kind = kindNamed(object.kind) as ObjectKind;
-      const outcome = attempt.change(kind, object.name, kind.declare?.(object.name, object.spec, options) ?? []);
+      const commands = kind.declare?.(object.name, object.spec, options) ?? [];
+      const outcome = attempt.change(kind, object.name, commands, asNamedNow(attempt.draft, actor, object).name);
       if (!("rejected" in outcome)) noteOutcome(attempt, world, object, outcome[0], options.prune);
       // What is there just so already is no fault, even if its caller could not declare it today.
       else if (!isSameJson(readVisible(world, attempt.context.actor, object), object.spec ?? false))
@@ -243,10 +249,11 @@ function noteOutcome(
     );
   }
   if (kind !== "application") return;
-  const { missing, replaced, warnings: advice, questions = [] } = answer as DeployPlan;
+  const { missing, replaced, renamed = [], warnings: advice, questions = [] } = answer as DeployPlan;
   warnings.push(...questions.map(({ text, hint }) => `${text}; ${hint}`));
   const left = missing.filter((service) => world.get(services, service)?.row.removing === false);
   notes.push(
+    ...renamed.map(({ from, to }) => `${from} is renamed to ${to}, and keeps its data`),
     ...advice,
     ...(prune ? [] : left.map((each) => `${each} is not in the blueprint, and runs on; to stop it: aether app remove ${each}`)),
   );

@@ -14,6 +14,8 @@ const Change = Schema.Struct({
   name: Text,
   /** `consent`: only its automatic approval is recorded again. `own`: only its owner is set. `disown`: it stays, without an owner. */
   action: Schema.Literals(["add", "change", "remove", "consent", "own", "disown"]),
+  /** The name that `before` has, if the change renames it. */
+  renamedFrom: Schema.optionalKey(Text),
   /** Specs in the stored form. Null where there is none, and for `own` and `disown`. */
   before: Schema.Unknown,
   after: Schema.Unknown,

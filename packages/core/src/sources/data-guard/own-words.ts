@@ -16,7 +16,7 @@ import { ApplyObjects } from "../apply/commands.ts";
 import { listUndeclared } from "../apply/plan.ts";
 import { ApplyGitCommit } from "../git-source/commands.ts";
 import { gitSources } from "../git-source/state.ts";
-import { undeclaredServices } from "../object/application.ts";
+import { renamedAwayServices, undeclaredServices } from "../object/application.ts";
 
 type Covers = (stake: VolumeAtStake, command: Command, world: World) => boolean;
 
@@ -58,6 +58,7 @@ export function withOwnWords(stakes: Stakes, command: Command, world: World): St
 
 /** The services and workloads that the command's files no longer declare. No event shows them, since they run on. */
 export function undeclaredBy(command: Command, world: World, actor: Identity): readonly string[] {
-  if (command.type === DeployApplication.type) return undeclaredServices(world, command.id, command);
+  if (command.type === DeployApplication.type)
+    return [...undeclaredServices(world, actor, command.id, command), ...renamedAwayServices(world, actor, command.id, command)];
   return command.type === ApplyObjects.type ? listUndeclared(world, command as typeof ApplyObjects.Type, actor) : [];
 }

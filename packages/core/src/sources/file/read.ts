@@ -177,6 +177,7 @@ function readApplication(document: TextDocument, { around, stage: chosen, name: 
       ...(tenant !== undefined && { tenant }),
       ...(stage !== undefined && { stage }),
       ...copy,
+      ...(parsed.ok.renames && { renames: parsed.ok.renames }),
       services: services.map((service) => {
         const settings = { ...service.settings, ...(service.scaling && { scaling: pins.policy(service.scaling) }) };
         return declaredService({ ...service, settings }, specOf(service.workload));

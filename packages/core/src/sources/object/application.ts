@@ -1,4 +1,5 @@
 /** An application as one object. It has no row: it is its services, their deployments under way, and its jobs. */
+import * as Schema from "effect/Schema";
 import { DeployApplication, RemoveService } from "../../delivery/application/commands.ts";
 import { jobsOf } from "../../delivery/application/jobs.ts";
 import { services, type Service } from "../../delivery/application/state.ts";
@@ -14,15 +15,18 @@ import { setRouting } from "../../delivery/routing/change.ts";
 import { routeText } from "../../delivery/routing/spec.ts";
 import { routings } from "../../delivery/routing/state.ts";
 import type { Command } from "../../kernel/command.ts";
-import type { DomainEvent } from "../../kernel/event.ts";
+import type { DomainEvent, Identity } from "../../kernel/event.ts";
 import { isRecord } from "../../kernel/json.ts";
+import { sees, tenantOf } from "../../kernel/tenancy.ts";
 import type { World } from "../../kernel/world.ts";
 import { specAsWritten } from "../../workloads/names/bind.ts";
 import { idOfName, shortNameOf } from "../../workloads/names/names.ts";
 import { workloads } from "../../workloads/workload/state.ts";
 import type { ObjectKind } from "./kind.ts";
+import { Renames } from "../../delivery/rename/commands.ts";
+import { findRenamedAway } from "../../delivery/rename/former-names.ts";
 
-const declaredKeys = ["tenant", "stage", "services", "jobs", ...Object.keys(CopyDeclaration.fields)];
+const declaredKeys = ["tenant", "stage", "services", "jobs", "renames", ...Object.keys(CopyDeclaration.fields)];
 
 export const applicationKind: ObjectKind<DeclaredApplication> = {
   kind: "application",
@@ -36,12 +40,13 @@ export const applicationKind: ObjectKind<DeclaredApplication> = {
   namesIn: (world, tenant) => [...new Set(world.by(services, "tenant", tenant).map(({ row }) => row.application))],
   read: readApplication,
   tenantOf: ({ tenant }) => tenant,
-  declare: (name, spec, { world, replace, prune }) => [
+  declare: (name, spec, { world, actor, replace, prune }) => [
     // A spec from outside must not bring options such as `force`, or another `type` or `id`.
     DeployApplication.unparsed(name, { ...only(spec, declaredKeys), confirm: answersIn(spec), replace } as never),
-    ...(prune ? removeServices(world, name, spec) : []),
+    ...(prune ? removeServices(undeclaredServices(world, actor, name, spec)) : []),
   ],
-  remove: (world, name) => removeServices(world, name),
+  remove: (world, name) => removeServices(liveServices(world, name).map(({ id }) => id)),
+  formerName: findFormerApplication,
   reserve: reserveRoutes,
 };
 
@@ -100,15 +105,43 @@ function readJobs(world: World, application: Service["row"]): readonly DeclaredJ
     });
 }
 
-const removeServices = (world: World, application: string, spec?: unknown): readonly Command[] =>
-  undeclaredServices(world, application, spec).map((id) => RemoveService.of(id, {}));
+const removeServices = (ids: readonly string[]): readonly Command[] => ids.map((id) => RemoveService.of(id, {}));
 
 /** The services that `spec` does not have. It is not parsed yet; if it is wrong, its own command is refused first. */
-export function undeclaredServices(world: World, application: string, spec?: unknown): readonly string[] {
+export function undeclaredServices(world: World, actor: Identity, application: string, spec?: unknown): readonly string[] {
   const listed = isRecord(spec) && Array.isArray(spec["services"]) ? (spec["services"] as readonly unknown[]) : [];
-  const isListed = (name: string): boolean => listed.some((each) => isRecord(each) && each["name"] === name);
-  return liveServices(world, application).flatMap(({ id, row }) => (isListed(row.shortName ?? id) ? [] : id));
+  const renamedAway = (renamesIn(spec).parts ?? []).map(({ from }) => from);
+  const isListed = (name: string): boolean =>
+    renamedAway.includes(name) || listed.some((each) => isRecord(each) && each["name"] === name);
+  return liveServices(world, findFormerApplication(world, actor, application, spec) ?? application).flatMap(({ id, row }) =>
+    isListed(row.shortName ?? id) ? [] : id,
+  );
 }
+
+/** A wrong value counts as none here. Its command is refused. */
+export const renamesIn = (spec: unknown): Renames => (isRecord(spec) && isRenames(spec["renames"]) ? spec["renames"] : {});
+
+const isRenames = Schema.is(Renames);
+
+/** The application that `spec` would rename. One of another tenant is not renamed. */
+function findFormerApplication(world: World, actor: Identity, name: string, spec: unknown): string | undefined {
+  const from = renamesIn(spec).application;
+  if (from === undefined || world.countBy(services, "application", name) > 0) return undefined;
+  const tenant = declaredTenant(actor, spec);
+  return sees(actor, tenant) && world.by(services, "application", from).some(({ row }) => row.tenant === tenant)
+    ? from
+    : undefined;
+}
+
+/** The services that a new application of this name had before a rename. A file from before that rename would start them again, empty. */
+export function renamedAwayServices(world: World, actor: Identity, name: string, spec: unknown): readonly string[] {
+  if (world.countBy(services, "application", name) > 0 || findFormerApplication(world, actor, name, spec) !== undefined)
+    return [];
+  return findRenamedAway(world, { name, tenant: declaredTenant(actor, spec) }).map(({ id }) => id);
+}
+
+const declaredTenant = (actor: Identity, spec: unknown): string | null =>
+  isRecord(spec) && typeof spec["tenant"] === "string" ? spec["tenant"] : (tenantOf(actor) ?? null);
 
 /** A deployment takes its routes only when it shifts traffic. Until then, two applications of one plan could both be promised the same. */
 function reserveRoutes(

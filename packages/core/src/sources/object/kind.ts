@@ -1,5 +1,5 @@
 import type { Command } from "../../kernel/command.ts";
-import type { DomainEvent } from "../../kernel/event.ts";
+import type { DomainEvent, Identity } from "../../kernel/event.ts";
 import type { Table, World } from "../../kernel/world.ts";
 
 /** How the objects of one kind are read from the rows, and by which ordinary commands they are changed. `S` is the stored form. */
@@ -20,6 +20,8 @@ export interface ObjectKind<S = unknown> {
   tenantOf?(spec: S): string | undefined;
   /** The commands are not parsed yet: `spec` is from outside. Absent for the kinds of fleet files, which `ApplyFleet` takes together. */
   declare?(name: string, spec: unknown, options: DeclareOptions): readonly Command[];
+  /** The name of the object that this declaration renames to `name`, if there is one. */
+  formerName?(world: World, actor: Identity, name: string, spec: unknown): string | undefined;
   /** Absent: pruning keeps such objects. */
   remove?(world: World, name: string): readonly Command[];
   /** Events that are only tried, and never written: what later objects of the plan must find taken. */
@@ -28,6 +30,7 @@ export interface ObjectKind<S = unknown> {
 
 export interface DeclareOptions {
   readonly world: World;
+  readonly actor: Identity;
   /** Deployments under way are rolled back. */
   readonly replace: boolean;
   /** Parts that the spec lacks are removed. */

@@ -8,7 +8,7 @@ import { findSourceOf } from "../git-source/state.ts";
 import { kindNamed } from "../object/kinds.ts";
 import { idOf, objectText, parseId, type Named } from "../object/object.ts";
 import { RemoveOwner } from "./commands.ts";
-import { DriftRecorded, OwnerRemoved } from "./events.ts";
+import { DriftRecorded, OwnerRemoved, OwnerSet } from "./events.ts";
 import { ownedRefusal, ownerships, type OwnershipRow } from "./state.ts";
 
 export const ownershipRules = [
@@ -48,4 +48,13 @@ export function decideDrift(
   const isSuspended = findSourceOf(world, row.owner)?.row.suspended != null;
   if (row.onDrift === "record" || isUrgent || isSuspended) return [DriftRecorded.of(id, { command })];
   return ownedRefusal(id, row);
+}
+
+/** For an object that another than its owner has renamed: the owner has it under the new name too, with the drift that `events` record. */
+export function moveOwnership(world: World, events: readonly DomainEvent[], from: Named, to: Named): readonly DomainEvent[] {
+  const row = world.get(ownerships, idOf(from))?.row;
+  const drift = events.find(({ type, id }) => type === DriftRecorded.type && id === idOf(from));
+  if (row === undefined || drift === undefined || from.name === to.name) return [];
+  const { drift: _drift, ...ownership } = row;
+  return [OwnerRemoved.of(idOf(from), {}), OwnerSet.of(idOf(to), ownership), { ...drift, id: idOf(to) }];
 }

@@ -15,8 +15,10 @@ import type { Table, World } from "../../kernel/world.ts";
 import { RevertVm } from "../../storage/vm-snapshot/commands.ts";
 import { kindNamed, objectKinds } from "../object/kinds.ts";
 import { idOf, type Named } from "../object/object.ts";
-import { decideDrift } from "./decide.ts";
+import { decideDrift, moveOwnership } from "./decide.ts";
 import { ownerships } from "./state.ts";
+import { ServiceRenamed } from "../../delivery/application/events.ts";
+import { services } from "../../delivery/application/state.ts";
 
 /** Going back to what worked must not wait for a review. */
 const urgent = new Set<string>([RevertService.type, RollBackDeployment.type, RevertVm.type]);
@@ -43,9 +45,18 @@ const guarded = (registry: Registry, type: CommandType): CommandType => ({
       if ("rejected" in drift) return drift;
       events.push(...drift);
     }
+    events.push(...followRename(world, events));
     return command["dryRun"] === true ? decision : { ...decision, events };
   },
 });
+
+/** An application's owner follows it to its new name. One command renames at most one application. */
+function followRename(world: World, events: readonly DomainEvent[]): readonly DomainEvent[] {
+  const renamed = events.find((event): event is typeof ServiceRenamed.Type => event.type === ServiceRenamed.type);
+  const former = renamed && world.get(services, renamed.id)?.row.application;
+  if (renamed === undefined || former === undefined) return [];
+  return moveOwnership(world, events, { kind: "application", name: former }, { kind: "application", name: renamed.application });
+}
 
 /** Changes that the command's events do not show: those of a dry run, and the definition that a machine gets once its disks are reverted. */
 function announcedObjects({ type, id, dryRun, keepDefinition }: Command, answer: unknown): readonly Named[] {

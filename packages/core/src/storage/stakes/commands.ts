@@ -36,6 +36,7 @@ const VolumeAtStake = Schema.Struct({
   owner: Schema.NullOr(Text),
   newOwner: Schema.optionalKey(Text),
   insteadOf: Schema.optionalKey(Text),
+  renameHint: Schema.optionalKey(Text),
   copiesOn: Schema.optionalKey(Texts),
 });
 

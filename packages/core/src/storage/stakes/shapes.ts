@@ -27,6 +27,8 @@ export interface VolumeAtStake {
   readonly newOwner?: string;
   /** Of `empty`: the volume that has the data. It is that of the name before a rename, or that of instance 0. */
   readonly insteadOf?: string;
+  /** Of `empty` and `unused`, where a service or an application seems to have another name: what the file should say. */
+  readonly renameHint?: string;
   /** Of a disk that is given up: the other nodes that have a copy. An asynchronous copy lacks the newest writes. */
   readonly copiesOn?: readonly string[];
 }

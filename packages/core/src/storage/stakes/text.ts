@@ -53,6 +53,8 @@ export function formatServingAtStake({ name, stops, routes }: ServingAtStake): s
 export function adviseOn(volumes: readonly VolumeAtStake[]): readonly string[] {
   const handedOver = volumes.find(({ effect }) => effect === "handed-over");
   if (handedOver !== undefined) return [`to start empty, delete the data first: aether volume remove ${handedOver.volume}`];
+  const renameHint = volumes.find((each) => each.renameHint !== undefined)?.renameHint;
+  if (renameHint !== undefined) return [renameHint];
   const kept = volumes.find(({ effect }) => effect === "unused")?.volume ?? volumes.find((each) => each.insteadOf)?.insteadOf;
   const [from, , name] = kept?.split(".") ?? [];
   return name === undefined ? [] : [`if this is a rename, give the volume name = "${name}" and from = "${from}"`];

@@ -5,6 +5,8 @@ export interface NameInView {
   readonly application: string;
   /** Absent if its id is its name. */
   readonly shortName?: string;
+  /** The full names that a service has had. They still lead to it, unless another has them now. */
+  readonly formerNames?: readonly string[];
   readonly tenant: string | null;
 }
 

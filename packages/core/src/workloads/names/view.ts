@@ -7,10 +7,16 @@ import { isRemoved } from "../workload/transitions.ts";
 import { scopesFeatureLevel } from "./bind.ts";
 import { scopedNameOf } from "./names.ts";
 import type { NameInView } from "./view-key.ts";
+import { withoutApplication } from "./words.ts";
 
 /** A row does not know its id, so an absent `shortName` stays absent. */
-export const renderServiceName = ({ application, shortName, tenant }: ServiceRow, level: number): NameInView | undefined =>
-  level < scopesFeatureLevel ? undefined : { application, tenant, ...(shortName !== undefined && { shortName }) };
+export const renderServiceName = (
+  { application, shortName, formerNames, tenant }: ServiceRow,
+  level: number,
+): NameInView | undefined =>
+  level < scopesFeatureLevel
+    ? undefined
+    : { application, tenant, ...(shortName !== undefined && { shortName }), ...(formerNames && { formerNames }) };
 
 /** A job has no name in DNS. It is listed for the sake of its application. */
 export function renderJobName({ spec, wanted }: WorkloadRow, level: number): NameInView | undefined {
@@ -29,9 +35,13 @@ export function scopeOfWorkload(world: World, workload: string): string | undefi
 export function hasShadowingName(world: World, { service, application, tenant }: WorkloadSpec): boolean {
   const own = application ?? (service === undefined ? undefined : world.get(services, service)?.row.application);
   if (own === undefined) return false;
-  return world.by(services, "application", own).some(({ row: { shortName } }) => {
-    if (shortName === undefined) return false;
-    const other = world.get(services, shortName)?.row ?? world.get(workloads, shortName)?.row.spec;
+  const names = world
+    .by(services, "application", own)
+    .flatMap(({ id, row: { shortName = id, formerNames = [] } }) =>
+      [shortName, ...formerNames.map(withoutApplication)].filter((name) => name !== id),
+    );
+  return names.some((name) => {
+    const other = world.get(services, name)?.row ?? world.get(workloads, name)?.row.spec;
     return other !== undefined && (tenant === undefined || other.tenant === tenant);
   });
 }

@@ -1,7 +1,7 @@
 import * as Schema from "effect/Schema";
 import { defineEvent, type EventOf } from "../../kernel/define.ts";
 import { Index, listOf, text, Timestamp } from "../../kernel/fields.ts";
-import { WorkloadSpec } from "../spec/spec.ts";
+import { Name, WorkloadSpec } from "../spec/spec.ts";
 
 const first = { v: 1, level: 3 } as const;
 
@@ -47,6 +47,14 @@ export const WorkloadReleased = defineEvent({
   fields: { ...order, previous: Schema.NullOr(WorkloadSpec) },
 });
 
+/** An application's job has another name or application, in its spec and in those that wait beside it. No run starts. */
+export const WorkloadRenamed = defineEvent({
+  type: "WorkloadRenamed",
+  v: 1,
+  level: 7,
+  fields: { application: Name, shortName: Schema.optionalKey(Name) },
+});
+
 export const workloadEvents = [
   WorkloadDeclared,
   WorkloadStarted,
@@ -63,5 +71,6 @@ export const workloadEvents = [
   WorkloadRunEnded,
   WorkloadStaged,
   WorkloadReleased,
+  WorkloadRenamed,
 ];
 export type WorkloadEvent = EventOf<(typeof workloadEvents)[number]>;

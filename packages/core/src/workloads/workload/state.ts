@@ -7,7 +7,7 @@ import { repositorySecretsOf } from "../spec/backup.ts";
 import { portKey } from "../spec/needs.ts";
 import { secretPathsOf } from "../spec/secrets.ts";
 import type { Template, WorkloadSpec } from "../spec/spec.ts";
-import type { Staged, WorkloadEvent, WorkloadReleased } from "./events.ts";
+import type { Staged, WorkloadEvent, WorkloadReleased, WorkloadRenamed } from "./events.ts";
 import { allows, workloadTransitions, type Step, type Wanted } from "./transitions.ts";
 
 export interface WorkloadRow {
@@ -103,6 +103,8 @@ export function evolveWorkload(
       const { type: _type, v: _v, id: _id, ...released } = event;
       return { ...unstaged(row), released };
     }
+    case "WorkloadRenamed":
+      return renamed(row, event);
     case "WorkloadRetained":
       return { ...row, purgeAt: null };
     case "WorkloadPurged":
@@ -145,6 +147,22 @@ function declared(before: WorkloadRow | undefined, spec: WorkloadSpec, since: nu
   const revised = { ...row, revision: revision + 1, earlier: [...earlier, { revision, template }] };
   // A scheduled job takes the new template at its next due time.
   return spec.schedule === undefined ? nextRun(revised, null) : revised;
+}
+
+function renamed(row: WorkloadRow, { application, shortName }: typeof WorkloadRenamed.Type): WorkloadRow {
+  const rename = ({ shortName: _shortName, ...spec }: WorkloadSpec): WorkloadSpec => ({
+    ...spec,
+    application,
+    ...(shortName !== undefined && { shortName }),
+  });
+  const { spec, staged, released } = row;
+  return {
+    ...row,
+    spec: rename(spec),
+    ...(staged && { staged: { ...staged, spec: staged.spec && rename(staged.spec) } }),
+    // A rollback brings this spec back, and must not bring back the name.
+    ...(released && { released: { ...released, previous: released.previous && rename(released.previous) } }),
+  };
 }
 
 const unstaged = ({ staged: _staged, ...row }: WorkloadRow): WorkloadRow => row;

@@ -32,7 +32,7 @@ it("each file of the folder views has its line in the table, and exports a view"
   expect(files.filter((file) => !readFileSync(join(folder, file), "utf8").includes("export const view: View"))).toEqual([]);
 });
 
-it("the page takes no code from other packages than the paths of the API, the names of artifacts, secrets and services, and the text of stakes", async () => {
+it("the page takes no code from other packages than the paths of the API, the words for names, and the text of stakes", async () => {
   const inputs = Object.keys((await bundlePage()).metafile?.inputs ?? {}).filter((path) => !path.startsWith("later:"));
   expect(inputs).toContain("packages/node/page/main.ts");
   const allowed = [

@@ -15,6 +15,7 @@ export const samples = [
   events.ServiceReleased.of("web", { release: releaseOf(2) }),
   events.ServiceRestored.of("web", { ...declared, total: 5, floor: 2, release: releaseOf(1) }),
   events.ServiceRestoreBegun.of("web", {}),
+  events.ServiceRenamed.of("web", { application: "store", shortName: "site" }),
   events.ServiceRemovalOrdered.of("web", {}),
   events.ServiceRemoved.of("web", {}),
   ServiceOriginSet.of("web", { copyOf: "shop", generatedSecrets: ["shop-pr-12/db"] }),

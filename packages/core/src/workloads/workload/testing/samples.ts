@@ -19,4 +19,5 @@ export const samples = [
   events.WorkloadRunEnded.of("report", { outcome: "succeeded" }),
   events.WorkloadStaged.of("report", { staged: { deployments: ["web.2"], at: next, position: 0, spec: null } }),
   events.WorkloadReleased.of("report", { deployments: ["web.2"], at: next, position: 0, previous: specOf() }),
+  events.WorkloadRenamed.of("report", { application: "store", shortName: "summary" }),
 ];

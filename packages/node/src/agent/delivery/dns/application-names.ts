@@ -3,13 +3,17 @@
  * an asking task belongs to. It is undefined for a task outside applications.
  */
 import { jobNamesInView, serviceNamesInView, type NameInView } from "@aether/core/internal/workloads/names/view-key";
+import { withoutApplication } from "@aether/core/internal/workloads/names/words";
 
 export const isNameThing = (thing: string): boolean => serviceNamesInView.owns(thing) || jobNamesInView.owns(thing);
+
+const applicationIn = (fullName: string): string => fullName.slice(0, fullName.indexOf("/"));
 
 export class ApplicationNames {
   readonly #things: ReadonlyMap<string, unknown>;
   /** The id of each "APPLICATION/NAME". It is built on first use. */
   #ids: ReadonlyMap<string, string> | undefined;
+  #idsByFormerName: ReadonlyMap<string, string> | undefined;
 
   /** Make a new one when a name in `things` changes. */
   constructor(things: ReadonlyMap<string, unknown> = new Map()) {
@@ -22,8 +26,16 @@ export class ApplicationNames {
     return row && { application: row.application, name: row.shortName ?? id };
   }
 
+  /** A former name counts too. Programs that ran before a rename still ask for it, and must not get another application's service. */
   idOf(application: string, name: string): string | undefined {
-    return this.#allIds().get(`${application}/${name}`);
+    const fullName = `${application}/${name}`;
+    return this.#allIds().get(fullName) ?? this.#formerIds().get(fullName);
+  }
+
+  /** The service's name within its application, and those that it has had. */
+  shortNamesOf(id: string): readonly string[] {
+    const row = this.#things.get(serviceNamesInView.key(id)) as NameInView | undefined;
+    return row === undefined ? [] : [...(row.formerNames ?? []).map(withoutApplication), row.shortName ?? id];
   }
 
   /** The ids of the application's services, or of all applications'. */
@@ -56,6 +68,20 @@ export class ApplicationNames {
   /** Whether the id, written as a name in this scope, means another service. */
   isShadowed(scope: string | undefined, id: string): boolean {
     return (this.resolve(scope, id) ?? id) !== id;
+  }
+
+  /** Each former name within the present application, and within the former one while no other application has that name. */
+  #formerIds(): ReadonlyMap<string, string> {
+    if (this.#idsByFormerName !== undefined) return this.#idsByFormerName;
+    const applications = new Set(Array.from(this.#allIds().keys(), applicationIn));
+    const entries = [...this.#allIds().values()].toSorted().flatMap((id) => {
+      const { application, formerNames = [] } = this.#things.get(serviceNamesInView.key(id)) as NameInView;
+      const within = formerNames.map((former) => `${application}/${withoutApplication(former)}`);
+      const whole = formerNames.filter((former) => !applications.has(applicationIn(former)));
+      return [...within, ...whole].map((fullName) => [fullName, id] as const);
+    });
+    this.#idsByFormerName = new Map(entries);
+    return this.#idsByFormerName;
   }
 
   #allIds(): ReadonlyMap<string, string> {

@@ -18,10 +18,12 @@ export function listHostNames(
     ...peers.flatMap(({ service, names: further }) => further.map((name) => [name, service] as const)),
     ...peers.map(({ service }) => [service, service] as const),
   ];
-  const ownPeers = peers.flatMap(({ service }) => {
-    const name = names.serviceOf(service)?.name;
-    return name !== undefined && scope !== undefined && names.resolve(scope, name) === service ? [[name, service] as const] : [];
-  });
+  const ownPeers = peers.flatMap(({ service }) =>
+    names
+      .shortNamesOf(service)
+      .filter((name) => scope !== undefined && names.resolve(scope, name) === service)
+      .map((name) => [name, service] as const),
+  );
   // A name of the task's own application never leads to another's service, also while its own has no address.
   const isOwnName = (name: string): boolean => names.isShadowed(scope, name);
   return new Map([

@@ -1,0 +1,115 @@
+/**
+ * The events of a rename (docs/internals/delivery/scopes.md#renames). Ids stay, so they change only the rows that hold a name: services,
+ * jobs, and the volumes that are kept for the application. No template changes, so no instance is replaced.
+ */
+import * as Schema from "effect/Schema";
+import { reject, type Rejection } from "../../kernel/command.ts";
+import type { DomainEvent } from "../../kernel/event.ts";
+import type { World } from "../../kernel/world.ts";
+import { VolumeKeptFor } from "../../storage/volume/events.ts";
+import { volumes, writerOf, type Volume } from "../../storage/volume/state.ts";
+import { joinFullName, scopedNamesIn, shortNameField } from "../../workloads/names/names.ts";
+import { WorkloadRenamed } from "../../workloads/workload/events.ts";
+import { workloads } from "../../workloads/workload/state.ts";
+import { ServiceRenamed } from "../application/events.ts";
+import { services } from "../application/state.ts";
+import { ServiceName } from "../release/release.ts";
+import type { Renamed } from "./commands.ts";
+import { ServiceLifetimeSet } from "../copies/events.ts";
+
+/** Another tenant may have had the application's name before, and left jobs and volumes under it. */
+export interface Application {
+  readonly name: string;
+  readonly tenant: string | null;
+}
+
+export interface Rename {
+  readonly events: readonly DomainEvent[];
+  readonly renamed: Renamed;
+}
+
+/** A row that holds the name of a service or a job. */
+interface NameRecord {
+  readonly name: string;
+  readonly rename: (application: string, name: string) => DomainEvent;
+}
+
+export const noRename: Rename = { events: [], renamed: [] };
+
+export function renameApplication(world: World, application: Application, to: string): Rename | Rejection {
+  const events = listNameRecords(world, application).map(({ name, rename }) => rename(to, name));
+  if (to === application.name || events.length === 0) return noRename;
+  if (world.countBy(services, "application", to) > 0) return reject("conflict", `the name ${to} is taken`, "choose another name");
+  const [kept] = keptVolumes(world, { ...application, name: to });
+  if (kept !== undefined) return keptRefusal(kept, to);
+  // A preview that gets another name is meant to stay.
+  const mortal = world.by(services, "application", application.name).filter(({ row }) => row.lifetime !== undefined);
+  const ended = mortal.flatMap(({ id, row }) =>
+    row.tenant === application.tenant ? ServiceLifetimeSet.of(id, { lifetime: null }) : [],
+  );
+  return { events: [...events, ...ended], renamed: [{ from: application.name, to }] };
+}
+
+/** Of a service or a job, also one that has been removed and whose volumes are kept. */
+export function renamePart(world: World, application: Application, from: string, to: string): Rename | Rejection {
+  const records = listNameRecords(world, application).filter(({ name }) => name === from);
+  if (to === from || records.length === 0) return noRename;
+  const refusal = partRefusal(world, application, from, to);
+  if (refusal !== null) return refusal;
+  return {
+    events: records.map(({ rename }) => rename(application.name, to)),
+    renamed: [{ from: joinFullName(application.name, from), to: joinFullName(application.name, to) }],
+  };
+}
+
+function partRefusal(world: World, application: Application, from: string, to: string): Rejection | null {
+  const present = scopedNamesIn(world, application.name).filter(({ tenant }) => tenant === application.tenant);
+  const source = present.find(({ name }) => name === from);
+  if (source?.kind === "service" && !Schema.is(ServiceName)(to))
+    return reject("invalid", "a service's name has at most 32 characters", "choose a shorter name");
+  const fullName = joinFullName(application.name, to);
+  if (present.some(({ name }) => name === to)) {
+    const hint = `remove or rename it first; to swap two names, begin with a third: aether app rename ${fullName} spare`;
+    return reject("conflict", `${fullName} exists already, so ${from} cannot get that name`, hint);
+  }
+  // With two sets of volumes under one name, a later deployment could find the wrong one.
+  const kept = keptVolumes(world, application).find((volume) => keptName(volume) === to && writerOf(volume) !== source?.id);
+  return kept === undefined ? null : keptRefusal(kept, fullName);
+}
+
+const keptRefusal = ({ id }: Volume, name: string): Rejection =>
+  reject(
+    "conflict",
+    `volume ${id} is kept from an earlier ${name}`,
+    `choose another name; or, to delete its data: aether volume remove ${id}`,
+  );
+
+function listNameRecords(world: World, application: Application): readonly NameRecord[] {
+  const ofServices = world
+    .by(services, "application", application.name)
+    .filter(({ row }) => row.tenant === application.tenant)
+    .map(({ id, row }): NameRecord => ({
+      name: row.shortName ?? id,
+      rename: (...name) => ServiceRenamed.of(id, fieldsOf(id, ...name)),
+    }));
+  // A removed job counts too, since it can be deployed again with its volumes.
+  const ofJobs = world
+    .by(workloads, "application", application.name)
+    .filter(({ row }) => (row.spec.tenant ?? null) === application.tenant)
+    .map(({ id, row }): NameRecord => ({
+      name: row.spec.shortName ?? id,
+      rename: (...name) => WorkloadRenamed.of(id, fieldsOf(id, ...name)),
+    }));
+  const ofVolumes = keptVolumes(world, application).map((volume): NameRecord => ({
+    name: keptName(volume),
+    rename: (...name) => VolumeKeptFor.of(volume.id, fieldsOf(writerOf(volume), ...name)),
+  }));
+  return [...ofServices, ...ofJobs, ...ofVolumes];
+}
+
+const fieldsOf = (id: string, application: string, name: string) => ({ application, ...shortNameField(id, name) });
+
+const keptVolumes = (world: World, { name, tenant }: Application): readonly Volume[] =>
+  world.by(volumes, "keptFor", name).filter(({ row }) => row.tenant === tenant && row.wanted === "kept");
+
+const keptName = (volume: Volume): string => volume.row.keptAs ?? writerOf(volume);
