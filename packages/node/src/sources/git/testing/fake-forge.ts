@@ -25,6 +25,8 @@ const forges = [
 
 export class FakeForge {
   readonly received: { readonly commit: string; readonly state: string; readonly context: string }[] = [];
+  /** The newest of each commit. */
+  readonly descriptions = new Map<string, string>();
   isDown = false;
   readonly #token: string;
 
@@ -55,6 +57,7 @@ export class FakeForge {
     if (state === "running" && this.statesOf(commit).at(-1) === state)
       return [400, "Cannot transition status via :run from :running"];
     this.received.push({ commit, state, context: body[forge.key] ?? "default" });
+    this.descriptions.set(commit, description);
     return [201, ""];
   }
 }
