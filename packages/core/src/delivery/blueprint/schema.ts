@@ -90,7 +90,7 @@ export const serviceKeys = {
     is.whole(1, totalMax),
     "2",
     "all but `max_unavailable`",
-    "So many stay ready in a drain, a restart or a release in place, and scaling never goes below it. A release still replaces instances with volumes one at a time.",
+    "So many stay ready in a drain or an update, and scaling never goes below it. Instances with volumes are released one at a time.",
   ),
   in_place: key(
     is.truth,
