@@ -2,12 +2,14 @@ import type { Domain } from "../kernel/domain.ts";
 import { appService, deployment } from "./application/nouns.ts";
 import { acme, certificate } from "./certificate/certificate.ts";
 import { certificateGrant } from "./certificate/grant.ts";
+import { acmeZone } from "./certificate/zone.ts";
 import { endpoint, feed, serviceAddress } from "./discovery/nouns.ts";
 import { balancer } from "./ingress/balancer.ts";
 import { entrance } from "./ingress/entrance.ts";
+import { routePasswordGrant } from "./routing/passwords.ts";
 import { routing } from "./routing/routing.ts";
 
 export const deliveryDomain: Domain = {
-  nouns: [endpoint, feed, serviceAddress, entrance, balancer, routing, acme, certificate, appService, deployment],
-  secretGrants: [certificateGrant],
+  nouns: [endpoint, feed, serviceAddress, entrance, balancer, routing, acme, acmeZone, certificate, appService, deployment],
+  secretGrants: [certificateGrant, routePasswordGrant],
 };

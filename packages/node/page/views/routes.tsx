@@ -114,7 +114,16 @@ function RouteTable() {
                     </div>
                   )),
                 Redirects: ({ route }) => "host" in route && (route.redirectHost ?? (route.redirectHttps && "to HTTPS")),
+                Port: ({ route }) => route.to,
+                Access: ({ route }) => (
+                  <>
+                    {"passwordSecret" in route && <div>password</div>}
+                    {route.allow && <div>only from {route.allow.join(", ")}</div>}
+                  </>
+                ),
                 Tenant: ({ tenant }) => tenant,
+                Actions: (row) =>
+                  may(apiPaths.routings.beginMaintenance(row.service), "PUT") && rowTools(<MaintenanceSwitch routing={row} />),
               }}
             />
           );
@@ -124,14 +133,41 @@ function RouteTable() {
   );
 }
 
+function MaintenanceSwitch({ routing: { service, maintenance } }: { readonly routing: RoutingShown }) {
+  if (maintenance !== undefined)
+    return (
+      <Action
+        label="End maintenance"
+        command={aether`ingress maintenance off ${service}`}
+        path={apiPaths.routings.endMaintenance(service)}
+        method="DELETE"
+        done={`${service} serves its visitors again.`}
+      />
+    );
+  return (
+    <Action
+      label="Maintenance"
+      question={`Put ${service} into maintenance?`}
+      command={aether`ingress maintenance on ${service}`}
+      path={apiPaths.routings.beginMaintenance(service)}
+      method="PUT"
+      body={() => ({ retryAfterMs: 300_000 })}
+      done={`${service} is in maintenance.`}
+    >
+      <p>All its routes answer with 503 and their maintenance page, and take no new TCP connections. Its instances run on.</p>
+    </Action>
+  );
+}
+
 function RouteStatus({
-  routing: { sides, behind },
+  routing: { sides, behind, maintenance },
   hasEntrance,
 }: {
   readonly routing: RoutingShown;
   readonly hasEntrance: boolean;
 }) {
   if (!hasEntrance) return <Status of="no entrance serves" tone="bad" />;
+  if (maintenance !== undefined && behind.length === 0) return <Status of="in maintenance" tone="warn" />;
   if (sides.every(({ instances }) => instances.length === 0)) return <Status of="no instance" tone="warn" />;
   return behind.length > 0 ? (
     <Status of="" tone="busy" children={`waits for ${behind.join(", ")}`} />

@@ -18,6 +18,7 @@ export const heldPortsFile = "held-ports.json";
 export const nodeAddressesFile = "node-addresses.json";
 export const machineFile = "machine.json";
 export const certificatesFile = "certificates.json";
+export const passwordsFile = "passwords.json";
 
 /** The release that an upgrade has selected (cluster/upgrade/folder.ts). It is deleted on leaving: the next cluster may be older than that. */
 const selectionFile = "releases/selected.json";
@@ -75,7 +76,15 @@ export class AgentFolder {
   async keyForJoin(): Promise<{ readonly key: string; readonly isNew: boolean }> {
     const stored = await this.#key();
     const key = stored ?? makeKey();
-    for (const file of [files.view, endpointsFile, addressesFile, nodeAddressesFile, certificatesFile, machineFile])
+    for (const file of [
+      files.view,
+      endpointsFile,
+      addressesFile,
+      nodeAddressesFile,
+      certificatesFile,
+      passwordsFile,
+      machineFile,
+    ])
       await rm(join(this.path, file), { force: true });
     await this.#disk.writeDurably(join(this.path, files.key), key);
     return { key, isNew: stored === null };
@@ -84,7 +93,16 @@ export class AgentFolder {
   /** Deletes what belongs to the cluster. The identity is deleted last, so that a new identity never meets the old key or view. */
   async clear(): Promise<void> {
     await this.reserve.remove();
-    const ofCluster = [files.view, endpointsFile, addressesFile, nodeAddressesFile, certificatesFile, machineFile, selectionFile];
+    const ofCluster = [
+      files.view,
+      endpointsFile,
+      addressesFile,
+      nodeAddressesFile,
+      certificatesFile,
+      passwordsFile,
+      machineFile,
+      selectionFile,
+    ];
     for (const file of [...ofCluster, files.key, files.identity]) await rm(join(this.path, file), { force: true });
   }
 

@@ -32,7 +32,12 @@ export const deliveryModule = defineModule({
         addressController,
         endpointController({ askAgents, timers, log }),
         feedController({ gateway, timers, secrets }),
-        certificateIssuer({ askAgents, keyring: secrets.keyring, authority: () => daemon.tls.authority() }),
+        certificateIssuer({
+          askAgents,
+          keyring: secrets.keyring,
+          authority: () => daemon.tls.authority(),
+          readZoneKey: (reference) => secrets.lookUp(reference, "zone"),
+        }),
         certificateInspector({ readSecrets: (references) => secrets.forAgent(references) }),
         secretGenerator(secrets.keyring),
         ...scaling.controllers,

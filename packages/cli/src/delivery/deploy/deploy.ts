@@ -5,6 +5,7 @@ import { parseBlueprint, type Blueprint } from "@aether/core/internal/delivery/b
 import { declaredService } from "@aether/core/internal/delivery/blueprint/service";
 import { decodeToml } from "@aether/core/internal/config/toml/text";
 import { isName, name as nameValue } from "@aether/core/internal/workloads/spec/keys/values";
+import { level7ReleaseKeys } from "@aether/core/internal/delivery/release/route-ports";
 import { level6RouteKeys } from "@aether/core/internal/delivery/routing/features";
 import { artifactsIn } from "@aether/core/internal/sources/object/routes";
 import type { Consent } from "@aether/core/internal/storage/stakes/commands";
@@ -156,6 +157,7 @@ async function buildRequest(
   const routeKeys = level6RouteKeys({ routes: services.flatMap(({ content }) => content.routes) });
   await requireFeatureLevel(connection.api, 6, ...routeKeys, ...(jobs.length > 0 ? ["[[jobs]]"] : []));
   if (blueprint.renames !== undefined) await requireFeatureLevel(connection.api, 7, "renamed_from");
+  await requireFeatureLevel(connection.api, 7, ...new Set(services.flatMap(({ content }) => level7ReleaseKeys(content))));
   return {
     ...(tenant !== undefined && { tenant }),
     ...(stage !== undefined && { stage }),

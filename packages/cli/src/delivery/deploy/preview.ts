@@ -2,6 +2,7 @@
 import type { DeployPlan } from "@aether/core/internal/delivery/application/shapes";
 import { declaredJob } from "@aether/core/internal/delivery/blueprint/job";
 import type { Blueprint } from "@aether/core/internal/delivery/blueprint/parse";
+import { guardTexts } from "@aether/core/internal/delivery/routing/guards";
 import { isHttp, routeText, type Route } from "@aether/core/internal/delivery/routing/spec";
 import { nameInApplication } from "@aether/core/internal/workloads/names/words";
 import { previewText, unpinned, type Unpinned } from "../../workloads/workload/preview.ts";
@@ -35,8 +36,10 @@ export const blueprintText = (all: readonly Previewed[]): string =>
     .join("");
 
 function routeLine(route: Route): string {
-  if (!isHttp(route)) return routeText(route);
+  const ofBothKinds = [...(route.to === undefined ? [] : [`to ${route.to}`]), ...guardTexts(route)];
+  if (!isHttp(route)) return `${routeText(route)}${ofBothKinds.length === 0 ? "" : ` (${ofBothKinds.join(", ")})`}`;
   const does = [
+    ofBothKinds,
     route.redirectHttps ? "redirects to https" : [],
     route.redirectHost === undefined ? [] : `redirects to ${route.redirectHost}`,
     route.stripPrefix ? "strips its path" : [],

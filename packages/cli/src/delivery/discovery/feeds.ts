@@ -17,9 +17,9 @@ import { parseName, orNew, parseList, withFlags, type FieldFlags } from "../../w
 import { withServices } from "./with-services.ts";
 
 const help = "see: aether service feed set --help";
-const domainName = (text: string): string => text.toLowerCase().replace(/\.$/, "");
+export const domainName = (text: string): string => text.toLowerCase().replace(/\.$/, "");
 
-function withDnsPort(text: string): string {
+export function withDnsPort(text: string): string {
   if (parseAddress(text)) return text;
   return isIPv6(text) ? addressText({ host: text, port: 53 }) : `${text}:53`;
 }
@@ -130,7 +130,7 @@ async function follow(api: Api, call: Invocation, hint: string): Promise<FeedSho
 }
 
 /** The errors of this function and `parseUrl` do not quote the input, which may be a secret. */
-function parseReference(text: string, folder: string): string {
+export function parseReference(text: string, folder: string): string {
   if (text.startsWith(`\${secrets:${folder}/`)) return text;
   throw usage(
     `--secret takes a reference under ${folder}/, never the secret`,

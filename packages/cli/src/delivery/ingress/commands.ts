@@ -6,9 +6,14 @@ export const routeGroups: readonly Group[] = [
   { path: ["ingress"], summary: "Entrance nodes, routes and certificates: how traffic reaches services" },
   { path: ["ingress", "route"], summary: "Which host, path or port leads to which service" },
   { path: ["ingress", "tls"], summary: "The certificates that entrances show" },
+  { path: ["ingress", "tls", "zone"], summary: "DNS zones for the DNS challenge, which wildcard certificates need" },
+  { path: ["ingress", "maintenance"], summary: "Show visitors a maintenance page, without a release" },
 ];
 
 const integer = (name: string, placeholder: string, about: string): Flag => ({ name, kind: "integer", placeholder, about });
+
+const maintained = { name: "name", about: "an application, or one service", completion: "app" } as const;
+const confirming = [detach, timeout("how long to wait for the entrances (default 1m)")];
 
 export const routeCommands: readonly CommandSpec[] = [
   {
@@ -45,7 +50,7 @@ export const routeCommands: readonly CommandSpec[] = [
     args: [{ name: "node", about: "nodes with an agent", optional: true, many: true, completion: "node" }],
     flags: [
       { name: "all", kind: "switch", about: "every node that has an agent now" },
-      text("address", "IP", "where it listens (default 0.0.0.0)"),
+      text("address", "IP", "where it listens (default 0.0.0.0: all addresses, IPv6 too)"),
       integer("http-port", "PORT", "default 80"),
       integer("https-port", "PORT", "default 443"),
       {
@@ -83,6 +88,79 @@ export const routeCommands: readonly CommandSpec[] = [
     flags: [detach, timeout("how long to wait for its node (default 1m)")],
     outputs: tableAndJson,
     load: () => import("./entrance-close.ts"),
+  },
+  {
+    path: ["ingress", "maintenance", "on"],
+    summary: "Answer visitors with 503 and the routes' maintenance page",
+    about: "TCP routes take no new connections. The instances run on, and releases do not end it.",
+    examples: [
+      { line: "aether ingress maintenance on shop", about: "" },
+      { line: "aether ingress maintenance on shop --allow 192.0.2.7 --retry-after 30m", about: "you still reach it" },
+    ],
+    args: [maintained],
+    flags: [
+      duration("retry-after", "when clients should come back (default 5m)"),
+      { ...text("allow", "NETWORK", "visitors from there are still served"), many: true },
+      ...confirming,
+    ],
+    outputs: tableAndJson,
+    load: async () => ({ run: (await import("./maintenance.ts")).on }),
+  },
+  {
+    path: ["ingress", "maintenance", "off"],
+    summary: "Serve visitors again",
+    examples: [{ line: "aether ingress maintenance off shop", about: "" }],
+    args: [maintained],
+    flags: confirming,
+    outputs: tableAndJson,
+    load: async () => ({ run: (await import("./maintenance.ts")).off }),
+  },
+  {
+    path: ["ingress", "tls", "zone", "set"],
+    summary: "Name a zone in which the cluster may answer the DNS challenge",
+    about: "What no flag names stays as it is. A new zone needs --server, --key-name and --secret.",
+    examples: [
+      {
+        line: "aether ingress tls zone set example.com --server ns1 --key-name aether --secret '${secrets:dns/acme}'",
+        about: "",
+      },
+      { line: "aether ingress tls zone set acme.example.net --delegated example.com", about: "for a domain with a CNAME" },
+    ],
+    args: [{ name: "zone", about: "a zone that takes dynamic updates" }],
+    flags: [
+      text("server", "HOST[:PORT]", "its primary name server"),
+      text("key-name", "NAME", "of the TSIG key"),
+      {
+        ...text("algorithm", "NAME", "of the key (default: hmac-sha256)"),
+        completion: ["hmac-sha256", "hmac-sha384", "hmac-sha512"],
+      },
+      text("secret", "REFERENCE", "the key, under dns/"),
+      text("delegated", "A,B", "domains whose _acme-challenge.NAME is a CNAME for NAME.ZONE; or none"),
+      { ...text("all-hosts", "on|off", "not only wildcards and their apexes (default off)"), completion: ["on", "off"] },
+      text("name-servers", "A,B", "which must have a record; none (default): those of its NS records"),
+      duration("propagation-timeout", "how long to wait for them (default 2m)"),
+    ],
+    outputs: tableAndJson,
+    load: async () => ({ run: (await import("./tls-zones.ts")).set }),
+  },
+  {
+    path: ["ingress", "tls", "zone", "list"],
+    summary: "Show the zones",
+    examples: [{ line: "aether ingress tls zone list", about: "" }],
+    args: [],
+    flags: [],
+    outputs: allOutputs,
+    load: async () => ({ run: (await import("./tls-zones.ts")).list }),
+  },
+  {
+    path: ["ingress", "tls", "zone", "remove"],
+    summary: "Forget a zone",
+    about: "Its wildcard certificates are served until they expire, and are not renewed.",
+    examples: [{ line: "aether ingress tls zone remove example.com", about: "" }],
+    args: [{ name: "zone", about: "a zone of `aether ingress tls zone list`" }],
+    flags: [],
+    outputs: tableAndJson,
+    load: async () => ({ run: (await import("./tls-zones.ts")).remove }),
   },
   {
     path: ["ingress", "tls", "list"],

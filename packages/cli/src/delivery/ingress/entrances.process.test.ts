@@ -13,11 +13,11 @@ import type { Routing, Tls } from "@aether/core/internal/delivery/routing/spec";
 import { haproxyObstacle } from "@aether/node/internal/agent/delivery/ingress/haproxy/haproxy";
 import { freePort, get, routingOf, sideOf, startInstance } from "@aether/node/internal/agent/delivery/ingress/testing/instance";
 import { deriveCa } from "@aether/node/internal/base/pki/cluster-ca";
+import { hasPebble, startPebble } from "@aether/node/internal/delivery/certificates/testing/pebble";
 import { connectContext } from "../../base/context/connection.ts";
 import { chooseContext, readContexts } from "../../base/context/contexts.ts";
 import { exit } from "../../base/terminal/failure.ts";
 import { Operator } from "../../testing/operator.ts";
-import { hasPebble, startPebble } from "./testing/pebble.ts";
 
 const installed = (await haproxyObstacle()) === null ? "haproxy" : "builtin";
 const operator = new Operator("entrances", '[cluster]\nname = "{name}"\nsize = 1\n[cloud]\nprovider = "local"\n');

@@ -1,21 +1,31 @@
+import { guardTexts } from "@aether/core/internal/delivery/routing/guards";
 import type { RoutingShown } from "@aether/core/internal/delivery/routing/routes";
-import { allItems, listRoute } from "../../base/context/list-items.ts";
 import type { Run } from "../../base/terminal/command.ts";
 import { exit } from "../../base/terminal/failure.ts";
 import { printResult } from "../../base/terminal/result.ts";
 import { renderTable, type Column } from "../../base/terminal/table.ts";
-import { noEntrance, readEntrances, warnOf, withEntrances } from "./entrances.ts";
+import { noEntrance, readEntrances, readRoutings, warnOf, withEntrances } from "./entrances.ts";
 import { routeUrl } from "./url.ts";
 import { nameCell } from "@aether/core/internal/workloads/names/words";
 
 type Row = RoutingShown & { readonly urls: readonly string[] };
 
-const routingsRoute = listRoute("routings", "list", "routings", ({ service }) => service);
 const lines = (texts: readonly string[]): string => texts.join("\n") || "-";
+
+/** The port that the route leads to, and what it asks of visitors. */
+function notesOf({ routes, maintenance }: Row, at: number): string {
+  const route = routes[at];
+  const notes = [
+    ...(route?.to === undefined ? [] : [`to ${route.to}`]),
+    ...(route === undefined ? [] : guardTexts(route)),
+    ...(maintenance === undefined ? [] : ["in maintenance"]),
+  ];
+  return notes.length === 0 ? "" : ` (${notes.join(", ")})`;
+}
 
 const columns = (rows: readonly Row[]): readonly Column<Row>[] => [
   { title: "SERVICE", cell: nameCell(rows, ({ service }) => service) },
-  { title: "URL", cell: ({ urls }) => lines(urls) },
+  { title: "URL", cell: (row) => lines(row.urls.map((url, at) => url + notesOf(row, at))) },
   { title: "SIDE", cell: ({ sides }) => lines(sides.map(({ name }) => name)) },
   { title: "SHARE", cell: ({ sides }) => lines(sides.map(({ weight }) => `${weight / 100}%`)), right: true },
   { title: "INSTANCES", cell: ({ sides }) => lines(sides.map(({ instances }) => String(instances.length))), right: true },
@@ -32,7 +42,7 @@ const columns = (rows: readonly Row[]): readonly Column<Row>[] => [
 /** `aether ingress route list`. */
 export const run: Run = (call, shell) =>
   withEntrances(call, shell, async ({ api }) => {
-    const [{ index, items }, { entrances }] = await Promise.all([allItems(api, routingsRoute, {}), readEntrances(api)]);
+    const [{ index, items }, { entrances }] = await Promise.all([readRoutings(api), readEntrances(api)]);
     const routings = items.map((routing) => ({ ...routing, urls: routing.routes.map((route) => routeUrl(route, entrances)) }));
     const table = renderTable(columns(routings), routings, call.output === "wide", shell.columns).trimEnd();
     printResult(call, shell, { index, routings }, routings.length === 0 ? "there are no routes" : table);

@@ -25,7 +25,8 @@ import type { DeclaredJob } from "../release/job.ts";
 import { deploymentId, inPlaceReason, isSameContent, runsTheSame, workloadName } from "../release/release.ts";
 import type { Content, DeclaredService, ServiceRelease } from "../release/release.ts";
 import { fastRollout, stepsFault, type Rollout } from "../release/rollout.ts";
-import { routesRefusal } from "../routing/change.ts";
+import { level7ReleaseKeys, routePortFault } from "../release/route-ports.ts";
+import { levelRefusal, routesRefusal } from "../routing/change.ts";
 import { pathFault } from "../routing/path.ts";
 import { isHttp } from "../routing/spec.ts";
 import { routings } from "../routing/state.ts";
@@ -42,7 +43,7 @@ import { admitJobs, changesJobs, planJobChanges, plannedJob, type JobChange } fr
 import { passedDataWarnings } from "./passed-data.ts";
 import { numbered } from "./plan.ts";
 import { hasSize, sizeAfter, stableSizing } from "./resizing.ts";
-import { handoverHint, tlsWarnings } from "./route-advice.ts";
+import { guardWarnings, handoverHint, tlsWarnings } from "./route-advice.ts";
 import { scalingRefusal } from "./scaling-refusal.ts";
 import type { DeployPlan } from "./shapes.ts";
 import { services, type Service, type ServiceRow } from "./state.ts";
@@ -104,7 +105,7 @@ export const deployRule = DeployApplication.decidedBy((world, given, context) =>
     missing: existing.map(({ id }) => id).filter((id) => command.services.every(({ name }) => name !== id)),
     // A missing ACME server or TLS secret is only a warning, since both can be added later.
     warnings: [
-      ...new Set(command.services.flatMap(({ content }) => tlsWarnings(world, content))),
+      ...new Set(command.services.flatMap(({ content }) => [...tlsWarnings(world, content), ...guardWarnings(world, content)])),
       ...passedDataWarnings(world, command),
       ...copy.warnings,
     ],
@@ -236,6 +237,8 @@ function declarationFault({ settings, content }: DeclaredService, tenant: string
   if ((spec.application ?? spec.before ?? spec.shortName) !== undefined) return "only a job has application and before";
   if ((settings.minAvailable ?? 0) > settings.instances) return "min_available is above instances";
   if (routes.length > 0 && spec.template.ports.length === 0) return "it has routes, but no port";
+  const [faultOfPort] = routes.flatMap((route) => (route.to === undefined ? [] : (routePortFault(spec.template.ports, route) ?? [])));
+  if (faultOfPort !== undefined) return faultOfPort.message;
 
   // Two releases cannot run side by side if they have volumes or a fixed port, are singletons, or stay on their nodes.
   const whyInPlace = inPlaceReason(spec) ?? (content.inPlace ? "has in_place = true" : undefined);
@@ -260,6 +263,7 @@ export function validateRelease(
     declareRefusal(world, actor, workloadName(service, release), release.spec, isDry) ??
     routeGrantRefusal(world, actor, release.routes, stableRoutes) ??
     routesRefusal(world, service, { tenant: release.spec.tenant ?? null, routes: release.routes }) ??
+    levelRefusal(world, level7ReleaseKeys(release), 7) ??
     null
   );
 }

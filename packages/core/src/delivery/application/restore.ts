@@ -22,6 +22,7 @@ import type { BackupCodec } from "../../kernel/noun.ts";
 import type { World } from "../../kernel/world.ts";
 import { runsTheSame, type ServiceRelease } from "../release/release.ts";
 import { stepsFault } from "../release/rollout.ts";
+import { level7ReleaseKeys } from "../release/route-ports.ts";
 import { level6RouteKeys } from "../routing/features.ts";
 import { level6Keys } from "../../workloads/spec/level6.ts";
 import { level7Keys } from "../../workloads/spec/level7.ts";
@@ -100,6 +101,7 @@ function requiredFeatureLevel(wanted: unknown): number {
   if (Object.keys(originOf(wanted as Wanted)).length > 0) return 7;
   if (!release) return 0;
   if (level7Keys(release.spec).length > 0) return 7;
+  if (level7ReleaseKeys(release).length > 0) return 7;
   if (level6RouteKeys(release).length > 0 || level6Keys(release.spec).length > 0) return 6;
   return 0;
 }

@@ -4,8 +4,11 @@ import { deploymentsOf } from "../deployment/state.ts";
 import { reject, type Command, type Decide, type DecideContext, type Decision, type Rejection } from "../../kernel/command.ts";
 import type { Identity } from "../../kernel/event.ts";
 import type { World } from "../../kernel/world.ts";
-import { deploymentId, runsTheSame, type ServiceRelease } from "../release/release.ts";
+import { deploymentId, routesMax, runsTheSame, type ServiceRelease } from "../release/release.ts";
 import { fastRollout } from "../release/rollout.ts";
+import { portOfRoute } from "../release/route-ports.ts";
+import { isGuarded, withGuardsOf } from "../routing/guards.ts";
+import { routeText } from "../routing/spec.ts";
 import { visibleWorkload } from "../../workloads/scheduler/tenant-visibility.ts";
 import { specRefusal } from "../../workloads/tenant/policy.ts";
 import { actorRefusal } from "../../cluster/cluster/access.ts";
@@ -58,7 +61,13 @@ export const serviceRules = [
       }
       if (row.stable !== null && to !== undefined && runsTheSame(earlier, row.stable))
         return reject("conflict", `${id} runs release ${to} already`, `see: aether app history ${id}`);
-      const release = numbered(world, id, earlier);
+      const release = numbered(world, id, withPresentGuards(earlier, row.stable));
+      if (release.routes.length > routesMax)
+        return reject(
+          "too_many",
+          `with today's guarded routes, that release has more than ${routesMax}`,
+          "deploy its blueprint instead",
+        );
       const deployment = deploymentId(id, release.number);
       const request = { cause: "rollback", release, rollout: fastRollout(row.settings.rollout), together: [] } as const;
       const jobs =
@@ -89,6 +98,20 @@ function earlierRelease(world: World, service: Pick<Service, "id" | "row">, to: 
   const hasFailed = all.some(({ release, state }) => release.number === previous?.number && state === "failed");
   const completed = all.filter(({ state }) => state === "completed").map(({ release }) => release);
   return [...(previous === null || hasFailed ? [] : [previous]), ...completed].find(isWanted) ?? null;
+}
+
+/** Going back to an earlier version of a program must not open a route that has been given a password or `allow` since. */
+function withPresentGuards(earlier: ServiceRelease, stable: ServiceRelease | null): ServiceRelease {
+  const guarded = new Map(stable?.routes.filter(isGuarded).map((route) => [routeText(route), route]));
+  const kept = earlier.routes.map((route) => withGuardsOf(route, guarded.get(routeText(route))));
+  for (const route of kept) guarded.delete(routeText(route));
+  // Without its own route, a guarded path would be served by the open route above it.
+  const added = [...guarded.values()].map((route) => {
+    const { to: _missing, ...toFirstPort } = route;
+    if (portOfRoute(earlier.spec.template.ports, route) !== undefined) return [route];
+    return "host" in toFirstPort ? [toFirstPort] : [];
+  });
+  return { ...earlier, routes: [...kept, ...added.flat()] };
 }
 
 function withService<C extends Command>(

@@ -26,7 +26,7 @@ export const renderKeys = (): string =>
     ),
     renderKeyTable(
       "[[services.routes]]",
-      `Requests that the [entrances](../guides/delivery/ingress.md) send to the service's first port. At most ${routesMax}.`,
+      `Requests that the [entrances](../guides/delivery/ingress.md) send to the service. At most ${routesMax}.`,
       routeKeys,
     ),
     renderKeyTable(

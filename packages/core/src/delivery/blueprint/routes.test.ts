@@ -32,7 +32,13 @@ it.each([
   ['path = "/a/%2e"', /segment/],
   ['path = "/100%"', /%25/],
   ['host = "shop-*.localhost"', /whole first label.*"\*.example.com"/],
-  ['host = "*.shop.test", tls = "acme"', /DNS challenge.*tls_secret/],
+  ['to = "ssh"', /no port ssh.*to = "http"/],
+  ["to = 22", /name of a port/],
+  ['allow = ["10.0.0.0/33"]', /IP addresses or networks/],
+  ["allow = []", /1 to 64/],
+  ['password_secret = "${secrets:a}"', /secret/],
+  ['port = 22, password_secret = "a"', /TCP route has only/],
+  ['error_page = "./empty.html"', /empty.html must be HTML/],
   ['redirect_host = "https://shop.test"', /without scheme/],
   ['host = "a.test", protocol = "grpc" }, { host = "b.test"', /each route that protocol/],
   ['host = "shop.localhost:8080", tls = "cluster"', /port.*host = "shop.localhost"/],
@@ -45,4 +51,13 @@ it.each(["[[services.route]]", "[services.routes]"])("reports %s alone, and no f
   expect(errorsOf(`[services.health]\npath = "/up"\n${header}\nhost = "shop.localhost"`)).toEqual([
     expect.stringMatching(/routes/),
   ]);
+});
+
+it("warns of a route that leads to the first port although another is of its kind", () => {
+  const warningsOf = (routes: string) =>
+    [parse(`ports = [{ name = "web" }, { name = "mqtt", protocol = "tcp" }]\nroutes = [${routes}]`)].flatMap((parsed) =>
+      "ok" in parsed ? parsed.ok.services[0]?.workload.warnings : JSON.stringify(parsed.errors),
+    );
+  expect(warningsOf("{}, { port = 1883 }")).toEqual([expect.stringMatching(/TCP port 1883 .* web, .*to = "mqtt"/)]);
+  expect(warningsOf('{ protocol = "grpc" }, { path = "/a", to = "mqtt" }, { port = 1883, to = "mqtt" }')).toEqual([]);
 });

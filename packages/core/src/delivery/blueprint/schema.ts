@@ -14,7 +14,7 @@ import { key } from "../../config/toml/keys.ts";
 import { SecretPath } from "../../workloads/secret/events.ts";
 import type { Decoded } from "../../workloads/file/schema.ts";
 import * as is from "../../workloads/spec/keys/values.ts";
-import { Host, HostName, Path } from "../routing/spec.ts";
+import { Host, HostName, Networks, networksMax, Page, pageBytesMax, Path, PasswordSecret, PortName } from "../routing/spec.ts";
 
 const weekMs = 7 * 86_400_000;
 const time = (minMs: number) => is.duration(minMs, weekMs);
@@ -126,6 +126,8 @@ export const foreignKeys: Readonly<Record<string, string>> = {
   tenant: "move it to the top of the file",
 };
 
+const html = is.value(Page, `HTML of at most ${pageBytesMax / 1024} KiB`);
+
 export const routeKeys = {
   host: key(
     is.value(Host, 'a DNS name, "*.DOMAIN" or "*"'),
@@ -158,9 +160,41 @@ export const routeKeys = {
     is.oneOf(Schema.Literals(["http", "http2", "grpc"])),
     '"grpc"',
     '`"http"`',
-    "What the instances speak. `http2` and `grpc` both mean HTTP/2 without TLS, and need HAProxy.",
+    "What the instances speak. `http2` and `grpc` both mean HTTP/2, and need HAProxy.",
   ),
-  port: key(is.whole(1, 65_535), "5432", "none", "Instead of all others: a TCP port of the entrances."),
+  port: key(
+    is.whole(1, 65_535),
+    "5432",
+    "none",
+    "Makes it a TCP route, on this port of the entrances. That takes only `to` and `allow`.",
+  ),
+  to: key(
+    is.value(PortName, "the name of one of the service's ports"),
+    '"ssh"',
+    "the first port",
+    'The port that it leads to. A port with `protocol = "https"` is reached by TLS.',
+  ),
+  allow: key(
+    is.value(Networks, `a list of 1 to ${networksMax} IP addresses or networks`),
+    '["192.0.2.0/24", "2001:db8::/32"]',
+    "everybody",
+    "Only visitors from these addresses are served.",
+  ),
+  password_secret: key(
+    is.value(PasswordSecret, "the path of a secret, without ${…}"),
+    '"shop/visitors"',
+    "no password",
+    "Visitors must log in as one of this secret's lines `USER:PASSWORD`.",
+  ),
+  error_page: key(is.location, '"./error.html"', "a line of text", "An HTML file that is shown when no instance answers."),
+  error_html: key(html, '"<h1>Sorry</h1>"', "none", "Instead: that page itself."),
+  maintenance_page: key(
+    is.location,
+    '"./maintenance.html"',
+    "a line of text",
+    "An HTML file that is shown after `aether ingress maintenance on`.",
+  ),
+  maintenance_html: key(html, '"<h1>Back soon</h1>"', "none", "Instead: that page itself."),
 };
 
 export const deploymentKeys = {

@@ -3,7 +3,8 @@ import type { Path } from "../../config/toml/positions.ts";
 import { nearest } from "../../kernel/nearest.ts";
 import { inPlaceReason, type Content, type DeclaredService, type Settings } from "../release/release.ts";
 import type { Strategy } from "../release/rollout.ts";
-import { defaultDrain } from "../routing/spec.ts";
+import { routePortWarnings } from "../release/route-ports.ts";
+import { defaultDrain, type Route } from "../routing/spec.ts";
 import { readWorkloadTree, type ParsedWorkload } from "../../workloads/file/parse.ts";
 import { isTable } from "../../config/toml/file.ts";
 import type { WorkloadReader, FileEnvironment } from "../../workloads/file/reader.ts";
@@ -15,7 +16,7 @@ import { readScaling, parseScaling, type ParsedScaling, type ScalingTable } from
 import { foreignKeys, serviceKeys, type DeploymentTable } from "./schema.ts";
 import { laid } from "./stages.ts";
 import { buildRollout } from "./strategies.ts";
-import { readDeployment, readRoutes, readTable, type Table } from "./tables.ts";
+import { checkRoutePorts, readDeployment, readRoutes, readTable, type Table } from "./tables.ts";
 
 export interface ParsedService {
   readonly name: string;
@@ -76,18 +77,13 @@ export function readService(reader: WorkloadReader, table: Table, path: Path, sh
   if (minAvailable !== null && "max_unavailable" in table)
     reader.fault([...path, "min_available"], "max_unavailable is given as well", "write only one of the two");
 
-  const workload = readWorkload(reader, withDefaults(ofWorkload, hasRoutes, shared), path, shared.around);
+  const workload = readWorkload(reader, withDefaults(ofWorkload, hasRoutes, routes[0], shared), path, shared.around);
   const deployment = { ...shared.deployment, ...readDeployment(reader, table["deployment"], [...path, "deployment"]) };
   const rollout = buildRollout(deployment, shared.strategy);
 
   const spec = toSpec(workload.file, {});
-  const { protocol = "tcp" } = spec.template.ports[0] ?? {};
-  if (routes.length > 0 && (protocol === "udp" || (protocol === "https" && routes.some((route) => "host" in route))))
-    reader.fault(
-      [...path, "routes"],
-      `routes lead to the first port, which speaks ${protocol}`,
-      "list a plain http or tcp port first",
-    );
+  const hasBrokenPorts = reader.faults.some((fault) => [...path, "ports"].every((part, at) => fault.path[at] === part));
+  if (!hasBrokenPorts) checkRoutePorts(reader, routes, spec.template.ports, [...path, "routes"]);
   const whyInPlace = inPlaceReason(spec) ?? (keys.in_place === true ? "has in_place = true" : undefined);
   if (whyInPlace !== undefined && (rollout.strategy !== "immediate" || keys.in_place === false))
     reader.fault(
@@ -108,7 +104,7 @@ export function readService(reader: WorkloadReader, table: Table, path: Path, sh
     settings: { instances, minAvailable, rollout, ...(scaling && { scaling: scaling.policy }) },
     scaling,
     content: { version, routes, drain, concurrency, inPlace: whyInPlace !== undefined },
-    workload,
+    workload: { ...workload, warnings: [...(workload.warnings ?? []), ...routePortWarnings(spec.template.ports, routes)] },
   };
 }
 
@@ -132,10 +128,12 @@ function splitKeys(reader: WorkloadReader, table: Table, path: Path): { readonly
 }
 
 /** Adds a port for the routes, the shared environment, and a health check, without which an instance would get requests before it listens. */
-function withDefaults(table: Table, hasRoutes: boolean, { environment, isSlice }: Shared): Table {
+function withDefaults(table: Table, hasRoutes: boolean, firstRoute: Route | undefined, { environment, isSlice }: Shared): Table {
   const ports = table["ports"] ?? (hasRoutes ? [{ name: "http" }] : undefined);
-  const hasTcp = Array.isArray(ports) && ports.some((port) => isTable(port) && port["protocol"] !== "udp");
-  const health = table["health"] ?? (hasTcp && !("readiness" in table) ? { interval: "2s" } : undefined);
+  const tcpPorts = Array.isArray(ports) ? ports.filter(isTable).filter((port) => port["protocol"] !== "udp") : [];
+  // The check tries the port that visitors come to.
+  const routed = firstRoute?.to !== undefined && tcpPorts.some(({ name }) => name === firstRoute.to) && { port: firstRoute.to };
+  const health = table["health"] ?? (tcpPorts.length > 0 && !("readiness" in table) ? { interval: "2s", ...routed } : undefined);
   // A slice that asked for no port need not listen: it gets one, and no check.
   const filled = {
     ...table,

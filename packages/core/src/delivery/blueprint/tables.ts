@@ -5,23 +5,25 @@
  * if the reader has no fault in the end. `reader.isBroken(path)` says that a key, or a table above it, has a fault already. A rule asks it
  * in order not to report what only follows from that fault.
  */
+import * as Schema from "effect/Schema";
 import type { Path } from "../../config/toml/positions.ts";
 import { unknownKeyHint } from "../../config/toml/reader.ts";
 import { nearest } from "../../kernel/nearest.ts";
 import { routesMax } from "../release/release.ts";
 import { stepsMax } from "../release/rollout.ts";
-import { usesHttp2 } from "../routing/features.ts";
+import { portOfRoute, routePortFault } from "../release/route-ports.ts";
 import { pathFault, withUpperEscapes } from "../routing/path.ts";
 import { isWildcard } from "../routing/plan.ts";
-import { anyHost, isHttp, type HttpRoute, type Route } from "../routing/spec.ts";
+import { anyHost, isHttp, Page, pageBytesMax, type HttpRoute, type Route } from "../routing/spec.ts";
 import { isTable, type Table } from "../../config/toml/file.ts";
 import type { WorkloadReader } from "../../workloads/file/reader.ts";
 import { topKeys, type Decoded, type Keys } from "../../workloads/file/schema.ts";
+import type { Template } from "../../workloads/spec/spec.ts";
 import { deploymentKeys, routeKeys, serviceKeys, stepKeys, type DeploymentTable } from "./schema.ts";
 
 export type { Table };
 
-type HttpKeys = Omit<Decoded<typeof routeKeys>, "port">;
+type HttpKeys = Omit<Decoded<typeof routeKeys>, "port" | "to" | "allow">;
 type StepTable = Decoded<typeof stepKeys>;
 
 /** Decodes the `keys` of a table, and reports unknown ones. `others` are further known keys, which the caller reads itself. */
@@ -94,12 +96,9 @@ function readSteps(reader: WorkloadReader, written: unknown, path: Path): readon
 
 // Routes
 
-/** Reads each route, and then checks that they agree on the protocol. */
 export function readRoutes(reader: WorkloadReader, written: unknown, path: Path): readonly Route[] {
   const tables = readList(reader, written, path, "[[services.routes]]", routesMax);
-  const routes = tables.map((table, index) => readRoute(reader, table, [...path, index]));
-  checkOneProtocol(reader, routes, path);
-  return routes;
+  return tables.map((table, index) => readRoute(reader, table, [...path, index]));
 }
 
 /** A table with a valid `port` is a TCP route. Any other is an HTTP route, also an empty one. */
@@ -111,13 +110,22 @@ function readRoute(reader: WorkloadReader, written: Table, path: Path): Route {
     // The route is read on as one without a host, so that the host's Schema adds no second, vaguer fault.
     delete table["host"];
   }
-  const { port, ...httpKeys } = readTable(reader, table, routeKeys, path);
-  if (port === undefined) return buildHttpRoute(reader, httpKeys, path);
-  if (Object.keys(httpKeys).length > 0) {
-    const hint = "leave port out for HTTP; the entrances have their own ports for that";
-    reader.fault([...path, "port"], "a TCP route has only a port", hint);
+  if (typeof table["to"] === "number") {
+    reader.fault(
+      [...path, "to"],
+      "to is the name of a port, not its number",
+      'name the port in [[services.ports]], then write to = "NAME"',
+    );
+    delete table["to"];
   }
-  return { port };
+  const { port, to, allow, ...httpKeys } = readTable(reader, table, routeKeys, path);
+  const ofBothKinds = { ...(to !== undefined && { to }), ...(allow !== undefined && { allow }) };
+  if (port === undefined) return { ...buildHttpRoute(reader, httpKeys, path), ...ofBothKinds };
+  if (Object.keys(httpKeys).length > 0) {
+    const hint = `leave port out for HTTP, which has the entrances' own ports; to = "NAME" chooses the service's port`;
+    reader.fault([...path, "port"], "a TCP route has only a port, to and allow", hint);
+  }
+  return { port, ...ofBothKinds };
 }
 
 /** Without `host` a route takes any host ("*"), and without `path` all paths ("/"). */
@@ -134,11 +142,33 @@ function buildHttpRoute(reader: WorkloadReader, keys: HttpKeys, path: Path): Htt
   const tls = secret === undefined ? keys.tls : { secret };
   if (tls !== undefined && host === anyHost && !reader.isBroken([...path, "host"]))
     reader.fault([...path, "host"], "a route with TLS must name its host", 'for example: host = "shop.example.com"');
-  // A wildcard is a host such as "*.example.com". The "*" of any host is none.
-  if (tls === "acme" && isWildcard(host))
-    reader.fault([...path, "tls"], "ACME issues a wildcard only by a DNS challenge", 'write tls_secret, or tls = "cluster"');
 
-  return { host, path: prefix, ...(tls !== undefined && { tls }), ...toRouteOptions(keys) };
+  const errorPage = readPage(reader, keys, "error", path);
+  const maintenancePage = readPage(reader, keys, "maintenance", path);
+  return {
+    host,
+    path: prefix,
+    ...(tls !== undefined && { tls }),
+    ...toRouteOptions(keys),
+    ...(errorPage !== undefined && { errorPage }),
+    ...(maintenancePage !== undefined && { maintenancePage }),
+  };
+}
+
+/** A file is taken as it is, without `${env:…}`. */
+function readPage(reader: WorkloadReader, keys: HttpKeys, kind: "error" | "maintenance", routePath: Path): string | undefined {
+  const file = keys[`${kind}_page`];
+  const html = keys[`${kind}_html`];
+  const path = [...routePath, `${kind}_page`];
+  if (file === undefined) return html;
+  if (html !== undefined) return reader.fault(path, `${kind}_html is given as well`, "write only one of the two");
+  const text = reader.readText(file, path);
+  if (text === undefined || Schema.is(Page)(text)) return text;
+  return reader.fault(
+    path,
+    `${file} must be HTML of 1 byte to ${pageBytesMax / 1024} KiB`,
+    "load images and fonts from another host",
+  );
 }
 
 /** Defaults are left out, so that a route which spells them out needs no newer cluster. `protocol = "http"` is such a default. */
@@ -147,17 +177,28 @@ const toRouteOptions = (keys: HttpKeys): Partial<HttpRoute> => ({
   ...(keys.redirect_host !== undefined && { redirectHost: keys.redirect_host }),
   ...(keys.strip_prefix === true && { stripPrefix: true }),
   ...(keys.protocol !== undefined && keys.protocol !== "http" && { protocol: keys.protocol }),
+  ...(keys.password_secret !== undefined && { passwordSecret: keys.password_secret }),
 });
 
 /**
- * All routes lead to the service's first port, so if one HTTP route has `http2` or `grpc`, each must have one of the two. TCP routes do not
- * count. Only the first route with plain HTTP is reported, and none if that route's own `protocol` was wrong.
+ * Each route must lead to a TCP port of the service. If one HTTP route of a port has `http2` or `grpc`, each must have one of the two. Only
+ * the first route with plain HTTP is reported, and none if that route's own `protocol` was wrong.
  */
-function checkOneProtocol(reader: WorkloadReader, routes: readonly Route[], path: Path): void {
-  const plainIndex = routes.findIndex((route) => isHttp(route) && route.protocol === undefined);
-  if (plainIndex < 0 || !usesHttp2({ routes }) || reader.isBroken([...path, plainIndex, "protocol"])) return;
-  const message = "all routes lead to one port, and another says that it speaks HTTP/2";
-  reader.fault([...path, plainIndex], message, "give each route that protocol");
+export function checkRoutePorts(reader: WorkloadReader, routes: readonly Route[], ports: Template["ports"], path: Path): void {
+  for (const [index, route] of routes.entries()) {
+    const fault = routePortFault(ports, route);
+    if (fault !== undefined && !reader.isBroken([...path, index, "to"]))
+      reader.fault([...path, index, "to"], fault.message, fault.hint);
+  }
+  const http2Ports = routes.flatMap((route) =>
+    isHttp(route) && route.protocol !== undefined ? [portOfRoute(ports, route)] : [],
+  );
+  const plainIndex = routes.findIndex(
+    (route) => isHttp(route) && route.protocol === undefined && http2Ports.includes(portOfRoute(ports, route)),
+  );
+  if (plainIndex < 0 || reader.isBroken([...path, plainIndex, "protocol"])) return;
+  const message = "another route says that this route's port speaks HTTP/2";
+  reader.fault([...path, plainIndex], message, "give each route that protocol, or name another port with to");
 }
 
 /** Explains the common mistakes in a route's host: a star elsewhere than in a leading "*.", a port, letters outside ASCII. */

@@ -96,6 +96,11 @@ function routeKeysOf(route: Route): object {
     redirect_host: route.redirectHost,
     strip_prefix: route.stripPrefix,
     protocol,
+    to: route.to,
+    allow: route.allow,
+    password_secret: route.passwordSecret,
+    error_html: route.errorPage,
+    maintenance_html: route.maintenancePage,
   };
 }
 

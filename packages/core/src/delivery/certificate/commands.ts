@@ -1,9 +1,11 @@
 /** What can be asked of the TLS certificates of routed hosts, and of the ACME server. A certificate's id is its host. */
 import * as Schema from "effect/Schema";
+import { DomainName } from "../discovery/feed-target.ts";
 import { defineCommand } from "../../kernel/define.ts";
 import { Host } from "../routing/spec.ts";
 import { Sealed } from "../../workloads/secret/events.ts";
 import { AcmeServer, Challenge, failed, inspected, issued } from "./events.ts";
+import { AcmeZone, ChallengeRecord } from "./zone-events.ts";
 
 const member = { roles: ["member"], id: Host } as const;
 
@@ -32,3 +34,11 @@ export const SetAcmeServer = defineCommand({
 });
 /** The account's key is made once. */
 export const RecordAcmeAccount = defineCommand({ ...member, type: "RecordAcmeAccount", fields: { sealed: Sealed } });
+
+const ofOperator = { roles: ["operator"], id: DomainName } as const;
+const ofLeader = { roles: ["member"], id: DomainName, fields: { record: ChallengeRecord } } as const;
+
+export const SetAcmeZone = defineCommand({ ...ofOperator, type: "SetAcmeZone", fields: { zone: AcmeZone } });
+export const RemoveAcmeZone = defineCommand({ ...ofOperator, type: "RemoveAcmeZone", fields: {} });
+export const AnnounceAcmeRecord = defineCommand({ ...ofLeader, type: "AnnounceAcmeRecord" });
+export const ForgetAcmeRecord = defineCommand({ ...ofLeader, type: "ForgetAcmeRecord" });

@@ -3,10 +3,11 @@ import * as Schema from "effect/Schema";
 import { consistency, Count, named, Written } from "../../kernel/route-shapes.ts";
 import { readers, route, routeGroup } from "../../kernel/route.ts";
 import { sees } from "../../kernel/tenancy.ts";
-import { acmeId, RenewCertificate, SetAcmeServer } from "./commands.ts";
+import { acmeId, RemoveAcmeZone, RenewCertificate, SetAcmeServer, SetAcmeZone } from "./commands.ts";
 import { AcmeServer, Wanted } from "./events.ts";
 import { givenFault } from "./given-fault.ts";
-import { acmeServers, certificates, inspectionOf, isRouted, type CertificateRow } from "./state.ts";
+import { acmeServers, acmeZones, certificates, inspectionOf, isRouted, type CertificateRow } from "./state.ts";
+import { AcmeZone, ChallengeRecord } from "./zone-events.ts";
 
 export const HostCertificate = named(
   "HostCertificate",
@@ -21,6 +22,13 @@ export const HostCertificate = named(
   }),
 );
 export type HostCertificate = typeof HostCertificate.Type;
+
+export const AcmeZoneShown = named(
+  "AcmeZone",
+  /** `records` are in the zone now, or could not be removed yet. */
+  Schema.Struct({ name: Schema.String, ...AcmeZone.fields, records: Schema.Array(ChallengeRecord) }),
+);
+export type AcmeZoneShown = typeof AcmeZoneShown.Type;
 
 function showCertificate(host: string, row: CertificateRow, now: number): HostCertificate {
   const { source, secret, issued, failure } = row;
@@ -74,5 +82,38 @@ export const tlsRoutes = routeGroup("tls", "The certificates that entrances show
     payload: AcmeServer,
     success: Written,
     command: (_world, { payload }) => SetAcmeServer.unparsed(acmeId, { server: payload }),
+  }),
+  listZones: route({
+    method: "GET",
+    path: "/v1/tls/zones",
+    roles: readers,
+    summary: "The DNS zones in which ACME's DNS challenge is answered",
+    query: consistency,
+    success: Schema.Struct({ index: Count, zones: Schema.Array(AcmeZoneShown) }),
+    read: (world, { index }) => ({
+      index,
+      zones: [...world.all(acmeZones)]
+        .toSorted((a, b) => (a.id < b.id ? -1 : 1))
+        .map(({ id: name, row: { zone, records } }) => ({ name, ...zone, records })),
+    }),
+  }),
+  setZone: route({
+    method: "PUT",
+    path: "/v1/tls/zones/{name}",
+    roles: ["operator"],
+    summary: "Name a DNS zone for ACME's DNS challenge, or change it",
+    params: { name: Schema.String },
+    payload: AcmeZone,
+    success: Written,
+    command: (_world, { params, payload }) => SetAcmeZone.unparsed(params.name, { zone: payload }),
+  }),
+  removeZone: route({
+    method: "DELETE",
+    path: "/v1/tls/zones/{name}",
+    roles: ["operator"],
+    summary: "Forget a DNS zone",
+    params: { name: Schema.String },
+    success: Written,
+    command: (_world, { params }) => RemoveAcmeZone.unparsed(params.name, {}),
   }),
 });

@@ -3,6 +3,7 @@ import { foreignEvent, type EventContext } from "../../kernel/event.ts";
 import type { Table } from "../../kernel/world.ts";
 import type { AcmeServer, CertificateEvent, Inspection, Wanted } from "./events.ts";
 import type { CertificateView } from "./view.ts";
+import type { AcmeZone, ChallengeRecord } from "./zone-events.ts";
 
 export interface CertificateRow extends Wanted {
   readonly issued: {
@@ -34,6 +35,13 @@ export const certificates: Table<CertificateRow, "routing" | "secret"> = {
   indexes: { routing: (row) => [row.routing], secret: (row) => [pathOf(row.secret)] },
 };
 export const acmeServers: Table<AcmeServer> = { name: "acme" };
+
+export interface AcmeZoneRow {
+  readonly zone: AcmeZone;
+  /** The TXT records that the leader may have added, and has not removed yet. */
+  readonly records: readonly ChallengeRecord[];
+}
+export const acmeZones: Table<AcmeZoneRow> = { name: "acme-zone" };
 
 export const acmeAccountPath = "entrances/acme-account";
 

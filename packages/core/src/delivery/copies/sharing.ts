@@ -46,7 +46,8 @@ function listResources(world: World, part: Part): readonly Resource[] {
   const { template, backup, tenant } = part.spec;
   const repository = backup?.repository?.location.replace(/(?<=.)\/+$/, "");
   const certificates = part.routes.filter(isHttp).flatMap(({ tls }) => (typeof tls === "object" ? tls.secret : []));
-  const secrets = [...secretPathsOf(template, null), ...repositorySecretsOf(backup, null), ...certificates];
+  const passwords = part.routes.filter(isHttp).flatMap(({ passwordSecret }) => passwordSecret ?? []);
+  const secrets = [...secretPathsOf(template, null), ...repositorySecretsOf(backup, null), ...certificates, ...passwords];
   const group = template.container?.peerGroup;
   const writers = template.volumes.flatMap(({ from }) => from?.split(".", 1) ?? []);
   return [

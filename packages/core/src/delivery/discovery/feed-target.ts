@@ -4,11 +4,11 @@ import { Address, listOf, matching } from "../../kernel/fields.ts";
 import { Name } from "../../workloads/spec/spec.ts";
 
 /** Whoever sets a feed chooses where its secret is sent, so a feed may name only secrets in this folder. */
-const secretUnder = (folder: string) =>
+export const secretUnder = (folder: string) =>
   matching(new RegExp(String.raw`^\$\{secrets:${folder}/[^\s{}]{1,250}\}$`), `a reference such as \${secrets:${folder}/NAME}`);
 
 /** 120 characters leave room for the longest name of an instance. */
-const DomainName = matching(
+export const DomainName = matching(
   /^(?=.{1,120}$)[a-z0-9_-]{1,63}(?:\.[a-z0-9_-]{1,63})*$/,
   "a domain name of at most 120 characters, such as example.org",
 );

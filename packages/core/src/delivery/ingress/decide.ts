@@ -75,10 +75,12 @@ function unfitProxy(world: World, id: string, settings: EntranceSettings): Rejec
       .map((routing) => routing.id)
       .toSorted()[0];
   const level6Routing = firstRoutingThatNeeds(routingNeeds.level6);
+  const level7Routing = firstRoutingThatNeeds(routingNeeds.level7);
   const http2Routing = firstRoutingThatNeeds(routingNeeds.haproxy);
   const refusal =
     (flags === "" ? undefined : (clusterRefusal(world, flags) ?? agentRefusal(world, id, flags))) ??
-    (level6Routing === undefined ? undefined : agentRefusal(world, id, `the routes of ${level6Routing}`));
+    (level6Routing === undefined ? undefined : agentRefusal(world, id, `the routes of ${level6Routing}`)) ??
+    (level7Routing === undefined ? undefined : agentRefusal(world, id, `the routes of ${level7Routing}`, 7));
   if (refusal !== undefined) return refusal;
   // Whoever may send a PROXY protocol header can claim any client address.
   if (proxyProtocol === true && trustedProxies.length === 0)

@@ -35,7 +35,7 @@ export function isNetwork(network: string): boolean {
   const [, address = "", bits = "0"] = /^([\d.]+|[\dA-Fa-f:]+)(?:\/(0|[1-9]\d{0,2}))?$/.exec(network) ?? [];
   return isIpAddress(address) && Number(bits) <= (address.includes(":") ? 128 : 32);
 }
-const Network = Schema.String.check(
+export const Network = Schema.String.check(
   Schema.makeFilter((network) => (isNetwork(network) ? undefined : "Expected an IP address, or a network such as 10.0.0.0/8")),
 );
 
@@ -52,7 +52,7 @@ const OwnLimits = Schema.Struct({
 });
 
 export const EntranceSettings = Schema.Struct({
-  /** It listens here; "0.0.0.0" and "::" mean everywhere. */
+  /** It listens here. "0.0.0.0" and "::" mean everywhere, by IPv4 and IPv6; only "0.0.0.0" also works on a host without IPv6. */
   address: IpAddress,
   httpPort: Port,
   httpsPort: Port,

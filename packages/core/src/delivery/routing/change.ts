@@ -10,7 +10,7 @@
  * The first refusal is the answer. A routing whose `tenant` is null belongs to the cluster's operators. It may have hosts and ports
  * that a tenant may not.
  */
-import { agentRefusal, clusterRefusal } from "../ingress/abilities.ts";
+import { agentRefusal, clusterRefusal, routingNeeds } from "../ingress/abilities.ts";
 import { isIpAddress } from "../ingress/settings.ts";
 import { entrances } from "../ingress/state.ts";
 import { isSameJson } from "../../kernel/canonical-json.ts";
@@ -19,7 +19,8 @@ import type { DomainEvent } from "../../kernel/event.ts";
 import type { World } from "../../kernel/world.ts";
 import { dynamicPorts } from "../../workloads/spec/needs.ts";
 import { RoutingRemoved, RoutingSet } from "./events.ts";
-import { http2Key, level6RouteKeys, usesHttp2 } from "./features.ts";
+import { http2Key, level6RouteKeys, level7RouteKeys, usesHttp2 } from "./features.ts";
+import { pageBytesOf } from "./guards.ts";
 import { isWildcard, wildcardOver } from "./plan.ts";
 import { isPortOfMembers, isPortOfOthers } from "../../workloads/tenant/ports.ts";
 import { anyHost, instancesMax, isHttp, routeText, wholeWeight, type HttpRoute, type Route, type Routing } from "./spec.ts";
@@ -32,6 +33,8 @@ type Routes = Pick<Routing, "tenant" | "routes">;
 const tenantPortMin = 1_024;
 /** Each route may cost a listener on every entrance, or a certificate and its secret. */
 const tenantRoutesMax = 256;
+/** Every entrance gets all pages in one frame, and a service's pages are in each entry that changes its instances. */
+const pagesKiBMax = { "a service": 128, "a tenant": 1_024, "a cluster": 4_096 };
 const takenHint = "choose another, or see: aether ingress route list";
 
 /**
@@ -78,12 +81,35 @@ export function routesRefusal(world: World, id: string, routing: Pick<Routing, "
     const refusal = isHttp(route) ? httpRouteRefusal(world, id, routing, route) : portRefusal(world, id, tenant, route.port);
     if (refusal !== undefined) return refusal;
   }
-  return featureRefusal(world, routing);
+  return pagesRefusal(world, id, routing) ?? featureRefusal(world, routing);
 }
 
-/** A side can ask for HTTP/2 while the routes stay the same, and not every entrance can serve that. So HTTP/2 counts as a part of the routes. */
+function pagesRefusal(world: World, id: string, { tenant, routes }: Routes): Rejection | undefined {
+  if (pageBytesOf(routes) === 0) return undefined;
+  const others = world.by(routings, "needs", routingNeeds.pages).flatMap((other) => (other.id === id ? [] : other.row.routing));
+  const sharers = {
+    "a service": [],
+    "a tenant": others.filter((other) => tenant !== null && other.tenant === tenant),
+    "a cluster": others,
+  };
+  for (const holder of ["a service", "a tenant", "a cluster"] as const) {
+    const bytes = pageBytesOf([...routes, ...sharers[holder].flatMap((other) => other.routes)]);
+    if (bytes > 1_024 * pagesKiBMax[holder])
+      return reject(
+        "too_large",
+        `the error and maintenance pages of ${holder} may have ${pagesKiBMax[holder]} KiB in all`,
+        "make them smaller, or give them to fewer routes",
+      );
+  }
+  return undefined;
+}
+
+/** A side can ask for HTTP/2 or a named port while the routes stay the same, and not every entrance can serve that. So those count too. */
 const hasSameRoutes = (before: Routing, after: Routing): boolean =>
-  before.tenant === after.tenant && isSameJson(before.routes, after.routes) && usesHttp2(before) === usesHttp2(after);
+  before.tenant === after.tenant &&
+  isSameJson(before.routes, after.routes) &&
+  usesHttp2(before) === usesHttp2(after) &&
+  isSameJson(level7RouteKeys(before), level7RouteKeys(after));
 
 /** What is wrong with the sides, or with the rules that send requests to a side. A routing may have no sides at all. */
 function sidesFault({ sides, rules }: Routing): string | undefined {
@@ -102,20 +128,18 @@ function sidesFault({ sides, rules }: Routing): string | undefined {
 /** The route is checked by itself first, and then against other routes. */
 function httpRouteRefusal(world: World, id: string, routing: Routes, route: HttpRoute): Rejection | undefined {
   const { tenant } = routing;
-  const refusal = isWildcard(route.host) ? wildcardRefusal(tenant, route) : undefined;
+  const refusal = isWildcard(route.host) ? wildcardRefusal(world, tenant, route) : undefined;
   return refusal ?? hostRefusal(tenant, route) ?? hostConflict(world, id, routing, route);
 }
 
 /** A wildcard is a host such as `*.example.com`. */
-function wildcardRefusal(tenant: string | null, { host, tls }: HttpRoute): Rejection | undefined {
+function wildcardRefusal(world: World, tenant: string | null, { host, tls }: HttpRoute): Rejection | undefined {
   const endsInNumber = /\.\d+$/.test(host);
   if (endsInNumber) return reject("invalid", `${host} would take IP addresses`, "write a domain after the star");
   const coversTopLevelDomain = host.split(".").length < 3;
   if (tenant !== null && coversTopLevelDomain)
     return reject("forbidden", `a tenant cannot have the host ${host}`, "name a domain of your own, such as *.example.com");
-  if (tls === "acme")
-    return reject("invalid", `ACME issues ${host} only by a DNS challenge`, 'write tls_secret, or tls = "cluster"');
-  return undefined;
+  return tls === "acme" ? clusterRefusal(world, `a certificate for ${host} by ACME's DNS challenge`, 7) : undefined;
 }
 
 /** A tenant gets no host by which the cluster itself is reached. `anyHost` is the bare `*`, which takes the requests for all other hosts. */
@@ -180,26 +204,26 @@ function isBarredForTenant(world: World, tenant: string, port: number): boolean 
   return isRoutedByTenant ? isPortOfMembers(world, port) : isPortOfOthers(world, tenant, port);
 }
 
-/**
- * Wildcards, redirects, `strip_prefix` and HTTP/2 to instances need feature level 6. Every entrance serves every route, so the agent of each
- * must have that level too, and for HTTP/2 each must run HAProxy. An entrance that is closing does not count.
- */
-function featureRefusal(world: World, routing: Pick<Routing, "routes">): Rejection | undefined {
-  const features = level6RouteKeys(routing).join(" and ");
-  if (features === "") return undefined;
-  const clusterTooOld = clusterRefusal(world, features);
-  if (clusterTooOld !== undefined) return clusterTooOld;
+/** Sorted, so that a refusal always names the same one. An entrance that is closing does not count. */
+const openEntrances = (world: World) =>
+  [...world.all(entrances)].filter(({ row }) => !row.closing).toSorted((a, b) => (a.id < b.id ? -1 : 1));
 
-  // The entrances are sorted, so that the refusal always names the same one. An agent that has not reported yet is not refused.
-  const openEntrances = [...world.all(entrances)].filter(({ row }) => !row.closing).toSorted((a, b) => (a.id < b.id ? -1 : 1));
-  for (const { id } of openEntrances) {
-    const agentTooOld = agentRefusal(world, id, features);
-    if (agentTooOld !== undefined) return agentTooOld;
-  }
+/** Every entrance serves every route, so the cluster and the agent of each entrance need the level. An agent that has not reported passes. */
+export function levelRefusal(world: World, keys: readonly string[], level: number): Rejection | undefined {
+  if (keys.length === 0) return undefined;
+  const features = keys.join(" and ");
+  const ofAgents = openEntrances(world).flatMap(({ id }) => agentRefusal(world, id, features, level) ?? []);
+  return clusterRefusal(world, features, level) ?? ofAgents[0];
+}
+
+/** features.ts lists what needs feature level 6 or 7. For HTTP/2 to instances, each entrance must also run HAProxy. */
+function featureRefusal(world: World, routing: Pick<Routing, "routes">): Rejection | undefined {
+  const tooOld = levelRefusal(world, level7RouteKeys(routing), 7) ?? levelRefusal(world, level6RouteKeys(routing), 6);
+  if (tooOld !== undefined) return tooOld;
 
   if (!usesHttp2(routing)) return undefined;
   // The proxy that the entrance reports counts, and its setting only while it has reported none.
-  const builtin = openEntrances.find(({ row }) => (row.report?.state.proxy ?? row.settings.proxy) === "builtin");
+  const builtin = openEntrances(world).find(({ row }) => (row.report?.state.proxy ?? row.settings.proxy) === "builtin");
   if (builtin === undefined) return undefined;
   return reject(
     "conflict",

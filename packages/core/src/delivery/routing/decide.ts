@@ -1,9 +1,13 @@
+import { actorRefusal } from "../../cluster/cluster/access.ts";
 import { entrances } from "../ingress/state.ts";
+import { isSameJson } from "../../kernel/canonical-json.ts";
 import { reject } from "../../kernel/command.ts";
+import { sees } from "../../kernel/tenancy.ts";
 import { isNewer } from "../../kernel/view.ts";
-import { removeRouting, setRouting } from "./change.ts";
-import { RemoveRouting, ReportRouting, SetRouting } from "./commands.ts";
-import { RoutingReported } from "./events.ts";
+import { levelRefusal, removeRouting, setRouting } from "./change.ts";
+import { RemoveRouting, ReportRouting, SetRouting, SetRoutingMaintenance, SyncRoutingPasswords } from "./commands.ts";
+import { RoutingMaintenanceSet, RoutingReported } from "./events.ts";
+import { passwordEvents } from "./passwords.ts";
 import { routings } from "./state.ts";
 
 export const routingRules = [
@@ -16,6 +20,16 @@ export const routingRules = [
       ? reject("not_found", `there is no routing ${id}`, "see: aether ingress route list")
       : { events: removeRouting(world, id) },
   ),
+  SetRoutingMaintenance.decidedBy((world, { id, maintenance }, context) => {
+    const row = world.get(routings, id)?.row;
+    if (row === undefined || !sees(context.actor, row.routing.tenant))
+      return reject("not_found", `no service ${id} has routes`, "see: aether ingress route list");
+    const refusal = actorRefusal(world, context) ?? (maintenance && levelRefusal(world, ["maintenance"], 7));
+    if (refusal != null) return refusal;
+    if (isSameJson(row.maintenance ?? null, maintenance)) return { events: [] };
+    return { events: [RoutingMaintenanceSet.of(id, { revision: row.revision + 1, maintenance })] };
+  }),
+  SyncRoutingPasswords.decidedBy((world, { id }) => ({ events: passwordEvents(world, id) })),
   ReportRouting.decidedBy((world, { id, stamp, state }, { actor }) => {
     const row = world.get(routings, id)?.row;
     const entrance = actor.name;

@@ -1,7 +1,8 @@
+import * as Schema from "effect/Schema";
 import { Stamp } from "../../cluster/agent/events.ts";
 import { defineEvent, type EventOf } from "../../kernel/define.ts";
 import { Index, NodeName } from "../../kernel/fields.ts";
-import { Routing, RoutingReport } from "./spec.ts";
+import { Maintenance, Routing, RoutingReport } from "./spec.ts";
 
 const first = { v: 1, level: 4 } as const;
 
@@ -12,6 +13,20 @@ export const RoutingReported = defineEvent({
   fields: { entrance: NodeName, stamp: Stamp, state: RoutingReport },
 });
 export const RoutingRemoved = defineEvent({ ...first, type: "RoutingRemoved", fields: {} });
+/** Null ends the maintenance. It raises the revision, so that the entrances confirm it. */
+export const RoutingMaintenanceSet = defineEvent({
+  type: "RoutingMaintenanceSet",
+  v: 1,
+  level: 7,
+  fields: { revision: Index, maintenance: Schema.NullOr(Maintenance) },
+});
+/** The revisions of the secrets that hold the routes' passwords, by path. */
+export const RoutingPasswordsChanged = defineEvent({
+  type: "RoutingPasswordsChanged",
+  v: 1,
+  level: 7,
+  fields: { revisions: Schema.Record(Schema.String, Index) },
+});
 
-export const routingEvents = [RoutingSet, RoutingReported, RoutingRemoved];
+export const routingEvents = [RoutingSet, RoutingReported, RoutingRemoved, RoutingMaintenanceSet, RoutingPasswordsChanged];
 export type RoutingEvent = EventOf<(typeof routingEvents)[number]>;

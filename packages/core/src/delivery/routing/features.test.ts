@@ -57,10 +57,9 @@ describe("a wildcard host", () => {
     ]);
   });
 
-  it("covers no IP address, no top-level domain for a tenant, and gets nothing from ACME", () => {
+  it("covers no IP address, and no top-level domain for a tenant", () => {
     expect(routed("a", "shop", { host: "*.0.2.10" })).toMatch(/^invalid: .*IP addresses/);
     expect(routed("a", "shop", { host: "*.localhost" })).toMatch(/^forbidden/);
-    expect(routed("a", null, { host: "*.shop.test", tls: "acme" })).toMatch(/^invalid: .*DNS challenge/);
   });
 
   it("has its certificate in a secret whose path a person can type", () => {
@@ -88,6 +87,20 @@ describe("what an entrance cannot do is refused by name", () => {
     expect([routed("shop", null, {}), open("old")]).toEqual(["done", "done"]);
     expect(routed("shop", null, route)).toBe(
       `feature_level: the agent of old has version 0.5.0, whose entrance cannot serve ${name}`,
+    );
+  });
+
+  it.each([
+    [{ allow: ["10.0.0.0/8"] }, "allow"],
+    [{ passwordSecret: "visitors" }, "password_secret"],
+    [{ errorPage: "<p>" }, "error_page"],
+    [{ to: "admin" }, "a route with to"],
+  ] as const)("an agent of 0.6.0 and the route %j, whichever comes first", (route, name) => {
+    expect(routed("shop", null, route)).toBe("done");
+    expect(open("new")).toMatch(/^feature_level: .*0\.6\.0.*the routes of shop/);
+    expect([routed("shop", null, {}), open("new")]).toEqual(["done", "done"]);
+    expect(routed("shop", null, route)).toBe(
+      `feature_level: the agent of new has version 0.6.0, whose entrance cannot serve ${name}`,
     );
   });
 

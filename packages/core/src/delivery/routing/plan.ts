@@ -13,6 +13,9 @@ export const defaultDrain: Routing["drain"] = { requestsMs: 30_000, connectionsM
 
 export const isHttp = (route: Route): route is HttpRoute => "host" in route;
 
+/** It also tells one route from another. */
+export const routeText = (route: Route): string => (isHttp(route) ? `${route.host}${route.path}` : `TCP port ${route.port}`);
+
 /** "*.example.com" takes the names that have one label in place of the star, as in a certificate (RFC 9525, 6.3). */
 export const isWildcard = (host: string): boolean => host.startsWith("*.");
 /** The wildcard host that covers this name. */

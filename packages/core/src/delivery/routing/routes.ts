@@ -1,10 +1,11 @@
 import * as Schema from "effect/Schema";
-import { Count, listQuery, named, nextPage, paging } from "../../kernel/route-shapes.ts";
+import { Count, listQuery, named, nextPage, paging, Written } from "../../kernel/route-shapes.ts";
 import { readers, route, routeGroup } from "../../kernel/route.ts";
 import { sees } from "../../kernel/tenancy.ts";
 import { routeAddresses } from "./addresses.ts";
+import { SetRoutingMaintenance } from "./commands.ts";
 import { entrancesBehind } from "./confirmation.ts";
-import { Routing } from "./spec.ts";
+import { Maintenance, Routing } from "./spec.ts";
 import { routings } from "./state.ts";
 import { fullNameField } from "../../workloads/names/resolve.ts";
 
@@ -19,6 +20,8 @@ export const RoutingShown = named(
     behind: Schema.Array(Schema.String),
     /** Where each of `routes` is reached. Empty while no entrance serves. From 0.6.0 on. */
     addresses: Schema.optionalKey(Schema.Array(Schema.String)),
+    /** Only while the service is in maintenance. */
+    maintenance: Schema.optionalKey(Maintenance),
     ...Routing.fields,
   }),
 );
@@ -42,8 +45,30 @@ export const routingRoutes = routeGroup("routings", "How the entrances send traf
         if (row === undefined || !sees(caller, row.routing.tenant)) return undefined;
         const behind = entrancesBehind(world, service, row.revision);
         const addresses = routeAddresses(world, row.routing.routes);
-        return { service, ...fullNameField(world, service), revision: row.revision, behind, addresses, ...row.routing };
+        const { revision, maintenance } = row;
+        return { service, ...fullNameField(world, service), revision, behind, addresses, ...(maintenance && { maintenance }), ...row.routing };
       },
     },
+  }),
+  beginMaintenance: route({
+    method: "PUT",
+    path: "/v1/routings/{service}/maintenance",
+    roles: ["operator"],
+    tenants: "own",
+    summary: "Answer a service's visitors with 503 and its maintenance page",
+    params: { service: Schema.String },
+    payload: Maintenance,
+    success: Written,
+    command: (_world, { params, payload }) => SetRoutingMaintenance.unparsed(params.service, { maintenance: payload }),
+  }),
+  endMaintenance: route({
+    method: "DELETE",
+    path: "/v1/routings/{service}/maintenance",
+    roles: ["operator"],
+    tenants: "own",
+    summary: "Serve a service's visitors again",
+    params: { service: Schema.String },
+    success: Written,
+    command: (_world, { params }) => SetRoutingMaintenance.unparsed(params.service, { maintenance: null }),
   }),
 });

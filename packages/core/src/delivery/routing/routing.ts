@@ -2,15 +2,17 @@
 import { portHoldsFeatureLevel } from "../../cluster/agent/state.ts";
 import { entrances } from "../ingress/state.ts";
 import { defineNoun } from "../../kernel/noun.ts";
+import type { World } from "../../kernel/world.ts";
 import { instanceChecks } from "./checks.ts";
 import { ReportRouting } from "./commands.ts";
 import { routesUnserved } from "./conditions.ts";
 import { routingRules } from "./decide.ts";
 import { routingEvents, RoutingSet } from "./events.ts";
 import { level6RouteKeys } from "./features.ts";
+import { passwordController } from "./passwords.ts";
 import { routingRoutes } from "./routes.ts";
 import type { RoutingView } from "./spec.ts";
-import { evolveRouting, routings } from "./state.ts";
+import { evolveRouting, needsLevel7, routings, type RoutingRow } from "./state.ts";
 import { routingsInView } from "./view-key.ts";
 
 export const routing = defineNoun({
@@ -18,18 +20,28 @@ export const routing = defineNoun({
   events: routingEvents,
   commands: routingRules,
   evolve: evolveRouting,
+  controller: passwordController,
   routes: [routingRoutes],
   conditions: [routesUnserved],
   view: {
     key: routingsInView,
     to: { agentsIn: entrances.name },
-    needs: (row) => (level6RouteKeys(row.routing).length > 0 ? 6 : RoutingSet.level),
-    render: ({ routing: spec, revision, created }, level, world): RoutingView => ({
-      ...spec,
-      revision,
-      created,
-      ...(level >= portHoldsFeatureLevel && { checks: instanceChecks(world, spec) }),
-    }),
+    // An agent keeps the earlier version of a thing that it cannot read, which may lack a guard. So it gets one without instances.
+    needs: (row) => (!needsLevel7(row) && level6RouteKeys(row.routing).length > 0 ? 6 : RoutingSet.level),
+    render: renderRouting,
     receipt: ReportRouting.type,
   },
 });
+
+function renderRouting(row: RoutingRow, level: number, world: World): RoutingView {
+  const { routing: spec, revision, created, maintenance, passwordRevisions } = row;
+  const view = { ...spec, revision, created, ...(level >= portHoldsFeatureLevel && { checks: instanceChecks(world, spec) }) };
+  if (!needsLevel7(row)) return view;
+  return {
+    ...view,
+    sides: [],
+    level7Sides: spec.sides,
+    ...(maintenance && { maintenance }),
+    ...(passwordRevisions && { passwordRevisions }),
+  };
+}

@@ -1,11 +1,11 @@
 /** How the entrances send one service's traffic to its instances. The rules are in docs/internals/delivery/routing.md. */
 import * as Schema from "effect/Schema";
-import { IpAddress, Port } from "../ingress/settings.ts";
+import { IpAddress, Network, Port } from "../ingress/settings.ts";
 import { between, Index, listOf, matching, text } from "../../kernel/fields.ts";
 import { Name } from "../../workloads/spec/spec.ts";
-import { anyHost, defaultDrain, drainingMax, isHttp, sidesMax, wholeWeight } from "./plan.ts";
+import { anyHost, defaultDrain, drainingMax, isHttp, routeText, sidesMax, wholeWeight } from "./plan.ts";
 
-export { anyHost, defaultDrain, isHttp, sidesMax, wholeWeight };
+export { anyHost, defaultDrain, isHttp, routeText, sidesMax, wholeWeight };
 
 export const instancesMax = 1_000;
 export const pathCharsMax = 200;
@@ -30,6 +30,29 @@ export const Path = matching(
 export const Tls = Schema.Union([Schema.Literals(["cluster", "acme"]), Schema.Struct({ secret: text(200) })]);
 export type Tls = typeof Tls.Type;
 
+export const networksMax = 64;
+/** A page and its header must fit into HAProxy's smallest buffer. */
+export const pageBytesMax = 12_288;
+
+export const PortName = matching(/^[\w-]{1,64}$/, "the name of a port");
+export const Networks = listOf(Network, networksMax).check(Schema.isMinLength(1, { expected: "at least one network" }));
+export const PasswordSecret = matching(/^(?=.{1,200}$)[A-Za-z0-9][\w.-]*(?:\/\w[\w.-]*)*$/, "the path of a secret");
+export const Page = Schema.String.check(
+  Schema.makeFilter((html) =>
+    html !== "" && !html.includes("\0") && new TextEncoder().encode(html).length <= pageBytesMax
+      ? undefined
+      : `Expected HTML of at most ${pageBytesMax / 1024} KiB`,
+  ),
+);
+
+/** What feature level 7 added to both kinds of route. */
+const level7Fields = {
+  /** The name of the instances' port. Default: their first. Proxies follow `targets` of each side, so two releases may differ. */
+  to: Schema.optionalKey(PortName),
+  /** Only visitors from these networks are served. */
+  allow: Schema.optionalKey(Networks),
+};
+
 export const HttpRoute = Schema.Struct({
   host: Host,
   path: Path,
@@ -41,15 +64,38 @@ export const HttpRoute = Schema.Struct({
   stripPrefix: Schema.optionalKey(Schema.Literal(true)),
   /** What the instances of its release speak. Proxies follow `http2` of each side, so two releases may differ. */
   protocol: Schema.optionalKey(Schema.Literals(["http2", "grpc"])),
+  // The rest has feature level 7.
+  ...level7Fields,
+  /** The secret, as the routing's tenant names it, whose lines are USER:PASSWORD. */
+  passwordSecret: Schema.optionalKey(PasswordSecret),
+  /** Shown when the proxy gets no answer from an instance. */
+  errorPage: Schema.optionalKey(Page),
+  maintenancePage: Schema.optionalKey(Page),
 });
 export type HttpRoute = typeof HttpRoute.Type;
-export const TcpRoute = Schema.Struct({ port: Port });
+export const TcpRoute = Schema.Struct({ port: Port, ...level7Fields });
 export const Route = Schema.Union([HttpRoute, TcpRoute]);
 export type Route = typeof Route.Type;
 
 /** An instance that may get traffic. `id` is that of its placement. */
-export const Instance = Schema.Struct({ id: InstanceId, host: IpAddress, port: Port });
+export const Instance = Schema.Struct({
+  id: InstanceId,
+  host: IpAddress,
+  port: Port,
+  /** The ports that its side's `targets` name. Feature level 7. */
+  ports: Schema.optionalKey(Schema.Record(PortName, Port)),
+});
 export type Instance = typeof Instance.Type;
+
+/** How one side serves a route that does not lead to its first port, or not without TLS. An instance without that port does not serve it. */
+export const Target = Schema.Struct({
+  /** As `routeText` gives it. */
+  route: text(500),
+  port: PortName,
+  http2: Schema.optionalKey(Schema.Literal(true)),
+  https: Schema.optionalKey(Schema.Literal(true)),
+});
+export type Target = typeof Target.Type;
 
 /** One release or variant. Counters go by its name, so name it for the release and not for its present role. */
 export const Side = Schema.Struct({
@@ -59,6 +105,8 @@ export const Side = Schema.Struct({
   instances: listOf(Instance, instancesMax),
   /** Its instances speak HTTP/2 without TLS. Feature level 6. */
   http2: Schema.optionalKey(Schema.Literal(true)),
+  /** Feature level 7. */
+  targets: Schema.optionalKey(listOf(Target, 32)),
 });
 export type Side = typeof Side.Type;
 
@@ -88,6 +136,10 @@ export const Routing = Schema.Struct({
 });
 export type Routing = typeof Routing.Type;
 
+/** The entrances answer a service's visitors with 503, and close their TCP connections, except those from `allow`. Feature level 7. */
+export const Maintenance = Schema.Struct({ retryAfterMs: between(1_000, 7 * 86_400_000), allow: Schema.optionalKey(Networks) });
+export type Maintenance = typeof Maintenance.Type;
+
 /** A routing as each entrance gets it, under "routing/ID" in its view. `revision` grows with every change. */
 export interface RoutingView extends Routing {
   readonly revision: number;
@@ -98,6 +150,14 @@ export interface RoutingView extends Routing {
   readonly created?: number;
   /** For an instance without a check, the entrance only opens a connection. Feature level 6. */
   readonly checks?: readonly SharedCheck[];
+  /**
+   * The sides of a routing that needs feature level 7, whose `sides` are then empty. An older agent would ignore a password or a named
+   * port. This way it answers 503, also if it has replaced a newer agent and starts from that one's stored view.
+   */
+  readonly level7Sides?: readonly Side[];
+  readonly maintenance?: Maintenance;
+  /** The revision of each secret with passwords that the cluster holds, by its full path. */
+  readonly passwordRevisions?: Readonly<Record<string, number>>;
 }
 
 /** One check for several instances that differ only in the checked port. `ports` maps instance ids to that port. */
@@ -120,5 +180,3 @@ export interface InstanceCheck {
  */
 export const RoutingReport = Schema.Struct({ revision: Index, draining: listOf(InstanceId, drainingMax) });
 export type RoutingReport = typeof RoutingReport.Type;
-
-export const routeText = (route: Route): string => (isHttp(route) ? `${route.host}${route.path}` : `TCP port ${route.port}`);

@@ -3,9 +3,10 @@ import { foreignEvent, type EventContext } from "../../kernel/event.ts";
 import type { Stamp } from "../../kernel/view.ts";
 import type { Table } from "../../kernel/world.ts";
 import type { RoutingEvent } from "./events.ts";
-import { level6RouteKeys, usesHttp2 } from "./features.ts";
+import { level6RouteKeys, level7RouteKeys, usesHttp2 } from "./features.ts";
+import { pageBytesOf, passwordPathsOf } from "./guards.ts";
 import { wildcardOver } from "./plan.ts";
-import { isHttp, type Routing, type RoutingReport } from "./spec.ts";
+import { isHttp, type Maintenance, type Routing, type RoutingReport } from "./spec.ts";
 
 export interface RoutingRow {
   /** From 1; it grows by one with each change. */
@@ -15,21 +16,30 @@ export interface RoutingRow {
   readonly routing: Routing;
   /** The newest receipt of each entrance. */
   readonly reports: readonly { readonly entrance: string; readonly stamp: Stamp; readonly state: RoutingReport }[];
+  readonly maintenance?: Maintenance;
+  /** The revision of each secret with passwords that the cluster holds. A change makes the entrances read that secret again. */
+  readonly passwordRevisions?: Readonly<Record<string, number>>;
 }
+
+export const needsLevel7 = ({ routing, maintenance }: RoutingRow): boolean =>
+  maintenance !== undefined || level7RouteKeys(routing).length > 0;
 
 export const routingsMax = 1_000;
 /** The receipt of an entrance that is so far behind is dropped: it may have closed long ago. */
 const revisionsKept = 16;
 
-export const routings: Table<RoutingRow, "host" | "wildcard" | "port" | "tenant" | "needs"> = {
+export const routings: Table<RoutingRow, "host" | "wildcard" | "port" | "tenant" | "needs" | "secret"> = {
   name: "routing",
   indexes: {
     host: ({ routing }) => [...new Set(routing.routes.filter(isHttp).map(({ host }) => host))],
     wildcard: ({ routing }) => [...new Set(routing.routes.filter(isHttp).map(({ host }) => wildcardOver(host)))],
-    needs: ({ routing }) => [
-      ...(level6RouteKeys(routing).length > 0 ? [routingNeeds.level6] : []),
-      ...(usesHttp2(routing) ? [routingNeeds.haproxy] : []),
+    needs: (row) => [
+      ...(level6RouteKeys(row.routing).length > 0 ? [routingNeeds.level6] : []),
+      ...(usesHttp2(row.routing) ? [routingNeeds.haproxy] : []),
+      ...(needsLevel7(row) ? [routingNeeds.level7] : []),
+      ...(pageBytesOf(row.routing.routes) > 0 ? [routingNeeds.pages] : []),
     ],
+    secret: ({ routing }) => passwordPathsOf(routing),
     port: ({ routing }) => routing.routes.flatMap((route) => (isHttp(route) ? [] : [String(route.port)])),
     tenant: ({ routing }) => (routing.tenant === null ? [] : [routing.tenant]),
   },
@@ -40,6 +50,7 @@ export function evolveRouting(row: RoutingRow | undefined, event: RoutingEvent, 
     case "RoutingSet": {
       const { revision, routing } = event;
       return {
+        ...row,
         revision,
         created: row?.created ?? index,
         routing,
@@ -51,6 +62,14 @@ export function evolveRouting(row: RoutingRow | undefined, event: RoutingEvent, 
       const { entrance, stamp, state } = event;
       return { ...row, reports: [...row.reports.filter((other) => other.entrance !== entrance), { entrance, stamp, state }] };
     }
+    case "RoutingMaintenanceSet": {
+      if (row === undefined) throw new Error(`${event.type} of routing ${event.id}, which does not exist`);
+      const { maintenance: _before, ...rest } = row;
+      return { ...rest, revision: event.revision, ...(event.maintenance !== null && { maintenance: event.maintenance }) };
+    }
+    case "RoutingPasswordsChanged":
+      if (row === undefined) throw new Error(`${event.type} of routing ${event.id}, which does not exist`);
+      return { ...row, passwordRevisions: event.revisions };
     case "RoutingRemoved":
       return undefined;
     default:

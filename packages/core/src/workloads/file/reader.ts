@@ -160,7 +160,7 @@ export class WorkloadReader extends TableReader<Key | Section> {
     const files = new EnvFiles(this.#computer.env);
     const path = ["env_file"];
     for (const source of sources) {
-      const text = this.#readText(source, path);
+      const text = this.readText(source, path);
       if (text === undefined) return undefined;
       const fault = files.read(text);
       if (fault !== undefined) return this.fault(path, `${source}, line ${fault.line}: ${fault.message}`, fault.hint);
@@ -175,13 +175,14 @@ export class WorkloadReader extends TableReader<Key | Section> {
       const hint = `name one text file, or ship the folder: artifact = ${JSON.stringify(source)}`;
       return this.fault(path, `${source} is a folder`, hint);
     }
-    const text = this.#readText(source, path);
+    const text = this.readText(source, path);
     if (text === undefined) return undefined;
     const content = this.#interpolate(text, key, path);
     return Schema.is(key.schema)(content) ? content : this.fault(path, `${source} must be ${key.rule}`, "make it an artifact");
   }
 
-  #readText(source: string, path: Path): string | undefined {
+  /** The text of a file that the key at `path` names. */
+  readText(source: string, path: Path): string | undefined {
     const text = this.#computer.readText(source);
     if (typeof text === "string") return text;
     const hint = text.hint ?? "name a small text file, relative to the workload file";

@@ -9,6 +9,7 @@ import { gitSources } from "../../sources/git-source/state.ts";
 import { secretStores } from "../secret-store/state.ts";
 import type { SecretGrant } from "../../kernel/domain.ts";
 import { purposeOf } from "./names.ts";
+import { acmeZones } from "../../delivery/certificate/state.ts";
 import { feeds } from "../../delivery/discovery/state.ts";
 import { referencesIn } from "../spec/secrets.ts";
 
@@ -22,6 +23,7 @@ export const memberSecretUsers: SecretGrant = {
       );
     return [
       ...naming("feed", world.all(feeds)),
+      ...naming("ACME zone", world.all(acmeZones)),
       ...naming("receiver", world.all(receivers)),
       ...naming("export", world.all(metricsExports)),
       ...naming("store", world.all(secretStores)),

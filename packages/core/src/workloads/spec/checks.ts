@@ -14,9 +14,9 @@ export const hasCheck = ({ health, readiness }: Template): boolean => (health ??
 export const portOfCheck = ({ ports }: Template, check: Check) =>
   ports.find(({ name, protocol }) => (check.port === undefined ? protocol !== "udp" : name === check.port));
 
-/** Whether the check imitates a visitor's request. Routes lead to the first port, so only an HTTP check of that port does. */
+/** Whether the check imitates a visitor's request. Only an HTTP check of the route's port does, by default the first. */
 export const isVisitorLike = (template: Template, check: Check): boolean =>
-  check.type === "http" && portOfCheck(template, check) === template.ports[0];
+  check.type === "http" && portOfCheck(template, check)?.name === (template.checkRoute?.port ?? template.ports[0]?.name);
 
 /** The headers that make a check look like a visitor's request through the release's route. */
 export function visitorHeaders(template: Template, check: Check): Readonly<Record<string, string>> {

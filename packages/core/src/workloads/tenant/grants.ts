@@ -58,6 +58,9 @@ export function routeGrantRefusal(
   return refusal(world, tenant, routes.flatMap(claimsOfRoute), [...stable, ...routesOf(world, tenant)].flatMap(claimsOfRoute));
 }
 
+export const isHostGranted = (world: World, tenant: string, host: string): boolean =>
+  world.get(tenants, tenant)?.row.policy?.hosts?.some((grant) => covers(grant, host)) === true;
+
 /** What the tenant has, and could not get again once it has given it up. */
 export function findUngrantedClaims(world: World, tenant: string): readonly string[] {
   const grants = world.get(tenants, tenant)?.row.policy ?? {};

@@ -1,4 +1,4 @@
-/** Obtains a certificate from an ACME server with the HTTP-01 challenge (RFC 8555, sections 6, 7 and 8.3). */
+/** Obtains a certificate from an ACME server with the HTTP-01 or DNS-01 challenge (RFC 8555, sections 6, 7, 8.3 and 8.4). */
 import { createPrivateKey, createPublicKey, webcrypto, type KeyObject } from "node:crypto";
 import type { IncomingHttpHeaders } from "node:http";
 import { setTimeout as sleep } from "node:timers/promises";
@@ -14,7 +14,9 @@ export interface AcmeOrder {
   readonly host: string;
   /** The id of the certificate that this one follows (RFC 9773, 5). Such an order is free of Let's Encrypt's limits. */
   readonly replaces?: string | undefined;
-  /** Resolves when the entrances give this answer. */
+  /** Default: http-01. */
+  readonly challengeType?: "http-01" | "dns-01";
+  /** Resolves when the entrances, or the name servers, give this answer. */
   readonly publish: (challenge: { readonly token: string; readonly answer: string }) => Promise<void>;
   /** It must end the order within a time limit. */
   readonly signal: AbortSignal;
@@ -66,7 +68,7 @@ const pollMs = { first: 200, max: 10_000 };
  * with the server's own words.
  */
 export async function obtainCertificate(order: AcmeOrder): Promise<string> {
-  const { server, host } = order;
+  const { server, host, challengeType = "http-01" } = order;
   const session = new Session(order);
   const { newOrder, renewalInfo } = await session.open();
   const identifiers = [{ type: "dns", value: host }];
@@ -79,8 +81,9 @@ export async function obtainCertificate(order: AcmeOrder): Promise<string> {
   for (const url of placed.body.authorizations?.slice(0, 4) ?? []) {
     const { status, challenges = [] } = (await session.post(url)).body;
     if (status === "valid") continue;
-    const { url: start, token } = challenges.find(({ type }) => type === "http-01") ?? {};
-    if (token === undefined) throw new Error(`${server.directory} offers no HTTP-01 challenge for ${host}`);
+    const { url: start, token } = challenges.find(({ type }) => type === challengeType) ?? {};
+    if (token === undefined)
+      throw new Error(`${server.directory} offers no ${challengeType.toUpperCase()} challenge for ${host}`);
     await order.publish({ token, answer: `${token}.${await session.thumbprint()}` });
     await session.post(start, {});
     await session.awaitStatus(url, "valid");

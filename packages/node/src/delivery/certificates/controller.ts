@@ -3,6 +3,7 @@
  * source is an ACME server, the cluster's own CA, or a secret that an operator keeps, which is left alone here.
  */
 import { setTimeout as sleep } from "node:timers/promises";
+import { chooseChallenge, type ChallengeChoice } from "@aether/core/internal/delivery/certificate/challenge-choice";
 import {
   acmeId,
   FailCertificate,
@@ -14,6 +15,7 @@ import { hostCharsMax } from "@aether/core/internal/delivery/certificate/decide"
 import {
   acmeAccountPath,
   acmeServers,
+  acmeZones,
   certificates,
   type CertificateRow,
 } from "@aether/core/internal/delivery/certificate/state";
@@ -30,18 +32,23 @@ import type { Keyring } from "../../workloads/secrets/keyring.ts";
 import { seal, unseal } from "../../workloads/secrets/seal.ts";
 import type { Question, Reply } from "../../cluster/agent-sessions/questions.ts";
 import type { AcmeRefused } from "./acme.ts";
+import { ChallengeRecords } from "./challenge-records.ts";
 import { makeKey } from "../../agent/link/keys.ts";
 
 export interface CertificatePorts {
   readonly keyring: Keyring;
   readonly authority: () => Promise<Pick<ClusterCa, "issueEdge">>;
   readonly askAgents: (question: Question) => Promise<readonly Reply[]>;
+  /** The text of `${secrets:dns/…}`. */
+  readonly readZoneKey?: (reference: string) => Promise<string>;
 }
 
 const atOnce = 4;
 const clusterDays = 90;
 const orderMs = 180_000;
 const publishMs = 20_000;
+/** After a record could not be removed. */
+const removalRetryMs = 60_000;
 const pollMs = 3_600_000;
 /** After any attempt, so that an issuer of very short certificates is not asked without pause. */
 const restMs = 1_000;
@@ -59,7 +66,8 @@ interface Advice {
 export const certificateIssuer = (p: CertificatePorts): NodeController => ({
   name: "issue-certificates",
   // Needs no wake-up for `agent`, `balancer`, `entrance`: an order polls them while it waits for the entrances to take its challenge.
-  watches: [certificates.name, acmeServers.name, secrets.name],
+  // Needs no wake-up for `tenant`: its grants are read when an attempt is due.
+  watches: [certificates.name, acmeServers.name, acmeZones.name, secrets.name],
   start: (context) => new Issuer(p, context),
 });
 
@@ -71,15 +79,21 @@ class Issuer implements Reconciler {
   readonly #running = new Map<string, Promise<void>>();
   /** By host. A new leader asks again. */
   readonly #advice = new Map<string, Advice>();
+  readonly #records: ChallengeRecords;
+  /** When to try again to remove a host's records. */
+  readonly #removalAt = new Map<string, number>();
 
   constructor(ports: CertificatePorts, context: ControllerContext) {
+    const { readZoneKey = () => Promise.reject(new Error("this member reads no keys of zones")) } = ports;
+    this.#records = new ChallengeRecords({ world: context.world, submit: (command) => this.#submit(command), readZoneKey });
     this.#ports = ports;
     this.#context = context;
   }
 
   async reconcile(_wakeup: unknown, now: number): Promise<readonly Command[]> {
-    const { world, wake, wakeIn } = this.#context;
+    const { world, wakeIn } = this.#context;
     for (const host of this.#advice.keys()) if (world.get(certificates, host) === undefined) this.#advice.delete(host);
+    this.#removeRecords(now);
     if (world.count(certificates) === 0) return [];
     const keyId = (await this.#ports.keyring())[0].id;
     // The name of each source's present issuer. `renewalAt` compares it with the one that issued the certificate.
@@ -94,11 +108,7 @@ class Issuer implements Reconciler {
       if (waitMs > 0) wakeIn(Math.min(waitMs, pollMs));
       if (waitMs > 0 || this.#running.size >= atOnce) continue;
       const work = renewAt <= now ? this.#attempt(host, { ...row, source }, issuers[source]) : this.#askAdvice(host, row, now);
-      const attempt = work.finally(() => {
-        this.#running.delete(host);
-        wake();
-      });
-      this.#running.set(host, attempt);
+      this.#track(host, work);
     }
     return [];
   }
@@ -106,6 +116,30 @@ class Issuer implements Reconciler {
   async stop(): Promise<void> {
     this.#stopping.abort();
     await Promise.all(this.#running.values());
+  }
+
+  #track(host: string, work: Promise<void>): void {
+    const tracked = work.finally(() => {
+      this.#running.delete(host);
+      this.#context.wake();
+    });
+    this.#running.set(host, tracked);
+  }
+
+  /**
+   * Removes the TXT records of hosts that have no order under way. It counts as that host's work, because the next order may get the same
+   * challenge again, and must not lose its record.
+   */
+  #removeRecords(now: number): void {
+    const hosts = this.#records.hosts();
+    for (const host of this.#removalAt.keys()) if (!hosts.has(host)) this.#removalAt.delete(host);
+    for (const host of hosts) {
+      const waitMs = (this.#removalAt.get(host) ?? 0) - now;
+      if (waitMs > 0) this.#context.wakeIn(waitMs);
+      if (waitMs > 0 || this.#running.has(host) || this.#running.size >= atOnce) continue;
+      const retry = (): void => void this.#removalAt.set(host, now + removalRetryMs);
+      this.#track(host, this.#records.removeAll(host, this.#stopping.signal).catch(retry));
+    }
   }
 
   #adviceFor(host: string, { revision, issued }: CertificateRow): Advice {
@@ -133,14 +167,18 @@ class Issuer implements Reconciler {
   /** Obtains one certificate, and records either it or the failure. */
   async #attempt(
     host: string,
-    { source, secret, issued }: CertificateRow & { readonly source: "cluster" | "acme" },
+    { source, secret, issued, tenant }: CertificateRow & { readonly source: "cluster" | "acme" },
     issuer: string,
   ): Promise<void> {
-    const signal = AbortSignal.any([this.#stopping.signal, AbortSignal.timeout(orderMs)]);
+    const choice = chooseChallenge(this.#context.world, host, tenant);
+    const limitMs = orderMs + (choice.kind === "dns" ? choice.zone.propagationMs : 0);
+    const signal = AbortSignal.any([this.#stopping.signal, AbortSignal.timeout(limitMs)]);
     try {
       if (host.length > hostCharsMax) throw new Error(`the host has more than ${hostCharsMax} characters`);
       const replaces = source === "acme" && issued?.issuer === issuer ? await this.#certificateId(secret) : undefined;
-      const pem = normalPem(source === "acme" ? await this.#fromAcme(host, replaces, signal) : await this.#fromCluster(host));
+      const pem = normalPem(
+        source === "acme" ? await this.#fromAcme(host, choice, replaces, signal) : await this.#fromCluster(host),
+      );
       if ("fault" in pem) throw new Error(`what was issued is unusable: ${pem.fault}`);
       const notBefore = Date.parse(pem.leaf.validFrom);
       const notAfter = Date.parse(pem.leaf.validTo);
@@ -159,15 +197,17 @@ class Issuer implements Reconciler {
     return `${certificate}\n${key}`;
   }
 
-  async #fromAcme(host: string, replaces: string | undefined, signal: AbortSignal): Promise<string> {
+  async #fromAcme(host: string, choice: ChallengeChoice, replaces: string | undefined, signal: AbortSignal): Promise<string> {
     const server = this.#context.world.get(acmeServers, acmeId)?.row;
     if (server === undefined) throw new Error("no ACME server is named; see: aether tls acme --help");
+    if (choice.kind === "none") throw new Error(choice.why);
     const [{ obtainCertificate }, accountKey] = await Promise.all([import("./acme.ts"), this.#accountKey()]);
     const publish = async (challenge: { readonly token: string; readonly answer: string }): Promise<void> => {
+      if (choice.kind === "dns") return this.#records.publish(host, choice, challenge.answer, signal);
       await this.#submit(PublishChallenge.of(host, { challenge }));
       await this.#awaitEntrances(challenge.token, signal);
     };
-    return obtainCertificate({ server, accountKey, host, replaces, publish, signal });
+    return obtainCertificate({ server, accountKey, host, replaces, challengeType: `${choice.kind}-01`, publish, signal });
   }
 
   /** Waits until every serving entrance has the challenge, because the ACME server may connect to any of them. */

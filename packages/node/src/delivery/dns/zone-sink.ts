@@ -2,14 +2,13 @@
  * Keeps names in somebody's zone by dynamic updates (RFC 2136). A TXT record marks each name that the feed has made. A feed is an
  * operator's standing order to publish the cluster's endpoints (the instances that serve) elsewhere.
  */
-import { randomInt } from "node:crypto";
 import { isDeepStrictEqual } from "node:util";
 import type { Endpoint } from "@aether/core/internal/delivery/discovery/endpoint";
 import type { ZoneTarget } from "@aether/core/internal/delivery/discovery/feed-target";
 import { instanceName, portLabels, serviceName } from "@aether/core/internal/delivery/discovery/naming";
-import { addressData, classes, nameBytes, readName, recordBytes, srvData, types, words } from "../../agent/delivery/dns/wire.ts";
+import { addressData, classes, nameBytes, readName, recordBytes, srvData, types } from "../../agent/delivery/dns/wire.ts";
 import type { Sink, SinkOptions } from "./sink.ts";
-import { exchange, rcodeOf, type Answer, type TsigKey } from "./tsig.ts";
+import { ZoneClient } from "./zone-client.ts";
 
 /** For each name its records, each as "TYPE HEX". */
 type Names = Map<string, Set<string>>;
@@ -23,14 +22,12 @@ const ttlSeconds = 5;
 /** BIND's default of `max-records-per-type`. The records of one name then also fit one message. */
 const instancesMax = 100;
 const updateBytesMax = 60_000;
-const updateOpcode = 5 << 11;
 const ownTypes: readonly number[] = [types.A, types.AAAA, types.SRV];
 const empty = Buffer.alloc(0);
 
 export class ZoneSink implements Sink {
   readonly #target: ZoneTarget;
-  readonly #key: TsigKey;
-  readonly #signal: AbortSignal;
+  readonly #client: ZoneClient;
   readonly #mark: Buffer;
   /** The feed's own names as the zone holds them; undefined until the zone has been transferred. */
   #held: Names | undefined;
@@ -38,14 +35,9 @@ export class ZoneSink implements Sink {
   readonly #foreign = new Set<string>();
 
   constructor(target: ZoneTarget, { owner, secret = "", signal }: SinkOptions) {
-    // A file of tsig-keygen, or only the secret in it.
-    const base64 = /\bsecret\s+"([^"]*)"/.exec(secret)?.[1] ?? secret.trim();
-    if (!/^[A-Za-z0-9+/]{4,}={0,2}$/.test(base64))
-      throw new Error(`${target.secret} is neither Base64 nor a key file of tsig-keygen`);
     const mark = Buffer.from(`aether-feed=${owner}`);
     this.#target = target;
-    this.#key = { name: target.keyName, algorithm: target.algorithm, secret: Buffer.from(base64, "base64") };
-    this.#signal = signal;
+    this.#client = new ZoneClient(target, secret, signal);
     this.#mark = Buffer.concat([Buffer.from([mark.length]), mark]);
   }
 
@@ -102,20 +94,11 @@ export class ZoneSink implements Sink {
   async #update(changes: readonly Change[]): Promise<void> {
     const prerequisites = changes.flatMap((one) => one.prerequisites);
     const updates = changes.flatMap((one) => one.updates);
-    // The header: id, flags, and the counts of zones, prerequisites, updates and additional records.
-    const head = [words(randomInt(2 ** 16), updateOpcode, 1, prerequisites.length, updates.length, 0), this.#question(types.SOA)];
-    await this.#ask("update", Buffer.concat([...head, ...prerequisites, ...updates]), () => true);
+    await this.#client.update(prerequisites, updates);
   }
 
-  /** Reads the zone, which begins and ends with its SOA (RFC 5936). */
   async #transfer(): Promise<Names> {
-    let soas = 0;
-    const request = Buffer.concat([words(randomInt(2 ** 16), 0, 1, 0, 0, 0), this.#question(types.AXFR)]);
-    const messages = await this.#ask(
-      "transfer",
-      request,
-      ({ answers }) => (soas += answers.filter(({ type }) => type === types.SOA).length) >= 2,
-    );
+    const messages = await this.#client.transfer();
     const names: Names = new Map();
     const marked: Set<string> = new Set();
     for (const { bytes, answers } of messages)
@@ -131,26 +114,6 @@ export class ZoneSink implements Sink {
       }
     for (const name of names.keys()) if (!marked.has(name)) this.#foreign.add(name);
     return new Map([...names].filter(([name]) => marked.has(name)));
-  }
-
-  async #ask(what: "transfer" | "update", request: Buffer, isLast: (answer: Answer) => boolean): Promise<readonly Answer[]> {
-    const { server, zone, keyName } = this.#target;
-    const failed = (why: string): Error => new Error(`the ${what} of zone ${zone} at ${server} failed: ${why}`);
-    const answers = await exchange(server, this.#key, request, isLast, this.#signal).catch((error: Error) =>
-      Promise.reject(failed(error.message)),
-    );
-    const rcode = answers.map(rcodeOf).at(-1) ?? "";
-    const causes: Record<string, string> = {
-      REFUSED: `allow the key ${keyName} to ${what} it`,
-      NOTAUTH: "the server does not have that zone",
-      YXDOMAIN: "somebody has just taken one of the names",
-    };
-    if (rcode !== "NOERROR") throw failed(`${rcode}; ${causes[rcode] ?? "see the server's log"}`);
-    return answers;
-  }
-
-  #question(type: number): Buffer {
-    return Buffer.concat([nameBytes(this.#target.zone), words(type, classes.IN)]);
   }
 }
 

@@ -65,7 +65,7 @@ export function convertPorts(c: Conversion, take: Take, service: Node, mentioned
     ports.push(port);
     c.note("assumed", service.place, `${service.place.key} listens on port ${port.to}`, "if not, name its ports in expose");
   }
-  // The entrances have port 80, and a route leads to the first port. So does the check of a service that has none of its own.
+  // The entrances have port 80, and a route without `to` leads to the first port. So does the check of a service that has none of its own.
   const routed = ports.find(({ host, protocol }) => host === 80 && protocol === "tcp");
   const ordered = ports.toSorted((a, b) => Number(b === routed) - Number(a === routed));
   const tables = ordered.map((port, at): Table => {

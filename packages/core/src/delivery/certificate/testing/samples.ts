@@ -1,7 +1,20 @@
 import * as events from "../events.ts";
+import * as zoneEvents from "../zone-events.ts";
 
 const host = "shop.example.com";
 const issuer = "https://acme.example.com/directory";
+const record = { host: "*.example.com", name: "_acme-challenge.example.com", value: "v".repeat(43) };
+
+export const zone: zoneEvents.AcmeZone = {
+  server: "ns1.example.com:53",
+  keyName: "aether",
+  algorithm: "hmac-sha256",
+  secret: "${secrets:dns/acme}",
+  delegated: ["example.org"],
+  allHosts: false,
+  nameServers: [],
+  propagationMs: 120_000,
+};
 
 export const samples = [
   events.CertificateWanted.of(host, {
@@ -18,4 +31,8 @@ export const samples = [
   }),
   events.CertificateRetired.of(host, {}),
   events.AcmeServerSet.of("server", { server: { directory: issuer, email: "ops@example.com", ca: null } }),
+  zoneEvents.AcmeZoneSet.of("example.com", { zone }),
+  zoneEvents.AcmeRecordAnnounced.of("example.com", { record }),
+  zoneEvents.AcmeRecordRemoved.of("example.com", { record }),
+  zoneEvents.AcmeZoneRemoved.of("example.com", {}),
 ];

@@ -1,4 +1,4 @@
-import { RoutingRemoved, RoutingReported, RoutingSet } from "../events.ts";
+import { RoutingMaintenanceSet, RoutingPasswordsChanged, RoutingRemoved, RoutingReported, RoutingSet } from "../events.ts";
 import { defaultDrain, type Routing } from "../spec.ts";
 
 export const canary: Routing = {
@@ -23,5 +23,7 @@ const stamp = { epoch: { generation: 1, index: 40 }, boot: "boot-1", sequence: 7
 export const samples = [
   RoutingSet.of("shop", { revision: 4, routing: canary }),
   RoutingReported.of("shop", { entrance: "edge-1", stamp, state: { revision: 4, draining: ["shop-r1.1.0c4d22e9"] } }),
+  RoutingMaintenanceSet.of("shop", { revision: 5, maintenance: { retryAfterMs: 300_000, allow: ["192.0.2.0/24"] } }),
+  RoutingPasswordsChanged.of("shop", { revisions: { "shop/visitors": 2 } }),
   RoutingRemoved.of("shop", {}),
 ];

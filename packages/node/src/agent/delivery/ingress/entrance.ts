@@ -6,7 +6,7 @@ import { isDeepStrictEqual } from "node:util";
 import { killAfterMs } from "@aether/core/internal/cluster/agent-protocol/times";
 import type { EntranceReport, EntranceView } from "@aether/core/internal/delivery/ingress/settings";
 import { defaultDrain, drainingMax } from "@aether/core/internal/delivery/routing/plan";
-import type { Routing, RoutingReport } from "@aether/core/internal/delivery/routing/spec";
+import type { Routing, RoutingReport, RoutingView } from "@aether/core/internal/delivery/routing/spec";
 import type { SideReading } from "@aether/core/internal/delivery/routing/traffic";
 import { backoffMs } from "@aether/core/internal/kernel/backoff";
 import { entrancesInView } from "@aether/core/internal/delivery/ingress/view-key";
@@ -14,8 +14,11 @@ import { routingsInView } from "@aether/core/internal/delivery/routing/view-key"
 import type { Orders, View, Work } from "../../ports.ts";
 import { reasonOf } from "../../workloads/tasks/record.ts";
 import { CertificateCache } from "./certificate-cache.ts";
+import { buildGates, withPasswordsOverHttps } from "./gates.ts";
 import { withHeaderSides } from "./header-sides.ts";
 import { InstanceChecks } from "./instance-checks.ts";
+import { serviceOfPart, splitIntoParts, sumOverParts } from "./parts.ts";
+import { PasswordCache } from "./password-cache.ts";
 import { forever, type Draining, type EntrancePorts, type ProxyTable } from "./ports.ts";
 import { readById } from "./things.ts";
 
@@ -28,6 +31,7 @@ const stopGraceMs = 5_000;
 export class Entrance implements Work {
   readonly #ports: EntrancePorts;
   readonly #certificates: CertificateCache;
+  readonly #passwords: PasswordCache;
   readonly #checks: InstanceChecks;
   #orders: Orders | null = null;
   /** What the running proxy has, and when to give it again because a part has failed. */
@@ -50,6 +54,7 @@ export class Entrance implements Work {
   constructor(ports: EntrancePorts) {
     this.#ports = ports;
     this.#certificates = new CertificateCache(ports, () => this.#wake());
+    this.#passwords = new PasswordCache(ports, () => this.#wake());
     this.#checks = new InstanceChecks(ports);
   }
 
@@ -68,7 +73,9 @@ export class Entrance implements Work {
   }
 
   async traffic(routings: readonly string[]): Promise<readonly SideReading[]> {
-    return this.#ports.proxy.running() === null ? [] : this.#ports.proxy.traffic(routings);
+    if (this.#ports.proxy.running() === null) return [];
+    const parts = Object.keys(this.#applied?.table.routings ?? {}).filter((part) => routings.includes(serviceOfPart(part)));
+    return sumOverParts(await this.#ports.proxy.traffic([...new Set([...routings, ...parts])]));
   }
 
   answersChallenge = (token: string): boolean => Object.hasOwn(this.#applied?.table.challenges ?? {}, token);
@@ -79,6 +86,7 @@ export class Entrance implements Work {
     this.#cancelPoll();
     await this.#pass;
     await this.#certificates.close();
+    await this.#passwords.close();
   }
 
   #wake(): void {
@@ -90,6 +98,7 @@ export class Entrance implements Work {
     this.#cancelPoll();
     // This also yields once, so that `#wake` has stored this promise in `#pass` before the code below clears it.
     await this.#certificates.loaded;
+    await this.#passwords.loaded;
     while (this.#isDue && !this.#isClosed && this.#orders !== null) {
       this.#isDue = false;
       await this.#step(this.#orders).catch((error: unknown) => this.#ports.log.warn("entrance-stuck", { why: reasonOf(error) }));
@@ -108,7 +117,10 @@ export class Entrance implements Work {
     try {
       if (own?.closing === false && orders.carries) draining = await this.#serve(orders, own);
       // After a recovery, the view may lack an entrance that should run. So only a settled view stops the proxy.
-      else if (orders.settled) await Promise.all([proxy.stop(stopGraceMs), this.#certificates.forget()]);
+      else if (orders.settled) {
+        this.#passwords.follow([]);
+        await Promise.all([proxy.stop(stopGraceMs), this.#certificates.forget()]);
+      }
     } catch (error) {
       this.#fail(reasonOf(error));
       await proxy.stop(0);
@@ -167,10 +179,16 @@ export class Entrance implements Work {
   /** While a lasting entrance has no lease, no leader removes failing instances from its view. The entrance then checks them itself. */
   #tableOf({ view, leaseUntil }: Orders, { closing: _closing, opened: _opened, lasting, ...settings }: EntranceView): ProxyTable {
     const isStale = lasting === true && leaseUntil <= this.#ports.clock.now();
-    const routings = Object.entries(this.#checks.filter(readById(view, routingsInView), isStale));
+    const inView = readRoutings(view);
+    this.#passwords.follow(Object.values(inView));
+    const gates = Object.values(inView).flatMap((routing) => buildGates(routing, this.#passwords.credentialsAt));
+    const parts = Object.entries(this.#checks.filter(inView, isStale)).flatMap(([id, routing]) =>
+      splitIntoParts(id, withHeaderSides(withPasswordsOverHttps(routing))),
+    );
     return {
       settings,
-      routings: Object.fromEntries(routings.map(([id, routing]) => [id, withHeaderSides(routing)])),
+      routings: Object.fromEntries(parts),
+      ...(gates.length > 0 && { gates: Object.fromEntries(gates) }),
       ...this.#certificates.of(view),
     };
   }
@@ -178,14 +196,17 @@ export class Entrance implements Work {
   /** Returns the unlisted instances that still have something open, and cuts what has stayed open beyond the routing's drain limits. */
   async #drain(routings: ProxyTable["routings"]): Promise<readonly Draining[]> {
     const { proxy, clock, log } = this.#ports;
-    const draining = (await proxy.draining()).filter(({ routing, instance }) => !lists(routings[routing], instance));
+    const draining = (await proxy.draining()).filter(
+      ({ routing, instance }) => !lists(routings[serviceOfPart(routing)], instance),
+    );
     const before = this.#drainingSince;
     this.#drainingSince = new Map();
     for (const { routing, instance, ...open } of draining) {
       const since = before.get(`${routing} ${instance}`) ?? clock.now();
       this.#drainingSince.set(`${routing} ${instance}`, since);
       for (const what of ["requests", "connections"] as const) {
-        if (open[what] === 0 || clock.now() < since + (routings[routing]?.drain ?? defaultDrain)[`${what}Ms`]) continue;
+        if (open[what] === 0 || clock.now() < since + (routings[serviceOfPart(routing)]?.drain ?? defaultDrain)[`${what}Ms`])
+          continue;
         log.warn("drain-limit", { routing, instance, [what]: open[what] });
         await proxy.cut({ routing, instance, what });
       }
@@ -207,8 +228,9 @@ export class Entrance implements Work {
     const states = new Map<string, { readonly of: unknown; readonly state: unknown }>();
     if (own !== undefined) states.set(entrancesInView.key(this.#ports.node), { of: own, state: this.#reportOf(own) });
     for (const [id, routing] of Object.entries(readById(view, routingsInView))) {
-      const instances = draining?.flatMap((one) => (one.routing === id ? [one.instance] : [])).toSorted();
-      if (instances === undefined || instances.length > drainingMax) continue;
+      const instances =
+        draining && [...new Set(draining.flatMap((one) => (serviceOfPart(one.routing) === id ? [one.instance] : [])))].toSorted();
+      if (instances === null || instances.length > drainingMax) continue;
       states.set(routingsInView.key(id), {
         of: routing,
         state: { revision: routing.revision, draining: instances } satisfies RoutingReport,
@@ -224,11 +246,22 @@ export class Entrance implements Work {
     const proxy = this.#ports.proxy.running();
     const host = address === "0.0.0.0" || address === "::" ? this.#host : address;
     const report = (phase: EntranceReport["phase"], message: string) => ({ phase, proxy, host, message: message.slice(0, 500) });
-    if (proxy !== null) return report("serving", [...(this.#applied?.faults ?? []), ...this.#certificates.faults].join("; "));
+    if (proxy !== null)
+      return report(
+        "serving",
+        [...(this.#applied?.faults ?? []), ...this.#passwords.faults, ...this.#certificates.faults].join("; "),
+      );
     if (closing) return report("closed", "");
     if (this.#orders?.carries !== true) return report("waiting", "the node is drained");
     return this.#failure === null ? report("waiting", "it has no lease") : report("failed", this.#failure.why);
   }
+}
+
+function readRoutings(view: View): Readonly<Record<string, RoutingView>> {
+  const routings: Record<string, RoutingView> = Object.create(null);
+  for (const [id, { level7Sides, ...routing }] of routingsInView.entries(view))
+    routings[id] = { ...routing, sides: level7Sides ?? routing.sides };
+  return routings;
 }
 
 const lists = (routing: Routing | undefined, instance: string): boolean =>

@@ -6,10 +6,18 @@ export const healthPath = "/.well-known/aether/entrance";
 /** RFC 8555, 8.3. */
 export const challengePath = "/.well-known/acme-challenge/";
 
+export const passwordChallenge = 'Basic realm="restricted", charset="UTF-8"';
+export const pageType = "text/html; charset=utf-8";
+
 export const ownAnswers = {
   healthy: "serving",
   noRoute: "no route has this host and path",
   noInstance: "no instance of this service is running",
+  ambiguousPath: "this spelling of the path is not accepted",
+  forbidden: "your address may not use this site",
+  unauthorized: "this site needs a user name and a password",
+  noPasswords: "this site cannot check passwords at the moment",
+  maintenance: "this site is down for maintenance",
 };
 
 /** The texts of error answers. Two name both causes: HAProxy cannot tell a header that overflows its buffer from a malformed one. */

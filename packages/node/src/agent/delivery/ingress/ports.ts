@@ -1,13 +1,21 @@
 /** What an entrance needs of its machine. HAProxy, the built-in proxy and the simulator's fake differ only in these. */
 import type { EntranceSettings, ProxyKind } from "@aether/core/internal/delivery/ingress/settings";
-import type { InstanceCheck, Routing } from "@aether/core/internal/delivery/routing/spec";
+import type { InstanceCheck, Routing, Side } from "@aether/core/internal/delivery/routing/spec";
 import type { SideReading } from "@aether/core/internal/delivery/routing/traffic";
 import type { AgentPorts } from "../../ports.ts";
+import type { Gate } from "./gates.ts";
+
+/** One part of a service: all its routes reach a side's instances at their `port`, and in the same way (parts.ts). */
+export interface ProxyRouting extends Routing {
+  readonly sides: readonly (Side & { readonly https?: true })[];
+}
 
 /** All that a proxy must know. A built-in proxy outlives upgrades, so fields may only be added. */
 export interface ProxyTable {
   readonly settings: EntranceSettings;
-  readonly routings: Readonly<Record<string, Routing>>;
+  readonly routings: Readonly<Record<string, ProxyRouting>>;
+  /** By `routeText`, for the routes that have one. Feature level 7. */
+  readonly gates?: Readonly<Record<string, Gate>>;
   /** Chain and key as PEM, by host. Null: keep the one that it has. */
   readonly certificates: Readonly<Record<string, string | null>>;
   /** Answers to HTTP-01 challenges, by token. */
@@ -57,12 +65,15 @@ export interface EntrancePorts extends Pick<AgentPorts, "clock" | "log"> {
   readonly proxy: ProxyProcess;
   /** The IP address at which others reach this node. */
   readonly address: () => Promise<string>;
+  /** The error has `isOutage` if a later try may work. */
   readonly readSecret: (path: string) => Promise<string>;
   /** Keeps the certificates through a boot. */
   readonly certificateCopy?: {
     load(): Promise<ReadonlyMap<string, string>>;
     save(copy: ReadonlyMap<string, string>): Promise<void>;
   };
+  /** The same for the digests of passwords. */
+  readonly passwordCopy?: EntrancePorts["certificateCopy"];
   /** Rejects with the reason. */
   readonly checkInstance?: (host: string, check: InstanceCheck) => Promise<void>;
   /** `observe` would give something new. */

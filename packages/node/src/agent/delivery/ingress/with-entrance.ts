@@ -1,7 +1,7 @@
 /** Adds the entrance to a node's work. The entrance's code is loaded only when the node becomes one. */
 import { decodeText } from "@aether/core/internal/kernel/text/decode-text";
 import { entrancesInView } from "@aether/core/internal/delivery/ingress/view-key";
-import { certificatesFile } from "../../folder.ts";
+import { certificatesFile, passwordsFile } from "../../folder.ts";
 import type { NodeWorkOptions } from "../../node-work-options.ts";
 import { reasonOf } from "../../workloads/tasks/record.ts";
 import type { Orders, Work } from "../../ports.ts";
@@ -68,13 +68,17 @@ export class WithEntrance implements Work {
     const [{ Entrance }, { GuardedProxy }] = await Promise.all([import("./entrance.ts"), import("./guarded-proxy.ts")]);
     const builtin = [process.execPath, process.argv[1] ?? "", "agent", proxyFlag];
     const readSecret = async (path: string): Promise<string> => {
-      const [found = { fault: "this agent fetches no secrets" }] = (await this.#options.fetchSecrets?.([path])) ?? [];
-      if ("fault" in found) throw new Error(found.fault);
+      const [found = { fault: "this agent fetches no secrets", isOutage: false }] =
+        (await this.#options.fetchSecrets?.([path])) ?? [];
+      if ("fault" in found) throw Object.assign(new Error(found.fault), { isOutage: found.isOutage });
       const decoded = decodeText(Buffer.from(found.value, "base64"));
       return "text" in decoded ? decoded.text : "";
     };
     const { folder, key } = this.#options;
-    const copy = key === undefined ? {} : { certificateCopy: copyOnDisk(folder, key, certificatesFile) };
+    const copy =
+      key === undefined
+        ? {}
+        : { certificateCopy: copyOnDisk(folder, key, certificatesFile), passwordCopy: copyOnDisk(folder, key, passwordsFile) };
     this.#entrance = new Entrance({
       ...this.#options,
       ...copy,

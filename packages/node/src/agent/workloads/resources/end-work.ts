@@ -4,7 +4,7 @@ import { join } from "node:path";
 import { clearAddresses } from "../../delivery/addresses/kernel.ts";
 import { DeadmanProcess } from "../../fencing/deadman/deadman-process.ts";
 import { ProxyFolder } from "../../delivery/ingress/proxy-folder.ts";
-import { certificatesFile, type AgentFolder } from "../../folder.ts";
+import { certificatesFile, passwordsFile, type AgentFolder } from "../../folder.ts";
 import { clearPrivatePorts } from "../private-ports/table.ts";
 import { endService } from "../runtime/cgroups.ts";
 import { Runtimes } from "../runtime/list.ts";
@@ -39,6 +39,11 @@ export async function endWork(folder: AgentFolder, how: keyof typeof graceMsMax)
   await Promise.all(ends);
   // A container that could not be stopped must keep its filter, so this comes after the errors above.
   await clearPrivatePorts(folder.path);
-  const kept = [store.path, join(folder.path, "artifacts"), join(folder.path, certificatesFile)];
+  const kept = [
+    store.path,
+    join(folder.path, "artifacts"),
+    join(folder.path, certificatesFile),
+    join(folder.path, passwordsFile),
+  ];
   if (how !== "halt") for (const path of kept.filter(existsSync)) await removeTree(path);
 }

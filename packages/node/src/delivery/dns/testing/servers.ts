@@ -70,7 +70,7 @@ options {
   recursion no; notify no; dnssec-validation no; allow-transfer { key aether; };
 };
 controls { };
-zone "example.test" { type primary; file "example.zone"; update-policy { grant aether subdomain aether.example.test. ANY; }; };
+zone "example.test" { type primary; file "example.zone"; update-policy { grant aether subdomain aether.example.test. ANY; grant aether zonesub TXT; }; };
 zone "closed.test" { type primary; file "closed.zone"; };
 `,
   );

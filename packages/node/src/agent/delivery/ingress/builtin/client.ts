@@ -32,13 +32,13 @@ export class BuiltinProxy implements ProxyProgram {
   cut = (cut: Cut): Promise<void> => this.#ask({ t: "cut", cut });
   traffic = (routings: readonly string[]): ReturnType<Proxy["traffic"]> => this.#ask({ t: "traffic", routings });
 
-  /** A proxy that 0.5.0 started does not know the order `level`, and would ignore what level 6 has added to a table. */
-  async isOutdated({ settings, routings }: ProxyTable): Promise<boolean> {
-    if (settings.proxyProtocol === true) return true;
-    if (level6Flags(settings).length === 0 && Object.values(routings).every((one) => level6RouteKeys(one).length === 0))
-      return false;
+  /** A proxy that 0.5.0 started does not know the order `level`, and any would ignore what a later level has added to a table. */
+  async isOutdated(table: ProxyTable): Promise<boolean> {
+    if (table.settings.proxyProtocol === true) return true;
+    const level = levelOf(table);
+    if (level < 6) return false;
     const reply = await exchange(this.#folder.pathOf(controlSocket), JSON.stringify({ t: "level" } satisfies Order));
-    return ((JSON.parse(reply) as { readonly result?: number }).result ?? 0) < 6;
+    return ((JSON.parse(reply) as { readonly result?: number }).result ?? 0) < level;
   }
 
   async #ask<T>(order: Order): Promise<T> {
@@ -50,4 +50,10 @@ export class BuiltinProxy implements ProxyProgram {
     if (fault !== undefined) throw new Error(fault);
     return result;
   }
+}
+
+function levelOf({ settings, routings, gates }: ProxyTable): number {
+  const all = Object.values(routings);
+  if (gates !== undefined || all.some(({ sides }) => sides.some(({ https }) => https === true))) return 7;
+  return level6Flags(settings).length > 0 || all.some((one) => level6RouteKeys(one).length > 0) ? 6 : 5;
 }

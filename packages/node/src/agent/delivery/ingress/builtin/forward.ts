@@ -11,14 +11,17 @@ import {
   type RequestOptions,
   type ServerResponse,
 } from "node:http";
+import { request as sendSecurely } from "node:https";
 import { connect, type Socket } from "node:net";
+import { connect as connectSecurely } from "node:tls";
 import { defaultLimits, type Limits } from "@aether/core/internal/delivery/ingress/limits";
 import { limitAnswers, proxyTimesMs } from "../own-paths.ts";
 import { Attempts } from "./retries.ts";
+import { withPage } from "./gate.ts";
 import { endToEnd, expectsContinue, isTooLarge, requestHeaders } from "./headers.ts";
 import type { Pool, Target } from "./pool.ts";
 import type { Destination, OwnAnswer } from "./router.ts";
-import { upstream } from "./upstream.ts";
+import { tlsOptions, tlsUpstream, upstream } from "./upstream.ts";
 import { peerAddress } from "./visitor.ts";
 
 /** The proxy's own answer for one kind of failure. `untaken` means that no instance took the request. */
@@ -29,35 +32,39 @@ const failure = (status: number, limits: Limits, what: keyof ReturnType<typeof l
 const brokenBy = (error: NodeJS.ErrnoException, limits: Limits): OwnAnswer =>
   failure(502, limits, error.code === "HPE_HEADER_OVERFLOW" ? "largeAnswer" : "badAnswer");
 
-export function answer(response: ServerResponse, { status, text, location }: OwnAnswer): void {
+export function answer(response: ServerResponse, { status, text, location, headers }: OwnAnswer): void {
   response
     .writeHead(status, STATUS_CODES[status], {
       "content-type": "text/plain",
       "content-length": Buffer.byteLength(text),
       ...(location && { location }),
+      ...headers,
     })
     .end(text);
 }
 
 /** Like `answer`, for a socket that has no `ServerResponse`. It closes the connection. */
-export const answerRaw = (client: Socket, { status, text, location }: OwnAnswer): void =>
+export const answerRaw = (client: Socket, { status, text, location, headers = {} }: OwnAnswer): void =>
   endSoon(
     client,
     `HTTP/1.1 ${status} ${STATUS_CODES[status]}\r\n${location ? `location: ${location}\r\n` : ""}` +
-      `connection: close\r\ncontent-length: ${text.length}\r\n\r\n${text}`,
+      Object.entries(headers)
+        .map(([name, value]) => `${name}: ${value}\r\n`)
+        .join("") +
+      `connection: close\r\ncontent-length: ${Buffer.byteLength(text)}\r\n\r\n${text}`,
   );
 
 export function forwardRequest(request: IncomingMessage, response: ServerResponse, destination: Destination): void {
   const { cookie, url = request.url, limits = defaultLimits } = destination;
   const began = performance.now();
   const settle = destination.pool.awaitAnswer();
-  const headers = requestHeaders(request, destination.forwarding);
+  const headers = requestHeaders(request, destination.forwarding, destination.hidesAuthorization);
   let outgoing: ClientRequest | undefined;
   const fail = (how: OwnAnswer): void => {
     if (attempts.isOver) return;
     if (response.headersSent) return void response.destroy();
     attempts.pool.count(true);
-    answer(response, how);
+    answer(response, how.status >= 500 ? withPage(how, destination.errorPage) : how);
   };
   const relay = (incoming: IncomingMessage): void => {
     const { statusCode = 502, statusMessage } = incoming;
@@ -78,7 +85,8 @@ export function forwardRequest(request: IncomingMessage, response: ServerRespons
   };
   const attempt = (target: Target | null): void => {
     if (target === null) return fail(failure(503, limits, "untaken"));
-    const options = { host: target.host, port: target.port, path: url, headers };
+    const transport = target.https ? { agent: tlsUpstream, ...tlsOptions(destination.serverName) } : { agent: upstream };
+    const options = { host: target.host, port: target.port, path: url, headers, ...transport };
     outgoing = sendOnce(request, options, limits, (how, mayRepeat, isAtFault) => {
       if (!mayRepeat || !attempts.retry(isAtFault)) fail(how);
     }).once("response", relay);
@@ -112,7 +120,12 @@ function sendOnce(
   onFailure: (how: OwnAnswer, mayRepeat: boolean, isAtFault: boolean) => void,
 ): ClientRequest {
   const { method } = request;
-  const own = send({ ...options, method, maxHeaderSize: limits.headerBytes, agent: upstream, setHost: false });
+  const own = (options.agent === tlsUpstream ? sendSecurely : send)({
+    ...options,
+    method,
+    maxHeaderSize: limits.headerBytes,
+    setHost: false,
+  });
   // A request that may have had an effect is never sent twice.
   const isHarmless = !hasBody(request) && (method === "GET" || method === "HEAD");
   let state: "connecting" | "sent" | "silent" | "answered" = "connecting";
@@ -155,7 +168,7 @@ export function forwardUpgrade(request: IncomingMessage, client: Socket, head: B
   const settle = destination.pool.awaitAnswer();
   client.once("close", () => settle(false));
   const headers = [
-    ...requestHeaders(request, destination.forwarding),
+    ...requestHeaders(request, destination.forwarding, destination.hidesAuthorization),
     "connection",
     "upgrade",
     "upgrade",
@@ -171,7 +184,7 @@ export function forwardUpgrade(request: IncomingMessage, client: Socket, head: B
   };
   const fail = (pool: Pool, how: OwnAnswer): void => {
     pool.count(true);
-    answerRaw(client, how);
+    answerRaw(client, withPage(how, destination.errorPage));
   };
   // Bytes go through unread only after the instance has agreed to the upgrade.
   withInstance(
@@ -233,7 +246,9 @@ function withInstance(
   let server: Socket | undefined;
   const attempt = (target: Target | null): void => {
     if (target === null) return fail(attempts.pool);
-    const own = (server = connect({ host: target.host, port: target.port, allowHalfOpen: true, noDelay: true }));
+    const options = { host: target.host, port: target.port, allowHalfOpen: true };
+    const own: Socket = target.https ? connectSecurely({ ...options, ...tlsOptions(destination.serverName) }) : connect(options);
+    server = own.setNoDelay();
     let isConnected = false;
     own.on("error", () => {
       if (isConnected || attempts.isOver) return;
@@ -273,7 +288,7 @@ function whenConnected(socket: Socket, { connectMs }: Limits, then: () => void):
   if (!socket.connecting) return then();
   const timer = setTimeout(() => socket.destroy(new Error("no connection")), connectMs);
   socket.once("close", () => clearTimeout(timer));
-  socket.once("connect", () => {
+  socket.once("encrypted" in socket ? "secureConnect" : "connect", () => {
     clearTimeout(timer);
     then();
   });

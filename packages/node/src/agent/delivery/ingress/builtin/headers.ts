@@ -16,12 +16,22 @@ export const isTooLarge = ({ url, rawHeaders }: IncomingMessage, { headerBytes }
 export const expectsContinue = ({ headers, httpVersion }: IncomingMessage): boolean =>
   httpVersion === "1.1" && headers.expect?.toLowerCase() === "100-continue";
 
-export function requestHeaders(request: IncomingMessage, forwarding: readonly string[] = []): string[] {
+export function requestHeaders(
+  request: IncomingMessage,
+  forwarding: readonly string[] = [],
+  hidesAuthorization = false,
+): string[] {
   const { headers } = request;
   // Without a length Node would send an empty body in chunks.
   const isBare = headers["content-length"] === undefined && headers["transfer-encoding"] === undefined;
   const length = isBare && ["POST", "PUT", "PATCH"].includes(request.method ?? "") ? ["content-length", "0"] : [];
-  const passed = endToEnd(request, (name) => forwardingHeaders.has(name) || (name === "expect" && !expectsContinue(request)));
+  const passed = endToEnd(
+    request,
+    (name) =>
+      forwardingHeaders.has(name) ||
+      (hidesAuthorization && name === "authorization") ||
+      (name === "expect" && !expectsContinue(request)),
+  );
   return [...(headers.host === undefined ? ["host", ""] : []), ...passed, ...length, ...forwarding];
 }
 

@@ -7,7 +7,9 @@ import { proxyTimesMs } from "../own-paths.ts";
 import type { Cut } from "../ports.ts";
 
 /** An instance, with the `requests` and the `connections` that are open to it. */
-export interface Target extends Instance, Record<Cut["what"], Set<Use>> {}
+export interface Target extends Listed, Record<Cut["what"], Set<Use>> {}
+
+type Listed = Instance & { readonly https?: true };
 
 /** A request or connection that wants an instance. It is given one, or null when none is left or the wait was too long. */
 export interface Use {
@@ -19,7 +21,7 @@ export interface Use {
 }
 
 const queueMax = 10_000;
-const keyOf = ({ id, host, port }: Instance): string => `${id} ${host} ${port}`;
+const keyOf = ({ id, host, port, https }: Listed): string => `${id} ${host} ${port} ${https}`;
 
 export class Pool {
   /** Identifies these counters, so that a reader notices when the counts have started again at 0. */
@@ -45,7 +47,7 @@ export class Pool {
   }
 
   /** Sets the side's instances. Those that are left out begin to drain. */
-  list(instances: readonly Instance[], concurrency: number, queueMs = this.#queueMs): void {
+  list(instances: readonly Listed[], concurrency: number, queueMs = this.#queueMs): void {
     this.#queueMs = queueMs;
     this.#listed = instances.map(
       (one) => this.#targets.get(keyOf(one)) ?? { ...one, requests: new Set(), connections: new Set() },

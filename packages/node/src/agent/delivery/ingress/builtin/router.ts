@@ -11,6 +11,7 @@ import {
   fallbacksOf,
   isHttp,
   planTrafficSplit,
+  routeText,
   sideOfBucket,
   visitorCookie,
   wholeWeight,
@@ -23,6 +24,7 @@ import { redirectStatus } from "../forwarding.ts";
 import { challengePath, healthPath, limitAnswers, ownAnswers } from "../own-paths.ts";
 import type { Cut, Draining, ProxyTable } from "../ports.ts";
 import { bucketOf, cookieAttributes, digestOf } from "../sticky-sessions.ts";
+import { GateCheck, withPage } from "./gate.ts";
 import { isTooLarge } from "./headers.ts";
 import { Pool } from "./pool.ts";
 import { redirectOrigin, Visitors } from "./visitor.ts";
@@ -41,6 +43,8 @@ export interface OwnAnswer {
   readonly status: number;
   readonly text: string;
   readonly location?: string;
+  /** By lower-case name. */
+  readonly headers?: Readonly<Record<string, string>>;
 }
 
 /** `cookie`: for a visitor who has none yet. `fallback`: for when all instances of `pool` have failed. */
@@ -53,6 +57,11 @@ export interface Destination {
   readonly url?: string | undefined;
   /** The forwarding headers: names and values in turn. */
   readonly forwarding?: readonly string[];
+  /** The request's host, which an instance that speaks HTTPS is asked for (SNI). */
+  readonly serverName?: string;
+  /** The header Authorization holds the route's password, which the instance does not get. */
+  readonly hidesAuthorization?: boolean;
+  readonly errorPage?: string | undefined;
 }
 
 export const noInstance: OwnAnswer = { status: 503, text: `${ownAnswers.noInstance}\n` };
@@ -63,8 +72,8 @@ export class Router {
   readonly #pools = new Map<string, Map<string, Pool>>();
   #listed = new Set<Pool>();
   /** Each host's prefixes, the longest first. They end with a slash. */
-  #hosts = new Map<string, (readonly [string, Service, HttpRoute])[]>();
-  #ports = new Map<number, Service>();
+  #hosts = new Map<string, (readonly [string, Service, HttpRoute, GateCheck | undefined])[]>();
+  #ports = new Map<number, readonly [Service, GateCheck | undefined]>();
   /** The answers to ACME's HTTP-01 challenges, by token. */
   #challenges = new Map<string, string>();
   #visitors = new Visitors();
@@ -75,7 +84,7 @@ export class Router {
     return [...this.#ports.keys()];
   }
 
-  apply({ settings, routings, challenges }: ProxyTable): void {
+  apply({ settings, routings, challenges, gates = {} }: ProxyTable): void {
     this.#visitors = new Visitors(settings.trustedProxies);
     this.#limits = limitsOf(settings);
     this.#httpsPort = settings.httpsPort;
@@ -86,10 +95,10 @@ export class Router {
     for (const [id, routing] of Object.entries(routings)) {
       const pools = this.#pools.get(id) ?? new Map<string, Pool>();
       this.#pools.set(id, pools);
-      for (const { name, instances } of routing.sides) {
+      for (const { name, instances, https } of routing.sides) {
         const pool = pools.get(name) ?? new Pool();
         pools.set(name, pool);
-        pool.list(instances, routing.concurrency, this.#limits.queueMs);
+        pool.list(https ? instances.map((one) => ({ ...one, https })) : instances, routing.concurrency, this.#limits.queueMs);
         this.#listed.add(pool);
       }
       const plan = planTrafficSplit(routing);
@@ -101,11 +110,13 @@ export class Router {
         salt: routing.sticky === null || plan.shares.length <= 1 ? null : digestOf(routing.sticky),
       };
       for (const route of routing.routes) {
-        if (!isHttp(route)) this.#ports.set(route.port, service);
+        const gate = gates[routeText(route)];
+        const check = gate && new GateCheck(gate);
+        if (!isHttp(route)) this.#ports.set(route.port, [service, check]);
         else
           this.#hosts.set(route.host, [
             ...(this.#hosts.get(route.host) ?? []),
-            [route.path === "/" ? "/" : `${route.path}/`, service, route],
+            [route.path === "/" ? "/" : `${route.path}/`, service, route, check],
           ]);
       }
     }
@@ -123,27 +134,38 @@ export class Router {
     if (path === healthPath) return { status: 200, text: `${ownAnswers.healthy}\n` };
     const proof = path.startsWith(challengePath) ? this.#challenges.get(path.slice(challengePath.length)) : undefined;
     if (proof !== undefined) return { status: 200, text: proof };
-    const name = (request.headers.host ?? "").toLowerCase().split(":", 1).join("").replace(/\.$/, "");
+    const name = (request.headers.host ?? "").toLowerCase().split(":", 1).join("").replace(/\.+$/, "");
     // With a slash at the end of both, a prefix matches only whole segments of the path.
     const below = `${path}/`;
     const routeOn = (host: string) => this.#hosts.get(host)?.find(([prefix]) => below.startsWith(prefix));
-    const [, service, route] = routeOn(name) ?? routeOn(wildcardOver(name)) ?? routeOn(anyHost) ?? [];
+    const [, service, route, check] = routeOn(name) ?? routeOn(wildcardOver(name)) ?? routeOn(anyHost) ?? [];
     if (service === undefined || route === undefined) return { status: 404, text: `${ownAnswers.noRoute}\n` };
     const stripped = route.stripPrefix && route.path !== "/" ? route.path : "";
-    const { proto, headers: forwarding } = this.#visitors.of(request, stripped);
+    const { proto, address, headers: forwarding } = this.#visitors.of(request, stripped);
     const origin = redirectOrigin(request, { proto, name, httpsPort: this.#httpsPort }, route);
     // Null: the route redirects, but the request names no host. Undefined: there is no redirect.
     if (origin === null) return { status: 400, text: `${limitAnswers(this.#limits).badRequest}\n` };
     if (origin !== undefined) return { status: redirectStatus, text: "", location: origin + path + query };
+    const refusal = check?.refusalOf(request, { name, path, address });
+    if (refusal !== undefined) return refusal;
     if (service.isHttp2) return { status: 502, text: `${noHttp2}\n` };
     const url = stripped === "" ? undefined : (path.slice(stripped.length) || "/") + query;
     const destination = chooseSide(request, service);
-    return destination === undefined ? noInstance : { ...destination, url, forwarding };
+    const errorPage = check?.gate.errorPage;
+    if (destination === undefined) return withPage(noInstance, errorPage);
+    return {
+      ...destination,
+      url,
+      forwarding,
+      serverName: name,
+      hidesAuthorization: check?.gate.credentials !== undefined,
+      errorPage,
+    };
   }
 
   ofConnection(port: number, client: string): Destination | undefined {
-    const service = this.#ports.get(port);
-    return service && draw(service, client);
+    const [service, check] = this.#ports.get(port) ?? [];
+    return service === undefined || check?.admitsConnection(client) === false ? undefined : draw(service, client);
   }
 
   /** Returns the unlisted instances that still have something open. It also forgets the unlisted pools that have none. */

@@ -7,14 +7,14 @@ import {
   type ServerResponse,
 } from "node:http";
 import { createServer as createHttpsServer } from "node:https";
-import { createServer, type Server, type Socket } from "node:net";
+import { createServer, type ListenOptions, type Server, type Socket } from "node:net";
 import { text } from "node:stream/consumers";
 import { createSecureContext, type SecureContext } from "node:tls";
 import { defaultLimits, limitsOf, type Limits } from "@aether/core/internal/delivery/ingress/limits";
 import { usesHttp2 } from "@aether/core/internal/delivery/routing/features";
 import { wildcardOver } from "@aether/core/internal/delivery/routing/plan";
 import { reasonOf } from "../../../workloads/tasks/record.ts";
-import { listenFault } from "../free-port.ts";
+import { ipv6Faults, ipv6Socket, listenFault, wantsIpv6Sockets } from "../free-port.ts";
 import { limitAnswers } from "../own-paths.ts";
 import { normalPem } from "../pem.ts";
 import type { ProxyTable } from "../ports.ts";
@@ -52,6 +52,7 @@ class BuiltinServer {
   readonly #router = new Router();
   /** By port. */
   readonly #listeners = new Map<number, Server>();
+  readonly #ipv6Listeners = new Map<number, Server>();
   /** The TLS contexts, by host. */
   readonly #contexts = new Map<string, { readonly pem: string; readonly context: SecureContext }>();
   /** The HTTP and HTTPS servers, whose limits follow the settings. */
@@ -60,13 +61,15 @@ class BuiltinServer {
 
   obey(order: Order): unknown {
     // The feature level of the tables that this proxy understands. A proxy outlives upgrades, so a newer agent asks for it.
-    if (order.t === "level") return 6;
+    if (order.t === "level") return 7;
     if (order.t === "apply") return this.#apply(order.table);
     if (order.t === "draining") return this.#router.draining();
     if (order.t === "cut") return this.#router.cut(order.cut);
     if (order.t === "traffic") return this.#router.traffic(order.routings);
     if (order.t !== "finish") throw new Error("this proxy does not know the order");
-    this.finished.resolve(Promise.all([...this.#listeners.values()].map((server) => once(server.close(), "close"))));
+    this.finished.resolve(
+      Promise.all([...this.#listeners.values(), ...this.#ipv6Listeners.values()].map((server) => once(server.close(), "close"))),
+    );
     return null;
   }
 
@@ -82,24 +85,42 @@ class BuiltinServer {
     for (const [id, routing] of Object.entries(table.routings))
       if (usesHttp2(routing)) faults.push(`${id}: ${noHttp2}; install HAProxy`);
     const wanted = [httpPort, httpsPort, ...this.#router.ports];
-    for (const [port, server] of this.#listeners) if (!wanted.includes(port) && this.#listeners.delete(port)) server.close();
-    for (const port of wanted.filter((one) => !this.#listeners.has(one))) {
-      const isWeb = port === httpPort || port === httpsPort;
-      const server = isWeb ? this.#webServer(port === httpsPort) : this.#tcpServer(port);
-      server.maxConnections = connectionsMax;
-      try {
-        await once(server.listen({ host: address, port, backlog: 4_096 }), "listening");
-        // A failure to accept, as at the limit of open files, costs that connection only.
-        this.#listeners.set(
-          port,
-          server.on("error", () => undefined),
-        );
-      } catch (error) {
-        if (isWeb) throw new Error(listenFault(address, port, error as Error), { cause: error });
-        faults.push(listenFault(address, port, error as Error));
+    for (const listeners of [this.#listeners, this.#ipv6Listeners])
+      for (const [port, server] of listeners) if (!wanted.includes(port) && listeners.delete(port)) server.close();
+    for (const port of wanted) {
+      const error = await this.#listen(this.#listeners, { host: address, port }, table.settings);
+      if (error !== null && (port === httpPort || port === httpsPort))
+        throw new Error(listenFault(address, port, error), { cause: error });
+      if (error !== null) faults.push(listenFault(address, port, error));
+      else if (wantsIpv6Sockets(table.settings)) {
+        const ipv6Error = await this.#listen(this.#ipv6Listeners, { ...ipv6Socket, port }, table.settings);
+        if (ipv6Error !== null) faults.push(...ipv6Faults(port, ipv6Error));
       }
     }
     return faults;
+  }
+
+  /** Adds a listener, unless the port has one. Resolves with the error if it cannot. */
+  async #listen(
+    listeners: Map<number, Server>,
+    options: ListenOptions & { readonly port: number },
+    { httpPort, httpsPort }: ProxyTable["settings"],
+  ): Promise<Error | null> {
+    const { port } = options;
+    if (listeners.has(port)) return null;
+    const web = port === httpPort || port === httpsPort ? this.#webServer(port === httpsPort) : undefined;
+    const server = web ?? this.#tcpServer(port);
+    server.maxConnections = connectionsMax;
+    try {
+      await once(server.listen({ ...options, backlog: 4_096 }), "listening");
+    } catch (error) {
+      return error as Error;
+    }
+    // A failure to accept, as at the limit of open files, costs that connection only.
+    server.on("error", () => undefined);
+    listeners.set(port, server);
+    if (web !== undefined) this.#web.add(web);
+    return null;
   }
 
   /** Returns the faults. A host keeps the certificate that it has if the new one is null or cannot be read. */
@@ -151,7 +172,6 @@ class BuiltinServer {
           SNICallback: (name, use) => use(null, this.#contextOf(name.toLowerCase())),
         })
       : createHttpServer(httpOptions);
-    this.#web.add(server);
     this.#limit(server);
     // The newest response of each socket, so that `#refuse` does not write into the middle of one.
     const answers = new WeakMap<object, ServerResponse>();

@@ -1,6 +1,7 @@
 /** The built-in proxy's connections to instances, for requests. */
 import { Agent, type ClientRequestArgs } from "node:http";
-import { Socket, type TcpNetConnectOpts } from "node:net";
+import { Agent as HttpsAgent } from "node:https";
+import { isIP, Socket, type TcpNetConnectOpts } from "node:net";
 
 type Done = (error?: Error | null) => void;
 
@@ -33,3 +34,10 @@ class Upstream extends Agent {
 
 /** Closes idle connections before the instance would: a Node.js server does so after 5 s. */
 export const upstream = new Upstream({ keepAlive: true, timeout: 2_000 });
+export const tlsUpstream = new HttpsAgent({ keepAlive: true, timeout: 2_000 });
+
+/** An instance has no name that a certificate could prove, so any certificate is accepted. SNI takes no IP address (RFC 6066, 3). */
+export const tlsOptions = (name = "") => ({
+  rejectUnauthorized: false,
+  servername: /^[\w.-]{1,253}$/.test(name) && isIP(name) === 0 ? name : "",
+});

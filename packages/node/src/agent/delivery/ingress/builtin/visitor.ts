@@ -7,6 +7,7 @@ import { forwardedPatterns, hopsMax, schemeHeaders } from "../forwarding.ts";
 
 export interface Visitor {
   readonly proto: string;
+  readonly address: string;
   /** The forwarding headers: names and values in turn. */
   readonly headers: readonly string[];
 }
@@ -71,7 +72,7 @@ export class Visitors {
       forwarded: `for=${client.includes(":") ? `"[${client}]"` : client}${host === undefined ? "" : `;host="${host}"`};proto=${proto}`,
       ...(isTrusted && Object.fromEntries(schemeHeaders.map((name) => [name, headers[name]?.toString()]))),
     };
-    return { proto, headers: Object.entries(written).flatMap(([name, value]) => (value ? [name, value] : [])) };
+    return { proto, address: client, headers: Object.entries(written).flatMap(([name, value]) => (value ? [name, value] : [])) };
   }
 
   #trusts = (address: string): boolean =>

@@ -38,7 +38,7 @@ export function changesTo(
       if (found !== value) commands.push(`${found === undefined ? "add" : "set"} map ${map}.map ${key} ${value}`);
     }
   }
-  // Rows of routes and ports rely on rows of rules and lanes, so those are added first and deleted last.
+  // Rows of routes and ports rely on rows of the other maps, so those are added first and deleted last.
   for (const map of mapNames.toReversed())
     for (const key of current.maps[map].keys()) if (!maps[map].has(key)) commands.push(`del map ${map}.map ${key}`);
   // A pool with no server in the new layout gets no new requests. Its old servers stay enabled, to answer those that are still queued.

@@ -14,6 +14,7 @@ import { latencyBoundsMs } from "@aether/core/internal/delivery/routing/counters
 import { sidesMax, visitorCookie, wholeWeight } from "@aether/core/internal/delivery/routing/plan";
 import { challengePath, healthPath, limitAnswers, ownAnswers, retriesMax } from "../own-paths.ts";
 import { cookieAttributes, digestOf } from "../sticky-sessions.ts";
+import { connectionGateRules, errorBody, errorTypeRule } from "./gate-rules.ts";
 import { grpcHeaderRule, grpcScript, grpcScriptFile, http2ServerOptions } from "./grpc.ts";
 import { backupPrefix, http2Lane, isRequestLane, lanes, lanesOf, type Server } from "./layout.ts";
 import { connectionRules, forwardingRules, optionRules } from "./visitor-rules.ts";
@@ -23,6 +24,8 @@ export interface Frame {
   /** How many pools have backends, used or not. */
   readonly pools: number;
   readonly tcpPorts: readonly number[];
+  /** The ports that have a second socket for IPv6. */
+  readonly ipv6Ports?: readonly number[] | undefined;
   /** See {@link rulesDigest}. A worker that 0.5.0 started has none. */
   readonly rules?: string | undefined;
   /** Set once any side speaks HTTP/2. `judged`: a Lua filter counts the gRPC errors in trailers. `unjudged`: this HAProxy has no Lua. */
@@ -44,11 +47,15 @@ const rewriteBytes = 4_096;
 export const latencyMap = latencyBoundsMs.map((bound, at) => `${at === 0 ? "" : 0}:${bound} ${at}\n`).join("");
 
 /** A server that is added at run time has no defaults, and would keep no idle connection. */
-export const serverOptions = (lane: string, { address, concurrency, role, http2 }: Server): string =>
+export const serverOptions = (lane: string, { address, concurrency, role, http2, https }: Server): string =>
   address +
+  (https && lane !== "t" ? tlsOptions[lane === http2Lane ? "http2" : "http1"] : "") +
   (http2 && lane === http2Lane ? http2ServerOptions : "") +
   (isRequestLane(lane) ? ` maxconn ${concurrency} pool-max-conn -1 pool-purge-delay 2s` : "") +
   (role ? roles[role] : "");
+
+/** An instance has no name that a certificate could prove. With HTTP/2, `sni` is taken for pooling connections (grpc.ts). */
+const tlsOptions = { http1: " ssl verify none sni var(txn.authority),field(1,:),lower", http2: " ssl verify none alpn h2" };
 
 const roles = {
   // One refused connection marks it as down. It is then checked until it takes one.
@@ -64,8 +71,10 @@ export const rulesDigest = (settings: EntranceSettings): string =>
   digestOf(renderConfiguration(settings, { pools: 1, tcpPorts: [1], http2: "judged" }, new Map()) + grpcScript);
 
 export function renderConfiguration(settings: EntranceSettings, frame: Frame, servers: ReadonlyMap<string, Server>): string {
-  const bind = (port: number): string =>
-    `bind ${addressText({ host: settings.address, port })}${settings.address === "::" ? " v4v6" : ""}`;
+  const bind = (port: number, options = ""): readonly string[] => [
+    `bind ${addressText({ host: settings.address, port })}${settings.address === "::" ? " v4v6" : ""}${options}`,
+    ...(frame.ipv6Ports?.includes(port) === true ? [`bind [::]:${port} v6only${options}`] : []),
+  ];
   const byPool = Map.groupBy(servers, ([, { pool }]) => pool);
   const backends = Array.from({ length: frame.pools }, (_, at) => at + 1).flatMap((pool) =>
     [...lanes, ...(frame.http2 ? [http2Lane] : [])].flatMap((lane) => [
@@ -81,8 +90,11 @@ export function renderConfiguration(settings: EntranceSettings, frame: Frame, se
   const tcp =
     frame.tcpPorts.length === 0
       ? []
-      : ["frontend ports from tcp", ...indented([...frame.tcpPorts.map(bind), ...tcpRules(settings)])];
-  const web = [bind(settings.httpPort), `${bind(settings.httpsPort)} ssl crt-list certificates.list strict-sni alpn h2,http/1.1`];
+      : ["frontend ports from tcp", ...indented([...frame.tcpPorts.flatMap((port) => bind(port)), ...tcpRules(settings)])];
+  const web = [
+    ...bind(settings.httpPort),
+    ...bind(settings.httpsPort, " ssl crt-list certificates.list strict-sni alpn h2,http/1.1"),
+  ];
   const rules = indented([...web, ...requestRules(settings), ...answerRules(limitsOf(settings), frame), ...backendRules(frame)]);
   return [head(limitsOf(settings), frame), "frontend web from http", ...rules, ...tcp, ownBackends, ...backends, ""].join("\n");
 }
@@ -103,9 +115,15 @@ const shared = (limits: Limits): string => `  balance roundrobin
 const text = (words: string): string => `content-type text/plain string "${words}\\n"`;
 
 function errorRules(limits: Limits): readonly string[] {
-  const { badRequest, lateRequest, badAnswer, untaken, lateAnswer } = limitAnswers(limits);
-  const words = { 400: badRequest, 408: lateRequest, 502: badAnswer, 503: untaken, 504: lateAnswer };
-  return Object.entries(words).map(([status, one]) => `http-error status ${status} ${text(one)}`);
+  const { badRequest, lateRequest } = limitAnswers(limits);
+  return [`http-error status 400 ${text(badRequest)}`, `http-error status 408 ${text(lateRequest)}`];
+}
+
+/** For the frontend. A backend without messages of its own uses these. */
+function instanceErrorRules(limits: Limits): readonly string[] {
+  const { badAnswer, untaken, lateAnswer } = limitAnswers(limits);
+  const words = { 502: badAnswer, 503: untaken, 504: lateAnswer };
+  return [...Object.entries(words).map(([status, one]) => `http-error status ${status} ${errorBody(one)}`), errorTypeRule];
 }
 
 const head = (limits: Limits, { http2 }: Frame): string => `global
@@ -199,7 +217,8 @@ const requestRules = (settings: EntranceSettings, limits = limitsOf(settings)): 
 const answerRules = (limits: Limits, { http2 }: Frame): readonly string[] => [
   `acl large_answer res.hdrs,length gt ${limits.headerBytes}`,
   `acl large_answer res.fhdr_cnt() gt ${headerLinesMax}`,
-  `http-response deny status 502 ${text(limitAnswers(limits).largeAnswer)} if large_answer`,
+  `http-response deny status 502 ${errorBody(limitAnswers(limits).largeAnswer)} if large_answer`,
+  ...instanceErrorRules(limits),
   `http-response set-var(txn.key) var(txn.pool),mul(${bucketsPerPool})`,
   `http-response track-sc0 date(0,ms),sub(txn.began),map_int_int(latency.map,${latencyBoundsMs.length}),add(txn.key) table latency`,
   `http-response track-sc1 var(txn.key),add(${divertedBucket}) table latency if { srv_name -m beg ${backupPrefix} } { status lt 500 }`,
@@ -220,6 +239,7 @@ const tcpRules = (settings: EntranceSettings): readonly string[] => [
   "tcp-request connection set-var(sess.port) dst_port",
   ...connectionRules(settings),
   "tcp-request content set-var(txn.pool) var(sess.port),map_int(ports.map)",
+  ...connectionGateRules(),
   ...planRules("tcp-request content", "accept"),
   "tcp-request content set-var(txn.visitor) src",
   ...bucketRules("tcp-request content"),
@@ -227,13 +247,13 @@ const tcpRules = (settings: EntranceSettings): readonly string[] => [
   "use_backend t%[var(txn.pool)]",
 ];
 
-const answering = (name: string, status: number, words: string): string =>
-  `backend ${name} from http\n  http-request return status ${status} ${text(words)}`;
+const answering = (name: string, status: number, body: string): string =>
+  `backend ${name} from http\n  http-request return status ${status} ${body}`;
 
 const ownBackends = [
-  answering("unrouted", 404, ownAnswers.noRoute),
-  answering("h0", 503, ownAnswers.noInstance),
-  answering("u0", 503, ownAnswers.noInstance),
+  answering("unrouted", 404, text(ownAnswers.noRoute)),
+  answering("h0", 503, errorBody(ownAnswers.noInstance)),
+  answering("u0", 503, errorBody(ownAnswers.noInstance)),
   "backend latency from http",
   "  stick-table type integer size 1m store conn_cnt,conn_cur,gpc0",
 ].join("\n");

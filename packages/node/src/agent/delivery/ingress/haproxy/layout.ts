@@ -3,10 +3,11 @@
  * Users' text gets here only as hex digits, Base64, `\xHH` or a digest, so that no host, path or header can become configuration or a command.
  */
 import { addressText } from "@aether/core/internal/kernel/address";
-import { anyHost, fallbacksOf, isHttp, planTrafficSplit } from "@aether/core/internal/delivery/routing/plan";
+import { anyHost, fallbacksOf, isHttp, planTrafficSplit, routeText } from "@aether/core/internal/delivery/routing/plan";
 import type { HttpRoute, Instance, Routing, Rule } from "@aether/core/internal/delivery/routing/spec";
 import type { ProxyTable } from "../ports.ts";
 import { digestOf } from "../sticky-sessions.ts";
+import { addGate } from "./gate-rules.ts";
 
 /**
  * A lane is a kind of connection: HTTP requests (h), upgraded connections (u) and TCP (t). A pool has one backend for each, such as `h3`,
@@ -17,7 +18,7 @@ export const lanes = ["h", "u", "t"] as const;
 export const http2Lane = "g";
 export const lanesOf = ({ http2 }: Pick<Server, "http2">): readonly string[] => (http2 ? [http2Lane, "t"] : lanes);
 export const isRequestLane = (lane: string): boolean => lane === "h" || lane === http2Lane;
-export const mapNames = ["lanes", "rules", "routes", "ports", "challenges"] as const;
+export const mapNames = ["lanes", "pages", "gates", "rules", "routes", "ports", "challenges"] as const;
 export type MapName = (typeof mapNames)[number];
 
 export interface Server {
@@ -29,6 +30,7 @@ export interface Server {
   /** Only in a side with fallbacks. HAProxy uses backup servers once it has marked all watched ones as down. */
   readonly role?: "watched" | "backup";
   readonly http2?: true;
+  readonly https?: true;
 }
 
 export const backupPrefix = "b";
@@ -47,16 +49,17 @@ export const sideKey = (routing: string, side: string): string => `${routing} ${
 
 /** `pools` gives each side's pool, by {@link sideKey}. Routes to TCP ports that are not in `tcpPorts` are left out. */
 export function buildLayout(
-  { routings, challenges }: ProxyTable,
+  { routings, challenges, gates = {} }: ProxyTable,
   pools: ReadonlyMap<string, number>,
   tcpPorts: readonly number[],
 ): Layout {
   const servers = new Map<string, Server>();
   const maps = { rules: new Map<string, string>(), routes: new Map<string, string>(), ports: new Map<string, string>() };
+  const gateMaps = { gates: new Map<string, string>(), pages: new Map<string, string>() };
   const http2Pools = new Map<string, string>();
   for (const [id, routing] of Object.entries(routings)) {
     const poolOf = (side: string): number => pools.get(sideKey(id, side)) ?? 0;
-    for (const { name, instances, http2 } of routing.sides) {
+    for (const { name, instances, http2, https } of routing.sides) {
       if (http2) http2Pools.set(String(poolOf(name)), http2Lane);
       const add = (instance: Instance, role?: Server["role"]): void => {
         const server = {
@@ -66,6 +69,7 @@ export function buildLayout(
           instance: instance.id,
           ...(role && { role }),
           ...(http2 && { http2 }),
+          ...(https && { https }),
         };
         const prefix = role === "backup" ? backupPrefix : "s";
         servers.set(prefix + digestOf(JSON.stringify(server)), { ...server, concurrency: routing.concurrency });
@@ -73,35 +77,37 @@ export function buildLayout(
       // A side's fallbacks are the other sides with a share of the traffic. They serve when none of its own instances takes a connection.
       const fallbacks = fallbacksOf(planTrafficSplit(routing), name);
       const backups = routing.sides.flatMap((other) =>
-        fallbacks.includes(other.name) && other.http2 === http2 ? other.instances : [],
+        fallbacks.includes(other.name) && other.http2 === http2 && other.https === https ? other.instances : [],
       );
       for (const instance of instances) add(instance, backups.length > 0 ? "watched" : undefined);
       for (const instance of backups.slice(0, backupsMax)) add(instance, "backup");
     }
     const row = formatMapRow(routing, poolOf, maps.rules);
     for (const route of routing.routes) {
+      const gate = gates[routeText(route)];
+      const gatedRow = gate === undefined ? row : `${row}|${addGate(gate, gateMaps)}`;
       if (isHttp(route))
         maps.routes.set(
           `${route.host === anyHost ? "" : hex(route.host)}:${hex(route.path === "/" ? "/" : `${route.path}/`)}`,
-          withOptions(route, row),
+          withOptions(route, gatedRow),
         );
-      else if (tcpPorts.includes(route.port)) maps.ports.set(String(route.port), row);
+      else if (tcpPorts.includes(route.port)) maps.ports.set(String(route.port), gatedRow);
     }
   }
   const answers = Object.entries(challenges).map(
     ([token, answer]) => [hex(token), Buffer.from(answer).toString("base64")] as const,
   );
-  return { servers, maps: { ...maps, lanes: http2Pools, challenges: new Map(answers) } };
+  return { servers, maps: { ...maps, ...gateMaps, lanes: http2Pools, challenges: new Map(answers) } };
 }
 
 /**
- * Returns "HTTPS|HOST|PREFIX|ROW" for a route that redirects or strips its path, and otherwise the row as it is. HTTPS is "s" for a redirect
+ * Returns "HTTPS|HOST|PREFIX|ROW" for a route that redirects, strips its path or has a gate, and otherwise the row as it is. HTTPS is "s" for a redirect
  * to HTTPS. HOST is the host to redirect to and PREFIX the path to strip, both in Base64. An option that is not set is "-".
  */
 function withOptions({ path, redirectHttps, redirectHost, stripPrefix }: HttpRoute, row: string): string {
   const texts = [redirectHost, stripPrefix && path !== "/" ? path : undefined];
   const options = [redirectHttps ? "s" : "-", ...texts.map((one) => (one === undefined ? "-" : btoa(one)))];
-  return options.every((option) => option === "-") ? row : [...options, row].join("|");
+  return options.every((option) => option === "-") && !row.includes("|") ? row : [...options, row].join("|");
 }
 
 /**

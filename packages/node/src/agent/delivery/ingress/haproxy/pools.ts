@@ -8,7 +8,7 @@ import { sideKey, type Server } from "./layout.ts";
 /** Pools that are configured in advance, because adding a backend takes a reload. */
 const poolsMin = 64;
 
-interface Stored extends Pick<Frame, "rules" | "http2"> {
+interface Stored extends Pick<Frame, "rules" | "http2" | "ipv6Ports"> {
   readonly pools: readonly (readonly [string, number])[];
   readonly servers: readonly (readonly [string, Server])[];
   readonly spent: readonly (readonly [number, Spent])[];
@@ -42,6 +42,7 @@ export class Pools {
     this.frame = {
       pools: stored?.size ?? poolsMin,
       tcpPorts: stored?.tcpPorts ?? [],
+      ipv6Ports: stored?.ipv6Ports,
       rules: stored?.rules,
       http2: stored?.http2,
     };
@@ -69,6 +70,7 @@ export class Pools {
       servers: [...servers],
       spent: [...spent],
       tcpPorts: frame.tcpPorts,
+      ipv6Ports: frame.ipv6Ports,
       size: frame.pools,
       rules: frame.rules,
       http2: frame.http2,

@@ -41,7 +41,8 @@ export interface Answers {
   readonly failedCalls: number;
 }
 
-const commandsPerLine = 100;
+/** Well below the smallest buffer, which the row of one page almost fills. */
+const lineCharsMax = 12_000;
 const successes = /^(?:|New server registered\.|Server deleted\.|Done\.)$/;
 
 export class RuntimeApi {
@@ -59,8 +60,7 @@ export class RuntimeApi {
 
   /** Runs the commands in order. Rejects if HAProxy objects to any; those before it, and others of its line, may have taken effect. */
   async run(commands: readonly string[]): Promise<void> {
-    for (let at = 0; at < commands.length; at += commandsPerLine) {
-      const line = commands.slice(at, at + commandsPerLine).join(";");
+    for (const line of joinIntoLines(commands)) {
       const answer = await this.ask(line.replaceAll("\\", "\\\\"));
       // Each command is answered with at least a line feed.
       const objection = answer === "" ? "no answer" : answer.split("\n").find((one) => !successes.test(one));
@@ -120,6 +120,16 @@ export class RuntimeApi {
       }),
     );
   }
+}
+
+function joinIntoLines(commands: readonly string[]): readonly string[] {
+  const lines = new Array<string>();
+  for (const command of commands) {
+    const last = lines.at(-1);
+    if (last === undefined || last.length + command.length > lineCharsMax) lines.push(command);
+    else lines[lines.length - 1] = `${last};${command}`;
+  }
+  return lines;
 }
 
 function parseStats(text: string): readonly Stat[] {

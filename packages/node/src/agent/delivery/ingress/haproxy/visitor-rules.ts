@@ -1,6 +1,7 @@
 /** HAProxy's rules for who a visitor is, and for what a route does before it chooses a side. `builtin/visitor.ts` does the same. */
 import type { EntranceSettings } from "@aether/core/internal/delivery/ingress/settings";
 import { forwardedPatterns, hopsMax, redirectStatus, schemeHeaders } from "../forwarding.ts";
+import { requestGateRules } from "./gate-rules.ts";
 
 const set = (name: string, rest: string): string => `http-request set-var(txn.${name}) ${rest}`;
 const has = (name: string): string => `{ var(txn.${name}) -m found }`;
@@ -69,7 +70,7 @@ const visitorRules = (networks: readonly string[]): readonly string[] => [
   set("client", "var(txn.hop) if { var(txn.hop) -m ip 0.0.0.0/0 ::/0 }"),
 ];
 
-/** Takes the options off the row in `txn.pool` (see `withOptions` in layout.ts), and redirects or strips. */
+/** Takes the options off the row in `txn.pool` (see `withOptions` in layout.ts), and redirects, checks the gate, and strips. */
 export const optionRules = ({ httpsPort }: EntranceSettings): readonly string[] => [
   set("options", "var(txn.pool) if { var(txn.pool) -m sub | }"),
   set("pool", "var(txn.options),field(4,|)"),
@@ -84,6 +85,7 @@ export const optionRules = ({ httpsPort }: EntranceSettings): readonly string[] 
   set("suffix", `str(:${httpsPort}) if insecure { var(txn.suffix) -m len gt 0 }`),
   set("proto", "str(https) if insecure"),
   `http-request redirect code ${redirectStatus} location %[var(txn.proto)]://%[var(txn.to)]%[var(txn.suffix)]%[pathq] if ${has("moves")}`,
+  ...requestGateRules(),
   set("strip", "var(txn.options),field(3,|),b64dec,concat() if { var(txn.options),field(3,|) -m len gt 1 }"),
   `http-request set-header x-forwarded-prefix %[var(txn.prefix)]%[var(txn.strip)] if ${has("strip")}`,
   // 2.6 cuts no text at a length that is a variable. So the pattern finds the prefix again in "PREFIX PATH".

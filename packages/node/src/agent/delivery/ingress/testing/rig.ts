@@ -3,7 +3,7 @@ import { mkdtempSync, rmSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import type { EntranceReport, EntranceSettings } from "@aether/core/internal/delivery/ingress/settings";
-import type { Routing, RoutingReport } from "@aether/core/internal/delivery/routing/spec";
+import type { Routing, RoutingReport, RoutingView } from "@aether/core/internal/delivery/routing/spec";
 import { bootClock } from "../../../boot-clock.ts";
 import { checkInstance } from "../../../workloads/resources/health-check.ts";
 import { Entrance } from "../entrance.ts";
@@ -19,11 +19,14 @@ export class Rig {
   readonly settings: EntranceSettings;
   readonly folder: ProxyFolder;
   #copy: ReadonlyMap<string, string> = new Map();
+  #passwordCopy: ReadonlyMap<string, string> = new Map();
   readonly #dataDir = mkdtempSync(join(tmpdir(), "entrance-"));
   #things: Record<string, unknown> = {};
   #revision = 0;
   entrance: Entrance;
   leaseMs = 600_000;
+  /** No member answers for secrets. */
+  isCutOff = false;
 
   constructor(settings: EntranceSettings) {
     this.settings = settings;
@@ -50,7 +53,7 @@ export class Rig {
   }
 
   /** Resolves when the running proxy has confirmed it. */
-  async route(id: string, routing: Routing): Promise<void> {
+  async route(id: string, routing: Routing & Partial<RoutingView>): Promise<void> {
     const revision = ++this.#revision;
     this.put(`routing/${id}`, { ...routing, revision });
     const isConfirmed = (): boolean => this.reportOf(id)?.revision === revision && this.report?.phase === "serving";
@@ -82,7 +85,11 @@ export class Rig {
       proxy: new GuardedProxy(this.folder, builtin),
       log: { info: () => undefined, warn: (event, fields) => this.warnings.push(`${event} ${JSON.stringify(fields)}`) },
       address: async () => "127.0.0.1",
-      readSecret: async (path) => this.secrets.get(path) ?? Promise.reject(new Error(`there is no secret ${path}`)),
+      readSecret: async (path) => {
+        if (this.isCutOff) throw Object.assign(new Error("the node reaches no member"), { isOutage: true });
+        return this.secrets.get(path) ?? Promise.reject(new Error(`there is no secret ${path}`));
+      },
+      passwordCopy: { load: async () => this.#passwordCopy, save: async (copy) => void (this.#passwordCopy = copy) },
       checkInstance,
       certificateCopy: { load: async () => this.#copy, save: async (copy) => void (this.#copy = copy) },
       onChange: () => undefined,

@@ -4,12 +4,16 @@ import { readFileSync, writeFileSync } from "node:fs";
 import { request } from "node:https";
 import { join } from "node:path";
 import { expect, onTestFinished } from "vitest";
-import { freePort, get } from "@aether/node/internal/agent/delivery/ingress/testing/instance";
+import { freePort, get } from "../../../agent/delivery/ingress/testing/instance.ts";
 
 export const hasPebble = spawnSync("pebble", ["-h"]).error === undefined;
 
-/** `httpPort`: where it validates. `root` signs what it issues, `caFile` its own certificate. */
-export async function startPebble(folder: string, httpPort: number): Promise<Record<"directory" | "caFile" | "root", string>> {
+/** `httpPort`: where it validates. `dnsServer` replaces its resolver. `root` signs what it issues, `caFile` its own certificate. */
+export async function startPebble(
+  folder: string,
+  httpPort: number,
+  dnsServer?: string,
+): Promise<Record<"directory" | "caFile" | "root", string>> {
   const port = await freePort();
   const adminPort = await freePort();
   const dnsPort = await freePort();
@@ -28,7 +32,7 @@ export async function startPebble(folder: string, httpPort: number): Promise<Rec
       env,
       stdio: "ignore",
     }),
-    spawn("pebble", ["-strict", "-config", file, "-dnsserver", `127.0.0.1:${dnsPort}`], { env, stdio: "ignore" }),
+    spawn("pebble", ["-strict", "-config", file, "-dnsserver", dnsServer ?? `127.0.0.1:${dnsPort}`], { env, stdio: "ignore" }),
   ];
   onTestFinished(() => children.forEach((child) => void child.kill("SIGKILL")));
   const options = { port: adminPort, path: "/roots/0", ca: readFileSync(certificate) };

@@ -1,0 +1,44 @@
+/** Which port of a release each of its routes leads to. */
+import type { Template } from "../../workloads/spec/spec.ts";
+import { httpsKey, level7RouteKeys } from "../routing/features.ts";
+import { isHttp, routeText } from "../routing/plan.ts";
+import type { Route } from "../routing/spec.ts";
+
+type Ports = Template["ports"];
+type Routed = { readonly routes: readonly Route[]; readonly spec: { readonly template: { readonly ports: Ports } } };
+
+export const portOfRoute = (ports: Ports, { to }: Route): Ports[number] | undefined =>
+  to === undefined ? ports[0] : ports.find(({ name }) => name === to);
+
+/** A TCP route passes TLS through, so it needs nothing of the proxy. */
+export const needsHttps = (ports: Ports, route: Route): boolean =>
+  isHttp(route) && portOfRoute(ports, route)?.protocol === "https";
+
+/** The features of level 7 that the release's routes use, named for messages. */
+export const level7ReleaseKeys = ({ routes, spec: { template } }: Routed): readonly string[] => [
+  ...level7RouteKeys({ routes }),
+  ...(routes.some((route) => needsHttps(template.ports, route)) ? [httpsKey] : []),
+];
+
+export function routePortFault(ports: Ports, route: Route): { readonly message: string; readonly hint: string } | undefined {
+  const port = portOfRoute(ports, route);
+  const names = ports.filter(({ protocol }) => protocol !== "udp").map(({ name }) => `"${name}"`);
+  const hint = names.length === 0 ? "add a TCP port to [[services.ports]]" : `write to = ${names.join(" or ")}`;
+  if (port === undefined) return { message: `the service has no port ${route.to ?? "for its routes"}`, hint };
+  return port.protocol === "udp" ? { message: `the route leads to the port ${port.name}, which speaks udp`, hint } : undefined;
+}
+
+/** A route without `to` leads to the first port, as it always did. That is probably a mistake if only another port is of the route's kind. */
+export const routePortWarnings = (ports: Ports, routes: readonly Route[]): readonly string[] =>
+  routes.flatMap((route) => {
+    const ofItsKind = ports.filter(({ protocol }) => (isHttp(route) ? ["http", "https"] : ["tcp"]).includes(protocol));
+    // A port counts as http unless its file says otherwise, so any other port may be the one that a TCP route means.
+    const fitting =
+      ofItsKind.length > 0 || isHttp(route) ? ofItsKind : ports.slice(1).filter(({ protocol }) => protocol !== "udp");
+    const [first] = ports;
+    if (route.to !== undefined || first === undefined || fitting.length === 0 || fitting[0] === first) return [];
+    return (
+      `the route ${routeText(route)} leads to the first port, ${first.name}, which speaks ${first.protocol}; ` +
+      `name its port: to = ${fitting.map(({ name }) => `"${name}"`).join(" or ")}`
+    );
+  });

@@ -1,0 +1,90 @@
+/** What releases make of a route's port and guards, and what entrances get of them. */
+import { expect, it } from "vitest";
+import { FeatureLevelRaised } from "@aether/core/internal/cluster/cluster/events";
+import { theCluster } from "@aether/core/internal/cluster/cluster/state";
+import { RevertService } from "@aether/core/internal/delivery/application/commands";
+import { SetRoutingMaintenance } from "@aether/core/internal/delivery/routing/commands";
+import { routePasswordGrant } from "@aether/core/internal/delivery/routing/passwords";
+import { routing } from "@aether/core/internal/delivery/routing/routing";
+import type { RoutingView } from "@aether/core/internal/delivery/routing/spec";
+import { routings } from "@aether/core/internal/delivery/routing/state";
+import { splitIntoParts } from "../../agent/delivery/ingress/parts.ts";
+import { serviceText, servingSite, Site } from "./testing/site.ts";
+
+const routed = (release: number, routes: string, more = ""): string =>
+  serviceText(release, more).replace(/routes = .*/, `routes = [${routes}]`);
+const web = 'host = "web.example.com"';
+const viewOf = ({ world }: Site) => routing.view?.render(world.get(routings, "web")?.row, 6, world) as RoutingView;
+
+async function upgradedSite(): Promise<Site> {
+  const site = await servingSite();
+  site.reportAgent("edge", { version: "0.7.0", level: 7 });
+  return site;
+}
+
+it("a cluster below level 7 refuses a guard, HTTPS to instances and a wildcard from ACME by name", () => {
+  const site = new Site();
+  site.apply([FeatureLevelRaised.of(theCluster(site.world)?.id ?? "", { from: 7, level: 6 })]);
+  expect(site.refusal(site.command(routed(1, '{ allow = ["::1"] }')))).toMatch(/below feature level 7.*allow/);
+  expect(site.refusal(site.command(routed(1, "{}", 'ports = [{ protocol = "https" }]')))).toMatch(/level 7.*HTTPS to instances/);
+  expect(site.refusal(site.command(routed(1, '{ host = "*.a.test", tls = "acme" }')))).toMatch(/level 7.*DNS challenge/);
+});
+
+it("each release serves a route at its own port, and one without the port does not serve it", async () => {
+  const site = await upgradedSite();
+  const ports = 'ports = [{ name = "old" }, { name = "ssh", protocol = "tcp" }, { name = "web", protocol = "https" }]';
+  await site.deploy(routed(2, `{ ${web}, to = "web" }, { port = 2222, to = "ssh" }`, ports), "canary");
+  const parts = splitIntoParts("web", site.routing() ?? expect.unreachable()).map(([, { routes, sides }]) => [
+    routes.length,
+    ...sides.map(({ instances, https }) => `${instances.length > 0 ? "serves" : "does not"}${https ? " by TLS" : ""}`),
+  ]);
+  expect(parts).toEqual([
+    [0, "serves", "serves"],
+    [1, "serves", "serves by TLS"],
+    [1, "does not", "serves"],
+  ]);
+});
+
+it("a candidate's guard counts from its start, and an agent that does not know guards finds no instance", async () => {
+  const site = await upgradedSite();
+  expect(viewOf(site).sides).toHaveLength(1);
+  await site.deploy(routed(2, `{ ${web}, password_secret = "visitors" }`), "canary");
+  expect(viewOf(site)).toMatchObject({ routes: [{ passwordSecret: "visitors" }], sides: [], level7Sides: [{}, {}] });
+  expect(["edge", "a1"].map((node) => routePasswordGrant.pathsFor(site.world, node))).toEqual([["visitors"], []]);
+});
+
+it("going back to an earlier release keeps the guards, and so does not end a maintenance", async () => {
+  const site = await upgradedSite();
+  await site.deploy(routed(2, `{ ${web}, allow = ["::1"] }, { ${web}, path = "/admin", password_secret = "staff" }`));
+  await site.pass(20_000);
+  expect(site.refusal(SetRoutingMaintenance.of("web", { maintenance: { retryAfterMs: 60_000 } }))).toBe("accepted");
+  expect(site.refusal(RevertService.of("web", {}))).toBe("accepted");
+  await site.pass(30_000);
+  expect(site.split()).toBe("web-r3 100% ×4");
+  expect(viewOf(site)).toMatchObject({
+    routes: [{ allow: ["::1"] }, { passwordSecret: "staff" }],
+    maintenance: { retryAfterMs: 60_000 },
+  });
+});
+
+it("a tenant cannot put another's service into maintenance", async () => {
+  const site = await upgradedSite();
+  const command = SetRoutingMaintenance.of("web", { maintenance: { retryAfterMs: 60_000 } });
+  expect(site.refusal(command, { name: "ann@bank", role: "operator" })).toMatch(/^not_found/);
+});
+
+it("warns of a password that is missing or unencrypted, and of a route around a guard", async () => {
+  const site = await upgradedSite();
+  const routes = `{ ${web} }, { ${web}, path = "/admin", password_secret = "staff" }, { host = "other.example.com" }`;
+  expect((await site.deploy(routed(1, routes))).warnings).toEqual([
+    expect.stringMatching(/answers 503.*secret set staff/),
+    expect.stringMatching(/unencrypted/),
+    expect.stringMatching(/other.example.com\/ leads to the same port as web.example.com\/admin/),
+  ]);
+});
+
+it("refuses pages that would overfill the entrances' views", async () => {
+  const site = await upgradedSite();
+  const routes = Array.from({ length: 12 }, (_, at) => `{ path = "/${at}", error_html = "${"x".repeat(12_000)}" }`);
+  expect(site.refusal(site.command(routed(1, routes.join(", "))))).toMatch(/^too_large: .*pages of a service/);
+});
