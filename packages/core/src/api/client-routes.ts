@@ -275,11 +275,16 @@ export const clientRoutes = {
   },
   routings: {
     list: "GET /v1/routings",
+    beginMaintenance: "PUT /v1/routings/{service}/maintenance",
+    endMaintenance: "DELETE /v1/routings/{service}/maintenance",
   },
   tls: {
     list: "GET /v1/tls/certificates",
     renew: "POST /v1/tls/certificates/{host}/renew",
     setAcme: "PUT /v1/tls/acme",
+    listZones: "GET /v1/tls/zones",
+    setZone: "PUT /v1/tls/zones/{name}",
+    removeZone: "DELETE /v1/tls/zones/{name}",
   },
   applications: {
     deploy: "PUT /v1/applications/{name}",

@@ -44,13 +44,15 @@ function write(name: string, text: string): string {
   return join(operator.folder, name);
 }
 
-const visit = (auth: string) => get({ host: entrance.host, port: entrance.settings.httpPort, auth, headers: { host: "broker.localhost" } });
+const visit = (auth: string) =>
+  get({ host: entrance.host, port: entrance.settings.httpPort, auth, headers: { host: "broker.localhost" } });
 const statuses = async () => [(await visit("ann:first-word")).status, (await visit("ann:second-word")).status];
 
 it("one service publishes HTTP and MQTT, and its password follows the secret", async () => {
   await aether(`cluster bootstrap --config ${operator.file}`);
   await aether("cluster scale --agents 1");
-  entrance = (await operator.json<{ entrances: EntranceShown[] }>("ingress", "open", "--all")).entrances[0] ?? expect.unreachable();
+  entrance =
+    (await operator.json<{ entrances: EntranceShown[] }>("ingress", "open", "--all")).entrances[0] ?? expect.unreachable();
   write("soon.html", "<h1>Back soon</h1>");
   const deployed = await aether(`deploy ${write("blueprint.toml", blueprint)}`);
   expect(deployed).toContain("aether secret set broker/staff");
@@ -61,33 +63,46 @@ it("one service publishes HTTP and MQTT, and its password follows the secret", a
   await expect.poll(statuses).toEqual([200, 401]);
   await aether(`secret set broker/staff @${write("staff", "ann:second-word\n")}`);
   await expect.poll(statuses).toEqual([401, 200]);
-  expect(await aether("secret remove broker/staff --yes", exit.rejected)).toContain("the routes of broker");
+  expect(await aether("secret remove broker/staff", exit.rejected)).toContain("the routes of broker");
   expect(await aether("events -o json")).not.toContain("-word");
 });
 
 it("a command switches maintenance on and off", async () => {
   await aether("ingress maintenance on broker --retry-after 10m");
-  expect(await visit("ann:second-word")).toMatchObject({ status: 503, body: "<h1>Back soon</h1>", headers: { "retry-after": "600" } });
+  expect(await visit("ann:second-word")).toMatchObject({
+    status: 503,
+    body: "<h1>Back soon</h1>",
+    headers: { "retry-after": "600" },
+  });
   expect(await aether("ingress route list")).toMatch(/\(password, in maintenance\)[^]*\(to mqtt, in maintenance\)/);
   await aether("ingress maintenance off broker");
   expect((await visit("ann:second-word")).body).toBe("web");
 });
 
-it.skipIf(!hasPebble || !hasDig || namedProgram === undefined)("a wildcard gets its certificate once its zone is named", async () => {
-  const bind = await startBind(join(operator.folder, "bind"));
-  onTestFinished(bind.stop);
-  const { directory, caFile, root } = await startPebble(operator.folder, await freePort(), bind.server);
-  await aether(`ingress tls acme ${directory} --agree-terms --ca ${caFile}`);
-  await expect.poll(() => aether("ingress tls list")).toContain("aether ingress tls zone set");
-  await aether(`secret set dns/acme @${write("aether.key", bind.keyFile)}`);
-  await aether(`ingress tls zone set example.test --server ${bind.server} --key-name aether --secret \${secrets:dns/acme}`);
-  const secure = { host: entrance.host, port: entrance.settings.httpsPort, path: "/open", ca: root, headers: { host: "eu.example.test" } };
-  await expect.poll(async () => (await get(secure, undefined, request)).body).toBe("web");
-  await expect.poll(() => aether("ingress tls zone list")).toMatch(/example\.test .* wildcards +- +0/);
-  await aether("ingress tls zone remove example.test");
-});
+it.skipIf(!hasPebble || !hasDig || namedProgram === undefined)(
+  "a wildcard gets its certificate once its zone is named",
+  async () => {
+    const bind = await startBind(join(operator.folder, "bind"));
+    onTestFinished(bind.stop);
+    const { directory, caFile, root } = await startPebble(operator.folder, await freePort(), bind.server);
+    await aether(`ingress tls acme ${directory} --agree-terms --ca ${caFile}`);
+    await expect.poll(() => aether("ingress tls list")).toContain("aether ingress tls zone set");
+    await aether(`secret set dns/acme @${write("aether.key", bind.keyFile)}`);
+    await aether(`ingress tls zone set example.test --server ${bind.server} --key-name aether --secret \${secrets:dns/acme}`);
+    const secure = {
+      host: entrance.host,
+      port: entrance.settings.httpsPort,
+      path: "/open",
+      ca: root,
+      headers: { host: "eu.example.test" },
+    };
+    await expect.poll(async () => (await get(secure, undefined, request)).body).toBe("web");
+    await expect.poll(() => aether("ingress tls zone list")).toMatch(/example\.test .* wildcards +- +0/);
+    await aether("ingress tls zone remove example.test");
+  },
+);
 
 it("the route closes when its secret is removed by force", async () => {
-  await aether("secret remove broker/staff --yes --force");
+  await aether("secret remove broker/staff --force");
   await expect.poll(statuses).toEqual([503, 503]);
 });

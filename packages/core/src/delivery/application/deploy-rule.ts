@@ -237,7 +237,9 @@ function declarationFault({ settings, content }: DeclaredService, tenant: string
   if ((spec.application ?? spec.before ?? spec.shortName) !== undefined) return "only a job has application and before";
   if ((settings.minAvailable ?? 0) > settings.instances) return "min_available is above instances";
   if (routes.length > 0 && spec.template.ports.length === 0) return "it has routes, but no port";
-  const [faultOfPort] = routes.flatMap((route) => (route.to === undefined ? [] : (routePortFault(spec.template.ports, route) ?? [])));
+  const [faultOfPort] = routes.flatMap((route) =>
+    route.to === undefined ? [] : (routePortFault(spec.template.ports, route) ?? []),
+  );
   if (faultOfPort !== undefined) return faultOfPort.message;
 
   // Two releases cannot run side by side if they have volumes or a fixed port, are singletons, or stay on their nodes.

@@ -38,7 +38,7 @@ it.each([
   ["allow = []", /1 to 64/],
   ['password_secret = "${secrets:a}"', /secret/],
   ['port = 22, password_secret = "a"', /TCP route has only/],
-  ['error_page = "./empty.html"', /empty.html must be HTML/],
+  ['error_page = "./empty.html"', /empty.html is empty/],
   ['redirect_host = "https://shop.test"', /without scheme/],
   ['host = "a.test", protocol = "grpc" }, { host = "b.test"', /each route that protocol/],
   ['host = "shop.localhost:8080", tls = "cluster"', /port.*host = "shop.localhost"/],

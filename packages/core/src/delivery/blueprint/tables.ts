@@ -166,8 +166,8 @@ function readPage(reader: WorkloadReader, keys: HttpKeys, kind: "error" | "maint
   if (text === undefined || Schema.is(Page)(text)) return text;
   return reader.fault(
     path,
-    `${file} must be HTML of 1 byte to ${pageBytesMax / 1024} KiB`,
-    "load images and fonts from another host",
+    `${file} is empty, or has more than ${pageBytesMax / 1024} KiB`,
+    "write a small HTML page, and load its images from another host",
   );
 }
 

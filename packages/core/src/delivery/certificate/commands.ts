@@ -1,6 +1,6 @@
 /** What can be asked of the TLS certificates of routed hosts, and of the ACME server. A certificate's id is its host. */
 import * as Schema from "effect/Schema";
-import { DomainName } from "../discovery/feed-target.ts";
+import { DomainName } from "../zones/fields.ts";
 import { defineCommand } from "../../kernel/define.ts";
 import { Host } from "../routing/spec.ts";
 import { Sealed } from "../../workloads/secret/events.ts";

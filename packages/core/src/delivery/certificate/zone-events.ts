@@ -1,6 +1,6 @@
 /** The DNS zones in which the leader answers ACME's DNS challenge (RFC 8555, 8.4). A zone's id is its name. */
 import * as Schema from "effect/Schema";
-import { DomainName, secretUnder, tsigAlgorithms } from "../discovery/feed-target.ts";
+import { DomainName, secretUnder, tsigAlgorithms } from "../zones/fields.ts";
 import { defineEvent, type EventOf } from "../../kernel/define.ts";
 import { Address, between, listOf, matching } from "../../kernel/fields.ts";
 import { Host } from "../routing/spec.ts";

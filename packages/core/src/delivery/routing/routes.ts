@@ -46,7 +46,15 @@ export const routingRoutes = routeGroup("routings", "How the entrances send traf
         const behind = entrancesBehind(world, service, row.revision);
         const addresses = routeAddresses(world, row.routing.routes);
         const { revision, maintenance } = row;
-        return { service, ...fullNameField(world, service), revision, behind, addresses, ...(maintenance && { maintenance }), ...row.routing };
+        return {
+          service,
+          ...fullNameField(world, service),
+          revision,
+          behind,
+          addresses,
+          ...(maintenance && { maintenance }),
+          ...row.routing,
+        };
       },
     },
   }),

@@ -67,7 +67,13 @@ export const Template = Schema.Struct(
     /** Its commands, and the texts that may hold secrets, refer to the instance: see references.ts. Feature level 6. */
     references: optional(Schema.Literal(true)),
     /** Set by the cluster: the route that HTTP checks imitate (release/check-route.ts). Feature level 6. */
-    checkRoute: optional(Schema.Struct({ host: matching(/^[a-z0-9.-]{1,253}$/, "a DNS name"), isTls: Schema.Boolean, port: optional(matching(/^[\w-]{1,64}$/, "the name of a port")) })),
+    checkRoute: optional(
+      Schema.Struct({
+        host: matching(/^[a-z0-9.-]{1,253}$/, "a DNS name"),
+        isTls: Schema.Boolean,
+        port: optional(matching(/^[\w-]{1,64}$/, "the name of a port")),
+      }),
+    ),
     /** Set by the cluster: the names that the file wrote, where this template has other ids in their place (bindings.ts). Feature level 7. */
     bindings: optional(listOf(NameBinding, 128)),
   }),

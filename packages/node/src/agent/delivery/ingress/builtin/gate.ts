@@ -30,7 +30,7 @@ export class GateCheck {
   admitsConnection = (address: string): boolean => admits(this.#allowed, address) && admits(this.#allowedInMaintenance, address);
 
   /** Undefined: the request passes. */
-  refusalOf({ headers }: IncomingMessage, visit: Visit): OwnAnswer | undefined {
+  validateRequest({ headers }: IncomingMessage, visit: Visit): OwnAnswer | undefined {
     const { credentials, maintenance } = this.gate;
     if (this.#isMisspelled(visit)) return { status: 400, text: `${ownAnswers.ambiguousPath}\n` };
     if (!admits(this.#allowed, visit.address)) return { status: 403, text: `${ownAnswers.forbidden}\n` };

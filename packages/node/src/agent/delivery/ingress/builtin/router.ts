@@ -146,7 +146,7 @@ export class Router {
     // Null: the route redirects, but the request names no host. Undefined: there is no redirect.
     if (origin === null) return { status: 400, text: `${limitAnswers(this.#limits).badRequest}\n` };
     if (origin !== undefined) return { status: redirectStatus, text: "", location: origin + path + query };
-    const refusal = check?.refusalOf(request, { name, path, address });
+    const refusal = check?.validateRequest(request, { name, path, address });
     if (refusal !== undefined) return refusal;
     if (service.isHttp2) return { status: 502, text: `${noHttp2}\n` };
     const url = stripped === "" ? undefined : (path.slice(stripped.length) || "/") + query;
