@@ -1,5 +1,8 @@
 import { expect, it } from "vitest";
+import { toSpec } from "../../workloads/file/to-spec.ts";
 import { parseBlueprint } from "./parse.ts";
+import { declaredService } from "./service.ts";
+import { writeBlueprint } from "./write.ts";
 
 const parse = (text: string) =>
   parseBlueprint(`name = "shop"\n[[services]]\ncommand = ["shop"]\n${text}`, {
@@ -60,4 +63,12 @@ it("warns of a route that leads to the first port although another is of its kin
     );
   expect(warningsOf("{}, { port = 1883 }")).toEqual([expect.stringMatching(/TCP port 1883 .* web, .*to = "mqtt"/)]);
   expect(warningsOf('{ protocol = "grpc" }, { path = "/a", to = "mqtt" }, { port = 1883, to = "mqtt" }')).toEqual([]);
+});
+
+it("writes guards and pages back as they were written", () => {
+  const parsed = parse(`routes = [{ to = "http", allow = ["::1"], password_secret = "staff", error_html = "<p>$\${env:A}" }]`);
+  const services = "ok" in parsed ? parsed.ok.services.map((one) => declaredService(one, toSpec(one.workload.file, {}))) : [];
+  expect(writeBlueprint({ services }, { nameOf: () => "" })).toMatchObject({
+    services: [{ routes: [{ to: "http", allow: ["::1"], password_secret: "staff", error_html: "<p>$${env:A}" }] }],
+  });
 });

@@ -35,7 +35,11 @@ it("takes the DNS challenge for a wildcard and its apex, in the nearest zone", (
 
 it("proves for a tenant only the hosts that it is granted", () => {
   const { bench, chosen } = start();
-  bench.try({ type: "SetTenant", id: "shop", tenant: { quota: {}, vlan: null, policy: { hosts: ["*.shop.example.com"] } } });
+  bench.try({
+    type: "SetTenant",
+    id: "shop",
+    tenant: { quota: {}, vlan: null, policy: { kinds: ["container"], pools: [], priorityMax: 0, hosts: ["*.shop.example.com"] } },
+  });
   expect(["*.shop.example.com", "*.example.com", "wiki.lan.example.com"].map((host) => chosen(host, "shop"))).toEqual([
     "_acme-challenge.shop.example.com in example.com",
     "none",

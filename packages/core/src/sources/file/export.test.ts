@@ -32,7 +32,6 @@ const service = (name: string) =>
       `routes = [{ host = "${name}.example.com", path = "/a", tls = "cluster", redirect_https = true, strip_prefix = true }]`,
       `routes = [{ host = "${name}.example.org", tls_secret = "shop/cert", redirect_host = "example.org" }]`,
       `routes = [{ port = ${5_000 + name.length} }]`,
-      `routes = [{ host = "${name}.example.net", allow = ["::1"], password_secret = "staff", error_html = "<p>$\${env:A}\\n" }]`,
     ],
     'readiness = { command = ["true"] }',
     [

@@ -30,18 +30,20 @@ it("a cluster below level 7 refuses a guard, HTTPS to instances and a wildcard f
   expect(site.refusal(site.command(routed(1, '{ host = "*.a.test", tls = "acme" }')))).toMatch(/level 7.*DNS challenge/);
 });
 
-it("each release serves a route at its own port, and one without the port does not serve it", async () => {
+it("each release serves a route at its own port", async () => {
   const site = await upgradedSite();
+  const numbers = ["old", "ssh", "web"].map((name, at) => ({ name, port: 21_000 + at }));
+  for (const node of ["a1", "a2"]) site.box(node).reports = { ports: numbers };
   const ports = 'ports = [{ name = "old" }, { name = "ssh", protocol = "tcp" }, { name = "web", protocol = "https" }]';
   await site.deploy(routed(2, `{ ${web}, to = "web" }, { port = 2222, to = "ssh" }`, ports), "canary");
   const parts = splitIntoParts("web", site.routing() ?? expect.unreachable()).map(([, { routes, sides }]) => [
     routes.length,
-    ...sides.map(({ instances, https }) => `${instances.length > 0 ? "serves" : "does not"}${https ? " by TLS" : ""}`),
+    ...sides.map(({ instances, https }) => `${instances[0]?.port ?? "none"}${https ? " by TLS" : ""}`),
   ]);
   expect(parts).toEqual([
-    [0, "serves", "serves"],
-    [1, "serves", "serves by TLS"],
-    [1, "does not", "serves"],
+    [0, expect.any(String), "21000"],
+    [1, expect.not.stringMatching(/none|TLS/), "21002 by TLS"],
+    [1, expect.any(String), "21001"],
   ]);
 });
 

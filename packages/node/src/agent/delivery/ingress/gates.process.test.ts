@@ -149,7 +149,9 @@ for (const proxy of proxyKinds)
         { host: "*", path: "/admin/open" },
         { host: "a.test", path: "/own", allow },
       ]);
-      const disguised = String.raw`/%61dmin //admin /ADMIN/x /x/../admin /x/%2E%2e/admin /./admin /admin;x /;x/admin /;%2fadmin /admin%2fx /\admin /x/..;/admin /admin%00 /admin%3f /admin/open/../x /%61dmin/OPEN`;
+      const disguised =
+        "/%61dmin //admin /ADMIN/x /x/../admin /x/%2E%2e/admin /./admin /admin;x /;x/admin /;%2fadmin " +
+        String.raw`/admin%2fx /\admin /x/..;/admin /admin%00 /admin%3f /admin/open/../x /%61dmin/OPEN`;
       for (const path of disguised.split(" ")) expect([path, await site.status(path)]).toEqual([path, 400]);
       for (const host of ["a.test", "A.test..:80"])
         expect([await site.status("/own", { host }), await site.status("/%6fwn", { host })]).toEqual([403, 400]);

@@ -70,7 +70,8 @@ options {
   recursion no; notify no; dnssec-validation no; allow-transfer { key aether; };
 };
 controls { };
-zone "example.test" { type primary; file "example.zone"; update-policy { grant aether subdomain aether.example.test. ANY; grant aether zonesub TXT; }; };
+zone "example.test" { type primary; file "example.zone";
+  update-policy { grant aether subdomain aether.example.test. ANY; grant aether zonesub TXT; }; };
 zone "closed.test" { type primary; file "closed.zone"; };
 `,
   );

@@ -70,7 +70,7 @@ const openingRules = (rule: string, fields: string, first: number, visitor: stri
   `${rule} set-var-fmt(txn.address) %[var(txn.address),length]:%[var(txn.address)] if { var(txn.address) -m found }`,
 ];
 
-/** The value that `concat` would add for a variable that is not set is empty, which matches no key. So each failure closes the gate. */
+/** An address or a login that cannot be read leaves its variable unset. That matches no key, and so closes the gate. */
 export function requestGateRules(): readonly string[] {
   const set = (name: string, rest: string): string => `http-request set-var(txn.${name}) ${rest}`;
   const field = (at: number): string => `var(txn.options),field(${at},|)`;
@@ -119,4 +119,6 @@ export const errorBody = (words: string): string =>
   `content-type text/plain lf-string "%[var(txn.error_page,-),map(pages.map,${base64(words)}),b64dec]\\n"`;
 
 /** `txn.key` is set when an instance's answer is passed on. */
-export const errorTypeRule = `http-after-response set-header content-type "${pageType}" if { var(txn.error_page) -m found } !{ var(txn.key) -m found } { status 502 503 504 }`;
+export const errorTypeRule =
+  `http-after-response set-header content-type "${pageType}" ` +
+  "if { var(txn.error_page) -m found } !{ var(txn.key) -m found } { status 502 503 504 }";

@@ -101,8 +101,9 @@ export function buildLayout(
 }
 
 /**
- * Returns "HTTPS|HOST|PREFIX|ROW" for a route that redirects, strips its path or has a gate, and otherwise the row as it is. HTTPS is "s" for a redirect
- * to HTTPS. HOST is the host to redirect to and PREFIX the path to strip, both in Base64. An option that is not set is "-".
+ * Returns "HTTPS|HOST|PREFIX|ROW" for a route that redirects, strips its path or has a gate, and otherwise the row as it is.
+ * HTTPS is "s" for a redirect to HTTPS. HOST is the host to redirect to and PREFIX the path to strip, both in Base64.
+ * An option that is not set is "-". A gate follows the row (gate-rules.ts).
  */
 function withOptions({ path, redirectHttps, redirectHost, stripPrefix }: HttpRoute, row: string): string {
   const texts = [redirectHost, stripPrefix && path !== "/" ? path : undefined];
