@@ -64,7 +64,7 @@ describe("role × route", () => {
         "tenants: list get; workloads: list usage get declare stop start restart recover remove " +
         "volumes volume createVolume growVolume attachVolume detachVolume promoteVolume deleteVolume; " +
         "volumeBackups: list get request jobs job cancel; services: list get; secrets: list get set remove; logins: logout; " +
-        "entrances: list; routings: list; tls: list; " +
+        "entrances: list; routings: list beginMaintenance endMaintenance; tls: list; " +
         "applications: deploy list get scale revert remove; scaling: get model; " +
         "deployments: list get traffic promote pause resume rollback complete; dashboard: link end tunnel; " +
         "git: list get suspend resume approve sync patch propose; " +
