@@ -99,11 +99,12 @@ export function deleteExpiredVolumes(world: World, service: ServiceRow): readonl
   const doomed = listOwnVolumes(world, application).filter((volume) => !isReadOutside(volume));
   return [...Map.groupBy(doomed, writerOf)].flatMap(([writer, written]): readonly DomainEvent[] => {
     const workload = world.get(workloads, writer)?.row;
-    if (workload === undefined)
-      return written.flatMap(({ id, row }) => (row.wanted === "kept" ? VolumeDeletionOrdered.of(id, {}) : []));
-    // A purge deletes all of a workload's volumes, once its instances have ended.
-    const hasOthers = world.countBy(volumes, "workload", writer) > written.length;
-    return hasOthers || workload.wanted === "purged" ? [] : [WorkloadPurgeOrdered.of(writer, {})];
+    // A purge deletes all of a workload's volumes, once its instances have ended. Any other volume gets an order of its own.
+    const ofWorkload = new Set(workload === undefined ? [] : world.by(volumes, "workload", writer).map(({ id }) => id));
+    const apart = written.filter(({ id }) => !ofWorkload.has(id));
+    const deletions = apart.flatMap(({ id, row }) => (row.wanted === "kept" ? VolumeDeletionOrdered.of(id, {}) : []));
+    const areAllDoomed = ofWorkload.size > 0 && ofWorkload.size === written.length - apart.length;
+    return areAllDoomed && workload?.wanted !== "purged" ? [...deletions, WorkloadPurgeOrdered.of(writer, {})] : deletions;
   });
 }
 
