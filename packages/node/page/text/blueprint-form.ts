@@ -47,7 +47,7 @@ function serviceFields(tree: Table, base: Path, service: Table, isNew: boolean):
   const fields: FormField[] = [];
 
   const asksForName = !isOnlyService && (isNew || isBlank(service));
-  if (asksForName) fields.push(field("Service name", ["name"], { hint: "Unique in the cluster." }));
+  if (asksForName) fields.push(field("Service name", ["name"], { hint: "Unique in the application." }));
 
   // Where the file states a version, a new program would otherwise be released under the version of the old one.
   for (const program of chooseProgramFields(service, common.image, common.artifact))

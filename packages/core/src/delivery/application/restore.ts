@@ -16,6 +16,7 @@ import { originOf } from "../copies/state.ts";
 import { deploymentsOf } from "../deployment/state.ts";
 import { isForward } from "../deployment/transitions.ts";
 import { isSameJson } from "../../kernel/canonical-json.ts";
+import { reject, type Rejection } from "../../kernel/command.ts";
 import { decoded } from "../../kernel/declared-backup.ts";
 import type { DomainEvent } from "../../kernel/event.ts";
 import type { BackupCodec } from "../../kernel/noun.ts";
@@ -65,7 +66,20 @@ export const serviceBackup: BackupCodec<ServiceRow> = {
   // A deployment does not show in the service's row. With one under way, `restore` is asked even if the row is as in the backup.
   isChanging: (world, id) => findDeploymentUnderWay(world, id) !== undefined,
   restore: restoreService,
+  check: (_before, after, changed) => namesakeRefusal(after, changed),
 };
+
+/** A restore of single services can bring back one whose name another service of its application has got since. */
+function namesakeRefusal(world: World, changed: ReadonlySet<string>): Rejection | null {
+  const staying = [...world.all(services)].filter(({ row }) => !row.removing);
+  for (const [fullName, holders] of Map.groupBy(staying, ({ id, row }) => `${row.application}/${row.shortName ?? id}`)) {
+    const ids = holders.map(({ id }) => id);
+    if (ids.length < 2 || !ids.some((id) => changed.has(id))) continue;
+    const hint = "restore both, or first rename the one that runs";
+    return reject("conflict", `two services would be ${fullName}: ${ids.join(" and ")}`, hint);
+  }
+  return null;
+}
 
 /**
  * A candidate is never stored, nor the size that it has brought. A release that an earlier restore has brought counts as the stable one,

@@ -10,6 +10,7 @@ import { needsIn } from "../../workloads/secret/needs.ts";
 import { RemoveWorkload } from "../../workloads/workload/commands.ts";
 import { workloads } from "../../workloads/workload/state.ts";
 import { RemoveService } from "./commands.ts";
+import { serviceBackup } from "./restore.ts";
 import { services } from "./state.ts";
 
 const port = 'ports = [{ name = "sql", protocol = "tcp" }]';
@@ -74,6 +75,14 @@ describe("the ids of a blueprint's services and jobs", () => {
     const shown = JSON.stringify(objectsIn(files, bench.world, operator).map((each) => readVisible(bench.world, operator, each)));
     expect(shown).not.toMatch(/blog-|bindings|shortName/);
   });
+});
+
+it("a restore of one service is refused if its application has given that name to another", () => {
+  const bench = benchWith(database("shop"), database("blog"));
+  const wanted = serviceBackup.wanted(bench.world.get(services, "blog-db")!.row);
+  bench.apply(serviceBackup.restore("blog-db-2", undefined, wanted) as never);
+  expect(serviceBackup.check?.(bench.world, bench.world, new Set(["db"]))).toBeNull();
+  expect(serviceBackup.check?.(bench.world, bench.world, new Set(["blog-db-2"]))?.message).toContain("would be blog/db");
 });
 
 describe("kept volumes", () => {

@@ -71,7 +71,7 @@ export const serviceKeys = {
     is.value(ServiceName, "1 to 32 lower-case letters, digits and inner hyphens, a letter first"),
     '"web"',
     "the application's, if there is one service",
-    "Unique in the cluster.",
+    "Unique in the application.",
   ),
   renamed_from: key(
     is.name,
@@ -107,7 +107,7 @@ export const serviceKeys = {
 };
 
 export const jobKeys = {
-  name: key(is.name, '"migrate"', null, "Unique in the cluster: the name of its workload."),
+  name: key(is.name, '"migrate"', null, "Unique in the application, among services and jobs."),
   renamed_from: key(is.name, '"setup"', "none", "The job of that name, if there is one, becomes this one."),
   before: key(
     is.names(ServiceName, servicesMax),
