@@ -219,6 +219,8 @@ const entries = [
   ["VolumeOriginSet", { noun: "volume", times: [] }],
   ["VolumeGrowOrdered", { noun: "volume", times: [] }],
   ["VolumeKeptFor", { noun: "volume", times: [] }],
+  ["VolumeNamed", { noun: "volume", times: [] }],
+  ["VolumeMountsChanged", { noun: "volume", times: [] }],
   ["DrbdConfigured", { noun: "volume", times: [] }],
   ["DrbdCopyAdded", { noun: "volume", times: [] }],
   ["DrbdCopyMarked", { noun: "volume", times: [] }],

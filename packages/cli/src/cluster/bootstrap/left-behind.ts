@@ -1,6 +1,7 @@
 /** What the cluster of a backup had and a new one lacks, each with the command that brings it back. */
 import type { Profile } from "@aether/core/internal/kernel/labels";
 import type { Desired } from "@aether/core/internal/cluster/agent/events";
+import type { Template } from "@aether/core/internal/workloads/spec/spec";
 import { isBoundAgent } from "@aether/core/internal/cluster/agent/restore";
 import { agents as agentTable, isMemberName } from "@aether/core/internal/cluster/agent/state";
 import type { WantedThing } from "@aether/core/internal/cluster/backup-format/thing-files";
@@ -9,7 +10,7 @@ import { isMachineDrain, isOperationDrain } from "@aether/core/internal/cluster/
 import type { LooseEnd } from "@aether/core/internal/maintenance/restore/ongoing-work";
 import { quoted } from "@aether/core/internal/kernel/text/shell-quote";
 import { writerOf, type VolumeRow } from "@aether/core/internal/storage/volume/state";
-import { isShared } from "@aether/core/internal/workloads/spec/storage";
+import { applicationVolumeIds, isShared } from "@aether/core/internal/workloads/spec/storage";
 import { workloads } from "@aether/core/internal/workloads/workload/state";
 import { timeFlags } from "../../delivery/ingress/entrance-settings.ts";
 import { counted } from "../../base/terminal/counted.ts";
@@ -17,10 +18,14 @@ import { counted } from "../../base/terminal/counted.ts";
 type Test = (id: string) => boolean;
 /**
  * What is left to do for one thing of the backup; null if nothing is. `wanted` is its desired state, whose type each noun declares for
- * itself. `isGone`: whether a node's agent ended with the old cluster. `hasRepository`: whether a workload backs up its volumes.
+ * itself. `isGone`: whether a node's agent ended with the old cluster.
+ * `hasRepository`: whether a workload, or a user of an application's volume, has one.
  */
 type Describe = (id: string, wanted: never, isGone: Test, hasRepository: Test) => LooseEnd | null;
-type Workload = { readonly spec: { readonly backup?: { readonly repository?: unknown } }; readonly state: string };
+type Workload = {
+  readonly spec: { readonly backup?: { readonly repository?: unknown }; readonly template?: Pick<Template, "volumes"> };
+  readonly state: string;
+};
 
 /** By noun, in the order in which to type the commands. */
 const descriptions: Readonly<Record<string, Describe>> = {
@@ -43,7 +48,7 @@ const descriptions: Readonly<Record<string, Describe>> = {
   volume: (id, row: VolumeRow, isGone, hasRepository) => {
     if (!row.used || !isGone(row.node) || isShared(row.driver)) return null;
     const what = `the data of volume ${id}, which was on ${row.node}`;
-    return hasRepository(writerOf({ id, row }))
+    return hasRepository(row.shortName === undefined ? writerOf({ id, row }) : id)
       ? { what, command: commandLine("volume restore", id) }
       : {
           what: `${what}; its workload names no repository, so it waits until you give the data up`,
@@ -87,9 +92,10 @@ export function leftBehind(things: readonly WantedThing[], agents = 0): readonly
     command: `aether cluster scale --agents ${madeByProvider}`,
   };
   const backedUp = new Set(
-    byNoun
-      .get(workloads.name)
-      ?.flatMap(({ id, wanted }) => ((wanted as Workload).spec.backup?.repository === undefined ? [] : id)),
+    byNoun.get(workloads.name)?.flatMap(({ id, wanted }) => {
+      const { backup, template = { volumes: [] } } = (wanted as Workload).spec;
+      return backup?.repository === undefined ? [] : [id, ...applicationVolumeIds(template)];
+    }),
   );
   const tests = [(node: string) => !restoredAgents.has(node), (workload: string) => backedUp.has(workload)] as const;
   return [

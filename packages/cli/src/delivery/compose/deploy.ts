@@ -13,6 +13,10 @@ import { readBytes } from "../../base/terminal/text-file.ts";
 import { orNew } from "../../workloads/tenancy/change.ts";
 import { withAbsolutePaths } from "../../workloads/workload/file.ts";
 import { findingText, importProject, type Imported } from "./load.ts";
+import { allItems } from "../../base/context/list-items.ts";
+import { volumesRoute } from "../../base/placement/volumes.ts";
+import { warn } from "../../workloads/workload/warnings.ts";
+import { listStoredVolumes } from "./convert/stored-volumes.ts";
 
 export interface ComposeBlueprint extends Blueprint {
   /** Call it once the cluster has accepted the plan. */
@@ -23,22 +27,36 @@ export interface ComposeBlueprint extends Blueprint {
 
 export function readComposeBlueprint(call: Invocation, shell: Shell, choices: Choices): ComposeBlueprint {
   const imported = importProject(call, shell.env, choices);
-  const { blueprint, notes, path } = imported;
+  const complete = completeBlueprint(imported);
+  const withStoredVolumes = async (api: Api): Promise<Blueprint> => {
+    const hasVolumes = [...complete.services, ...(complete.jobs ?? [])].some(
+      ({ workload }) => workload.file.volumes !== undefined,
+    );
+    const stored = hasVolumes ? listStoredVolumes(complete.name, (await allItems(api, volumesRoute, {})).items) : [];
+    if (stored.length === 0) return complete;
+    const again = completeBlueprint(importProject(call, shell.env, choices, undefined, stored));
+    warn(
+      shell,
+      again.warnings.filter((warning) => !complete.warnings.includes(warning)),
+    );
+    return again;
+  };
+  let fitted: Promise<Blueprint> | undefined;
+  return {
+    ...complete,
+    storeSecrets: (api) => storeSecrets(imported, api, shell),
+    forCluster: (api) => (fitted ??= withStoredVolumes(api).then((blueprint) => fitToCluster(blueprint, api, shell))),
+  };
+}
+
+function completeBlueprint({ blueprint, notes, path }: Imported): Blueprint {
   const located = <T extends { readonly workload: ParsedWorkload }>(each: T): T => ({
     ...each,
     workload: withAbsolutePaths(path, each.workload),
   });
   const told = notes.filter(({ kind }) => kind !== "local");
   const warnings = [...told.map((note) => `${findingText(note)}; ${note.remedy}`), ...blueprint.warnings];
-  const services = blueprint.services.map(located);
-  const jobs = (blueprint.jobs ?? []).map(located);
-  const complete = { ...blueprint, services, jobs, warnings };
-  let fitted: Promise<Blueprint> | undefined;
-  return {
-    ...complete,
-    storeSecrets: (api) => storeSecrets(imported, api, shell),
-    forCluster: (api) => (fitted ??= fitToCluster(complete, api, shell)),
-  };
+  return { ...blueprint, services: blueprint.services.map(located), jobs: (blueprint.jobs ?? []).map(located), warnings };
 }
 
 /** A cluster below feature level 7 knows no private ports. It took Compose files before, so it goes on doing that, with a warning. */

@@ -317,8 +317,7 @@ describe("what cannot be carried over", () => {
     [web("image: again"), /:4: services.web.image is given twice/],
     [web("x-a: &a [*a]"), /more than 100000 values or 32 levels/],
     [web("sysctls: [vm.swappiness=1]"), /:2: in the blueprint of services.web, a container cannot have its own vm.swappiness/],
-    [`${web("volumes: [a:/a]")}  app: { image: app, volumes: [a:/a] }\nvolumes: { a: }`, /:5: web writes to the volume a too/],
-    [`${web("volumes: [a:/a]\nscale: 2")}volumes: { a: }`, /:4: each instance of web would have its own copy/],
+    [web("volumes: [/a]\nscale: 2"), /:4: each instance of web would have its own copy/],
     [`${web("volumes: [a:/a]")}volumes: { a: { external: true } }`, /:5: volumes.a.external cannot be carried over/],
     [
       `${web("volumes: [.:/src]\nsecrets: [a]")}secrets: { a: { file: compose.yaml } }`,

@@ -9,6 +9,7 @@ import { homePath } from "../../base/terminal/text-file.ts";
 import { fileEnvironment } from "../../workloads/workload/file.ts";
 import { thisComputer } from "./computer.ts";
 import { convertProject, type Converted } from "./convert/blueprint.ts";
+import type { StoredVolume } from "./convert/stored-volumes.ts";
 import type { Note } from "./convert/conversion.ts";
 import type { Computer } from "./read/computer.ts";
 import { readProject, type Project } from "./read/project.ts";
@@ -24,14 +25,20 @@ export interface Imported extends Converted {
 const usualNames = ["compose.yaml", "compose.yml", "docker-compose.yml", "docker-compose.yaml"];
 
 /** `call` has the argument `file` and `composeFlags`. Throws a Failure with all that is refused. */
-export function importProject(call: Invocation, env: Computer["env"], choices: Choices = {}, to?: string): Imported {
+export function importProject(
+  call: Invocation,
+  env: Computer["env"],
+  choices: Choices = {},
+  to?: string,
+  stored: readonly StoredVolume[] = [],
+): Imported {
   const computer = thisComputer(env);
   const paths = (flag: string) => call.texts(flag).map((path) => resolve(homePath(path)));
   const { files, unread } = findFiles(resolve(homePath(call.args["file"] ?? ".")), paths("override"), computer);
   const path = resolve(to ?? join(dirname(files[0] ?? ""), "blueprint.toml"));
   try {
     const project = readProject({ files, envFiles: paths("variables"), profiles: call.texts("profile") }, computer);
-    const converted = convertProject(project, computer, dirname(path), choices.name);
+    const converted = convertProject(project, computer, dirname(path), choices.name, stored);
     const refusals = converted.notes.filter(({ kind }) => kind === "refused");
     if (refusals.length > 0) throw refusal(refusals);
     const parsed = parseBlueprint(converted.text, fileEnvironment(path, env), choices);

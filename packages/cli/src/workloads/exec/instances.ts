@@ -1,6 +1,6 @@
 /** Which placements of a workload a command means. */
 import type { InstanceShown, WorkloadShown } from "@aether/core/internal/workloads/scheduler/shapes";
-import { slotOf } from "@aether/core/internal/workloads/spec/storage";
+import { applicationSlot, slotOf } from "@aether/core/internal/workloads/spec/storage";
 import { clientOf, type Api } from "../../base/context/api.ts";
 import { connect } from "../../base/context/connection.ts";
 import type { Context } from "../../base/context/contexts.ts";
@@ -101,12 +101,14 @@ export async function findCopied(
     const runs = workload.instances.some(
       (each) => each.state === "running" && (asked === undefined || each.name === `${workload.name}.${asked}`),
     );
+    // Every instance has the application's volumes.
+    const slotFor = (id: string): string => (slotOf(id) === applicationSlot ? (asked ?? "0") : slotOf(id));
     const volume = runs
       ? undefined
-      : workload.volumes.find(({ id, deleting }) => !deleting && slotOf(id) === (asked ?? slotOf(id)));
+      : workload.volumes.find(({ id, deleting }) => !deleting && slotFor(id) === (asked ?? slotFor(id)));
     if (volume === undefined)
       return { context: connection.context, instance: findRunningInstance(workload, given, shell), stale: api.isStale() };
-    const instance = `${workload.name}.${slotOf(volume.id)}`;
+    const instance = `${workload.name}.${slotFor(volume.id)}`;
     await requireFeatureLevel(api, 6, `${instance} is not running, and a copy at rest`);
     return {
       context: connection.context,

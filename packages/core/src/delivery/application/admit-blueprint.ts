@@ -10,6 +10,7 @@ import type { DeclaredService } from "../release/release.ts";
 import { bindBlueprint, type BoundBlueprint, type BoundService } from "./bind-blueprint.ts";
 import type { DeployApplication } from "./commands.ts";
 import { services } from "./state.ts";
+import { bindVolumes } from "./volume-binding.ts";
 
 type Deploy = typeof DeployApplication.Type;
 
@@ -36,7 +37,7 @@ export function admitBlueprint(world: World, context: DecideContext, given: Depl
     if ("rejected" in spec) return spec;
     constrained.push({ ...service, content: { ...service.content, spec } });
   }
-  return { ...command, services: constrained };
+  return bindVolumes(world, { ...command, services: constrained });
 }
 
 function withTenant(command: Deploy, tenant: string | undefined): Deploy {

@@ -35,7 +35,13 @@ export const scaleFields = { total: Total, floor: optional(Total), cause: text(3
 export const revertFields = { to: optional(ReleaseNumber), ...consentFields };
 
 /** The id is the application's name. Answer: `DeployPlan`. */
-export const DeployApplication = defineCommand({ ...operator, type: "DeployApplication", id: Name, fields: deployFields });
+export const DeployApplication = defineCommand({
+  ...operator,
+  type: "DeployApplication",
+  id: Name,
+  // `prunes`: the same plan removes the services that the blueprint lacks.
+  fields: { ...deployFields, prunes: optional(Schema.Boolean) },
+});
 /** Allowed during a deployment too, which sizes both of its sides by the total. */
 export const ScaleService = defineCommand({
   ...operator,

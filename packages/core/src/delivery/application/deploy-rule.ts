@@ -48,6 +48,7 @@ import { scalingRefusal } from "./scaling-refusal.ts";
 import type { DeployPlan } from "./shapes.ts";
 import { services, type Service, type ServiceRow } from "./state.ts";
 import { abort } from "./steering-rules.ts";
+import { takeOverEvents } from "./volume-binding.ts";
 
 type Deploy = BoundBlueprint;
 
@@ -116,6 +117,7 @@ export const deployRule = DeployApplication.decidedBy((world, given, context) =>
     ...replaced.flatMap((deployment) => abort(deployment, "replaced by a newer release")),
     // A new service must not inherit the deployments that a removed service of its name has left.
     ...changes.flatMap(({ declared, row }) => (row === undefined ? forgottenLeftovers(world, declared.name) : [])),
+    ...takeOverEvents(world, command),
     ...changes.flatMap((change) => serviceEvents(command, change, changes)),
     ...jobChanges.flatMap((change) => change.events),
     ...copy.events,

@@ -9,17 +9,19 @@ import { jobKeys } from "./schema.ts";
 import { readWorkload, type ParsedService, type Shared } from "./service.ts";
 import { laid } from "./stages.ts";
 import { readTable, type Table } from "./tables.ts";
+import { withMounts, type VolumeMount } from "./volumes.ts";
 
 export interface ParsedJob {
   readonly name: string;
   readonly renamedFrom?: string;
   readonly before: readonly string[] | undefined;
   readonly workload: ParsedWorkload;
+  readonly mounts?: readonly VolumeMount[];
 }
 
-export const declaredJob = ({ name, before }: ParsedJob, spec: WorkloadSpec): DeclaredJob => ({
+export const declaredJob = ({ name, before, mounts }: ParsedJob, spec: WorkloadSpec): DeclaredJob => ({
   name,
-  spec: { ...spec, ...(before && { before }) },
+  spec: { ...withMounts(spec, mounts), ...(before && { before }) },
 });
 
 export function readJobs(

@@ -18,6 +18,8 @@ import { applyStage } from "./stages.ts";
 import { readDeployment, readList, readTable, type Table } from "./tables.ts";
 import type { Renames } from "../rename/commands.ts";
 import { readRenames } from "./renames.ts";
+import { shareVolumes } from "./volumes.ts";
+import { checkMounts } from "./mount-faults.ts";
 
 export interface Blueprint {
   readonly name: string;
@@ -52,13 +54,8 @@ export function parseBlueprint(text: string, around: FileEnvironment, { name, st
   const staged = applyStage(translated.tree, stage);
   const names = readCopyNames(translated.tree, staged.tree, around, { name, stage });
   const reader = new WorkloadReader(names.around);
-  const blueprint = readBlueprint(
-    reader,
-    { ...staged.tree, ...(name !== undefined && { name }) },
-    names,
-    strategy,
-    translated.slices,
-  );
+  const volumes = shareVolumes(reader, { ...staged.tree, ...(name !== undefined && { name }) });
+  const blueprint = checkMounts(reader, volumes, readBlueprint(reader, volumes.tree, names, strategy, translated.slices));
   const renames = readRenames(reader, translated.tree, stage, blueprint);
 
   /**
@@ -78,7 +75,7 @@ export function parseBlueprint(text: string, around: FileEnvironment, { name, st
   const faults = [
     ...translated.faults,
     ...staged.faults,
-    ...reader.faults.map((fault) => ({ ...fault, path: locateKey(fault.path) })),
+    ...reader.faults.map((fault) => ({ ...fault, path: locateKey(volumes.placeOf(fault.path)) })),
   ];
   const hasSlices = (translated.slices?.size ?? 0) > 0;
   const isUnrouted = hasSlices && blueprint.services.every(({ content }) => content.routes.length === 0);

@@ -5,6 +5,7 @@ import { servicesMax } from "../deployment/events.ts";
 import { renderKeyTable } from "../../config/toml/reference.ts";
 import { scalingKeys } from "./scaling.ts";
 import { applicationKeys, deploymentKeys, foreignKeys, jobKeys, routeKeys, serviceKeys, stepKeys } from "./schema.ts";
+import { applicationVolumeKeys, applicationVolumesMax } from "./volumes.ts";
 
 export const generatedMark = "<!-- The rest is generated from packages/core/src/delivery/blueprint/schema.ts. -->";
 
@@ -35,6 +36,13 @@ export const renderKeys = (): string =>
         `A job also takes every key and table of a [workload file](workload-toml.md) ` +
         "except `tenant`, such as `schedule` and `timeout`.",
       jobKeys,
+    ),
+    renderKeyTable(
+      "[[volumes]]",
+      `At most ${applicationVolumesMax} [volumes of the application](../guides/storage/application-volumes.md). ` +
+        "An entry of a service's or job's `volumes` with the same `name` mounts one, and has only `path` and `access` besides. " +
+        "`[volumes.backup]` takes the keys of a workload's `[backup]`, and `service`, in which the hooks run.",
+      applicationVolumeKeys,
     ),
     renderKeyTable("[deployment]", "For all services. `[services.deployment]` overrides its keys for one.", deploymentKeys),
     renderKeyTable(

@@ -17,6 +17,7 @@ import { foreignKeys, serviceKeys, type DeploymentTable } from "./schema.ts";
 import { laid } from "./stages.ts";
 import { buildRollout } from "./strategies.ts";
 import { checkRoutePorts, readDeployment, readRoutes, readTable, type Table } from "./tables.ts";
+import { withMounts, type VolumeMount } from "./volumes.ts";
 
 export interface ParsedService {
   readonly name: string;
@@ -26,6 +27,7 @@ export interface ParsedService {
   readonly content: Omit<Content, "spec">;
   readonly workload: ParsedWorkload;
   readonly scaling: ParsedScaling | undefined;
+  readonly mounts?: readonly VolumeMount[];
 }
 
 /** What the rest of the blueprint and the command line give to each service. */
@@ -41,10 +43,10 @@ export interface Shared {
   readonly isSlice?: boolean | undefined;
 }
 
-export const declaredService = ({ name, settings, content }: ParsedService, spec: WorkloadSpec): DeclaredService => ({
+export const declaredService = ({ name, settings, content, mounts }: ParsedService, spec: WorkloadSpec): DeclaredService => ({
   name,
   settings,
-  content: { ...content, spec },
+  content: { ...content, spec: withMounts(spec, mounts) },
 });
 
 const ownTables = ["routes", "deployment", "scaling"];

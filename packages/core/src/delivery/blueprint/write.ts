@@ -12,6 +12,8 @@ import { buildPolicy, scalingKeys, type ScalingTable } from "./scaling.ts";
 import { applicationKeys, deploymentKeys, routeKeys, serviceKeys, stepKeys, type DeploymentTable } from "./schema.ts";
 import { buildRollout } from "./strategies.ts";
 import type { Renames } from "../rename/commands.ts";
+import { splitMounts } from "./volumes.ts";
+import { mountsApplicationVolume } from "../../workloads/spec/storage.ts";
 
 /** A blueprint with its artifacts and images pinned: what `DeployApplication` takes. */
 export interface DeclaredApplication extends CopyDeclaration {
@@ -28,15 +30,22 @@ export function writeBlueprint(application: DeclaredApplication, options: WriteO
   const { tenant, stage, copyOf, generatedSecrets, services, jobs = [] } = application;
   const [first, ...others] = new Set(services.map(({ content }) => content.version));
   const isShared = others.length === 0 && options.withDefaults !== true;
+  const split = (spec: WorkloadSpec) => splitMounts(spec, writeWorkload(spec, options));
   const workloadOf = (spec: WorkloadSpec): Table => {
-    const { tenant: _tenant, type: _type, ...keys } = writeWorkload(spec, options);
+    const { tenant: _tenant, type: _type, ...keys } = split(spec).table;
     return keys;
   };
+  const specs = [...services.map(({ content }) => content.spec), ...jobs.map(({ spec }) => spec)];
+  const declarations = specs
+    .filter(({ template }) => mountsApplicationVolume(template))
+    .flatMap((spec) => split(spec).declarations);
+  const volumes = [...new Map(declarations.map((table) => [table["name"], table])).values()];
   return {
     ...writeKeys(
       { version: (isShared && first) || undefined, tenant, stage, generated_secrets: generatedSecrets, copy_of: copyOf },
       applicationKeys,
     ),
+    ...(volumes.length > 0 && { volumes }),
     services: services.map((service) => {
       const { replicas: _replicas, ...workload } = workloadOf(service.content.spec);
       const version = isShared && first !== "" ? undefined : service.content.version;

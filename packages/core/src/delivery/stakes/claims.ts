@@ -3,7 +3,7 @@ import type { World } from "../../kernel/world.ts";
 import { applicationOwner, workloadOwner } from "../../storage/stakes/volume.ts";
 import { volumes, type Volume } from "../../storage/volume/state.ts";
 import type { WorkloadSpec } from "../../workloads/spec/spec.ts";
-import { entryFor, isReader, isStandalone, slotOf } from "../../workloads/spec/storage.ts";
+import { entryFor, isReader, isStandalone, slotOf, volumeIdOf } from "../../workloads/spec/storage.ts";
 import { workloads } from "../../workloads/workload/state.ts";
 import { isRemoved } from "../../workloads/workload/transitions.ts";
 import { services } from "../application/state.ts";
@@ -67,8 +67,12 @@ export const namesVolume = ({ name, spec }: Claim, id: string): boolean =>
   entryFor(name, spec.template.volumes, id) !== undefined;
 
 /** Whether one of its instances is to write to the volume. A daemon's slots are nodes, and any node may get an instance. */
-export const usesVolume = (claim: Claim, id: string): boolean =>
-  namesVolume(claim, id) && (claim.spec.type === "daemon" || Number(slotOf(id)) < claim.instances);
+export function usesVolume(claim: Claim, id: string): boolean {
+  const entry = entryFor(claim.name, claim.spec.template.volumes, id);
+  if (entry === undefined) return false;
+  const firstUser = entry.ofApplication === undefined ? Number(slotOf(id)) : 0;
+  return claim.spec.type === "daemon" || firstUser < claim.instances;
+}
 
 /** Whether the file itself says whose volume it takes, with `from` or `volume`. */
 export const adoptsByName = ({ name, spec }: Claim, id: string): boolean =>
@@ -77,6 +81,6 @@ export const adoptsByName = ({ name, spec }: Claim, id: string): boolean =>
 /** The volumes that exist and that its spec names. */
 export function namedVolumes(world: World, claim: Claim): readonly Volume[] {
   const written = claim.spec.template.volumes.filter((entry) => !isReader(entry));
-  const stems = new Set(written.map(({ volume, from = claim.name }) => volume ?? from.split(".", 1).join()));
+  const stems = new Set(written.map((entry) => volumeIdOf(claim.name, "0", entry).split(".", 1).join()));
   return [...stems].flatMap((stem) => world.by(volumes, "name", stem).filter(({ id }) => namesVolume(claim, id)));
 }

@@ -21,6 +21,7 @@ import { serviceOf } from "../release/release.ts";
 import { routings } from "../routing/state.ts";
 import { adoptsByName, claimOf, namedVolumes, namesVolume, usesVolume, type Claim } from "./claims.ts";
 import { adviseRename, findRenamedOwners } from "./renames.ts";
+import { membersOf } from "../../workloads/scheduler/volume-group.ts";
 
 export interface Change {
   readonly before: World;
@@ -98,7 +99,9 @@ const hasData = ({ row }: Volume): boolean => row.used && row.wanted === "kept";
 function isDoomed(world: World, id: string): boolean {
   const volume = world.get(volumes, id);
   if (volume === undefined || volume.row.wanted === "deleted") return true;
-  return !isStandalone(id) && world.get(workloads, writerOf(volume))?.row.wanted === "purged";
+  return (
+    !isStandalone(id) && volume.row.shortName === undefined && world.get(workloads, writerOf(volume))?.row.wanted === "purged"
+  );
 }
 
 function findDeleted({ before, after }: Comparison, ids: ReadonlySet<string>): readonly VolumeAtStake[] {
@@ -113,8 +116,9 @@ function findUnused({ before, after, claims }: Comparison): readonly VolumeAtSta
     claims.flatMap(({ next }) => (next ? namedVolumes(before, next).filter(({ id }) => usesVolume(next, id)) : [])).map(idOf),
   );
   const isUsedByWriter = (volume: Volume): boolean => {
-    const writer = claimOf(after, writerOf(volume));
-    return writer !== undefined && usesVolume(writer, volume.id);
+    const { keptFor, shortName } = volume.row;
+    const names = shortName === undefined ? [writerOf(volume)] : membersOf(after, keptFor ?? "").map(({ id }) => id);
+    return names.flatMap((name) => claimOf(after, name) ?? []).some((writer) => usesVolume(writer, volume.id));
   };
   return claims.flatMap(({ old, next }) => {
     if (old === undefined) return [];
@@ -206,6 +210,7 @@ function plannedVolumes(next: Claim, old: Claim | undefined): readonly PlannedVo
   return own.flatMap((entry) => {
     const firstId = volumeIdOf(next.name, "0", entry);
     const isKnown = old !== undefined && namesVolume(old, firstId);
+    if (entry.ofApplication !== undefined) return isKnown ? [] : [{ id: firstId, firstId, sizeBytes: entry.sizeBytes }];
     const first = isKnown ? old.instances : 0;
     const count = Math.min(next.instances - first, emptyInstancesListed);
     const numbered = Array.from({ length: count }, (_, offset) => String(first + offset));

@@ -40,6 +40,8 @@ import { operations, targetId, targets, type TargetRow } from "../operation/stat
 import { startOperation } from "../operation/wave-plan.ts";
 import { copy, volumeMigration, whyWait, type MoveSpec } from "./kind.ts";
 import { findOwner, planMove, whyNotTarget, type MovePlan } from "./plan.ts";
+import { groupOfVolume } from "../../workloads/scheduler/application-volumes.ts";
+import { needsOfGroup, portsOfGroup, roomOfMembers } from "../../workloads/scheduler/volume-group.ts";
 
 /** A migration that waits for its auction. */
 export interface MoveLot {
@@ -49,7 +51,7 @@ export interface MoveLot {
   readonly plan: MovePlan;
   /** What a bidder must have. The source is asked too, but must meet only the `copierNeeds`. */
   readonly needs: readonly string[];
-  /** The room that the instance takes on another node, without its volumes. */
+  /** The room that the instance, or its whole group, takes on another node, without the volumes. */
   readonly reservation: Reservation;
 }
 
@@ -119,15 +121,17 @@ export function findMoveLot(world: World, id: string): MoveLot | undefined {
   // An instance that stays on its node has its needs met and its room there already.
   const movingSpec = plan.to === plan.from ? undefined : plan.spec;
   // The needs for drivers come from the plan, because the workload's file may still name drivers that its volumes have left.
-  const instanceNeeds =
-    movingSpec === undefined ? [] : needsIn(world, movingSpec, plan.workload).filter((need) => !need.startsWith("driver:"));
+  const group = groupOfVolume(world, spec.request.volume);
+  const allNeeds = movingSpec === undefined ? [] : [...needsIn(world, movingSpec, plan.workload), ...needsOfGroup(world, group)];
+  const instanceNeeds = allNeeds.filter((need) => !need.startsWith("driver:"));
   // A bidder needs each volume's new storage, and must have no data of the volume there: a migration overwrites nothing.
   const storageNeeds = plan.volumes.flatMap((move) => [
     `driver:${storageKey(move.to)}`,
     `no-volume:${storageKey(move.to)}:${move.id}`,
   ]);
   const needs = [...new Set([...instanceNeeds, ...storageNeeds, ...copierNeeds(plan)])];
-  const reservation = movingSpec === undefined ? noReservation : reservationIn(world, movingSpec.template);
+  if (movingSpec === undefined) return { spec, target, plan, needs, reservation: noReservation };
+  const reservation = group.members.length > 0 ? roomOfMembers(world, group) : reservationIn(world, movingSpec.template);
   return { spec, target, plan, needs, reservation };
 }
 
@@ -188,7 +192,7 @@ function findLack(answer: unknown, needs: readonly string[]): string | null {
 }
 
 /** The node's score, or the first reason why it cannot take the volumes. The leader computes the score from the node's offer and the rows. */
-function evaluateAnswer(world: World, { plan, needs, reservation }: MoveLot, node: string, answer: unknown): Bid | NoBid {
+function evaluateAnswer(world: World, { spec, plan, needs, reservation }: MoveLot, node: string, answer: unknown): Bid | NoBid {
   const noBid = (why: string): NoBid => ({ is: "no-bid", node, why });
   // `whyNotTarget` refuses a node that is silent, off duty or too old, does not fit the workload, or has a replica or leftovers of a volume.
   // `whyProtected` refuses one whose network an operation is changing.
@@ -203,6 +207,9 @@ function evaluateAnswer(world: World, { plan, needs, reservation }: MoveLot, nod
   const ports = node === plan.from ? [] : (plan.spec?.template.ports ?? []);
   const takenPort = ports.find(({ host, protocol }) => host && new Ledger(world).isPortTaken(node, portKey(host, protocol)));
   if (takenPort !== undefined) return noBid(`another instance has port ${takenPort.host}`);
+  const groupPorts = node === plan.from ? [] : portsOfGroup(groupOfVolume(world, spec.request.volume));
+  const takenGroupPort = groupPorts.find((port) => new Ledger(world).isPortTaken(node, port));
+  if (takenGroupPort !== undefined) return noBid(`another instance has port ${takenGroupPort}`);
 
   const demand = plan.volumes.reduce((sum, { to, sizeBytes }) => plus(sum, roomFor(to, sizeBytes)), reservation);
   const supply = { offer: answer.offer, reserved: sumAccount(world, "node", node).reserved, limits: candidate.profile.limits };

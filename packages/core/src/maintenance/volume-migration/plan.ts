@@ -21,7 +21,7 @@ import type { MoveMode, VolumeMove } from "../../storage/migration/protocol.ts";
 import { volumeMigrations } from "../../storage/migration/state.ts";
 import { formatSnapshotRemoval } from "../../storage/vm-snapshot/state.ts";
 import { entryOfVolume, replicationOf } from "../../storage/volume/replicas.ts";
-import { volumes, volumesOf, writerOf, type Volume } from "../../storage/volume/state.ts";
+import { volumes, volumesOf, type Volume } from "../../storage/volume/state.ts";
 import { tallyText } from "../../workloads/auction/reasons.ts";
 import { spareHolders } from "../../workloads/migration/state.ts";
 import { templateOf } from "../../workloads/placement/decide.ts";
@@ -30,7 +30,7 @@ import { isActive, type Placement } from "../../workloads/placement/state.ts";
 import { findCandidate, ineligibilityForNew } from "../../workloads/scheduler/eligibility.ts";
 import { whyImmovable } from "../../workloads/scheduler/migratable.ts";
 import { readersOf } from "../../workloads/scheduler/volume-claims.ts";
-import { isResponding, userOfVolume } from "../../workloads/scheduler/volume-failover.ts";
+import { isResponding, userOfVolume, usersOfVolume, workloadOfVolume } from "../../workloads/scheduler/volume-failover.ts";
 import { findRival, rivalText } from "../../workloads/scheduler/volume-rival.ts";
 import { firmwarePath, rootWithoutFiles } from "../../workloads/spec/firmware.ts";
 import type { WorkloadSpec } from "../../workloads/spec/spec.ts";
@@ -49,6 +49,9 @@ import {
 } from "../../workloads/spec/storage.ts";
 import { locationFaults, whyNotDrbd, whyNotShared } from "../../workloads/spec/volume-rules.ts";
 import { workloads } from "../../workloads/workload/state.ts";
+import { groupOfVolume } from "../../workloads/scheduler/application-volumes.ts";
+import { findMismatch, membersOf, volumesOfGroup, whyNotOnOneNode, type Member } from "../../workloads/scheduler/volume-group.ts";
+import { isApplicationVolume } from "../../workloads/placement/volume-users.ts";
 
 /** The instance that is to have a volume. `spec` has its attached disks, and is undefined if no instance wants the volume. */
 interface Owner {
@@ -78,6 +81,9 @@ interface Destination {
   readonly changesStorage: boolean;
 }
 
+/** The most volumes that one migration takes. */
+const movedMax = 64;
+
 export function planMove(world: World, request: MoveRequest): MovePlan | Rejection {
   const volume = world.get(volumes, request.volume);
   if (volume === undefined) return reject("not_found", `there is no volume ${request.volume}`, "see: aether volume list");
@@ -101,7 +107,10 @@ export function planMove(world: World, request: MoveRequest): MovePlan | Rejecti
     describeMove(volume, owner, destination.changesStorage ? destination.storage : undefined),
     ...companions.map((companion) => describeMove(companion, owner)),
   ];
-  const [user] = findUsers(world, moves);
+  if (moves.length > movedMax)
+    return reject("too_large", `${moves.length} volumes would go with ${id}, and at most ${movedMax} can`, "run fewer instances");
+  const users = findUsers(world, moves);
+  const user = users.find((each) => isActive(each.row)) ?? users[0];
   if (user !== undefined && owner.spec === undefined)
     return reject("conflict", `${user.id} has not yet let go of ${id}`, `see: aether volume show ${id}`);
   const instance = owner.spec === undefined ? null : `${owner.workload}.${owner.slot}`;
@@ -121,25 +130,34 @@ function resolveDestination({ row }: Volume, request: MoveRequest): Destination 
   return { node: request.to ?? defaultNode, storage, changesStorage: !isSamePlace(storage, row) };
 }
 
-/** The instance's other local volumes on the same node, without those that it only reads from another workload. */
+/** The other local volumes of the instance and of its group on the same node, without those that it only reads from another workload. */
 function findCompanions(world: World, owner: Owner, volume: Volume): readonly Volume[] {
   const ownEntries = entriesOf(owner).filter((entry) => !isReader(entry));
-  return localVolumesOn(world, owner, ownEntries, volume.row.node).filter(({ id }) => id !== volume.id);
+  const all = [
+    ...localVolumesOn(world, owner, ownEntries, volume.row.node),
+    ...groupVolumesOn(world, volume.id, volume.row.node),
+  ];
+  return [...new Map(all.map((each) => [each.id, each])).values()].filter(({ id }) => id !== volume.id);
 }
+
+const groupVolumesOn = (world: World, id: string, node: string): readonly Volume[] =>
+  volumesOfGroup(world, groupOfVolume(world, id)).filter(({ row }) => row.node === node);
 
 function describeMove({ id, row }: Volume, { spec }: Owner, newStorage?: Storage): VolumeMove {
   const from = storageOf(row);
   // A volume without an owner counts as a machine's: only its data can tell, and a device can only be a machine's.
-  const isMachine = spec === undefined || spec.template.kind === "vm";
+  const isMachine = spec === undefined ? row.shortName === undefined : spec.template.kind === "vm";
   return { id, from, to: newStorage ?? from, sizeBytes: row.sizeBytes, tenant: row.tenant, isMachine };
 }
 
 /** An instance wants a volume if its workload is declared, and the volume is attached to it or is named in the workload's file. */
 export function findOwner(world: World, volume: Volume): Owner {
-  const workload = writerOf(volume);
+  const workload = workloadOfVolume(world, volume.id);
   // `attachedTo` is "WORKLOAD.SLOT".
   const { attachedTo } = volume.row;
-  const slot = attachedTo?.slice(workload.length + 1) ?? slotOf(volume.id);
+  // The lead's first instance stands for all users of an application's volume.
+  const ownSlot = volume.row.shortName === undefined ? slotOf(volume.id) : "0";
+  const slot = attachedTo?.slice(workload.length + 1) ?? ownSlot;
   const declared = world.get(workloads, workload)?.row.spec;
   if (declared === undefined) return { workload, slot, spec: undefined };
   const isWanted = (attachedTo ?? entryFor(workload, declared.template.volumes, volume.id)) !== undefined;
@@ -150,8 +168,8 @@ export function findOwner(world: World, volume: Volume): Owner {
 export function findUsers(world: World, moves: readonly VolumeMove[]): readonly Placement[] {
   const usersById = new Map<string, Placement>();
   for (const move of moves) {
-    const user = findUser(world, move.id);
-    if (user !== undefined) usersById.set(user.id, user);
+    const users = isApplicationVolume(world, move.id) ? usersOfVolume(world, move.id) : [findUser(world, move.id) ?? []].flat();
+    for (const user of users) usersById.set(user.id, user);
   }
   return [...usersById.values()];
 }
@@ -255,7 +273,30 @@ function validateNewStorage(world: World, volume: Volume, storage: Storage): Rej
     const lack = whyNotShared(spec);
     if (lack !== null) return reject("conflict", `${id} cannot be shared: ${lack}`, "run the file again with that change");
   }
-  return null;
+  return usersRefusal(world, volume, storage);
+}
+
+/** Each user of an application's volume must be able to run with the new storage: as a singleton anywhere, or on the volume's node. */
+function usersRefusal(world: World, { id, row }: Volume, { driver }: Storage): Rejection | null {
+  if (row.shortName === undefined || row.keptFor === undefined) return null;
+  const members = membersOf(world, row.keptFor).filter(
+    (member) => entryFor(member.id, member.spec.template.volumes, id) !== undefined,
+  );
+  const why = isShared(driver) ? whyNotAnywhere(members) : (whyNotOnOneNode(members) ?? whyNotOn(world, members, row.node));
+  return why === null
+    ? null
+    : reject("conflict", `${id} cannot be on ${driver}: ${why}`, "deploy the blueprint with that changed");
+}
+
+function whyNotAnywhere(members: readonly Member[]): string | null {
+  const unfit = members.find(({ spec }) => whyNotShared(spec) !== null);
+  return unfit === undefined ? null : `for ${unfit.id}, ${whyNotShared(unfit.spec)}`;
+}
+
+function whyNotOn(world: World, members: readonly Member[], node: string): string | null {
+  const candidate = findCandidate(world, node);
+  const unmet = candidate && findMismatch({ members }, candidate);
+  return unmet === undefined ? null : `${unmet.member.id} shares the volume, and cannot run on ${node} (${unmet.reason})`;
 }
 
 /** A machine with UEFI or a TPM keeps their files beside its root disk. On zfs, lvm, qcow2 and drbd they need a volume of their own. */
@@ -328,8 +369,20 @@ export function whyNotTarget(world: World, plan: Owner & Pick<MovePlan, "from" |
   const reason = ineligibilityForNew(candidate, plan.spec?.constraints);
   if (reason !== null) return tallyText({ reason, nodes: 1, detail: node });
   if (hasOldAgent(world, node)) return "its agent is older than 0.6.0";
+  const named = plan.volumes[0]?.id ?? "";
+  const { members } = groupOfVolume(world, named);
+  const unmet = whyNotOn(world, members, node);
+  if (unmet !== null) return unmet;
+  if (members.length > 0 && agentLevelOf(world, node) < 7) return "its agent is older than 0.7.0";
   // A volume stays behind if the instance only reads it, or has got it since the migration began.
-  const neededVolumes = localVolumesOn(world, plan, entriesOf(plan), plan.from);
+  const readByMembers = members.flatMap(({ id, spec }) =>
+    localVolumesOn(world, { workload: id, slot: "0", spec }, spec.template.volumes, plan.from),
+  );
+  const neededVolumes = [
+    ...localVolumesOn(world, plan, entriesOf(plan), plan.from),
+    ...groupVolumesOn(world, named, plan.from),
+    ...readByMembers,
+  ];
   const staying = neededVolumes.find(({ id }) => plan.volumes.every((move) => move.id !== id));
   if (staying !== undefined) return `the instance also needs ${staying.id}, which would stay on ${plan.from}`;
   for (const { id } of plan.volumes) {

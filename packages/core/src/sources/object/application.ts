@@ -23,6 +23,7 @@ import { specAsWritten } from "../../workloads/names/bind.ts";
 import { idOfName, shortNameOf } from "../../workloads/names/names.ts";
 import { workloads } from "../../workloads/workload/state.ts";
 import type { ObjectKind } from "./kind.ts";
+import { withoutVolumeIds } from "../../delivery/application/volume-binding.ts";
 import { Renames } from "../../delivery/rename/commands.ts";
 import { findRenamedAway } from "../../delivery/rename/former-names.ts";
 
@@ -42,7 +43,7 @@ export const applicationKind: ObjectKind<DeclaredApplication> = {
   tenantOf: ({ tenant }) => tenant,
   declare: (name, spec, { world, actor, replace, prune }) => [
     // A spec from outside must not bring options such as `force`, or another `type` or `id`.
-    DeployApplication.unparsed(name, { ...only(spec, declaredKeys), confirm: answersIn(spec), replace } as never),
+    DeployApplication.unparsed(name, { ...only(spec, declaredKeys), confirm: answersIn(spec), replace, prunes: prune } as never),
     ...(prune ? removeServices(undeclaredServices(world, actor, name, spec)) : []),
   ],
   remove: (world, name) => removeServices(liveServices(world, name).map(({ id }) => id)),
@@ -72,7 +73,7 @@ function readApplication(world: World, name: string): DeclaredApplication | unde
     const release = wantedRelease(world, service);
     if (release === null) return [];
     const { number: _number, ...content } = release;
-    const written = withCheckRoute({ ...content, spec: specAsWritten(content.spec) }, undefined);
+    const written = withCheckRoute({ ...content, spec: specAsWritten(withoutVolumeIds(content.spec)) }, undefined);
     return { name: service.row.shortName ?? service.id, settings: service.row.settings, content: written };
   });
   const row = rows[0]?.row;
@@ -99,7 +100,11 @@ function readJobs(world: World, application: Service["row"]): readonly DeclaredJ
     .toSorted((a, b) => a.position - b.position)
     .flatMap(({ id, row }) => {
       if (row.staged?.spec === null) return [];
-      const { application: _application, shortName = id, ...spec } = specAsWritten(row.staged?.spec ?? row.spec);
+      const {
+        application: _application,
+        shortName = id,
+        ...spec
+      } = specAsWritten(withoutVolumeIds(row.staged?.spec ?? row.spec));
       const before = spec.before?.map((service) => shortNameOf(world, service));
       return { name: shortName, spec: { ...spec, ...(before && { before }) } };
     });

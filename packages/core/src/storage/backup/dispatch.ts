@@ -32,6 +32,9 @@ import { catalogOf } from "./state.ts";
 import { declarationOf, isBeingDeletedOn, needsData, resolveBackupPolicy, listSnapshots } from "./target.ts";
 import { diskTermsOf } from "./vm-jobs.ts";
 import { openMoveOf, volumeMigrations } from "../migration/state.ts";
+import { isApplicationVolume, leadOf } from "../../workloads/placement/volume-users.ts";
+import { findMismatch, volumesOfGroup } from "../../workloads/scheduler/volume-group.ts";
+import { groupOfVolume } from "../../workloads/scheduler/application-volumes.ts";
 
 /** `among`: the nodes to ask for bids; null for all that match the workload. */
 export type Dispatch = { readonly node: string } | { readonly among: readonly string[] | null } | { readonly waits: string };
@@ -84,10 +87,13 @@ function firstInLine(world: World, instance: string): VolumeJob | undefined {
 export const isTooOld = (world: World, node: string): boolean => agentLevelOf(world, node) < VolumeJobOrdered.level;
 
 /** An instance needs all its volumes on one node. */
-const nodeOfSiblings = (world: World, volume: string): string | undefined =>
-  world
+function nodeOfSiblings(world: World, volume: string): string | undefined {
+  const own = world
     .by(volumes, "workload", workloadOfVolume(world, volume))
-    .find(({ id, row }) => parentOf(id) === parentOf(volume) && !isShared(row.driver) && isResponding(world, row.node))?.row.node;
+    .filter(({ id }) => parentOf(id) === parentOf(volume));
+  const siblings = [...own, ...volumesOfGroup(world, groupOfVolume(world, volume))];
+  return siblings.find(({ row }) => !isShared(row.driver) && isResponding(world, row.node))?.row.node;
+}
 
 /** Whether a backup may create the repository: only if the volume's catalog knows no backup in it. */
 function mayInit(world: World, volume: string): boolean {
@@ -113,6 +119,7 @@ export function orderOn(world: World, job: VolumeJob, node: string): DomainEvent
   const isOwn = task.kind === "restore" && task.from === volume && location === policy.repository?.location;
   // The owner and mode of the backup's top folder, which restic does not store.
   const root = isOwn ? backups.find((each) => each.id === task.backup)?.root : undefined;
+  const lead = isApplicationVolume(world, volume) ? leadOf(world, volume)?.id : undefined;
   const terms = {
     node,
     incarnation: findCandidate(world, node)?.incarnation ?? 0,
@@ -127,6 +134,7 @@ export function orderOn(world: World, job: VolumeJob, node: string): DomainEvent
     expired: scheduled.slice(0, Math.max(0, scheduled.length + 1 - policy.keepSnapshots)).map(({ name }) => name),
     ...((vm !== undefined || task.kind === "clone") && { disks: diskTermsOf(world, vm?.disks ?? copyTargetsOf(task)) }),
     ...keepingTerms(world, job, node),
+    ...(lead !== undefined && { lead }),
   };
   return VolumeJobOrdered.of(job.id, { terms });
 }
@@ -195,6 +203,8 @@ function scoreOrLack(world: World, job: VolumeJob, node: string, bid: unknown): 
   if (candidate === undefined || constraints === undefined || !isBidAnswer(bid)) return "it does not answer";
   const why = ineligibility(candidate, constraints);
   if (why !== null) return `it cannot run the workload (${why})`;
+  const unmet = findMismatch(groupOfVolume(world, job.row.volume), candidate);
+  if (unmet !== undefined) return `it cannot run ${unmet.member.id}, which shares the volume (${unmet.reason})`;
   if (isTooOld(world, node)) return "its agent is older than 0.4.0";
   const protection = whyProtected(world, node);
   if (protection !== null) return protection;

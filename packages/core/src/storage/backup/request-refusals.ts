@@ -90,6 +90,8 @@ export function taskRefusal(world: World, workload: Workload | undefined, id: st
 
   // The repository is named in a workload's file, so a standalone volume without a workload has only its snapshots.
   if (workload === undefined) {
+    if (usesRepository(task) && !isStandalone(id))
+      return reject("conflict", `no service mounts ${id}, so it has no repository`, "deploy a blueprint that mounts it");
     if (usesRepository(task))
       return reject("conflict", `${id} has no workload, and so no repository`, "attach it to a machine whose file has [backup]");
     return dataRefusal(world, id, task);
@@ -121,6 +123,7 @@ export function queueRefusal(world: World, id: string, task: JobTask): Rejection
 }
 
 function isDeclared(world: World, workload: Workload, id: string): boolean {
+  if (declarationOf(world, id)?.ofApplication !== undefined) return true;
   // `listInstances` leaves out most instances that have neither a placement nor a volume, and `unlistedInstances` gives those.
   const listed = listInstances(world, workload);
   const instances = [...listed, ...unlistedInstances(workload.row.spec, listed)];

@@ -22,7 +22,7 @@ import type { DomainEvent } from "../../kernel/event.ts";
 import type { World } from "../../kernel/world.ts";
 import { snapshotPolicyOf } from "../../sites/profile/state.ts";
 import { findCandidate } from "../../workloads/scheduler/eligibility.ts";
-import { isResponding, userOfVolume, workloadOfVolume } from "../../workloads/scheduler/volume-failover.ts";
+import { isResponding, usersOfVolume, workloadOfVolume } from "../../workloads/scheduler/volume-failover.ts";
 import { readerRefusal } from "../../workloads/scheduler/volume-claims.ts";
 import { VolumeJobEnded, VolumeJobForgotten, VolumeJobRequested, VolumeJobSwapOrdered, type Terms } from "../job/events.ts";
 import { faultCharsMax } from "../job/limits.ts";
@@ -44,6 +44,7 @@ import { snapshotExcess } from "./snapshot-quota.ts";
 import { catalogOf, catalogs, isOfWorkload } from "./state.ts";
 import { declarationOf, isBeingDeletedOn, needsData, resolveBackupPolicy, listSnapshots } from "./target.ts";
 import { isVmJob, vmCommitEvents, vmEndEvents, vmJobFault } from "./vm-jobs.ts";
+import { namingEvents, takesSnapshot, whyNoSnapshot } from "../../workloads/scheduler/application-volumes.ts";
 
 type Events = readonly DomainEvent[];
 type JobEnd = typeof VolumeJobEnded.Type;
@@ -115,6 +116,9 @@ function dispatchJob(world: World, job: VolumeJob): Events {
   const dispatch = planDispatch(world, job);
   if (!("node" in dispatch)) return [];
 
+  const needsPause = takesSnapshot(row.task, resolveBackupPolicy(world, row.volume));
+  const unpausable = needsPause ? whyNoSnapshot(world, row.volume, dispatch.node) : null;
+  if (unpausable !== null) return endJob(world, job, failure(id, unpausable));
   if (row.task.kind === "snapshot") {
     // A snapshot counts against its tenant's disk quota. A job that would exceed the quota fails, and does not wait.
     const isScheduled = row.dueAt !== null;
@@ -208,7 +212,8 @@ export function swapObstacle(world: World, { row }: VolumeJob): string | null {
 
 /** A volume is in use while a placement may write to it, another workload reads it, or its replica is being promoted. */
 function explainVolumeInUse(world: World, id: string): string | null {
-  const writerNode = userOfVolume(world, id)?.row.node;
+  const writerNodes = usersOfVolume(world, id).map(({ row }) => row.node);
+  const writerNode = writerNodes.find((node) => !isResponding(world, node)) ?? writerNodes[0];
   if (writerNode !== undefined) {
     if (isResponding(world, writerNode)) return `its instance on ${writerNode} is stopping`;
     return `nothing proves that ${writerNode} has stopped writing; first: aether fence start ${writerNode} --reason TEXT`;
@@ -245,6 +250,9 @@ function makePrimary(world: World, volume: string, tenant: string | null, place:
   if (row === undefined) {
     events.push(VolumeBound.of(volume, { node, driver, sizeBytes, tenant }));
     if (location !== undefined) events.push(VolumeLocated.of(volume, { location, ...(options && { options }) }));
+    const spec = specOfVolume(world, volume);
+    const entry = entryOfVolume(world, volume);
+    if (spec !== undefined && entry !== undefined) events.push(...namingEvents(world, spec, entry, volume));
   } else if (row.replica != null) {
     // The replica has the old data.
     events.push(VolumeReplicaDropped.of(volume, { unwanted: false }));

@@ -47,13 +47,16 @@ export const catalogs: Table<CatalogRow, "workload" | "password"> = {
 
 /**
  * Whether what was recorded at `index` belongs to the volume's present workload. A purged workload's name may go to another tenant before
- * its rows are forgotten. A volume that another workload has adopted stays with its tenant, so its records always count. A standalone
- * volume's count from its own creation.
+ * its rows are forgotten. A volume that another workload has adopted, or that is an application's, stays with its tenant, so its records
+ * always count. A standalone volume's count from its own creation.
  */
 export const isOfWorkload = (world: World, id: string, index: number): boolean => {
   const row = world.get(volumes, id)?.row;
   if (row?.created !== undefined) return index >= row.created;
-  return row?.workload !== undefined || index >= (world.get(workloads, workloadOfVolume(world, id))?.row.created ?? Infinity);
+  return (
+    (row?.workload ?? row?.shortName) !== undefined ||
+    index >= (world.get(workloads, workloadOfVolume(world, id))?.row.created ?? Infinity)
+  );
 };
 
 export function catalogOf(world: World, volume: string): CatalogRow {

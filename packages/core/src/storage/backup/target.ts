@@ -22,8 +22,9 @@ export function declarationOf(world: World, id: string): ReturnType<typeof entry
 
 /** Whether the caller may know of its jobs, snapshots and backups. */
 export function maySeeVolume(world: World, caller: Pick<Identity, "name">, id: string): boolean {
-  if (!isStandalone(id)) return visibleWorkload(world, caller, workloadOfVolume(world, id)) !== undefined;
   const row = world.get(volumes, id)?.row;
+  const isOfWorkload = !isStandalone(id) && row?.shortName === undefined;
+  if (isOfWorkload) return visibleWorkload(world, caller, workloadOfVolume(world, id)) !== undefined;
   return row !== undefined && sees(caller, row.tenant);
 }
 

@@ -38,6 +38,8 @@ export const Terms = Schema.Struct({
   disks: Schema.optionalKey(listOf(Schema.Struct({ volume: VolumeId, ...storageFields }), 8)),
   /** The name of the snapshot in which the node keeps the data that the job replaces. Feature level 7. */
   keepAs: Schema.optionalKey(SnapshotName),
+  /** Only of an application's volume: the workload in one of whose instances the hooks run. Feature level 7. */
+  lead: Schema.optionalKey(Name),
 });
 export type Terms = typeof Terms.Type;
 

@@ -5,7 +5,7 @@ import { services } from "../../delivery/application/state.ts";
 import type { DomainEvent } from "../../kernel/event.ts";
 import type { World } from "../../kernel/world.ts";
 import { shortNameField, shortNameOf } from "../../workloads/names/names.ts";
-import { userOfVolume } from "../../workloads/scheduler/volume-failover.ts";
+import { usersOfVolume } from "../../workloads/scheduler/volume-failover.ts";
 import { isShared } from "../../workloads/spec/storage.ts";
 import { workloads } from "../../workloads/workload/state.ts";
 import { catalogOf } from "../backup/state.ts";
@@ -74,7 +74,7 @@ export function findStakesOfDisk(world: World, node: string): Stakes {
     const stake = describeVolume(world, volume, "deleted");
     return { ...stake, needsConsent: stake.needsConsent && current.length === 0, ...(copiesOn.length > 0 && { copiesOn }) };
   });
-  const users = atStake.flatMap(({ volume, needsConsent }) => (needsConsent ? (userOfVolume(world, volume) ?? []) : []));
+  const users = atStake.flatMap(({ volume, needsConsent }) => (needsConsent ? usersOfVolume(world, volume) : []));
   const names = [...new Set(users.map(({ row }) => row.workload))];
   const lastCopies = volumesOn(world, node)
     .flatMap((id) => world.get(volumes, id) ?? [])

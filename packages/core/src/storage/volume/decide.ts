@@ -23,7 +23,7 @@ import { compareEpochs, type Epoch } from "../../kernel/view.ts";
 import type { World } from "../../kernel/world.ts";
 import { instanceOf } from "../../workloads/migration/state.ts";
 import { PlacementStopOrdered } from "../../workloads/placement/events.ts";
-import { placements } from "../../workloads/placement/state.ts";
+import { placements, type PlacementRow } from "../../workloads/placement/state.ts";
 import { poolRules } from "../../workloads/pool/state.ts";
 import { spanText } from "../../kernel/text/span-text.ts";
 import * as commands from "./commands.ts";
@@ -34,7 +34,13 @@ import type { WorkloadSpec } from "../../workloads/spec/spec.ts";
 import { findCandidate, ineligibilityForNew } from "../../workloads/scheduler/eligibility.ts";
 import { sumAccount } from "../../workloads/scheduler/ledger.ts";
 import { quotaExcess } from "../../workloads/scheduler/tenant-quota.ts";
-import { isResponding, estimateLossMs, promotionRefusal, userOfVolume } from "../../workloads/scheduler/volume-failover.ts";
+import {
+  estimateLossMs,
+  isResponding,
+  promotionRefusal,
+  userOfVolume,
+  usersOfVolume,
+} from "../../workloads/scheduler/volume-failover.ts";
 import { findRival } from "../../workloads/scheduler/volume-rival.ts";
 import { readerRefusal } from "../../workloads/scheduler/volume-claims.ts";
 import { promotionOrder, replicationOf, reviewReplica, specOfVolume } from "./replicas.ts";
@@ -42,6 +48,9 @@ import { allCopyHolders } from "../migration/state.ts";
 import { noVolume } from "../../workloads/scheduler/tenant-visibility.ts";
 import { chooseCopy, recordDrbdReport } from "../drbd/decide.ts";
 import { DrbdCopyRemoved } from "../drbd/events.ts";
+import { isApplicationVolume } from "../../workloads/placement/volume-users.ts";
+import { findMismatch } from "../../workloads/scheduler/volume-group.ts";
+import { groupOfVolume } from "../../workloads/scheduler/application-volumes.ts";
 
 export const volumeRules = [
   commands.DeleteVolume.decidedBy((world, { id }, { actor }) => {
@@ -93,6 +102,13 @@ function orderDeletion(world: World, volume: Volume): Decision {
   if (machine !== undefined)
     return reject("conflict", `volume ${id} is attached to ${machine}`, `first: aether volume detach ${id}`);
   if (row.node === unbound) return { events: [events.VolumeReleased.of(id, {})] };
+  // Another node may use an application's volume on shared storage.
+  if (user !== undefined && isApplicationVolume(world, id))
+    return reject(
+      "conflict",
+      `${user.id} may be using volume ${id}`,
+      "first take its mounts out of the blueprint, and deploy that",
+    );
   if (user?.row.node === row.node)
     return reject("conflict", `${user.id} may be using volume ${id}`, `stop it first: aether workload stop ${user.row.workload}`);
   if (row.wanted === "deleted") return nothing;
@@ -147,9 +163,7 @@ function recordHolderReport(
 function recordLostPromotion(world: World, { id, row }: Volume, node: string, epoch: Epoch): Decision {
   const isLaterPromotion = row.promoted === null || compareEpochs(epoch, row.promoted.epoch) > 0;
   if (isSettled(world) || row.wanted === "deleted" || !isLaterPromotion) return nothing;
-  const user = userOfVolume(world, id);
-  const stops =
-    user?.row.stop === null && user.row.node !== node ? [PlacementStopOrdered.of(user.id, { reason: "replaced" })] : [];
+  const stops = stopUsers(world, id, (user) => user.node !== node);
   return { events: [events.VolumeReclaimed.of(id, { node, epoch }), ...stops] };
 }
 
@@ -162,18 +176,22 @@ function choosePrimary(world: World, volume: Volume, node: string): Decision {
   if (rival === undefined) return node === row.node ? nothing : reject("conflict", `only ${row.node} has volume ${id}`, hint);
   if (node !== row.node && node !== rival.node)
     return reject("invalid", `the data of ${id} is on ${row.node} or on ${rival.node}, and not on ${node}`, hint);
-  const user = userOfVolume(world, id);
   // An instance on the other node writes to the data that loses, and one from before the recovery may have used either.
-  const mustStop = user?.row.stop === null && (user.row.node !== node || isInherited(world, user.row.placed.index));
+  const stops = stopUsers(world, id, (user) => user.node !== node || isInherited(world, user.placed.index));
   return {
     events: [
       ...(row.replica === null ? [] : [events.VolumeReplicaDropped.of(id, { unwanted: false })]),
       // A rival that loses is the primary for one event: as a former primary it sets its data aside, and drops its claim.
       ...[...new Set([rival.node, node])].map((holder) => events.VolumeReclaimed.of(id, { node: holder, epoch: rival.epoch })),
-      ...(mustStop ? [PlacementStopOrdered.of(user.id, { reason: "replaced" })] : []),
+      ...stops,
     ],
   };
 }
+
+const stopUsers = (world: World, id: string, mustStop: (user: PlacementRow) => boolean): readonly DomainEvent[] =>
+  usersOfVolume(world, id)
+    .filter(({ row }) => row.stop === null && mustStop(row))
+    .map((user) => PlacementStopOrdered.of(user.id, { reason: "replaced" }));
 
 /** Prefers another failure domain than the primary's, then another rack, then the best score. */
 function assignReplica(
@@ -193,12 +211,14 @@ function assignReplica(
   const labels = findCandidate(world, primary)?.profile.labels;
   // The replica of a logical volume lies in the data folder. Its room in the volume group is for the promotion.
   const room = plus(plus(noReservation, roomFor(volume.row, sizeBytes)), volume.row.driver === "lvm" ? demand : {});
+  const group = groupOfVolume(world, volume.id);
   let fullPool = "";
   const eligible = Object.entries(bids).flatMap(([node, bid]) => {
     const candidate = findCandidate(world, node);
     // A node that has a migration's copy of the volume must not get another.
     if (allCopyHolders(world, volume.id).includes(node)) return [];
     if (node === primary || candidate === undefined || ineligibilityForNew(candidate, constraints) !== null) return [];
+    if (findMismatch(group, candidate) !== undefined) return [];
     if (!isBidAnswer(bid) || Object.keys(bid.lacks).length > 0) return [];
     const { profile, incarnation } = candidate;
     const score = computeScore(

@@ -136,6 +136,16 @@ export const VolumeKeptFor = defineEvent({
   fields: { application: Schema.NullOr(Name), shortName: Schema.optionalKey(Name) },
 });
 
+/** It is this application's volume of that name, whichever services mount it. `VolumeKeptFor` with null ends that. */
+export const VolumeNamed = defineEvent({ v: 1, level: 7, type: "VolumeNamed", fields: { application: Name, shortName: Name } });
+/** The nodes that may have users of an application's volume on shared storage. */
+export const VolumeMountsChanged = defineEvent({
+  v: 1,
+  level: 7,
+  type: "VolumeMountsChanged",
+  fields: { nodes: Schema.Array(NodeName) },
+});
+
 /** A process has had the volume at `path`, and its working folder at `folder`. It is written once. */
 export const VolumePathsRecorded = defineEvent({
   type: "VolumePathsRecorded",
@@ -178,6 +188,8 @@ export const volumeEvents = [
   VolumeOriginSet,
   VolumeGrowOrdered,
   VolumeKeptFor,
+  VolumeNamed,
+  VolumeMountsChanged,
   ...drbdEvents,
 ];
 export type VolumeEvent = EventOf<(typeof volumeEvents)[number]>;

@@ -20,6 +20,8 @@ export interface VolumeOrder extends Storage {
   readonly drbd?: DrbdOrder;
   /** The slot of its only DRBD copy, unless that is 0. Level 6. */
   readonly drbdSlot?: number;
+  /** It is an application's volume, so several tasks may have it. Level 7. */
+  readonly hasSeveralUsers?: true;
   /** Null until a node has reported them. Level 7. */
   readonly processPaths?: ProcessPaths | null;
 }

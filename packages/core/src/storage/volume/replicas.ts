@@ -10,14 +10,17 @@ import { wantsInstances, workloads } from "../../workloads/workload/state.ts";
 import { findCandidate, ineligibility, mismatch } from "../../workloads/scheduler/eligibility.ts";
 import { isReady } from "../../workloads/scheduler/instances.ts";
 import {
-  workloadOfVolume,
   estimateLossMs,
   isResponding,
-  promotionRefusal,
   placementsOf,
+  promotionRefusal,
+  workloadOfVolume,
+  workloadsOfVolume,
 } from "../../workloads/scheduler/volume-failover.ts";
 import { VolumePromotionAbandoned, VolumePromotionOrdered, VolumeReplicaDropped } from "./events.ts";
-import { writerOf, type Volume } from "./state.ts";
+import { type Volume } from "./state.ts";
+import { findMismatch } from "../../workloads/scheduler/volume-group.ts";
+import { groupOfVolume } from "../../workloads/scheduler/application-volumes.ts";
 
 /** A lost replica is replaced when a copy is overdue by so much. */
 const overdueMs = 600_000;
@@ -42,11 +45,12 @@ export const promotionOrder = (world: World, { id }: Volume, lossMs: number): Do
 export function reviewReplica(world: World, volume: Volume, now: number): DomainEvent | null {
   const { id } = volume;
   const { node, replica, promotion, wanted } = volume.row;
-  const workload = world.get(workloads, writerOf(volume))?.row;
+  const workload = world.get(workloads, workloadOfVolume(world, id))?.row;
   if (replica === null || workload === undefined || wanted === "deleted") return null;
   const holder = findCandidate(world, replica.node);
   const replication = replicationOf(world, id);
   const { constraints } = workload.spec;
+  const group = groupOfVolume(world, id);
   const hasLeft = holder?.incarnation !== replica.incarnation;
   if (promotion !== null)
     return hasLeft || isResponding(world, node, replica.copy?.source) ? VolumePromotionAbandoned.of(id, { fault: null }) : null;
@@ -56,11 +60,13 @@ export function reviewReplica(world: World, volume: Volume, now: number): Domain
     if (replication === undefined) return VolumeReplicaDropped.of(id, { unwanted: true });
     const isOverdue = replica.copy === null || now > replica.copy.asOf + replication.everyMs + overdueMs;
     const isLost = isOverdue && world.get(agents, replica.node)?.row.contact === "lost";
-    return hasLeft || isLost || mismatch(holder, constraints) !== null ? VolumeReplicaDropped.of(id, { unwanted: false }) : null;
+    const isUnfit = hasLeft || mismatch(holder, constraints) !== null || findMismatch(group, holder) !== undefined;
+    return isUnfit || isLost ? VolumeReplicaDropped.of(id, { unwanted: false }) : null;
   }
 
   const lossMs = estimateLossMs(world, volume, now) ?? Infinity;
-  if (hasLeft || !wantsInstances(workload) || lossMs > (replication?.maxLossMs ?? -1)) return null;
+  const users = workloadsOfVolume(world, id).flatMap((name) => world.get(workloads, name)?.row ?? []);
+  if (hasLeft || !users.some(wantsInstances) || lossMs > (replication?.maxLossMs ?? -1)) return null;
   // After a failed promotion a person decides.
   if (replica.unpackFault !== null || ineligibility(holder, constraints) !== null) return null;
   const isFenced = isProven(world, node, replica.copy?.source ?? -1);

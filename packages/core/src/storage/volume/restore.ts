@@ -11,6 +11,7 @@ import {
   VolumeKeptFor,
   VolumeLocated,
   VolumeMoved,
+  VolumeNamed,
   VolumeOriginSet,
   VolumeRebound,
   VolumeUsed,
@@ -30,6 +31,7 @@ const Desired = Schema.Struct({
   workload: Schema.optionalKey(Name),
   keptFor: Schema.optionalKey(Name),
   keptAs: Schema.optionalKey(Name),
+  shortName: Schema.optionalKey(Name),
   formerly: Schema.optionalKey(Schema.Array(VolumeStorage)),
   used: Schema.Boolean,
 });
@@ -50,6 +52,7 @@ export const volumeBackup: BackupCodec<VolumeRow> = {
       ...(workload !== undefined && { workload }),
       ...(row.keptFor !== undefined && { keptFor: row.keptFor }),
       ...(row.keptAs !== undefined && { keptAs: row.keptAs }),
+      ...(row.shortName !== undefined && { shortName: row.shortName }),
       ...standalone,
       ...(formerly && { formerly }),
       ...(origin && { origin }),
@@ -85,6 +88,7 @@ export const volumeBackup: BackupCodec<VolumeRow> = {
         origin,
         keptFor,
         keptAs,
+        shortName,
         ...binding
       }) => [
         isStandalone(id) || node === unbound
@@ -98,6 +102,7 @@ export const volumeBackup: BackupCodec<VolumeRow> = {
         ...(keptFor === undefined
           ? []
           : [VolumeKeptFor.of(id, { application: keptFor, ...(keptAs !== undefined && { shortName: keptAs }) })]),
+        ...(keptFor === undefined || shortName === undefined ? [] : [VolumeNamed.of(id, { application: keptFor, shortName })]),
         // It goes through its former places, and back.
         ...(formerly === undefined ? [] : [...formerly, storageOf(wanted as Storage)]).map((storage) =>
           VolumeRebound.of(id, { storage }),

@@ -55,7 +55,7 @@ export const VolumeShown = named(
   "Volume",
   Schema.Struct({
     ...volumeFields,
-    /** Of an application's volume, such as `shop/db.0.data`. From 0.7.0 on. */
+    /** Of a volume in an application, such as `shop/uploads` or `shop/db.0.data`. From 0.7.0 on. */
     fullName: Schema.optionalKey(Schema.String),
     tenant: TextOrNull,
     inUse: Schema.Boolean,
@@ -73,6 +73,8 @@ export const VolumeShown = named(
     /** Its writer, and the placements that read it. */
     workload: Schema.optionalKey(Text),
     readers: Schema.optionalKey(Schema.Array(Text)),
+    /** Of an application's volume: the placements that have it. Its `workload` is the one whose backup policy applies. */
+    users: Schema.optionalKey(Schema.Array(Text)),
     /** Of a standalone volume, whose `node` is empty until it has one. `delay`: why it has not got `requestedNode`, or the size `growingTo`. */
     standalone: Schema.optionalKey(
       Schema.Struct({

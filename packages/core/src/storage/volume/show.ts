@@ -1,6 +1,12 @@
 import type { World } from "../../kernel/world.ts";
-import { unbound, writerOf, type Volume } from "./state.ts";
-import { estimateLossMs, isResponding, promotionRefusal, userOfVolume } from "../../workloads/scheduler/volume-failover.ts";
+import { unbound, type Volume } from "./state.ts";
+import {
+  estimateLossMs,
+  isResponding,
+  promotionRefusal,
+  usersOfVolume,
+  workloadOfVolume,
+} from "../../workloads/scheduler/volume-failover.ts";
 import { findRival } from "../../workloads/scheduler/volume-rival.ts";
 import { readersOf } from "../../workloads/scheduler/volume-claims.ts";
 import { instanceOf } from "../../workloads/migration/state.ts";
@@ -43,13 +49,14 @@ export function showVolume(world: World, volume: Volume, now: number): VolumeSho
     ...(usedBytes !== null && { usedBytes }),
     tenant,
     deleting: wanted === "deleted",
-    inUse: userOfVolume(world, id)?.row.node === node,
+    inUse: usersOfVolume(world, id).some((user) => user.row.node === node || row.shortName !== undefined),
     replication: declared === undefined && replica === null ? null : replication,
     promoted: promoted?.lossMs == null ? null : { from: promoted.from, at: promoted.at, lossMs: promoted.lossMs },
     leftovers,
     ...(row.location !== undefined && { location: row.location }),
     ...(rival && { rival: rival.node }),
-    workload: writerOf(volume),
+    workload: workloadOfVolume(world, id),
+    ...(row.shortName !== undefined && { users: usersOfVolume(world, id).map((user) => user.id) }),
     readers: readersOf(world, volume).map((each) => each.id),
     ...(isStandalone(id) && { standalone: showStandalone(world, volume) }),
     ...showSpareCopy(world, id),

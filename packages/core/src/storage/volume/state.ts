@@ -25,10 +25,15 @@ import { evolveDrbd, peersOf, withOneCopy, withOnly, withoutSlot, type DrbdSet }
 export interface VolumeRow extends Binding, Pick<VolumeOrder, "wanted" | "index" | "location" | "options" | "reopened"> {
   /** The workload that writes to it. Default: the first part of the volume's id. */
   readonly workload?: string;
-  /** The application that had it when its service was removed. */
+  /** The application whose volume it is, or that had it when its service was removed. */
   readonly keptFor?: string;
   /** The name that the service had there, if that was not its id. */
   readonly keptAs?: string;
+  /** Only of an application's volume: its name there, and the log index at which it got that. */
+  readonly shortName?: string;
+  readonly named?: number;
+  /** Of an application's volume on shared storage: the nodes that may have users. */
+  readonly mountedOn?: readonly string[];
   /** These seven are of a standalone volume, whose `node` is `unbound` at first. `created` is a log index. */
   readonly created?: number;
   readonly requestedNode?: string | null;
@@ -123,19 +128,34 @@ const drbdKeys = ({ port, copies, secondPrimary }: DrbdSet): readonly string[] =
   ...copies.map(({ node }) => `drbd/on/${node}`),
   ...(secondPrimary === null ? [] : ["drbd/two-primaries"]),
 ];
-/** The nodes that have the volume in their view: its holders, and those that keep leftovers of it, unless they would set shared data aside. */
+/** The nodes that have the volume in their view: its holders, and those that mount shared data or keep leftovers of local data. */
 export const viewersOf = (row: VolumeRow): readonly string[] => [
-  ...new Set([...holdersOf(row), ...(isShared(row.driver) ? [] : row.leftovers).map(({ node }) => node)]),
+  ...new Set([...holdersOf(row), ...(isShared(row.driver) ? mountingNodes(row) : row.leftovers.map(({ node }) => node))]),
 ];
+/** Only the volume's own node deletes it. */
+const mountingNodes = ({ wanted, mountedOn = [] }: VolumeRow): readonly string[] => (wanted === "kept" ? mountedOn : []);
 
-/** `workload` lacks the standalone volumes, which are not deleted with it. `user` has those. */
+/** `workload` lacks the volumes that are not deleted with it: `user` has the standalone ones, and `shortName` those of an application. */
 export const volumes: Table<
   VolumeRow,
-  "workload" | "user" | "attached" | "is" | "name" | "node" | "view" | "kept" | "keptAs" | "keptFor" | "copied" | "tenant"
+  | "workload"
+  | "user"
+  | "shortName"
+  | "attached"
+  | "is"
+  | "name"
+  | "node"
+  | "view"
+  | "kept"
+  | "keptAs"
+  | "keptFor"
+  | "copied"
+  | "tenant"
 > = {
   name: "volume",
   indexes: {
-    workload: (row, id) => (isStandalone(id) ? [] : [writerOf({ id, row })]),
+    workload: (row, id) => (isStandalone(id) || row.shortName !== undefined ? [] : [writerOf({ id, row })]),
+    shortName: ({ shortName }) => (shortName === undefined ? [] : [shortName]),
     user: ({ workload }, id) => (isStandalone(id) && workload !== undefined ? [workload] : []),
     attached: ({ attachedTo }) => (attachedTo === undefined ? [] : [attachedTo]),
     is: ({ tenant, driver, drbd }, id) => [
@@ -147,7 +167,7 @@ export const volumes: Table<
     node: holdersOf,
     view: viewersOf,
     kept: ({ node, wanted, driver }) => (wanted === "kept" && !isShared(driver) ? [node] : []),
-    keptAs: ({ keptAs }) => (keptAs === undefined ? [] : [keptAs]),
+    keptAs: ({ keptAs, shortName }) => (keptAs === undefined || shortName !== undefined ? [] : [keptAs]),
     keptFor: ({ keptFor }) => (keptFor === undefined ? [] : [keptFor]),
     copied: nodesWithCopy,
     tenant: ({ tenant }) => (tenant === null ? [] : [tenant]),
@@ -216,6 +236,10 @@ export function evolveVolume(row: VolumeRow | undefined, event: VolumeEvent, con
       return { ...row, workload: event.workload };
     case "VolumeKeptFor":
       return withKeptFor(row, event.application, event.shortName);
+    case "VolumeNamed":
+      return { ...row, keptFor: event.application, shortName: event.shortName, named: index };
+    case "VolumeMountsChanged":
+      return { ...row, mountedOn: event.nodes };
     case "VolumeReadersChanged":
       return { ...row, readers: event.readers };
     case "VolumeAttachOrdered":
@@ -238,11 +262,10 @@ const withSizes = ({ growingTo: _growingTo, ...row }: VolumeRow, sizeBytes: numb
   ...(growingTo > sizeBytes && { growingTo }),
 });
 
-const withKeptFor = (
-  { keptFor: _keptFor, keptAs: _keptAs, ...row }: VolumeRow,
-  application: string | null,
-  keptAs: string | undefined,
-): VolumeRow => (application === null ? row : { ...row, keptFor: application, ...(keptAs !== undefined && { keptAs }) });
+function withKeptFor({ keptAs: _keptAs, ...row }: VolumeRow, application: string | null, keptAs: string | undefined): VolumeRow {
+  const { keptFor: _keptFor, shortName: _shortName, named: _named, mountedOn: _mountedOn, ...released } = row;
+  return application === null ? released : { ...row, keptFor: application, ...(keptAs !== undefined && { keptAs }) };
+}
 
 const isDrbdEvent = (event: VolumeEvent): event is DrbdEvent => event.type.startsWith("Drbd");
 

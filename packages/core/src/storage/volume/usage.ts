@@ -6,7 +6,9 @@ import type { World } from "../../kernel/world.ts";
 import { isShared } from "../../workloads/spec/storage.ts";
 import { workloads } from "../../workloads/workload/state.ts";
 import { fullnessOf } from "./fullness.ts";
-import { volumes, writerOf, type Volume, type VolumeRow } from "./state.ts";
+import { volumes, type Volume, type VolumeRow } from "./state.ts";
+import { workloadOfVolume } from "../../workloads/scheduler/volume-failover.ts";
+import { volumesOfWorkload } from "../../workloads/placement/volume-users.ts";
 
 /** Null if its node has not measured it. A silent node's last figure stands. */
 export function usedBytesOf(world: World, { id, row }: Pick<Volume, "id" | "row">): number | null {
@@ -30,10 +32,10 @@ export const volumeFull: Condition<VolumeRow> = {
   forMs: 30_000,
   wokenBy: {
     agent: (world, node) => world.by(volumes, "kept", node).map(({ id }) => id),
-    workload: (world, name) => world.by(volumes, "workload", name).map(({ id }) => id),
+    workload: (world, name) => volumesOfWorkload(world, name).map(({ id }) => id),
   },
   check(row, id, world) {
-    const writer = world.get(workloads, writerOf({ id, row }))?.row;
+    const writer = world.get(workloads, workloadOfVolume(world, id))?.row;
     if (row.wanted !== "kept" || isShared(row.driver) || writer?.wanted !== "running") return null;
     // A machine's disk keeps every block that its guest has ever written, so its usage does not tell whether the guest has room.
     if (writer.spec.template.kind === "vm") return null;

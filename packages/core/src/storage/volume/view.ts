@@ -26,6 +26,7 @@ export const volumeView: NounView<VolumeRow, VolumeOrder> = {
       ...(row.created !== undefined && row.tenant !== null && { tenant: row.tenant }),
       ...(row.drbdSlot !== undefined && { drbdSlot: row.drbdSlot }),
       ...(level >= 7 && { processPaths: row.processPaths ?? null }),
+      ...(level >= 7 && row.shortName !== undefined && { hasSeveralUsers: true }),
       ...(drbd && {
         drbd: { ...drbd, copies: drbd.copies.map(({ report: _report, incarnation: _incarnation, ...copy }) => copy) },
       }),

@@ -41,7 +41,7 @@ export function locateAtRest(
   const id = volumeIdOf(name, request.placement.slice(name.length + 1), found.entry);
   const volume = world.get(volumes, id);
   if (volume?.row.wanted !== "kept") return noVolume(id);
-  if (writerOf(volume) !== name)
+  if (found.entry.ofApplication === undefined && writerOf(volume) !== name)
     return reject("conflict", `the volume ${id} belongs to ${writerOf(volume)}`, "copy through that workload");
   // Until the volume has been used, its folder may still hold data that another tenant's volume has left.
   if (volume.row.tenant !== null && !volume.row.used)

@@ -29,6 +29,8 @@ export interface KeptSource extends ScopedName {
 /** Those of one application. Another tenant may have had the application's name before, so the caller compares tenants. */
 export function keptNamesIn(world: World, application: string): readonly KeptSource[] {
   const ofServices = world.by(volumes, "keptFor", application).flatMap((volume): KeptSource | [] => {
+    // An application's volume is no service's.
+    if (volume.row.shortName !== undefined) return [];
     const id = writerOf(volume);
     const { keptAs = id, tenant, wanted } = volume.row;
     const [stem = id] = volume.id.split(".", 1);

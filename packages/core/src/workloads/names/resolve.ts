@@ -8,6 +8,7 @@
  * 3. Every service and job that has this name or this id.
  * 4. Removed services whose volumes are kept. For a volume they count in step 3 already, because their data can still be deleted.
  *
+ * An application's volume is `shop/uploads`, or `uploads` unless a standalone volume has that name.
  * Several matches mean that the word is ambiguous. A tenant's people get no match of another tenant.
  */
 import { services } from "../../delivery/application/state.ts";
@@ -19,6 +20,7 @@ import { workloads } from "../workload/state.ts";
 import { findKeptByName, keptNameOf } from "./kept.ts";
 import { findByShortName, joinFullName, scopedNameOf, scopedNamesIn, splitFullName, type ScopedName } from "./names.ts";
 import { chooseTypable, replaceHintedNames, splitEnding, type NameKind, type NameMatch } from "./words.ts";
+import { findApplicationVolumes, fullNameOfVolume, hasApplicationSlot } from "./application-volumes.ts";
 
 type Caller = Pick<Identity, "name">;
 type Holder = Pick<ScopedName, "id" | "application" | "name" | "tenant">;
@@ -32,6 +34,10 @@ export function resolveName(world: World, caller: Caller, word: string, kind: Na
   // A service's volumes all have an ending. Without one the word must not become a service's id, which a standalone volume may have too.
   if (kind === "volume" && ending === "") return findVolume(world, caller, name);
 
+  const whole = name + ending;
+  const ofVolume = sees(caller, world.get(volumes, whole)?.row.tenant) ? fullNameOfVolume(world, whole) : undefined;
+  if (ofVolume !== undefined || hasApplicationSlot(whole)) return [{ id: whole, fullName: ofVolume ?? whole }];
+
   const matches = findMatches(world, caller, name, kind);
   const [, service, release] = /^(.+)(-r\d+)$/.exec(name) ?? [];
   if (matches.length > 0 || service === undefined) return matches.map((match) => withEnding(match, ending));
@@ -41,6 +47,8 @@ export function resolveName(world: World, caller: Caller, word: string, kind: Na
 
 /** `shop/db.0.data` for the id `db.0.data`, and the same for every other ending. Undefined for what belongs to no application. */
 export function fullNameOfPart(world: World, id: string): string | undefined {
+  const ofVolume = fullNameOfVolume(world, id);
+  if (ofVolume !== undefined || hasApplicationSlot(id)) return ofVolume;
   const { name: stem, ending } = splitEnding(id);
   const owner = world.get(workloads, stem)?.row.spec.service ?? stem;
   const holder = scopedNameOf(world, owner) ?? keptNameOf(world, stem);
@@ -68,7 +76,9 @@ const isApplication = (world: World, caller: Caller, name: string): boolean =>
 
 function findVolume(world: World, caller: Caller, name: string): readonly NameMatch[] {
   const volume = world.get(volumes, name);
-  return volume !== undefined && sees(caller, volume.row.tenant) ? [{ id: name, fullName: name }] : [];
+  return volume !== undefined && sees(caller, volume.row.tenant)
+    ? [{ id: name, fullName: name }]
+    : findApplicationVolumes(world, caller, name);
 }
 
 function findMatches(world: World, caller: Caller, text: string, kind: NameKind): readonly NameMatch[] {
@@ -97,7 +107,12 @@ function findMatches(world: World, caller: Caller, text: string, kind: NameKind)
 /** Whether the id is that of a workload outside an application, or the stem of volumes that no application answers for. */
 function isOutside(world: World, caller: Caller, id: string, kind: NameKind): boolean {
   if (fullNameOfPart(world, id) !== undefined) return false;
-  if (kind === "volume" && world.by(volumes, "name", id).some(({ id: volume, row }) => volume !== id && sees(caller, row.tenant)))
+  if (
+    kind === "volume" &&
+    world
+      .by(volumes, "name", id)
+      .some(({ id: volume, row }) => volume !== id && row.shortName === undefined && sees(caller, row.tenant))
+  )
     return true;
   const spec = world.get(workloads, id)?.row.spec;
   if (spec === undefined || !sees(caller, spec.tenant)) return false;

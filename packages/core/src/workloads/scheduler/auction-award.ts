@@ -21,7 +21,7 @@ import { isExclusive, type Workload } from "./instances.ts";
 import { excessOver } from "./ledger.ts";
 import type { PendingInstance } from "./pending-instance.ts";
 import { canLoadInputs, listInputs } from "./succession.ts";
-import { claimedIds, claimEvents, reboundOf, type Claimant } from "./volume-claims.ts";
+import { claimEvents, exclusiveIds, reboundOf, type Claimant } from "./volume-claims.ts";
 
 /** The awards to the instances of one workload. */
 export class Awards {
@@ -51,8 +51,10 @@ export class Awards {
     const successor = successorId(this.#workload.id, pending.slot);
     if (batch.world.get(successors, successor) !== undefined) batch.add(SuccessorReleased.of(successor, {}));
 
-    for (const event of claimEvents(batch.world, claimant, winner.name)) batch.add(event);
-    for (const volume of claimedIds(claimant)) batch.claimed.add(volume);
+    const claims = [...claimEvents(batch.world, claimant, winner.name)];
+    for (const event of claims) batch.add(event);
+    // The node that this instance has chosen for its group holds for all of the group's volumes.
+    for (const volume of [...exclusiveIds(claimant, claims), ...(pending.group?.volumes.keys() ?? [])]) batch.claimed.add(volume);
     if (nic !== undefined) for (const event of batch.nics.take(nic)) batch.add(event);
     batch.add(this.#placementMade(id, auctionNumber, pending, claimant, winner, nic));
   }

@@ -12,6 +12,7 @@ import { unlistedInstances, type Instance, type Workload } from "./instances.ts"
 import { findPendingInstance, type PendingInstance } from "./pending-instance.ts";
 import { planWorkload } from "./plan.ts";
 import { claimedIds } from "./volume-claims.ts";
+import { applicationVolumeIds } from "../spec/storage.ts";
 
 export const auctionRules = [
   DecideAuctions.decidedBy((world, command, { at, bits }) => {
@@ -48,6 +49,8 @@ function decideLot(batch: Batch, lot: Lot, selection: Selection, now: number): "
   for (const pending of withUnlisted(batch.world, workload, instances, vacancies, now)) {
     if (batch.isFull && batch.n > firstAuction) return "cut";
     if (batch.isFull && counted.size > 0) break;
+    // An earlier instance has changed the row of a volume that all share. The next batch sees that.
+    if (applicationVolumeIds(workload.row.spec.template).some((volume) => batch.claimed.has(volume))) return "undecided";
     // A vacancy with the same requirements as one that has failed would fail too, so it is not auctioned.
     const hasDisks = attachedDisks(batch.world, `${workload.id}.${pending.slot}`).length > 0;
     const likeness = [

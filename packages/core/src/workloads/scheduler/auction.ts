@@ -41,12 +41,14 @@ import { Spread } from "./spread.ts";
 import { findSuccessor } from "./succession.ts";
 import { quotaExcess } from "./tenant-quota.ts";
 import { volumeDemand, withoutFormerDrivers, type Claimant } from "./volume-claims.ts";
+import { roomOfGroup } from "./volume-group.ts";
+import { findGroupBar, withGroupDetail } from "./group-auction.ts";
 
 /** Why an auction has failed. Its `bidders` are those that lacked only room. */
 export type Failure = Field;
 
 /** The fields of a pending instance that can bar a node. */
-type Contender = Pick<PendingInstance, "node" | "avoid" | "seeks" | "replaces" | "held">;
+type Contender = Pick<PendingInstance, "node" | "avoid" | "seeks" | "replaces" | "held" | "group">;
 
 /** The result of scoring one field for one instance. */
 interface Bidding {
@@ -132,7 +134,7 @@ export class WorkloadAuction {
   preempt(pending: PendingInstance, { bidders }: Failure, mayEvict: boolean): Reason | null {
     if (!this.#poolRules.preemption) return null;
     const { world, stopped } = this.#batch;
-    const reservation = this.#demandOf(pending, "node");
+    const reservation = this.#roomToFind(pending);
     for (const { account } of bidders) this.#batch.effort += account.instances;
     const claim = { reservation, priority: this.#spec.priority, rules: this.#poolRules, stopped };
     this.#chargeOwnRoom(pending, -1);
@@ -172,11 +174,11 @@ export class WorkloadAuction {
     this.#spread.add(formerNode, -1);
     // An instance whose tenant is over its quota may have only the room that it keeps, so no other node is considered.
     const contender = overQuota === null ? pending : { ...pending, node: keptNode };
-    const { field, bids, shortOfRoom, others } = this.#collectBids(contender, nodeDemand, keptNode, isPatient);
+    const { field, bids, shortOfRoom, others } = this.#collectBids(contender, this.#roomToFind(pending), keptNode, isPatient);
     const winnerName = bids[0]?.[0];
     const winner = field.bidders.find(({ name }) => name === winnerName);
     this.#spread.add(winner?.name ?? formerNode);
-    if (winner === undefined) return { asked: field.asked, bidders: shortOfRoom, others };
+    if (winner === undefined) return { asked: field.asked, bidders: shortOfRoom, others: withGroupDetail(pending.group, others) };
 
     // The choice of a successor places nothing, and leaves no record of its bids.
     if (pending.seeks === "successor" && pending.replaces !== undefined) {
@@ -297,7 +299,7 @@ export class WorkloadAuction {
     // An instance avoids, among others, the nodes that have just refused it, and the node that it was asked to leave.
     if (contender.avoid.includes(bidder.name)) return { reason: "avoided" };
     if (siblings > 0 && this.#spec.spread?.strict === true) return { reason: "spread" };
-    return this.#findPortBar(bidder.name, contender);
+    return this.#findPortBar(bidder.name, contender) ?? findGroupBar(this.#batch, contender.group, bidder.name);
   }
 
   #findPortBar(node: string, contender: Contender): Reason | null {
@@ -326,6 +328,11 @@ export class WorkloadAuction {
   #demandOf(pending: PendingInstance, account: "node" | "tenant"): Reservation {
     const volumeRoom = volumeDemand(this.#batch.world, this.#claimantOf(pending), account);
     return volumeRoom === noReservation ? this.#reservation : plus(this.#reservation, volumeRoom);
+  }
+
+  /** The first instance of a group needs a node on which the others fit too. Their room is reserved when they are placed. */
+  #roomToFind(pending: PendingInstance): Reservation {
+    return pending.group === undefined ? this.#demandOf(pending, "node") : roomOfGroup(this.#batch.world, pending.group);
   }
 
   /** Takes the instance's own room out of the ledger (-1), or puts it back (1). */

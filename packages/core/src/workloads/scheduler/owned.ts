@@ -9,6 +9,7 @@ import { RemoveWorkload, RestartWorkload } from "../workload/commands.ts";
 import { workloads } from "../workload/state.ts";
 import { services, type ServiceRow } from "../../delivery/application/state.ts";
 import type { Workload } from "./instances.ts";
+import { mountsApplicationVolume } from "../spec/storage.ts";
 
 type Owner = Stored<ServiceRow>;
 
@@ -57,6 +58,8 @@ export function claimRefusal(world: World, actor: Identity, id: string, spec: Wo
       "only a deployment makes a job of an application",
       "leave application, before and shortName out of the spec",
     );
+  if (mountsApplicationVolume(spec.template))
+    return reject("invalid", "only a service or job of an application mounts its volumes", "declare it in the blueprint");
   const workload = world.get(workloads, id);
   const owner =
     (workload && (findOwningService(world, workload) ?? findOwningApplication(world, workload))) ?? serviceNamed(world, id);

@@ -25,6 +25,9 @@ import { claimObstacle } from "./volume-claims.ts";
 import { allCopyHolders } from "../../storage/migration/state.ts";
 import { copyOn, isCurrent, peersOf } from "../../storage/drbd/state.ts";
 import type { Successor } from "../successor/state.ts";
+import { locateGroup } from "./application-volumes.ts";
+import { needsOfGroup, type Group } from "./volume-group.ts";
+import { volumeFullName } from "../placement/volume-users.ts";
 
 export interface PendingInstance {
   readonly slot: string;
@@ -42,6 +45,8 @@ export interface PendingInstance {
   readonly seeks: "placement" | "successor";
   /** The node that holds room for it as its successor. */
   readonly held?: Successor;
+  /** The instances that will have to follow it to its node, because they share its volumes. It is among them. */
+  readonly group?: Group;
 }
 
 /** What the ledger has reserved for the instance itself. That room counts as free in its auction, and its node is asked first. */
@@ -101,20 +106,20 @@ export function findPendingInstance(
 
   const located = (volume: Volume): Volume => (leaving === undefined ? volume : afterHandover(world, volume, spec.constraints));
   const data = volumesOf(world, id, slot, spec.template.volumes).map(located);
+  const dataNode = data.find(({ row }) => !isShared(row.driver) && row.node !== unbound)?.row.node;
+  const { node: groupNode, group } = dataNode === undefined ? locateGroup(world, spec) : {};
   const node =
     spec.type === "daemon"
       ? slot
-      : (data.find(({ row }) => !isShared(row.driver) && row.node !== unbound)?.row.node ??
-        findHomeNode(world, spec, placements) ??
-        findTrialNode(world, spec, placements));
-  const needs: string[] = [];
+      : (dataNode ?? groupNode ?? findHomeNode(world, spec, placements) ?? findTrialNode(world, spec, placements));
+  const needs = group === undefined ? [] : [...needsOfGroup(world, group)];
   for (const entry of spec.template.volumes) {
     const volume = world.get(volumes, volumeIdOf(id, slot, entry));
     const detail =
       claimObstacle(world, { workload: id, slot, spec }, entry, leaving?.id) ??
       (volume === undefined ? null : volumeObstacle(world, located(volume), spec, node, now));
     // A change of another workload's volume does not wake this one.
-    const isForeign = entry.volume !== undefined || (entry.from ?? volume?.row.workload ?? id) !== id;
+    const isForeign = (entry.volume ?? entry.ofApplication) !== undefined || (entry.from ?? volume?.row.workload ?? id) !== id;
     if (detail !== null) return { reason: "volume", detail, ...(isForeign && { until: now + foreignVolumeRetryMs }) };
     if (volume !== undefined && isPlugged(entry)) needs.push(...attachmentNeeds(volume.row));
     if (volume?.row.used === true) needs.push(`volume:${storageKey(asMigrated(entry, volume.row))}:${volume.id}`);
@@ -136,6 +141,7 @@ export function findPendingInstance(
     replaces: leaving ?? active[0],
     refusals,
     seeks: leaving === undefined ? "placement" : "successor",
+    ...(group && { group }),
   };
 }
 
@@ -190,7 +196,7 @@ function volumeObstacle(
       : ineligibility(candidate, spec.constraints);
   if (why === null && node === pinned) return null;
   const advice = isResponding(world, node) ? "" : replicaAdvice(world, volume, now);
-  return `${id} is on ${node}, which ${volumeNodeText[why ?? "apart"] ?? "does not match"}${advice}`;
+  return `${volumeFullName(world, id)} is on ${node}, which ${volumeNodeText[why ?? "apart"] ?? "does not match"}${advice}`;
 }
 
 const volumeNodeText: Readonly<Record<string, string>> = {

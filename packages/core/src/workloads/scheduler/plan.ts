@@ -22,6 +22,7 @@ import { listInstances, type Instance, type Workload } from "./instances.ts";
 import { advanceRun } from "./job-runs.ts";
 import type { Obstacle, PendingInstance } from "./pending-instance.ts";
 import { Planner } from "./planner.ts";
+import { followUsers } from "./application-volumes.ts";
 
 export interface Plan {
   readonly instances: readonly Instance[];
@@ -56,6 +57,8 @@ export function planWorkload(world: World, workload: Workload, now: number): Pla
 
   const afterDrain = ordersAfterDrain(world, workload, instances, planner);
   events.push(...[...takeDowns, ...restoreStops].filter((order) => !afterDrain.includes(order)));
+
+  events.push(...followUsers(world, workload.row.spec.template));
 
   // A workload has a row in `auctions` while its last auction has failed. The row goes when no instance needs a node any more.
   if (vacancies.length === 0 && world.get(auctions, workload.id) !== undefined) events.push(AuctionClosed.of(workload.id, {}));

@@ -61,6 +61,8 @@ import {
   searchEndsAt,
 } from "./succession.ts";
 import { findRival } from "./volume-rival.ts";
+import { hasStagedRestore } from "./application-volumes.ts";
+import { templateOf } from "../placement/decide.ts";
 
 /** Why a placement that is to be replaced still runs on. */
 type Wait =
@@ -315,6 +317,9 @@ export class Planner {
   /** Whether a restore, rollback or clone has staged new data for one of the instance's volumes. Only exclusive placements have volumes. */
   #mustStopForRestore({ row }: Placement, slot: string): boolean {
     if (row.exclusive !== true) return false;
+    // The placement may run an earlier template than the workload's, and mount a volume that this no longer has.
+    const templates = [this.#workload.row.spec.template, templateOf(this.#world, row) ?? []].flat();
+    if (templates.some((template) => hasStagedRestore(this.#world, template))) return true;
     const stems = stemsOf(this.#workload.id, slot, this.#workload.row.spec.template.volumes);
     return stems.some((stem) => mustStopForRestore(this.#world, stem));
   }

@@ -38,6 +38,7 @@ import { successorId, successors } from "../successor/state.ts";
 import { hasInputs } from "./succession.ts";
 import { showNic } from "../network/show.ts";
 import { fullNameField } from "../names/resolve.ts";
+import { volumesOfWorkload } from "../placement/volume-users.ts";
 
 type WorkloadState = WorkloadSummary["state"];
 type PlacementState = InstanceShown["state"];
@@ -71,7 +72,7 @@ export function showWorkload(world: World, workload: Workload, now: number): Wor
       ...showMigration(world, workload, placement),
     })),
     earlier: earlier.toSorted((a, b) => b.row.since - a.row.since).map((placement) => showInstance(world, placement)),
-    volumes: world.by(volumes, "workload", workload.id).map((volume) => showOwnVolume(world, volume)),
+    volumes: volumesOfWorkload(world, workload.id).map((volume) => showOwnVolume(world, volume)),
     ...(secrets.length > 0 && { secrets }),
     ...(attachedVolumes.length > 0 && { attachedVolumes }),
   };

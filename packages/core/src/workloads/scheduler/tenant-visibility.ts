@@ -5,7 +5,7 @@ import { sees } from "../../kernel/tenancy.ts";
 import type { World } from "../../kernel/world.ts";
 import { parentOf, volumeJobs } from "../../storage/job/state.ts";
 import { volumes } from "../../storage/volume/state.ts";
-import { isStandalone } from "../spec/storage.ts";
+import { applicationSlot, isStandalone, slotOf } from "../spec/storage.ts";
 import { workloads } from "../workload/state.ts";
 import { reject, type Rejection } from "../../kernel/command.ts";
 import type { Workload } from "./instances.ts";
@@ -32,8 +32,11 @@ export const findOwningWorkload = (world: World, caller: Identity, noun: string,
 /** The log index from which the thing's events are the caller's. A standalone volume is no part of a workload of its name. */
 export function ownedSince(world: World, caller: Identity, noun: string, id: string): number | undefined {
   const volume = findVolumeId(noun, id);
+  const row = volume === undefined ? undefined : world.get(volumes, volume)?.row;
+  // Nor is an application's volume.
+  if (row?.named !== undefined) return sees(caller, row.tenant) ? row.named : undefined;
+  if (volume !== undefined && slotOf(volume) === applicationSlot) return undefined;
   if (volume === undefined || !isStandalone(volume)) return findOwningWorkload(world, caller, noun, id)?.row.created;
-  const row = world.get(volumes, volume)?.row;
   return sees(caller, row?.tenant) ? row?.created : undefined;
 }
 

@@ -10,13 +10,14 @@
  * An *entry* is one item of a template's `volumes`. Its volume's id is FROM.SLOT.NAME, where FROM is the workload's name unless the entry
  * has `from`. An entry with `from` and `readOnly` is a *reader* of another workload's volume; with `from` alone it adopts that volume as its
  * new writer. An entry with `volume` names a *standalone* volume, which an operator has created. A *plugged* entry is in no spec: it stands
- * for a standalone volume that is attached to a machine.
+ * for a standalone volume that is attached to a machine. An entry with `ofApplication` is one of several users of an application's volume
+ * (application-volumes.ts).
  *
  * A migration can give a volume another driver or location. `asMigrated` then reads an entry that names the former storage as if it named
  * the present one, so the spec may stay as it is.
  *
- * Invariants: a volume has one writer at a time, and stays with its tenant. A spec never shrinks a volume or changes its driver or location,
- * which would lose its data. A volume is not deleted while an instance reads it.
+ * Invariants: a volume stays with its tenant, and has one writer at a time unless it is an application's. A spec never shrinks a volume or
+ * changes its driver or location, which would lose its data. A volume is not deleted while an instance reads it.
  */
 import { featureLevelOf } from "../../cluster/cluster/state.ts";
 import { reject, type Rejection } from "../../kernel/command.ts";
@@ -30,12 +31,26 @@ import { parentOf, restoreOf } from "../../storage/job/state.ts";
 import * as events from "../../storage/volume/events.ts";
 import { asMigrated, lacksOrigin, unbound, volumes, writerOf, type Volume } from "../../storage/volume/state.ts";
 import { noReservation, plus, type Room } from "../bid/protocol.ts";
-import { entryFor, isPlugged, isReader, isShared, roomFor, slotOf, storageKey, storageOf, volumeIdOf } from "../spec/storage.ts";
+import {
+  applicationVolumeIds,
+  entryFor,
+  isPlugged,
+  isReader,
+  isShared,
+  roomFor,
+  slotOf,
+  storageKey,
+  storageOf,
+  volumeIdOf,
+} from "../spec/storage.ts";
 import type { Template, WorkloadSpec } from "../spec/spec.ts";
 import { hasLevel4Volumes, whyNotDrbd, whyNotShared } from "../spec/volume-rules.ts";
 import { wantsInstances, workloads } from "../workload/state.ts";
 import { workloadOfVolume } from "./volume-failover.ts";
 import { openMoveOf } from "../../storage/migration/state.ts";
+import { isApplicationVolume, mountingWorkloads, volumeFullName } from "../placement/volume-users.ts";
+import { sharingEvents, sharingObstacle } from "./application-volumes.ts";
+import { isRemoved } from "../workload/transitions.ts";
 
 type Entry = Template["volumes"][number];
 
@@ -78,7 +93,7 @@ function attachmentRefusal(world: World, workload: string, spec: WorkloadSpec): 
 }
 
 /** The part of the volume's id before the first dot. `from` is NAME or NAME.SLOT. */
-const claimedName = (workload: string, { from = workload, volume }: Entry): string => volume ?? from.split(".", 1).join();
+const claimedName = (workload: string, entry: Entry): string => volumeIdOf(workload, "0", entry).split(".", 1).join();
 
 /** The workload and all volumes of one name have one tenant. Each of these volumes that the spec has an entry for must fit that entry. */
 function nameRefusal(world: World, workload: string, spec: WorkloadSpec, name: string): Rejection | null {
@@ -90,10 +105,23 @@ function nameRefusal(world: World, workload: string, spec: WorkloadSpec, name: s
   for (const volume of namedVolumes) {
     const entry = spec.template.volumes.find((each) => volumeIdOf(workload, slotOf(volume.id), each) === volume.id);
     if (entry === undefined) continue;
-    const refusal = storageRefusal(volume, entry) ?? sizeRefusal(world, volume, entry) ?? migratedRefusal(volume, entry, spec);
+    const refusal =
+      ownershipRefusal(world, workload, volume, entry) ??
+      storageRefusal(volume, entry) ??
+      sizeRefusal(world, volume, entry) ??
+      migratedRefusal(volume, entry, spec);
     if (refusal !== null) return refusal;
   }
   return null;
+}
+
+/** While services mount an application's volume, only the service that has handed it over can name it as its own, as after a rollback. */
+function ownershipRefusal(world: World, workload: string, volume: Volume, entry: Entry): Rejection | null {
+  if (volume.row.shortName === undefined || entry.ofApplication !== undefined || isReader(entry)) return null;
+  const users = mountingWorkloads(world, volume.id).filter(({ row }) => !isRemoved(row.wanted));
+  if (users.length === 0 || users.some(({ id }) => id === workload)) return null;
+  const message = `${volume.id} is the volume ${volumeFullName(world, volume.id)} now`;
+  return reject("conflict", message, "declare it in [[volumes]] at the top of that blueprint, or choose another name");
 }
 
 function storageRefusal(volume: Volume, entry: Entry): Rejection | null {
@@ -164,7 +192,15 @@ export function claimObstacle(world: World, { workload, slot, spec }: Claimant, 
     if (handover != null) return `${id} is moving to its copy on ${handover.to}`;
   }
   if (isReader(entry)) return readerObstacle(world, id, volume);
+  if (isApplicationVolume(world, id))
+    return strangerObstacle(world, workload, entry, id) ?? sharingObstacle(world, workload, spec, id);
   return volume === undefined ? null : adoptionObstacle(world, workload, slot, volume);
+}
+
+/** No rule would stop a workload that is not among the volume's users, so it must not start. */
+function strangerObstacle(world: World, workload: string, entry: Entry, id: string): string | null {
+  const isUser = entry.ofApplication !== undefined || mountingWorkloads(world, id).some((each) => each.id === workload);
+  return isUser ? null : `${id} is the volume ${volumeFullName(world, id)} now`;
 }
 
 /** Null for an entry that names no standalone volume. */
@@ -268,6 +304,12 @@ export function volumeDemand(world: World, { workload, slot, spec }: Claimant, o
 export const claimedIds = ({ workload, slot, spec }: Claimant): readonly string[] =>
   spec.template.volumes.flatMap((entry) => (isReader(entry) ? [] : volumeIdOf(workload, slot, entry)));
 
+/** The volumes that no other instance may claim in the same batch. Users can share an application's volume whose row needs no change. */
+export function exclusiveIds(claimant: Claimant, changes: readonly DomainEvent[]): readonly string[] {
+  const unchanged = applicationVolumeIds(claimant.spec.template).filter((id) => changes.every((event) => event.id !== id));
+  return claimedIds(claimant).filter((id) => !unchanged.includes(id));
+}
+
 /** The events that create, move, grow or adopt the instance's volumes. They go into the log entry that places it on this node. */
 export function* claimEvents(world: World, claimant: Claimant, node: string): Iterable<DomainEvent> {
   const { workload, slot, spec } = claimant;
@@ -300,7 +342,7 @@ function* writerEvents(
     yield events.VolumeBound.of(id, { node, driver, sizeBytes, tenant: spec.tenant ?? null });
   } else {
     // Any other volume has pinned the instance to its own node.
-    const followsInstance = isShared(driver) || row.node === unbound;
+    const followsInstance = (isShared(driver) && !isApplicationVolume(world, id)) || row.node === unbound;
     if (followsInstance && row.node !== node) yield events.VolumeMoved.of(id, { node });
   }
   // The driver and location of a volume that exists cannot change, so its key differs only if the mount options do.
@@ -308,6 +350,7 @@ function* writerEvents(
     yield events.VolumeLocated.of(id, { location, ...(options !== undefined && { options }) });
   if (row !== undefined && sizeBytes > row.sizeBytes && featureLevelOf(world) >= 4)
     yield events.VolumeGrown.of(id, { sizeBytes });
+  if (isApplicationVolume(world, id)) return yield* sharingEvents(world, spec, entry, id, node);
   // A volume belongs to the workload in its id until it is adopted. So a new volume with another's name in `from` is adopted at once.
   if (workloadOfVolume(world, id) !== workload) yield events.VolumeAdopted.of(id, { workload });
 }

@@ -10,20 +10,37 @@ import { templateOf } from "../placement/decide.ts";
 import { placements, workloadOf, type Placement } from "../placement/state.ts";
 import { spanText } from "../../kernel/text/span-text.ts";
 import { volumes, type Volume } from "../../storage/volume/state.ts";
-import { isStandalone, slotOf, volumeIdOf } from "../spec/storage.ts";
+import { applicationSlot, entryFor, isStandalone, slotOf, volumeIdOf } from "../spec/storage.ts";
 import { findCandidate } from "./eligibility.ts";
 import { choiceCommand, findRival, rivalText } from "./volume-rival.ts";
 import { isCurrent, isLastCurrent, peersOf } from "../../storage/drbd/state.ts";
+import { isApplicationVolume, leadOf, liveUsersOf, mountingWorkloads, placementsOfUsers } from "../placement/volume-users.ts";
+import { workloads } from "../workload/state.ts";
 
-/** The workload that the volume belongs to: see `writerOf`. */
-export const workloadOfVolume = (world: World, id: string): string =>
-  world.get(volumes, id)?.row.workload ?? (isStandalone(id) ? "" : workloadOf(id));
+/** The workload that the volume belongs to: see `writerOf`. Of an application's volume it is the lead, or "" if nothing mounts it. */
+export function workloadOfVolume(world: World, id: string): string {
+  if (isApplicationVolume(world, id)) return leadOf(world, id)?.id ?? "";
+  if (slotOf(id) === applicationSlot) return "";
+  return world.get(volumes, id)?.row.workload ?? (isStandalone(id) ? "" : workloadOf(id));
+}
 
-export const placementsOf = (world: World, id: string): readonly Placement[] =>
-  world.by(placements, "instance", `${workloadOfVolume(world, id)}.${slotOf(id)}`);
+/** The workloads that a change of the volume concerns. */
+export const workloadsOfVolume = (world: World, id: string): readonly string[] =>
+  isApplicationVolume(world, id) ? mountingWorkloads(world, id).map((each) => each.id) : [workloadOfVolume(world, id)];
 
-/** The placement that may be writing to it. */
+export function placementsOf(world: World, id: string): readonly Placement[] {
+  if (isApplicationVolume(world, id)) return placementsOfUsers(world, id);
+  return world.by(placements, "instance", `${workloadOfVolume(world, id)}.${slotOf(id)}`);
+}
+
+/** All placements that may be writing to it. Only an application's volume has more than one. */
+export function usersOfVolume(world: World, id: string): readonly Placement[] {
+  return isApplicationVolume(world, id) ? liveUsersOf(world, id) : [userOfVolume(world, id) ?? []].flat();
+}
+
+/** A placement that may be writing to it. Undefined proves that none is. */
 export function userOfVolume(world: World, id: string): Placement | undefined {
+  if (isApplicationVolume(world, id)) return liveUsersOf(world, id)[0];
   const live = placementsOf(world, id).filter(({ row }) => row.ended === null);
   if (!isStandalone(id)) return live.find((placement) => mayMount(world, placement, id));
   const namesIt = ({ row }: Placement): boolean => templateOf(world, row)?.volumes.some(({ volume }) => volume === id) === true;
@@ -41,6 +58,11 @@ export function estimateLossMs(world: World, { id, row }: Volume, now: number): 
   const copy = row.replica?.copy ?? null;
   if (copy === null) return null;
   const ends = placementsOf(world, id).map((each) => (each.row.ended === null ? now : each.row.since));
+  // The last writer of an application's volume may be forgotten, after its service was scaled down. Such a volume is copied also while
+  // nothing uses it, so its replica may always lack one interval.
+  const lead = isApplicationVolume(world, id) ? world.get(workloads, workloadOfVolume(world, id)) : undefined;
+  const everyMs = lead && entryFor(lead.id, lead.row.spec.template.volumes, id)?.replication?.everyMs;
+  if (everyMs !== undefined && ends.length > 0) ends.push(Math.min(now, copy.asOf + everyMs));
   return Math.max(0, Math.ceil((ends.length === 0 ? now : Math.max(...ends)) - copy.asOf));
 }
 

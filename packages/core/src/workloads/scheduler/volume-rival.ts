@@ -11,6 +11,7 @@ import { writerOf, type Volume } from "../../storage/volume/state.ts";
 import { isShared } from "../spec/storage.ts";
 import { workloads } from "../workload/state.ts";
 import { findCandidate, mismatch } from "./eligibility.ts";
+import { leadOf } from "../placement/volume-users.ts";
 
 export interface Rival {
   readonly node: string;
@@ -26,7 +27,7 @@ export function findRival(world: World, volume: Volume): Rival | undefined {
   const claimants = world.by(agents, "promoted", id);
   if (claimants.length === 0 || row.wanted !== "kept" || isShared(row.driver)) return undefined;
   const generation = currentGeneration(world)?.generation ?? 1;
-  const spec = world.get(workloads, writerOf(volume))?.row.spec;
+  const spec = (volume.row.shortName === undefined ? world.get(workloads, writerOf(volume)) : leadOf(world, id))?.row.spec;
   const couldRun = (node: string): boolean => {
     const candidate = findCandidate(world, node);
     return candidate !== undefined && (spec === undefined || mismatch(candidate, spec.constraints) === null);

@@ -10,7 +10,7 @@ import { volumes } from "../../storage/volume/state.ts";
 import { workloadOf } from "../placement/state.ts";
 import { passwordPathOf, type Repository } from "../spec/backup.ts";
 import { unreadableSecretFault, wrongPasswordFault } from "../spec/repository-faults.ts";
-import { isStandalone } from "../spec/storage.ts";
+import { applicationVolumeIds, isStandalone } from "../spec/storage.ts";
 import { workloads } from "../workload/state.ts";
 import type { Sealed } from "./events.ts";
 import { secrets } from "./state.ts";
@@ -75,7 +75,11 @@ function listUses(world: World, path: string): readonly Use[] {
     const repository = spec.backup?.repository;
     if (repository === undefined || passwordPathOf(repository, spec.tenant) !== path) return [];
     const rows = [...world.by(volumes, "workload", id), ...world.by(volumes, "user", id), ...world.by(catalogs, "workload", id)];
-    return [...new Set(rows.map((each) => each.id))].map((volume) => ({ volume, repository, since }));
+    return [...new Set([...rows.map((each) => each.id), ...applicationVolumeIds(spec.template)])].map((volume) => ({
+      volume,
+      repository,
+      since,
+    }));
   });
 }
 

@@ -6,6 +6,7 @@ import { listNames } from "./bindings.ts";
 import { isSet, keysOfLevel } from "./keys/places.ts";
 import { privatePortsOf } from "./private-ports.ts";
 import type { Template, WorkloadSpec } from "./spec.ts";
+import { mountsApplicationVolume } from "./storage.ts";
 
 const keys = keysOfLevel(7);
 /** An older agent can run a port with `private = false`, so that key counts for agents only where a port has to be filtered. */
@@ -15,6 +16,7 @@ const agentKeys = keys.filter(({ name, isInTemplate }) => isInTemplate && name !
 export const level7Keys = (spec: WorkloadSpec): readonly string[] => [
   ...keys.filter((key) => isSet(key, spec)).map(({ name }) => name),
   ...level7Names(spec.template),
+  ...(mountsApplicationVolume(spec.template) ? ["a volume of the application"] : []),
   ...(spec.shortName === undefined ? [] : ["a job with a name that is used elsewhere"]),
 ];
 
@@ -37,6 +39,7 @@ function findReferencedAlias(template: Template): string | undefined {
 }
 
 export const needsLevel7Agent = (template: Template): boolean =>
+  mountsApplicationVolume(template) ||
   privatePortsOf(template, false).length > 0 ||
   level7Names(template).length > 0 ||
   agentKeys.some((key) => isSet(key, { template }));

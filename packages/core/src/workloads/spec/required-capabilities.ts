@@ -3,9 +3,11 @@ import { level6AgentKeys } from "./level6-template.ts";
 import { level7Names } from "./level7.ts";
 import { listNeeds, scopedNamesNeed } from "./needs.ts";
 import type { Template } from "./spec.ts";
+import { mountsApplicationVolume } from "./storage.ts";
 
 export function requiredCapabilities(template: Template, tenant: string | undefined): readonly string[] {
   // An older agent answers that it does not know such a need, and so names the key.
   const levelNeeds = level6AgentKeys(template).map((key) => `level-6:${key}`);
+  if (mountsApplicationVolume(template)) levelNeeds.push("level-7:a volume of the application");
   return listNeeds(template, tenant, [...levelNeeds, ...(level7Names(template).length > 0 ? [scopedNamesNeed] : [])]);
 }

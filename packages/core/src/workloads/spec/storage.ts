@@ -17,6 +17,8 @@ export interface VolumeUse {
   readonly readOnly?: true;
   /** The id of a standalone volume. */
   readonly volume?: string;
+  /** It mounts a volume of the application, which all instances share. The leader sets `id` when it accepts the blueprint. */
+  readonly ofApplication?: { readonly id?: string };
   /** The volume is attached to the machine, and in no spec (placement/disks.ts). */
   readonly plug?: Plug;
 }
@@ -80,8 +82,21 @@ export const isSamePlace = (a: Storage, b: Storage): boolean => a.driver === b.d
 export const withStorage = <V extends Storage>({ location: _location, options: _options, ...entry }: V, storage: Storage): V =>
   ({ ...entry, ...storageOf(storage) }) as V;
 
-export const volumeIdOf = (workload: string, slot: string, { name, from = workload, volume }: VolumeUse): string =>
-  volume ?? (from.includes(".") ? `${from}.${name}` : `${from}.${slot}.${name}`);
+export const volumeIdOf = (workload: string, slot: string, { name, from = workload, volume, ofApplication }: VolumeUse): string =>
+  ofApplication?.id ?? volume ?? (from.includes(".") ? `${from}.${name}` : `${from}.${slot}.${name}`);
+
+/** Stands for the slot in the id of a volume that was made for an application. No instance has it, since no node's name has an underscore. */
+export const applicationSlot = "_app";
+
+/** The ids of the application's volumes that the template mounts. */
+export const applicationVolumeIds = ({ volumes }: { readonly volumes: readonly VolumeUse[] }): readonly string[] =>
+  volumes.flatMap(({ ofApplication }) => ofApplication?.id ?? []);
+
+/** Whether every account may write to a folder of this mode. */
+export const isWritableByAll = (mode = 0): boolean => (mode & 0o002) !== 0;
+
+export const mountsApplicationVolume = ({ volumes }: { readonly volumes: readonly VolumeUse[] }): boolean =>
+  volumes.some(({ ofApplication }) => ofApplication !== undefined);
 
 /**
  * The stems (NAME.SLOT) with which the ids of the instance's own volumes can begin. Jobs on volumes are indexed by stem.

@@ -20,7 +20,7 @@ type Entry = Template["volumes"][number];
 type EntryFault = readonly [path: readonly string[], message: string, hint: string];
 
 const wholeEntry: readonly string[] = [];
-const entryRules = [storageFaults, accessFaults, replicationFaults, drbdFaults, standaloneFaults];
+const entryRules = [storageFaults, accessFaults, replicationFaults, drbdFaults, standaloneFaults, applicationVolumeFaults];
 
 /** An absolute path without `.`, `..` or a slash at its end. */
 const folderPath = /^(?:\/(?!\.\.?(?:\/|$))[^/]+)+$/;
@@ -141,6 +141,21 @@ function* standaloneFaults(entry: Entry, { type, replicas, template }: WorkloadS
   if (firstToNameIt !== entry) yield [["volume"], `the volume ${entry.volume} is named twice`, "remove one entry"];
 }
 
+/** Several instances can share only a file system that their node has mounted. */
+export function* applicationVolumeFaults(entry: Entry, { template }: WorkloadSpec): Iterable<EntryFault> {
+  if (entry.ofApplication === undefined) return;
+  if (template.kind === "vm")
+    yield [wholeEntry, "a machine gets a disk, which a second user would corrupt", "declare it in the machine's own volumes"];
+  if (entry.driver === "drbd")
+    yield [
+      ["driver"],
+      "a DRBD volume follows one instance, so it cannot be the application's",
+      "use replicate_every, or shared storage",
+    ];
+  if ((entry.from ?? entry.volume) !== undefined)
+    yield [wholeEntry, "a volume of the application has its own name", "leave out from and volume"];
+}
+
 // Questions that the scheduler and volume migrations ask
 
 /** Why the spec could not keep a volume that a migration puts on shared storage. Null if it could. */
@@ -153,6 +168,7 @@ export function whyNotShared(spec: WorkloadSpec): string | null {
 export function whyNotDrbd(spec: WorkloadSpec, entry: Entry): string | null {
   // `withStorage` also drops the entry's location and options.
   const moved = withStorage(entry, { driver: "drbd" });
+  if (entry.ofApplication !== undefined) return "DRBD follows one instance, and this volume is the application's";
   const volumes = spec.template.volumes.map((other) => (other.name === entry.name ? moved : other));
   const [firstFault] = drbdFaults(moved, { ...spec, template: { ...spec.template, volumes } });
   if (firstFault === undefined) return whyNotShared(spec);

@@ -9,6 +9,7 @@ import { secretPathsOf } from "../spec/secrets.ts";
 import type { Template, WorkloadSpec } from "../spec/spec.ts";
 import type { Staged, WorkloadEvent, WorkloadReleased, WorkloadRenamed } from "./events.ts";
 import { allows, workloadTransitions, type Step, type Wanted } from "./transitions.ts";
+import { applicationVolumeIds } from "../spec/storage.ts";
 
 export interface WorkloadRow {
   readonly spec: WorkloadSpec;
@@ -39,11 +40,24 @@ export const removedKeptMs = 7 * 86_400_000;
 
 export const workloads: Table<
   WorkloadRow,
-  "application" | "artifact" | "backupSecret" | "port" | "secret" | "service" | "shortName" | "tenant" | "type" | "uses"
+  | "application"
+  | "applicationVolume"
+  | "artifact"
+  | "backupSecret"
+  | "port"
+  | "secret"
+  | "service"
+  | "shortName"
+  | "tenant"
+  | "type"
+  | "uses"
 > = {
   name: "workload",
   indexes: {
     application: ({ spec }) => (spec.application === undefined ? [] : [spec.application]),
+    applicationVolume: ({ spec, earlier }) => [
+      ...new Set([spec, ...earlier].flatMap(({ template }) => applicationVolumeIds(template))),
+    ],
     artifact: ({ spec, earlier, staged, released }) =>
       [spec, ...earlier, staged?.spec, released?.previous].flatMap((each) =>
         each == null ? [] : artifactsOf(each.template).map(({ digest }) => digest),

@@ -19,7 +19,7 @@ import { successors } from "@aether/core/internal/workloads/successor/state";
 import { workloads } from "@aether/core/internal/workloads/workload/state";
 import { serviceOfWorkload } from "@aether/core/internal/delivery/discovery/naming";
 import { replacesData, volumeJobs } from "@aether/core/internal/storage/job/state";
-import { workloadOfVolume } from "@aether/core/internal/workloads/scheduler/volume-failover";
+import { workloadsOfVolume } from "@aether/core/internal/workloads/scheduler/volume-failover";
 import type { NodeController } from "../../cluster/runner/controller.ts";
 
 export const serviceController: NodeController = {
@@ -84,7 +84,7 @@ function concerned(world: World, wakeup: Wakeup): readonly string[] {
   // A restore waits for its instance's drain.
   const restored = changed(volumeJobs).flatMap((id) => {
     const job = world.get(volumeJobs, id)?.row;
-    return job !== undefined && replacesData(job.task) ? workloadOfVolume(world, job.volume) : [];
+    return job !== undefined && replacesData(job.task) ? workloadsOfVolume(world, job.volume) : [];
   });
   const owners = [...new Set([...changed(workloads), ...placed.map(workloadOf), ...succeeded, ...restored])].flatMap((id) => {
     const spec = world.get(workloads, id)?.row.spec;

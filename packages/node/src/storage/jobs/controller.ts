@@ -23,6 +23,7 @@ import { bidRulesOf } from "../../workloads/scheduler/announcement.ts";
 import { Candidates } from "../../workloads/scheduler/candidates.ts";
 import type { AuctionPorts } from "../../workloads/scheduler/controller.ts";
 import type { ControllerContext, NodeController, Reconciler } from "../../cluster/runner/controller.ts";
+import { volumesOfWorkload } from "@aether/core/internal/workloads/placement/volume-users";
 
 const bidMs = 2_000;
 const retryMs = 5_000;
@@ -122,11 +123,9 @@ class VolumeJobs implements Reconciler {
       ...wakeup.due.flatMap(({ noun, id }) => (noun === catalogs.name ? id : [])),
       ...(changed(placements).length > 0 ? ofJobs(world.by(volumeJobs, "open", "staged")) : []),
       ...changed(workloads).flatMap((name) => [
-        ...[
-          ...world.by(volumes, "workload", name),
-          ...world.by(volumes, "user", name),
-          ...world.by(catalogs, "workload", name),
-        ].map(({ id }) => id),
+        ...[...volumesOfWorkload(world, name), ...world.by(volumes, "user", name), ...world.by(catalogs, "workload", name)].map(
+          ({ id }) => id,
+        ),
         ...ofJobs(world.by(volumeJobs, "workload", name)),
       ]),
       ...(mayUnblockJobs ? ofJobs(world.by(volumeJobs, "open", "yes")) : []),

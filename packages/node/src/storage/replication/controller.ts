@@ -31,6 +31,9 @@ import { Candidates } from "../../workloads/scheduler/candidates.ts";
 import type { AuctionPorts } from "../../workloads/scheduler/controller.ts";
 import type { ControllerContext, NodeController, Reconciler } from "../../cluster/runner/controller.ts";
 import type { Copied, CopyRequest } from "./relay.ts";
+import { volumesOfWorkload } from "@aether/core/internal/workloads/placement/volume-users";
+import { needsOfGroup } from "@aether/core/internal/workloads/scheduler/volume-group";
+import { groupOfVolume } from "@aether/core/internal/workloads/scheduler/application-volumes";
 
 export interface ReplicationPorts extends AuctionPorts {
   readonly copyVolume: (request: CopyRequest, signal: AbortSignal) => Promise<Copied>;
@@ -78,7 +81,7 @@ class Replicas implements Reconciler {
     const world = this.#world;
     const named = wakeup.sweep
       ? [...world.all(volumes)]
-      : changedIds(wakeup, workloads.name).flatMap((id) => world.by(volumes, "workload", id));
+      : changedIds(wakeup, workloads.name).flatMap((id) => volumesOfWorkload(world, id));
     for (const id of [...named.map((each) => each.id), ...changedIds(wakeup, volumes.name)])
       this.#watched.set(id, this.#watched.get(id) ?? null);
     for (const [id, { index, until, ending }] of this.#steps)
@@ -120,7 +123,9 @@ class Replicas implements Reconciler {
     if (replica === null) return notBefore;
     if (!isResponding(this.#world, replica.node, replica.incarnation)) return Infinity;
     if (replica.copy === null) return notBefore;
-    if (userOfVolume(this.#world, volume.id) !== undefined) return Math.max(notBefore, replica.copy.asOf + everyMs);
+    // No record proves that the writers of an application's volume have ended before the last copy: see `estimateLossMs`.
+    const mayChange = volume.row.shortName !== undefined || userOfVolume(this.#world, volume.id) !== undefined;
+    if (mayChange) return Math.max(notBefore, replica.copy.asOf + everyMs);
     // No instance uses the volume, so one more copy is due only if the replica may still lack some writes.
     return estimateLossMs(this.#world, volume, now) === 0
       ? Infinity
@@ -161,7 +166,9 @@ class Replicas implements Reconciler {
     const { pool } = spec.constraints;
     this.#candidates.refreshAll();
     const { nodes: names } = this.#candidates.select(spec.constraints);
-    const requests = [{ pool, reservation: noReservation, needs: needsIn(this.#world, spec, workloadOfVolume(this.#world, id)) }];
+    const ofLead = needsIn(this.#world, spec, workloadOfVolume(this.#world, id));
+    const needs = [...new Set([...ofLead, ...needsOfGroup(this.#world, groupOfVolume(this.#world, id))])];
+    const requests = [{ pool, reservation: noReservation, needs }];
     const body: Announcement = { v: bidVersion, pools: { [pool]: bidRulesOf(this.#world, pool) }, requests };
     const replies = await this.#ports.askAgents({ names, topic: bidTopic, body, withinMs: bidMs });
     await this.#context.submit(

@@ -24,7 +24,7 @@ import { pools } from "@aether/core/internal/workloads/pool/state";
 import { hasOnlyDaemons } from "@aether/core/internal/workloads/scheduler/instances";
 import { requestMigration } from "@aether/core/internal/workloads/scheduler/migratable";
 import { planWorkload } from "@aether/core/internal/workloads/scheduler/plan";
-import { workloadOfVolume } from "@aether/core/internal/workloads/scheduler/volume-failover";
+import { workloadsOfVolume } from "@aether/core/internal/workloads/scheduler/volume-failover";
 import { secretStores } from "@aether/core/internal/workloads/secret-store/state";
 import { secrets } from "@aether/core/internal/workloads/secret/state";
 import { successors } from "@aether/core/internal/workloads/successor/state";
@@ -150,7 +150,7 @@ class Scheduler implements Reconciler {
     const placed = changed(placements);
     const stored = [...changed(volumes), ...moved.map(({ id }) => id)];
     this.#mark(placed.map(workloadOf));
-    this.#mark([...stored, ...changed(volumeJobs).map(parentOf)].map((id) => workloadOfVolume(this.#world, id)));
+    this.#mark([...stored, ...changed(volumeJobs).map(parentOf)].flatMap((id) => workloadsOfVolume(this.#world, id)));
     this.#mark(changed(volumeJobs).flatMap((id) => this.#world.get(volumeJobs, id)?.row.vm?.clone?.workload ?? []));
     this.#mark([...changed(vmSnapshots), ...changed(successors)].map(workloadOf));
     if (changed(successors).some((id) => this.#world.get(successors, id) === undefined)) this.#queue.capacityChanged();
@@ -193,7 +193,7 @@ class Scheduler implements Reconciler {
   #markOn(node: string): void {
     this.#mark(this.#world.by(successors, "node", node).map(({ id }) => workloadOf(id)));
     this.#mark(this.#world.by(placements, "node", node).map(({ id }) => workloadOf(id)));
-    this.#mark(this.#world.by(volumes, "node", node).map(({ id }) => workloadOfVolume(this.#world, id)));
+    this.#mark(this.#world.by(volumes, "node", node).flatMap(({ id }) => workloadsOfVolume(this.#world, id)));
   }
 
   #mark(names: readonly string[]): void {

@@ -21,6 +21,7 @@ import { recogniseImage } from "./known-images.ts";
 import { hostAliasesFor, hostNamesOf, ownNamesOf, serviceName } from "./names.ts";
 import { listSecrets, noteClearPasswords } from "./passwords.ts";
 import { convertPorts, mentionedPorts, readMentions } from "./ports.ts";
+import type { StoredVolume } from "./stored-volumes.ts";
 import { Storage } from "./storage.ts";
 
 export interface Converted {
@@ -41,7 +42,13 @@ const assumedLimits = { cpu: 0.5, memory: "1GiB" };
 export const applicationName = (project: Project): string => toName(project.name, "app");
 
 /** `target`: the folder of the blueprint. `name` is also the folder of its secrets. Throws a ComposeFault for a value of the wrong form. */
-export function convertProject(project: Project, computer: Computer, target: string, name = applicationName(project)): Converted {
+export function convertProject(
+  project: Project,
+  computer: Computer,
+  target: string,
+  name = applicationName(project),
+  stored: readonly StoredVolume[] = [],
+): Converted {
   const c = new Conversion(project, computer, target);
   const nameOf = (key: string): string => serviceName(project, key);
   checkTop(c);
@@ -63,10 +70,7 @@ export function convertProject(project: Project, computer: Computer, target: str
         );
     // A job is never restarted for ever, so this says nothing new of one.
     if (textAt(service, "restart") === "no") take("restart");
-    const shown = Object.entries(storage.convert(take, service, nameOf(key))).map(([list, entries]) => [
-      list,
-      unlessEmpty(entries),
-    ]);
+    const shown = withoutEmptyLists(storage.convert(take, service, nameOf(key)));
     tables.set(key, {
       name: nameOf(key),
       ...convertImage(c, take, service),
@@ -77,7 +81,7 @@ export function convertProject(project: Project, computer: Computer, target: str
       ...own,
       ...convertStop(take),
       ...convertMembership(project, key, name, dependencies.jobs.includes(key)),
-      ...Object.fromEntries(shown),
+      ...shown,
     });
   }
   const reachable = [...tables.keys()].filter(
@@ -95,14 +99,22 @@ export function convertProject(project: Project, computer: Computer, target: str
           };
     tables.set(key, laid({ ...table, ...links }, overridesOf(project.services.get(key))) as Table);
   }
-  storage.finish((service) => Number([...tables.values()].find((table) => table["name"] === service)?.["instances"] ?? 1));
+  const volumes = storage.finish([...tables.values()], stored);
   fillDefaults(c, tables, dependencies.jobs);
   c.reportLeftovers();
-  const rendered = render(project, applicationName(project), tables, dependencies.jobs);
+  const rendered = render(
+    project,
+    { name: applicationName(project), ...(volumes.length > 0 && { volumes }) },
+    tables,
+    dependencies.jobs,
+  );
   noteClearPasswords(c, rendered.text, rendered.originOf);
   const notes = c.notes.toSorted((a, b) => a.file.localeCompare(b.file) || a.line - b.line);
   return { name, notes, secrets: listSecrets(c), passwords: c.passwords, ...rendered };
 }
+
+const withoutEmptyLists = (lists: Readonly<Record<string, Table[]>>): Table =>
+  Object.fromEntries(Object.entries(lists).map(([list, entries]) => [list, unlessEmpty(entries)]));
 
 function checkTop(c: Conversion): void {
   const { root, services, warnings } = c.project;
@@ -204,13 +216,13 @@ function fillDefaults(c: Conversion, tables: ReadonlyMap<string, Table>, jobs: r
     );
 }
 
-function render({ root, services }: Project, name: string, tables: ReadonlyMap<string, Table>, jobs: readonly string[]) {
+function render({ root, services }: Project, top: Table, tables: ReadonlyMap<string, Table>, jobs: readonly string[]) {
   const entry = (list: string, key: string) => ({
     text: stringify({ [list]: [tables.get(key)] }),
     origin: services.get(key) ?? root,
   });
   const parts = [
-    { text: stringify({ name, ...overridesOf(root) }), origin: child(root, "x-aether") ?? root },
+    { text: stringify({ ...top, ...overridesOf(root) }), origin: child(root, "x-aether") ?? root },
     ...[...tables.keys()].flatMap((key) => (jobs.includes(key) ? [] : entry("services", key))),
     ...jobs.map((key) => entry("jobs", key)),
   ].map(({ text, origin }) => ({ lines: [...text.trim().split("\n"), ""], place: origin.place }));

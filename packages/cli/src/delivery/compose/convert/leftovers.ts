@@ -6,7 +6,7 @@ const refused: Readonly<Record<string, string>> = {
   "service.privileged": "no container is privileged: name what it needs in cap_add and devices",
   "service.pid service.ipc service.uts service.cgroup service.userns_mode":
     "a container shares no namespace; run it as a process",
-  "service.volumes_from": "name the volumes, with :ro for all but one service",
+  "service.volumes_from": "name the volumes in each service",
   "service.runtime service.isolation service.credential_spec": "nodes run Linux containers with their engine's own runtime",
   "service.gpus reservations.devices": "name the device's files in devices, such as /dev/dri",
   "service.use_api_socket": "nodes have no Docker socket; remove the service",

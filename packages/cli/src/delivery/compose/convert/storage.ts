@@ -7,7 +7,7 @@
  * 2. each entry of `volumes`, by its type: tmpfs, bind or volume;
  * 3. the keys `tmpfs` and `shm_size`;
  * 4. a volume for the data of a well-known image. This comes last, because it is added only if no earlier step has mounted that path.
- * `finish` then chooses the one writer of each volume, which is possible only when all services are known.
+ * `finish` then decides whose each volume is, which is possible only when all services are known.
  *
  * A finding is a note, and the conversion goes on after it. A note is "assumed" (a default was chosen), "changed" (the service will run
  * otherwise than under Compose) or "refused" (there will be no blueprint). Reading a key through `take` or `conversion.open` marks it as
@@ -20,6 +20,7 @@ import { child, entriesOf, isTrue, itemsOf, scalarText, textAt, textsOf, type No
 import { overridesOf, sizeOf, type Conversion, type Table, type Take } from "./conversion.ts";
 import { convertGrants, showFile, showFolder, type Shown } from "./files.ts";
 import { recogniseImage } from "./known-images.ts";
+import { findOrigin, type Origin, type StoredVolume } from "./stored-volumes.ts";
 
 /** One entry of a service's `volumes`. */
 interface Mount {
@@ -42,6 +43,7 @@ interface Volume {
   readonly key: string;
   /** The volume's name is made from this text. */
   readonly title: string;
+  readonly isAnonymous?: true;
   /** A named volume's entry at the top of the Compose file. */
   readonly declaration?: Node;
   /** The keys below the declaration's `x-aether`. They win over the name, path and size that are chosen here. */
@@ -50,6 +52,7 @@ interface Volume {
 
 /** A mount that has become a volume. */
 interface VolumeUse extends Mount {
+  readonly isAnonymous: boolean;
   /** The entry in the blueprint's `volumes`, which `finish` rewrites if this service only reads. */
   readonly table: Table;
 }
@@ -87,30 +90,88 @@ export class Storage {
   }
 
   /**
-   * Gives each volume one writer, and makes the other services its readers. Call it after the last service. `instancesOf` takes a service's
-   * name in the blueprint.
+   * Returns the volumes that become the application's: those that several instances write to, and those that the cluster keeps under another
+   * id than their writer would give them. Any other stays its writer's own, with the id that 0.6.0 gave it, and the other services become
+   * its readers. Call it after the last service. `services` are the blueprint's tables.
    */
-  finish(instancesOf: (service: string) => number): void {
+  finish(services: readonly Table[], stored: readonly StoredVolume[]): readonly Table[] {
+    const serviceOf = ({ service }: VolumeUse): Table => services.find((table) => table["name"] === service) ?? {};
+    const declarations: Table[] = [];
     for (const uses of this.#usesByVolume.values()) {
-      // The first service that writes owns the volume. If none writes, the first reader stands in, so that the refusal has a place.
-      const owner = uses.find(({ isReadOnly }) => !isReadOnly) ?? uses[0];
+      const writers = uses.filter(({ isReadOnly }) => !isReadOnly);
+      // If no service writes, the first reader stands in, so that the refusal has a place.
+      const owner = writers[0] ?? uses[0];
       if (owner === undefined) continue;
-      const others = uses.filter((use) => use !== owner);
-      this.#checkOwner(owner, others, instancesOf(owner.service));
-      for (const reader of others) pointAtOwner(reader, owner);
+      const name = String(owner.table["name"]);
+      const instances = Number(serviceOf(owner)["instances"] ?? 1);
+      if (owner.isReadOnly)
+        this.#refuse(
+          owner,
+          `no service writes to the volume ${name}, so it would stay empty`,
+          "remove it, or let one service write",
+        );
+      const canBeShared = !owner.isAnonymous && !("volume" in owner.table) && !("from" in owner.table);
+      const origin = canBeShared ? findOrigin(name, owner.service, this.#namesakesOf(name, uses), stored) : undefined;
+      if (canBeShared && (writers.length > 1 || instances > 1 || origin !== undefined)) {
+        declarations.push(this.#share(owner, uses, writers.map(serviceOf), origin));
+        continue;
+      }
+      this.#checkOwner(owner, writers[1], instances);
+      for (const reader of uses.filter((use) => use !== owner)) pointAtOwner(reader, owner);
     }
+    return declarations;
   }
 
-  /** A volume needs exactly one writing service, and that service one instance. Of several further writers only the first is named. */
-  #checkOwner(owner: VolumeUse, others: readonly VolumeUse[], instances: number): void {
+  /** The services that have another volume of this name. */
+  #namesakesOf(name: string, uses: readonly VolumeUse[]): readonly string[] {
+    const others = [...this.#usesByVolume.values()].filter((each) => each !== uses).flat();
+    return others.filter(({ table }) => table["name"] === name).map(({ service }) => service);
+  }
+
+  /** Rewrites the entries as mounts, and returns the declaration for the top of the blueprint. */
+  #share(owner: VolumeUse, uses: readonly VolumeUse[], writers: readonly Table[], origin: Origin | undefined): Table {
+    const { path: _path, access: _access, ...declared } = owner.table;
+    const name = String(declared["name"]);
+    // The blueprint would take a service's own volume of that name for a mount.
+    const [namesake] = this.#namesakesOf(name, uses);
+    if (namesake !== undefined)
+      this.#refuse(owner, `${namesake} has another volume that is named ${name} too`, "rename one of the two");
+    if (origin?.from !== undefined)
+      this.#noteChange(
+        owner,
+        `the volume ${name} keeps the data that ${origin.from} has`,
+        "to start empty, give it another name",
+      );
+    const hasSeveralAccounts = new Set(writers.map((table) => table["user"])).size > 1 && !("mode" in declared);
+    if (hasSeveralAccounts)
+      this.#noteChange(
+        owner,
+        `every user may write to the top folder of ${name}`,
+        "its writers have different users; give them one",
+      );
+    for (const { table, isReadOnly } of uses) {
+      // The service's list already holds this table, so it is changed in place.
+      for (const key of Object.keys(table)) if (key !== "name" && key !== "path") table[key] = undefined;
+      if (isReadOnly) table["access"] = "read-only";
+    }
+    return { ...declared, ...(hasSeveralAccounts && { mode: "777" }), from: origin?.from };
+  }
+
+  /** A volume that cannot be the application's needs one writing service, and that service one instance. */
+  #checkOwner(owner: VolumeUse, secondWriter: VolumeUse | undefined, instances: number): void {
     const volume = `the volume ${String(owner.table["name"])}`;
-    const secondWriter = others.find(({ isReadOnly }) => !isReadOnly);
     if (secondWriter !== undefined)
-      this.#refuse(secondWriter, `${owner.service} writes to ${volume} too`, "a volume has one writer: add :ro to the others");
+      this.#refuse(
+        secondWriter,
+        `${owner.service} writes to ${volume} too`,
+        "with volume or from it has one writer: add :ro to the others",
+      );
     if (instances > 1)
-      this.#refuse(owner, `each instance of ${owner.service} would have its own copy of ${volume}`, "run one instance");
-    if (owner.isReadOnly)
-      this.#refuse(owner, `no service writes to ${volume}, so it would stay empty`, "remove it, or let one service write");
+      this.#refuse(
+        owner,
+        `each instance of ${owner.service} would have its own copy of ${volume}`,
+        "run one instance, or use a named volume",
+      );
   }
 
   #convertEntry(where: Pick<Mount, "service" | "entry" | "shown">, allEntries: readonly Node[], take: Take): void {
@@ -214,7 +275,7 @@ export class Storage {
   }
 
   #addAnonymousVolume(mount: Mount): void {
-    this.#addVolume(mount, { key: `${mount.service} ${mount.path}`, title: mount.path });
+    this.#addVolume(mount, { key: `${mount.service} ${mount.path}`, title: mount.path, isAnonymous: true });
   }
 
   #addNamedVolume(mount: Mount, name: string): void {
@@ -227,12 +288,12 @@ export class Storage {
     this.#addVolume(mount, { key: name, title: name, declaration, overrides });
   }
 
-  #addVolume(mount: Mount, { key, title, declaration, overrides = {} }: Volume): void {
+  #addVolume(mount: Mount, { key, title, isAnonymous, declaration, overrides = {} }: Volume): void {
     const name = toName(title, "volume");
     const table = { name, path: mount.path, size: assumedSize, ...overrides };
     mount.shown.volumes.push(table);
     const earlierUses = this.#usesByVolume.get(key) ?? [];
-    this.#usesByVolume.set(key, [...earlierUses, { ...mount, table }]);
+    this.#usesByVolume.set(key, [...earlierUses, { ...mount, table, isAnonymous: isAnonymous === true }]);
 
     if (!("size" in overrides)) {
       const { place } = declaration ?? mount.entry;

@@ -27,6 +27,8 @@ export const samples = [
   events.VolumeRestored.of(id, { node: "a1" }),
   events.VolumeDeletionOrdered.of(id, {}),
   events.VolumeKeptFor.of(id, { application: "shop" }),
+  events.VolumeNamed.of(id, { application: "shop", shortName: "data" }),
+  events.VolumeMountsChanged.of(id, { nodes: ["a1", "a2"] }),
   events.VolumeDeleted.of(id, {}),
   events.VolumeReleased.of(id, {}),
   events.VolumeMigrated.of(id, { node: "a2" }),

@@ -182,7 +182,16 @@ const volumeKeys = {
 export const Replication = Schema.Struct(storedFields(volumeKeys, "replication."));
 export type Replication = typeof Replication.Type;
 
-const Volume = Schema.Struct(inOrder(storedOrder.volume, { ...storedFields(volumeKeys), replication: optional(Replication) }));
+/** No key of a workload file: a blueprint sets it (delivery/blueprint/volumes.ts), and the leader replaces `from` by `id`. Feature level 7. */
+const OfApplication = Schema.Struct({ id: optional(text(128)), from: optional(VolumeSource) });
+
+const Volume = Schema.Struct(
+  inOrder(storedOrder.volume, {
+    ...storedFields(volumeKeys),
+    replication: optional(Replication),
+    ofApplication: optional(OfApplication),
+  }),
+);
 
 export const volumesSection = {
   doc: "Data that outlives restarts and updates. Each instance has its own. With a shared or replicated one it is a singleton.",

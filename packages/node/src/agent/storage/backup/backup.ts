@@ -17,6 +17,7 @@ import { asCount, parseMessage, shortId } from "./restic-output.ts";
 import { isIncomplete, lacksRepository, timeText, type Restic } from "./restic.ts";
 import { listed, listIfThere } from "./retention-and-verify.ts";
 import { takeSnapshot } from "./snapshots.ts";
+import { isShared } from "@aether/core/internal/workloads/spec/storage";
 
 /** The dot keeps this name apart from operators' snapshots. It is fixed, because at the same path restic reads only the files that have changed. */
 export const backupSnapshot = "aether.backup";
@@ -75,7 +76,9 @@ async function readAndStore(job: Job, driver: DiskDriver, restic: Restic): Promi
 
 async function storeInPlace(job: Job, driver: DiskDriver, restic: Restic): Promise<void> {
   const { volume, sizeBytes, tenant } = job.order;
-  const isStopped = job.writer() === undefined;
+  // Other nodes may write to an application's volume on shared storage, except while the leader holds them off for a snapshot.
+  const mayBeOpenElsewhere = job.order.lead !== undefined && isShared(job.order.driver) && job.order.policy.method !== "snapshot";
+  const isStopped = job.writer() === undefined && !mayBeOpenElsewhere;
   if (!isStopped && tenant !== null && process.getuid?.() !== 0)
     throw new Error('the live files of a tenant need an agent that runs as root; write method = "snapshot"');
   const stopWatching = isStopped ? job.restartOnWriter() : undefined;

@@ -5,6 +5,7 @@ import { finished } from "node:stream/promises";
 import { setTimeout as sleep } from "node:timers/promises";
 import { spanText } from "@aether/core/internal/kernel/text/span-text";
 import { fillCommand } from "../../workloads/runtime/references.ts";
+import type { Task } from "../../workloads/runtime/runtime.ts";
 import { reasonOf } from "../../workloads/tasks/record.ts";
 import type { Job } from "./job.ts";
 
@@ -13,7 +14,7 @@ const loggedCharsMax = 4_096;
 /** `isPrepared`: the `before` hook has run. The `after` hook runs whatever happens, and its failure does not undo the work. */
 export async function betweenHooks(job: Job, work: (isPrepared: boolean) => Promise<void>): Promise<void> {
   const { before, after } = job.order.policy;
-  if (job.writer() === undefined) return work(false);
+  if (hookTask(job) === undefined) return work(false);
   if (after !== undefined) await job.oweHook(true);
   try {
     if (before !== undefined) await runHook(job, "before", before, job.signal);
@@ -25,14 +26,20 @@ export async function betweenHooks(job: Job, work: (isPrepared: boolean) => Prom
 
 export async function runAfterHook(job: Job): Promise<void> {
   const { after } = job.order.policy;
-  if (after !== undefined && job.writer() !== undefined)
+  if (after !== undefined && hookTask(job) !== undefined)
     await runHook(job, "after", after).catch((error: unknown) => (job.outcome.fault = reasonOf(error)));
   await job.oweHook(false);
 }
 
+/** Of an application's volume, the lead's first instance. The hooks' commands may not exist in the other users. */
+function hookTask({ order: { lead }, writers }: Job): Task | undefined {
+  const tasks = writers().filter(({ workload }) => lead === undefined || workload === lead);
+  return tasks.toSorted((a, b) => Number(a.slot) - Number(b.slot))[0];
+}
+
 /** What it prints may hold a secret, so that goes only to the instance's log. */
 async function runHook(job: Job, name: string, command: readonly string[], signal?: AbortSignal): Promise<void> {
-  const task = job.writer();
+  const task = hookTask(job);
   const { hookTimeoutMs } = job.order.policy;
   job.say({ step: `running the ${name} hook` });
   const execution = await job

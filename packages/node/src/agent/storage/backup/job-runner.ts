@@ -210,6 +210,7 @@ export class JobRunner {
           onLocked: () => this.#reportProgress({ step: "waiting for another user's lock on the repository" }),
         }),
       writer: () => this.#writer,
+      writers: () => this.#writers,
       say: (progress) => {
         if ((progress.doneBytes ?? 0) > doneBytes) stallTimer.refresh();
         doneBytes = Math.max(doneBytes, progress.doneBytes ?? 0);
@@ -255,8 +256,12 @@ export class JobRunner {
   }
 
   get #writer(): Task | undefined {
+    return this.#writers[0];
+  }
+
+  get #writers(): readonly Task[] {
     const written = writtenBy(this.#order).map(({ volume }) => volume);
-    return this.#ports.tasks().find((task) => volumeIdsOf(task).some((id) => written.includes(id)));
+    return this.#ports.tasks().filter((task) => volumeIdsOf(task).some((id) => written.includes(id)));
   }
 
   get #place(): { readonly folder: string } {

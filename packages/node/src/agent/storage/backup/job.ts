@@ -36,8 +36,10 @@ export interface Job extends Instances, VolumeAccess {
   readonly on: (volume: JobVolume) => VolumeAccess;
   /** `signal` ends its commands too. */
   readonly restic: (signal?: AbortSignal) => Promise<Restic>;
-  /** The task that has the volume. */
+  /** A task that has the volume. */
   readonly writer: () => Task | undefined;
+  /** All of them. Only an application's volume has several. */
+  readonly writers: () => readonly Task[];
   readonly say: (progress: Progress) => void;
   /** Stores whether the `after` hook is still to run, so that the next agent runs it after a crash. */
   readonly oweHook: (isOwed: boolean) => Promise<void>;

@@ -1,6 +1,7 @@
 /** Jobs on the snapshots that a volume's driver keeps. */
 import type { Consistency } from "@aether/core/internal/storage/job/shapes";
-import { whilePaused } from "../replication/pause.ts";
+import { hasNewWriter, whileAllPaused, type Writer } from "../replication/pause.ts";
+import type { Task } from "../../workloads/runtime/runtime.ts";
 import { noSnapshot } from "../drivers/content.ts";
 import { refuseIfLow, refuseRollBackWithoutRoom } from "./disk-space-guard.ts";
 import { betweenHooks } from "./hooks.ts";
@@ -28,20 +29,29 @@ export async function takeSnapshot(job: Job, name: string): Promise<Consistency>
     job.say({ step: "taking a snapshot" });
     if (sharesFileTimes(job)) await flushVolume(job);
     await driver.takeSnapshot(volume, name, async (work) => {
-      const task = job.writer();
       const copy = (over: AbortSignal) => job.withRoom((signal) => work(AbortSignal.any([over, signal])));
-      if (task === undefined) return copy(job.signal).finally(job.restartOnWriter()).then(job.refuseIfMoved);
-      const writer = job.launcher.locate(task);
-      if (writer.pid === undefined) throw new Error("the instance is starting or restarting, so it cannot be frozen; try again");
+      if (job.writer() === undefined) return copy(job.signal).finally(job.restartOnWriter()).then(job.refuseIfMoved);
+      const writers = locateWriters(job);
+      if (writers.some(({ pid }) => pid === undefined))
+        throw new Error("the instance is starting or restarting, so it cannot be frozen; try again");
       consistency = "frozen";
-      await whilePaused(writer, policy.maxPauseMs, (over) =>
+      await whileAllPaused(writers, policy.maxPauseMs, (over) =>
         copy(over).catch((error: unknown) => {
           throw over.aborted ? over.reason : error;
         }),
       );
+      if (hasNewWriter(writers, locateWriters(job)))
+        throw new Error("another instance has started while the files were copied; try again");
     });
   });
   return consistency;
+}
+
+/** A user that only reads an application's volume need not be paused. */
+function locateWriters({ writers, launcher, order }: Job): readonly Writer[] {
+  const onlyReads = ({ template }: Task): boolean =>
+    template.volumes.some(({ ofApplication, readOnly }) => ofApplication?.id === order.volume && readOnly === true);
+  return writers().flatMap((task) => (onlyReads(task) ? [] : launcher.locate(task)));
 }
 
 export async function rollBack(job: Job, name: string): Promise<void> {

@@ -7,6 +7,8 @@ export interface Source {
   readonly maxPauseMs: number;
   /** The task that runs with the volume now. */
   readonly writer: () => Writer | undefined;
+  /** All such tasks, where there may be several. Default: the `writer`. */
+  readonly writers?: () => readonly Writer[];
   /** Where QEMU has the volume, if that task is a machine under QEMU. */
   readonly machine?: () => MachineDisk | undefined;
 }

@@ -64,6 +64,19 @@ export function whilePaused<T>(writer: Writer, maxMs: number, work: Work<T>): Pr
   return result;
 }
 
+/** Holds all of these tasks in one pause. Every caller pauses them in the order of their pids, so that none waits for another's turn for ever. */
+export function whileAllPaused<T>(writers: readonly Writer[], maxMs: number, work: Work<T>): Promise<T> {
+  const [first, ...others] = writers.toSorted((a, b) => (a.pid ?? 0) - (b.pid ?? 0));
+  if (first === undefined) return work(new AbortController().signal, true);
+  return whilePaused(first, maxMs, (firstEnded, isFirstFrozen) =>
+    whileAllPaused(others, maxMs, (ended, isFrozen) => work(AbortSignal.any([firstEnded, ended]), isFirstFrozen && isFrozen)),
+  );
+}
+
+/** Whether a task has begun to write that was not among the `paused`. */
+export const hasNewWriter = (paused: readonly Writer[], present: readonly Writer[]): boolean =>
+  present.some(({ pid }) => paused.every((each) => each.pid !== pid));
+
 async function pause<T>(writer: Writer, maxMs: number, work: Work<T>): Promise<T> {
   const tooLong = new Error(`what the instance keeps changing cannot be read in a pause of ${maxMs / 1_000}s; raise max_pause`);
   if (maxMs === 0) throw tooLong;

@@ -126,8 +126,8 @@ export class Replicator {
       }
       if (!(await mirror.hasData())) throw new Error("the volume's data is missing");
       await records.write("epoch", JSON.stringify(await readNewestMark(mirror.place)));
-      const writer = () => this.#writers(id).find(({ pid }) => pid !== undefined);
-      const source = { maxPauseMs, writer, machine: () => this.#machineOf(id) };
+      const writers = () => this.#writers(id).filter(({ pid }) => pid !== undefined);
+      const source = { maxPauseMs, writer: () => writers()[0], writers, machine: () => this.#machineOf(id) };
       end.send({ t: "copied", ...(await mirror.send(records, source, signal)) });
     });
     // The replica leaves it to the primary to close the stream, after that has sent `copied`.

@@ -1,16 +1,16 @@
 /**
  * The primary's end of a copy of files. It reads the volume in passes, and sends the chunks that the replica lacks. If two successive passes
- * find the same content, that content is a consistent snapshot. If the first two differ, the task is paused for a third.
+ * find the same content, that content is a consistent snapshot. If the first two differ, its writers are paused for a third.
  */
 import { addEntry, chunksOf, filesOf, hole, isSameListing, type Entry, type Listing } from "./listing.ts";
 import type { Source } from "./mirror.ts";
 import { pass } from "./pass.ts";
-import { whilePaused } from "./pause.ts";
+import { hasNewWriter, whileAllPaused, type Writer } from "./pause.ts";
 import type { Records } from "./records.ts";
 import { SegmentSender } from "./segments.ts";
 import { Spool } from "./spool.ts";
 
-export async function sendFiles(records: Records, folder: string, { maxPauseMs, writer }: Source, signal: AbortSignal) {
+export async function sendFiles(records: Records, folder: string, source: Source, signal: AbortSignal) {
   const began = performance.now();
   let { listing, held } = await inventory(records);
   const segments = new SegmentSender(records, held);
@@ -44,16 +44,16 @@ export async function sendFiles(records: Records, folder: string, { maxPauseMs, 
   isSecondPass = true;
   if (!(await makePass())) {
     isSecondPass = false;
-    const task = writer();
-    // One pass is enough if the task is frozen and has not been replaced. Otherwise two successive passes must agree, within three.
+    const tasks = writersOf(source);
+    // One pass is enough if the tasks are frozen, and none has been added or replaced. Otherwise two successive passes must agree, within three.
     const inPause = async (pauseEnded: AbortSignal, isFrozen: boolean): Promise<boolean> =>
       (await makePass(pauseEnded)) ||
-      (isFrozen && writer()?.pid === task?.pid) ||
+      (isFrozen && !hasNewWriter(tasks, writersOf(source))) ||
       (await makePass(pauseEnded)) ||
       makePass(pauseEnded);
     spool = await Spool.beside(folder);
     try {
-      const isStill = task === undefined ? await makePass() : await whilePaused(task, maxPauseMs, inPause);
+      const isStill = tasks.length === 0 ? await makePass() : await whileAllPaused(tasks, source.maxPauseMs, inPause);
       if (!isStill) throw new Error("a process that the agent cannot pause keeps changing the files");
       for await (const bytes of spool.chunks()) await records.write("chunk", bytes);
     } finally {
@@ -64,6 +64,12 @@ export async function sendFiles(records: Records, folder: string, { maxPauseMs, 
   await records.write("done");
   await records.read("done");
   return { afterMs, bytes: filesOf(listing).reduce((sum, { size }) => sum + size, 0) };
+}
+
+function writersOf({ writer, writers }: Source): readonly Writer[] {
+  // `writer` is asked in any case, since it rejects a machine that has started meanwhile.
+  const first = writer();
+  return first === undefined ? [] : (writers?.() ?? [first]);
 }
 
 /** Reads what the replica has: the digests of its chunks, and its listing without the files of which it lacks a chunk. */

@@ -1,4 +1,4 @@
-import { existsSync, mkdirSync, mkdtempSync, readdirSync, rmSync, symlinkSync, writeFileSync } from "node:fs";
+import { existsSync, mkdirSync, mkdtempSync, readdirSync, rmSync, statSync, symlinkSync, writeFileSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { expect, it, onTestFinished } from "vitest";
@@ -8,6 +8,7 @@ import { SharedDriver } from "../drivers/shared-folder.ts";
 import { assignmentOf } from "../../workloads/runtime/testing/task.ts";
 import { emptyView } from "../../link/view.ts";
 import { attachVolumes, deleteVolume, discardNewVolumes } from "./volumes.ts";
+import { claimEpoch } from "../drivers/epoch-mark.ts";
 
 /** With the driver `shared`, each call is another node's. */
 function setUp(driver: "folder" | "shared") {
@@ -56,6 +57,25 @@ it.each(["folder", "shared"] as const)("what a %s volume has left goes to no oth
   rmSync(path, { recursive: true });
   await start("shop");
 });
+
+it.each(["folder", "shared"] as const)(
+  "the users of an application's %s volume start in any order, until a restore",
+  async (driver) => {
+    const id = "shop._app.data";
+    const sources = setUp(driver).node({ things: { [`volume/${id}`]: { index: 9, used: false } } });
+    const volumes = [{ name: "data", path: "d", sizeBytes: 1, driver, ofApplication: { id } }];
+    const start = (index: number) => attachVolumes(sources, assignmentOf({ volumes }, { generation: 1, index }));
+    const [first] = await Promise.all([100, 9, 20].map(start));
+    const path = first?.["data"]?.path ?? "";
+    await start(9);
+    await discardNewVolumes(sources, assignmentOf({ volumes }, { generation: 1, index: 100 }));
+    expect(statSync(path).mode & 0o777).toBe(0o755);
+
+    await claimEpoch(path, { generation: 1, index: 200 });
+    await expect(start(100)).rejects.toThrow("a writer of epoch 1.200");
+    await start(201);
+  },
+);
 
 it("a volume that was used does not start empty", async () => {
   await expect(setUp("folder").start(1, 1, { "volume/web.0.data": { used: true } })).rejects.toThrow("is missing");

@@ -6,6 +6,7 @@ import {
   isSamePlace,
   isShared,
   isStandalone,
+  isWritableByAll,
   volumeIdOf,
   type Storage,
   type VolumeUse,
@@ -43,6 +44,26 @@ export async function attachVolumes(sources: VolumeSources, assignment: NodeAssi
   return volumes;
 }
 
+/** The last attachment of each volume, by the agent's data folder and the volume's id. */
+const lastAttachments = new Map<string, Promise<unknown>>();
+
+/** The users of an application's volume start at the same time, and only one may make or mount it. */
+function attachWriter(sources: VolumeSources, assignment: Assignment, entry: Entry): Promise<AttachedDisk> {
+  const id = volumeIdOf(assignment.workload, assignment.slot, entry);
+  if (!hasSeveralUsers(sources, id, entry)) return attachInTurn(sources, assignment, entry);
+  const key = volumeFolder(sources.dataDir, id);
+  const attach = () => attachInTurn(sources, assignment, entry);
+  const attached: Promise<AttachedDisk> = Promise.resolve(lastAttachments.get(key))
+    .then(attach, attach)
+    .finally(() => lastAttachments.get(key) === attached && lastAttachments.delete(key));
+  lastAttachments.set(key, attached);
+  return attached;
+}
+
+/** The view counts too: a service that has handed its volume to the application names it as its own until it is replaced. */
+const hasSeveralUsers = (sources: VolumeSources, id: string, entry: Entry): boolean =>
+  entry.ofApplication !== undefined || volumesInView.get(sources.view(), id)?.hasSeveralUsers === true;
+
 export async function deleteVolume(sources: VolumeSources, id: string, storage: Storage): Promise<void> {
   const { epoch } = sources.view();
   const { disks, place, files } = await locateVolume(sources, id, storage);
@@ -76,6 +97,8 @@ export async function discardNewVolumes(sources: VolumeSources, assignment: Assi
   for (const entry of assignment.template.volumes) {
     const id = volumeIdOf(assignment.workload, assignment.slot, entry);
     if (isReader(entry) || volumesInView.get(sources.view(), id)?.used === true) continue;
+    // Another user may have begun to write to it.
+    if (hasSeveralUsers(sources, id, entry)) continue;
     const made = await new DataNotes(await locateVolume(sources, id, entry)).values("made");
     if (made.includes(epochText(writerEpoch(assignment, entry)))) await deleteVolume(sources, id, entry);
   }
@@ -98,7 +121,7 @@ export async function locateVolume(
   return { disks, place: place ?? volumeFolder(dataDir, id), files: place === undefined ? ownThreads : childProcesses };
 }
 
-async function attachWriter(sources: VolumeSources, assignment: Assignment, entry: Entry): Promise<AttachedDisk> {
+async function attachInTurn(sources: VolumeSources, assignment: Assignment, entry: Entry): Promise<AttachedDisk> {
   const { workload, slot, template } = assignment;
   const epoch = writerEpoch(assignment, entry);
   const id = volumeIdOf(workload, slot, entry);
@@ -115,7 +138,11 @@ async function attachWriter(sources: VolumeSources, assignment: Assignment, entr
   if (hasData && (order?.used !== true || isShared(entry.driver)))
     await refuseForeignData(notes, id, tenant, (tenant !== null || isStandalone(id)) && order?.used === false);
   if (hasData) await passMigration(sources, id, migrationNotes({ place, files }, entry), entry);
-  await claimEpoch(place, epoch, files);
+  if (hasSeveralUsers(sources, id, entry)) {
+    // A user that raised the mark to its own epoch would lock the earlier users out. The order's epoch is no later than that of any user.
+    if (!hasData) await claimEpoch(place, { ...epoch, index: Math.min(epoch.index, order?.index ?? 0) }, files);
+    await refuseOlder(place, epoch, files);
+  } else await claimEpoch(place, epoch, files);
   const note = async (): Promise<void> => {
     if (!hasData) await notes.set("began", "empty");
     if (!hasData) await notes.set("made", epochText(epoch));
@@ -131,8 +158,13 @@ async function attachWriter(sources: VolumeSources, assignment: Assignment, entr
   await (hasData ? note().catch(() => undefined) : note());
   const disk = await disks.attach(id, entry.sizeBytes, template.kind === "vm" ? "device" : "folder");
   if (template.kind === "vm" && assignment.tenant !== null && disk.type === "folder") await refuseLinks(id, disk.path);
-  if (entry.mode !== undefined) await runTool("chmod", [entry.mode.toString(8), "--", disk.path]);
+  // A user that only reads an application's volume may have another account than its writers.
+  const mode = entry.mode ?? (entry.ofApplication !== undefined && !hasData ? 0o755 : undefined);
+  if (mode !== undefined) await runTool("chmod", [mode.toString(8), "--", disk.path]);
   if (entry.owner !== undefined) return giveTo(entry.owner, disk.path).then(() => ({ ...disk, isOwned: true }));
+  // A reader must not take the files from their writers, and nor must one of several writers with different accounts.
+  if (entry.ofApplication !== undefined && (entry.readOnly === true || isWritableByAll(entry.mode)))
+    return { ...disk, isOwned: true };
   if (template.kind === "vm") return order?.used === true ? { ...disk, isUsed: true } : disk;
   return files === ownThreads ? disk : { ...disk, isOwned: await isOwned(assignment, disk.path) };
 }

@@ -94,6 +94,7 @@ export async function probeNeed(need: string, runtimes: Runtimes, readSecret: Re
   const [first = "", second = ""] = what.split(/[:/]/);
   switch (kind) {
     case "level-6":
+    case "level-7":
     case "capability":
       return null;
     case "program":

@@ -1,6 +1,6 @@
 /** Chooses where a process sees its volumes and its working folder, and tells what it has chosen. */
 import type { VolumePaths } from "@aether/core/internal/workloads/placement/report";
-import { isReader, volumeIdOf } from "@aether/core/internal/workloads/spec/storage";
+import { isReader, mountsApplicationVolume, volumeIdOf } from "@aether/core/internal/workloads/spec/storage";
 import { volumesInView } from "@aether/core/internal/storage/volume/view-key";
 import type { View } from "../../ports.ts";
 import { canMount, homeOf, volumePathOf } from "../runtime/account.ts";
@@ -13,7 +13,8 @@ export async function withStablePaths(task: Task, view: View, earlier: readonly 
   if (template.kind !== "process") return task;
   const known: KnownPaths = (id) => volumesInView.get(view, id)?.processPaths ?? earlier.find(({ volume }) => volume === id);
   const hasNamespace = task.account !== undefined || task.isOpen === true;
-  if (hasNamespace || (hasMovedVolume(task, known) && (await canMount()))) {
+  const wantsMount = mountsApplicationVolume(template) || hasMovedVolume(task, known);
+  if (hasNamespace || (wantsMount && (await canMount()))) {
     const isBelowLevel7 = (id: string): boolean => volumesInView.get(view, id)?.processPaths === undefined;
     const mayMeetOlderAgent = template.volumes.some((entry) => isBelowLevel7(volumeIdOf(workload, slot, entry)));
     const paths = { ...chooseMountedPaths(task, known), mayMeetOlderAgent };

@@ -82,7 +82,9 @@ function knownPathOf(task: Task, entry: Entry, known: KnownPaths): string | unde
 
 function firstPathOf(task: Task, entry: Entry, isFree: (path: string) => boolean): string {
   // A process of root may hand the path to a daemon of the node, which does not see its mounts.
-  if (task.account === undefined && (entry.owner ?? entry.mode) === undefined) return realPathOf(task, entry);
+  // All users of an application's volume must choose the same path, whatever their accounts are.
+  if (task.account === undefined && (entry.owner ?? entry.mode ?? entry.ofApplication) === undefined)
+    return realPathOf(task, entry);
   const byName = join(mountFolder(), `volume-${entry.name}`);
   return isFree(byName) ? byName : join(mountFolder(), `volume-${idOf(task, entry)}`);
 }

@@ -12,6 +12,8 @@ export interface Bind {
   readonly isReadOnly: boolean;
   /** No other container has it, so it may get this one's SELinux label. */
   readonly isPrivate: boolean;
+  /** Several containers write to it, so it gets the label that all may use. */
+  readonly isCommon?: boolean;
   /** It is given to the container's user, with all that is in it. */
   readonly isGiven: boolean;
 }
@@ -30,7 +32,8 @@ export function listBinds(task: Task, { files }: Inputs): readonly Bind[] {
         path: volume.path,
         isReadOnly: volume.readOnly === true,
         // A reader must not take the writer's label away, and NFS has one label for all.
-        isPrivate: !isReader(volume) && volume.driver !== "nfs",
+        isPrivate: !isReader(volume) && volume.driver !== "nfs" && volume.ofApplication === undefined,
+        ...(volume.ofApplication !== undefined && volume.driver !== "nfs" && { isCommon: true }),
         // Once it holds data, the container has chosen the owners.
         isGiven: !(isOwned ?? !isEmpty(source)),
       };

@@ -80,7 +80,12 @@ function containerOptions(task: Task): readonly string[] {
 /** podman reads the value of `--mount` as one line of CSV. */
 const csvField = (field: string): string => `"${field.replaceAll('"', '""')}"`;
 
-function bindOption({ source, path, isReadOnly, isPrivate, isGiven }: Bind): string {
-  const options = [isReadOnly ? "ro=true" : [], isPrivate ? "relabel=private" : [], isGiven ? "U=true" : []];
+function bindOption({ source, path, isReadOnly, isPrivate, isCommon, isGiven }: Bind): string {
+  const options = [
+    isReadOnly ? "ro=true" : [],
+    isPrivate ? "relabel=private" : [],
+    isCommon === true ? "relabel=shared" : [],
+    isGiven ? "U=true" : [],
+  ];
   return ["--mount=type=bind", csvField(`source=${source}`), csvField(`target=${path}`), ...options.flat()].join(",");
 }

@@ -1,0 +1,44 @@
+/**
+ * Compose identifies a volume by its project and its name. In a cluster the volume of one writer has an id that begins with that service's,
+ * so after the service is renamed its data is found only by asking the cluster.
+ */
+
+/** A volume that the cluster has of this application. */
+export interface StoredVolume {
+  readonly name: string;
+  /** Of a service's own volume: that service's name, and the beginning of the volume's id. */
+  readonly own?: { readonly service: string; readonly from: string };
+}
+
+/** The volume is to be the application's. With `from` it takes a service's volume over, and without it is the application's already. */
+export interface Origin {
+  readonly from?: string;
+}
+
+/** The application's volumes among all that the caller sees. A full name is `shop/uploads`, or `shop/db.0.data`. */
+export function listStoredVolumes(
+  application: string,
+  volumes: readonly { readonly id: string; readonly fullName?: string; readonly deleting: boolean }[],
+): readonly StoredVolume[] {
+  return volumes.flatMap(({ id, fullName = "", deleting }): StoredVolume[] => {
+    if (deleting || !fullName.startsWith(`${application}/`)) return [];
+    const [first = "", slot, name] = fullName.slice(application.length + 1).split(".");
+    if (name === undefined) return [{ name: first }];
+    return slot === "0" ? [{ name, own: { service: first, from: id.slice(0, id.lastIndexOf(".")) } }] : [];
+  });
+}
+
+/** Undefined if the writer's own volume is the right one. `namesakes` are the services that have another volume of this name. */
+export function findOrigin(
+  name: string,
+  writer: string,
+  namesakes: readonly string[],
+  stored: readonly StoredVolume[],
+): Origin | undefined {
+  const sameName = stored.filter((volume) => volume.name === name);
+  if (sameName.some(({ own }) => own === undefined)) return {};
+  if (sameName.some(({ own }) => own?.service === writer)) return undefined;
+  const [only, second] = sameName.flatMap(({ own }) => (own === undefined || namesakes.includes(own.service) ? [] : own));
+  // Among several nothing can choose. The plan then says that the volume starts empty.
+  return only === undefined || second !== undefined ? undefined : { from: only.from };
+}

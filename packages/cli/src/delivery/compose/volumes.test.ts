@@ -1,0 +1,56 @@
+/** Whose a named volume of a Compose file becomes. */
+import { parse } from "smol-toml";
+import { expect, it } from "vitest";
+import type { Invocation } from "../../base/terminal/command.ts";
+import { listStoredVolumes } from "./convert/stored-volumes.ts";
+import { importProject } from "./load.ts";
+import { projectWith } from "./testing/folder.ts";
+
+/** `stored` has the full name of each volume in the cluster, by its id. */
+function convert(services: Readonly<Record<string, string>>, stored: Readonly<Record<string, string>> = {}) {
+  const lines = Object.entries(services).map(([name, keys]) => `  ${name}: { image: app, ${keys} }\n`);
+  const file = projectWith({ "compose.yaml": `name: shop\nservices:\n${lines.join("")}volumes: { media: }` });
+  const volumes = Object.entries(stored).map(([id, fullName]) => ({ id, fullName, deleting: false }));
+  const call = { args: { file }, texts: () => [] } as unknown as Invocation;
+  const { text } = importProject(call, {}, {}, undefined, listStoredVolumes("shop", volumes));
+  const blueprint = parse(text) as { volumes?: object[]; services: { volumes: object[] }[] };
+  return { declared: blueprint.volumes, mounts: blueprint.services.flatMap((service) => service.volumes) };
+}
+
+const writes = "volumes: [media:/media]";
+const reads = "volumes: [media:/srv:ro]";
+const media = { name: "media", size: "5GiB" };
+
+it("a volume with one writer stays that service's, as in 0.6.0", () => {
+  expect(convert({ web: writes, nginx: reads }, { "web.0.media": "shop/web.0.media" })).toEqual({
+    declared: undefined,
+    mounts: [
+      { ...media, path: "/media" },
+      { ...media, path: "/srv", from: "web.0", access: "read-only" },
+    ],
+  });
+});
+
+it("a volume with several writers becomes the application's", () => {
+  const mount = { name: "media", path: "/media" };
+  expect(convert({ web: writes, worker: writes, nginx: reads })).toEqual({
+    declared: [media],
+    mounts: [mount, mount, { name: "media", path: "/srv", access: "read-only" }],
+  });
+  expect(convert({ web: `${writes}, scale: 2` }).declared).toEqual([media]);
+});
+
+it("writers with different users can all write", () => {
+  expect(convert({ web: writes, worker: `${writes}, user: "33"` }).declared).toEqual([{ ...media, mode: "777" }]);
+});
+
+it("a renamed service takes its volume along, and keeps it from then on", () => {
+  expect(convert({ postgres: writes }, { "shop-pg.0.media": "shop/pg.0.media" }).declared).toEqual([
+    { ...media, from: "shop-pg.0" },
+  ]);
+  expect(convert({ postgres: writes }, { "shop-pg.0.media": "shop/media" }).declared).toEqual([media]);
+});
+
+it("another project's volume is not taken", () => {
+  expect(convert({ postgres: writes }, { "pg.0.media": "blog/pg.0.media" }).declared).toBeUndefined();
+});

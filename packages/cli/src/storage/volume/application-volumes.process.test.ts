@@ -1,0 +1,82 @@
+/** Two services write to one volume of their application, by the real commands on one local cluster. The tests build on each other. */
+import { writeFileSync } from "node:fs";
+import { join } from "node:path";
+import type { VolumeShown } from "@aether/core/internal/storage/volume/shapes";
+import { makeQuickRepository } from "@aether/node/internal/agent/storage/backup/testing/quick-repository";
+import { pathOf } from "@aether/node/internal/agent/storage/backup/testing/servers";
+import { afterAll, beforeAll, describe, expect, it } from "vitest";
+import { exit } from "../../base/terminal/failure.ts";
+import { Operator } from "../../testing/operator.ts";
+
+const patiently = { timeout: 60_000, interval: 500 };
+const password = "planted-pa55word";
+
+const operator = new Operator("app-volumes", '[cluster]\nname = "{name}"\nsize = 1\n[cloud]\nprovider = "local"\n');
+const repository = join(operator.folder, "repository");
+
+async function aether(line: string, ...more: readonly string[]): Promise<string> {
+  const ended = await operator.run(...line.split(" "), ...more);
+  expect(ended.code, ended.stdout + ended.stderr).toBe(exit.done);
+  return ended.stdout;
+}
+
+/** It notes each start, and counts in a file of its own for as long as it runs. */
+const service = (name: string, keys = "", mount = ""): string => `
+[[services]]
+name = "${name}"
+command = 'echo ${name} >>data/starts; while sleep 0.1; do echo x >>data/${name}; done'
+cpu = 0.05
+memory = "64MiB"
+volumes = [{ name = "uploads", path = "data"${mount} }]
+${keys}`;
+
+async function deploy(text: string): Promise<void> {
+  const file = join(operator.folder, "blueprint.toml");
+  writeFileSync(file, `name = "shop"\n[deployment]\nhealthy_for = "0s"\n${text}`);
+  await aether(`deploy ${file} --wait`);
+}
+
+const shown = async (): Promise<VolumeShown> => JSON.parse(await aether("volume show shop/uploads -o json")) as VolumeShown;
+const inside = async (instance: string, script: string): Promise<string> =>
+  (await operator.run("exec", instance, "--", "sh", "-c", script)).stdout;
+const starts = () => inside("worker", "sort data/starts | uniq -c | xargs");
+
+beforeAll(async () => {
+  await aether(`cluster bootstrap --config ${operator.file}`);
+  await aether("cluster scale --agents 2");
+});
+afterAll(() => operator.dispose());
+
+describe.skipIf(!pathOf("restic") || !pathOf("rsync"))("an application's volume", { timeout: 180_000 }, () => {
+  it("takes a service's data over, and both services read what the other writes", async () => {
+    writeFileSync(join(operator.folder, "password"), password);
+    makeQuickRepository(repository, password);
+    await aether(`secret set restic @${join(operator.folder, "password")}`);
+    await deploy(service("web", "", ', size = "8MiB"'));
+    await inside("web", "echo old >data/photo");
+    const backup = `[volumes.backup]\nrepository = "${repository}"\npassword = "\${secrets:restic}"\nmethod = "snapshot"
+      service = "worker"\nbefore = ["sh", "-c", "echo $ROLE >data/hook"]`;
+    const worker = service("worker", 'environment = { ROLE = "worker" }');
+    await deploy(`[[volumes]]\nname = "uploads"\nsize = "8MiB"\n${backup}\n${service("web", "instances = 2")}${worker}`);
+    await inside("worker", "echo resized >>data/photo");
+    expect(await inside("web.1", "cat data/photo")).toBe("old\nresized\n");
+    expect(await inside("web.1", "cd data; pwd -P")).toBe(await inside("worker", "cd data; pwd -P"));
+    expect([await starts(), (await shown()).users?.length]).toEqual(["3 web 1 worker\n", 3]);
+  });
+
+  it("migrates with all its writers", async () => {
+    const before = await shown();
+    await aether("volume migrate shop/uploads --yes");
+    await expect.poll(starts, patiently).toBe("5 web 2 worker\n");
+    expect((await shown()).node).not.toBe(before.node);
+    expect(await inside("web.0", "cat data/photo")).toBe("old\nresized\n");
+  });
+
+  it("is backed up in one pause, and restored for all", async () => {
+    expect(await aether("volume backup create shop/uploads")).toContain("frozen");
+    await inside("web.0", "echo damaged >data/photo");
+    await aether("volume restore shop/uploads --yes");
+    await expect.poll(starts, patiently).toBe("7 web 3 worker\n");
+    expect(await inside("web.1", "cat data/photo data/hook")).toBe("old\nresized\nworker\n");
+  });
+});

@@ -1,0 +1,38 @@
+/** The names of applications' volumes, such as `shop/uploads`. Their ids say nothing of that name: one that was taken over has a service's. */
+import { services } from "../../delivery/application/state.ts";
+import type { Identity } from "../../kernel/event.ts";
+import { sees } from "../../kernel/tenancy.ts";
+import type { World } from "../../kernel/world.ts";
+import { volumes, type Volume } from "../../storage/volume/state.ts";
+import { applicationSlot } from "../spec/storage.ts";
+import { joinFullName, splitFullName } from "./names.ts";
+import type { NameMatch } from "./words.ts";
+
+type Caller = Pick<Identity, "name">;
+
+/** Undefined for any other id. */
+export function fullNameOfVolume(world: World, id: string): string | undefined {
+  const { keptFor, shortName } = world.get(volumes, id)?.row ?? {};
+  return keptFor === undefined || shortName === undefined ? undefined : joinFullName(keptFor, shortName);
+}
+
+/** Whether the id is that of a volume which was made for an application, or of a job on one. Its first part names no service. */
+export const hasApplicationSlot = (id: string): boolean => id.split(".")[1] === applicationSlot;
+
+/** `shop/uploads`, or `uploads` in every application. */
+export function findApplicationVolumes(world: World, caller: Caller, text: string): readonly NameMatch[] {
+  const { application, name } = splitFullName(text);
+  const isMeant = ({ row }: Volume): boolean => sees(caller, row.tenant) && row.keptFor === (application ?? row.keptFor);
+  const existing = world.by(volumes, "shortName", name).filter(isMeant);
+  if (existing.length === 0 && application !== undefined) return findMounted(world, caller, application, name);
+  const matches = existing.map(({ id, row }) => ({ id, fullName: joinFullName(row.keptFor ?? "", name) }));
+  return matches.toSorted((one, other) => (one.fullName < other.fullName ? -1 : 1));
+}
+
+/** A volume that has been lost has no row, and can still be restored by its name. */
+function findMounted(world: World, caller: Caller, application: string, name: string): readonly NameMatch[] {
+  const visible = world.by(services, "application", application).filter(({ row }) => sees(caller, row.tenant));
+  const entries = visible.flatMap(({ row }) => (row.restored ?? row.stable)?.spec.template.volumes ?? []);
+  const id = entries.find((entry) => entry.name === name && entry.ofApplication !== undefined)?.ofApplication?.id;
+  return id === undefined ? [] : [{ id, fullName: joinFullName(application, name) }];
+}

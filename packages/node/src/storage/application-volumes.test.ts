@@ -1,0 +1,261 @@
+/** A volume that belongs to an application, from its blueprint to the placements of its users. */
+import { parseBlueprint } from "@aether/core/internal/delivery/blueprint/parse";
+import { FeatureLevelRaised } from "@aether/core/internal/cluster/cluster/events";
+import { featureLevelOf } from "@aether/core/internal/cluster/cluster/state";
+import { findUsers, planMove } from "@aether/core/internal/maintenance/volume-migration/plan";
+import { volumeJobs } from "@aether/core/internal/storage/job/state";
+import { showVolume } from "@aether/core/internal/storage/volume/show";
+import { viewersOf, volumes } from "@aether/core/internal/storage/volume/state";
+import { resolveName } from "@aether/core/internal/workloads/names/resolve";
+import { placements } from "@aether/core/internal/workloads/placement/state";
+import { isShared } from "@aether/core/internal/workloads/spec/storage";
+import { liveUsersOf } from "@aether/core/internal/workloads/placement/volume-users";
+import { GiB } from "@aether/core/internal/workloads/spec/testing/specs";
+import { describe, expect, it } from "vitest";
+import { Site } from "../delivery/deployments/testing/site.ts";
+import { ask, report, restore, shown } from "./jobs/testing/job-market.ts";
+
+const id = "shop._app.uploads";
+const backup = '[volumes.backup]\nrepository = "/backups"\npassword = "${secrets:restic}"\n';
+
+const volume = (more = ""): string => `[[volumes]]\nname = "uploads"\nsize = "1GiB"\n${more}\n`;
+const user = (name: string, more = "", mount = "", list = "services"): string =>
+  `[[${list}]]\nname = "${name}"\ncommand = ["run"]\ncpu = 0.1\nvolumes = [{ name = "uploads", path = "data"${mount} }]\n${more}\n`;
+const shop = (more = ""): string => volume(more) + user("web", "instances = 2") + user("worker");
+
+/** After each entry it checks that no local volume has a live user on another node. */
+class Shop extends Site {
+  constructor() {
+    super();
+    const from = featureLevelOf(this.world);
+    if (from < 7) this.apply([FeatureLevelRaised.of("home", { from, level: 7 })]);
+    for (const node of ["a1", "a2"]) this.reportAgent(node, { level: 7 });
+    this.onEntry = () => {
+      for (const { id: each, row } of this.world.all(volumes)) {
+        const stray = liveUsersOf(this.world, each).find((placement) => placement.row.node !== row.node);
+        if (stray !== undefined && !isShared(row.driver)) this.logged.push(`${stray.id} has ${each} on another node`);
+      }
+    };
+  }
+
+  volume(name = id) {
+    return showVolume(this.world, this.world.get(volumes, name)!, this.clock.now());
+  }
+
+  nodes(): readonly string[] {
+    const live = [...this.world.all(placements)].filter(({ row }) => row.ended === null);
+    return [...new Set(live.map(({ row }) => row.node))].toSorted();
+  }
+}
+
+async function deployed(text = shop()): Promise<Shop> {
+  const site = new Shop();
+  await site.deploy(text);
+  return site;
+}
+
+function faultsOf(text: string): readonly string[] {
+  const parsed = parseBlueprint(`name = "shop"\n${text}`, { env: {}, isFile: () => false, readText: () => "" });
+  return "errors" in parsed ? parsed.errors.map(({ line, message }) => `${line}: ${message}`) : [];
+}
+
+describe("an application's volume", () => {
+  it("exists once, has a name, and brings all its users to its node", async () => {
+    const site = await deployed();
+    expect([site.running(), site.nodes().length, site.world.count(volumes)]).toEqual(["web ×2, worker ×1", 1, 1]);
+    expect(site.volume()).toMatchObject({ fullName: "shop/uploads", inUse: true, users: { length: 3 } });
+    for (const word of ["shop/uploads", "uploads", id])
+      expect(resolveName(site.world, { name: "admin" }, word, "volume")).toEqual([{ id, fullName: "shop/uploads" }]);
+    expect((await site.deploy(shop())).services.map(({ action }) => action)).toEqual(["none", "none"]);
+  });
+
+  it("is another one in another application", async () => {
+    const site = await deployed();
+    await site.deploy(`name = "blog"\n${volume()}${user("writer")}`);
+    const matches = resolveName(site.world, { name: "admin" }, "uploads", "volume");
+    expect(matches.map((match) => match.id)).toEqual(["blog._app.uploads", id]);
+  });
+
+  it.each([
+    ["constraints", 'constraints = { nodes = ["a3"] }'],
+    ["room", 'memory = "12GiB"'],
+  ])("is made where the %s of a service allow, also by a job that runs before it", async (_what, keys) => {
+    const site = new Shop();
+    site.join("a3", { memoryBytes: { total: 20 * GiB, outside: 0 }, cpuMillis: { total: 1_000, outside: 0 } });
+    await site.deploy(volume() + user("web", keys) + user("seed", 'before = ["web"]', "", "jobs"));
+    expect(site.where("seed")).toEqual(["a3 running"]);
+  });
+
+  it("says why no node can take all its users", async () => {
+    const site = await deployed(volume() + user("web", 'memory = "5GiB"') + user("worker", 'memory = "5GiB"'));
+    expect([site.running(), site.why("web")?.join()]).toEqual([
+      "",
+      expect.stringContaining("of web, worker, which share a volume"),
+    ]);
+  });
+
+  it("stays in use when a service is removed and purged, and comes back after the last", async () => {
+    const site = await deployed();
+    await site.order("RemoveService", "web");
+    await site.pass(5_000);
+    await site.order("RemoveWorkload", "web", { purge: true, volumes: true });
+    expect(site.volume()).toMatchObject({ deleting: false, workload: "worker", users: { length: 1 } });
+    expect(site.refusal({ type: "DeleteVolume", id })).toContain("may be using");
+    await site.order("RemoveService", "worker");
+    await site.pass(5_000);
+    await site.deploy(volume() + user("api"));
+    expect([site.running(), site.events("VolumeBound").length]).toEqual(["api ×1", 1]);
+  });
+
+  it("needs consent only when its last mount goes", async () => {
+    const site = await deployed();
+    const bare = (name: string): string => `[[services]]\nname = "${name}"\ncommand = ["run"]\n`;
+    await site.deploy(volume() + bare("web") + user("worker"));
+    expect(site.refusal(site.command(bare("web") + bare("worker")))).toMatch(/volume shop\/uploads .*unused/);
+  });
+
+  it("gets no new writer while a service that has left the blueprint may still write", async () => {
+    const site = await deployed(volume() + user("pg"));
+    const renamed = volume() + user("postgres");
+    expect(site.refusal(site.command(renamed))).toContain("pg is not in the blueprint, and would go on writing");
+    site.stopsTo = "stopping";
+    await site.order("RemoveService", "pg");
+    await site.deploy(renamed);
+    expect(site.running()).toBe("pg ×1");
+    site.stopsTo = "stopped";
+    await site.pass(5_000);
+    expect(site.running()).toBe("postgres ×1");
+  });
+
+  it("keeps its id and its users when the application is renamed", async () => {
+    const site = await deployed();
+    await site.deploy(`name = "store"\n${shop()}`, undefined, { renames: { application: "shop" }, force: true });
+    await site.pass(12_000);
+    expect([site.world.count(volumes), site.running()]).toEqual([1, "web ×2, worker ×1"]);
+    expect(site.volume()).toMatchObject({ fullName: "store/uploads", users: { length: 3 } });
+  });
+
+  it("grows once", async () => {
+    const site = await deployed();
+    await site.deploy(shop().replace("1GiB", "2GiB"));
+    expect([site.volume().sizeBytes, site.events("VolumeGrown").length]).toEqual([2 * GiB, 1]);
+  });
+
+  it("stops all users for a drain, and they wait for its node", async () => {
+    const site = await deployed();
+    await site.order("DrainAgent", site.volume().node);
+    await site.pass(5_000);
+    expect([site.running(), site.why("worker")?.join()]).toEqual(["", expect.stringContaining("shop/uploads is on")]);
+  });
+
+  it("migrates with all users and their own volumes, to a node that suits them all", async () => {
+    const own = `[[services]]\nname = "db"\ncommand = ["run"]\nconstraints = { nodes = ["a1", "a2"] }
+      volumes = [{ name = "uploads", path = "up" }, { name = "data", path = "data", size = "1GiB" }]\n`;
+    const site = await deployed(shop() + own);
+    site.join("a3");
+    site.reportAgent("a3", { level: 7 });
+    for (const named of [id, "db.0.data"]) {
+      const plan = planMove(site.world, { volume: named });
+      if ("rejected" in plan) throw new Error(plan.message);
+      expect([plan.volumes.map((move) => move.id).toSorted(), findUsers(site.world, plan.volumes).length]).toEqual([
+        ["db.0.data", id],
+        4,
+      ]);
+    }
+    expect(planMove(site.world, { volume: id, to: "a3" })).toMatchObject({ message: expect.stringContaining("cannot take") });
+    expect(planMove(site.world, { volume: id, storage: { driver: "drbd" } })).toHaveProperty("rejected");
+  });
+});
+
+describe("a service's own volume", () => {
+  const own = (more = ""): string => user("web", more, ', size = "1GiB"');
+
+  it("becomes the application's under its id, and a rollback keeps it shared", async () => {
+    const site = await deployed(own());
+    await site.deploy(volume() + user("web") + user("worker"));
+    expect([site.world.count(volumes), site.volume("web.0.uploads").fullName]).toEqual([1, "shop/uploads"]);
+    await site.order("RevertService", "web");
+    await site.pass(12_000);
+    expect([site.running(), site.volume("web.0.uploads").users?.length]).toEqual(["web ×1, worker ×1", 2]);
+  });
+
+  it("must be named if several instances have one", async () => {
+    const site = await deployed(own("instances = 2"));
+    expect(site.refusal(site.command(shop()))).toContain("only one can become shop/uploads");
+    expect(site.refusal(site.command(shop('from = "wbe"')))).toContain("has no volume uploads");
+    expect(site.refusal(site.command(shop('from = "web.1"')))).toMatch(/web.0.uploads .*unused/);
+    await site.deploy(shop('from = "web.1"'), undefined, { confirmVolumes: ["web.0.uploads"] });
+    await site.pass(12_000);
+    expect(site.volume("web.1.uploads").users).toHaveLength(3);
+  });
+});
+
+describe("its data", () => {
+  it("is swapped only after the last user has stopped", async () => {
+    const site = await deployed(shop(backup) + user("nginx", "", ', access = "read-only"'));
+    const job = await ask(site, { ...restore, from: id }, id);
+    site.stopsTo = "stopping";
+    await report(site, job, { staged: true });
+    const users = liveUsersOf(site.world, id);
+    expect(users.map(({ row }) => row.stop)).toEqual(["updated", "updated", "updated", "updated"]);
+    for (const { id: placement, row } of users) {
+      expect(shown(site, job).state).toBe("staged");
+      site.receipt(row.node, "ReportPlacement", placement, { ...row.report?.state, phase: "stopped" });
+      await site.pass();
+    }
+    expect([shown(site, job).state, site.running()]).toEqual(["swapping", ""]);
+    await report(site, job, { outcome: {} });
+    await site.pass(3_000);
+    expect(site.running()).toBe("nginx ×1, web ×2, worker ×1");
+  });
+
+  it("is backed up on its schedule, with the hooks in the service that the policy names", async () => {
+    const site = await deployed(shop(`${backup}schedule = "* * * * *"\nservice = "worker"\nbefore = ["sync"]`));
+    await site.pass(60_000);
+    expect(site.world.by(volumeJobs, "volume", id).map(({ row }) => row.order)).toMatchObject([
+      { lead: "worker", policy: { before: ["sync"] } },
+    ]);
+  });
+
+  it("goes to its replica after a fence, with all users", async () => {
+    const site = await deployed(shop('replicate_every = "1m"\nmax_loss = "10m"'));
+    const { node, replication } = site.volume();
+    await site.contact(node, "lost");
+    expect(site.events("VolumePromotionOrdered")).toEqual([]);
+    await site.order("ConfirmFence", node, { because: "unplugged" });
+    const { index } = site.world.get(volumes, id)!.row;
+    site.receipt(replication!.node!, "ReportVolume", id, { index, leftovers: [], unpacked: true });
+    await site.pass(5_000);
+    expect([site.running(), site.nodes()]).toEqual(["web ×2, worker ×1", [replication?.node]]);
+  });
+
+  it("on shared storage is used on several nodes, which all see it and cannot take one snapshot", async () => {
+    const site = await deployed(volume('driver = "shared"') + user("web", "instances = 2\nspread_strict = true"));
+    expect([site.nodes(), viewersOf(site.world.get(volumes, id)!.row).toSorted()]).toEqual([
+      ["a1", "a2"],
+      ["a1", "a2"],
+    ]);
+    expect(shown(site, await ask(site, { kind: "snapshot" }, id)).outcome.fault).toContain("cannot pause it");
+  });
+});
+
+it.each([
+  [volume() + '[[services]]\nname = "web"\ncommand = ["run"]', "2: no service or job mounts uploads"],
+  [volume() + user("web", "", ', size = "2GiB"'), "10: uploads is the application's volume, so a mount has no size"],
+  [shop('driver = "drbd"'), "5: a DRBD volume follows one instance, so it cannot be the application's"],
+  [shop('location = "here"'), "5: the location is no absolute path"],
+  [shop() + user("cron", 'user = "ann"'), "22: web writes to uploads as the default user, and cron as the user ann"],
+  [
+    volume() + user("vm", 'kind = "vm"\nimage = "debian:12"').replace('"data"', '"/data"'),
+    "10: a machine gets a disk, which a second user would corrupt",
+  ],
+])("blueprint %# is refused at the line that is wrong", (text, fault) => expect(faultsOf(text)).toEqual([fault]));
+
+it("writers with different users need a mode, and instances that exclude each other shared storage", () => {
+  expect(faultsOf(shop('mode = "777"') + user("cron", 'user = "ann"'))).toEqual([]);
+  const site = new Shop();
+  const spread = volume() + user("web", "instances = 2\nspread_strict = true");
+  expect(site.refusal(site.command(spread))).toContain("run on one node, but the instances of web have a strict spread");
+  const frozen = shop(`driver = "shared"\n${backup}schedule = "@daily"\nmethod = "snapshot"`);
+  expect(site.refusal(site.command(frozen))).toContain("no node could pause them all");
+});
