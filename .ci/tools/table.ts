@@ -29,6 +29,7 @@ export const tools: readonly Tool[] = [
   { for: "the dashboard and the deploy trial", apt: ["chromium"] },
   { for: "the dashboard in a second browser", bare: ["firefox-esr"] },
   { for: "clusters on hosts, and addresses in the kernel", apt: ["openssh-client", "mmdebstrap", "iproute2", "nftables"] },
+  { for: "the private network", bare: ["wireguard-tools", "wireguard-go", "conntrack", "tcpdump"] },
   { for: "the stranger of the rented servers", bare: ["nmap"] },
   { for: "virtual machines and the Debian guest", apt: ["qemu-system-x86", "qemu-utils", "busybox-static", "e2fsprogs"] },
   { for: "seeds of virtual machines, and LLDP", apt: ["libarchive-tools", "socat"] },
