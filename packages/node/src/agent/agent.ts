@@ -115,6 +115,11 @@ export class Agent {
     return { member: this.#uplink.member, fault: this.#uplink.fault };
   }
 
+  /** The IP address that members see this node at. Undefined until a heartbeat of this process has been confirmed. */
+  get seenFrom(): string | undefined {
+    return this.#uplink.seenFrom;
+  }
+
   /** During an upgrade, the previous release reads this to decide whether the new one works. */
   get contact(): Contact {
     const { view } = this.#newest;

@@ -60,6 +60,8 @@ const ofMember = {
     beatMs: count,
     giveWayMs: optional(count),
     horizon: optional(struct(horizon)),
+    /** The IP address that the session comes from. Only a session's first confirmation has it. */
+    seenFrom: optional(text),
   },
   recorded: { sequence: count, things: texts },
   certificate: { certificate: text, ca: optional(text), succession: optional(struct(succession)) },

@@ -44,6 +44,8 @@ export class Uplink {
   fault = "";
   /** When the newest heartbeat that a leader has confirmed was sent. */
   heardAt = 0;
+  /** The IP address that the newest session came from, as its member saw it. */
+  seenFrom: string | undefined;
   readonly #ports: AgentPorts;
   readonly #owner: UplinkOwner;
   /** The session's connection, or the attempts that race for it: the first that opens closes the others. */
@@ -188,12 +190,13 @@ export class Uplink {
     this.send({ t: "beat", n, telemetry: n % 2 === 1 ? this.#ports.telemetry() : undefined, fault: this.#owner.fault() });
   }
 
-  #confirmed({ lease, leaseMs, beatMs, giveWayMs = 0, horizon }: Frame<"confirmed">): void {
+  #confirmed({ lease, leaseMs, beatMs, giveWayMs = 0, horizon, seenFrom }: Frame<"confirmed">): void {
     const { n, sentAt } = this.#beat;
     this.#tried.clear();
     this.#rounds = 0;
     this.#giveWayMs = giveWayMs;
     this.heardAt = sentAt;
+    this.seenFrom = seenFrom ?? this.seenFrom;
     // The first pause is random, so that agents which connected at the same time do not stay in step.
     const nextAt = sentAt + (n === 1 ? this.#ports.random() : 1) * beatMs;
     this.#after(Math.max(0, nextAt - this.#ports.clock.now()), () => this.#sendBeat());

@@ -134,6 +134,11 @@ describe("mixed versions", () => {
     expect(line.frames).toMatchObject([{ t: "view", level: agentFeatureLevel }, { t: "broadcast" }, { t: "confirmed" }]);
   });
 
+  it("an agent learns the address that its session comes from", async () => {
+    await pass(20_000);
+    expect(box.agent.seenFrom).toBe("192.0.2.7");
+  });
+
   it("an agent that is too old is told so", async () => {
     expect(kinds((await impersonate(box.certificate, { ...hello, level: 0 })).frames)).toEqual(["feature_level"]);
   });

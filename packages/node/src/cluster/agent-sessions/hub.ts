@@ -164,6 +164,7 @@ export class Hub {
       link,
       certificate,
       boot: hello.boot,
+      address,
       observeOnly: isObserveOnly(ports.store.world, name),
       level: Math.min(hello.level, this.#featureLevel),
       sent: new Map(),
@@ -220,7 +221,8 @@ export class Hub {
     if (this.#horizon?.index !== applied) this.#horizon = { index: applied, lost: firstLost(world) };
     const horizon = this.#relay.isUnsure ? { ...this.#horizon, unsure: true } : this.#horizon;
     const terms = { leaseMs, beatMs, giveWayMs: giveWayMs(this.#sessions.size), horizon };
-    send(session.link, { t: "confirmed", n, lease: granted && session.holdsName, ...terms });
+    const seenFrom = n === 1 && session.level >= 7 ? session.address : undefined;
+    send(session.link, { t: "confirmed", n, lease: granted && session.holdsName, ...terms, seenFrom });
     if (now >= session.renewAt) void this.#renew(session, now);
     this.#ports.onConfirmed?.(session, () => this.#renew(session, now));
   }

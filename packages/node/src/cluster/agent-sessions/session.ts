@@ -9,6 +9,8 @@ export interface Session {
   readonly link: Link;
   readonly certificate: AgentCertificate;
   readonly boot: string;
+  /** The IP address that it comes from. */
+  readonly address?: string;
   /** Its agent only observes. */
   readonly observeOnly?: boolean;
   /** The feature level at which its view is rendered. */
