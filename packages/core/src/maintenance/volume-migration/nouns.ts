@@ -23,6 +23,7 @@ const controller: Controller = {
   name: "volume-migrations",
   // Late for `class`, `migration`, `node`, `node-role`, `node-system`, `pool`, `vm-snapshot`, `volume-backup`: they tell whether an
   // undecided migration is still possible, and which snapshots its commit concerns.
+  // Late for `app-service`, `deployment`: the releases that an application heads for say which services share its volumes.
   watches: read.map(({ name }) => name),
   reconcile(world, wakeup, now) {
     if (world.count(volumeMigrations) === 0) return [];

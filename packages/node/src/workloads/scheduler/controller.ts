@@ -69,6 +69,7 @@ export const workloadController = (ports: SchedulerPorts): NodeController => ({
   // Late for `app-service`, `artifact`, `chassis`, `cluster`, `fencing`, `instance`, `machine`, `nic`, `node`, `operation`, `routing`,
   // `vm-address-hold`, `vm-network`, `volume-backup`: they shape a workload's plan and its bids: its networks, its routing, what can
   // migrate, and how its nodes are fenced.
+  // Late for `deployment`: the releases that an application heads for say which services share its volumes.
   watches: [
     workloads,
     placements,
