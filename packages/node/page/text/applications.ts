@@ -18,7 +18,17 @@ export interface Application {
   readonly total: number;
 }
 
-const worstStates: readonly ShownState[] = ["failing", "degraded", "empty", "deploying", "removing", "running"];
+const worstStates: readonly ShownState[] = [
+  "failing",
+  "degraded",
+  "empty",
+  "deploying",
+  "removing",
+  "stopping",
+  "starting",
+  "running",
+  "stopped",
+];
 
 export function groupApplications(all: readonly ServiceShown[]): readonly Application[] {
   const groups = [...Map.groupBy(all, ({ application }) => application)].toSorted(([a], [b]) => (a < b ? -1 : 1));

@@ -67,11 +67,13 @@ export function taskText(task: JobTask): string {
     case "rollback":
       return `Restore of snapshot ${task.name}`;
     case "restore":
-      return `Restore of backup ${task.backup}`;
+      return `Restore of ${task.path === undefined ? "" : `${task.path} from `}backup ${task.backup}`;
+    case "read":
+      return `Reading of backup ${task.backup}`;
     case "clone":
       return `Clone of snapshot ${task.name}`;
     default:
-      return { backup: "Backup", verify: "Verification", list: "Listing of the repository" }[task.kind];
+      return { backup: "Backup", verify: "Verification", list: "Listing of the repository", empty: "Emptying" }[task.kind];
   }
 }
 

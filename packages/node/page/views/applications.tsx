@@ -21,6 +21,7 @@ import type { Hit } from "../text/search.ts";
 import { toneOf, worstFirst } from "../text/tones.ts";
 import { cut, shareText } from "../text/words.ts";
 import { nameInApplication, withoutApplication } from "@aether/core/internal/workloads/names/words";
+import { ServiceStops } from "../parts/stops.tsx";
 
 export const view: View = { List: Applications, One: OneApplication, search };
 
@@ -94,6 +95,7 @@ function OneApplication({ id }: { readonly id: string }) {
   return (
     <>
       <Heading title={id} status={application && <ServiceState of={application.state} />}>
+        {application && <ServiceStops scope="Application" id={id} services={application.services} />}
         {application && <Slot name="application.tools" of={{ name: id, services: application.services }} />}
       </Heading>
       <Loaded read={read}>
@@ -181,7 +183,8 @@ const Services = ({ services }: { readonly services: readonly ServiceShown[] }) 
           ) : (
             <ServiceState of={shownState(one)} />
           ),
-        Ready: ({ ready, total }) => `${ready} of ${total}`,
+        Ready: ({ ready, total, stoppedInstances }) =>
+          `${ready} of ${total}${stoppedInstances ? `, ${stoppedInstances.length} stopped` : ""}`,
         Release: ({ sides }) =>
           sides.map(({ workload, release, share }) => (
             <div key={release}>
@@ -192,6 +195,7 @@ const Services = ({ services }: { readonly services: readonly ServiceShown[] }) 
         Actions: (service) => (
           <div class="tools">
             <Slot name="service.tools" of={{ service }} />
+            <ServiceStops scope="Service" id={service.name} services={[service]} />
           </div>
         ),
       }}

@@ -25,6 +25,7 @@ import type { Hit } from "../text/search.ts";
 import { worstFirst } from "../text/tones.ts";
 import { counted } from "../text/words.ts";
 import { nameInApplication, shownName } from "@aether/core/internal/workloads/names/words";
+import { InstanceStops } from "../parts/stops.tsx";
 
 const nouns = ["workload", "placement", "auction", "agent"];
 
@@ -33,10 +34,7 @@ export const view: View = { List: Workloads, One: Workload, search };
 async function search(): Promise<readonly Hit[]> {
   const { workloads } = await call<typeof WorkloadsAnswer.Type>(`${apiPaths.workloads.list}?consistency=stale`);
   return workloads.map(({ name, fullName, state: now, kind, type, application, nextRunAt }) => {
-    const whileRunning = [
-      nextRunAt === null ? "Restart" : "Run now",
-      ...(application === undefined || type === "job" ? ["Stop"] : []),
-    ];
+    const whileRunning = [nextRunAt === null ? "Restart" : "Run now", "Stop"];
     return {
       kind: "Workload",
       name: shownName(name, fullName),
@@ -130,6 +128,11 @@ function Details({ workload }: { readonly workload: WorkloadShown }) {
           {!isPast() && <Command text={aether`workload show ${name}`} />}
         </Callout>
       )}
+      {workload.stoppedInstances?.map((id) => (
+        <Callout key={id} tone="idle" text={`${id} is stopped.`}>
+          <InstanceStops workload={workload} id={id} />
+        </Callout>
+      ))}
       <Summary workload={workload} />
       <Card
         title="Instances"
@@ -138,7 +141,14 @@ function Details({ workload }: { readonly workload: WorkloadShown }) {
         <Instances
           rows={all}
           chosen={asked?.placement}
-          tools={(instance) => <Slot name="instance.tools" of={{ workload, instance }} />}
+          tools={(instance) => (
+            <>
+              <Slot name="instance.tools" of={{ workload, instance }} />
+              {instances.includes(instance) && hasInstanceTools(workload) && (
+                <InstanceStops workload={workload} id={instance.name} />
+              )}
+            </>
+          )}
           empty={<Empty>It has no instance.</Empty>}
         />
       </Card>
@@ -164,6 +174,10 @@ function Details({ workload }: { readonly workload: WorkloadShown }) {
   );
 }
 
+/** For a single instance without data, the workload's own buttons do the same. */
+const hasInstanceTools = ({ spec }: WorkloadShown): boolean =>
+  spec.replicas > 1 || spec.type === "daemon" || spec.template.volumes.length > 0;
+
 const Summary = ({ workload }: { readonly workload: WorkloadShown }) => (
   <div class="card">
     <Facts
@@ -182,12 +196,19 @@ const Summary = ({ workload }: { readonly workload: WorkloadShown }) => (
   </div>
 );
 
-function Steering({ workload: { name, state: workloadState, spec } }: { readonly workload: WorkloadShown }) {
+function Steering({ workload: { name, state: workloadState, spec, application } }: { readonly workload: WorkloadShown }) {
   const paths = apiPaths.workloads;
+  // A release is stopped and started with its service.
+  const service = application === undefined ? undefined : spec.service;
   if (workloadState === "removed") return null;
   if (workloadState === "stopped" || workloadState === "stopping")
     return (
-      <Action label="Start" command={aether`workload start ${name}`} path={paths.start(name)} done={`${name} is starting.`} />
+      <Action
+        label="Start"
+        command={aether`workload start ${name}`}
+        path={service ? apiPaths.stops.startService(service) : paths.start(name)}
+        done={`${name} is starting.`}
+      />
     );
   return (
     <>
@@ -204,18 +225,16 @@ function Steering({ workload: { name, state: workloadState, spec } }: { readonly
       ) : (
         <RunNow job={name} />
       )}
-      {spec.service === undefined && (
-        <Action
-          label="Stop"
-          command={aether`workload stop ${name}`}
-          path={paths.stop(name)}
-          question={`Stop ${name}?`}
-          kind="danger"
-          done={`${name} is stopping.`}
-        >
-          <p>All its instances end, and give up their places. Its volumes stay.</p>
-        </Action>
-      )}
+      <Action
+        label="Stop"
+        command={aether`workload stop ${name}`}
+        path={service ? apiPaths.stops.stopService(service) : paths.stop(name)}
+        question={`Stop ${name}?`}
+        kind="danger"
+        done={`${name} is stopping.`}
+      >
+        <p>All its instances end, and give up their places. Its volumes stay.</p>
+      </Action>
     </>
   );
 }

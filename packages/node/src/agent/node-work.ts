@@ -2,7 +2,7 @@
 import { join } from "node:path";
 import { setTimeout as sleep } from "node:timers/promises";
 import type { Duplex } from "node:stream";
-import type { VolumeAccess } from "@aether/core/internal/workloads/exec/routes";
+import type { BackupRequest, VolumeAccess } from "@aether/core/internal/workloads/exec/routes";
 import { bidVersion, type Announcement, type BidAnswer } from "@aether/core/internal/workloads/bid/protocol";
 import { buildBidAnswer } from "@aether/core/internal/workloads/bid/score";
 import type { CpuAnswer } from "@aether/core/internal/delivery/scaling/cpu-topic";
@@ -324,6 +324,10 @@ export class NodeWork implements Work {
       command,
     );
     return this.#sessions.add(session, volume.writes ? [volume.id] : []);
+  }
+
+  readBackup(request: BackupRequest): Promise<Execution> {
+    return this.#jobs.readBackup(request);
   }
 
   async checkDiskUse(): Promise<void> {

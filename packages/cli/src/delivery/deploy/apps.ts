@@ -44,9 +44,12 @@ const shownState = ({ state, failing }: ServiceShown): string => (failing === un
 const failuresText = (list: readonly ServiceShown[]): string =>
   list.map(({ failing }) => (failing?.lastLines ? `\n${formatLastLines(failing.lastLines).join("\n")}\n` : "")).join("");
 
-const readyText = ({ sides }: ServiceShown): string =>
-  sides.map(({ ready, desired }) => `${ready}/${desired}`).join(" + ") || "-";
 const expiryText = ({ expiresAt }: ServiceShown): string => (expiresAt === undefined ? "-" : momentText(expiresAt).slice(0, 16));
+function readyText({ sides, stoppedInstances }: ServiceShown): string {
+  const counts = sides.map(({ ready, desired }) => `${ready}/${desired}`).join(" + ") || "-";
+  return stoppedInstances === undefined ? counts : `${counts}, ${stoppedInstances.length} stopped`;
+}
+
 const cellsOf = (one: ServiceShown): readonly string[] => [
   shownName(one.name, one.fullName),
   shownState(one),

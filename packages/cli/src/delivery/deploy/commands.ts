@@ -34,6 +34,20 @@ const verb = (name: string, summary: string, flags: readonly Flag[] = []): Comma
   load: () => import("./steer.ts"),
 });
 
+const order = (name: string, summary: string, about: string): CommandSpec => ({
+  path: ["app", name],
+  summary,
+  about,
+  examples: [
+    { line: ["aether", "app", name, "shop"].join(" "), about: "the whole application" },
+    { line: ["aether", "app", name, "shop/db"].join(" "), about: "one of its services" },
+  ],
+  args: [{ name: "name", about: "an application or a service", completion: "app" }],
+  flags: following,
+  outputs: tableAndJson,
+  load: () => import("./stop.ts"),
+});
+
 export const deployCommands: readonly CommandSpec[] = [
   {
     path: ["init"],
@@ -160,6 +174,17 @@ export const deployCommands: readonly CommandSpec[] = [
     outputs: tableAndJson,
     load: () => import("./scale.ts"),
   },
+  order(
+    "stop",
+    "Drain an application or a service, and keep it stopped",
+    "Services stop before those that they use, and scheduled jobs pause.\nFor one instance: aether workload stop web.2",
+  ),
+  order("start", "Start a stopped application or service", "Services start when those that they use are ready."),
+  order(
+    "restart",
+    "Restart the instances of an application or a service in turn",
+    "Each instance is drained first. Services restart after those that they use.",
+  ),
   {
     path: ["app", "list"],
     summary: "Show the applications' services, releases and addresses",
@@ -197,7 +222,7 @@ export const deployCommands: readonly CommandSpec[] = [
   },
   {
     path: ["app", "remove"],
-    summary: "Drain an application or a service, and stop it",
+    summary: "Drain an application or a service, and remove it",
     about: "Its routes and history go; its volumes stay. Jobs go with the last service.",
     examples: [
       { line: "aether app remove shop", about: "asks first" },

@@ -84,7 +84,8 @@ async function followDeployments(following: Following, ids: readonly string[], g
         goal === "rest" &&
         all.some(isResting) &&
         all.every((one) => isResting(one) || ["holding", "completed"].includes(one.state));
-      return isOver || rests ? { ready: all } : { waiting: progressLine(all, tell) };
+      const waitsForStart = all.some((one) => one.waitsForStart === true);
+      return isOver || rests || (waitsForStart && goal !== "end") ? { ready: all } : { waiting: progressLine(all, tell) };
     },
   );
 }
@@ -136,6 +137,10 @@ async function conclude(
   if (call.output === "json") return;
   for (const one of all) {
     const service = one.state === "completed" ? await orNull(readService(connection.api, one.service)) : null;
+    if (service?.state === "stopped")
+      shell.err(
+        `note: ${service.fullName ?? service.name} stays stopped; to run the release: aether app start ${service.fullName ?? service.name}\n`,
+      );
     const isUnserved = service !== null && service.routes.length > 0 && service.addresses.length === 0;
     if (isUnserved) shell.err("note: no entrance serves its routes; see: aether ingress --help\n");
     shell.out(

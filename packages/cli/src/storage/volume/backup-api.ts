@@ -4,6 +4,7 @@ import type { CatalogShown, JobShown } from "@aether/core/internal/storage/backu
 import { anyVolumeIdPattern, snapshotNamePattern } from "@aether/core/internal/storage/job/limits";
 import type { JobTask, Outcome } from "@aether/core/internal/storage/job/shapes";
 import { clientOf, once, type Api } from "../../base/context/api.ts";
+import type { Context } from "../../base/context/contexts.ts";
 import { allItems, listRoute } from "../../base/context/list-items.ts";
 import { withFeature } from "../../base/context/with-feature.ts";
 import type { Invocation, Run } from "../../base/terminal/command.ts";
@@ -16,6 +17,7 @@ import { activityText } from "./backup-text.ts";
 
 export interface Session {
   readonly api: Api;
+  readonly context: Context;
   readonly call: Invocation;
   readonly shell: Shell;
 }
@@ -23,7 +25,9 @@ export interface Session {
 export const withBackups =
   (use: (session: Session) => Promise<void>): Run =>
   (call, shell) =>
-    withFeature("backups of volumes", call, shell, ({ api }) => use({ api, call, shell }), 4).then(() => exit.done);
+    withFeature("backups of volumes", call, shell, ({ api, context }) => use({ api, context, call, shell }), 4).then(
+      () => exit.done,
+    );
 
 export function checkedVolume(id: string): string {
   if (anyVolumeIdPattern.test(id)) return id;
@@ -75,13 +79,18 @@ export async function listBackups(session: Session, volume: string, from: string
   return requireSuccess(await followJob(session, await requestJob(session.api, volume, { kind: "list", from }), 120_000)).outcome;
 }
 
-async function requestJob(api: Api, volume: string, task: JobTask): Promise<string> {
+export async function requestJob(api: Api, volume: string, task: JobTask): Promise<string> {
   const { answer } = await clientOf(api).volumeBackups.request(volume, once({ body: { task } }));
   return answer.job;
 }
 
-/** Polls the job until it ends, also across a change of leader. */
-export function followJob({ api, call, shell }: Session, id: string, patienceMs = 86_400_000): Promise<JobShown> {
+/** Polls the job until it ends, or `isReady` holds, also across a change of leader. */
+export function followJob(
+  { api, call, shell }: Omit<Session, "context">,
+  id: string,
+  patienceMs = 86_400_000,
+  isReady = (_job: JobShown) => false,
+): Promise<JobShown> {
   const progress = follow(shell);
   const began = performance.now();
   const waiting = {
@@ -97,7 +106,7 @@ export function followJob({ api, call, shell }: Session, id: string, patienceMs 
     try {
       const job = await clientOf(api).volumeBackups.job(id);
       failures = 0;
-      return job.endedAt === null ? { waiting: `${id}: ${activityText(job)}` } : { ready: job };
+      return job.endedAt === null && !isReady(job) ? { waiting: `${id}: ${activityText(job)}` } : { ready: job };
     } catch (error) {
       // A member that dies during a call looks like one that refuses the certificate. So only three such failures in a row count.
       if (error instanceof Failure && (error.code === exit.notReady || ++failures < 3)) return { waiting: error.message };
@@ -107,7 +116,7 @@ export function followJob({ api, call, shell }: Session, id: string, patienceMs 
 }
 
 /** Throws unless the job has succeeded. A job that failed may still have made its backup or snapshot, and the hint then says so. */
-function requireSuccess(job: JobShown): JobShown {
+export function requireSuccess(job: JobShown): JobShown {
   const { id, volume, state, node, outcome } = job;
   if (state === "succeeded") return job;
   const made = outcome.backup?.id ?? outcome.snapshot?.name;

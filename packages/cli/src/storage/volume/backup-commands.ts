@@ -12,6 +12,11 @@ const from: Flag = {
   names: [{ kinds: ["volume"], within: /^.+\/.+$/g }],
 };
 
+const whichBackup = [
+  text("backup", "ID", "one of `aether volume backup list` (default: the newest)"),
+  text("at", "TIME", "the newest backup up to this time: '2026-11-21 12:00', '2h ago'"),
+];
+
 export const volumeBackupCommands: readonly CommandSpec[] = [
   {
     path: ["volume", "snapshot"],
@@ -50,6 +55,24 @@ export const volumeBackupCommands: readonly CommandSpec[] = [
     load: () => import("./backups.ts"),
   },
   {
+    path: ["volume", "backup", "files"],
+    summary: "Show the files in a backup",
+    about: "Paths begin at the top of the volume. Odd bytes are written as \\n or \\xff,\nand you can type them so.",
+    examples: [
+      { line: "aether volume backup files web.0.data", about: "the top of the newest backup" },
+      { line: "aether volume backup files web.0.data uploads -r", about: "all that is below a folder" },
+    ],
+    args: [volumeArgument, { name: "path", about: "a folder or a file (default: the top)", optional: true }],
+    flags: [
+      { name: "recursive", short: "r", kind: "switch", about: "also what the folders hold" },
+      ...whichBackup,
+      from,
+      timeout("how long to wait for a node (default 24h)"),
+    ],
+    outputs: tableAndJson,
+    load: () => import("./backup-files.ts"),
+  },
+  {
     path: ["volume", "verify"],
     summary: "Read a volume's whole repository back, and check it",
     examples: [{ line: "aether volume verify db.0.data", about: "" }],
@@ -68,13 +91,16 @@ export const volumeBackupCommands: readonly CommandSpec[] = [
       { line: "aether volume restore db.0.data", about: "the newest backup" },
       { line: "aether volume restore db.0.data --at '2h ago' --node a2", about: "an earlier one, on another node" },
       { line: "aether volume restore test.0.data --from-volume db.0.data", about: "into another workload" },
+      { line: "aether volume restore web.0.data --path uploads/2026", about: "one folder" },
+      { line: "aether volume restore web.0.data --path a.jpg --to .", about: "one file, to this computer" },
       { line: "aether volume restore db.0.data --snapshot before-upgrade", about: "" },
       { line: "aether volume restore db.0.data --undo", about: "back to the data that the last restore replaced" },
     ],
     args: [volumeArgument],
     flags: [
-      text("backup", "ID", "one of `aether volume backup list` (default: the newest)"),
-      text("at", "TIME", "the newest backup up to this time: '2026-11-21 12:00', '2h ago'"),
+      ...whichBackup,
+      text("path", "PATH", "only this file or folder; the rest stays as it is"),
+      { ...text("to", "FILE", "write it to this computer instead"), completion: "file" },
       text("snapshot", "NAME", "go back to this snapshot instead"),
       { name: "undo", kind: "switch", about: "go back to the data that the last restore has replaced" },
       from,

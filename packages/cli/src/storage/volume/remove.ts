@@ -1,4 +1,5 @@
-import { clientOf, once } from "../../base/context/api.ts";
+import { DeleteVolume } from "@aether/core/internal/storage/volume/commands";
+import { clientOf, once, type Api } from "../../base/context/api.ts";
 import type { Run } from "../../base/terminal/command.ts";
 import { confirmByName } from "../../base/terminal/confirm.ts";
 import { exit, Failure, usage } from "../../base/terminal/failure.ts";
@@ -83,6 +84,18 @@ const removeSnapshot = withBackups(async (session) => {
   await runJob(session, id, { kind: "remove-snapshot", name }, () => `snapshot ${name} of ${id} is deleted`);
 });
 
+async function refuseVolumeInUse(api: Api, id: string, workload: string | undefined): Promise<never> {
+  const refusal = await clientOf(api)
+    .stakes.preview({ body: { command: DeleteVolume.unparsed(id, {}), uploads: [] } })
+    .catch((error: unknown) => error);
+  const isExplained = refusal instanceof Failure && refusal.reason === "conflict";
+  throw new Failure(
+    exit.rejected,
+    `volume ${id} is in use`,
+    isExplained ? refusal.hint : `first: aether workload stop ${workload}`,
+  );
+}
+
 const removeVolume: Run = (call, shell) =>
   withWorkloads(call, shell, async ({ api }) => {
     const id = call.arg("volume");
@@ -93,7 +106,8 @@ const removeVolume: Run = (call, shell) =>
         `volume ${id} is attached to ${standalone.attachment.instance}`,
         `first: aether volume detach ${id}`,
       );
-    if (inUse) throw new Failure(exit.rejected, `volume ${id} is in use`, `first: aether workload stop ${workload}`);
+    // The member names the instance to stop. It is asked now, so that nobody confirms a deletion that is then refused.
+    if (inUse) await refuseVolumeInUse(api, id, workload);
     const others = replication?.node ?? held.flatMap((copy) => (copy.node === node ? [] : copy.node)).join(" and ");
     const replica = others === "" ? "" : `, and its replica on ${others},`;
     const copies = removalText((await readCatalogs(api, id)).get(id));

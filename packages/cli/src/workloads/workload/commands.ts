@@ -4,6 +4,8 @@ import { allOutputs, confirmVolume, detach, tableAndJson, timeout } from "../../
 import { stale } from "../../base/terminal/stale.ts";
 
 const workload = { name: "workload", about: "its name", completion: "workload" } as const;
+const workloadOrInstance = { ...workload, about: "a workload, a service, or an instance such as web.0" } as const;
+const empty = { name: "empty", kind: "switch", about: "start one instance with empty volumes" } as const;
 const topKeys = ["cpu", "memory", "disk", "restarts", "name"];
 const following = [detach, timeout("how long to follow without progress (10m; a job: to its end)")];
 
@@ -83,9 +85,35 @@ export const workloadCommands: readonly CommandSpec[] = [
     outputs: allOutputs,
     load: () => import("./show.ts"),
   },
-  verb("stop", "Stop all instances; the spec and volumes stay"),
-  verb("start", "Start a stopped workload, or run a finished one again"),
-  verb("restart", "Restart the instances in place, or run a scheduled job now"),
+  {
+    ...verb("stop", "Stop all instances, or one; the spec and volumes stay"),
+    about: "A service is drained first. A stopped instance stays so until you start it.",
+    examples: [
+      { line: "aether workload stop web", about: "" },
+      { line: "aether workload stop etcd.2", about: "one instance" },
+    ],
+    args: [workloadOrInstance],
+  },
+  {
+    ...verb("start", "Start what is stopped, or run a finished workload again"),
+    about:
+      "With --empty the instance's data is replaced with none, and kept for a day.\nTo get it back: aether volume restore VOLUME --undo",
+    examples: [
+      { line: "aether workload start web", about: "all of its instances" },
+      { line: "aether workload start etcd.2 --empty", about: "one, without its data; asks first" },
+    ],
+    args: [workloadOrInstance],
+    flags: [empty, confirmVolume, ...following],
+  },
+  {
+    ...verb("restart", "Restart the instances in place, or run a scheduled job now"),
+    examples: [
+      { line: "aether workload restart web", about: "in turn, within max_unavailable" },
+      { line: "aether workload restart etcd.1", about: "one instance" },
+    ],
+    args: [workloadOrInstance],
+    flags: [empty, confirmVolume, ...following],
+  },
   {
     ...verb("scale", "Set the number of a workload's instances"),
     about:

@@ -87,6 +87,12 @@ export function migrationText({ spec: { onDrain }, instances }: WorkloadShown): 
   return groupText(groups);
 }
 
+function stoppedText({ name, stoppedInstances = [] }: WorkloadShown): string {
+  const [first, second] = stoppedInstances;
+  if (first === undefined) return "";
+  return `${stoppedInstances.join(", ")} (next: aether workload start ${second === undefined ? first : name})`;
+}
+
 function groupText(groups: Map<string, WorkloadShown["instances"]>): string {
   groups.delete("");
   return Array.from(groups, ([text, all]) =>
@@ -98,6 +104,7 @@ function render(workload: Awaited<ReturnType<typeof withUsage>>, shell: Shell, w
   const { name, state, ready, desired, waiting, nextRunAt, instances, earlier, volumes } = workload;
   const unenforced = [...new Set(instances.flatMap((instance) => instance.unenforced))];
   const facts = factLines({
+    stopped: stoppedText(workload),
     workload: shownName(name, workload.fullName),
     id: shownName(name, workload.fullName) === name ? "" : name,
     state: workload.type === "job" || desired === 0 ? state : `${state}, ${ready} of ${desired} ready`,

@@ -20,7 +20,7 @@ export function withWorkloads<A>(
     use(connection).catch(async (error: unknown) => {
       if (!(error instanceof Failure) || error.reason !== "not_found" || name === undefined) throw error;
       // The name is a service's and not misspelt. The cluster's refusal already lists its releases.
-      if (error.message.includes(" is a service")) throw error;
+      if (error.message.includes(" is a service") || error.message.includes(" has no instance")) throw error;
       const known = await orNull(allItems(connection.api, workloadsRoute, { limit: 5_000 }));
       const meant = nearest(name.toLowerCase().replace(/\..*/, ""), known?.items.map(workloadsRoute.idOf) ?? []) ?? name;
       throw meant === name ? error : new Failure(error.code, error.message, `did you mean ${meant}?`);

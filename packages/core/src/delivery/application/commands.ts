@@ -3,7 +3,7 @@ import * as Schema from "effect/Schema";
 import { copyFields } from "../copies/commands.ts";
 import { servicesMax } from "../deployment/events.ts";
 import { defineCommand } from "../../kernel/define.ts";
-import { listOf, text } from "../../kernel/fields.ts";
+import { listOf, matching, text } from "../../kernel/fields.ts";
 import { consentFields } from "../../storage/stakes/commands.ts";
 import { DeclaredJob, jobsMax } from "../release/job.ts";
 import { DeclaredService, ReleaseNumber, ServiceName, Total } from "../release/release.ts";
@@ -53,5 +53,21 @@ export const ScaleService = defineCommand({
 /** Deploys an earlier release with the fast plan. Answer: `{deployment}`. */
 export const RevertService = defineCommand({ ...operator, type: "RevertService", id: ServiceName, fields: revertFields });
 export const RemoveService = defineCommand({ ...operator, type: "RemoveService", id: ServiceName, fields: {} });
+/** Each of these is answered with `{warnings}`. Feature level 7. */
+export const StopApplication = defineCommand({ ...operator, type: "StopApplication", id: Name, fields: {} });
+export const StartApplication = defineCommand({ ...operator, type: "StartApplication", id: Name, fields: {} });
+export const RestartApplication = defineCommand({ ...operator, type: "RestartApplication", id: Name, fields: {} });
+export const StopService = defineCommand({ ...operator, type: "StopService", id: ServiceName, fields: {} });
+export const StartService = defineCommand({ ...operator, type: "StartService", id: ServiceName, fields: {} });
+export const RestartService = defineCommand({ ...operator, type: "RestartService", id: ServiceName, fields: {} });
+
+/** "etcd.2". Before the dot stands a service, or a workload. */
+const InstanceName = matching(/^[a-z][a-z0-9-]{0,39}\.[a-z0-9][a-z0-9-]{0,63}$/, "an instance, such as web.0");
+/** `empty`: its volumes are emptied first. The answer then has their `jobs`. */
+export const startInstanceFields = { empty: optional(Schema.Boolean), ...consentFields };
+export const StopInstance = defineCommand({ ...operator, type: "StopInstance", id: InstanceName, fields: {} });
+export const StartInstance = defineCommand({ ...operator, type: "StartInstance", id: InstanceName, fields: startInstanceFields });
+export const RestartInstance = defineCommand({ ...operator, type: "RestartInstance", id: InstanceName, fields: {} });
+
 /** The next step is planned inside the command, so none rests on an earlier read. */
 export const ReconcileService = defineCommand({ type: "ReconcileService", roles: ["member"], id: ServiceName, fields: {} });

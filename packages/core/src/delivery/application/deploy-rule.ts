@@ -178,9 +178,9 @@ function planRelease(world: World, declared: BoundService, row: ServiceRow | und
   const checkRoute = featureLevelOf(world) < 6 ? undefined : chooseCheckRoute(content);
   const release = numbered(world, name, withCheckRoute(content, checkRoute));
   // Shifting traffic in steps needs a stable side beside the candidate. A first release has none, nor has one in place that follows another
-  // in place. These get the fast rollout, which starts all instances and then switches all traffic at once.
+  // in place, nor a stopped service. These get the fast rollout, which starts all instances and then switches all traffic at once.
   const stable = row?.stable ?? null;
-  const hasNoStableSide = stable === null || (stable.inPlace && content.inPlace);
+  const hasNoStableSide = stable === null || row?.isStopped === true || (stable.inPlace && content.inPlace);
   const rollout = hasNoStableSide ? fastRollout(settings.rollout) : settings.rollout;
   return { declared, row, action: "release", release, rollout };
 }

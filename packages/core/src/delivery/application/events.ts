@@ -5,6 +5,7 @@ import { listOf, text } from "../../kernel/fields.ts";
 import { Origin, ServiceLifetimeSet, ServiceOriginSet } from "../copies/events.ts";
 import { ServiceName, ServiceRelease, Settings, Total } from "../release/release.ts";
 import { Name } from "../../workloads/spec/spec.ts";
+import { StoppedSlots } from "../../workloads/workload/events.ts";
 
 const first = { v: 1, level: 4 } as const;
 
@@ -62,6 +63,20 @@ export const ServiceRenamed = defineEvent({
 export const ServiceRemovalOrdered = defineEvent({ ...first, type: "ServiceRemovalOrdered", fields: {} });
 export const ServiceRemoved = defineEvent({ ...first, type: "ServiceRemoved", fields: {} });
 
+const stops = { v: 1, level: 7 } as const;
+
+export const OrderKind = Schema.Literals(["stop", "start", "restart"]);
+export type OrderKind = typeof OrderKind.Type;
+
+/** A person has ordered this for the whole application. The service waits for its turn. */
+export const ServiceOrderQueued = defineEvent({ ...stops, type: "ServiceOrderQueued", fields: { kind: OrderKind } });
+/** The service is stopped from the beginning of a stop until the beginning of a start. */
+export const ServiceOrderBegun = defineEvent({ ...stops, type: "ServiceOrderBegun", fields: { kind: OrderKind } });
+/** The instances have ended or are ready, or the order is withdrawn. The services that wait for this one go on. */
+export const ServiceOrderEnded = defineEvent({ ...stops, type: "ServiceOrderEnded", fields: {} });
+/** From now on these instances, and no others, are stopped one by one, in every release. */
+export const ServiceSlotsStopped = defineEvent({ ...stops, type: "ServiceSlotsStopped", fields: { slots: StoppedSlots } });
+
 export const serviceEvents = [
   ServiceDeclared,
   ServiceScaled,
@@ -73,5 +88,9 @@ export const serviceEvents = [
   ServiceRemoved,
   ServiceOriginSet,
   ServiceLifetimeSet,
+  ServiceOrderQueued,
+  ServiceOrderBegun,
+  ServiceOrderEnded,
+  ServiceSlotsStopped,
 ];
 export type ServiceEvent = EventOf<(typeof serviceEvents)[number]>;

@@ -17,15 +17,18 @@ import { steeringRules } from "./steering-rules.ts";
 import { verdictRules } from "./canary-verdict-rules.ts";
 import { renameRoutes } from "../rename/routes.ts";
 import { renameRules } from "../rename/rules.ts";
+import { instanceRules } from "./instance-rules.ts";
+import { stopRoutes } from "./stop-routes.ts";
+import { stopRules } from "./stop-rules.ts";
 
 export const appService = defineNoun({
   ...services,
   events: serviceEvents,
-  commands: [deployRule, ...serviceRules, ...renameRules, ...expiryRules, generateSecretRule],
+  commands: [deployRule, ...serviceRules, ...stopRules, ...instanceRules, ...renameRules, ...expiryRules, generateSecretRule],
   controller: lifetimeController,
   evolve: evolveService,
   broadcast: { render: renderServiceName },
-  routes: [applicationRoutes, scalingRoutes, renameRoutes],
+  routes: [applicationRoutes, scalingRoutes, stopRoutes, renameRoutes],
   backup: serviceBackup,
 });
 

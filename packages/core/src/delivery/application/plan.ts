@@ -29,6 +29,7 @@ import { settleSecrets } from "./staged-secrets.ts";
 import { services, type Service } from "./state.ts";
 import { planRouting } from "./traffic-plan.ts";
 import { hasOnly, planWorkloadEvents } from "./workload-plan.ts";
+import { findStopInTheWay, planStops } from "./stops.ts";
 
 export interface ServicePlan {
   readonly events: readonly DomainEvent[];
@@ -63,10 +64,16 @@ export function planService(world: World, service: Service, now: number): Servic
     deployment === undefined
       ? betweenDeployments(world, service, now, isDue)
       : advanceDeployment({ world, now, service, sides, deployment, isRouted: routed.length === 0, routesFault, isDue });
+  // An order takes its next step only when the routing and the workloads have followed its last one.
+  const isQuiet = routed.length + takeDowns.length + next.length === 0;
   const sized = [...sizeReturned(world, service), ...planWorkloadEvents(world, service, sides.running)];
   // A rollback in place starts the earlier release in this entry, which must find its own secrets again.
   const settled = settleSecrets(world, service.id);
-  return { events: [...settled, ...routed, ...takeDowns, ...sized, ...planJobEvents(world, service.row), ...next], againAt };
+  const stops = isQuiet && sized.length === 0 ? planStops(world, service, sides, isDue) : [];
+  return {
+    events: [...settled, ...routed, ...takeDowns, ...sized, ...stops, ...planJobEvents(world, service.row), ...next],
+    againAt,
+  };
 }
 
 function planRoutingEvents(
@@ -101,6 +108,7 @@ function betweenDeployments(world: World, service: Service, now: number, isDue: 
           reason: row.removing ? "the service is being removed" : "a backup was restored",
         }),
       ];
+    if (findStopInTheWay(world, service, queued) !== undefined) return [];
     // The gate keeps it queued until the jobs that run before this service have succeeded.
     const gate = findJobGate(world, service, queued, now);
     if (gate !== undefined && "failure" in gate) return [advance(queued, "cancelled", "cancelled", { reason: gate.failure })];

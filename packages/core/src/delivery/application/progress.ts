@@ -120,7 +120,8 @@ const byState: Readonly<Partial<Record<State, (situation: Situation, candidate: 
     const { stage, since, rollout } = deployment.row;
     const isInDoubt = stage?.judged?.verdict === "worse" || (ready.length === 0 && size > 0);
     // Services that are released together keep their way back until all have come this far.
-    const waits = siblingsOf(world, deployment).some(({ row }) => !["holding", "draining", "completed"].includes(phaseOf(row)));
+    // A stopped service does not wait, because the others may be waiting for its start.
+    const waits = service.row.isStopped !== true && hasSiblingBehind(world, deployment);
     return !isInDoubt && !waits && isDue((stage?.since ?? since) + rollout.holdMs)
       ? promoteCandidate(service.id, deployment, "hold-elapsed")
       : undefined;
@@ -154,6 +155,9 @@ function confirmation({ world, service, deployment, isRouted }: Situation): Next
   if (!isRouted || !isConfirmed(world, service.id)) return undefined;
   return [advance(deployment, "routing-confirmed", isLastStep(deployment.row) ? "holding" : "observing")];
 }
+
+const hasSiblingBehind = (world: World, deployment: Deployment): boolean =>
+  siblingsOf(world, deployment).some(({ row }) => !["holding", "draining", "completed"].includes(phaseOf(row)));
 
 /** The deployments that were requested together with this one. The time is compared because a removed service's ids are used again. */
 const siblingsOf = (world: World, { row }: Deployment): readonly Deployment[] =>

@@ -10,6 +10,7 @@
  * `ServiceRestored` replaces no instances. If the backup's release needs other instances than the stable one, the row keeps it as
  * `restored`. The service's controller then rolls back the deployment under way, and requests one for that release.
  */
+import * as Schema from "effect/Schema";
 import type { PlannedThing } from "../../cluster/backup-format/plan.ts";
 import { featureLevelOf } from "../../cluster/cluster/state.ts";
 import { originOf } from "../copies/state.ts";
@@ -28,12 +29,20 @@ import { level6RouteKeys } from "../routing/features.ts";
 import { level6Keys } from "../../workloads/spec/level6.ts";
 import { level7Keys } from "../../workloads/spec/level7.ts";
 import { specFaults } from "../../workloads/spec/rules.ts";
-import { Desired, ServiceRemovalOrdered, ServiceRestored } from "./events.ts";
+import { Desired, ServiceOrderBegun, ServiceRemovalOrdered, ServiceRestored, ServiceSlotsStopped } from "./events.ts";
 import { stableSizing } from "./resizing.ts";
-import { services, type ServiceRow } from "./state.ts";
+import { endsUpStopped, services, type ServiceRow } from "./state.ts";
+import { StoppedSlots } from "../../workloads/workload/events.ts";
+import { sortSlots } from "../../workloads/workload/restore.ts";
 
 /** What a backup stores of a service. `removing` is stored too, because a new cluster must not bring such a service back. */
-type Wanted = Desired & { readonly removing?: true };
+type Wanted = Desired & { readonly removing?: true } & typeof Stops.Type;
+
+/** What people have stopped of the service. */
+const Stops = Schema.Struct({
+  stopped: Schema.optionalKey(Schema.Literal(true)),
+  stoppedSlots: Schema.optionalKey(StoppedSlots),
+});
 
 /** The events of a restore, or why the service stays as it is. */
 type Restoration = readonly DomainEvent[] | string;
@@ -51,11 +60,17 @@ export const serviceBackup: BackupCodec<ServiceRow> = {
   folder: "applications",
   v: 1,
   upcast: {},
-  wanted: toDesiredState,
+  wanted: (row): Wanted => ({
+    ...toDesiredState(row),
+    ...(endsUpStopped(row) && { stopped: true }),
+    ...(row.stoppedSlots && { stoppedSlots: row.stoppedSlots }),
+  }),
   // The observed part holds the rest of the row. It has `stable` and the candidate's size only if the wanted part holds others in their place.
-  observed: ({ stable, previous, restored, scaled, before, total, floor, settings, lifetime }) => ({
+  observed: ({ stable, previous, restored, scaled, before, total, floor, settings, lifetime, isStopped, order }) => ({
     // A lifetime is not restored: the preview may have become permanent since the backup.
     ...(lifetime && { lifetime }),
+    ...(isStopped && { isStopped }),
+    ...(order && { order }),
     previous,
     scaled,
     ...(restored !== null && { stable }),
@@ -65,8 +80,8 @@ export const serviceBackup: BackupCodec<ServiceRow> = {
   level: requiredFeatureLevel,
   // A deployment does not show in the service's row. With one under way, `restore` is asked even if the row is as in the backup.
   isChanging: (world, id) => findDeploymentUnderWay(world, id) !== undefined,
-  restore: restoreService,
   check: (_before, after, changed) => namesakeRefusal(after, changed),
+  restore: restoreWithStops,
 };
 
 /** A restore of single services can bring back one whose name another service of its application has got since. */
@@ -102,7 +117,7 @@ function toDesiredState(row: ServiceRow): Wanted {
 
 /** Puts a row together again from its wanted and its observed part. The observed fields win. */
 function rebuildRow(wanted: unknown, observed: unknown): ServiceRow {
-  const { release, removing = false, ...declared } = wanted as Wanted;
+  const { release, removing = false, stopped: _stopped, ...declared } = wanted as Wanted;
   const observedFields = observed as Pick<ServiceRow, "previous" | "scaled"> & Partial<Pick<ServiceRow, "stable">>;
   const isRestoredRelease = "stable" in observedFields;
   return { ...declared, removing, stable: release, restored: isRestoredRelease ? release : null, ...observedFields };
@@ -110,6 +125,8 @@ function rebuildRow(wanted: unknown, observed: unknown): ServiceRow {
 
 /** The level that the release's keys need. 0 stands for no more than the events need themselves. */
 function requiredFeatureLevel(wanted: unknown): number {
+  const { stopped, stoppedSlots } = wanted as Wanted;
+  if (stopped !== undefined || stoppedSlots !== undefined) return 7;
   const { release, shortName } = wanted as Wanted;
   if (shortName !== undefined || (wanted as Wanted).formerNames !== undefined) return 7;
   if (Object.keys(originOf(wanted as Wanted)).length > 0) return 7;
@@ -118,6 +135,22 @@ function requiredFeatureLevel(wanted: unknown): number {
   if (level7ReleaseKeys(release).length > 0) return 7;
   if (level6RouteKeys(release).length > 0 || level6Keys(release.spec).length > 0) return 6;
   return 0;
+}
+
+/** A restore stops what the backup has as stopped. It starts nothing that a person has stopped since. */
+function restoreWithStops(id: string, current: ServiceRow | undefined, wanted: unknown, world?: World): Restoration {
+  if (wanted === undefined) return restoreService(id, current, wanted, world);
+  const { stopped, stoppedSlots, ...rest } = { ...(wanted as Wanted) };
+  const restoration = restoreService(id, current, rest, world);
+  if (typeof restoration === "string") return restoration;
+  return decoded(Stops, { ...(stopped && { stopped }), ...(stoppedSlots && { stoppedSlots }) }, (stops) => {
+    const events = [...restoration];
+    const slots = sortSlots([...(current?.stoppedSlots ?? []), ...(stops.stoppedSlots ?? [])]);
+    if (slots.length > (current?.stoppedSlots?.length ?? 0)) events.push(ServiceSlotsStopped.of(id, { slots }));
+    const isStopped = current !== undefined && endsUpStopped(current);
+    if (stops.stopped === true && !isStopped) events.push(ServiceOrderBegun.of(id, { kind: "stop" }));
+    return events;
+  });
 }
 
 /** `current` is undefined if the cluster lacks the service, and `wanted` if the backup does. `wanted` comes from outside, and may be anything. */

@@ -20,6 +20,7 @@ import { revertJobs } from "./job-changes.ts";
 import { numbered, planService } from "./plan.ts";
 import { hasSize } from "./resizing.ts";
 import { services, visibleService, type Service } from "./state.ts";
+import { fullNameOf } from "../../workloads/names/names.ts";
 
 export function noService(world: World, caller: Identity, name: string): Rejection {
   const isPlain = visibleWorkload(world, caller, name) !== undefined;
@@ -35,12 +36,12 @@ export const serviceRules = [
         return reject(
           "conflict",
           `the blueprint of ${id} has min_available = ${least}`,
-          "lower it there first, then: aether deploy FILE",
+          total === 0 ? `to stop it: aether app stop ${fullNameOf(world, id)}` : "lower it there first, then: aether deploy FILE",
         );
       if (total < floor)
         return reject("conflict", `${id} has a floor of ${floor} instances`, `aether app scale ${id} --instances N sets it`);
       // Scaling may have decided just before an operator stopped the service.
-      const isLate = row.total === 0 && actor.role === "member" && floor === 0;
+      const isLate = actor.role === "member" && ((row.total === 0 && floor === 0) || row.isStopped === true);
       // A total from a person applies to both sides, and survives a rollback. One from autoscaling may only raise the stable side's total.
       const before = actor.role === "member" && row.before && { ...row.before, total: Math.max(total, row.before.total) };
       const size = { total, floor, ...(before && { before }) };
@@ -114,7 +115,7 @@ function withPresentGuards(earlier: ServiceRelease, stable: ServiceRelease | nul
   return { ...earlier, routes: [...kept, ...added.flat()] };
 }
 
-function withService<C extends Command>(
+export function withService<C extends Command>(
   rule: (service: Service, command: C, world: World, context: DecideContext) => Decision,
 ): Decide<C> {
   return (world, command, context) => {

@@ -9,6 +9,7 @@ import { LastLinesShown } from "../../workloads/placement/failure.ts";
 import { Rollout, Step, Strategy } from "../release/rollout.ts";
 import { Route } from "../routing/spec.ts";
 import { Renamed } from "../rename/commands.ts";
+import { OrderKind } from "./events.ts";
 
 const Text = Schema.String;
 const Texts = Schema.Array(Schema.String);
@@ -120,6 +121,8 @@ export const DeploymentShown = named(
     rollsBackAt: maybe(Count),
     /** If it was taken back: of an instance or a job that has failed, for as long as the cluster has that placement. */
     lastLines: Schema.optionalKey(LastLinesShown),
+    /** It is queued until a stopped service or instance is started. `reason` says which. */
+    waitsForStart: Schema.optionalKey(Schema.Literal(true)),
     /** The last verdict on the candidate that was recorded. */
     judgement: maybe(Judgement),
     timeline: Schema.Array(
@@ -147,7 +150,7 @@ export const ServiceShown = named(
     stage: maybe(Text),
     ...copyShownFields,
     /** `empty`: no release has completed. */
-    state: Schema.Literals(["running", "degraded", "deploying", "empty", "removing"]),
+    state: Schema.Literals(["running", "degraded", "deploying", "empty", "removing", "stopping", "stopped", "starting"]),
     release: maybe(Count),
     version: maybe(Text),
     previous: maybe(Count),
@@ -156,6 +159,12 @@ export const ServiceShown = named(
     total: Count,
     floor: Count,
     scaled: maybe(Schema.Struct({ at: Count, by: Text, cause: Text })),
+    /** Of its blueprint. Absent if that has none. */
+    minAvailable: Schema.optionalKey(Count),
+    /** The instances that a person has stopped one by one, such as "web.2". Absent if there are none. */
+    stoppedInstances: Schema.optionalKey(Texts),
+    /** A stop, start or restart that has not ended. `waitsFor` is null once it is the service's turn. */
+    order: Schema.optionalKey(Schema.Struct({ kind: OrderKind, waitsFor: maybe(Text) })),
     /** Why instances are missing. */
     trouble: maybe(Text),
     /** An instance is in a crash loop or has failed, whatever `state` says. Commands and the dashboard then show the state as "failing". */

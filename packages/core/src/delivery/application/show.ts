@@ -17,6 +17,7 @@ import { computeSides, type Side, type Sides } from "./sides.ts";
 import type { Service } from "./state.ts";
 import { stageEnd } from "./canary-verdict-rules.ts";
 import { fullNameOf, joinFullName } from "../../workloads/names/names.ts";
+import { findStopInTheWay, findTurnObstacle, hasLiveInstance } from "./stops.ts";
 
 export function showService(world: World, service: Service, now: number): ServiceShown {
   const { application, tenant, stage, total, floor, scaled, stable, previous } = service.row;
@@ -38,7 +39,7 @@ export function showService(world: World, service: Service, now: number): Servic
     stage,
     ...(copyOf !== undefined && { copyOf }),
     ...(lifetime && { expiresAt: lifetime.until }),
-    state: serviceState(service, isDeploying, shortSide !== undefined),
+    state: findStopState(world, service, sides) ?? serviceState(service, isDeploying, shortSide !== undefined),
     release: stable?.number ?? null,
     version: stable?.version ?? null,
     previous: previous?.number ?? null,
@@ -46,6 +47,8 @@ export function showService(world: World, service: Service, now: number): Servic
     total,
     floor,
     scaled,
+    ...showStops(world, service),
+    ...(service.row.settings.minAvailable !== null && { minAvailable: service.row.settings.minAvailable }),
     trouble: shortSide === undefined ? null : preparationText(world, shortSide, now),
     ...(failing && { failing }),
     routes,
@@ -58,6 +61,25 @@ export function showService(world: World, service: Service, now: number): Servic
 }
 
 const fullNameOfService = ({ id, row }: Service): string => joinFullName(row.application, row.shortName ?? id);
+
+/** Undefined unless the service is stopped, or on its way there or back. */
+function findStopState(world: World, service: Service, { running }: Sides): ServiceShown["state"] | undefined {
+  const { removing, isStopped, order, stoppedSlots } = service.row;
+  if (removing) return undefined;
+  if (order?.kind === "stop") return "stopping";
+  if (order?.kind === "start") return "starting";
+  const areAllStopped =
+    stoppedSlots !== undefined && running.some(({ slots }) => slots > 0) && running.every(({ size }) => size === 0);
+  if (isStopped !== true && !areAllStopped) return undefined;
+  return hasLiveInstance(world, service) ? "stopping" : "stopped";
+}
+
+function showStops(world: World, service: Service): Pick<ServiceShown, "stoppedInstances" | "order"> {
+  const { order, stoppedSlots = [], total } = service.row;
+  const stoppedInstances = stoppedSlots.filter((slot) => Number(slot) < total).map((slot) => `${service.id}.${slot}`);
+  const waitsFor = order?.hasBegun === false ? (findTurnObstacle(world, service) ?? null) : null;
+  return { ...(stoppedInstances.length > 0 && { stoppedInstances }), ...(order && { order: { kind: order.kind, waitsFor } }) };
+}
 
 function serviceState({ row }: Service, isDeploying: boolean, lacksInstances: boolean): ServiceShown["state"] {
   if (row.removing) return "removing";
@@ -125,10 +147,13 @@ export function showDeployment(world: World, service: Service, deployment: Deplo
   const { stable, candidate } = sides.deployment?.id === deployment.id && state !== "draining" ? sides : {};
   const gate = state === "queued" ? findJobGate(world, service, deployment, now) : undefined;
   const lastLines = findDeploymentLines(world, deployment);
+  const stop = state === "queued" ? findStopInTheWay(world, service, deployment) : undefined;
   const isHindered = state === "preparing" && candidate !== undefined && findBlocker(world, candidate, now) !== undefined;
   return {
     ...summarise(service, deployment),
     ...(gate !== undefined && "waitsFor" in gate && { reason: `it waits for ${gate.waitsFor}` }),
+    ...(stop !== undefined && { reason: `it waits for ${stop.waitsFor}` }),
+    ...(stop?.needsPerson === true && { waitsForStart: true }),
     ...(state === "preparing" && candidate !== undefined && { reason: preparationText(world, candidate, now) }),
     ...(state === "rolling-back" && candidate !== undefined && { split: sides.split ?? 0 }),
     stable: stable === undefined ? null : showSide(stable, sides),

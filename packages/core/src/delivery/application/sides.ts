@@ -6,14 +6,16 @@ import { placements, type Placement } from "../../workloads/placement/state.ts";
 import { workloadName, type ServiceRelease } from "../release/release.ts";
 import { instancesFor, whole } from "../release/rollout.ts";
 import { isReady } from "../../workloads/scheduler/instances.ts";
-import { templateAt, workloads } from "../../workloads/workload/state.ts";
-import type { Service } from "./state.ts";
+import { isSlotStopped, templateAt, workloads } from "../../workloads/workload/state.ts";
+import type { Service, ServiceRow } from "./state.ts";
 
 export interface Side {
   readonly release: ServiceRelease;
   readonly workload: string;
-  /** How many instances it should have: those of the slots 0 to `size` - 1. */
+  /** How many instances it should have. */
   readonly size: number;
+  /** They are those of the slots 0 to `slots` - 1, without the ones that are stopped. */
+  readonly slots: number;
   /** The workload's placements that run this release. */
   readonly placements: readonly Placement[];
   /** The newest ready placement of each of its slots. */
@@ -32,14 +34,15 @@ export interface Sides {
 }
 
 export function computeSides(world: World, service: Service): Sides {
-  const { total, stable: release, removing, before } = service.row;
+  const { stable: release, removing, before } = service.row;
+  const total = countUnstopped(service.row, service.row.total);
   const deployment = activeOf(world, service.id);
   const row = deployment?.row.state === "draining" ? undefined : deployment?.row;
-  const kept = before?.total ?? total;
-  const stable = release === null ? undefined : computeSide(world, service.id, release, stableSize(kept, row));
+  const kept = countUnstopped(service.row, before?.total ?? service.row.total);
+  const stable = release === null ? undefined : computeSide(world, service, release, stableSize(kept, row));
   // A release in place does not shrink the workload yet: if it fails, the stable release still needs those instances.
   const size = release?.inPlace === true && row?.release.inPlace === true ? Math.max(total, kept) : total;
-  const candidate = row && computeSide(world, service.id, row.release, instancesFor(size, stepOf(row).size));
+  const candidate = row && computeSide(world, service, row.release, instancesFor(size, stepOf(row).size));
   const only = (side: Side | undefined): Sides => ({
     deployment,
     stable,
@@ -58,7 +61,7 @@ export function computeSides(world: World, service: Service): Sides {
   // Traffic stays where healthy instances are.
   if (stable.ready.length === 0 && stable.size > 0) return { ...only(stable), running: [stable, candidate], split: whole };
   if (!row.rollout.shrinks || stable.ready.length >= stable.size) return only(stable);
-  const rest = standIns(candidate, stable.size - stable.ready.length);
+  const rest = standIns(service.row, candidate, stable.size - stable.ready.length);
   const share = Math.floor((whole * rest.ready.length) / (rest.ready.length + stable.ready.length));
   return { ...only(stable), candidate: rest, running: [stable, rest], split: Math.min(share, row.split ?? 0) };
 }
@@ -73,9 +76,10 @@ function effectiveSplit(ordered: number | null, stable: Side, candidate: Side): 
 }
 
 /** The candidate of a rolling rollback keeps one instance for each that the stable side still lacks. The others make room for those. */
-function standIns(candidate: Side, lacking: number): Side {
+function standIns(service: ServiceRow, candidate: Side, lacking: number): Side {
   const ready = candidate.ready.toSorted((a, b) => Number(a.row.slot) - Number(b.row.slot)).slice(0, lacking);
-  return { ...candidate, ready, size: Number(ready.at(-1)?.row.slot) + 1 };
+  const slots = Number(ready.at(-1)?.row.slot) + 1;
+  return { ...candidate, ready, slots, size: countUnstopped(service, slots) };
 }
 
 function stableSize(total: number, row: DeploymentRow | undefined): number {
@@ -83,15 +87,34 @@ function stableSize(total: number, row: DeploymentRow | undefined): number {
   return Math.min(total, Math.max(1, instancesFor(total, whole - (row.confirmed ?? 0))));
 }
 
-function computeSide(world: World, service: string, release: ServiceRelease, size: number): Side {
+/** How many of the first `slots` slots are not stopped one by one. */
+export const countUnstopped = ({ stoppedSlots = [] }: ServiceRow, slots: number): number =>
+  slots - stoppedSlots.filter((slot) => Number(slot) < slots).length;
+
+/** The number of slots that hold `size` instances. At full size the stopped slots at the end count too, so that they stay declared. */
+function countSlots(service: ServiceRow, size: number): number {
+  if (size === countUnstopped(service, service.total)) return service.total;
+  let slots = size;
+  while (countUnstopped(service, slots) < size) slots++;
+  return slots;
+}
+
+/** Whether the service wants no instance in this slot. */
+export const isStoppedIn = (service: ServiceRow, slot: string): boolean =>
+  service.isStopped === true || isSlotStopped(service, slot);
+
+function computeSide(world: World, { id: service, row: serviceRow }: Service, release: ServiceRelease, wanted: number): Side {
+  const slots = countSlots(serviceRow, wanted);
+  const size = serviceRow.isStopped === true ? 0 : wanted;
   const workload = workloadName(service, release);
   const owner = world.get(workloads, workload)?.row;
-  if (owner?.spec.service !== service) return { release, workload, size, placements: [], ready: [] };
+  if (owner?.spec.service !== service) return { release, workload, size, slots, placements: [], ready: [] };
   const revisions = [owner, ...owner.earlier]
     .map(({ revision }) => revision)
     .filter((each) => isSameJson(templateAt(owner, each), release.spec.template));
   const own = world.by(placements, "workload", workload).filter(({ row }) => revisions.includes(row.revision));
-  return { release, workload, size, placements: own, ready: newestReady(world, own, size) };
+  const unstopped = own.filter(({ row }) => !isStoppedIn(serviceRow, row.slot));
+  return { release, workload, size, slots, placements: unstopped, ready: newestReady(world, unstopped, slots) };
 }
 
 /** One for each slot below `size`. An instance that has moved is left to its new placement. */

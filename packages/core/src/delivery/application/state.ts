@@ -6,7 +6,8 @@ import type { Lifetime } from "../copies/events.ts";
 import { isExpired, nextLifetimeCheck, withLifetime, withOrigin } from "../copies/state.ts";
 import { floorOf, runsTheSame, type ServiceRelease } from "../release/release.ts";
 import { artifactsOf } from "../../workloads/spec/artifacts.ts";
-import { formerNamesMax, type Desired, type ServiceEvent, type ServiceRenamed, type Sizing } from "./events.ts";
+import { formerNamesMax, type Desired, type OrderKind, type ServiceEvent, type ServiceRenamed, type Sizing } from "./events.ts";
+import { withStoppedSlots } from "../../workloads/workload/state.ts";
 
 export interface ServiceRow extends Omit<Desired, "release"> {
   /** Null until the first deployment has completed. */
@@ -21,6 +22,12 @@ export interface ServiceRow extends Omit<Desired, "release"> {
   readonly removing: boolean;
   /** Of a preview. Read it with `lifetimeOf`. */
   readonly lifetime?: Lifetime;
+  /** It is to have no instances. Its total stays, for the start. */
+  readonly isStopped?: true;
+  /** The instances that a person has stopped one by one. Absent if there are none. */
+  readonly stoppedSlots?: readonly string[];
+  /** A stop, start or restart that waits for its turn, or is under way. */
+  readonly order?: { readonly kind: OrderKind; readonly hasBegun: boolean };
 }
 export type Service = Stored<ServiceRow>;
 
@@ -52,6 +59,10 @@ export function visibleService(world: World, caller: Pick<Identity, "name">, nam
   const service = world.get(services, name);
   return sees(caller, service?.row.tenant) ? service : undefined;
 }
+
+/** Whether the service is to be stopped once its order has been carried out. */
+export const endsUpStopped = ({ isStopped, order }: ServiceRow): boolean =>
+  order === undefined ? isStopped === true : order.kind === "stop";
 
 const fresh = { stable: null, previous: null, restored: null, scaled: null, removing: false } as const;
 
@@ -99,6 +110,18 @@ export function evolveService(
         : { ...settled(row), stable: event.release, previous: row.stable };
     case "ServiceRenamed":
       return renamed(row, event);
+    case "ServiceOrderQueued":
+      return { ...row, order: { kind: event.kind, hasBegun: false } };
+    case "ServiceOrderBegun": {
+      const { isStopped: _isStopped, ...running } = row;
+      return { ...running, ...(event.kind === "stop" && { isStopped: true }), order: { kind: event.kind, hasBegun: true } };
+    }
+    case "ServiceOrderEnded": {
+      const { order: _order, ...rest } = row;
+      return rest;
+    }
+    case "ServiceSlotsStopped":
+      return withStoppedSlots(row, event.slots);
     case "ServiceRestoreBegun":
       return { ...row, restored: null };
     case "ServiceRemovalOrdered":

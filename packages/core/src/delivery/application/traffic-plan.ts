@@ -18,7 +18,7 @@ import {
   type Target,
 } from "../routing/spec.ts";
 import { workloads } from "../../workloads/workload/state.ts";
-import { newestReady, type Side, type Sides } from "./sides.ts";
+import { isStoppedIn, newestReady, type Side, type Sides } from "./sides.ts";
 import type { Service } from "./state.ts";
 
 /** `leaving`: placements that are to be drained although they are ready. */
@@ -43,7 +43,7 @@ export function planRouting(
   };
   const sides = running.map((side) => {
     const targets = routes.flatMap((route) => planTarget(side.release, route) ?? []);
-    const instances = isHidden ? [] : listed(world, id, side).filter((instance) => !leaving.includes(instance.id));
+    const instances = isHidden ? [] : listed(world, { id, row }, side).filter((instance) => !leaving.includes(instance.id));
     return {
       name: side.workload,
       weight: weightOf(side),
@@ -99,9 +99,10 @@ function withNamedPorts(world: World, workload: string, instances: readonly Inst
 }
 
 /** The side's ready instances, of any revision: a release in place serves from old and new instances at once. */
-function listed(world: World, service: string, { workload, size }: Side) {
-  if (world.get(workloads, workload)?.row.spec.service !== service) return [];
-  const ready = new Set(newestReady(world, world.by(placements, "workload", workload), size).map(({ id }) => id));
+function listed(world: World, service: Pick<Service, "id" | "row">, { workload, slots }: Side) {
+  if (world.get(workloads, workload)?.row.spec.service !== service.id) return [];
+  const unstopped = world.by(placements, "workload", workload).filter(({ row }) => !isStoppedIn(service.row, row.slot));
+  const ready = new Set(newestReady(world, unstopped, slots).map(({ id }) => id));
   return servingInstances(world, workload).filter(({ id }) => ready.has(id));
 }
 

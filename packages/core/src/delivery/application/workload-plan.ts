@@ -11,7 +11,7 @@ import type { Workload } from "../../workloads/scheduler/instances.ts";
 import { volumes } from "../../storage/volume/state.ts";
 import type { WorkloadSpec } from "../../workloads/spec/spec.ts";
 import { WorkloadPurgeOrdered, WorkloadRemoved } from "../../workloads/workload/events.ts";
-import { eventsTo, obstacle } from "../../workloads/workload/restore.ts";
+import { eventsTo, obstacle, setStoppedSlots } from "../../workloads/workload/restore.ts";
 import { workloads } from "../../workloads/workload/state.ts";
 import { isRemoved } from "../../workloads/workload/transitions.ts";
 import { newestReady, type Side } from "./sides.ts";
@@ -48,7 +48,7 @@ export const hasOnly = (world: World, service: string, running: readonly Side[])
 const retiredOf = (world: World, service: string, running: readonly Side[]): readonly Workload[] =>
   world.by(workloads, "service", service).filter(({ id }) => running.every(({ workload }) => workload !== id));
 
-function sized(world: World, { id: service, row }: Service, { workload, release, size }: Side): readonly DomainEvent[] {
+function sized(world: World, { id: service, row }: Service, { workload, release, slots: size }: Side): readonly DomainEvent[] {
   const now = world.get(workloads, workload)?.row;
   if (now !== undefined && (now.spec.service !== service || obstacle(now, release.spec) !== undefined)) return [];
   const active = activeOf(world, workload);
@@ -73,7 +73,11 @@ function sized(world: World, { id: service, row }: Service, { workload, release,
     service,
     replaced.map(({ id }) => id),
   ).map((id) => PlacementStopOrdered.of(id, { reason: "replaced" }));
-  return [...eventsTo(workload, now, { spec, state: "running" }), ...stops];
+  // A stop reaches the workload only when the instances are drained. Until then the routing alone has lost them.
+  const inUse = new Set(undrained(world, service, active).map((each) => each.row.slot));
+  const state = row.isStopped === true && (inUse.size === 0 || now?.wanted === "stopped") ? "stopped" : "running";
+  const stoppedSlots = (row.stoppedSlots ?? []).filter((slot) => !inUse.has(slot) || now?.stoppedSlots?.includes(slot) === true);
+  return [...eventsTo(workload, now, { spec, state }), ...setStoppedSlots(workload, now, stoppedSlots), ...stops];
 }
 
 const activeOf = (world: World, workload: string): readonly Placement[] =>

@@ -3,7 +3,7 @@ import type { World } from "../../kernel/world.ts";
 import { placements, type Placement } from "../../workloads/placement/state.ts";
 import { findCandidate, mismatch } from "../../workloads/scheduler/eligibility.ts";
 import { isExclusive, isReady } from "../../workloads/scheduler/instances.ts";
-import { wantsInstances, workloads } from "../../workloads/workload/state.ts";
+import { wantsInstance, workloads } from "../../workloads/workload/state.ts";
 import { instancesMax } from "./events.ts";
 
 /**
@@ -33,7 +33,7 @@ function placementsOf(world: World, instance: string): readonly Placement[] {
 function isWanted(world: World, instance: string): boolean {
   const [name = "", slot = ""] = instance.split(".");
   const row = world.get(workloads, name)?.row;
-  if (row === undefined || !wantsInstances(row)) return false;
+  if (row === undefined || !wantsInstance(row, slot)) return false;
   if (row.spec.type !== "daemon") return Number(slot) < row.spec.replicas;
   const node = findCandidate(world, slot);
   return node !== undefined && mismatch(node, row.spec.constraints) === null;

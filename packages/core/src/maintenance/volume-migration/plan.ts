@@ -52,6 +52,7 @@ import { workloads } from "../../workloads/workload/state.ts";
 import { groupOfVolume } from "../../workloads/scheduler/application-volumes.ts";
 import { findMismatch, membersOf, volumesOfGroup, whyNotOnOneNode, type Member } from "../../workloads/scheduler/volume-group.ts";
 import { isApplicationVolume } from "../../workloads/placement/volume-users.ts";
+import { stopTargetOf } from "../../workloads/placement/stop-target.ts";
 
 /** The instance that is to have a volume. `spec` has its attached disks, and is undefined if no instance wants the volume. */
 interface Owner {
@@ -324,7 +325,11 @@ function validateNoLeftovers(world: World, { id, row }: Volume, changesStorage: 
 function validateNoReaders(world: World, volume: Volume): Rejection | null {
   const [reader] = readersOf(world, volume);
   if (reader === undefined) return null;
-  return reject("conflict", `${reader.id} reads ${volume.id}`, `stop it first: aether workload stop ${reader.row.workload}`);
+  return reject(
+    "conflict",
+    `${reader.id} reads ${volume.id}`,
+    `stop it first: aether workload stop ${stopTargetOf(world, reader)}`,
+  );
 }
 
 /**

@@ -132,6 +132,7 @@ function operationOfVolumeJob(world: World, { id: jobId, task }: typeof VolumeJo
     case "clone":
       return "restoreNew";
     case "rollback":
+    case "empty":
       return "restore";
     case "restore": {
       const volumeHasData = world.get(volumes, parentOf(jobId))?.row.used === true;

@@ -22,6 +22,7 @@ import { WorkloadPurgeOrdered } from "../../workloads/workload/events.ts";
 import { RecoverWorkload } from "../../workloads/workload/commands.ts";
 import { withLostDisks } from "./disks.ts";
 import { undeclaredBy, withOwnWords } from "./own-words.ts";
+import { findEmptiedVolumes } from "../../storage/backup/emptying.ts";
 
 /** The events that can end a volume. Controllers and agents write many entries, and theirs are compared only if they have one of these. */
 export const deletingEvents: ReadonlySet<string> = new Set(
@@ -60,7 +61,7 @@ export function findStakesOfCommand(
 ): Stakes {
   const undeclared = undeclaredBy(command, world, context.actor);
   const stakes = withOwnWords(findStakesOfEvents(registry, world, events, context, undeclared), command, world);
-  return withLostDisks(stakes, world, events);
+  return withLostDisks({ ...stakes, volumes: [...stakes.volumes, ...findEmptiedVolumes(world, events)] }, world, events);
 }
 
 /**

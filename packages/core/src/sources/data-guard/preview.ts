@@ -1,5 +1,11 @@
 /** What some commands would put at stake, without writing anything. Dry runs and dialogs ask here before they send the command. */
-import { DeployApplication, RemoveService, RevertService, ScaleService } from "../../delivery/application/commands.ts";
+import {
+  DeployApplication,
+  RemoveService,
+  RevertService,
+  ScaleService,
+  StartInstance,
+} from "../../delivery/application/commands.ts";
 import { RollBackDeployment } from "../../delivery/deployment/commands.ts";
 import { reject, type Command, type DecideContext, type Rejection } from "../../kernel/command.ts";
 import type { Registry } from "../../kernel/registry.ts";
@@ -21,6 +27,7 @@ const previewed: readonly string[] = [
   RemoveService,
   RollBackDeployment,
   DeleteVolume,
+  StartInstance,
 ].map(({ type }) => type);
 
 /** `uploads`: digests that count as artifacts of the cluster. It answers with the command's refusal, if its rule has one. */

@@ -63,8 +63,8 @@ function decideRequest(world: World, { id: volume, task }: typeof RequestVolumeJ
  * So a restore, a rollback, and the list that precedes a restore cancel the instance's jobs on nodes that do not respond. A restore or a
  * rollback also cancels a running verification. No task cancels a job that is still queued, or another restore or rollback.
  */
-function findJobsInTheWay(world: World, volume: string, newTask: JobTask): readonly VolumeJob[] {
-  if (!replacesData(newTask) && newTask.kind !== "list") return [];
+export function findJobsInTheWay(world: World, volume: string, newTask: JobTask): readonly VolumeJob[] {
+  if (!replacesData(newTask) && newTask.kind !== "list" && newTask.kind !== "read") return [];
   const instance = parentOf(volume);
   const openJobs = world.by(volumeJobs, "instance", instance);
   return openJobs.filter(({ row: job }) => {

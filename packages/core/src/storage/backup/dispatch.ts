@@ -20,7 +20,7 @@ import { isolationNeeds } from "../../workloads/placement/isolation.ts";
 import { VolumeJobDelayed, VolumeJobOrdered } from "../job/events.ts";
 import { faultCharsMax } from "../job/limits.ts";
 import type { JobTask } from "../job/shapes.ts";
-import { copyTargetsOf, parentOf, replacesData, stemsOfJob, volumeJobs, type VolumeJob } from "../job/state.ts";
+import { copyTargetsOf, isOfLevel7, parentOf, replacesData, stemsOfJob, volumeJobs, type VolumeJob } from "../job/state.ts";
 import { volumes } from "../volume/state.ts";
 import { backendOf, type BackupPolicy } from "../../workloads/spec/backup.ts";
 import { requiredCapabilities } from "../../workloads/spec/required-capabilities.ts";
@@ -29,7 +29,7 @@ import { specOfVolume } from "../volume/replicas.ts";
 import { listMisdated } from "./dates.ts";
 import { keepingTerms } from "./replaced-data.ts";
 import { catalogOf } from "./state.ts";
-import { declarationOf, isBeingDeletedOn, needsData, resolveBackupPolicy, listSnapshots } from "./target.ts";
+import { declarationOf, excludedFoldersOf, isBeingDeletedOn, needsData, resolveBackupPolicy, listSnapshots } from "./target.ts";
 import { diskTermsOf } from "./vm-jobs.ts";
 import { openMoveOf, volumeMigrations } from "../migration/state.ts";
 import { isApplicationVolume, leadOf } from "../../workloads/placement/volume-users.ts";
@@ -78,10 +78,18 @@ function dispatchFor(world: World, { row: { task, vm } }: VolumeJob, volume: str
 function firstInLine(world: World, instance: string): VolumeJob | undefined {
   const rank = ({ row }: VolumeJob): number => {
     if (row.state !== "queued") return 0;
-    return replacesData(row.task) || row.task.kind === "list" ? 1 : 2;
+    return replacesData(row.task) || row.task.kind === "list" || row.task.kind === "read" ? 1 : 2;
   };
   const open = world.by(volumeJobs, "instance", instance);
   return open.toSorted((a, b) => rank(a) - rank(b) || a.row.requested.index - b.row.requested.index)[0];
+}
+
+/** Why the node's agent would do the job wrongly, or null. One before 0.7.0 would restore all files, or drop the excluded folders. */
+export function findAgentFault(world: World, volume: string, task: JobTask, node: string): string | null {
+  if (agentLevelOf(world, node) >= 7) return null;
+  const usesExclude = ["backup", "restore"].includes(task.kind) && resolveBackupPolicy(world, volume, task).exclude !== undefined;
+  if (!usesExclude && !isOfLevel7(task)) return null;
+  return `${usesExclude ? "exclude in [backup]" : "this job"} needs an agent of 0.7.0, and that of ${node} is older`;
 }
 
 export const isTooOld = (world: World, node: string): boolean => agentLevelOf(world, node) < VolumeJobOrdered.level;
@@ -120,6 +128,7 @@ export function orderOn(world: World, job: VolumeJob, node: string): DomainEvent
   // The owner and mode of the backup's top folder, which restic does not store.
   const root = isOwn ? backups.find((each) => each.id === task.backup)?.root : undefined;
   const lead = isApplicationVolume(world, volume) ? leadOf(world, volume)?.id : undefined;
+  const exclude = task.kind === "backup" ? excludedFoldersOf(world, volume) : [];
   const terms = {
     node,
     incarnation: findCandidate(world, node)?.incarnation ?? 0,
@@ -135,6 +144,7 @@ export function orderOn(world: World, job: VolumeJob, node: string): DomainEvent
     ...((vm !== undefined || task.kind === "clone") && { disks: diskTermsOf(world, vm?.disks ?? copyTargetsOf(task)) }),
     ...keepingTerms(world, job, node),
     ...(lead !== undefined && { lead }),
+    ...(exclude.length > 0 && { exclude }),
   };
   return VolumeJobOrdered.of(job.id, { terms });
 }
@@ -206,6 +216,8 @@ function scoreOrLack(world: World, job: VolumeJob, node: string, bid: unknown): 
   const unmet = findMismatch(groupOfVolume(world, job.row.volume), candidate);
   if (unmet !== undefined) return `it cannot run ${unmet.member.id}, which shares the volume (${unmet.reason})`;
   if (isTooOld(world, node)) return "its agent is older than 0.4.0";
+  const agentFault = findAgentFault(world, job.row.volume, job.row.task, node);
+  if (agentFault !== null) return agentFault;
   const protection = whyProtected(world, node);
   if (protection !== null) return protection;
   const kept = world.by(volumeMigrations, "volume", job.row.volume).find(({ row }) => row.source.node === node);

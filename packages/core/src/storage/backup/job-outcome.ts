@@ -27,6 +27,7 @@ import { catalogOf } from "./state.ts";
 import { listSnapshots } from "./target.ts";
 import { isVmJob, vmJobFault } from "./vm-jobs.ts";
 import { noteWorkingPassword } from "./working-password.ts";
+import { featureLevelOf } from "../../cluster/cluster/state.ts";
 
 type Events = readonly DomainEvent[];
 
@@ -46,7 +47,10 @@ export function recordOutcome(world: World, job: VolumeJob, reported: Outcome, {
 }
 
 /** The node's outcome, with what only the leader knows. */
-function completeOutcome(world: World, job: VolumeJobRow, reported: Outcome, now: number): Outcome {
+function completeOutcome(world: World, job: VolumeJobRow, fromNode: Outcome, now: number): Outcome {
+  // The repository may hold backups of a newer cluster, and members below level 7 do not know the field.
+  const { excluded: _excluded, ...ofLevel6 } = fromNode;
+  const reported = featureLevelOf(world) < 7 ? ofLevel6 : fromNode;
   // review.ts lets a machine's snapshot run on although its workload or a disk has changed, so that its parts reach the catalogs. The job
   // fails for such a change here instead. A fault that the node reports takes precedence.
   const leaderFault = isVmJob(job) && job.task.kind === "snapshot" ? vmJobFault(world, job) : null;

@@ -20,14 +20,14 @@ import { listSnapshotsOn } from "./blank-snapshots.ts";
 import type { RestorePlan } from "./shapes.ts";
 import { snapshotExcess } from "./snapshot-quota.ts";
 import { catalogOf } from "./state.ts";
-import { listSnapshots } from "./target.ts";
+import { excludedFoldersOf, listSnapshots } from "./target.ts";
 
 const level = 7;
 /** A removal that has failed is tried again after this time. */
 const retryMs = 3_600_000;
 
 /** Why a job on `node` would not keep the data of these volumes, or null. The node may still lack the room. */
-function whyNotKept(world: World, disks: readonly string[], node: string): string | null {
+export function whyNotKept(world: World, disks: readonly string[], node: string): string | null {
   if (featureLevelOf(world) < level) return `that needs feature level ${level}`;
   for (const volume of disks) {
     const row = world.get(volumes, volume)?.row;
@@ -51,7 +51,9 @@ export function planRestore(world: World, id: string): RestorePlan | undefined {
   if (volume?.row.used !== true) return undefined;
   const { node, driver } = volume.row;
   const staysThere = isShared(driver) || isResponding(world, node);
+  const excluded = excludedFoldersOf(world, id);
   return {
+    ...(excluded.length > 0 && { excluded }),
     replaces: formatData(describeVolume(world, volume, "deleted")),
     whyNotKept: staysThere ? whyNotKept(world, [id], node) : `${node} sets it aside if it returns`,
   };

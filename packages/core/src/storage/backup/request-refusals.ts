@@ -5,9 +5,9 @@
  * A volume's id is WORKLOAD.SLOT.NAME, and `parentOf` gives its instance, WORKLOAD.SLOT. A standalone volume's id has no dot; its workload
  * is the one that used it last, if any. The kinds of task fall into three overlapping groups:
  *
- * - `replacesData`: restore (from a backup) and rollback (to a snapshot).
- * - `usesRepository`: backup, verify, list and restore.
- * - `needsData`: snapshot, remove-snapshot, rollback, clone and backup. The other kinds can do without the volume's present data.
+ * - `replacesData`: restore (from a backup), rollback (to a snapshot) and empty.
+ * - `usesRepository`: backup, verify, list, read and restore.
+ * - `needsData`: snapshot, remove-snapshot, rollback, clone, backup, empty, and the restore of one path. The others can do without the volume's present data.
  */
 import { agents } from "../../cluster/agent/state.ts";
 import { actorRefusal } from "../../cluster/cluster/access.ts";
@@ -28,7 +28,7 @@ import { specRefusal } from "../../workloads/tenant/policy.ts";
 import { peersOf } from "../drbd/state.ts";
 import { ownSnapshotsMax } from "../job/limits.ts";
 import type { JobTask } from "../job/shapes.ts";
-import { isOpen, parentOf, replacedBy, replacesData, usesRepository, volumeJobs } from "../job/state.ts";
+import { isOfLevel7, isOpen, parentOf, replacedBy, replacesData, usesRepository, volumeJobs } from "../job/state.ts";
 import { snapshotNameOf, vmSnapshots } from "../vm-snapshot/state.ts";
 import { volumes } from "../volume/state.ts";
 import { isBlankVolume } from "./blank-snapshots.ts";
@@ -36,6 +36,9 @@ import { isTooOld } from "./dispatch.ts";
 import { jobsOf } from "./review.ts";
 import { declarationOf, listSnapshots, needsData, resolveBackupPolicy } from "./target.ts";
 import { disksWith } from "./vm-jobs.ts";
+import { featureLevelOf } from "../../cluster/cluster/state.ts";
+import { parseBackupPath } from "../job/backup-path.ts";
+import { specOfVolume } from "../volume/replicas.ts";
 
 /** Of one instance, over all its volumes. */
 const openJobsMax = 16;
@@ -46,10 +49,35 @@ export function requestRefusal(world: World, context: DecideContext, id: string,
   return (
     actorRefusal(world, context) ??
     foreignBackupRefusal(world, context, workload, id, task) ??
+    level7Refusal(world, id, task) ??
     wholeMachineRefusal(world, id, task) ??
     taskRefusal(world, workload, id, task) ??
     queueRefusal(world, id, task)
   );
+}
+
+/** The tasks that read or restore single files, and the one that empties a volume. */
+function level7Refusal(world: World, id: string, task: JobTask): Rejection | null {
+  if (!isOfLevel7(task)) return null;
+  if (featureLevelOf(world) < 7)
+    return reject("feature_level", "this job needs feature level 7", "see: aether cluster upgrade --help");
+  // That command gets the consent, and empties all volumes of the instance at once.
+  if (task.kind === "empty")
+    return reject("invalid", "a volume is emptied with its instance", `use: aether workload start ${parentOf(id)} --empty`);
+  if (specOfVolume(world, id)?.template.kind === "vm")
+    return reject(
+      "conflict",
+      `${id} is a machine's disk, whose files only the machine can read`,
+      `for all of it: aether volume restore ${id}`,
+    );
+  if (task.kind !== "restore") return null;
+  if (!parseBackupPath(task.path ?? ""))
+    return reject(
+      "invalid",
+      "the path must name a file or folder below the top of the volume",
+      `see: aether volume backup files ${id}`,
+    );
+  return task.node === undefined ? null : reject("invalid", "one path is restored where the volume is", "leave out --node");
 }
 
 /** A restore from another volume's backup chooses what the workload's volume holds. Only a caller who may declare the workload may do that. */
@@ -60,7 +88,7 @@ function foreignBackupRefusal(
   id: string,
   task: JobTask,
 ): Rejection | null {
-  const isFromOtherVolume = task.kind === "restore" && task.from !== id;
+  const isFromOtherVolume = (task.kind === "restore" || task.kind === "read") && task.from !== id;
   if (!isFromOtherVolume || workload === undefined) return null;
   return specRefusal(world, actor, workload.row.spec);
 }
@@ -107,7 +135,7 @@ export function taskRefusal(world: World, workload: Workload | undefined, id: st
     const refusal = replacementRefusal(world, workload, id);
     if (refusal !== null) return refusal;
   }
-  if (task.kind === "restore") return restoreRefusal(world, workload, id, task.node);
+  if (task.kind === "restore" && !needsData(task)) return restoreRefusal(world, workload, id, task.node);
   return needsData(task) ? dataRefusal(world, id, task) : null;
 }
 
@@ -247,7 +275,7 @@ function dataRefusal(world: World, id: string, task: JobTask): Rejection | null 
     const showCommand = isStandalone(id) ? `volume show ${id}` : `workload show ${workloadOfVolume(world, id)}`;
     return reject("conflict", `volume ${id} has no data yet`, `see: aether ${showCommand}`);
   }
-  if (task.kind === "backup") return null;
+  if (["backup", "restore", "empty"].includes(task.kind)) return null;
   if (task.kind === "snapshot") return newSnapshotRefusal(world, id, task.name);
   return existingSnapshotRefusal(world, id, task);
 }

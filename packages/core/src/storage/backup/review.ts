@@ -36,7 +36,7 @@ import type { BackupPolicy } from "../../workloads/spec/backup.ts";
 import { nextDueTime } from "../../workloads/spec/schedule.ts";
 import { workloads } from "../../workloads/workload/state.ts";
 import { isRemoved } from "../../workloads/workload/transitions.ts";
-import { planDispatch, orderOn } from "./dispatch.ts";
+import { findAgentFault, planDispatch, orderOn } from "./dispatch.ts";
 import { VolumeBackupsForgotten, VolumeScheduleAdvanced, VolumeSnapshotsListed } from "./events.ts";
 import { snapshotToDrop } from "./low-pools.ts";
 import { findExpired } from "./replaced-data.ts";
@@ -115,6 +115,9 @@ function dispatchJob(world: World, job: VolumeJob): Events {
   // `planDispatch` names the volume's node if the job can run there now. Otherwise the job waits, or needs bids, which another rule awards.
   const dispatch = planDispatch(world, job);
   if (!("node" in dispatch)) return [];
+  // A job that waited for an upgrade would raise no alert, and a volume would go without backups unnoticed.
+  const agentFault = findAgentFault(world, row.volume, row.task, dispatch.node);
+  if (agentFault !== null) return endJob(world, job, failure(id, agentFault));
 
   const needsPause = takesSnapshot(row.task, resolveBackupPolicy(world, row.volume));
   const unpausable = needsPause ? whyNoSnapshot(world, row.volume, dispatch.node) : null;
@@ -164,7 +167,7 @@ function volumeFault(world: World, job: VolumeJobRow): string | null {
   if (order === null && usesRepository(task) && resolveBackupPolicy(world, volume, task).repository === undefined)
     return "its workload has no repository any more";
 
-  if (task.kind === "restore") return restoreFault(world, job);
+  if (task.kind === "restore" && !needsData(task)) return restoreFault(world, job);
   // A verification and a list need only the repository, so they go on when the volume is removed or has moved.
   return needsData(task) ? dataFault(world, job) : null;
 }

@@ -34,6 +34,8 @@ const RestorePlan = Schema.Struct({
   replaces: Text,
   /** Null: it is kept for a day, if there is room. */
   whyNotKept: Schema.NullOr(Text),
+  /** The folders that new backups leave out. A restore keeps those that its backup has left out. Absent if there are none. */
+  excluded: Schema.optionalKey(Schema.Array(Text)),
 });
 export type RestorePlan = typeof RestorePlan.Type;
 

@@ -11,6 +11,7 @@ import { visibleWorkload } from "../../workloads/scheduler/tenant-visibility.ts"
 import { workloadOfVolume } from "../../workloads/scheduler/volume-failover.ts";
 import { entryOfVolume, specOfVolume } from "../volume/replicas.ts";
 import { catalogOf } from "./state.ts";
+import { isPartial } from "../job/state.ts";
 
 /** With the storage that migrations have given it. A standalone volume that no file names has only its row. */
 export function declarationOf(world: World, id: string): ReturnType<typeof entryOfVolume> {
@@ -29,7 +30,15 @@ export function maySeeVolume(world: World, caller: Pick<Identity, "name">, id: s
 }
 
 /** Whether the job must run where the volume's data is. The other kinds need only the repository, so any node can do them. */
-export const needsData = ({ kind }: JobTask): boolean => !["verify", "list", "restore"].includes(kind);
+export const needsData = (task: JobTask): boolean =>
+  isPartial(task) || !["verify", "list", "restore", "read"].includes(task.kind);
+
+/** The folders that backups of this volume leave out, each below its top. */
+export function excludedFoldersOf(world: World, volume: string): readonly string[] {
+  const prefix = `${declarationOf(world, volume)?.name}/`;
+  const all = specOfVolume(world, volume)?.backup?.exclude ?? [];
+  return all.filter((path) => path.startsWith(prefix)).map((path) => path.slice(prefix.length));
+}
 
 /** Another volume's backups are in that one's repository, if its workload is still there. Tenants never share them. */
 export function resolveBackupPolicy(world: World, volume: string, task?: JobTask): BackupPolicy {

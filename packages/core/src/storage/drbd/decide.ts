@@ -24,6 +24,7 @@ import { DrbdCopyMarked, DrbdCopyRemoved, DrbdCopyReported, DrbdHandoverAbandone
 import type { DrbdReport } from "./order.ts";
 import { hasLeft, isPresent, isPrimaryOff, reviewDrbd } from "./review.ts";
 import { copyOn, isCurrent, reportOf, type DrbdCopy } from "./state.ts";
+import { stopTargetOf } from "../../workloads/placement/stop-target.ts";
 
 /** A copy other than the primary's, with its volume. */
 interface Peer {
@@ -144,7 +145,7 @@ export function chooseCopy(world: World, volume: Volume, node: string): Decision
     return reject(
       "conflict",
       `${placement.id} may be using volume ${id}`,
-      `first: aether workload stop ${placement.row.workload}`,
+      `first: aether workload stop ${stopTargetOf(world, placement)}`,
     );
 
   return { events: [DrbdHandoverOrdered.of(id, { to: node, isChosen: true })] };

@@ -5,7 +5,7 @@ import { defineEvent, type EventOf } from "../../kernel/define.ts";
 import { Index, listOf, NodeName, text, Timestamp } from "../../kernel/fields.ts";
 import { BackupPolicy } from "../../workloads/spec/backup.ts";
 import { Bytes, MountOptions, Name, VolumeDriver, VolumeLocation } from "../../workloads/spec/spec.ts";
-import { snapshotsMax } from "./limits.ts";
+import { excludedMax, snapshotsMax } from "./limits.ts";
 import { Fault, JobTask, Outcome, Progress, Root, SnapshotName, VmTask, VolumeId } from "./shapes.ts";
 
 const first = { v: 1, level: 4 } as const;
@@ -40,6 +40,8 @@ export const Terms = Schema.Struct({
   keepAs: Schema.optionalKey(SnapshotName),
   /** Only of an application's volume: the workload in one of whose instances the hooks run. Feature level 7. */
   lead: Schema.optionalKey(Name),
+  /** The folders of this volume that a backup leaves out, each below its top. Feature level 7. */
+  exclude: Schema.optionalKey(listOf(text(255), excludedMax)),
 });
 export type Terms = typeof Terms.Type;
 

@@ -14,3 +14,9 @@ export const anyVolumeIdPattern = new RegExp(`${volumeIdPattern.source}|^[a-z](?
 /** The snapshot in which a job keeps the data that it replaces. */
 export const keptSnapshotName = (job: string): string => `before-restore-${job.slice(-8)}`;
 export const keptSnapshotPattern = /^before-restore-[0-9a-f]{8}$/;
+
+/** Folders that the backups of a workload leave out. */
+export const excludedMax = 32;
+
+/** The step in which a job of the kind `read` takes a stream. */
+export const awaitsReaderStep = "waiting for its reader";

@@ -1,7 +1,15 @@
 /** What is asked of a job on a volume, and what its node reports (docs/internals/storage/volume-backups.md). */
 import * as Schema from "effect/Schema";
 import { hex, Index, listOf, matching, NodeName, text, Timestamp } from "../../kernel/fields.ts";
-import { anyVolumeIdPattern, backupsListedMax, faultCharsMax, othersMax, snapshotNamePattern, snapshotsMax } from "./limits.ts";
+import {
+  anyVolumeIdPattern,
+  backupsListedMax,
+  excludedMax,
+  faultCharsMax,
+  othersMax,
+  snapshotNamePattern,
+  snapshotsMax,
+} from "./limits.ts";
 
 const optional = Schema.optionalKey;
 
@@ -9,6 +17,9 @@ export const VolumeId = matching(anyVolumeIdPattern, "WORKLOAD.SLOT.NAME, or a s
 export const SnapshotName = matching(snapshotNamePattern, "1 to 32 lower-case letters, digits and inner hyphens");
 export const BackupId = hex(8, 64);
 export const Fault = text(faultCharsMax);
+
+/** Below the top of a volume, written as backup-path.ts says. */
+export const BackupPath = text(4_096);
 
 const kind = Schema.Literal;
 
@@ -26,7 +37,18 @@ export const JobTask = Schema.Union([
    */
   Schema.Struct({ kind: kind("verify"), upkeep: optional(Schema.Literal(true)) }),
   Schema.Struct({ kind: kind("list"), from: VolumeId }),
-  Schema.Struct({ kind: kind("restore"), from: VolumeId, backup: BackupId, node: optional(NodeName) }),
+  /** With `path` (feature level 7), only that file or folder is replaced. */
+  Schema.Struct({
+    kind: kind("restore"),
+    from: VolumeId,
+    backup: BackupId,
+    node: optional(NodeName),
+    path: optional(BackupPath),
+  }),
+  /** Replaces the volume's data with none. Feature level 7. */
+  Schema.Struct({ kind: kind("empty") }),
+  /** Has a node serve one stream that lists or downloads files of the backup. Feature level 7. */
+  Schema.Struct({ kind: kind("read"), from: VolumeId, backup: BackupId }),
 ]);
 export type JobTask = typeof JobTask.Type;
 
@@ -104,6 +126,8 @@ export const Outcome = Schema.Struct({
   verifiedPercent: optional(Index),
   /** Of a job whose order has `keepAs`: the volumes that have this snapshot now, and why another has none. Feature level 7. */
   kept: optional(Schema.Struct({ name: SnapshotName, volumes: Disks, whyNot: optional(Fault) })),
+  /** Of a restore: the folders that the backup has left out, by whether the volume had them to keep. Feature level 7. */
+  excluded: optional(Schema.Struct({ kept: listOf(BackupPath, excludedMax), missing: listOf(BackupPath, excludedMax) })),
 });
 export type Outcome = typeof Outcome.Type;
 

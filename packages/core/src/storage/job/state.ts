@@ -31,8 +31,13 @@ export type VolumeJob = Stored<VolumeJobRow>;
 /** A job's volume, or a volume's instance. A standalone volume stands for itself. */
 export const parentOf = (id: string): string => id.replace(/\.[^.]*$/, "");
 export const isOpen = ({ endedAt }: VolumeJobRow): boolean => endedAt === null;
-export const usesRepository = ({ kind }: JobTask): boolean => ["backup", "verify", "list", "restore"].includes(kind);
-export const replacesData = ({ kind }: JobTask): boolean => kind === "restore" || kind === "rollback";
+export const usesRepository = ({ kind }: JobTask): boolean => ["backup", "verify", "list", "restore", "read"].includes(kind);
+export const replacesData = ({ kind }: JobTask): boolean => ["restore", "rollback", "empty"].includes(kind);
+
+/** Whether only members and agents of feature level 7 know the task. */
+export const isOfLevel7 = (task: JobTask): boolean => task.kind === "empty" || task.kind === "read" || isPartial(task);
+/** Whether it restores one file or folder. */
+export const isPartial = (task: JobTask): boolean => task.kind === "restore" && task.path !== undefined;
 
 /** The standalone volume that the job fills, or none. */
 export const copyTargetsOf = (task: JobTask): readonly string[] => ("into" in task && task.into !== undefined ? [task.into] : []);

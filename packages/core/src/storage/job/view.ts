@@ -3,7 +3,7 @@ import type { NounView } from "../../kernel/view.ts";
 import type { World } from "../../kernel/world.ts";
 import { ReportVolumeJob } from "./commands.ts";
 import { VolumeJobOrdered } from "./events.ts";
-import { volumeJobs, type VolumeJobRow } from "./state.ts";
+import { isOfLevel7, volumeJobs, type VolumeJobRow } from "./state.ts";
 import { jobsInView } from "./view-key.ts";
 
 /** A job as its node's view has it, under "volume-job/ID". */
@@ -20,7 +20,10 @@ export const volumeJobView: NounView<VolumeJobRow, JobOrder> = {
   key: jobsInView,
   to: { index: "view" },
   // An older agent would work on the first disk of a machine alone.
-  needs: ({ vm, task }) => (vm === undefined && task.kind !== "clone" ? VolumeJobOrdered.level : 6),
+  needs: ({ vm, task, order }) => {
+    if (isOfLevel7(task) || order?.exclude !== undefined) return 7;
+    return vm === undefined && task.kind !== "clone" ? VolumeJobOrdered.level : 6;
+  },
   render: ({ order, volume, tenant, task, cancelling, startedAt, dueAt, vm }, level, world): JobOrder | undefined =>
     order === null || world.get(agents, order.node)?.row.incarnation !== order.incarnation
       ? undefined

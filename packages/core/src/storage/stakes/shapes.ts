@@ -3,9 +3,9 @@
 /**
  * `deleted`: its data is destroyed. `unused`: it keeps its data, but nothing mounts it any more. `empty`: it does not exist yet, and an
  * instance will start on it without data. `handed-over`: another application or workload gets its data. `left-behind`: its node leaves the
- * cluster, and nothing erases that disk.
+ * cluster, and nothing erases that disk. `emptied`: its data is replaced with none, and kept for a day.
  */
-export const volumeEffects = ["deleted", "unused", "handed-over", "empty", "left-behind"] as const;
+export const volumeEffects = ["deleted", "unused", "handed-over", "empty", "left-behind", "emptied"] as const;
 export type VolumeEffect = (typeof volumeEffects)[number];
 
 export interface VolumeAtStake {

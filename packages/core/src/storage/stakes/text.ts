@@ -19,6 +19,8 @@ export function formatVolumeAtStake(stake: VolumeAtStake): string {
   switch (stake.effect) {
     case "deleted":
       return `volume ${volume} is deleted (${formatData(stake)})`;
+    case "emptied":
+      return `volume ${volume} is emptied; its data (${formatData(stake)}) is kept for a day, while there is room`;
     case "unused":
       return `volume ${volume} is left unused, with its data (${formatData(stake)})`;
     case "left-behind":

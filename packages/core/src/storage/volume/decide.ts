@@ -51,6 +51,7 @@ import { DrbdCopyRemoved } from "../drbd/events.ts";
 import { isApplicationVolume } from "../../workloads/placement/volume-users.ts";
 import { findMismatch } from "../../workloads/scheduler/volume-group.ts";
 import { groupOfVolume } from "../../workloads/scheduler/application-volumes.ts";
+import { stopTargetOf } from "../../workloads/placement/stop-target.ts";
 
 export const volumeRules = [
   commands.DeleteVolume.decidedBy((world, { id }, { actor }) => {
@@ -110,7 +111,11 @@ function orderDeletion(world: World, volume: Volume): Decision {
       "first take its mounts out of the blueprint, and deploy that",
     );
   if (user?.row.node === row.node)
-    return reject("conflict", `${user.id} may be using volume ${id}`, `stop it first: aether workload stop ${user.row.workload}`);
+    return reject(
+      "conflict",
+      `${user.id} may be using volume ${id}`,
+      `stop it first: aether workload stop ${stopTargetOf(world, user)}`,
+    );
   if (row.wanted === "deleted") return nothing;
   return readerRefusal(world, [volume]) ?? { events: [events.VolumeDeletionOrdered.of(id, {})] };
 }

@@ -43,8 +43,20 @@ export const AccessRequest = Schema.Union([
 ]);
 export type AccessRequest = typeof AccessRequest.Type;
 
+/**
+ * The files of a backup. `job` is an open job of the kind `read`, and `path` has escapes. `list` and `list-all` give one `BackupFile` as
+ * JSON on each line, and `download` gives a tar archive as a copy does. Feature level 7.
+ */
+export const BackupRequest = Schema.Struct({
+  t: Schema.Literal("backup"),
+  job: text(140),
+  action: Schema.Literals(["list", "list-all", "download"]),
+  path: text(4_096),
+});
+export type BackupRequest = typeof BackupRequest.Type;
+
 export type CopyRequest = Exclude<AccessRequest, { t: "exec" }>;
-export type StreamRequest = LogsRequest | AccessRequest | ConsoleRequest;
+export type StreamRequest = LogsRequest | AccessRequest | ConsoleRequest | BackupRequest;
 
 /** `kind` and `user` are those of the volume's workload. */
 export interface VolumeAccess {
@@ -58,6 +70,7 @@ export interface VolumeAccess {
 export type StreamOrder =
   | LogsRequest
   | ConsoleRequest
+  | BackupRequest
   | (typeof Exec.Type & { readonly graceMs?: number; readonly volume?: VolumeAccess });
 
 const websocket = { method: "GET", raw: "websocket", params: { name: Schema.String } } as const;
@@ -75,7 +88,7 @@ export const accessRoutes = routeGroup("access", "Streams to the instances of wo
     path: "/v1/workloads/{name}/exec",
     roles: ["operator"],
     tenants: "own",
-    summary: "A command, shell, copy or console in an instance",
+    summary: "A command, shell, copy or console in an instance, or the files of a backup",
   }),
   relay: route({
     ...websocket,

@@ -10,6 +10,8 @@ import type { Placement } from "../placement/state.ts";
 import { hasCheck } from "../spec/checks.ts";
 import { findCandidate, placementPresence } from "./eligibility.ts";
 import { isReady, type Instance, type Workload } from "./instances.ts";
+import { doStopsUseBudget, minAvailableOf } from "./stopped-instances.ts";
+import { isSlotStopped } from "../workload/state.ts";
 
 /** Without a check, a revision that crashes is ready for a moment after each start. A new instance is unproven for so long. */
 const provenAfterMs = 2_000;
@@ -24,11 +26,15 @@ export class AvailabilityBudget {
   #surgeLeft: number;
   /** The instances that are ready, without those that this plan takes down. */
   #readyCount: number;
+  /** The fewest ready instances that a restart should leave. */
+  readonly #readyMin: number;
+  #hasRefused = false;
 
   constructor(world: World, workload: Workload, instances: readonly Instance[], now: number) {
     const { type, maxUnavailable } = workload.row.spec;
     const provenTimes = listProvenTimes(world, workload, instances, now);
     this.#world = world;
+    this.#readyMin = Math.max(1, minAvailableOf(world, workload));
     this.downInstances = type === "job" ? [] : instances.filter((instance) => isDown(world, workload, instance));
     this.growsAt = provenTimes.length === 0 ? undefined : Math.min(...provenTimes);
     this.#takeDownsLeft = type === "job" ? Infinity : maxUnavailable - this.downInstances.length - provenTimes.length;
@@ -36,14 +42,25 @@ export class AvailabilityBudget {
     this.#readyCount = instances.filter(({ inSpec, active }) => inSpec && active.some((each) => isReady(world, each))).length;
   }
 
-  /** Whether the budget allows a further take-down, which would leave no instance ready. */
+  /** Whether the budget allows a further take-down, which would leave no instance ready, or fewer than `min_available`. */
   get wouldTakeDownLastReady(): boolean {
-    return this.#takeDownsLeft > 0 && this.#readyCount <= 1;
+    return this.#takeDownsLeft > 0 && this.#readyCount <= this.#readyMin;
+  }
+
+  /** Whether a ready instance had to run on, because the budget was used up. */
+  get hasRefused(): boolean {
+    return this.#hasRefused;
+  }
+
+  /** Whether a restart may start a second placement now. That of the last ready instance waits for no other move. */
+  trySurgeForRestart(): boolean {
+    return this.#readyCount <= 1 || this.trySurge();
   }
 
   /** Whether the placement may be stopped or restarted now. A placement that is not ready always may, and uses nothing of the budget. */
   tryTakeDown(placement: Placement): boolean {
     if (!isReady(this.#world, placement)) return true;
+    this.#hasRefused ||= this.#takeDownsLeft <= 0;
     if (this.#takeDownsLeft <= 0) return false;
     this.#takeDownsLeft -= 1;
     this.#readyCount -= 1;
@@ -63,6 +80,7 @@ export class AvailabilityBudget {
  * which cannot run it now: they would hold up every update.
  */
 function isDown(world: World, workload: Workload, { slot, inSpec, placements, active, finished }: Instance): boolean {
+  if (inSpec && isSlotStopped(workload.row, slot)) return doStopsUseBudget(world, workload);
   const neverHadNode = placements.length === 0;
   if (!inSpec || neverHadNode || finished?.row.ended === "succeeded") return false;
   if (active.some((placement) => isReady(world, placement))) return false;

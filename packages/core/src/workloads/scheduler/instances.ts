@@ -32,9 +32,7 @@ const blankListedMax = 16;
 /** Those of the spec in order, then those that only have placements. Most blank instances are left out: see {@link countUnlisted}. */
 export function listInstances(world: World, { id, row }: Workload): readonly Instance[] {
   const bySlot = Map.groupBy(world.by(placements, "workload", id), (placement) => placement.row.slot);
-  const slots = new Set(
-    row.spec.type === "daemon" ? daemonSlots(world, row.spec, bySlot) : replicaSlots(world, id, row.spec, bySlot),
-  );
+  const slots = new Set(row.spec.type === "daemon" ? daemonSlots(world, row.spec, bySlot) : replicaSlots(world, id, row, bySlot));
   return [...new Set([...slots, ...bySlot.keys()])].map((slot) => {
     const all = bySlot.get(slot)?.toSorted((a, b) => b.row.serial - a.row.serial) ?? [];
     const finished = all[0] !== undefined && (hasFinished(all[0], row.run) || isCutShort(all[0], row)) ? all[0] : undefined;
@@ -84,11 +82,11 @@ const isCutShort = ({ row: { ended, stop, retired, run, report } }: Placement, {
   !retired &&
   run === current;
 
-/** The slots that have placements or volumes, and the first blank ones. */
+/** The slots that have placements or volumes or are stopped, and the first blank ones. */
 function replicaSlots(
   world: World,
   workload: string,
-  { replicas, template }: WorkloadSpec,
+  { spec: { replicas, template }, stoppedSlots = [] }: WorkloadRow,
   bySlot: ReadonlyMap<string, readonly Placement[]>,
 ): readonly string[] {
   if (replicas <= blankListedMax) return Array.from({ length: replicas }, (_, n) => String(n));
@@ -97,7 +95,9 @@ function replicaSlots(
   const attachedSlots = world
     .by(volumes, "user", workload)
     .flatMap(({ row }) => row.attachedTo?.slice(workload.length + 1) ?? []);
-  const slots = new Set([...bySlot.keys(), ...ownSlots, ...attachedSlots].map(Number).filter((n) => n < replicas));
+  const slots = new Set(
+    [...bySlot.keys(), ...ownSlots, ...attachedSlots, ...stoppedSlots].map(Number).filter((n) => n < replicas),
+  );
   const listedCount = Math.min(replicas, slots.size + blankListedMax);
   for (let n = 0; slots.size < listedCount; n++) slots.add(n);
   return [...slots].toSorted((a, b) => a - b).map(String);

@@ -20,6 +20,7 @@ export function advanceRun({ id, row }: Workload, instances: readonly Instance[]
       ? []
       : [WorkloadRunEnded.of(id, { outcome: ends.every((end) => end === "succeeded") ? "succeeded" : "failed" })];
   }
+  if (row.isPaused === true) return [];
   if (schedule === undefined || (nextRunAt !== null && now < nextRunAt)) return [];
   const next = nextDueTime(schedule, nextRunAt === null ? row.since : Math.max(nextRunAt, now - backlogMs));
   if (next === null) return [];

@@ -5,11 +5,12 @@ import { sees } from "../../kernel/tenancy.ts";
 import type { Stored, World } from "../../kernel/world.ts";
 import type { WorkloadSpec } from "../spec/spec.ts";
 import { isRemoved } from "../workload/transitions.ts";
-import { RemoveWorkload, RestartWorkload } from "../workload/commands.ts";
+import { RemoveWorkload, RestartWorkload, StartWorkload, StopWorkload } from "../workload/commands.ts";
 import { workloads } from "../workload/state.ts";
 import { services, type ServiceRow } from "../../delivery/application/state.ts";
 import type { Workload } from "./instances.ts";
 import { mountsApplicationVolume } from "../spec/storage.ts";
+import { fullNameOf } from "../names/names.ts";
 
 type Owner = Stored<ServiceRow>;
 
@@ -44,7 +45,14 @@ export function ownerRefusal(world: World, workload: Workload, command: string):
   const owner = findOwningService(world, workload);
   const isHarmless = command === RestartWorkload.type || (command === RemoveWorkload.type && workload.row.wanted === "removed");
   if (owner === undefined || isHarmless) return null;
-  const hint = `use: aether app scale ${owner.id} --instances N, aether app rollback ${owner.id}, or aether app remove ${owner.id}`;
+  const name = fullNameOf(world, owner.id);
+  const hints: Readonly<Record<string, string>> = {
+    [StopWorkload.type]: `to stop its service: aether app stop ${name}`,
+    [StartWorkload.type]: `to start its service: aether app start ${name}`,
+  };
+  const hint =
+    hints[command] ??
+    `use: aether app scale ${owner.id} --instances N, aether app rollback ${owner.id}, or aether app remove ${owner.id}`;
   return reject("conflict", `workload ${workload.id} belongs to the application ${owner.row.application}`, hint);
 }
 
@@ -86,7 +94,7 @@ export function serviceHint(world: World, caller: Identity, name: string): Rejec
     const names = servicesOfApplication(world, caller, name).join(", ");
     return names === "" ? undefined : reject("not_found", `${name} is an application`, `name one of its services: ${names}`);
   }
-  const releases = world.by(workloads, "service", name).flatMap(({ id, row }) => (row.wanted === "running" ? [id] : []));
+  const releases = world.by(workloads, "service", name).flatMap(({ id, row }) => (isRemoved(row.wanted) ? [] : [id]));
   return reject(
     "not_found",
     `${name} is a service, and runs as ${releases.join(" and ") || "no workload"}`,

@@ -49,6 +49,7 @@ export function planWorkload(world: World, workload: Workload, now: number): Pla
   const instances = listInstances(world, workload);
   const planner = new Planner(world, workload, instances, now);
   for (const instance of instances) planner.planInstance(instance);
+  planner.reportBlockingStop();
   if (!isSettled(world)) return planWhileUnsettled(world, workload, instances, planner, now);
 
   const { events, vacancies, departures, obstacles, takeDowns, restoreStops } = planner;

@@ -35,7 +35,7 @@ import { stemsOf } from "../spec/storage.ts";
 import { mustStopForRestore } from "../../storage/job/state.ts";
 import { volumes, volumesOf } from "../../storage/volume/state.ts";
 import type { Successor } from "../successor/state.ts";
-import { wantsInstances } from "../workload/state.ts";
+import { wantsInstance } from "../workload/state.ts";
 import { AvailabilityBudget } from "./availability-budget.ts";
 import { placementPresence } from "./eligibility.ts";
 import { isReady, type Instance, type Workload } from "./instances.ts";
@@ -63,6 +63,7 @@ import {
 import { findRival } from "./volume-rival.ts";
 import { hasStagedRestore } from "./application-volumes.ts";
 import { templateOf } from "../placement/decide.ts";
+import { findBlockingStop } from "./stopped-instances.ts";
 
 /** Why a placement that is to be replaced still runs on. */
 type Wait =
@@ -110,9 +111,15 @@ export class Planner {
     this.againAt = this.#isPurgingAdoptedVolume() ? now + purgePollMs : this.#budget.growsAt;
   }
 
+  /** Call it after the last instance. An update, a restart or a drain that a stopped instance holds up needs a person. */
+  reportBlockingStop(): void {
+    const stop = this.#budget.hasRefused ? findBlockingStop(this.#world, this.#workload) : undefined;
+    if (stop !== undefined) this.obstacles.push({ reason: "stopped", detail: `${stop.why}; ${stop.hint}` });
+  }
+
   planInstance(instance: Instance): void {
-    // A workload wants no instances while it is stopped or removed, and a job wants none between its runs.
-    if (!instance.inSpec || !wantsInstances(this.#workload.row)) {
+    // A workload wants no instances while it is stopped or removed, and a job wants none between its runs. One instance can be stopped too.
+    if (!instance.inSpec || !wantsInstance(this.#workload.row, instance.slot)) {
       for (const placement of instance.active) this.events.push(stopOrder(placement, "unwanted"));
       return;
     }
@@ -182,7 +189,7 @@ export class Planner {
     if (current.row.revision !== revision || this.#hasOutdatedCutOffChoice(current)) return this.#update(instance, current);
     if (this.#restartsBySecondPlacement(current)) {
       const isMoving = instance.active.length > 1;
-      if (!isMoving) this.#seekNode(instance);
+      if (!isMoving && this.#budget.trySurgeForRestart()) this.#seekNode(instance);
       return;
     }
     if (this.#budget.tryTakeDown(current)) this.takeDowns.push(PlacementRestartOrdered.of(current.id, { run }));

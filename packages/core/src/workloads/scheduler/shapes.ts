@@ -109,6 +109,8 @@ const summary = {
   isAddressPrivate: Schema.optionalKey(Schema.Literal(true)),
   ready: Count,
   desired: Count,
+  /** The instances that a person has stopped one by one, such as "web.2". `desired` does not count them. Absent if there are none. */
+  stoppedInstances: Schema.optionalKey(Schema.Array(Text)),
   revision: Count,
   run: Count,
   /** Of a job's last run; null until that has ended. */
@@ -132,6 +134,8 @@ export const WorkloadShown = named(
     ...summary,
     version: Count,
     spec: WorkloadSpec,
+    /** Of a release whose service has a `min_available`. */
+    minAvailable: Schema.optionalKey(Count),
     /** Who has applied it with an owner's name. */
     owner: Schema.optionalKey(Text),
     /** Those that hold a reservation, and those that have finished this run. */

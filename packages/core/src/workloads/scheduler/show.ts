@@ -22,7 +22,7 @@ import type { Placement, PlacementRow } from "../placement/state.ts";
 import { ownerships } from "../../sources/ownership/state.ts";
 import { volumes, type Volume } from "../../storage/volume/state.ts";
 import { privatePortsOf } from "../spec/private-ports.ts";
-import { overdueSince, templateAt, wantsInstances, workloads, type WorkloadRow } from "../workload/state.ts";
+import { isSlotStopped, overdueSince, templateAt, wantsInstances, workloads, type WorkloadRow } from "../workload/state.ts";
 import { isRemoved } from "../workload/transitions.ts";
 import { placementPresence } from "./eligibility.ts";
 import { countDeclared, countUnlisted, isReady, type Instance, type Workload } from "./instances.ts";
@@ -39,6 +39,7 @@ import { hasInputs } from "./succession.ts";
 import { showNic } from "../network/show.ts";
 import { fullNameField } from "../names/resolve.ts";
 import { volumesOfWorkload } from "../placement/volume-users.ts";
+import { minAvailableOf } from "./stopped-instances.ts";
 
 type WorkloadState = WorkloadSummary["state"];
 type PlacementState = InstanceShown["state"];
@@ -59,11 +60,13 @@ export function showWorkload(world: World, workload: Workload, now: number): Wor
     .by(volumes, "user", workload.id)
     .flatMap(({ id, row }) => (row.attachedTo === undefined ? [] : { id, instance: row.attachedTo }));
   const secrets = secretPathsOf(spec.template, spec.tenant);
+  const minAvailable = minAvailableOf(world, workload);
   // An ownership may be left from another tenant's workload of this name, so it is shown only if the tenants agree.
   const ownership = world.get(ownerships, `${workloads.name}/${workload.id}`)?.row;
   return {
     ...summariseWorkload(world, workload, now, plan),
     version: workload.version,
+    ...(minAvailable > 0 && { minAvailable }),
     spec,
     ...(ownership?.tenant === (spec.tenant ?? null) && { owner: ownership.owner }),
     instances: Array.from(current, (placement) => ({
@@ -91,6 +94,7 @@ export function summariseWorkload(
   const waiting = explainWait(world, workload, plan, now);
   const application = findApplication(world, workload);
   const overdue = overdueSince(workload.row, now);
+  const stopped = plan.instances.filter(({ inSpec, slot }) => inSpec && isSlotStopped(workload.row, slot));
   return {
     name: workload.id,
     state: deriveWorkloadState(world, workload, plan, waiting),
@@ -103,7 +107,8 @@ export function summariseWorkload(
     address: representative === undefined ? null : showInstance(world, representative).address,
     ...(representative !== undefined && isAddressPrivate(world, workload, representative.row) && { isAddressPrivate: true }),
     ready: plan.instances.filter(({ active }) => active.some((placement) => isReady(world, placement))).length,
-    desired: wantsInstances(workload.row) ? countDeclared(spec, plan.instances) : 0,
+    desired: wantsInstances(workload.row) ? countDeclared(spec, plan.instances) - stopped.length : 0,
+    ...(stopped.length > 0 && { stoppedInstances: stopped.map(({ slot }) => `${workload.id}.${slot}`) }),
     revision,
     run,
     outcome,
@@ -167,17 +172,20 @@ const currentPlacements = ({ instances }: Plan): readonly Placement[] =>
 function deriveWorkloadState(world: World, workload: Workload, plan: Plan, waiting: Waiting | null): WorkloadState {
   const { row } = workload;
   if (waiting !== null) return "waiting";
-  if (row.wanted !== "running") {
+  const wanted = plan.instances.filter(({ inSpec, slot }) => inSpec && !isSlotStopped(row, slot));
+  const areAllStopped = wanted.length === 0 && plan.instances.some(({ inSpec }) => inSpec);
+  if (row.wanted !== "running" || areAllStopped) {
     const hasLivePlacement = plan.instances.some(({ placements }) => placements.some((each) => each.row.ended === null));
     if (hasLivePlacement) return "stopping";
     // A workload that is being purged is shown as removed.
-    return row.wanted === "stopped" ? "stopped" : "removed";
+    return isRemoved(row.wanted) ? "removed" : "stopped";
   }
   const isJobWithoutRun = !wantsInstances(row);
+  if (isJobWithoutRun && row.isPaused === true) return "stopped";
   // A job with a schedule is `scheduled` between its runs, also if the last one has failed.
   if (isJobWithoutRun) return row.spec.schedule === undefined && row.outcome !== null ? row.outcome : "scheduled";
 
-  const states = plan.instances.flatMap((instance) => (instance.inSpec ? deriveInstanceState(world, row, instance) : []));
+  const states = wanted.map((instance) => deriveInstanceState(world, row, instance));
   const haveAllFinished = states.length > 0 && states.every((state) => state === "succeeded" || state === "failed");
   if (haveAllFinished) return states.includes("failed") ? "failed" : "succeeded";
   if (states.includes("degraded") || states.includes("failed")) return "degraded";

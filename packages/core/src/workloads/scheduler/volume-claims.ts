@@ -51,6 +51,7 @@ import { openMoveOf } from "../../storage/migration/state.ts";
 import { isApplicationVolume, mountingWorkloads, volumeFullName } from "../placement/volume-users.ts";
 import { sharingEvents, sharingObstacle } from "./application-volumes.ts";
 import { isRemoved } from "../workload/transitions.ts";
+import { stopTargetOf } from "../placement/stop-target.ts";
 
 type Entry = Template["volumes"][number];
 
@@ -273,7 +274,7 @@ export function readerRefusal(world: World, doomed: readonly Volume[]): Rejectio
   for (const volume of doomed) {
     const [reader] = readersOf(world, volume);
     if (reader === undefined) continue;
-    const hint = `stop it first: aether workload stop ${reader.row.workload}`;
+    const hint = `stop it first: aether workload stop ${stopTargetOf(world, reader)}`;
     return reject("conflict", `${reader.id} reads volume ${volume.id}`, hint);
   }
   return null;

@@ -14,6 +14,7 @@ export function* backupFaults({ backup, template }: WorkloadSpec): Iterable<Spec
   if (names.length === 0) yield { path: ["backup"], message: "there is no volume to back up", hint: "add one to [[volumes]]" };
   else if (backup.volumes?.some((name) => !names.includes(name)) === true)
     yield fault("volumes", "the workload has no such volume", `write some of ${names.join(", ")}`);
+  for (const path of backup.exclude ?? []) yield* exclusionFaults(path, names, template.kind === "vm");
   for (const [key, given] of Object.entries({ schedule, snapshot_schedule: snapshotSchedule })) {
     const wrong = given && cronFault(given.cron);
     if (wrong !== undefined) yield fault(key, wrong.message, wrong.hint);
@@ -29,6 +30,19 @@ export function* backupFaults({ backup, template }: WorkloadSpec): Iterable<Spec
   else if (repository !== undefined) yield* credentialFaults(repository);
   else if (schedule !== undefined)
     yield fault("repository", "scheduled backups need a repository", 'for example: repository = "/mnt/backups/web"');
+}
+
+function* exclusionFaults(path: string, volumeNames: readonly string[], isMachine: boolean): Iterable<SpecFault> {
+  const [volume = "", ...parts] = path.split("/");
+  const example = `for example: exclude = ["${volumeNames[0] ?? "data"}/cache"]`;
+  if (isMachine) yield fault("exclude", "a machine's disk is backed up as a whole", "leave exclude out");
+  else if (!volumeNames.includes(volume))
+    yield fault("exclude", `${JSON.stringify(path)} does not begin with a volume's name`, example);
+  else if (parts.length === 0) yield fault("exclude", `${volume} is a whole volume`, "name the volumes to back up in volumes");
+  else if (parts.some((part) => ["", ".", ".."].includes(part)) || path.includes("\0"))
+    yield fault("exclude", `${JSON.stringify(path)} is no plain path of a folder`, example);
+  // A pattern would match nothing, without a word.
+  else if (path.includes("*")) yield fault("exclude", "exclude takes folders, and no patterns", example);
 }
 
 const keysOfBackend = { folder: [], sftp: ["ssh_key", "host_key"], s3: ["access_key", "secret_key", "region"] };

@@ -11,7 +11,7 @@
 import type { Condition, Finding } from "../../kernel/condition.ts";
 import type { World } from "../../kernel/world.ts";
 import { isActive, isUnready, placements, workloadOf, type Placement } from "../placement/state.ts";
-import { wantsInstances, workloads, type WorkloadRow } from "./state.ts";
+import { isSlotStopped, wantsInstances, workloads, type WorkloadRow } from "./state.ts";
 import { placementPresence } from "../scheduler/eligibility.ts";
 import { isReady } from "../scheduler/instances.ts";
 import type { InstanceShown } from "../scheduler/shapes.ts";
@@ -139,6 +139,7 @@ function checkUnplaced(row: WorkloadRow, name: string, world: World, now: number
 function isFailing(world: World, placement: Placement, workload: WorkloadRow, now: number): boolean {
   const { row } = placement;
   const report = row.report?.state;
+  if (isSlotStopped(workload, row.slot)) return false;
   // A failed placement counts if it has failed by itself in the present run. It is retired when its instance is to run again.
   if (row.ended === "failed") return row.stop === null && !row.retired && report?.run === workload.run;
   if (!isActive(row) || runsOnAtLostNode(world, placement, workload)) return false;

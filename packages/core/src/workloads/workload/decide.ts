@@ -47,18 +47,19 @@ import { specFaults } from "../spec/rules.ts";
 import type { WorkloadSpec } from "../spec/spec.ts";
 import * as commands from "./commands.ts";
 import * as events from "./events.ts";
-import { eventsTo, obstacle } from "./restore.ts";
+import { eventsTo, obstacle, setStoppedSlots } from "./restore.ts";
 import { workloads } from "./state.ts";
 import { allows, isRemoved, type Step } from "./transitions.ts";
 import { actorRefusal } from "../../cluster/cluster/access.ts";
 import { listInstances, type Workload } from "../scheduler/instances.ts";
-import { claimRefusal, ownerRefusal } from "../scheduler/owned.ts";
+import { claimRefusal, findApplication, ownerRefusal } from "../scheduler/owned.ts";
 import { planWorkload } from "../scheduler/plan.ts";
 import { replicasRefusal } from "../scheduler/tenant-quota.ts";
 import { visibleWorkload, noWorkload } from "../scheduler/tenant-visibility.ts";
 import { readerRefusal, volumesRefusal } from "../scheduler/volume-claims.ts";
 import { bindSpec, scopesFeatureLevel } from "../names/bind.ts";
 import { nicRefusal } from "../network/decide.ts";
+import { blockedRestartRefusal } from "../scheduler/stopped-instances.ts";
 
 /** The rule of a command, once its workload is found and the caller may command it. */
 type WorkloadRule<C extends Command> = (workload: Workload, command: C, world: World, actor: Identity) => Decision;
@@ -117,7 +118,19 @@ function bindWorkload(world: World, id: string, spec: WorkloadSpec): WorkloadSpe
   return bindSpec(world, { tenant: spec.tenant ?? null, earlier }, `workload ${id}`, spec);
 }
 
+/** Also starts the instances that were stopped one by one. */
 function startWorkload(world: World, actor: Identity, workload: Workload): Decision {
+  const { id, row } = workload;
+  const application = findApplication(world, workload);
+  if (row.isPaused === true && row.wanted === "running" && application !== undefined) {
+    const message = `job ${id} is paused, because ${application} or a service that the job uses is stopped`;
+    return reject("conflict", message, `first: aether app start ${application}`);
+  }
+  const decision = startRun(world, actor, workload);
+  return "rejected" in decision ? decision : { events: [...decision.events, ...setStoppedSlots(id, row, [])] };
+}
+
+function startRun(world: World, actor: Identity, workload: Workload): Decision {
   const { wanted, outcome, spec } = workload.row;
   // A tenant's policy may have changed since the spec was declared, or an operator may have declared it. So the policy is checked again.
   const refusal = specRefusal(world, actor, spec);
@@ -138,7 +151,9 @@ const stopWorkload = (workload: Workload): Decision =>
 
 /** A restart checks the tenant's policy again, as a start does. */
 const restartWorkload = (world: World, actor: Identity, workload: Workload): Decision =>
-  specRefusal(world, actor, workload.row.spec) ?? transition(workload, events.WorkloadRestarted);
+  specRefusal(world, actor, workload.row.spec) ??
+  blockedRestartRefusal(world, workload) ??
+  transition(workload, events.WorkloadRestarted);
 
 /** `isRemoved` holds for a purged workload too, whose recovery is then refused. A running or stopped workload has nothing to recover. */
 const recoverWorkload = (workload: Workload): Decision =>

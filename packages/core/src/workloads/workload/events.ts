@@ -54,6 +54,20 @@ export const WorkloadRenamed = defineEvent({
   level: 7,
   fields: { application: Name, shortName: Schema.optionalKey(Name) },
 });
+export const stoppedSlotsMax = 1_000;
+/** Numbers, or for a daemon the names of nodes. */
+export const StoppedSlots = listOf(text(64), stoppedSlotsMax);
+
+/** From now on these instances, and no others, are stopped one by one. */
+export const WorkloadSlotsStopped = defineEvent({
+  type: "WorkloadSlotsStopped",
+  v: 1,
+  level: 7,
+  fields: { slots: StoppedSlots },
+});
+/** A scheduled job of an application has no due times while the application, or a service that the job uses, is stopped. */
+export const WorkloadSchedulePaused = defineEvent({ type: "WorkloadSchedulePaused", v: 1, level: 7, fields: {} });
+export const WorkloadScheduleResumed = defineEvent({ type: "WorkloadScheduleResumed", v: 1, level: 7, fields: {} });
 
 export const workloadEvents = [
   WorkloadDeclared,
@@ -72,5 +86,8 @@ export const workloadEvents = [
   WorkloadStaged,
   WorkloadReleased,
   WorkloadRenamed,
+  WorkloadSlotsStopped,
+  WorkloadSchedulePaused,
+  WorkloadScheduleResumed,
 ];
 export type WorkloadEvent = EventOf<(typeof workloadEvents)[number]>;

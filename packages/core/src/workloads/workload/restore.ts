@@ -7,21 +7,40 @@ import type { BackupCodec } from "../../kernel/noun.ts";
 import { specFeatureLevel } from "../spec/feature-level.ts";
 import { specFaults } from "../spec/rules.ts";
 import { WorkloadSpec } from "../spec/spec.ts";
-import { WorkloadDeclared, WorkloadRecovered, WorkloadRemoved, WorkloadStarted, WorkloadStopped } from "./events.ts";
+import {
+  WorkloadDeclared,
+  WorkloadRecovered,
+  WorkloadRemoved,
+  WorkloadStarted,
+  WorkloadStopped,
+  StoppedSlots,
+  WorkloadSlotsStopped,
+} from "./events.ts";
 import type { WorkloadRow } from "./state.ts";
 import { isRemoved } from "./transitions.ts";
 
-const Desired = Schema.Struct({ spec: WorkloadSpec, state: Schema.Literals(["running", "stopped", "removed"]) });
+const Desired = Schema.Struct({
+  spec: WorkloadSpec,
+  state: Schema.Literals(["running", "stopped", "removed"]),
+  stoppedSlots: Schema.optionalKey(StoppedSlots),
+});
 export type Desired = typeof Desired.Type;
 
 export const workloadBackup: BackupCodec<WorkloadRow> = {
   folder: "workloads",
   v: 1,
   upcast: {},
-  wanted: (row): Desired => ({ spec: row.spec, state: desiredState(row) }),
+  wanted: (row): Desired => ({
+    spec: row.spec,
+    state: desiredState(row),
+    ...(row.stoppedSlots && { stoppedSlots: row.stoppedSlots }),
+  }),
   observed: ({ spec: _spec, ...observed }) => observed,
   row: (wanted, observed) => ({ spec: (wanted as Desired).spec, ...(observed as Omit<WorkloadRow, "spec">) }),
-  level: (wanted) => specFeatureLevel((wanted as Desired).spec),
+  level: (wanted) => {
+    const { spec, stoppedSlots } = wanted as Desired;
+    return stoppedSlots === undefined ? specFeatureLevel(spec) : WorkloadSlotsStopped.level;
+  },
   restore: (id, now, wanted) => {
     // A release that the cluster has is left to its service, which stops nothing that has traffic.
     if (now?.spec.service !== undefined) return [];
@@ -29,10 +48,27 @@ export const workloadBackup: BackupCodec<WorkloadRow> = {
     return decoded(
       Desired,
       wanted,
-      (desired) => obstacle(now, desired.spec) ?? specFaults(desired.spec)[0]?.message ?? eventsTo(id, now, desired),
+      (desired) =>
+        obstacle(now, desired.spec) ??
+        specFaults(desired.spec)[0]?.message ?? [...eventsTo(id, now, desired), ...restoreStops(id, now, desired)],
     );
   },
 };
+
+/** A restore stops the instances that the backup has as stopped, and starts none that a person has stopped since. */
+function restoreStops(id: string, row: WorkloadRow | undefined, { stoppedSlots = [] }: Desired): readonly DomainEvent[] {
+  return setStoppedSlots(id, row, [...(row?.stoppedSlots ?? []), ...stoppedSlots]);
+}
+
+/** No event if the row has just these slots. */
+export function setStoppedSlots(id: string, row: WorkloadRow | undefined, given: readonly string[]): readonly DomainEvent[] {
+  const slots = sortSlots(given);
+  return isSameJson(row?.stoppedSlots ?? [], slots) ? [] : [WorkloadSlotsStopped.of(id, { slots })];
+}
+
+/** Without repetitions, and 2 before 10. */
+export const sortSlots = (slots: readonly string[]): readonly string[] =>
+  [...new Set(slots)].toSorted((one, other) => one.length - other.length || (one < other ? -1 : 1));
 
 /** A job that has finished must not run again in a cluster made from the backup, and only a deployment starts one with `before`. */
 function desiredState({ wanted, outcome, spec }: WorkloadRow): Desired["state"] {

@@ -34,6 +34,10 @@ export interface WorkloadRow {
   /** Of an application's job. `staged`: the spec that deployments under way will bring. `released`: what brought its present spec. */
   readonly staged?: Staged;
   readonly released?: Omit<typeof WorkloadReleased.Type, "type" | "v" | "id">;
+  /** The instances that a person has stopped one by one. Absent if there are none. */
+  readonly stoppedSlots?: readonly string[];
+  /** Of an application's scheduled job: it has no due times, because what it needs is stopped. */
+  readonly isPaused?: true;
 }
 
 export const removedKeptMs = 7 * 86_400_000;
@@ -86,6 +90,18 @@ export const workloads: Table<
 export const wantsInstances = ({ wanted, outcome, dueAt, spec }: WorkloadRow): boolean =>
   wanted === "running" && outcome === null && (spec.schedule === undefined || dueAt !== null);
 
+/** Whether the workload should have the instance in this slot now, given that its spec has the slot. */
+export const wantsInstance = (row: WorkloadRow, slot: string): boolean => wantsInstances(row) && !isSlotStopped(row, slot);
+
+export const isSlotStopped = ({ stoppedSlots }: Pick<WorkloadRow, "stoppedSlots">, slot: string): boolean =>
+  stoppedSlots?.includes(slot) === true;
+
+/** A row holds no empty list. */
+export function withStoppedSlots<Row extends Pick<WorkloadRow, "stoppedSlots">>(row: Row, slots: readonly string[]): Row {
+  const { stoppedSlots: _stoppedSlots, ...rest } = row;
+  return (slots.length === 0 ? rest : { ...rest, stoppedSlots: slots }) as Row;
+}
+
 /** The first due time that has passed while a run has not ended. */
 export const overdueSince = (row: WorkloadRow, now: number): number | undefined =>
   wantsInstances(row) && row.nextRunAt !== null && row.nextRunAt < now ? row.nextRunAt : undefined;
@@ -110,7 +126,7 @@ export function evolveWorkload(
     case "WorkloadPurgeOrdered":
       return { ...step(row, event.type, at), nextRunAt: null };
     case "WorkloadRemoved":
-      return { ...step(unstaged(row), event.type, at), nextRunAt: null };
+      return { ...step(unpaused(unstaged(row)), event.type, at), nextRunAt: null };
     case "WorkloadStaged":
       return { ...unstaged(row), ...(event.staged && { staged: event.staged }) };
     case "WorkloadReleased": {
@@ -119,6 +135,13 @@ export function evolveWorkload(
     }
     case "WorkloadRenamed":
       return renamed(row, event);
+    case "WorkloadSlotsStopped":
+      return withStoppedSlots(row, event.slots);
+    case "WorkloadSchedulePaused":
+      return { ...row, isPaused: true, nextRunAt: null };
+    case "WorkloadScheduleResumed":
+      // The next due time counts from `since`, so those of the pause are not made up for.
+      return { ...unpaused(row), since: at };
     case "WorkloadRetained":
       return { ...row, purgeAt: null };
     case "WorkloadPurged":
@@ -180,6 +203,8 @@ function renamed(row: WorkloadRow, { application, shortName }: typeof WorkloadRe
 }
 
 const unstaged = ({ staged: _staged, ...row }: WorkloadRow): WorkloadRow => row;
+
+const unpaused = ({ isPaused: _isPaused, ...row }: WorkloadRow): WorkloadRow => row;
 
 const nextRun = (row: WorkloadRow, dueAt: number | null): WorkloadRow => ({ ...row, run: row.run + 1, outcome: null, dueAt });
 

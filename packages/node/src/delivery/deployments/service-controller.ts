@@ -93,7 +93,10 @@ function concerned(world: World, wakeup: Wakeup): readonly string[] {
     return service ?? (application === undefined ? [] : world.by(services, "application", application).map((each) => each.id));
   });
   const released = changed(deployments).flatMap((id) => [id, ...(world.get(deployments, id)?.row.together ?? [])]);
-  return [...changed(services), ...changed(routings), ...released.map(serviceOf), ...owners];
+  // The services of an application wait for each other's stops and starts.
+  const applications = new Set(changed(services).flatMap((id) => world.get(services, id)?.row.application ?? []));
+  const siblings = [...applications].flatMap((name) => world.by(services, "application", name).map(({ id }) => id));
+  return [...changed(services), ...siblings, ...changed(routings), ...released.map(serviceOf), ...owners];
 }
 
 /**

@@ -101,7 +101,7 @@ function decide(
   const policy = row.settings.scaling;
   const { total, floor, scaled } = row;
   const sample = policy && watch.meter.advance(subject, readings, now, policy.latencyMs);
-  if (policy === undefined || sample === undefined || row.removing) return [];
+  if (policy === undefined || sample === undefined || row.removing || row.isStopped === true) return [];
   const { model, fault = null } = models.of(policy, now);
   const isModelLoading = policy.forecast && model === undefined && fault === null;
   watch.autoscaler.use(model, isModelLoading);

@@ -44,6 +44,7 @@ const buttons: Readonly<Record<string, readonly string[]>> = {
   receivers: ["resume", "test"],
   secrets: ["set", "remove"],
   stakes: ["preview"],
+  stops: ["stop", "start", "restart"].flatMap((verb) => [`${verb}Application`, `${verb}Service`, `${verb}Instance`]),
   tls: ["renew"],
   vmSnapshots: ["take", "remove", "revert", "clone"],
   volumeBackups: ["request", "cancel"],

@@ -4,6 +4,7 @@ import * as Schema from "effect/Schema";
 import {
   AccessRequest,
   accessRoutes,
+  BackupRequest,
   ConsoleRequest,
   LogsRequest,
   type StreamRequest,
@@ -44,7 +45,7 @@ export function accessHandlers(): Handler<StreamService>[] {
     });
   return [
     forClients(accessRoutes.routes.logs, LogsRequest),
-    forClients(accessRoutes.routes.exec, Schema.Union([...AccessRequest.members, ConsoleRequest])),
+    forClients(accessRoutes.routes.exec, Schema.Union([...AccessRequest.members, ConsoleRequest, BackupRequest])),
     handleSocket(accessRoutes.routes.relay, async (streams, request): Promise<Rejection | void> => {
       if (server.clients.size >= streamsMax) return full;
       const agent = await streams.reachOwn(nameIn(request));

@@ -2,6 +2,7 @@
 import { randomBytes } from "node:crypto";
 import { setTimeout as sleep } from "node:timers/promises";
 import { locateAtRest, type AtRest } from "@aether/core/internal/workloads/exec/at-rest";
+import { locateBackupReader } from "@aether/core/internal/workloads/exec/backup-stream";
 import { toStreamOrder, toAccessRecord } from "@aether/core/internal/workloads/exec/order";
 import { accessRoutes, type StreamOrder, type StreamRequest } from "@aether/core/internal/workloads/exec/routes";
 import { screenRefusal } from "@aether/core/internal/workloads/exec/screen";
@@ -69,7 +70,7 @@ export class StreamService {
   /** Resolves when the stream has ended, or with why it cannot begin. */
   async serve({ ws, by, address }: StreamClient, workload: string, request: StreamRequest): Promise<Rejection | null> {
     // Stale rows cannot tell that a volume is at rest, nor where its newest copy is.
-    const consistency = await this.#consistency(request.stale === true && !("atRest" in request));
+    const consistency = await this.#consistency("stale" in request && request.stale === true && !("atRest" in request));
     if (typeof consistency !== "string") return consistency;
     const target = this.#targetOf(by, workload, request);
     if ("rejected" in target) return target;
@@ -86,10 +87,12 @@ export class StreamService {
       const session = randomBytes(6).toString("hex");
       const atRest = "access" in target && "path" in request;
       let order: StreamOrder;
-      if (atRest) order = { ...toStreamOrder({ ...request, path: target.path }, session), volume: target.access };
+      if (request.t === "backup") order = request;
+      else if (atRest) order = { ...toStreamOrder({ ...request, path: target.path }, session), volume: target.access };
       else if (request.t === "console") order = request;
       else order = toStreamOrder(request, session);
-      const placement = atRest ? target.access.id : request.placement;
+      const named = request.t === "backup" ? request.job : request.placement;
+      const placement = atRest ? target.access.id : named;
       return await this.#log[consistency === "stale" ? "aroundLate" : "around"](
         workload,
         { ...toAccessRecord(request), by, address, node, placement, session },
@@ -102,6 +105,7 @@ export class StreamService {
 
   #targetOf(name: string, workload: string, request: StreamRequest): AtRest | { readonly node: string } | Rejection {
     const { world } = this.#parts.store;
+    if (request.t === "backup") return locateBackupReader(world, { name }, workload, request);
     if ((request.t === "download" || request.t === "upload") && request.atRest === true)
       return locateAtRest(world, { name }, workload, request);
     const row = world.get(placements, request.placement)?.row;

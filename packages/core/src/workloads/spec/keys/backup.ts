@@ -24,6 +24,8 @@ const secret = (name: string, doc: string) => ({
 const keep = (example: number, doc: string) => key(is.whole(1, 10_000), String(example), "none", doc);
 const Kept = optional(between(1, 10_000));
 
+const ExcludedFolder = text(255);
+
 const backupKeys = {
   repository: {
     ...key(
@@ -89,6 +91,17 @@ const backupKeys = {
     ...key(is.names(Name, 8), '["data"]', "all", "The volumes that the schedules are for."),
     stored: field("volumes", optional(listOf(text(40), 8))),
     tenants: free,
+  },
+  exclude: {
+    ...key(
+      is.value(listOf(ExcludedFolder, 32), "a list of at most 32 folders"),
+      '["data/cache"]',
+      "none",
+      "Folders that backups leave out, each as the volume's name and a path in it. A restore leaves them as they are.",
+    ),
+    stored: field("exclude", optional(listOf(ExcludedFolder, 32))),
+    tenants: free,
+    level: 7,
   },
   before: {
     ...key(is.command, '"pg_dumpall -f data/dump.sql"', "none", "Runs inside the instance first. It must exit with 0."),

@@ -8,6 +8,7 @@ import { noData, type Disk } from "../drivers/content.ts";
 import { FolderContent, isFolder } from "../drivers/folder-content.ts";
 import type { DiskDriver } from "../../workloads/runtime/runtime.ts";
 import { runTool } from "../../workloads/runtime/tool.ts";
+import { exclusionWords, literalPattern } from "./exclusions.ts";
 import { betweenHooks } from "./hooks.ts";
 import { diskFile, hostOf, type Job } from "./job.ts";
 import { withMachineCopy } from "./machine-copy.ts";
@@ -135,9 +136,13 @@ async function store(job: Job, restic: Restic, reading: Reading): Promise<void> 
 }
 
 async function upload(job: Job, restic: Restic, { disk, consistency, rereadsAll }: Reading): Promise<void> {
-  const { volume, tenant, cluster, at } = job.order;
+  const { volume, tenant, cluster, at, exclude = [] } = job.order;
   const isLive = consistency === "hook" || consistency === "none";
-  const { words, through, root } = await prepareSource(disk, isLive && tenant !== null ? inFolderWithoutLinks : inFolder);
+  const { words, through, root } = await prepareSource(
+    disk,
+    isLive && tenant !== null ? inFolderWithoutLinks : inFolder,
+    exclude,
+  );
   const tags = [`cluster=${cluster}`, `job=${job.id}`, `consistency=${consistency}`].flatMap((tag) => ["--tag", tag]);
   // Retention and restores go by the date, so it is the cluster's and not this node's.
   const options = ["--time", timeText(at), ...(rereadsAll ? ["--force"] : [])];
@@ -174,7 +179,8 @@ async function upload(job: Job, restic: Restic, { disk, consistency, rereadsAll 
   if (id === undefined) throw new Error("restic has named no backup");
   const bytes = asCount(summary["total_bytes_processed"]);
   const addedBytes = asCount(summary["data_added"]);
-  job.outcome.backup = { id, bytes, addedBytes, consistency, ...(root !== undefined && { root }) };
+  // With `root` in the catalog a restore would not read the tags, and so not learn what is left out.
+  job.outcome.backup = { id, bytes, addedBytes, consistency, ...(root !== undefined && exclude.length === 0 && { root }) };
 }
 
 /** Shell scripts that restic is run through. $0 is the path of the data, and "$@" is restic's command. */
@@ -193,14 +199,19 @@ const fromFile = 'exec "$@" <"$0"';
  * restic's arguments for this disk. restic stores neither the owner and mode of "." nor an empty folder, so tags record both. An empty volume
  * is backed up as one placeholder file.
  */
-async function prepareSource({ type, path }: Disk, enter: string) {
+async function prepareSource({ type, path: given }: Disk, enter: string, exclude: readonly string[]) {
+  const path = exclude.length === 0 ? given : (await runTool("realpath", ["--", given])).replace(/\n$/, "");
   if (type === "device") return { words: ["--stdin", "--stdin-filename", diskFile], through: [fromFile, path] as const };
-  const test = ["-maxdepth", "0", "-printf", "%U:%G:%m", "-empty", "-printf", " empty"];
-  const [root = "", empty] = (await runTool("find", [`${path}/`, ...test], { timeout: 30_000 })).split(" ");
-  return empty === undefined
-    ? { words: ["--tag", `root=${root}`, "."], through: [enter, path] as const, root }
+  const root = await runTool("find", [`${path}/`, "-maxdepth", "0", "-printf", "%U:%G:%m"], { timeout: 30_000 });
+  // restic also refuses a backup of which all is excluded.
+  const notExcluded = exclude.flatMap((folder) => (folder.includes("/") ? [] : ["!", "-name", literalPattern(folder)]));
+  const test = ["-mindepth", "1", "-maxdepth", "1", ...notExcluded, "-printf", "found", "-quit"];
+  const hasFiles = (await runTool("find", [`${path}/`, ...test], { timeout: 30_000 })) !== "";
+  const words = ["--tag", `root=${root}`, ...exclusionWords(path, exclude)];
+  return hasFiles
+    ? { words: [...words, "."], through: [enter, path] as const, root }
     : {
-        words: ["--tag", `root=${root}`, "--tag", "empty=true", "--stdin", "--stdin-filename", "empty"],
+        words: [...words, "--tag", "empty=true", "--stdin", "--stdin-filename", "empty"],
         through: [fromFile, "/proc/version"] as const,
       };
 }

@@ -31,7 +31,9 @@ import { endLeftMachineCopy } from "./machine-copy.ts";
 import { noteKeptData } from "./replaced-data.ts";
 import { list, verify } from "./retention-and-verify.ts";
 import { Restic } from "./restic.ts";
-import { restore } from "./restore.ts";
+import { read } from "./read.ts";
+import { ReaderSlot } from "./reader.ts";
+import { empty, restore, restorePath } from "./restore.ts";
 import { roomIn, whileRoomLasts } from "./disk-space-guard.ts";
 import { resolveSecret } from "./secrets.ts";
 import { rollBack, snapshot } from "./snapshots.ts";
@@ -67,6 +69,7 @@ const restartsMax = 3;
 const writerStarted = new Error("the instance keeps starting while its data is read");
 
 export class JobRunner {
+  readonly reader = new ReaderSlot();
   readonly #ports: JobPorts;
   readonly #id: string;
   readonly #ending = new AbortController();
@@ -150,7 +153,7 @@ export class JobRunner {
       delete job.outcome.fault;
       // A resumed job that is cancelled must still delete the snapshot of its earlier attempt. That also clears the attempt's unfinished
       // copies.
-      if (job.signal.aborted && job.isResumed && !["verify", "list"].includes(job.order.task.kind))
+      if (job.signal.aborted && job.isResumed && !["verify", "list", "read"].includes(job.order.task.kind))
         await (await job.driver()).deleteSnapshot(job.order.volume, backupSnapshot);
       job.signal.throwIfAborted();
       await this.#save({});
@@ -224,6 +227,7 @@ export class JobRunner {
       },
       refuseIfMoved: () => this.#refuseIfMoved(),
       awaitSwap: () => this.#awaitSwap(signal),
+      acceptReader: () => this.reader.accept(signal),
     };
   }
 
@@ -308,7 +312,11 @@ async function carryOut(job: Job): Promise<void> {
     case "list":
       return list(job, task.from);
     case "restore":
-      return restore(job, task.from, task.backup);
+      return task.path === undefined ? restore(job, task.from, task.backup) : restorePath(job, task.from, task.backup, task.path);
+    case "read":
+      return read(job, task.from, task.backup);
+    case "empty":
+      return empty(job);
     default:
       throw new Error("this agent does not know such a job; upgrade it");
   }

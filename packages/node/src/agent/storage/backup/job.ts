@@ -4,6 +4,7 @@ import type { JobOrder } from "@aether/core/internal/storage/job/view";
 import type { DataNotes } from "../drivers/data-notes.ts";
 import type { Launcher } from "../../workloads/runtime/launcher.ts";
 import type { DiskDriver, ExecRequest, Execution, Task } from "../../workloads/runtime/runtime.ts";
+import type { Reader } from "./reader.ts";
 import type { Restic } from "./restic.ts";
 
 export interface Instances {
@@ -49,6 +50,8 @@ export interface Job extends Instances, VolumeAccess {
   readonly refuseIfMoved: () => Promise<void>;
   /** Reports `staged`, and resolves when the swap is ordered, no task has the volume and its epoch mark is raised. */
   readonly awaitSwap: () => Promise<void>;
+  /** Resolves when a stream asks for the files of its backup. */
+  readonly acceptReader: () => Promise<Reader>;
 }
 
 /** The job's volume, or all disks of its machine. For a clone, the new ones. */

@@ -4,6 +4,8 @@ import { join } from "node:path";
 import type { JobReport } from "@aether/core/internal/storage/job/shapes";
 import type { JobOrder } from "@aether/core/internal/storage/job/view";
 import { jobsInView } from "@aether/core/internal/storage/job/view-key";
+import type { BackupRequest } from "@aether/core/internal/workloads/exec/routes";
+import type { Execution } from "../../workloads/runtime/runtime.ts";
 import type { Orders } from "../../ports.ts";
 import { listNames } from "../drivers/epoch-mark.ts";
 import { Slots } from "../../workloads/tasks/slots.ts";
@@ -58,6 +60,12 @@ export class VolumeJobs {
         .catch(() => undefined)
         .then(() => this.#runners.delete(id));
     }
+  }
+
+  readBackup(request: BackupRequest): Execution {
+    const runner = this.#runners.get(request.job)?.runner;
+    if (runner === undefined) throw new Error(`this node has no job ${request.job}`);
+    return runner.reader.connect(request);
   }
 
   /** Receipts by thing. */

@@ -2,6 +2,8 @@
 import { existsSync } from "node:fs";
 import { join } from "node:path";
 import { jobsInView } from "@aether/core/internal/storage/job/view-key";
+import type { BackupRequest } from "@aether/core/internal/workloads/exec/routes";
+import type { Execution } from "../../workloads/runtime/runtime.ts";
 import type { Orders } from "../../ports.ts";
 import { reasonOf } from "../../workloads/tasks/record.ts";
 import type { JobPorts } from "./job-runner.ts";
@@ -28,6 +30,12 @@ export class LazyJobs {
 
   tasksChanged(): void {
     if (this.#orders !== undefined) this.#jobs?.obey(this.#orders);
+  }
+
+  async readBackup(request: BackupRequest): Promise<Execution> {
+    await this.#loading;
+    if (this.#jobs === undefined) throw new Error(`this node has no job ${request.job}`);
+    return this.#jobs.readBackup(request);
   }
 
   get states(): VolumeJobs["states"] {

@@ -4,6 +4,7 @@ import { addAbortListener } from "node:events";
 import { writeFile } from "node:fs/promises";
 import { join } from "node:path";
 import { createInterface } from "node:readline";
+import { PassThrough, type Readable } from "node:stream";
 import { setTimeout as sleep } from "node:timers/promises";
 import { backoffMs } from "@aether/core/internal/kernel/backoff";
 import type { Repository } from "@aether/core/internal/workloads/spec/backup";
@@ -30,6 +31,8 @@ export interface Call {
   readonly through?: readonly [script: string, path: string];
   /** A file that gets its output, with holes in place of zeros. */
   readonly into?: string;
+  /** Gets its output unread, and must consume it. */
+  readonly onOutput?: (output: Readable) => void;
   readonly onLine?: (line: string) => void;
   readonly onErrorLine?: (line: string) => void;
   readonly onStart?: (pid: number) => void;
@@ -124,6 +127,27 @@ export class Restic {
     }
   }
 
+  /** Its output, read no faster than the caller takes it. A caller that stops early closes the pipe, which ends restic. It must take no lock. */
+  async *output(words: readonly string[], through: NonNullable<Call["through"]>): AsyncGenerator<Buffer> {
+    const output = new PassThrough();
+    const onOutput = (stdout: Readable): void => {
+      stdout.pipe(output, { end: false });
+      output.once("close", () => stdout.destroy());
+    };
+    // Without this, restic's end would not be seen while a reader that has stalled leaves the pipe full.
+    const listener = addAbortListener(this.#setting.signal, () => output.destroy(this.#setting.signal.reason as Error));
+    output.on("error", () => undefined);
+    this.#once(words, { through, onOutput }).then(
+      () => output.end(),
+      (error: Error) => output.destroy(error),
+    );
+    try {
+      yield* output as AsyncIterable<Buffer>;
+    } finally {
+      listener[Symbol.dispose]();
+    }
+  }
+
   /** Oldest first. It takes no lock, so it also works during a prune and with keys that only read. */
   async list(...filter: readonly string[]): Promise<readonly Stored[]> {
     return storedIn(await this.run(["snapshots", "--json", "--no-lock", ...filter]));
@@ -165,7 +189,7 @@ export class Restic {
   }
 
   /** Runs restic once. It is ended by SIGINT, on which it removes its lock; setpriv has it get that signal also when the agent dies. */
-  async #once(words: readonly string[], { through, into, onLine, onErrorLine, onStart }: Call): Promise<string> {
+  async #once(words: readonly string[], { through, into, onOutput, onLine, onErrorLine, onStart }: Call): Promise<string> {
     const { signal } = this.#setting;
     signal.throwIfAborted();
     const shell = through === undefined ? [] : ["sh", "-c", ...through];
@@ -186,7 +210,8 @@ export class Restic {
       words[0] !== "init" && isHopeless(line) && !child.killed ? end() : onErrorLine?.(line),
     );
     const written = into === undefined ? null : writeSparse(child.stdout, into);
-    if (onLine) createInterface({ input: child.stdout }).on("line", onLine);
+    if (onOutput) onOutput(child.stdout);
+    else if (onLine) createInterface({ input: child.stdout }).on("line", onLine);
     else if (written === null)
       child.stdout.setEncoding("utf8").on("data", (text: string) => (printed += printed.length < outputCharsMax ? text : ""));
     if (child.pid !== undefined) onStart?.(child.pid);

@@ -1,18 +1,24 @@
-/** Restores a backup beside the volume and verifies it. The driver swaps it in when the leader has ordered that. */
+/** Stages new data beside the volume: a backup, one path of it, or nothing. The driver swaps it in when the leader has ordered that. */
+import { randomUUID } from "node:crypto";
 import { join } from "node:path";
+import { formatBackupPath, isBelow, parseBackupPath } from "@aether/core/internal/storage/job/backup-path";
 import { firmwareFiles } from "@aether/core/internal/workloads/spec/firmware";
 import { isShared, isStandalone } from "@aether/core/internal/workloads/spec/storage";
-import type { Disk } from "../drivers/content.ts";
+import { noData, type Disk } from "../drivers/content.ts";
+import { copyTree, removeFolder } from "../drivers/folder-content.ts";
 import { refuseForeignData } from "../drivers/data-notes.ts";
 import { runTool } from "../../workloads/runtime/tool.ts";
 import { textIn } from "../../monitoring/telemetry/reading.ts";
+import { findEntry, withLastArgument } from "./backup-files.ts";
+import { excludedIn, literalPattern, notInBackup } from "./exclusions.ts";
+import { graft } from "./graft.ts";
 import { digHoles } from "./holes.ts";
 import { diskFile, hostOf, type Job } from "./job.ts";
 import { keepReplacedData } from "./replaced-data.ts";
 import type { Stored } from "./restic-output.ts";
 import { lacksFlag, type Call, type Restic } from "./restic.ts";
 
-type Source = Pick<Stored, "id" | "tags">;
+export type Source = Pick<Stored, "id" | "tags">;
 
 export async function restore(job: Job, from: string, backup: string): Promise<void> {
   const { volume, sizeBytes, machine, root, tenant, node, location } = job.order;
@@ -29,13 +35,84 @@ export async function restore(job: Job, from: string, backup: string): Promise<v
     // Note this node as the writer before the swap. The former holder may see the same disk, and would otherwise set this data aside.
     if (location !== undefined && !isShared(job.order.driver)) await notes.add("node", node);
     await job.awaitSwap();
+    await keepExcluded(job, machine ? [] : excludedIn(source), stage.path);
     await keepReplacedData(job, job.order);
     await notes.set("tenant", tenant ?? "");
   });
   await notes.set("began", null);
 }
 
-async function findBackup(job: Job, restic: Restic, from: string, backup: string): Promise<Source> {
+/**
+ * The new data is a copy of the present data, in which one file or folder is as in the backup. The copy is made when the instance has
+ * stopped. So the swap is that of any restore: it is whole or not at all, and can be undone.
+ */
+export async function restorePath(job: Job, from: string, backup: string, written: string): Promise<void> {
+  const { volume, sizeBytes } = job.order;
+  const path = parseBackupPath(written);
+  if (!path) throw new Error("the path must lie below the top of the volume");
+  const driver = await job.driver();
+  if (!(await driver.has(volume))) throw noData(volume);
+  const restic = await job.restic();
+  const source = await findBackup(job, restic, from, backup);
+  if (source.tags.has("empty") || (await findEntry(restic, source.id, path)) === undefined) {
+    const { message } = notInBackup(source, path);
+    throw new Error(`${message}; see: aether volume backup files ${volume} --backup ${source.id.slice(0, 8)}`);
+  }
+  await driver.replace(volume, sizeBytes, "folder", async (stage) => {
+    const downloaded = join(stage.path, `.aether-restore-${randomUUID()}`);
+    job.say({ step: "restoring and verifying" });
+    await job.withRoom(async (signal) => {
+      const through = withLastArgument(`--include=/${literalPattern(path)}`);
+      await restoreFiles({ ...job, signal }, await job.restic(signal), source.id, downloaded, { through });
+    });
+    await job.awaitSwap();
+    const present = await driver.attachReader(volume);
+    await job.withRoom((signal) => copyTree(present.path, stage.path, signal));
+    const grafted = await graft(downloaded, stage.path, path, "move", job.signal);
+    if (grafted === "missing") throw new Error(`restic has not restored ${formatBackupPath(path)}`);
+    if (grafted === "blocked")
+      throw new Error(`a link or a file stands where ${formatBackupPath(path)} has a folder; restore that folder instead`);
+    await removeFolder(downloaded);
+    await keepExcluded(
+      job,
+      excludedIn(source).filter((folder) => isBelow(folder, path)),
+      stage.path,
+    );
+    await keepReplacedData(job, job.order);
+  });
+}
+
+/** The top folder keeps its owner and mode, which a container may have set. */
+export async function empty(job: Job): Promise<void> {
+  const { volume, sizeBytes } = job.order;
+  const driver = await job.driver();
+  await driver.replace(volume, sizeBytes, "folder", async (stage) => {
+    await job.awaitSwap();
+    if (await driver.has(volume)) {
+      const present = await driver.attachReader(volume);
+      await setRoot(stage.path, (await runTool("stat", ["-L", "-c", "%u:%g:%a", "--", present.path])).trim());
+    }
+    await keepReplacedData(job, job.order);
+  });
+}
+
+/** Copies the folders that the backup has left out from the present data, because the restore would otherwise delete them. */
+async function keepExcluded(job: Job, folders: readonly string[], stage: string): Promise<void> {
+  if (folders.length === 0) return;
+  const driver = await job.driver();
+  const present = (await driver.has(job.order.volume)) ? await driver.attachReader(job.order.volume) : undefined;
+  const kept: string[] = [];
+  const missing: string[] = [];
+  await job.withRoom(async (signal) => {
+    for (const folder of folders) {
+      const isKept = present !== undefined && (await graft(present.path, stage, folder, "copy", signal)) === "done";
+      (isKept ? kept : missing).push(formatBackupPath(folder));
+    }
+  });
+  job.outcome.excluded = { kept, missing };
+}
+
+export async function findBackup(job: Job, restic: Restic, from: string, backup: string): Promise<Source> {
   const { volume, tenant } = job.order;
   job.say({ step: "reading the repository" });
   const [stored, other] = (await restic.list("--host", hostOf(from, tenant))).filter(({ id }) => id.startsWith(backup));
@@ -65,8 +142,13 @@ async function download(job: Job, restic: Restic, { id, tags }: Source, { type, 
   } finally {
     clearInterval(timer);
   }
-  const [, uid, gid, mode] = /^(\d{1,10}):(\d{1,10}):([0-7]{1,4})$/.exec(tags.get("root") ?? "") ?? [];
-  if (job.order.machine || mode === undefined) return;
+  if (!job.order.machine) await setRoot(path, tags.get("root") ?? "");
+}
+
+/** `root` is UID:GID:MODE. Anything else changes nothing. */
+async function setRoot(path: string, root: string): Promise<void> {
+  const [, uid, gid, mode] = /^(\d{1,10}):(\d{1,10}):([0-7]{1,4})$/.exec(root) ?? [];
+  if (mode === undefined) return;
   if (process.getuid?.() === 0) await runTool("chown", [`+${uid}:+${gid}`, "--", path]);
   // Five digits also clear the bits that a folder has inherited.
   await runTool("chmod", [mode.padStart(5, "0"), "--", path]);

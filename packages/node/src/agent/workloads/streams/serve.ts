@@ -1,6 +1,6 @@
 /** The agent's side of streams: it dials when a member asks, and carries out the one order that comes. */
 import type { Duplex } from "node:stream";
-import type { LogsRequest, StreamOrder, VolumeAccess } from "@aether/core/internal/workloads/exec/routes";
+import type { BackupRequest, LogsRequest, StreamOrder, VolumeAccess } from "@aether/core/internal/workloads/exec/routes";
 import { reject } from "@aether/core/internal/kernel/command";
 import type { CopyOrder } from "@aether/core/internal/storage/volume/order";
 import type { WebSocket } from "ws";
@@ -13,6 +13,7 @@ export interface Placements {
   logFile(placement: string): string | undefined;
   exec(placement: string, request: ExecRequest): Promise<Execution>;
   execInVolume?(volume: VolumeAccess, command: readonly string[]): Promise<Execution>;
+  readBackup?(request: BackupRequest): Promise<Execution>;
   openScreen?(placement: string): Promise<Duplex>;
   copyVolume(end: StreamEnd, order: CopyOrder): Promise<void>;
   acceptMigration?(ws: WebSocket, order: MigrationOrder): void;
@@ -50,6 +51,8 @@ export class AgentStreams {
     if (order?.t === "migration" && this.#placements.acceptMigration) return this.#placements.acceptMigration(ws, order);
     if (order?.t === "volume-send" || order?.t === "volume-receive")
       return this.#placements.copyVolume(new StreamEnd(ws), order).then(() => ws.close());
+    if (order?.t === "backup" && this.#placements.readBackup)
+      return attach(new StreamEnd(ws), await this.#placements.readBackup(order), undefined).then(() => ws.close());
     if (order?.t !== "logs" && order?.t !== "exec" && order?.t !== "console")
       throw new Error("the agent got no order that it knows");
     if (this.#open.size > streamsMax)

@@ -99,7 +99,7 @@ export function startJob(setting: JobSetting, task: JobTask, changes: Partial<Jo
   );
   runner.obey(order, epoch);
   const outcome = runner.run(new Slots(1)).then(() => (runner.report as { outcome: Outcome }).outcome);
-  return { outcome, tasksChanged: () => runner.obey(order, epoch) };
+  return { outcome, runner, tasksChanged: () => runner.obey(order, epoch) };
 }
 
 const epoch = { generation: 1, index: 5 };

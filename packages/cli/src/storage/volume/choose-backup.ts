@@ -1,0 +1,43 @@
+/** The backup that `--backup`, `--at` and `--from-volume` mean. Without them it is the newest. */
+import type { Backup } from "@aether/core/internal/storage/job/shapes";
+import { exit, Failure, usage } from "../../base/terminal/failure.ts";
+import { parseMoment } from "../../base/terminal/moment.ts";
+import { checkedVolume, listBackups, readCatalog, type Session } from "./backup-api.ts";
+import { backupText, warningsOf } from "./backup-text.ts";
+
+export interface BackupChoice {
+  /** The volume of which it was made. */
+  readonly from: string;
+  readonly backup: string;
+  readonly what: string;
+}
+
+/** The job names one backup, so that a later one cannot take the place of the one that was confirmed. */
+export async function chooseBackup(session: Session, id: string): Promise<BackupChoice> {
+  const { api, call } = session;
+  const from = checkedVolume(call.text("from-volume") ?? id);
+  const named = call.text("backup")?.toLowerCase();
+  const at = call.text("at");
+  const until = at === undefined ? Infinity : parseMoment(at, Date.now());
+  if (until === null) throw usage(`${JSON.stringify(at)} is no time`, "for example: --at '2026-11-21 12:00', or --at '2h ago'");
+  if (named !== undefined && !/^[0-9a-f]{8,64}$/.test(named))
+    throw usage(`${JSON.stringify(named.slice(0, 70))} is no id of a backup`, `see: aether volume backup list ${id}`);
+  const pick = (backups: readonly Backup[] = []) => backups.findLast((each) => named?.startsWith(each.id) ?? each.at <= until);
+  const choice = (backup: string, text: string): BackupChoice => ({
+    from,
+    backup,
+    what: `${from === id ? "" : `${from}'s `}backup ${text}`,
+  });
+  const catalog = await readCatalog(api, id);
+  session.shell.err(warningsOf(catalog));
+  const known = pick(from === id ? catalog.backups : []);
+  // The catalog lists only the newest backups. A named one that it lacks is passed on, for the node to find in the repository.
+  if (named !== undefined) return choice(named, known === undefined ? named : backupText(known));
+  if (known !== undefined) return choice(known.id, backupText(known));
+  const { backups, others = [] } = await listBackups(session, id, from);
+  const found = pick(backups);
+  if (found !== undefined) return choice(found.id, backupText(found));
+  const hint =
+    others.length > 0 ? `it has some of ${others.join(", ")}; name one with --from-volume` : `see: aether volume show ${id}`;
+  throw new Failure(exit.notFound, `the repository has no backup of ${from}${at === undefined ? "" : " that old"}`, hint);
+}

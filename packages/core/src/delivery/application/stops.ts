@@ -1,0 +1,153 @@
+/**
+ * Carries out the stops, starts and restarts of an application's services (docs/internals/delivery/stops.md).
+ *
+ * An order is queued, then begun, then ended. A queued stop begins when the service's users have stopped. A queued start or restart begins
+ * when the services that it uses have ended theirs. Services that use each other, directly or not, do not wait for each other.
+ */
+import type { DomainEvent } from "../../kernel/event.ts";
+import type { World } from "../../kernel/world.ts";
+import { fullNameOf } from "../../workloads/names/names.ts";
+import { placements } from "../../workloads/placement/state.ts";
+import { placementPresence } from "../../workloads/scheduler/eligibility.ts";
+import { findBlockingStop } from "../../workloads/scheduler/stopped-instances.ts";
+import type { WorkloadSpec } from "../../workloads/spec/spec.ts";
+import { WorkloadRestarted, WorkloadSchedulePaused, WorkloadScheduleResumed } from "../../workloads/workload/events.ts";
+import { workloads } from "../../workloads/workload/state.ts";
+import { activeOf, type Deployment } from "../deployment/state.ts";
+import { isForward } from "../deployment/transitions.ts";
+import { workloadName } from "../release/release.ts";
+import { ServiceOrderBegun, ServiceOrderEnded, type OrderKind } from "./events.ts";
+import { isBusy, jobsOf } from "./jobs.ts";
+import { computeSides, type Side, type Sides } from "./sides.ts";
+import { endsUpStopped, services, type Service } from "./state.ts";
+
+export interface StopInTheWay {
+  readonly waitsFor: string;
+  readonly needsPerson: boolean;
+}
+
+export function planStops(world: World, service: Service, sides: Sides, isDue: (at: number) => boolean): readonly DomainEvent[] {
+  return [...planOrder(world, service, sides, isDue), ...planPauses(world, service)];
+}
+
+function planOrder(world: World, service: Service, sides: Sides, isDue: (at: number) => boolean): readonly DomainEvent[] {
+  const { order, settings } = service.row;
+  if (order === undefined) return [];
+  if (!order.hasBegun) return findTurnObstacle(world, service) === undefined ? beginOrder(world, service, order.kind) : [];
+  const ended = [ServiceOrderEnded.of(service.id, {})];
+  if (order.kind === "stop") return hasLiveInstance(world, service) ? [] : ended;
+  if (sides.running.every((side) => isUp(world, side))) return ended;
+  // A service that does not come up must not keep the others down for ever. Each instance that becomes ready renews the time.
+  const progressAt = Math.max(service.at, ...sides.running.flatMap(({ ready }) => ready.map(({ at }) => at)));
+  return isDue(progressAt + settings.rollout.deadlineMs) ? ended : [];
+}
+
+export function beginOrder(world: World, service: Service, kind: OrderKind): readonly DomainEvent[] {
+  const sides = kind === "restart" ? computeSides(world, service).running : [];
+  const restarted = sides.filter(({ workload }) => world.get(workloads, workload)?.row.wanted === "running");
+  return [ServiceOrderBegun.of(service.id, { kind }), ...restarted.map(({ workload }) => WorkloadRestarted.of(workload, {}))];
+}
+
+/** What a queued order waits for, in words. Undefined when it is its turn. */
+export function findTurnObstacle(world: World, service: Service): string | undefined {
+  const kind = service.row.order?.kind;
+  // The deployment of a stopped service ends within moments. An instance that started before that would fail its deadlines.
+  const deployment = findForwardDeployment(world, service.id);
+  if (deployment !== undefined) return `deployment ${deployment.id} to end`;
+  const ordered = world.by(services, "application", service.row.application).filter(({ row }) => row.order !== undefined);
+  if (kind !== "stop") {
+    const used = ordered.find((other) => other.row.order?.kind !== "stop" && comesAfter(world, service, other));
+    return used && `${fullNameOf(world, used.id)} to be ready`;
+  }
+  const user = ordered.find((other) => other.row.order?.kind === "stop" && comesAfter(world, other, service));
+  if (user !== undefined) return `${fullNameOf(world, user.id)} to stop`;
+  const job = jobsOf(world, service.row).find((each) => usedIdsOf(each.row.spec).includes(service.id) && isBusy(world, each));
+  const hint = `to stop now: aether app stop ${fullNameOf(world, service.id)}`;
+  return job && `the run of job ${fullNameOf(world, job.id)} to end; ${hint}`;
+}
+
+/** The deployment that has begun and still heads for its candidate. */
+export function findForwardDeployment(world: World, service: string): Deployment | undefined {
+  const deployment = activeOf(world, service);
+  return deployment !== undefined && isForward(deployment.row.state) ? deployment : undefined;
+}
+
+/**
+ * What keeps a queued deployment from beginning, with the way out. It would fail, and be rolled back, if it began without a service that
+ * its instances or its jobs use. A stopped service takes a release without running it, so it needs nothing but what those jobs use.
+ */
+export function findStopInTheWay(world: World, service: Service, { id, row }: Deployment): StopInTheWay | undefined {
+  const { isStopped, order, application } = service.row;
+  const name = fullNameOf(world, service.id);
+  if (order?.hasBegun === false && order.kind !== "stop") return { waitsFor: `the ${order.kind} of ${name}`, needsPerson: false };
+  const hasSteps = row.rollout.steps.length > 1 || row.rollout.steps.some(({ gate }) => gate);
+  const isStopping = order?.kind === "stop" && !order.hasBegun;
+  if (isStopping || (isStopped === true && hasSteps)) return stoppedInTheWay(name);
+
+  const jobSpecs = jobsOf(world, service.row).flatMap(({ row: { staged } }) =>
+    staged?.spec?.before !== undefined && staged.deployments.includes(id) ? staged.spec : [],
+  );
+  const needed = [...(isStopped === true ? [] : [row.release.spec]), ...jobSpecs].flatMap(usedIdsOf);
+  for (const used of needed.flatMap((each) => world.get(services, each) ?? [])) {
+    if (used.row.application !== application || !isUnavailable(used)) continue;
+    const usedName = fullNameOf(world, used.id);
+    return endsUpStopped(used.row) ? stoppedInTheWay(usedName) : { waitsFor: `${usedName} to start`, needsPerson: false };
+  }
+
+  const shared =
+    row.release.inPlace && isStopped !== true ? world.get(workloads, workloadName(service.id, row.release)) : undefined;
+  const stop = shared && findBlockingStop(world, shared);
+  return stop && { waitsFor: `an instance: ${stop.why}; ${stop.hint}`, needsPerson: true };
+}
+
+const stoppedInTheWay = (name: string): StopInTheWay => ({
+  waitsFor: `${name}, which is stopped; first: aether app start ${name}`,
+  needsPerson: true,
+});
+
+/** A scheduled job is paused while all services of its application are stopped, or one that it uses. A run that has begun goes on. */
+function planPauses(world: World, service: Service): readonly DomainEvent[] {
+  const all = world.by(services, "application", service.row.application).filter(({ row }) => !row.removing);
+  const unavailable = all.filter(isUnavailable).map(({ id }) => id);
+  const isAllStopped = all.length > 0 && unavailable.length === all.length;
+  return jobsOf(world, service.row).flatMap(({ id, row }) => {
+    const lacksService = isAllStopped || usedIdsOf(row.spec).some((used) => unavailable.includes(used));
+    const isPaused = lacksService && row.spec.schedule !== undefined;
+    if (isPaused === (row.isPaused === true)) return [];
+    return (isPaused ? WorkloadSchedulePaused : WorkloadScheduleResumed).of(id, {});
+  });
+}
+
+/** From the order to stop until the end of the start. */
+const isUnavailable = ({ row }: Service): boolean =>
+  row.isStopped === true || (row.order !== undefined && row.order.kind !== "restart");
+
+/** A lost node is not waited for. */
+export const hasLiveInstance = (world: World, service: Service): boolean =>
+  world
+    .by(workloads, "service", service.id)
+    .flatMap(({ id }) => world.by(placements, "workload", id))
+    .some(({ row }) => row.ended === null && placementPresence(world, row) === "present");
+
+/** Whether all instances of the side are ready, and none still has a restart before it. */
+function isUp(world: World, { workload, ready, size }: Side): boolean {
+  const run = world.get(workloads, workload)?.row.run;
+  return ready.filter(({ row }) => row.run === run).length >= size;
+}
+
+export const usedIdsOf = (spec: WorkloadSpec): readonly string[] => spec.template.uses ?? [];
+
+/** Whether `user` needs `used`, and `used` does not need `user` in turn. */
+const comesAfter = (world: World, user: Service, used: Service): boolean =>
+  needs(world, user, used.id) && !needs(world, used, user.id);
+
+/** Directly, or through other services of its application. */
+function needs(world: World, user: Service, used: string): boolean {
+  const reached = new Set([user.id]);
+  for (const id of reached) {
+    const row = world.get(services, id)?.row;
+    if (row?.application !== user.row.application || row.stable === null) continue;
+    for (const next of usedIdsOf(row.stable.spec)) reached.add(next);
+  }
+  return reached.has(used);
+}

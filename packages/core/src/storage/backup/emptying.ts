@@ -1,0 +1,72 @@
+/** An instance that starts empty gets a job for each of its volumes. The job replaces the data as a restore does, so it can be undone. */
+import { featureLevelOf } from "../../cluster/cluster/state.ts";
+import { reject, type DecideContext, type Rejection } from "../../kernel/command.ts";
+import type { DomainEvent } from "../../kernel/event.ts";
+import type { World } from "../../kernel/world.ts";
+import type { Workload } from "../../workloads/scheduler/instances.ts";
+import { instanceNameOf } from "../../workloads/scheduler/stopped-instances.ts";
+import { isResponding } from "../../workloads/scheduler/volume-failover.ts";
+import { volumeIdOf } from "../../workloads/spec/storage.ts";
+import { VolumeJobCancelOrdered, VolumeJobRequested } from "../job/events.ts";
+import { parentOf } from "../job/state.ts";
+import type { VolumeAtStake } from "../stakes/shapes.ts";
+import { describeVolume } from "../stakes/volume.ts";
+import { volumes, writerOf, type Volume } from "../volume/state.ts";
+import { findJobsInTheWay } from "./decide.ts";
+import { findAgentFault } from "./dispatch.ts";
+import { whyNotKept } from "./replaced-data.ts";
+import { queueRefusal, taskRefusal } from "./request-refusals.ts";
+import { jobId, request } from "./review.ts";
+
+const task = { kind: "empty" } as const;
+
+export function requestEmptying(
+  world: World,
+  workload: Workload,
+  slot: string,
+  { bits }: DecideContext,
+): { readonly events: readonly DomainEvent[]; readonly jobs: readonly string[] } | Rejection {
+  if (featureLevelOf(world) < 7)
+    return reject("feature_level", "an empty start needs feature level 7", "see: aether cluster upgrade --help");
+  const { template } = workload.row.spec;
+  const name = instanceNameOf(world, workload, slot);
+  // What the instance only reads is another's data.
+  const entries = template.volumes.filter(({ readOnly }) => readOnly !== true);
+  if (entries.length === 0) return reject("conflict", `${name} has no volume of its own`, "leave out --empty");
+  const own = entries
+    .flatMap((entry) => world.get(volumes, volumeIdOf(workload.id, slot, entry)) ?? [])
+    .filter((volume) => volume.row.used && volume.row.wanted === "kept" && writerOf(volume) === workload.id);
+  const [first] = own;
+  if (first !== undefined && template.kind === "vm")
+    return reject(
+      "conflict",
+      `${name} is a machine, whose disks are made anew from their images`,
+      `to delete one: aether volume remove ${first.id}`,
+    );
+  const [refusal] = own.flatMap((volume) => emptyingRefusal(world, workload, volume) ?? []);
+  if (refusal !== undefined) return refusal;
+
+  const inTheWay = new Set(own.flatMap(({ id }) => findJobsInTheWay(world, id, task).map((job) => job.id)));
+  const jobs = own.map(({ id }) => jobId(id, bits));
+  const cancellations = [...inTheWay].map((id) => VolumeJobCancelOrdered.of(id, {}));
+  return { events: [...cancellations, ...jobs.map((id) => request(world, id, task))], jobs };
+}
+
+function emptyingRefusal(world: World, workload: Workload, { id, row: { node } }: Volume): Rejection | null {
+  if (!isResponding(world, node))
+    return reject("conflict", `${id} is on ${node}, which does not answer`, `to give its data up: aether volume remove ${id}`);
+  const agentFault = findAgentFault(world, id, task, node);
+  if (agentFault !== null) return reject("feature_level", agentFault, "upgrade that agent");
+  return taskRefusal(world, workload, id, task) ?? queueRefusal(world, id, task);
+}
+
+/** The volumes that these events empty. One whose data cannot be kept counts as deleted. */
+export function findEmptiedVolumes(world: World, events: readonly DomainEvent[]): readonly VolumeAtStake[] {
+  return events.flatMap((event) => {
+    const isEmptying = event.type === VolumeJobRequested.type && (event as typeof VolumeJobRequested.Type).task.kind === "empty";
+    const volume = isEmptying ? world.get(volumes, parentOf(event.id)) : undefined;
+    if (volume === undefined) return [];
+    const effect = whyNotKept(world, [volume.id], volume.row.node) === null ? "emptied" : "deleted";
+    return { ...describeVolume(world, volume, effect), needsConsent: true };
+  });
+}

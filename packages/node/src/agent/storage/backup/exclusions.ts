@@ -1,0 +1,36 @@
+/**
+ * The folders that a backup leaves out. Its tags name them, so a restore knows them whatever the workload's file says by then. Paths are
+ * bytes in a latin1 string, below the top of the volume.
+ */
+import { formatBackupPath, isBelow, parseBackupPath } from "@aether/core/internal/storage/job/backup-path";
+import { excludedMax } from "@aether/core/internal/storage/job/limits";
+import type { Stored } from "./restic-output.ts";
+
+type Tagged = Pick<Stored, "id" | "tags">;
+
+/** restic takes every path for a pattern of Go's filepath.Match, in which a backslash makes the next character plain. */
+export const literalPattern = (path: string): string => path.replaceAll(/[\\*?[\]]/g, "\\$&");
+
+/** restic matches the patterns against absolute paths, so `top` must be free of links. A tag can hold no comma, hence the encoding. */
+export const exclusionWords = (top: string, folders: readonly string[]): readonly string[] =>
+  folders.flatMap((folder, at) => [
+    `--exclude=${literalPattern(`${top}/${folder}`)}`,
+    `--tag=exclude-${at}=${Buffer.from(folder).toString("base64url")}`,
+  ]);
+
+/** A repository may hold anything, so a path that leads out of the volume is dropped. */
+export function excludedIn({ tags }: Tagged): readonly string[] {
+  const encoded = [...tags].flatMap(([key, value]) => (/^exclude-\d+$/.test(key) ? value : [])).slice(0, excludedMax);
+  const paths = encoded.map((value) => formatBackupPath(Buffer.from(value, "base64url").toString("latin1").slice(0, 1_000)));
+  return paths.flatMap((path) => parseBackupPath(path) || []);
+}
+
+/** The person has named a path that cannot be had. */
+export class NotInBackup extends Error {}
+
+export function notInBackup(backup: Tagged, path: string): NotInBackup {
+  const folder = excludedIn(backup).find((each) => each === path || isBelow(path, each));
+  const id = backup.id.slice(0, 8);
+  if (folder !== undefined) return new NotInBackup(`backup ${id} has left ${formatBackupPath(folder)} out`);
+  return new NotInBackup(`backup ${id} has no ${formatBackupPath(path)}`);
+}
