@@ -119,7 +119,7 @@ export function InstanceStops({ workload, id }: { readonly workload: WorkloadSho
 }
 
 function StartEmpty({ id, name }: { readonly id: string; readonly name: string }) {
-  const commands = [{ type: "StartInstance", id, empty: true }];
+  const commands = [{ type: "StartWorkloadInstance", id, empty: true }];
   const path = apiPaths.stops.startInstance(id);
   const run = async (answers: Answers): Promise<void> => {
     await request(path, { method: "POST", body: { empty: true, ...(await requireConsent(commands, answers)) } });

@@ -1,5 +1,5 @@
 /** Stops, starts or restarts one instance, and follows that to its end. With `--empty` its volumes are emptied first. */
-import { StartInstance } from "@aether/core/internal/delivery/application/commands";
+import { StartWorkloadInstance } from "@aether/core/internal/delivery/application/commands";
 import type { OrderKind } from "@aether/core/internal/delivery/application/events";
 import type { JobShown } from "@aether/core/internal/storage/backup/shapes";
 import type { WorkloadShown } from "@aether/core/internal/workloads/scheduler/shapes";
@@ -59,7 +59,7 @@ async function sendOrder(
 ): Promise<readonly string[]> {
   const { stops } = clientOf(api);
   if (kind !== "stop" && call.switched("empty")) {
-    const stakes = await readStakes(api, StartInstance.unparsed(id, { empty: true }));
+    const stakes = await readStakes(api, StartWorkloadInstance.unparsed(id, { empty: true }));
     const consent = await confirmStakes(shell, stakes, confirmedVolumes(call));
     const { answer } = await stops.startInstance(id, once({ body: { empty: true, ...consent } }));
     return answer.jobs ?? [];

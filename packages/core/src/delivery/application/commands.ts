@@ -65,9 +65,9 @@ export const RestartService = defineCommand({ ...operator, type: "RestartService
 const InstanceName = matching(/^[a-z][a-z0-9-]{0,39}\.[a-z0-9][a-z0-9-]{0,63}$/, "an instance, such as web.0");
 /** `empty`: its volumes are emptied first. The answer then has their `jobs`. */
 export const startInstanceFields = { empty: optional(Schema.Boolean), ...consentFields };
-export const StopInstance = defineCommand({ ...operator, type: "StopInstance", id: InstanceName, fields: {} });
-export const StartInstance = defineCommand({ ...operator, type: "StartInstance", id: InstanceName, fields: startInstanceFields });
-export const RestartInstance = defineCommand({ ...operator, type: "RestartInstance", id: InstanceName, fields: {} });
+export const StopWorkloadInstance = defineCommand({ ...operator, type: "StopWorkloadInstance", id: InstanceName, fields: {} });
+export const StartWorkloadInstance = defineCommand({ ...operator, type: "StartWorkloadInstance", id: InstanceName, fields: startInstanceFields });
+export const RestartWorkloadInstance = defineCommand({ ...operator, type: "RestartWorkloadInstance", id: InstanceName, fields: {} });
 
 /** The next step is planned inside the command, so none rests on an earlier read. */
 export const ReconcileService = defineCommand({ type: "ReconcileService", roles: ["member"], id: ServiceName, fields: {} });

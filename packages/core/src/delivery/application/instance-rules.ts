@@ -38,11 +38,11 @@ interface Target {
 }
 
 export const instanceRules = [
-  commands.StopInstance.decidedBy(withInstance((world, target) => stopInstance(world, target))),
-  commands.StartInstance.decidedBy(
+  commands.StopWorkloadInstance.decidedBy(withInstance((world, target) => stopInstance(world, target))),
+  commands.StartWorkloadInstance.decidedBy(
     withInstance((world, target, { empty }, context) => startInstance(world, target, empty === true, context)),
   ),
-  commands.RestartInstance.decidedBy(withInstance((world, target, _command, context) => restartInstance(world, target, context))),
+  commands.RestartWorkloadInstance.decidedBy(withInstance((world, target, _command, context) => restartInstance(world, target, context))),
 ];
 
 function stopInstance(world: World, target: Target): Decision {
@@ -149,7 +149,7 @@ function findTarget(world: World, { id, type }: Command, { actor }: DecideContex
     return reject("conflict", `workload ${workload.id} is removed`, hint);
   }
   if (spec.type === "job") {
-    const verb = type.replace("Instance", "").toLowerCase();
+    const verb = type.replace("WorkloadInstance", "").toLowerCase();
     return reject(
       "conflict",
       `${wholeName} is a job, whose instances run together`,

@@ -27,9 +27,9 @@ export const stopRoutes = routeGroup("stops", "Stopping, starting and restarting
   stopInstance: order(
     "/v1/workload-instances/{name}/stop",
     "Drain one instance, such as web.2, and stop it",
-    commands.StopInstance,
+    commands.StopWorkloadInstance,
   ),
-  restartInstance: order("/v1/workload-instances/{name}/restart", "Drain one instance and restart it", commands.RestartInstance),
+  restartInstance: order("/v1/workload-instances/{name}/restart", "Drain one instance and restart it", commands.RestartWorkloadInstance),
   startInstance: route({
     ...write,
     path: "/v1/workload-instances/{name}/start",
@@ -38,6 +38,6 @@ export const stopRoutes = routeGroup("stops", "Stopping, starting and restarting
       "`empty` also restarts an instance that runs. It needs `confirmVolumes`, and `answer.jobs` has a job for each volume.",
     payload: Schema.Struct(commands.startInstanceFields),
     success: writtenWith({ warnings, jobs: Schema.optionalKey(Schema.Array(Schema.String)) }),
-    command: (_world, { params, payload }) => commands.StartInstance.unparsed(params.name, payload),
+    command: (_world, { params, payload }) => commands.StartWorkloadInstance.unparsed(params.name, payload),
   }),
 });

@@ -4,7 +4,7 @@ import {
   RemoveService,
   RevertService,
   ScaleService,
-  StartInstance,
+  StartWorkloadInstance,
 } from "../../delivery/application/commands.ts";
 import { RollBackDeployment } from "../../delivery/deployment/commands.ts";
 import { reject, type Command, type DecideContext, type Rejection } from "../../kernel/command.ts";
@@ -27,7 +27,7 @@ const previewed: readonly string[] = [
   RemoveService,
   RollBackDeployment,
   DeleteVolume,
-  StartInstance,
+  StartWorkloadInstance,
 ].map(({ type }) => type);
 
 /** `uploads`: digests that count as artifacts of the cluster. It answers with the command's refusal, if its rule has one. */

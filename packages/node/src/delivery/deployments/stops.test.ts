@@ -86,7 +86,7 @@ describe("a stopped service", () => {
     for (const command of [
       { type: "StopService", id: "db" },
       { type: "StopApplication", id: "shop" },
-      { type: "StopInstance", id: "web.1" },
+      { type: "StopWorkloadInstance", id: "web.1" },
     ])
       expect(site.refusal(command)).toBe("conflict: deployment shop/web.2 is observing");
   });
@@ -97,8 +97,8 @@ describe("a stopped service", () => {
     for (const command of [
       { type: "StopService", id: "web" },
       { type: "StopApplication", id: "shop" },
-      { type: "StopInstance", id: "web.1" },
-      { type: "RestartInstance", id: "web-r1.1" },
+      { type: "StopWorkloadInstance", id: "web.1" },
+      { type: "RestartWorkloadInstance", id: "web-r1.1" },
     ])
       expect(site.refusal(command, ann)).toMatch(/^not_found/);
   });
@@ -153,7 +153,7 @@ describe("an application", () => {
     const site = await servingSite(shop());
     const older = backupOf(site);
     await site.order("StopService", "db");
-    await site.order("StopInstance", "web.1");
+    await site.order("StopWorkloadInstance", "web.1");
     for (const { row } of site.world.all(services))
       expect(serviceBackup.row(serviceBackup.wanted(row), serviceBackup.observed?.(row))).toEqual(row);
     const other = new Site();
@@ -167,7 +167,7 @@ describe("one instance", () => {
   it("is drained, and stays stopped in the next release, even as a canary's first", async () => {
     const site = await servingSite();
     site.busy.add(listed(site)[0] ?? "");
-    await site.order("StopInstance", "web.0");
+    await site.order("StopWorkloadInstance", "web.0");
     expect([site.split(), site.running()]).toEqual(["web-r1 100% ×3", "web-r1 ×4"]);
     site.busy.clear();
     await site.deploy(serviceText(2), "canary");
@@ -176,30 +176,30 @@ describe("one instance", () => {
     await site.pass(15_000);
     await site.order("CompleteDeployment", "web.2");
     expect([live(site, "web-r2"), shown(site).state, alerts(site)]).toEqual([["web-r2.1", "web-r2.2", "web-r2.3"], "running", []]);
-    await site.order("StartInstance", "web.0");
+    await site.order("StartWorkloadInstance", "web.0");
     expect(site.split()).toBe("web-r2 100% ×4");
   });
 
   it("restarts alone", async () => {
     const site = await servingSite(quorum());
-    for (const id of ["db.1", "db.2", "db.1"]) await site.order("RestartInstance", id);
+    for (const id of ["db.1", "db.2", "db.1"]) await site.order("RestartWorkloadInstance", id);
     const restarted = site.events("PlacementRestartOrdered").map(({ id }) => id.slice(0, 4));
     expect([restarted, site.events("PlacementStopOrdered")]).toEqual([["db.1", "db.2", "db.1"], []]);
   });
 
   it("of a quorum holds back restarts and releases, and a second stop says what it costs", async () => {
     const site = await servingSite(quorum());
-    expect(warningsOf(site, { type: "StopInstance", id: "db.2" })).toEqual([]);
+    expect(warningsOf(site, { type: "StopWorkloadInstance", id: "db.2" })).toEqual([]);
     await site.pass();
     for (const command of [
-      { type: "RestartInstance", id: "db.1" },
+      { type: "RestartWorkloadInstance", id: "db.1" },
       { type: "RestartService", id: "db" },
       { type: "RestartWorkload", id: "db" },
     ])
       expect(site.refusal(command)).toBe("conflict: shop/db.2 is stopped, and only one instance may be down at a time");
     await site.deploy(quorum(2));
     expect([site.deployment("db.2").waitsForStart, live(site, "db")]).toEqual([true, ["db.0", "db.1"]]);
-    expect(warningsOf(site, { type: "StopInstance", id: "db.1" })).toEqual([expect.stringContaining("below its min_available = 2")]);
+    expect(warningsOf(site, { type: "StopWorkloadInstance", id: "db.1" })).toEqual([expect.stringContaining("below its min_available = 2")]);
     await site.order("StartService", "db");
     await site.pass(40_000);
     expect(site.deployment("db.2").state).toBe("completed");
@@ -208,7 +208,7 @@ describe("one instance", () => {
   it("starts alone in a service that is stopped", async () => {
     const site = await servingSite(quorum());
     await site.order("StopService", "db");
-    await site.order("StartInstance", "db.1");
+    await site.order("StartWorkloadInstance", "db.1");
     expect([live(site, "db"), shown(site, "db").stoppedInstances]).toEqual([["db.1"], ["db.0", "db.2"]]);
   });
 
@@ -216,24 +216,24 @@ describe("one instance", () => {
     const site = new Site();
     const volumes = [{ name: "data", path: "data", sizeBytes: 2 ** 20, driver: "folder" }] as const;
     await site.run("etcd", { replicas: 3 }, { volumes });
-    await site.order("StopInstance", "etcd.2");
+    await site.order("StopWorkloadInstance", "etcd.2");
     expect(site.show("etcd")).toMatchObject({ state: "running", desired: 2, stoppedInstances: ["etcd.2"] });
     await site.run("etcd", { replicas: 3 }, { volumes, environment: { NEW: "1" } });
     expect(site.why("etcd")).toEqual([expect.stringContaining("first: aether workload start etcd.2")]);
-    await site.order("StartInstance", "etcd.2");
+    await site.order("StartWorkloadInstance", "etcd.2");
     await site.pass(10_000);
     expect(site.show("etcd").instances.map(({ revision }) => revision)).toEqual([2, 2, 2]);
   });
 
   it("starts empty only with consent, and never on its old data in between", async () => {
     const site = await servingSite(quorum());
-    await site.order("StopInstance", "db.2");
-    const command = { type: "StartInstance", id: "db.2", empty: true };
+    await site.order("StopWorkloadInstance", "db.2");
+    const command = { type: "StartWorkloadInstance", id: "db.2", empty: true };
     expect(site.refusal(command)).toContain("needs an agent of 0.7.0");
     for (const node of ["a1", "a2"]) site.reportAgent(node, { level: 7 });
     expect(site.refusal(command)).toMatch(/data is at stake: volume db.2.data is emptied; .* is kept for a day/);
     expect(site.refusal({ type: "RequestVolumeJob", id: "db.2.data", task: { kind: "empty" } })).toMatch(/^invalid/);
-    await site.order("StartInstance", "db.2", { empty: true, confirmVolumes: ["db.2.data"] });
+    await site.order("StartWorkloadInstance", "db.2", { empty: true, confirmVolumes: ["db.2.data"] });
     const [job] = site.world.by(volumeJobs, "volume", "db.2.data");
     expect([job?.row.order?.keepAs, live(site, "db")]).toEqual([expect.any(String), ["db.0", "db.1"]]);
     for (const state of [{ staged: true }, { outcome: {} }]) {

@@ -1,5 +1,5 @@
 /** The job that serves a listing or a download of a backup's files. Nothing of them is stored on the node, or enters the log. */
-import { pipeline } from "node:stream/promises";
+import { once } from "node:events";
 import { formatBackupPath, isBelow, parseBackupPath, type BackupFile } from "@aether/core/internal/storage/job/backup-path";
 import { awaitsReaderStep } from "@aether/core/internal/storage/job/limits";
 import { padding, readTar, tarEnd, tarHeader, tarTypes } from "../../../host/tar.ts";
@@ -36,7 +36,7 @@ export async function read(job: Job, from: string, backup: string): Promise<void
     }
   }
   try {
-    await pipeline(send(), output, { end: false, signal });
+    for await (const piece of send()) if (!output.write(piece)) await once(output, "drain", { signal });
     finish(0);
   } catch (error) {
     const reason = reasonOf(signal.aborted ? signal.reason : error);
