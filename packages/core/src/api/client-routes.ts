@@ -301,6 +301,17 @@ export const clientRoutes = {
     live: "GET /v1/peer/scaling/{name}",
     histories: "POST /v1/peer/scaling-histories",
   },
+  stops: {
+    stopApplication: "POST /v1/applications/{name}/stop",
+    startApplication: "POST /v1/applications/{name}/start",
+    restartApplication: "POST /v1/applications/{name}/restart",
+    stopService: "POST /v1/app-services/{name}/stop",
+    startService: "POST /v1/app-services/{name}/start",
+    restartService: "POST /v1/app-services/{name}/restart",
+    stopInstance: "POST /v1/workload-instances/{name}/stop",
+    restartInstance: "POST /v1/workload-instances/{name}/restart",
+    startInstance: "POST /v1/workload-instances/{name}/start",
+  },
   renames: {
     application: "POST /v1/applications/{name}/rename",
     service: "POST /v1/app-services/{name}/rename",
@@ -600,6 +611,7 @@ export interface DeclaredGroups {
   tls: typeof import("../delivery/certificate/routes.ts").tlsRoutes;
   applications: typeof import("../delivery/application/routes.ts").applicationRoutes;
   scaling: typeof import("../delivery/scaling/routes.ts").scalingRoutes;
+  stops: typeof import("../delivery/application/stop-routes.ts").stopRoutes;
   renames: typeof import("../delivery/rename/routes.ts").renameRoutes;
   deployments: typeof import("../delivery/application/routes.ts").deploymentRoutes;
   dashboard: typeof import("../identity/dashboard-login/routes.ts").dashboardRoutes;

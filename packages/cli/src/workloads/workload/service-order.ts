@@ -37,16 +37,19 @@ export async function orderServices(ordering: Ordering, kind: OrderKind, target:
   const services = await followOrder(ordering, `${name} is ${goal}`, `aether app show ${name}`, async () => {
     const all = await read();
     const waits = all.flatMap((service) => describeWait(service, kind) ?? []);
-    return waits.length === 0 || (kind !== "stop" && all.some(hasFailedAgain))
-      ? { ready: all }
-      : { waiting: waits.join("; ") };
+    return waits.length === 0 || (kind !== "stop" && all.some(hasFailedAgain)) ? { ready: all } : { waiting: waits.join("; ") };
   });
-  const unwell = (kind === "stop" ? undefined : services.find(isFailing)) ?? services.find((service) => !hasReached(service, kind));
+  const unwell =
+    (kind === "stop" ? undefined : services.find(isFailing)) ?? services.find((service) => !hasReached(service, kind));
   if (unwell !== undefined) {
     const label = unwell.fullName ?? unwell.name;
     const cause = unwell.failing?.reason ?? unwell.trouble;
     const state = isFailing(unwell) ? "failing" : unwell.state;
-    throw new Failure(exit.failed, `${label} is ${state}${cause === null ? "" : `: ${printable(cause)}`}`, `see: aether logs ${label}`);
+    throw new Failure(
+      exit.failed,
+      `${label} is ${state}${cause === null ? "" : `: ${printable(cause)}`}`,
+      `see: aether logs ${label}`,
+    );
   }
   const next = kind === "stop" ? `; next: aether app start ${name}` : "";
   printResult(call, shell, { name, services }, `${name} is ${goal}${next}`);

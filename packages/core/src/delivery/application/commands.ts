@@ -66,8 +66,18 @@ const InstanceName = matching(/^[a-z][a-z0-9-]{0,39}\.[a-z0-9][a-z0-9-]{0,63}$/,
 /** `empty`: its volumes are emptied first. The answer then has their `jobs`. */
 export const startInstanceFields = { empty: optional(Schema.Boolean), ...consentFields };
 export const StopWorkloadInstance = defineCommand({ ...operator, type: "StopWorkloadInstance", id: InstanceName, fields: {} });
-export const StartWorkloadInstance = defineCommand({ ...operator, type: "StartWorkloadInstance", id: InstanceName, fields: startInstanceFields });
-export const RestartWorkloadInstance = defineCommand({ ...operator, type: "RestartWorkloadInstance", id: InstanceName, fields: {} });
+export const StartWorkloadInstance = defineCommand({
+  ...operator,
+  type: "StartWorkloadInstance",
+  id: InstanceName,
+  fields: startInstanceFields,
+});
+export const RestartWorkloadInstance = defineCommand({
+  ...operator,
+  type: "RestartWorkloadInstance",
+  id: InstanceName,
+  fields: {},
+});
 
 /** The next step is planned inside the command, so none rests on an earlier read. */
 export const ReconcileService = defineCommand({ type: "ReconcileService", roles: ["member"], id: ServiceName, fields: {} });

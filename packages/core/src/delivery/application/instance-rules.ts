@@ -42,7 +42,9 @@ export const instanceRules = [
   commands.StartWorkloadInstance.decidedBy(
     withInstance((world, target, { empty }, context) => startInstance(world, target, empty === true, context)),
   ),
-  commands.RestartWorkloadInstance.decidedBy(withInstance((world, target, _command, context) => restartInstance(world, target, context))),
+  commands.RestartWorkloadInstance.decidedBy(
+    withInstance((world, target, _command, context) => restartInstance(world, target, context)),
+  ),
 ];
 
 function stopInstance(world: World, target: Target): Decision {

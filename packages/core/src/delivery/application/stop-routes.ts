@@ -29,7 +29,11 @@ export const stopRoutes = routeGroup("stops", "Stopping, starting and restarting
     "Drain one instance, such as web.2, and stop it",
     commands.StopWorkloadInstance,
   ),
-  restartInstance: order("/v1/workload-instances/{name}/restart", "Drain one instance and restart it", commands.RestartWorkloadInstance),
+  restartInstance: order(
+    "/v1/workload-instances/{name}/restart",
+    "Drain one instance and restart it",
+    commands.RestartWorkloadInstance,
+  ),
   startInstance: route({
     ...write,
     path: "/v1/workload-instances/{name}/start",

@@ -82,7 +82,7 @@ describe("a stopped service", () => {
 
   it("is refused while a deployment would take the stop for its own failure", async () => {
     const site = await servingSite(shop());
-    await site.deploy(shop(2), "canary");
+    await site.deploy(database() + serviceText(2, 'uses = ["db"]\ndeployment.strategy = "canary"') + report);
     for (const command of [
       { type: "StopService", id: "db" },
       { type: "StopApplication", id: "shop" },
@@ -114,14 +114,22 @@ describe("an application", () => {
     site.changeLeader();
     await site.deploy(shop());
     await site.pass(300_000);
-    expect([states(site), site.show("report").state, site.events("WorkloadRunDue")]).toEqual(["web stopped, db stopped", "stopped", []]);
+    expect([states(site), site.show("report").state, site.events("WorkloadRunDue")]).toEqual([
+      "web stopped, db stopped",
+      "stopped",
+      [],
+    ]);
 
     for (const node of ["a1", "a2"]) site.box(node).reports = { phase: "starting" };
     await site.order("StartApplication", "shop");
     expect([site.running(), shown(site).order?.waitsFor]).toEqual(["db ×1", "shop/db to be ready"]);
     for (const node of ["a1", "a2"]) site.box(node).reports = {};
     await site.pass();
-    expect([states(site), site.show("report").state, site.events("WorkloadRunDue")]).toEqual(["web running, db running", "scheduled", []]);
+    expect([states(site), site.show("report").state, site.events("WorkloadRunDue")]).toEqual([
+      "web running, db running",
+      "scheduled",
+      [],
+    ]);
   });
 
   it("restarts what is used before its users", async () => {
@@ -159,7 +167,11 @@ describe("an application", () => {
     const other = new Site();
     await restore(other, backupOf(site));
     await restore(site, older);
-    expect([site.running(), other.running(), backupOf(other)]).toEqual(["web-r1 ×3", "web-r1 ×3", expect.arrayContaining(backupOf(site))]);
+    expect([site.running(), other.running(), backupOf(other)]).toEqual([
+      "web-r1 ×3",
+      "web-r1 ×3",
+      expect.arrayContaining(backupOf(site)),
+    ]);
   });
 });
 
@@ -175,7 +187,11 @@ describe("one instance", () => {
     await site.order("PromoteDeployment", "web.2", { full: true });
     await site.pass(15_000);
     await site.order("CompleteDeployment", "web.2");
-    expect([live(site, "web-r2"), shown(site).state, alerts(site)]).toEqual([["web-r2.1", "web-r2.2", "web-r2.3"], "running", []]);
+    expect([live(site, "web-r2"), shown(site).state, alerts(site)]).toEqual([
+      ["web-r2.1", "web-r2.2", "web-r2.3"],
+      "running",
+      [],
+    ]);
     await site.order("StartWorkloadInstance", "web.0");
     expect(site.split()).toBe("web-r2 100% ×4");
   });
@@ -199,7 +215,9 @@ describe("one instance", () => {
       expect(site.refusal(command)).toBe("conflict: shop/db.2 is stopped, and only one instance may be down at a time");
     await site.deploy(quorum(2));
     expect([site.deployment("db.2").waitsForStart, live(site, "db")]).toEqual([true, ["db.0", "db.1"]]);
-    expect(warningsOf(site, { type: "StopWorkloadInstance", id: "db.1" })).toEqual([expect.stringContaining("below its min_available = 2")]);
+    expect(warningsOf(site, { type: "StopWorkloadInstance", id: "db.1" })).toEqual([
+      expect.stringContaining("below its min_available = 2"),
+    ]);
     await site.order("StartService", "db");
     await site.pass(40_000);
     expect(site.deployment("db.2").state).toBe("completed");

@@ -34,7 +34,8 @@ async function setUp(files: readonly string[], exclude?: readonly string[]) {
     fs.mkdirSync(at(name.replace(/[^/]*$/, "")), { recursive: true });
     fs.writeFileSync(at(name), content);
   };
-  const start = (task: JobTask, changes: Partial<JobOrder> = {}) => startJob({ folder, driver, instance: () => undefined }, task, changes);
+  const start = (task: JobTask, changes: Partial<JobOrder> = {}) =>
+    startJob({ folder, driver, instance: () => undefined }, task, changes);
   for (const name of files) write(name, `old ${name}`);
   let backup = "";
   const backUp = async (): Promise<void> => {
@@ -62,11 +63,15 @@ async function setUp(files: readonly string[], exclude?: readonly string[]) {
       start({ kind: "restore", from: volume, backup, ...(name !== undefined && { path: name }) }, changes).outcome,
     async list(name = "", action: BackupRequest["action"] = "list"): Promise<readonly string[]> {
       const lines = (await ask(action, name)).toString().split("\n").slice(0, -1);
-      return lines.map((line) => JSON.parse(line) as BackupFile).map((file) => `${file.type} ${file.path}`).toSorted();
+      return lines
+        .map((line) => JSON.parse(line) as BackupFile)
+        .map((file) => `${file.type} ${file.path}`)
+        .toSorted();
     },
     async download(name: string): Promise<Record<string, string>> {
       const entries: Record<string, string> = {};
-      for await (const entry of readTar(fs.createReadStream(save(await ask("download", name))))) entries[entry.name] = entry.link || (await text(entry.body));
+      for await (const entry of readTar(fs.createReadStream(save(await ask("download", name)))))
+        entries[entry.name] = entry.link || (await text(entry.body));
       return entries;
     },
   };
@@ -125,7 +130,11 @@ describe.skipIf(pathOf("restic") === undefined)("with restic", { timeout: 120_00
     expect((await site.restore("nothing")).fault).toContain("has no nothing");
     await site.restore("gone/deep/two");
     expect((await site.restore("a/b", { keepAs: "kept" })).kept?.volumes).toEqual([volume]);
-    expect([fs.readdirSync(site.at("a/b")), site.read("other"), site.read("gone/deep/two")]).toEqual([["one"], "new", "old gone/deep/two"]);
+    expect([fs.readdirSync(site.at("a/b")), site.read("other"), site.read("gone/deep/two")]).toEqual([
+      ["one"],
+      "new",
+      "old gone/deep/two",
+    ]);
     await site.start({ kind: "rollback", name: "kept" }).outcome;
     expect([site.read("a/b/one"), site.read("a/b/since")]).toEqual(["new", "new"]);
   });
