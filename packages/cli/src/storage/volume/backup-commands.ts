@@ -55,12 +55,12 @@ export const volumeBackupCommands: readonly CommandSpec[] = [
     load: () => import("./backups.ts"),
   },
   {
-    path: ["volume", "backup", "files"],
+    path: ["volume", "backup", "show"],
     summary: "Show the files in a backup",
     about: "Paths begin at the top of the volume. Odd bytes are written as \\n or \\xff,\nand you can type them so.",
     examples: [
-      { line: "aether volume backup files web.0.data", about: "the top of the newest backup" },
-      { line: "aether volume backup files web.0.data uploads -r", about: "all that is below a folder" },
+      { line: "aether volume backup show web.0.data", about: "the top of the newest backup" },
+      { line: "aether volume backup show web.0.data uploads -r", about: "all that is below a folder" },
     ],
     args: [volumeArgument, { name: "path", about: "a folder or a file (default: the top)", optional: true }],
     flags: [

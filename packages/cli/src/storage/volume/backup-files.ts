@@ -6,7 +6,7 @@ import { checkedVolume, withBackups } from "./backup-api.ts";
 import { checkedPath, readBackup } from "./backup-stream.ts";
 import { chooseBackup } from "./choose-backup.ts";
 
-/** `aether volume backup files ID [PATH]`. A backup may have millions of files, so each is printed as it comes, and columns have fixed widths. */
+/** `aether volume backup show ID [PATH]`. A backup may have millions of files, so each is printed as it comes, and columns have fixed widths. */
 export const run = withBackups(async (session) => {
   const { call, shell } = session;
   const id = checkedVolume(call.arg("volume"));

@@ -44,7 +44,7 @@ export async function* readBackup(
   if (code === 0) return;
   const source = from === volume ? "" : ` --from-volume ${from}`;
   if (code === exit.notFound)
-    throw new Failure(code, printable(message), `see: aether volume backup files ${volume} --backup ${backup}${source}`);
+    throw new Failure(code, printable(message), `see: aether volume backup show ${volume} --backup ${backup}${source}`);
   throw new Failure(
     exit.failed,
     `${target.node} could not read the backup: ${printable(message)}`,

@@ -7,7 +7,8 @@
  *
  * - `replacesData`: restore (from a backup), rollback (to a snapshot) and empty.
  * - `usesRepository`: backup, verify, list, read and restore.
- * - `needsData`: snapshot, remove-snapshot, rollback, clone, backup, empty, and the restore of one path. The others can do without the volume's present data.
+ * - `needsData`: snapshot, remove-snapshot, rollback, clone, backup, empty, and the restore of one path.
+ *   The others can do without the volume's present data.
  */
 import { agents } from "../../cluster/agent/state.ts";
 import { actorRefusal } from "../../cluster/cluster/access.ts";
@@ -75,7 +76,7 @@ function level7Refusal(world: World, id: string, task: JobTask): Rejection | nul
     return reject(
       "invalid",
       "the path must name a file or folder below the top of the volume",
-      `see: aether volume backup files ${id}`,
+      `see: aether volume backup show ${id}`,
     );
   return task.node === undefined ? null : reject("invalid", "one path is restored where the volume is", "leave out --node");
 }

@@ -6,9 +6,12 @@ const escapes: Readonly<Record<string, string>> = { "\\": "\\\\", "\n": "\\n", "
 const unescapes: Readonly<Record<string, string>> = { "\\": "\\", n: "\n", t: "\t" };
 
 /** The well-formed sequences of RFC 3629 that are longer than one byte. */
-const multiByte =
-  /[\xc2-\xdf][\x80-\xbf]|(?:\xe0[\xa0-\xbf]|[\xe1-\xec\xee\xef][\x80-\xbf]|\xed[\x80-\x9f])[\x80-\xbf]|(?:\xf0[\x90-\xbf]|[\xf1-\xf3][\x80-\xbf]|\xf4[\x80-\x8f])[\x80-\xbf]{2}/;
-const notPlain = new RegExp(`${multiByte.source}|[^ -\\[\\]-~]`, "g");
+const multiByte = [
+  /[\xc2-\xdf][\x80-\xbf]/,
+  /(?:\xe0[\xa0-\xbf]|[\xe1-\xec\xee\xef][\x80-\xbf]|\xed[\x80-\x9f])[\x80-\xbf]/,
+  /(?:\xf0[\x90-\xbf]|[\xf1-\xf3][\x80-\xbf]|\xf4[\x80-\x8f])[\x80-\xbf]{2}/,
+];
+const notPlain = new RegExp(`${multiByte.map(({ source }) => source).join("|")}|[^ -\\[\\]-~]`, "g");
 
 export function formatBackupPath(bytes: string): string {
   return bytes.replaceAll(notPlain, (found) => {

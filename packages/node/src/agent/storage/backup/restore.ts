@@ -56,7 +56,7 @@ export async function restorePath(job: Job, from: string, backup: string, writte
   const source = await findBackup(job, restic, from, backup);
   if (source.tags.has("empty") || (await findEntry(restic, source.id, path)) === undefined) {
     const { message } = notInBackup(source, path);
-    throw new Error(`${message}; see: aether volume backup files ${volume} --backup ${source.id.slice(0, 8)}`);
+    throw new Error(`${message}; see: aether volume backup show ${volume} --backup ${source.id.slice(0, 8)}`);
   }
   await driver.replace(volume, sizeBytes, "folder", async (stage) => {
     const downloaded = join(stage.path, `.aether-restore-${randomUUID()}`);
