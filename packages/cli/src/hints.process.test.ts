@@ -12,7 +12,7 @@ const at = (name: string): string => join(operator.folder, name);
 async function aether(line: string): Promise<string> {
   const { code, stdout, stderr } = await operator.run(...line.split(" "));
   expect(code, `${line}\n${stdout}${stderr}`).toBe(0);
-  return stdout + stderr;
+  return stderr + stdout;
 }
 
 /** Runs the last command that the text suggests, and gives that command. */

@@ -14,7 +14,7 @@ export const run: Run = (call, shell) =>
   withApplications(call, shell, async (connection) => {
     const { api } = connection;
     const name = call.arg("name");
-    await requireFeatureLevel(api, 7, "aether app expire");
+    await requireFeatureLevel(api, 7, "the lifetime of a preview");
     const readOwn = async () => (await readServices(api)).filter(({ application }) => application === name);
     // Anything but a preview with a lifetime gets the cluster's refusal, and no question before it.
     if ((await readOwn()).some(({ expiresAt }) => expiresAt !== undefined))

@@ -24,7 +24,8 @@ export const withMachine =
     const [, workload, slot] = /^([a-z][a-z0-9-]{0,39})(\.[\w-]{1,63})?$/.exec(word) ?? [];
     if (workload === undefined)
       throw usage(`${JSON.stringify(word.slice(0, 60))} is no name of a workload`, "see: aether workload list");
-    const run = (connection: Connection) => use({ connection, api: connection.api, call, shell, workload, given: slot && word });
+    const run = (connection: Connection) =>
+      use({ connection, api: connection.api, context: connection.context, call, shell, workload, given: slot && word });
     await withFeature("snapshots of machines", call, shell, run, 6);
     return exit.done;
   };

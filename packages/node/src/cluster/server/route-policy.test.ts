@@ -66,6 +66,8 @@ describe("role × route", () => {
         "volumeBackups: list get request jobs job cancel; services: list get; secrets: list get set remove; logins: logout; " +
         "entrances: list; routings: list beginMaintenance endMaintenance; tls: list; " +
         "applications: deploy list get scale revert remove; scaling: get model; " +
+        "stops: stopApplication startApplication restartApplication stopService startService restartService " +
+        "stopInstance restartInstance startInstance; " +
         "deployments: list get traffic promote pause resume rollback complete; dashboard: link end tunnel; " +
         "git: list get suspend resume approve sync patch propose; " +
         "migrations: start get; operations: list get target cancel; siteProfile: gates; " +
