@@ -30,8 +30,8 @@ export function requestEmptying(
     return reject("feature_level", "an empty start needs feature level 7", "see: aether cluster upgrade --help");
   const { template } = workload.row.spec;
   const name = instanceNameOf(world, workload, slot);
-  // What the instance only reads is another's data.
-  const entries = template.volumes.filter(({ readOnly }) => readOnly !== true);
+  // What the instance only reads is another's data, and so is a volume of the application.
+  const entries = template.volumes.filter(({ readOnly, ofApplication }) => readOnly !== true && ofApplication === undefined);
   if (entries.length === 0) return reject("conflict", `${name} has no volume of its own`, "leave out --empty");
   const own = entries
     .flatMap((entry) => world.get(volumes, volumeIdOf(workload.id, slot, entry)) ?? [])
