@@ -77,7 +77,8 @@ export function InstanceStops({ workload, id }: { readonly workload: WorkloadSho
   const { type, stoppedInstances = [], state, minAvailable = 0, desired } = workload;
   if (type === "job" || state === "removed") return null;
   const name = (workload.fullName ?? workload.name) + id.slice(id.indexOf("."));
-  const hasData = workload.kind !== "vm" && workload.spec.template.volumes.some(({ readOnly, ofApplication }) => !readOnly && !ofApplication);
+  const hasData =
+    workload.kind !== "vm" && workload.spec.template.volumes.some(({ readOnly, ofApplication }) => !readOnly && !ofApplication);
   return (
     <>
       {state === "stopped" || stoppedInstances.includes(id) ? (

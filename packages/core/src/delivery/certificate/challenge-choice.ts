@@ -33,7 +33,10 @@ export function chooseChallenge(world: World, host: string, tenant: string | nul
       why: "a wildcard needs the DNS challenge, and no zone is named for it; see: aether ingress tls zone set --help",
     };
   if (!isGranted)
-    return { kind: "none", why: `tenant ${tenant} has no grant for it; an operator adds one with: aether tenant set ${tenant} --hosts LIST` };
+    return {
+      kind: "none",
+      why: `tenant ${tenant} has no grant for it; an operator adds one with: aether tenant set ${tenant} --hosts LIST`,
+    };
   return found;
 }
 
