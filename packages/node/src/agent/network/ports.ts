@@ -1,0 +1,79 @@
+/** What the parts of a node's private network ask of each other. See docs/internals/network/README.md. */
+import type { ReservedAddresses } from "@aether/core/internal/network/addressing/blocks";
+import type { Group } from "@aether/core/internal/network/policy/groups";
+import type { NetworkLink, PeerStatus, RouterReport } from "@aether/core/internal/network/protocol/report";
+import type { NetworkNodeView, NetworkSettings } from "@aether/core/internal/network/protocol/view-key";
+
+/** All that the node's kernel should have. */
+export interface NetworkPlan {
+  /** Of the view that it was made from. */
+  readonly index: number;
+  readonly settings: NetworkSettings;
+  readonly own: ReservedAddresses & { readonly name: string; readonly view: NetworkNodeView };
+  readonly peers: readonly PlannedPeer[];
+  /** The addresses in each group that an instance of this node admits or reaches. */
+  readonly sets: Readonly<Record<Group, readonly string[]>>;
+  /** For the same groups, the `agent` addresses of the other nodes that have a member. Their relays call for their instances. */
+  readonly relaySets: Readonly<Record<Group, readonly string[]>>;
+  readonly instances: readonly PlannedInstance[];
+}
+
+/** A node that has reported its keys. */
+export interface PlannedPeer {
+  readonly name: string;
+  readonly view: NetworkNodeView;
+  /** Its blocks as /26, and as /32 each address of another block that has migrated to it. */
+  readonly prefixes: readonly string[];
+}
+
+export interface PlannedInstance {
+  readonly placement: string;
+  readonly workload: string;
+  readonly address: string;
+  readonly link: NetworkLink;
+  /** False while the guest is still on the source of its migration. Nothing is routed to its interface until then. */
+  readonly isHere: boolean;
+  /** For the link "host". Without one the task is reached, and reaches nobody. */
+  readonly identity?: TaskIdentity;
+  /** The node's address, at which the task's ports on the node answer. */
+  readonly host: string;
+  readonly groups: readonly Group[];
+  readonly internet: boolean;
+  readonly ports: readonly PlannedPort[];
+}
+
+export interface PlannedPort {
+  readonly protocol: Transport;
+  /** Where the program answers: at its own address, or with the link "host" at the node's. */
+  readonly port: number;
+  /** Further numbers at the instance's address that lead to `port`. */
+  readonly aliases: readonly number[];
+  readonly isRouted: boolean;
+  /** The port of the node at which everybody reaches it. */
+  readonly published?: number;
+}
+
+export type Transport = "tcp" | "udp";
+
+/** How the host tells the connections of a task from others: by a container's address, a path below /sys/fs/cgroup, or a user. */
+export type TaskIdentity = { readonly source: string } | { readonly cgroup: string } | { readonly uid: number };
+
+/** The interfaces wg0 and wg1 of the router, their keys and peers, and all routes that lead into them. */
+export interface Tunnels {
+  /**
+   * Makes the kernel equal to the plan, also after a boot and after an earlier agent. The router's namespace, its rules and the node's
+   * reserved addresses exist by then. Calls do not overlap.
+   */
+  apply(plan: NetworkPlan): Promise<void>;
+  /** Its part of the node's receipt. Undefined until the first `apply` has ended. */
+  report(): TunnelReport | undefined;
+  /** "unknown" until the first probe of that address's node has ended. */
+  pathTo(address: string): "open" | "broken" | "unknown";
+  /** The named peers that answer, each with the index that its kernel has. Null: its agent is down. */
+  probePeers(names: readonly string[]): Promise<ReadonlyMap<string, number | null>>;
+  status(names?: readonly string[]): Promise<readonly PeerStatus[]>;
+  /** Leaves the interfaces as they are. */
+  close(): Promise<void>;
+}
+
+export type TunnelReport = Omit<RouterReport, "state" | "blocks" | "fault" | "refusals">;
