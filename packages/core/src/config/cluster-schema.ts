@@ -5,13 +5,14 @@
  */
 import * as Schema from "effect/Schema";
 import { clusterName } from "../kernel/grammar.ts";
-import { parseIp, parseSubnet } from "../kernel/ip.ts";
+import { ipText, parseIp, parseSubnet } from "../kernel/ip.ts";
 import { parseDurationMs } from "../kernel/text/parse-duration.ts";
 import { backupDefaults, backupRanges, durationText, remoteGrammar, remoteUserGrammar } from "./backup-settings.ts";
 import { aws, azure, cloud, gcp, hetzner } from "./cloud-sections.ts";
 import { hosts } from "./hosts-section.ts";
 import * as is from "./cluster-values.ts";
 import { keyAnnotation, orDefault, section, sectionAnnotation, struct, type KeyDoc } from "./cluster-values.ts";
+import { networkDefaults } from "./network-settings.ts";
 import { beatsPerElectionMin, keepDefault, keepRange, raftDefaults, raftRanges } from "./raft-timing.ts";
 import { key } from "./toml/keys.ts";
 
@@ -73,10 +74,47 @@ const members = struct({
 });
 
 const allowedSourcesMax = 64;
-const areSources = (sources: readonly string[]): boolean =>
-  sources.length <= allowedSourcesMax && sources.every((source) => (parseIp(source) ?? parseSubnet(source)) !== null);
+const areSources = (list: readonly string[]): boolean =>
+  list.length <= allowedSourcesMax && list.every((source) => (parseIp(source) ?? parseSubnet(source)) !== null);
+
+const sources = is.optional(
+  is.checked("list of texts", Schema.Array(Schema.String), areSources, `at most ${allowedSourcesMax} IP addresses or subnets`),
+);
+
+/** Routers cannot forward what lies in 0.0.0.0/8 or 127.0.0.0/8, or from 224.0.0.0 on. */
+function isRange(text: string): boolean {
+  const subnet = parseSubnet(text);
+  if (subnet?.bits !== 32 || subnet.prefix < 8 || subnet.prefix > 22) return false;
+  const firstByte = Number(subnet.value >> 24n);
+  return text === `${ipText(subnet)}/${subnet.prefix}` && firstByte !== 0 && firstByte !== 127 && firstByte < 224;
+}
 
 const network = struct({
+  mode: key(
+    is.optional(is.choice(["off", "counting", "enforcing"], "off, counting or enforcing")),
+    '"enforcing"',
+    "off in a new cluster; a running one keeps what it has",
+    "The private network, in which each instance has its own address and traffic between nodes is encrypted. While it is counting, " +
+      "connections that no file declares still pass, and are listed. Agents need root, nftables and wireguard-tools.",
+  ),
+  range: key(
+    is.optional(is.checked("text", Schema.String, isRange, "an IPv4 subnet from /8 to /22, written with its first address")),
+    '"10.200.0.0/14"',
+    `${networkDefaults.range}; a running cluster keeps what it has`,
+    "The private network's addresses. No node may have a route into it. It changes only while the mode is off.",
+  ),
+  port: key(
+    is.optional(is.whole([1, 65_535])),
+    "51820",
+    `${networkDefaults.port}; a running cluster keeps what it has`,
+    "The UDP port of the tunnels, which firewalls must let through between the nodes. It changes only while the mode is off.",
+  ),
+  blocked: key(
+    sources,
+    '["169.254.0.0/16", "10.0.8.0/24"]',
+    `the clouds' metadata: ${networkDefaults.blocked.join(", ")}; a running cluster keeps what it has`,
+    "What no workload in the private network reaches. A list replaces the default.",
+  ),
   private_ports: key(
     is.optional(is.truth),
     "true",
@@ -85,14 +123,7 @@ const network = struct({
       "Agents need root and nftables for that, except on this computer.",
   ),
   allow_from: key(
-    is.optional(
-      is.checked(
-        "list of texts",
-        Schema.Array(Schema.String),
-        areSources,
-        `at most ${allowedSourcesMax} IP addresses or subnets`,
-      ),
-    ),
+    sources,
     '["10.0.8.0/24"]',
     "none",
     "Who else reaches all private ports, such as a monitoring server, or the public address of a node behind NAT.",
@@ -218,7 +249,7 @@ export const ClusterFile = Schema.Struct({
   cloud: section(cloud, "Where the cluster runs."),
   security: section(orDefault(security, {}), "The cluster's root of trust."),
   members: section(orDefault(members, {}), "What the members do besides holding the log."),
-  network: section(orDefault(network, {}), "Who reaches the ports of workloads."),
+  network: section(orDefault(network, {}), "The private network, and who reaches the ports of workloads."),
   local: section(orDefault(local, {}), "Read only when the provider is local."),
   hosts: section(
     orDefault(Schema.Array(hosts), []),

@@ -4,7 +4,31 @@
 export interface NetworkSection {
   readonly private_ports?: boolean;
   readonly allow_from?: readonly string[];
+  readonly mode?: NetworkMode | "off";
+  readonly range?: string;
+  readonly port?: number;
+  readonly blocked?: readonly string[];
 }
+
+/** "counting": the nodes' ports stay open, and their undeclared use is counted. Private addresses are closed in both modes. */
+export type NetworkMode = "counting" | "enforcing";
+
+/** The private network's keys, with their defaults. They are part of the cluster's thing, and absent while the network is off. */
+export interface NetworkSettings {
+  readonly mode: NetworkMode;
+  readonly range: string;
+  /** WireGuard's UDP port on every node. */
+  readonly port: number;
+  /** Addresses and subnets that no workload reaches. */
+  readonly blocked: readonly string[];
+}
+
+export const networkDefaults = {
+  range: "10.112.0.0/12",
+  port: 7_401,
+  /** Where the clouds serve a machine's metadata and credentials. */
+  blocked: ["169.254.0.0/16", "168.63.129.16", "100.100.100.200", "fd00:ec2::254"],
+} as const;
 
 type Stored = { readonly network?: NetworkSection } | null | undefined;
 
@@ -15,13 +39,22 @@ export const networkSectionIn = (configuration: unknown): NetworkSection => (con
 
 export const hasPrivatePorts = (configuration: unknown): boolean => networkSectionIn(configuration).private_ports === true;
 
+/** Undefined while the private network is off. */
+export function networkSettingsIn(configuration: unknown): NetworkSettings | undefined {
+  const { mode = "off", range, port, blocked } = { ...networkDefaults, ...networkSectionIn(configuration) };
+  return mode === "off" ? undefined : { mode, range, port, blocked };
+}
+
+const keptKeys = ["private_ports", "mode", "range", "port", "blocked"] as const;
+
 /**
- * A file that leaves `private_ports` out keeps what the cluster has. Otherwise an old file, or the command of an older release, would open
- * the ports again without anybody having asked for that.
+ * A file that leaves out `private_ports`, or a key of the private network, keeps what the cluster has. Otherwise an old file, or the command
+ * of an older release, would open the ports again without anybody having asked for that.
  */
 export function keepPrivatePorts(wanted: unknown, inForce: unknown): unknown {
-  const kept = networkSectionIn(inForce).private_ports;
+  const present = networkSectionIn(inForce);
   const stated = networkSectionIn(wanted);
-  if (kept === undefined || stated.private_ports !== undefined) return wanted;
-  return { ...(wanted as object), network: { private_ports: kept, ...stated } };
+  const kept = keptKeys.filter((name) => present[name] !== undefined && stated[name] === undefined);
+  if (kept.length === 0) return wanted;
+  return { ...(wanted as object), network: { ...Object.fromEntries(kept.map((name) => [name, present[name]])), ...stated } };
 }

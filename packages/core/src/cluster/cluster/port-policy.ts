@@ -1,6 +1,6 @@
 /** What the cluster's `[network]` means for the scheduler and for agents (docs/internals/workloads/private-ports.md). */
 import type { Difference } from "../../config/changes.ts";
-import { networkFeatureLevel, networkSectionIn } from "../../config/network-settings.ts";
+import { networkFeatureLevel, networkSectionIn, networkSettingsIn, type NetworkSettings } from "../../config/network-settings.ts";
 import { reject, type Rejection } from "../../kernel/command.ts";
 import type { NounView } from "../../kernel/view.ts";
 import type { World } from "../../kernel/world.ts";
@@ -10,8 +10,20 @@ import { portPolicyInView, type PortPolicy } from "./view-key.ts";
 
 /** A bootstrap with the bundle of an older release stores the section too. It counts once that cluster's upgrade is finalized. */
 export function portPolicyOf({ featureLevel, configuration }: Pick<ClusterRow, "featureLevel" | "configuration">): PortPolicy {
-  const section = featureLevel < networkFeatureLevel ? {} : networkSectionIn(configuration);
-  return { privatePorts: section.private_ports === true, allowFrom: section.allow_from ?? [] };
+  if (featureLevel < networkFeatureLevel) return { privatePorts: false, allowFrom: [] };
+  const section = networkSectionIn(configuration);
+  const network = networkSettingsIn(configuration);
+  return {
+    privatePorts: section.private_ports === true || network?.mode === "enforcing",
+    allowFrom: section.allow_from ?? [],
+    ...(network && { network }),
+  };
+}
+
+/** Undefined while the private network is off. */
+export function networkSettingsOf(world: World): NetworkSettings | undefined {
+  const cluster = theCluster(world);
+  return cluster && portPolicyOf(cluster.row).network;
 }
 
 export function arePortsPrivate(world: World): boolean {
@@ -25,6 +37,8 @@ export function networkRefusal(world: World, changes: readonly Difference[]): Re
   if (own.length === 0) return null;
   if (featureLevelOf(world) < networkFeatureLevel)
     return reject("feature_level", `[network] needs feature level ${networkFeatureLevel}`, "see: aether cluster upgrade --help");
+  if (own.some(({ key, wanted }) => key === "network.mode" && wanted !== "off" && wanted !== null))
+    return reject("not_ready", "this build has no private network", 'write mode = "off"');
   // An older agent would leave its ports open, and would bid for hardly any workload from then on.
   const [old] = world.by(agents, "has", "no-port-filter");
   if (old === undefined || !own.some(({ key, wanted }) => key === "network.private_ports" && wanted === true)) return null;
@@ -37,7 +51,7 @@ export const portPolicyView: NounView<ClusterRow, PortPolicy> = {
   to: "all",
   render(row, level) {
     const policy = portPolicyOf(row);
-    const asksForSomething = policy.privatePorts || policy.allowFrom.length > 0;
+    const asksForSomething = policy.privatePorts || policy.allowFrom.length > 0 || policy.network !== undefined;
     return level >= networkFeatureLevel && asksForSomething ? policy : undefined;
   },
 };

@@ -4,7 +4,7 @@ import { defineEvent, type EventOf } from "../../kernel/define.ts";
 import { between, diagnostic, Index, listOf, matching, NodeName, text } from "../../kernel/fields.ts";
 import { HostName } from "../../workloads/spec/container.ts";
 import { PeerGroup } from "../../workloads/spec/keys/container.ts";
-import { Name } from "../../workloads/spec/spec.ts";
+import { Ipv4, Name } from "../../workloads/spec/spec.ts";
 import { FeedTarget } from "./feed-target.ts";
 
 /** The feature level of endpoints and feeds. */
@@ -22,6 +22,15 @@ export const EndpointFields = Schema.Struct({
   host: matching(/^[0-9A-Fa-f.:]{2,45}$/, "an IP address"),
   /** In the order of the template. */
   ports: listOf(Schema.Struct(port), 32),
+  // The rest has feature level 7: docs/internals/network/README.md.
+  /** In the private network. */
+  address: Schema.optionalKey(Ipv4),
+  /** The nodes that watch one of these have the endpoint in their views. */
+  groups: Schema.optionalKey(listOf(text(200), 48)),
+  /** Of an instance with an interface: the ports at which its node publishes it. */
+  published: Schema.optionalKey(listOf(Schema.Struct({ name: Name, port: port.port }), 32)),
+  /** It is in no broadcast. */
+  isPrivate: Schema.optionalKey(Schema.Literal(true)),
 });
 
 /** The id is the placement's. */
@@ -53,6 +62,9 @@ export const AddressFields = Schema.Struct({
   drainMs: Index,
   /** The containers of this group and tenant reach it without `uses`, also by these further names. */
   peers: Schema.optionalKey(Schema.Struct({ group: PeerGroup, names: listOf(HostName, 48) })),
+  /** The other tenants that may use it, and the application that reaches it without `uses`. Feature level 7. */
+  sharedWith: Schema.optionalKey(listOf(Name, 64)),
+  application: Schema.optionalKey(Name),
 });
 
 /** The id is the service's name. */

@@ -84,6 +84,8 @@ export const Instance = Schema.Struct({
   port: Port,
   /** The ports that its side's `targets` name. Feature level 7. */
   ports: Schema.optionalKey(Schema.Record(PortName, Port)),
+  /** In the private network, where it has the same ports. Feature level 7. */
+  address: Schema.optionalKey(IpAddress),
 });
 export type Instance = typeof Instance.Type;
 

@@ -1,7 +1,8 @@
 /** How the private network's range is divided: nodes get blocks, and instances single addresses. Agents load this file. */
+import { networkDefaults } from "../../config/network-settings.ts";
 import { ipText, parseIp, parseSubnet } from "../../kernel/ip.ts";
 
-export const defaultRange = "10.112.0.0/12";
+export const defaultRange = networkDefaults.range;
 
 /** A block is written as its first address. WireGuard's lists name blocks, so a new instance rarely changes them. */
 export const blockPrefix = 26;

@@ -46,6 +46,8 @@ export const groups = {
   node: (name: string): Group => `node:${name}`,
 } as const;
 
+export const isNodeGroup = (group: Group): boolean => group.startsWith(groups.node(""));
+
 function kindOf(group: Group) {
   const kind = group.slice(0, Math.max(group.indexOf(":"), 0));
   return Object.hasOwn(kinds, kind) ? kinds[kind] : undefined;

@@ -19,6 +19,8 @@ export interface RouterReport {
   readonly rotated: number;
   readonly endpoints: readonly string[];
   readonly isBehindNat: boolean;
+  /** It sends to some peer through a relay node, and so must stay in the group `relayed:`. */
+  readonly usesRelay?: true;
   /** The blocks that its router has. After a recovery the log may know others. */
   readonly blocks: readonly string[];
   /** Why the kernel does not have the newest view. The node then holds back addresses, as a lost one does. */

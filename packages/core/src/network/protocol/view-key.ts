@@ -2,18 +2,7 @@
 import { viewKey } from "../../kernel/view-key.ts";
 import type { Group } from "../policy/groups.ts";
 
-/** "counting": the nodes' ports stay open, and their undeclared use is counted. Private addresses are closed in both modes. */
-export type NetworkMode = "counting" | "enforcing";
-
-/** The cluster's `[network]`. It is part of the cluster's thing, and absent while the network is off. */
-export interface NetworkSettings {
-  readonly mode: NetworkMode;
-  readonly range: string;
-  /** WireGuard's UDP port on every node. */
-  readonly port: number;
-  /** Addresses and subnets that no workload reaches. */
-  readonly blocked: readonly string[];
-}
+export type { NetworkMode, NetworkSettings } from "../../config/network-settings.ts";
 
 /** WireGuard's public keys, in Base64. Each interface has its own, so that they can be rotated one after the other. */
 export interface PublicKeys {

@@ -20,6 +20,8 @@ export interface MachineRecord {
   readonly services?: readonly { readonly name: string; readonly host: string }[];
   /** Why it cannot move: QEMU's reasons and the agent's. Each is a clause: "it has qcow2 snapshots". */
   readonly blockers: readonly string[];
+  /** How its guest is joined to the private network. A target gives it the same link. Level 7. */
+  readonly link?: "veth" | "tap" | "host";
 }
 
 export const recordLimits = { wordChars: 64, cpuFlags: 512, disks: 40, services: 32, blockers: 8, blockerChars: 200 } as const;

@@ -15,6 +15,11 @@ export const Health = Schema.Literals(["unchecked", "unknown", "healthy", "unhea
 
 const MachineWord = matching(/^[\w.+-]{1,64}$/, "a name of QEMU");
 
+/** A `NetworkLink`. Level 7. */
+const Link = Schema.Literals(["veth", "tap", "host"]);
+
+const Ports = listOf(Schema.Struct({ name: Name, port: between(1, 65_535) }), 32);
+
 /** `MachineRecord` explains the fields. */
 export const Machine = Schema.Struct({
   type: MachineWord,
@@ -26,6 +31,7 @@ export const Machine = Schema.Struct({
     listOf(Schema.Struct({ name: text(recordLimits.wordChars), host: text(15) }), recordLimits.services),
   ),
   blockers: listOf(text(recordLimits.blockerChars), recordLimits.blockers),
+  link: Schema.optionalKey(Link),
 });
 
 /** `index` is that of the order which it answers. `unplugged`: the node has closed the disk. `waiting`: see `why`; it may be open. */
@@ -58,7 +64,11 @@ export const PlacementReport = Schema.Struct({
   message: text(500),
   /** IP address at which its ports answer; empty until it is known. */
   host: matching(/^[0-9A-Fa-f.:]{0,45}$/, "an IP address"),
-  ports: listOf(Schema.Struct({ name: Name, port: between(1, 65_535) }), 32),
+  ports: Ports,
+  /** How it is joined to its node's router. With an interface, `host` is its private address and `ports` are its own. Level 7. */
+  link: Schema.optionalKey(Link),
+  /** Of an instance with an interface: the ports at which its node publishes it. Level 7. */
+  published: Schema.optionalKey(Ports),
   /** Limits that this node cannot enforce. */
   unenforced: listOf(Schema.Literals(["cpu", "memory", "disk"]), 3),
   /** Of a bridged machine: the address that its guest has, unless the cluster gave it that. Level 6. */

@@ -17,6 +17,7 @@ import { isSingleton, needsLease } from "./lease.ts";
 import { portKey } from "./needs.ts";
 import { networkFaults } from "./network.ts";
 import { isFileName, pathFaults } from "./path-rules.ts";
+import { privateNetworkFaults } from "./private-network.ts";
 import { requiredCapabilities } from "./required-capabilities.ts";
 import { cronFault, isTimeZone } from "./schedule.ts";
 import { specBytesMax, type Template, type WorkloadSpec } from "./spec.ts";
@@ -62,6 +63,7 @@ export function specFaults(spec: WorkloadSpec): readonly SpecFault[] {
     ...backupFaults(spec),
     ...volumeFaults(spec),
     ...networkFaults(spec),
+    ...privateNetworkFaults(spec),
     ...templateFaults.map(({ path, message, hint }) => fault(["template", ...path], message, hint)),
   ];
 }

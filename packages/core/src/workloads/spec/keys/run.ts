@@ -210,6 +210,35 @@ export const runKeys = {
     tenants: free,
     level: 4,
   },
+  own_network: {
+    ...key(
+      is.truth,
+      "true",
+      "`false`",
+      "Gives a process an interface of its own in the private network. It then cannot reach the node's loopback.",
+    ),
+    stored: field("template.ownNetwork", optional(Schema.Literal(true)), { omitted: false }),
+    tenants: free,
+    level: 7,
+  },
+  internet: {
+    ...key(is.truth, "false", "`true`", "Whether it reaches anything outside the private network. False implies `own_network`."),
+    stored: field("template.internet", optional(Schema.Literal(false)), { omitted: true }),
+    tenants: free,
+    level: 7,
+  },
+  /** It is outside the template, so that a change replaces no instance. */
+  shared_with: {
+    ...key(
+      is.names(Name, 64),
+      '["shop"]',
+      "none",
+      "Other tenants whose workloads may name it in `uses`, in the private network.",
+    ),
+    stored: field("sharedWith", optional(listOf(Name, 64)), { omitted: [], toStored: withoutRepeats }),
+    tenants: free,
+    level: 7,
+  },
   environment: {
     ...key(is.variables, '{ LOG_LEVEL = "info" }', "none", "Environment variables."),
     ...holdsSecrets,
