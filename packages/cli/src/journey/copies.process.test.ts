@@ -53,7 +53,7 @@ describe.skipIf(!canRunGuestbook)("copies of the guestbook", () => {
     await journey.deploy("--stage production --wait");
     const refusal = await journey.deploy("--stage staging", exit.rejected);
     expect(refusal).toContain("guestbook-staging would share the secret guestbook/db with guestbook");
-    expect(refusal).toContain("--confirm secret:guestbook/db --confirm secret:guestbook/key");
+    expect(refusal).toContain("--confirm-copy secret:guestbook/db --confirm-copy secret:guestbook/key");
     expect(await journey.deploy("--stage test --replace", exit.rejected)).toMatch(/stage production, and the stage test/);
   });
 

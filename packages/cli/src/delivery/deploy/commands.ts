@@ -89,7 +89,7 @@ export const deployCommands: readonly CommandSpec[] = [
       { name: "stage", kind: "text", placeholder: "NAME", about: "apply the blueprint's [stages.NAME]" },
       { name: "name", kind: "text", placeholder: "NAME", about: "deploy a copy under this name, such as a preview" },
       { name: "lifetime", kind: "text", placeholder: "TIME", about: "then the preview is DELETED with its volumes; or none" },
-      { name: "confirm", kind: "text", placeholder: "KEY", many: true, about: "agree to a sharing or a change of stage" },
+      { name: "confirm-copy", kind: "text", placeholder: "KEY", many: true, about: "agree to a sharing or a change of stage" },
       ...composeFlags,
       { name: "replace", kind: "switch", about: "first roll back what is under way" },
       { name: "force", kind: "switch", about: "also release services that have not changed" },

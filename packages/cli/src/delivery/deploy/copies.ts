@@ -28,7 +28,7 @@ export function chosenName(call: Invocation): string | undefined {
 
 /** What the blueprint and the flags say about the copy. It needs no cluster. */
 export function readCopyFields(call: Invocation, { name, copy }: Blueprint): CopyFields {
-  const confirm = [...(copy?.confirm ?? []), ...call.texts("confirm")];
+  const confirm = [...(copy?.confirm ?? []), ...call.texts("confirm-copy")];
   const fields = { ...copy, ...(confirm.length > 0 && { confirm }) };
   const lifetime = call.text("lifetime");
   if (lifetime === undefined) return fields;

@@ -1,6 +1,6 @@
 /** `aether ingress …`, as data. */
 import type { CommandSpec, Flag, Group } from "../../base/terminal/command.ts";
-import { allOutputs, detach, duration, tableAndJson, text, timeout } from "../../base/terminal/flags.ts";
+import { allOutputs, detach, duration, tableAndJson, text, timeout, yes } from "../../base/terminal/flags.ts";
 
 export const routeGroups: readonly Group[] = [
   { path: ["ingress"], summary: "Entrance nodes, routes and certificates: how traffic reaches services" },
@@ -158,7 +158,7 @@ export const routeCommands: readonly CommandSpec[] = [
     about: "Its wildcard certificates are served until they expire, and are not renewed.",
     examples: [{ line: "aether ingress tls zone remove example.com", about: "" }],
     args: [{ name: "zone", about: "a zone of `aether ingress tls zone list`" }],
-    flags: [],
+    flags: [yes],
     outputs: tableAndJson,
     load: async () => ({ run: (await import("./tls-zones.ts")).remove }),
   },

@@ -98,7 +98,7 @@ it.skipIf(!hasPebble || !hasDig || namedProgram === undefined)(
     };
     await expect.poll(async () => (await get(secure, undefined, request)).body).toBe("web");
     await expect.poll(() => aether("ingress tls zone list")).toMatch(/example\.test .* wildcards +- +0/);
-    await aether("ingress tls zone remove example.test");
+    await aether("ingress tls zone remove example.test --yes");
   },
 );
 

@@ -4,6 +4,7 @@ import { AcmeZone } from "@aether/core/internal/delivery/certificate/zone-events
 import { clientOf, once, type Api } from "../../base/context/api.ts";
 import { requireFeatureLevel } from "../../base/context/require-feature-level.ts";
 import type { Invocation, Run } from "../../base/terminal/command.ts";
+import { confirm } from "../../base/terminal/confirm.ts";
 import { exit, usage } from "../../base/terminal/failure.ts";
 import { printable } from "../../base/terminal/printable.ts";
 import { printResult } from "../../base/terminal/result.ts";
@@ -75,6 +76,7 @@ export const set = withZones(async (api, call, shell) => {
 export const remove = withZones(async (api, call, shell) => {
   const name = domainName(call.arg("zone"));
   const { records = [] } = (await readZone(api, name)) ?? {};
+  await confirm(shell, `the wildcard certificates of ${name} will not be renewed any more`, call.switched("yes"));
   const { index } = await clientOf(api).tls.removeZone(name, once());
   printResult(call, shell, { name, index, records }, `zone ${name} is forgotten`);
   for (const record of records) shell.err(`warning: remove the TXT record ${record.name} "${record.value}" yourself\n`);

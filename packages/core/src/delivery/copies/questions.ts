@@ -45,7 +45,7 @@ export function askAboutStage(application: string, from: string | null, to: stri
 }
 
 export const formatConfirmFlags = (questions: readonly Question[]): string =>
-  questions.map(({ key }) => `--confirm ${shellWord(key)}`).join(" ");
+  questions.map(({ key }) => `--confirm-copy ${shellWord(key)}`).join(" ");
 
 export function questionsRefusal(questions: readonly Question[]): Rejection | null {
   const [first] = questions;

@@ -23,6 +23,7 @@ export function evaluatorControllers({ registry, timers, samples, onReports }: E
   const evaluating: NodeController = {
     name: "alerts",
     // Needs no wake-up for `setting`: each round of telemetry reads the thresholds.
+    // Needs no wake-up for `app-service`, `volume`, `workload`: they only choose the spelling of the names in an alert's hint.
     watches: [...new Set([clusters.name, ...watchedNouns(conditions)])],
     runsOn: "member",
     gapMs: 500,
