@@ -12,11 +12,10 @@ import { accountFor, opensFolder } from "../runtime/account.ts";
 import { runtimeNameOf, type Runtimes } from "../runtime/list.ts";
 import { fillText } from "../runtime/references.ts";
 import type { Inputs, Task } from "../runtime/runtime.ts";
-import { logName } from "../runtime/shim.ts";
 import type { SecretOutage } from "../tasks/ports.ts";
 import { PortClaims } from "./addresses.ts";
 import { ownVariables } from "./environment.ts";
-import { readLastLines } from "./last-lines.ts";
+import { LastLinesReader } from "./last-lines.ts";
 import { loadAhead, type LoadSources } from "./load-ahead.ts";
 import type { PortHolds } from "./port-holds.ts";
 import { listVolumePaths, withStablePaths } from "./process-paths.ts";
@@ -49,6 +48,7 @@ export class Resources {
   readonly ports: PortClaims;
   readonly #sources: Sources;
   readonly #environments = new Map<string, Inputs["environment"]>();
+  readonly #lastLines = new LastLinesReader();
 
   constructor(sources: Sources) {
     this.#sources = sources;
@@ -116,6 +116,7 @@ export class Resources {
   }
 
   async inputsOf(task: Task): Promise<Inputs> {
+    await this.#lastLines.beforeStart(task);
     const secrets = await this.#sources.secrets.of(task);
     const files: Inputs["files"][number][] = [];
     for (const [at, { path, content, mode }] of task.template.files.entries()) {
@@ -138,7 +139,7 @@ export class Resources {
   }
 
   async lastLinesOf(task: Task): Promise<readonly string[]> {
-    return readLastLines(join(task.folder, logName), await this.#sources.secrets.valuesOf(task));
+    return this.#lastLines.read(task, await this.#sources.secrets.valuesOf(task));
   }
 
   fetchSecrets(task: Task): Promise<SecretOutage | null> {
@@ -171,6 +172,7 @@ export class Resources {
     this.#sources.names.release(id);
     this.#sources.privatePorts?.release(id);
     this.#environments.delete(id);
+    this.#lastLines.forget(id);
     this.#sources.secrets.forget(id);
     await this.#sources.runtimes.launcher.remove(this.#sources.store.placeOf(id));
     await this.#sources.store.trim(id);

@@ -56,6 +56,17 @@ export async function* readLog(
   }
 }
 
+/** Undefined if there is no log. */
+export async function findLogEnd(path: string): Promise<LogPosition | undefined> {
+  const files: LogFile[] = [];
+  try {
+    for (const name of [path, `${path}.1`]) await prepend(files, name);
+    return await startOfLast(0, files);
+  } finally {
+    await Promise.all(files.map(({ handle }) => handle.close()));
+  }
+}
+
 /** Opens the file, if it exists. The flags guard against a process that has put a link or a pipe in its log's place. */
 async function prepend(files: LogFile[], path: string): Promise<void> {
   try {
