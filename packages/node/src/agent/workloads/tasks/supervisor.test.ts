@@ -29,6 +29,16 @@ it("tells at once that a task has let go of what it held", async () => {
   expect(held).toBe(0);
 });
 
+it("says that it unpacks while that takes long", async () => {
+  node.prepare = () => new Promise((resolve) => setTimeout(resolve, 20_000));
+  node.launch = forEver;
+  await node.show(placed());
+  await pass(10_000);
+  expect(node.report()).toMatchObject({ phase: "starting", message: "it unpacks its artifact" });
+  await pass(10_000);
+  expect(node.report()).toMatchObject({ phase: "starting", message: "" });
+});
+
 describe("a new task whose start is quiet", () => {
   let told: unknown[];
   beforeEach(async () => {

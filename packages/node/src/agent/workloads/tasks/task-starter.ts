@@ -15,6 +15,8 @@ import { leaseLost } from "./stop-cause.ts";
 import type { TaskContext } from "./task-context.ts";
 
 const uncoveredRetryMs = 1_000;
+/** A step of the preparation is named only after this time, because each report is an entry of the log. */
+const slowStepMs = 10_000;
 
 /** A plain command has nothing to load or to undo. So its preparation does not queue behind images, and saves nothing. */
 const isPlainCommand = ({ template }: Assignment): boolean => template.kind === "process" && template.artifact === undefined;
@@ -72,16 +74,29 @@ export class TaskStarter {
 
   async #acquireAndLoad(assignment: Assignment, signal: AbortSignal): Promise<void> {
     const { ports, state } = this.#context;
-    const task = await ports.resources.acquire(state.record.id, assignment, signal);
+    const acquiring = ports.resources.acquire(state.record.id, assignment, signal);
+    const task = await this.#reportIfSlow("it gets its artifacts and volumes", acquiring);
     state.remember({ task });
     state.report({ run: task.run });
     // The task is stored before the runtime loads anything, so that the next agent can remove what was loaded.
     if (!isPlainCommand(assignment)) await state.save({});
     const runtime = await ports.runtimeOf(task);
-    await runtime.prepare(task, signal);
+    const loading = task.template.kind === "process" ? "it unpacks its artifact" : "it loads its image";
+    await this.#reportIfSlow(loading, runtime.prepare(task, signal));
     // The start saves the stage. After a crash before that, the task is prepared again.
     state.remember({ stage: "idle" });
     state.isStepDue = true;
+  }
+
+  async #reportIfSlow<A>(message: string, step: Promise<A>): Promise<A> {
+    const { ports, state } = this.#context;
+    const cancel = ports.clock.after(slowStepMs, () => state.report({ message }));
+    try {
+      return await step;
+    } finally {
+      cancel();
+      if (state.record.report.message === message) state.report({ message: "" });
+    }
   }
 
   /** The view and the lease can change while a start queues for its slot, and again while its record is written. */
