@@ -25,6 +25,7 @@ it.each([
   ["fleet.json", "null"],
   ["web.json", '{ "name": "web", "image": "nginx" }'],
   ["app.json", '{ "$schema": "fleet.json", "pools": {} }'],
+  ["book.toml", 'name = "book"\ngenerated_secrets = ["book/db"]\nrenamed_from = "wiki"\n[[volumes]]\n[[services]]'],
   ["hugo.toml", 'command = "hugo server"\nmemory = "1GiB"\n[health]'],
 ])("%s with %j is read as Aether's", (file, text) => {
   expect(isForeign({ file, text })).toBe(false);

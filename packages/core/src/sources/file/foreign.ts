@@ -9,6 +9,7 @@
  * | is any other | it parses, has keys, and none of them is Aether's or nearly so |
  */
 import { parse } from "smol-toml";
+import { applicationKeys } from "../../delivery/blueprint/schema.ts";
 import { isRecord } from "../../kernel/json.ts";
 import { nearest } from "../../kernel/nearest.ts";
 import { sections, topKeys } from "../../workloads/file/schema.ts";
@@ -34,8 +35,8 @@ const kindKeys = keysOf(...Object.values(keysOfFiles));
 const jsonKeys = new Set(keysOf(keysOfFiles["fleet file"], keysOfFiles["cluster file"]));
 const tomlKeys = new Set([
   ...kindKeys,
-  ...Object.keys({ ...topKeys, ...sections }),
-  ...keysOf("name id version stage scaling security"),
+  ...Object.keys({ ...topKeys, ...sections, ...applicationKeys }),
+  ...keysOf("id scaling security"),
 ]);
 
 export const hasWellKnownName = (file: string): boolean => wellKnownName.test(file);
