@@ -148,6 +148,14 @@ describe("a secret that a commit changes with a release", () => {
     expect([fleet.events("WorkloadRestarted"), fleet.events("SecretReleased").length]).toEqual([[], 1]);
   });
 
+  it("is taken from the old release again if one of its instances has started meanwhile", async () => {
+    const fleet = await releasing();
+    fleet.report("web-r1", { phase: "restarting", restarts: 1 });
+    fleet.report("web-r1", { phase: "running", restarts: 1 });
+    await fleet.finishJob("failed");
+    expect([fleet.key, fleet.events("WorkloadRestarted").map(({ id }) => id)]).toEqual(["A", ["web-r1"]]);
+  });
+
   it("stays if a person has set it meanwhile", async () => {
     const fleet = await releasing();
     fleet.must("SetSecret", "key", { sealed: sealedSample("C") });

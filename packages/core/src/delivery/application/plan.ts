@@ -68,7 +68,7 @@ export function planService(world: World, service: Service, now: number): Servic
   const isQuiet = routed.length + takeDowns.length + next.length === 0;
   const sized = [...sizeReturned(world, service), ...planWorkloadEvents(world, service, sides.running)];
   // A rollback in place starts the earlier release in this entry, which must find its own secrets again.
-  const settled = settleSecrets(world, service.id);
+  const settled = settleSecrets(world, service.id, now);
   const stops = isQuiet && sized.length === 0 ? planStops(world, service, sides, isDue) : [];
   return {
     events: [...settled, ...routed, ...takeDowns, ...sized, ...stops, ...planJobEvents(world, service.row), ...next],

@@ -5,16 +5,19 @@
 import { featureLevelOf } from "../../cluster/cluster/state.ts";
 import type { DomainEvent } from "../../kernel/event.ts";
 import type { Stored, World } from "../../kernel/world.ts";
+import { isActive } from "../../workloads/placement/state.ts";
+import { planSecretChange } from "../../workloads/secret/restart-on-change.ts";
 import { SecretReleased, SecretReverted, SecretStaged } from "../../workloads/secret/events.ts";
 import { repositoryPasswordRefusal } from "../../workloads/secret/repository-password.ts";
 import { secrets, type SecretRow } from "../../workloads/secret/state.ts";
 import { tpmKeyRefusal } from "../../workloads/secret/tpm-key.ts";
-import { workloads } from "../../workloads/workload/state.ts";
+import { workloads, type WorkloadRow } from "../../workloads/workload/state.ts";
 import { isRemoved } from "../../workloads/workload/transitions.ts";
 import { DeploymentRequested } from "../deployment/events.ts";
 import { deploymentsOf } from "../deployment/state.ts";
 import { serviceOf } from "../release/release.ts";
 import { isTakenBack } from "./jobs.ts";
+import { computeSides } from "./sides.ts";
 import { services } from "./state.ts";
 
 /** What goes before the `SecretSet` of this path in an entry with these other events. `world` is the one before that entry. */
@@ -39,10 +42,14 @@ export function stageSecret(world: World, path: string, events: readonly DomainE
 }
 
 /** Keeps or takes back the secrets that are staged for this service, once the deployments have decided it. */
-export const settleSecrets = (world: World, service: string): readonly DomainEvent[] =>
-  world.by(secrets, "staged", service).flatMap((secret) => settleSecret(world, secret));
+export function settleSecrets(world: World, service: string, now: number): readonly DomainEvent[] {
+  const events = world.by(secrets, "staged", service).flatMap((secret) => settleSecret(world, secret, now));
+  // One restart brings back all of a workload's secrets.
+  return [...new Map(events.map((event) => [`${event.type} ${event.id}`, event])).values()];
+}
 
-function settleSecret(world: World, { id, row: { staged, sealed } }: Stored<SecretRow>): readonly DomainEvent[] {
+function settleSecret(world: World, { id, row }: Stored<SecretRow>, now: number): readonly DomainEvent[] {
+  const { staged, sealed, changes } = row;
   if (staged === undefined) return [];
   // The newest deployment counts, so one that replaces the commit's own takes the secret over.
   const newest = staged.services.flatMap((service) => deploymentsOf(world, service)[0]?.row ?? []);
@@ -53,5 +60,15 @@ function settleSecret(world: World, { id, row: { staged, sealed } }: Stored<Secr
   // After a rotation of the cluster secret the members may be unable to open the earlier value.
   const isReadable = staged.previous.keyId === sealed?.keyId;
   const locksData = (tpmKeyRefusal(world, id) ?? repositoryPasswordRefusal(world, id, staged.previous)) !== null;
-  return [(isReadable && !locksData ? SecretReverted : SecretReleased).of(id, {})];
+  if (!isReadable || locksData) return [SecretReleased.of(id, {})];
+  const strays = staged.services.flatMap((service) => findStableStartedSince(world, service, changes[0].at) ?? []);
+  return [SecretReverted.of(id, {}), ...strays.flatMap((workload) => planSecretChange(world, workload, id, now))];
+}
+
+/** The stable release's workload, if one of its instances may have started since then. That one has fetched the value that is taken back. */
+function findStableStartedSince(world: World, id: string, at: number): Stored<WorkloadRow> | undefined {
+  const service = world.get(services, id);
+  const stable = service && computeSides(world, service).stable;
+  const hasStarted = stable?.placements.some(({ row }) => isActive(row) && row.since > at) === true;
+  return hasStarted ? world.get(workloads, stable.workload) : undefined;
 }

@@ -56,7 +56,7 @@ export function announce(
   let upTo: string | undefined;
   for (const workload of world.by(workloads, "secret", path)) {
     if (workload.id <= (untoldAfter ?? "")) continue;
-    events.push(...orders(world, workload, path, at));
+    events.push(...planSecretChange(world, workload, path, at));
     if (events.length > eventsMax) return [...events.slice(0, eventsMax), ...(upTo === undefined ? [] : [told({ upTo })])];
     upTo = workload.id;
   }
@@ -64,7 +64,7 @@ export function announce(
 }
 
 /** An instance that was placed after the change has fetched the new value. An older agent fetches none. */
-function orders(world: World, workload: Stored<WorkloadRow>, path: string, at: number): readonly DomainEvent[] {
+export function planSecretChange(world: World, workload: Stored<WorkloadRow>, path: string, at: number): readonly DomainEvent[] {
   const signal = chooseReaction(world, workload, path);
   if (signal === "none") return [];
   // An instance that runs on while an update waits may not have the secret at all.
