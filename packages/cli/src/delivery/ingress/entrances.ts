@@ -31,7 +31,7 @@ const columns: readonly Column<EntranceShown>[] = [
   { title: "VIRTUAL", cell: ({ settings }) => settings.virtual?.address ?? "-", spare: 1 },
   { title: "BALANCERS", cell: ({ settings }) => settings.loadBalancers?.join(",") ?? "-", wide: true },
   { title: "TRUSTS", cell: ({ settings }) => settings.trustedProxies?.join(",") || "-", wide: true },
-  { title: "LISTENS", cell: ({ settings }) => settings.address, wide: true },
+  { title: "LISTENS", cell: ({ settings, ipv6 }) => (ipv6 ? `${settings.address},::` : settings.address), wide: true },
 ];
 
 export const entranceTable = (entrances: readonly EntranceShown[], call: Invocation, shell: Shell): string =>

@@ -1,6 +1,7 @@
 /** The rules of entrances: which node may be opened as one, with which settings, and when a closing one is surely closed. */
 import { agents, agentLifecycle } from "../../cluster/agent/state.ts";
 import { cloudInstances } from "../../cluster/cloud-instance/state.ts";
+import { featureLevelOf } from "../../cluster/cluster/state.ts";
 import { isSameJson } from "../../kernel/canonical-json.ts";
 import { reject, type Rejection } from "../../kernel/command.ts";
 import { isNewer } from "../../kernel/view.ts";
@@ -23,7 +24,9 @@ export const entranceRules = [
       unfitNode(world, id) ??
       unfitForBalancers(world, id, settings) ??
       unfitProxy(world, id, settings) ??
-      unfitSettings(world, id, settings) ?? { events: [EntranceOpened.of(id, { settings })] }
+      unfitSettings(world, id, settings) ?? {
+        events: [EntranceOpened.of(id, { settings, ...(includesIpv6(world, id, settings) && { ipv6: true }) })],
+      }
     );
   }),
   CloseEntrance.decidedBy((world, { id }) => {
@@ -46,6 +49,16 @@ export const entranceRules = [
     return { events: [EntranceClosed.of(id, {})] };
   }),
 ];
+
+/**
+ * Before level 7, 0.0.0.0 meant IPv4 alone, and a firewall may have rules only for that. So an upgrade gives no entrance IPv6, and nor does
+ * a change of its other settings.
+ */
+function includesIpv6(world: World, id: string, { address }: EntranceSettings): boolean {
+  if (address !== "0.0.0.0") return false;
+  const row = world.get(entrances, id)?.row;
+  return row?.settings.address === address ? row.ipv6 === true : featureLevelOf(world) >= 7;
+}
 
 function unfitNode(world: World, id: string): Rejection | undefined {
   const agent = world.get(agents, id)?.row;

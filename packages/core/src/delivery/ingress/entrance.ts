@@ -27,7 +27,11 @@ const controller: Controller = {
     }),
 };
 
-const Wanted = Schema.Struct({ settings: EntranceSettings, closing: Schema.Boolean });
+const Wanted = Schema.Struct({
+  settings: EntranceSettings,
+  ipv6: Schema.optionalKey(Schema.Literal(true)),
+  closing: Schema.Boolean,
+});
 
 const requiredFeatureLevel = (settings: EntranceSettings): number =>
   level6Flags(settings).length > 0 ? 6 : EntranceOpened.level;
@@ -36,16 +40,20 @@ const backup: BackupCodec<EntranceRow> = {
   folder: "entrances",
   v: 1,
   upcast: {},
-  wanted: ({ settings, closing }) => ({ settings, closing }),
+  wanted: ({ settings, ipv6, closing }) => ({ settings, ...(ipv6 && { ipv6 }), closing }),
   observed: ({ opened, report }) => ({ opened, report }),
   row: (wanted, observed) => ({ ...(wanted as object), ...(observed as object) }) as EntranceRow,
-  level: (wanted) => requiredFeatureLevel((wanted as typeof Wanted.Type).settings),
+  level: (wanted) => {
+    const { settings, ipv6 } = wanted as typeof Wanted.Type;
+    return ipv6 ? 7 : requiredFeatureLevel(settings);
+  },
   restore: (id, now, wanted) => {
     const close = now?.closing === false ? [EntranceCloseOrdered.of(id, {})] : [];
     if (wanted === undefined) return close;
-    return decoded(Wanted, wanted, ({ settings, closing }) => {
+    return decoded(Wanted, wanted, ({ closing, ...opened }) => {
       if (closing) return close;
-      return now?.closing === false && isSameJson(now.settings, settings) ? [] : [EntranceOpened.of(id, { settings })];
+      const isSame = now?.closing === false && isSameJson(now.settings, opened.settings) && now.ipv6 === opened.ipv6;
+      return isSame ? [] : [EntranceOpened.of(id, opened)];
     });
   },
 };
@@ -62,8 +70,9 @@ export const entrance = defineNoun({
     key: entrancesInView,
     to: "self",
     needs: ({ settings }) => requiredFeatureLevel(settings),
-    render: ({ settings: { loadBalancers: _leaders, ...settings }, closing, opened }, level, world): EntranceView => ({
+    render: ({ settings: { loadBalancers: _leaders, ...settings }, ipv6, closing, opened }, level, world): EntranceView => ({
       ...settings,
+      ...(level >= 7 && ipv6 && { ipv6 }),
       closing,
       opened,
       ...(level >= portHoldsFeatureLevel && arePortsHeld(world) && { lasting: true }),

@@ -1,3 +1,4 @@
+import * as Schema from "effect/Schema";
 import { Stamp } from "../../cluster/agent/events.ts";
 import { defineEvent, type EventOf } from "../../kernel/define.ts";
 import { EntranceReport, EntranceSettings } from "./settings.ts";
@@ -5,7 +6,15 @@ import { EntranceReport, EntranceSettings } from "./settings.ts";
 const first = { v: 1, level: 4 } as const;
 
 /** Also recorded when the settings of an open entrance change. */
-export const EntranceOpened = defineEvent({ ...first, type: "EntranceOpened", fields: { settings: EntranceSettings } });
+export const EntranceOpened = defineEvent({
+  ...first,
+  type: "EntranceOpened",
+  fields: {
+    settings: EntranceSettings,
+    /** Its address 0.0.0.0 includes IPv6. Feature level 7. */
+    ipv6: Schema.optionalKey(Schema.Literal(true)),
+  },
+});
 export const EntranceReported = defineEvent({
   ...first,
   type: "EntranceReported",

@@ -16,6 +16,8 @@ export const EntranceShown = named(
     node: Schema.String,
     state: Schema.Literals(["starting", "serving", "waiting", "failed", "closing", "silent", "lost"]),
     settings: EntranceSettings,
+    /** Its address 0.0.0.0 includes IPv6. */
+    ipv6: Schema.optionalKey(Schema.Literal(true)),
     proxy: Schema.NullOr(Schema.Literals(proxyKinds)),
     /** The IP address at which it is reached; empty until its agent has said it. */
     host: Schema.String,
@@ -29,7 +31,7 @@ export const shownEntrances = (world: World): readonly EntranceShown[] =>
   [...world.all(entrances)].map((entrance) => show(world, entrance)).toSorted((a, b) => (a.node < b.node ? -1 : 1));
 
 function show(world: World, { id, row }: Stored<EntranceRow>): EntranceShown {
-  const { settings, report } = row;
+  const { settings, ipv6, report } = row;
   const { proxy = null, host = "", message = "" } = report?.state ?? {};
   const state = deriveState(world, id, row);
   const faults = (settings.loadBalancers ?? []).flatMap((name) => {
@@ -37,7 +39,16 @@ function show(world: World, { id, row }: Stored<EntranceRow>): EntranceShown {
     return fault === "" ? [] : [`load balancer ${name}: ${fault}`];
   });
   const url = host === "" ? null : `http://${addressText({ host, port: settings.httpPort })}`;
-  return { node: id, state, settings, proxy, host, url, message: [message, ...faults].filter(Boolean).join("; ") };
+  return {
+    node: id,
+    state,
+    settings,
+    ...(ipv6 && { ipv6 }),
+    proxy,
+    host,
+    url,
+    message: [message, ...faults].filter(Boolean).join("; "),
+  };
 }
 
 function deriveState(world: World, node: string, { closing, report }: EntranceRow): EntranceShown["state"] {

@@ -52,7 +52,7 @@ const OwnLimits = Schema.Struct({
 });
 
 export const EntranceSettings = Schema.Struct({
-  /** It listens here. "0.0.0.0" and "::" mean everywhere, by IPv4 and IPv6; only "0.0.0.0" also works on a host without IPv6. */
+  /** It listens here. "0.0.0.0" and "::" mean everywhere. "0.0.0.0" includes IPv6 only for an entrance with `ipv6`, where the host has it. */
   address: IpAddress,
   httpPort: Port,
   httpsPort: Port,
@@ -95,4 +95,6 @@ export interface EntranceView extends EntranceSettings {
   readonly opened: number;
   /** The proxy keeps running after the agent's lease has ended. Feature level 6. */
   readonly lasting?: true;
+  /** Its address 0.0.0.0 includes IPv6. Feature level 7. */
+  readonly ipv6?: true;
 }

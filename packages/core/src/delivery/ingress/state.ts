@@ -8,6 +8,8 @@ import type { EntranceReport, EntranceSettings } from "./settings.ts";
 
 export interface EntranceRow {
   readonly settings: EntranceSettings;
+  /** Its address 0.0.0.0 includes IPv6. */
+  readonly ipv6?: true;
   /** Index of the entry that last opened it. */
   readonly opened: number;
   readonly closing: boolean;
@@ -40,7 +42,8 @@ export function evolveEntrance(
   event: EntranceEvent,
   { index }: EventContext,
 ): EntranceRow | undefined {
-  if (event.type === "EntranceOpened") return { settings: event.settings, opened: index, closing: false, report: null };
+  if (event.type === "EntranceOpened")
+    return { settings: event.settings, ...(event.ipv6 && { ipv6: true }), opened: index, closing: false, report: null };
   if (row === undefined) throw new Error(`${event.type} of entrance ${event.id}, which does not exist`);
   switch (event.type) {
     case "EntranceReported":

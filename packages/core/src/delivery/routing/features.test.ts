@@ -1,6 +1,8 @@
 import { beforeEach, describe, expect, it } from "vitest";
 import { certificateController } from "../certificate/decide.ts";
 import { certificates } from "../certificate/state.ts";
+import { FeatureLevelRaised } from "../../cluster/cluster/events.ts";
+import { shownEntrances } from "../ingress/routes.ts";
 import { defaultSettings, type EntranceSettings } from "../ingress/settings.ts";
 import type { Command } from "../../kernel/command.ts";
 import { memberOf, readyCluster, type RulesBench } from "../../testing/rules-bench.ts";
@@ -125,4 +127,16 @@ describe("what an entrance cannot do is refused by name", () => {
     );
     expect(open("new", trusting)).toBe("done");
   });
+});
+
+it("an upgrade gives no entrance IPv6, but one that is opened on all addresses afterwards has it", () => {
+  const setLevel = (from: number, level: number) => bench.world.apply([FeatureLevelRaised.of("home", { from, level })]);
+  const withIpv6 = () => shownEntrances(bench.world).flatMap(({ node, ipv6 }) => (ipv6 ? node : []));
+  setLevel(7, 6);
+  open("old");
+  setLevel(6, 7);
+  expect([open("old", { httpPort: 81 }), open("new"), open("new", { httpPort: 81 })]).toEqual(["done", "done", "done"]);
+  expect(withIpv6()).toEqual(["new"]);
+  open("new", { address: "192.0.2.7" });
+  expect(withIpv6()).toEqual([]);
 });

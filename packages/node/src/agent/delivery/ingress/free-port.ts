@@ -11,9 +11,8 @@ const causes: Readonly<Record<string, string>> = {
 export const listenFault = (host: string, port: number, { code = "", message }: NodeJS.ErrnoException): string =>
   `cannot listen on ${addressText({ host, port })}: ${causes[code] ?? message}`;
 
-/** An entrance on "0.0.0.0" listens on all addresses, so it has a second socket for each port, which takes only IPv6. */
+/** An entrance with `ipv6` has a second socket for each port, which takes only IPv6. */
 export const ipv6Socket = { host: "::", ipv6Only: true } as const;
-export const wantsIpv6Sockets = ({ address }: { readonly address: string }): boolean => address === "0.0.0.0";
 
 /** A host without IPv6 is no fault. */
 export const ipv6Faults = (port: number, error: NodeJS.ErrnoException): readonly string[] =>

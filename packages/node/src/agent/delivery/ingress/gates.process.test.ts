@@ -6,7 +6,7 @@ import { connect, createServer, type AddressInfo } from "node:net";
 import type { TLSSocket } from "node:tls";
 import { afterAll, afterEach, beforeAll, describe, expect, it, onTestFinished } from "vitest";
 import { WebSocketServer } from "ws";
-import { proxyKinds, type EntranceSettings } from "@aether/core/internal/delivery/ingress/settings";
+import { proxyKinds, type EntranceView } from "@aether/core/internal/delivery/ingress/settings";
 import { pageBytesMax, type Route, type RoutingView } from "@aether/core/internal/delivery/routing/spec";
 import { deriveCa } from "../../../base/pki/cluster-ca.ts";
 import { ipv6Socket, tryListening } from "./free-port.ts";
@@ -30,7 +30,7 @@ class Site extends Stage {
     this.rig.route("site", { ...routingOf([sideOf("r1", 10_000, this.app)], { routes }), ...more });
   status = async (path: string, headers: Record<string, string> = {}, localAddress = "127.0.0.1") =>
     (await this.get(path, { headers, localAddress, ...(localAddress === "::1" && { host: "::1" }) })).status;
-  set = (more: Partial<EntranceSettings>) =>
+  set = (more: Partial<EntranceView>) =>
     this.rig.put("entrance/edge", { ...this.rig.settings, ...more, closing: false, opened: 1 });
   counted = async () => (await this.rig.entrance.traffic(["site"])).map(({ side, requests, errors }) => [side, requests, errors]);
 }
@@ -232,7 +232,11 @@ for (const proxy of proxyKinds)
       socket.terminate();
     });
 
-    it.skipIf(!hasIpv6)("listens on IPv6 too, and serves IPv4 where it cannot", async () => {
+    it.skipIf(!hasIpv6)("listens on IPv6 once it is told to, and serves IPv4 where it cannot", async () => {
+      await site.serve([root]);
+      await expect(site.status("/", {}, "::1")).rejects.toThrow("ECONNREFUSED");
+      site.set({ ipv6: true });
+      await expect.poll(() => site.status("/", {}, "::1")).toBe(200);
       const port = await freePort();
       const takenPort = await freePort();
       const other = createServer().listen({ ...ipv6Socket, port: takenPort });

@@ -1,5 +1,5 @@
 /** Runs HAProxy or the built-in proxy under a guard: a shell script that kills it when its lease ends, even if the agent is gone. */
-import type { EntranceSettings, ProxyKind } from "@aether/core/internal/delivery/ingress/settings";
+import type { ProxyKind } from "@aether/core/internal/delivery/ingress/settings";
 import { succeeds } from "@aether/core/internal/kernel/succeeds";
 import { BuiltinProxy } from "./builtin/client.ts";
 import { answerMs } from "./control-socket.ts";
@@ -24,7 +24,7 @@ export interface ProxyProgram extends Proxy {
 /** What the running proxy was started with. `kind` and `settings` are kept in started.json, and `until` in the file `lease`. */
 interface Started {
   readonly kind: ProxyKind;
-  readonly settings: Omit<EntranceSettings, "virtual">;
+  readonly settings: Omit<ProxyTable["settings"], "virtual">;
   readonly until: number;
 }
 
@@ -47,7 +47,7 @@ while leased && [ -d "$owner" ]; do command eval "sleep 0.5"; done
 
 /** A change of these settings needs a restart. A running proxy can take all others. */
 const isSameListener = (a: Started["settings"], b: Started["settings"]): boolean =>
-  (["address", "httpPort", "httpsPort", "proxy"] as const).every((key) => a[key] === b[key]);
+  a.ipv6 === b.ipv6 && (["address", "httpPort", "httpsPort", "proxy"] as const).every((key) => a[key] === b[key]);
 
 export class GuardedProxy implements ProxyProcess {
   readonly #folder: ProxyFolder;

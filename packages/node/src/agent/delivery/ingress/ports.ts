@@ -1,5 +1,5 @@
 /** What an entrance needs of its machine. HAProxy, the built-in proxy and the simulator's fake differ only in these. */
-import type { EntranceSettings, ProxyKind } from "@aether/core/internal/delivery/ingress/settings";
+import type { EntranceSettings, EntranceView, ProxyKind } from "@aether/core/internal/delivery/ingress/settings";
 import type { InstanceCheck, Routing, Side } from "@aether/core/internal/delivery/routing/spec";
 import type { SideReading } from "@aether/core/internal/delivery/routing/traffic";
 import type { AgentPorts } from "../../ports.ts";
@@ -12,7 +12,7 @@ export interface ProxyRouting extends Routing {
 
 /** All that a proxy must know. A built-in proxy outlives upgrades, so fields may only be added. */
 export interface ProxyTable {
-  readonly settings: EntranceSettings;
+  readonly settings: EntranceSettings & Pick<EntranceView, "ipv6">;
   readonly routings: Readonly<Record<string, ProxyRouting>>;
   /** By `routeText`, for the routes that have one. Feature level 7. */
   readonly gates?: Readonly<Record<string, Gate>>;

@@ -14,7 +14,7 @@ import { defaultLimits, limitsOf, type Limits } from "@aether/core/internal/deli
 import { usesHttp2 } from "@aether/core/internal/delivery/routing/features";
 import { wildcardOver } from "@aether/core/internal/delivery/routing/plan";
 import { reasonOf } from "../../../workloads/tasks/record.ts";
-import { ipv6Faults, ipv6Socket, listenFault, wantsIpv6Sockets } from "../free-port.ts";
+import { ipv6Faults, ipv6Socket, listenFault } from "../free-port.ts";
 import { limitAnswers } from "../own-paths.ts";
 import { normalPem } from "../pem.ts";
 import type { ProxyTable } from "../ports.ts";
@@ -92,7 +92,7 @@ class BuiltinServer {
       if (error !== null && (port === httpPort || port === httpsPort))
         throw new Error(listenFault(address, port, error), { cause: error });
       if (error !== null) faults.push(listenFault(address, port, error));
-      else if (wantsIpv6Sockets(table.settings)) {
+      else if (table.settings.ipv6 === true) {
         const ipv6Error = await this.#listen(this.#ipv6Listeners, { ...ipv6Socket, port }, table.settings);
         if (ipv6Error !== null) faults.push(...ipv6Faults(port, ipv6Error));
       }

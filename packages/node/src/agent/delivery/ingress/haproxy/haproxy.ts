@@ -13,7 +13,7 @@ import type { SideReading, Traffic } from "@aether/core/internal/delivery/routin
 import { errorText } from "@aether/core/internal/kernel/text/error-text";
 import { runTool } from "../../../workloads/runtime/tool.ts";
 import { answerMs } from "../control-socket.ts";
-import { ipv6Faults, ipv6Socket, obstacleAt, tryListening, wantsIpv6Sockets } from "../free-port.ts";
+import { ipv6Faults, ipv6Socket, obstacleAt, tryListening } from "../free-port.ts";
 import type { ProxyProgram } from "../guarded-proxy.ts";
 import type { Cut, Draining, ProxyTable } from "../ports.ts";
 import { waitUntil, type ProxyFolder } from "../proxy-folder.ts";
@@ -189,7 +189,7 @@ export class Haproxy implements ProxyProgram {
     }
     tcpPorts.sort((a, b) => a - b);
     const ipv6Ports = new Array<number>();
-    for (const port of wantsIpv6Sockets(table.settings) ? [table.settings.httpPort, table.settings.httpsPort, ...tcpPorts] : []) {
+    for (const port of table.settings.ipv6 === true ? [table.settings.httpPort, table.settings.httpsPort, ...tcpPorts] : []) {
       const error = this.#pools.frame.ipv6Ports?.includes(port) === true ? null : await tryListening({ ...ipv6Socket, port });
       if (error === null) ipv6Ports.push(port);
       else faults.push(...ipv6Faults(port, error));
