@@ -11,6 +11,7 @@ import { identity } from "./identity/commands.ts";
 import { maintenance } from "./maintenance/commands.ts";
 import { metal } from "./metal/commands.ts";
 import { monitoring } from "./monitoring/commands.ts";
+import { network } from "./network/commands.ts";
 import { sites } from "./sites/commands.ts";
 import { sources } from "./sources/commands.ts";
 import { storage } from "./storage/commands.ts";
@@ -72,6 +73,7 @@ export const domains: readonly Domain[] = [
   maintenance,
   bundles,
   delivery,
+  network,
   monitoring,
   // These also take the cluster's own file, so their code is in that domain.
   { ...sources, commands: [...applyCommands, ...sources.commands] },

@@ -12,9 +12,9 @@ const names = (some: readonly { readonly path: readonly string[] }[]) => some.ma
 const isPlural = (word = ""): boolean => /(?<!s|u|^chassi|^tl)s$/.test(word);
 
 describe("the grammar", () => {
-  it("has at most 45 words at the top, each under one heading", () => {
+  it("has at most 46 words at the top, each under one heading", () => {
     const top = nextWords([], commands, groups);
-    expect(top.length).toBeLessThanOrEqual(45);
+    expect(top.length).toBeLessThanOrEqual(46);
     expect(
       listHeadings(commands, groups)
         .flatMap(([, words]) => words)

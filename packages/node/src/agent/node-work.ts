@@ -302,19 +302,20 @@ export class NodeWork implements Work {
   }
 
   async exec(id: string, request: ExecRequest): Promise<Execution> {
-    const record = this.#supervisor.recordOf(id);
-    if (!record?.task || !isLaunched(record)) throw new Error("the instance does not run at the moment");
-    const inputs = { environment: await this.#resources.environmentOf(record.task), files: [], userData: undefined };
-    const { task } = record;
+    const task = this.#runningTask(id);
+    const inputs = { environment: await this.#resources.environmentOf(task), files: [], userData: undefined };
     return this.#sessions.add(await (await this.runtimes.of(task)).exec(task, inputs, request), volumeIdsOf(task));
   }
 
   async openScreen(id: string): Promise<Duplex> {
-    const record = this.#supervisor.recordOf(id);
-    if (!record?.task || !isLaunched(record)) throw new Error("the instance does not run at the moment");
-    const screen = await (await this.runtimes.of(record.task)).openScreen?.(record.task);
+    const task = this.#runningTask(id);
+    const screen = await (await this.runtimes.of(task)).openScreen?.(task);
     if (screen === undefined) throw new Error("the instance has no screen");
     return screen;
+  }
+
+  locate(id: string): Task {
+    return this.#bridged.locate(this.#runningTask(id));
   }
 
   async execInVolume(volume: VolumeAccess, command: readonly string[]): Promise<Execution> {
@@ -355,6 +356,12 @@ export class NodeWork implements Work {
     ]);
     await Promise.all([this.#deadman.close(), this.names.close(), this.privatePorts.close()]);
     await this.ports.close();
+  }
+
+  #runningTask(id: string): Task {
+    const record = this.#supervisor.recordOf(id);
+    if (!record?.task || !isLaunched(record)) throw new Error("the instance does not run at the moment");
+    return record.task;
   }
 
   #openMigrations(link: MigrationLink, { records }: StoredWork): LazyMigrations {

@@ -12,7 +12,7 @@ import {
   withPassword,
   type ImageRegistry,
 } from "@aether/node/internal/testing/image-registry";
-import { afterAll, beforeAll, describe, expect, it, onTestFailed } from "vitest";
+import { afterAll, beforeAll, describe, expect, it, onTestFailed, onTestFinished } from "vitest";
 import { expectExit } from "../../testing/expect-exit.ts";
 import { Operator } from "../../testing/operator.ts";
 import { projectWith } from "./testing/folder.ts";
@@ -120,6 +120,10 @@ describe.skipIf(guestObstacle() !== null || !hasRegistry()).each(["podman", "doc
       expect(await aether("exec", "web", "--", "wget", "-qO-", "http://api:9000/row")).toBe("hush77\n");
       // It started before `web`, and does not name it.
       expect(await aether("exec", "db", "--", "wget", "-qO-", "http://web:8080/")).toBe("the shop's page");
+      const forward = operator.begin(["forward", "api", "0:9000"]);
+      onTestFinished(() => void forward.process.kill());
+      await forward.sees("until Ctrl-C");
+      expect(await (await fetch(`http://${forward.stdout().split(" ")[0]}/row`)).text()).toBe("hush77\n");
       expect(await guest.run(`${engine} ps -q | wc -l; cat ${row}`)).toBe("3\nhush");
     },
   );

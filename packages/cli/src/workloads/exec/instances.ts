@@ -27,7 +27,7 @@ export function splitTarget(word: string): ReturnType<typeof parseTarget> {
 }
 
 /** A service's name means its stable release, or its first one, also if that has failed. */
-export async function readTarget(api: Api, name: string, shell: Shell): Promise<WorkloadShown> {
+export async function readTarget(api: Api, name: string, shell: Pick<Shell, "err">): Promise<WorkloadShown> {
   try {
     return await readWorkload(api, name);
   } catch (error) {

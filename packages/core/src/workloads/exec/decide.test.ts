@@ -1,5 +1,5 @@
 import { expect, it } from "vitest";
-import { memberOf, RulesBench } from "../../testing/rules-bench.ts";
+import { memberOf, readyCluster, RulesBench } from "../../testing/rules-bench.ts";
 import { CloseAccess, OpenAccess } from "./commands.ts";
 import { accesses } from "./state.ts";
 import { opened } from "./testing/samples.ts";
@@ -13,4 +13,16 @@ it("records each session once, refuses the 65th, and keeps no row after the last
   expect(open("f".repeat(12))).toBe("too_many");
   for (const session of sessions) expect([close(session), close(session)]).toEqual([["AccessClosed"], []]);
   expect(bench.world.count(accesses)).toBe(0);
+});
+
+it("counts forwarded connections apart, so that a full pool leaves room for a shell", () => {
+  const bench = readyCluster(1);
+  const open = (kind: "forward" | "shell", number: number) =>
+    bench.outcome(OpenAccess.of("web", { ...opened, kind, session: `${number}`.padStart(12, "0") }), memberOf("n1"));
+  for (let number = 0; number < 200; number++) expect(open("forward", number)).toEqual(["AccessOpened"]);
+  expect([open("forward", 200), open("shell", 201)]).toEqual(["too_many", ["AccessOpened"]]);
+});
+
+it("records no forward while an older member could not read that", () => {
+  expect(new RulesBench().outcome(OpenAccess.of("web", { ...opened, kind: "forward" }), memberOf("n1"))).toBe("feature_level");
 });

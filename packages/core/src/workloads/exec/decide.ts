@@ -3,21 +3,24 @@ import { theCluster } from "../../cluster/cluster/state.ts";
 import { reject } from "../../kernel/command.ts";
 import { CloseAccess, OpenAccess } from "./commands.ts";
 import { AccessClosed, AccessOpened } from "./events.ts";
+import { forwardLevelRefusal } from "./forward.ts";
+import { forwardsMax } from "./forward-limit.ts";
 import { accesses } from "./state.ts";
 
-const openMax = 64;
+const commandLimit = { max: 64, what: "shells, commands and copies" };
+const forwardLimit = { max: forwardsMax, what: "forwarded connections" };
 const lateFeatureLevel = 6;
 
 export const accessRules = [
   OpenAccess.decidedBy((world, { id, by, kind, target, node, placement, address, member, session, openedAt }) => {
     const open = world.get(accesses, id)?.row.open ?? [];
     if (open.some((other) => other.session === session)) return { events: [] };
-    if (open.length >= openMax)
-      return reject(
-        "too_many",
-        `${openMax} shells, commands and copies are open in ${id}`,
-        `see whose they are: aether cluster history access/${id}`,
-      );
+    const isForward = kind === "forward";
+    const tooOld = isForward ? forwardLevelRefusal(world) : null;
+    if (tooOld !== null) return tooOld;
+    const { max, what } = isForward ? forwardLimit : commandLimit;
+    if (open.filter((other) => (other.isForward === true) === isForward).length >= max)
+      return reject("too_many", `${max} ${what} are open in ${id}`, `see whose they are: aether cluster history access/${id}`);
     const late = openedAt !== undefined && (theCluster(world)?.row.featureLevel ?? 0) >= lateFeatureLevel ? { openedAt } : {};
     return { events: [AccessOpened.of(id, { by, kind, target, node, placement, address, member, session, ...late })] };
   }),

@@ -5,9 +5,9 @@ import { between, diagnostic, hex, MemberId, NodeName, text, Timestamp } from ".
 
 export const opening = {
   by: text(128),
-  /** "console" is of level 6. */
-  kind: Schema.Literals(["shell", "exec", "upload", "download", "console"]),
-  /** The program or the path. Never arguments: they may be secret, and viewers read the log. */
+  /** "console" is of level 6, and "forward" of level 7. */
+  kind: Schema.Literals(["shell", "exec", "upload", "download", "console", "forward"]),
+  /** The program, the path or the port's name. Never arguments: they may be secret, and viewers read the log. */
   target: diagnostic(500),
   node: NodeName,
   placement: text(200),

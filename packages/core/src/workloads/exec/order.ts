@@ -1,6 +1,6 @@
 /** What the agent is told for a request, and what the log says of it. Copies need only a POSIX shell, tar, mkdir, mv and rm in the workload. */
 import type { AccessOpened } from "./events.ts";
-import type { AccessRequest, BackupRequest, ConsoleRequest, StreamOrder } from "./routes.ts";
+import type { AccessRequest, BackupRequest, ConsoleRequest, ForwardRequest, StreamOrder } from "./routes.ts";
 
 /** Writes the path $1 as a tar archive: a folder as "./" and what is below it, a file as one entry. Exit code 3: not found. */
 const download = `set -e
@@ -47,10 +47,11 @@ export function toStreamOrder(request: AccessRequest, session: string): Extract<
 }
 
 export function toAccessRecord(
-  request: AccessRequest | ConsoleRequest | BackupRequest,
+  request: AccessRequest | ConsoleRequest | BackupRequest | ForwardRequest,
 ): Pick<typeof AccessOpened.Type, "kind" | "target"> {
   if (request.t === "backup") return { kind: "download", target: `a backup, ${request.action}: /${request.path}` };
   if (request.t === "console") return { kind: request.t, target: "" };
+  if (request.t === "forward") return { kind: request.t, target: request.port };
   if (request.t !== "exec") return { kind: request.t, target: request.path || "." };
   const [target = ""] = request.command;
   return { kind: target === "" || request.terminal !== undefined ? "shell" : "exec", target };

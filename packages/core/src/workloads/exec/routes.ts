@@ -2,6 +2,7 @@
 import * as Schema from "effect/Schema";
 import { between, Index, listOf, matching, text } from "../../kernel/fields.ts";
 import { readers, route, routeGroup } from "../../kernel/route.ts";
+import { Name } from "../spec/spec.ts";
 
 const placement = text(200);
 /** The member may go by its own rows if it has no leader. */
@@ -36,6 +37,19 @@ const copy = { placement, path: Word, stale, atRest: Schema.optionalKey(Schema.L
 export const ConsoleRequest = Schema.Struct({ t: Schema.Literal("console"), placement, stale });
 export type ConsoleRequest = typeof ConsoleRequest.Type;
 
+/**
+ * One TCP connection to the declared port of this name. With `dryRun` the member only checks the request: it connects and records nothing.
+ * Feature level 7.
+ */
+export const ForwardRequest = Schema.Struct({
+  t: Schema.Literal("forward"),
+  placement,
+  port: Name,
+  stale,
+  dryRun: Schema.optionalKey(Schema.Literal(true)),
+});
+export type ForwardRequest = typeof ForwardRequest.Type;
+
 export const AccessRequest = Schema.Union([
   Exec,
   Schema.Struct({ t: Schema.Literal("download"), ...copy }),
@@ -56,7 +70,7 @@ export const BackupRequest = Schema.Struct({
 export type BackupRequest = typeof BackupRequest.Type;
 
 export type CopyRequest = Exclude<AccessRequest, { t: "exec" }>;
-export type StreamRequest = LogsRequest | AccessRequest | ConsoleRequest | BackupRequest;
+export type StreamRequest = LogsRequest | AccessRequest | ConsoleRequest | BackupRequest | ForwardRequest;
 
 /** `kind` and `user` are those of the volume's workload. */
 export interface VolumeAccess {
@@ -71,6 +85,7 @@ export type StreamOrder =
   | LogsRequest
   | ConsoleRequest
   | BackupRequest
+  | ForwardRequest
   | (typeof Exec.Type & { readonly graceMs?: number; readonly volume?: VolumeAccess });
 
 const websocket = { method: "GET", raw: "websocket", params: { name: Schema.String } } as const;
@@ -88,7 +103,7 @@ export const accessRoutes = routeGroup("access", "Streams to the instances of wo
     path: "/v1/workloads/{name}/exec",
     roles: ["operator"],
     tenants: "own",
-    summary: "A command, shell, copy or console in an instance, or the files of a backup",
+    summary: "A command, shell, copy, console or forwarded connection in an instance, or the files of a backup",
   }),
   relay: route({
     ...websocket,

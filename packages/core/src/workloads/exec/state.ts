@@ -4,7 +4,7 @@ import type { Table } from "../../kernel/world.ts";
 import type { AccessEvent } from "./events.ts";
 
 export interface AccessRow {
-  readonly open: readonly { readonly session: string; readonly by: string; readonly member: number }[];
+  readonly open: readonly { readonly session: string; readonly by: string; readonly member: number; readonly isForward?: true }[];
 }
 
 export const accesses: Table<AccessRow> = { name: "access" };
@@ -12,8 +12,10 @@ export const accesses: Table<AccessRow> = { name: "access" };
 export function evolveAccess(row: AccessRow | undefined, event: AccessEvent): AccessRow | undefined {
   const others = row?.open.filter(({ session }) => session !== event.session) ?? [];
   switch (event.type) {
-    case "AccessOpened":
-      return { open: [...others, { session: event.session, by: event.by, member: event.member }] };
+    case "AccessOpened": {
+      const { session, by, member, kind } = event;
+      return { open: [...others, { session, by, member, ...(kind === "forward" && { isForward: true as const }) }] };
+    }
     case "AccessClosed":
       return others.length === 0 ? undefined : { open: others };
     default:

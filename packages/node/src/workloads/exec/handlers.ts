@@ -6,6 +6,7 @@ import {
   accessRoutes,
   BackupRequest,
   ConsoleRequest,
+  ForwardRequest,
   LogsRequest,
   type StreamRequest,
 } from "@aether/core/internal/workloads/exec/routes";
@@ -45,7 +46,7 @@ export function accessHandlers(): Handler<StreamService>[] {
     });
   return [
     forClients(accessRoutes.routes.logs, LogsRequest),
-    forClients(accessRoutes.routes.exec, Schema.Union([...AccessRequest.members, ConsoleRequest, BackupRequest])),
+    forClients(accessRoutes.routes.exec, Schema.Union([...AccessRequest.members, ConsoleRequest, BackupRequest, ForwardRequest])),
     handleSocket(accessRoutes.routes.relay, async (streams, request): Promise<Rejection | void> => {
       if (server.clients.size >= streamsMax) return full;
       const agent = await streams.reachOwn(nameIn(request));

@@ -3,6 +3,8 @@ import { randomBytes } from "node:crypto";
 import { setTimeout as sleep } from "node:timers/promises";
 import { locateAtRest, type AtRest } from "@aether/core/internal/workloads/exec/at-rest";
 import { locateBackupReader } from "@aether/core/internal/workloads/exec/backup-stream";
+import { forwardRefusal } from "@aether/core/internal/workloads/exec/forward";
+import { forwardsMax } from "@aether/core/internal/workloads/exec/forward-limit";
 import { toStreamOrder, toAccessRecord } from "@aether/core/internal/workloads/exec/order";
 import { accessRoutes, type StreamOrder, type StreamRequest } from "@aether/core/internal/workloads/exec/routes";
 import { screenRefusal } from "@aether/core/internal/workloads/exec/screen";
@@ -14,6 +16,7 @@ import { placements } from "@aether/core/internal/workloads/placement/state";
 import { execRefusal } from "@aether/core/internal/workloads/tenant/policy";
 import type { EventStore } from "@aether/store/internal/types";
 import type { WebSocket } from "ws";
+import type { StreamFrame } from "../../agent/workloads/streams/hop.ts";
 import { openHop } from "../../cluster/client/open-hop.ts";
 import type { Gateway } from "../../cluster/gateway/gateway.ts";
 import type { Consistency } from "../../cluster/gateway/operations.ts";
@@ -47,6 +50,7 @@ export class StreamService {
   readonly #log: AccessLog;
   /** The open websockets towards agents, direct or through another member. Each is closed when its agent's key changes or is revoked. */
   readonly #hops = new Map<WebSocket, { readonly node: string; readonly key: string }>();
+  #forwards = 0;
 
   constructor(parts: StreamServiceParts) {
     this.#parts = parts;
@@ -68,12 +72,27 @@ export class StreamService {
   }
 
   /** Resolves when the stream has ended, or with why it cannot begin. */
-  async serve({ ws, by, address }: StreamClient, workload: string, request: StreamRequest): Promise<Rejection | null> {
+  async serve(client: StreamClient, workload: string, request: StreamRequest): Promise<Rejection | null> {
+    if (request.t !== "forward") return this.#serve(client, workload, request);
+    if (this.#forwards >= forwardsMax) {
+      const message = `member ${this.#parts.node} carries ${forwardsMax} forwarded connections`;
+      return reject("too_many", message, "close some, or choose another member with --endpoint");
+    }
+    this.#forwards++;
+    return this.#serve(client, workload, request).finally(() => this.#forwards--);
+  }
+
+  async #serve({ ws, by, address }: StreamClient, workload: string, request: StreamRequest): Promise<Rejection | null> {
     // Stale rows cannot tell that a volume is at rest, nor where its newest copy is.
     const consistency = await this.#consistency("stale" in request && request.stale === true && !("atRest" in request));
     if (typeof consistency !== "string") return consistency;
     const target = this.#targetOf(by, workload, request);
     if ("rejected" in target) return target;
+    if (request.t === "forward" && request.dryRun === true) {
+      ws.send(JSON.stringify({ t: "exit", code: 0 } satisfies StreamFrame));
+      ws.close();
+      return null;
+    }
     const { node } = target;
     const agent = await this.find(node);
     if (agent === null) return reject("not_ready", `its node ${node} does not answer`, `aether node show ${node}`);
@@ -89,7 +108,7 @@ export class StreamService {
       let order: StreamOrder;
       if (request.t === "backup") order = request;
       else if (atRest) order = { ...toStreamOrder({ ...request, path: target.path }, session), volume: target.access };
-      else if (request.t === "console") order = request;
+      else if (request.t === "console" || request.t === "forward") order = request;
       else order = toStreamOrder(request, session);
       const named = request.t === "backup" ? request.job : request.placement;
       const placement = atRest ? target.access.id : named;
@@ -111,6 +130,7 @@ export class StreamService {
     const row = world.get(placements, request.placement)?.row;
     if (row?.workload !== workload || !sees({ name }, row.tenant))
       return reject("not_found", `${workload} has no placement ${request.placement}`, "aether workload list");
+    if (request.t === "forward") return forwardRefusal(world, { name }, row, request.port) ?? { node: row.node };
     const refusal = request.t === "logs" ? null : execRefusal(world, { name }, row);
     return refusal ?? (request.t === "console" ? screenRefusal(world, row) : null) ?? { node: row.node };
   }

@@ -1,10 +1,12 @@
 /** The agent's side of streams: it dials when a member asks, and carries out the one order that comes. */
 import type { Duplex } from "node:stream";
-import type { BackupRequest, LogsRequest, StreamOrder, VolumeAccess } from "@aether/core/internal/workloads/exec/routes";
+import { forwardsMax } from "@aether/core/internal/workloads/exec/forward-limit";
+import type { BackupRequest, ForwardRequest, LogsRequest, StreamOrder, VolumeAccess } from "@aether/core/internal/workloads/exec/routes";
 import { reject } from "@aether/core/internal/kernel/command";
 import type { CopyOrder } from "@aether/core/internal/storage/volume/order";
 import type { WebSocket } from "ws";
-import type { ExecRequest, Execution } from "../runtime/runtime.ts";
+import type { ExecRequest, Execution, Task } from "../runtime/runtime.ts";
+import { serveForward } from "./forward.ts";
 import { endWithFault, firstFrame, keepAlive, ticketPath, type MigrationOrder } from "./hop.ts";
 import { readLog } from "./log-reader.ts";
 import { channels, StreamEnd } from "./stream-end.ts";
@@ -15,6 +17,8 @@ export interface Placements {
   execInVolume?(volume: VolumeAccess, command: readonly string[]): Promise<Execution>;
   readBackup?(request: BackupRequest): Promise<Execution>;
   openScreen?(placement: string): Promise<Duplex>;
+  /** The running task, with the host and ports at which it answers. Throws if it does not run. */
+  locate?(placement: string): Task;
   copyVolume(end: StreamEnd, order: CopyOrder): Promise<void>;
   acceptMigration?(ws: WebSocket, order: MigrationOrder): void;
 }
@@ -26,6 +30,8 @@ const orderMs = 30_000;
 export class AgentStreams {
   readonly #placements: Placements;
   readonly #open = new Set<WebSocket>();
+  /** Those of `#open` that are forwarded connections. */
+  readonly #forwards = new Set<WebSocket>();
 
   constructor(placements: Placements) {
     this.#placements = placements;
@@ -53,9 +59,10 @@ export class AgentStreams {
       return this.#placements.copyVolume(new StreamEnd(ws), order).then(() => ws.close());
     if (order?.t === "backup" && this.#placements.readBackup)
       return attach(new StreamEnd(ws), await this.#placements.readBackup(order), undefined).then(() => ws.close());
+    if (order?.t === "forward") return this.#forward(ws, order);
     if (order?.t !== "logs" && order?.t !== "exec" && order?.t !== "console")
       throw new Error("the agent got no order that it knows");
-    if (this.#open.size > streamsMax)
+    if (this.#open.size - this.#forwards.size > streamsMax)
       return endWithFault(ws, reject("too_many", `its node has ${streamsMax} open streams`, "close some"));
     const end = new StreamEnd(ws);
     if (order.t === "exec")
@@ -71,6 +78,16 @@ export class AgentStreams {
       if (file === undefined) return endWithFault(ws, reject("not_found", "its node has no log of it"));
       await sendLog(end, file, order);
     }
+    ws.close();
+  }
+
+  async #forward(ws: WebSocket, { placement, port }: ForwardRequest): Promise<void> {
+    if (this.#forwards.size >= forwardsMax)
+      return endWithFault(ws, reject("too_many", `its node has ${forwardsMax} forwarded connections`, "close some"));
+    const task = this.#placements.locate?.(placement);
+    if (task === undefined) throw new Error("its agent forwards no connections");
+    this.#forwards.add(ws.once("close", () => this.#forwards.delete(ws)));
+    await serveForward(new StreamEnd(ws), task, port);
     ws.close();
   }
 }

@@ -32,6 +32,11 @@ export class StreamEnd {
     this.#ws.send(JSON.stringify(frame));
   }
 
+  /** Breaks the stream off. */
+  abort(): void {
+    this.#ws.terminate();
+  }
+
   /** Call it before data can come. It ends when the peer ends the channel, and not when the stream breaks. */
   receive(channel: number): PassThrough {
     const bytes = new PassThrough();

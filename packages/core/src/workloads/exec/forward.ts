@@ -1,0 +1,42 @@
+/** Who may forward a connection to which port of an instance. */
+import { agents } from "../../cluster/agent/state.ts";
+import { theCluster } from "../../cluster/cluster/state.ts";
+import { reject, type Rejection } from "../../kernel/command.ts";
+import type { Identity } from "../../kernel/event.ts";
+import type { World } from "../../kernel/world.ts";
+import { templateOf } from "../placement/decide.ts";
+import type { PlacementRow } from "../placement/state.ts";
+import { execRefusal } from "../tenant/policy.ts";
+
+export const forwardFeatureLevel = 7;
+
+/** An older member could not read the record of the access. */
+export function forwardLevelRefusal(world: World): Rejection | null {
+  if ((theCluster(world)?.row.featureLevel ?? 0) >= forwardFeatureLevel) return null;
+  return reject(
+    "feature_level",
+    `aether forward needs feature level ${forwardFeatureLevel}`,
+    "see: aether cluster upgrade --help",
+  );
+}
+
+/** `port` is a name. The caller must be one who sees the placement. */
+export function forwardRefusal(
+  world: World,
+  caller: Pick<Identity, "name">,
+  placement: PlacementRow,
+  port: string,
+): Rejection | null {
+  const { node, workload, ended } = placement;
+  const hint = `aether workload show ${workload}`;
+  const template = templateOf(world, placement);
+  // This comes before the policy, which forbids what has ended: a client tries again after a conflict, and gives up when it is forbidden.
+  if (ended !== null || template === undefined) return reject("conflict", "the instance has ended", hint);
+  const refusal = execRefusal(world, caller, placement) ?? forwardLevelRefusal(world);
+  if (refusal !== null) return refusal;
+  if (!template.ports.some(({ name, protocol }) => name === port && protocol !== "udp"))
+    return reject("not_found", `the instance declares no TCP port ${port}`, hint);
+  if ((world.get(agents, node)?.row.report?.state.level ?? forwardFeatureLevel) < forwardFeatureLevel)
+    return reject("feature_level", `aether forward needs release 0.7.0, and the agent of ${node} is older`, "upgrade that agent");
+  return null;
+}
