@@ -1,7 +1,13 @@
 /** The agent's side of streams: it dials when a member asks, and carries out the one order that comes. */
 import type { Duplex } from "node:stream";
 import { forwardsMax } from "@aether/core/internal/workloads/exec/forward-limit";
-import type { BackupRequest, ForwardRequest, LogsRequest, StreamOrder, VolumeAccess } from "@aether/core/internal/workloads/exec/routes";
+import type {
+  BackupRequest,
+  ForwardRequest,
+  LogsRequest,
+  StreamOrder,
+  VolumeAccess,
+} from "@aether/core/internal/workloads/exec/routes";
 import { reject } from "@aether/core/internal/kernel/command";
 import type { CopyOrder } from "@aether/core/internal/storage/volume/order";
 import type { WebSocket } from "ws";
