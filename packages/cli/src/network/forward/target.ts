@@ -7,7 +7,6 @@ import type { InstanceShown, WorkloadShown } from "@aether/core/internal/workloa
 import type { Template } from "@aether/core/internal/workloads/spec/spec";
 import { connect } from "../../base/context/connection.ts";
 import type { Context } from "../../base/context/contexts.ts";
-import { requireFeatureLevel } from "../../base/context/require-feature-level.ts";
 import { withStaleReads } from "../../base/context/stale-reads.ts";
 import { typedArgument, type Invocation } from "../../base/terminal/command.ts";
 import { exit, Failure } from "../../base/terminal/failure.ts";
@@ -53,7 +52,12 @@ export class ForwardTarget {
   async check(remote: PortMapping["remote"]): Promise<{ instance: InstanceShown; port: DeclaredPort }> {
     const choice = await this.#choose();
     const port = this.#portOf(choice, remote);
-    await openStream(choice.context, choice.instance, { ...requestOf(choice, port), dryRun: true });
+    await openStream(choice.context, choice.instance, { ...requestOf(choice, port), dryRun: true }).catch((error: unknown) => {
+      // An older member does not know the request. Asking for the cluster's level instead would need a leader.
+      if (!(error instanceof Failure) || error.reason !== "invalid") throw error;
+      const message = `aether forward needs feature level ${forwardFeatureLevel}, and the member is older than 0.7.0`;
+      throw new Failure(exit.rejected, message, "see: aether cluster upgrade --help", "feature_level");
+    });
     return { instance: choice.instance, port };
   }
 
@@ -104,7 +108,6 @@ export class ForwardTarget {
     try {
       const api = withStaleReads(connection.api, this.#shell);
       const previous = this.#current;
-      if (previous === undefined) await requireFeatureLevel(api, forwardFeatureLevel, "aether forward");
       const workload = await readTarget(api, name, { err: this.#note });
       const instance = chooseInstance(workload, given, previous?.placement);
       if (previous !== undefined && previous.placement !== instance.placement)
