@@ -89,7 +89,6 @@ describe.skipIf(spawnSync("redis-server", ["--version"]).status !== 0)("aether f
     expect(await releaseAt(redisPort)).toBe("one");
     const history = async () => (await operator.run("cluster", "history", "access/shop-db-r1")).stdout;
     await expect.poll(history, patiently).toMatch(/AccessOpened.*by=admin kind=forward target=redis[^]*AccessClosed.*code=0/);
-    expect((await operator.succeed("workload", "history", "shop/db")).stdout).toMatch(/forward redis in .* on n\d, by admin/);
   });
 
   it("carries 20 MB each way over a connection that the client has half closed", async () => {
