@@ -7,7 +7,7 @@ import type { StreamEnd } from "./stream-end.ts";
 /** Each direction ends by itself. Keep-alives notice a peer that has vanished without a word, as a machine that is switched off. */
 export const connectionOptions = { allowHalfOpen: true, noDelay: true, keepAlive: true, keepAliveInitialDelay: 60_000 };
 
-/** Writes `incoming` to the socket, and sends what it reads on `channel`. Resolves when both directions have ended, and rejects if the socket fails. */
+/** Writes `incoming` to the socket, and sends what it reads on `channel`. Resolves when both have ended; rejects if the socket fails. */
 export async function carryConnection(end: StreamEnd, socket: Socket, incoming: Readable, channel: number): Promise<void> {
   incoming.pipe(socket);
   // The usual iterator would destroy the socket at the end of its input, while the other direction goes on.
