@@ -32,7 +32,8 @@ export function readComposeBlueprint(call: Invocation, shell: Shell, choices: Ch
     const hasVolumes = [...complete.services, ...(complete.jobs ?? [])].some(
       ({ workload }) => workload.file.volumes !== undefined,
     );
-    const stored = hasVolumes ? listStoredVolumes(complete.name, (await allItems(api, volumesRoute, {})).items) : [];
+    const volumes = hasVolumes ? (await allItems(api, volumesRoute, {})).items : [];
+    const stored = listStoredVolumes(complete.name, volumes, complete.renames);
     if (stored.length === 0) return complete;
     const again = completeBlueprint(importProject(call, shell.env, choices, undefined, stored));
     warn(

@@ -7,12 +7,13 @@ import { importProject } from "./load.ts";
 import { projectWith } from "./testing/folder.ts";
 
 /** `stored` has the full name of each volume in the cluster, by its id. */
-function convert(services: Readonly<Record<string, string>>, stored: Readonly<Record<string, string>> = {}) {
+function convert(services: Readonly<Record<string, string>>, stored: Readonly<Record<string, string>> = {}, top = "") {
   const lines = Object.entries(services).map(([name, keys]) => `  ${name}: { image: app, ${keys} }\n`);
-  const file = projectWith({ "compose.yaml": `name: shop\nservices:\n${lines.join("")}volumes: { media: }` });
+  const file = projectWith({ "compose.yaml": `name: shop\n${top}\nservices:\n${lines.join("")}volumes: { media: }` });
   const volumes = Object.entries(stored).map(([id, fullName]) => ({ id, fullName, deleting: false }));
   const call = { args: { file }, texts: () => [] } as unknown as Invocation;
-  const { text } = importProject(call, {}, {}, undefined, listStoredVolumes("shop", volumes));
+  const { name, renames } = importProject(call, {}, {}).blueprint;
+  const { text } = importProject(call, {}, {}, undefined, listStoredVolumes(name, volumes, renames));
   const blueprint = parse(text) as { volumes?: object[]; services: { volumes: object[] }[] };
   return { declared: blueprint.volumes, mounts: blueprint.services.flatMap((service) => service.volumes) };
 }
@@ -53,4 +54,12 @@ it("a renamed service takes its volume along, and keeps it from then on", () => 
 
 it("another project's volume is not taken", () => {
   expect(convert({ postgres: writes }, { "pg.0.media": "blog/pg.0.media" }).declared).toBeUndefined();
+});
+
+it("renamed_from leaves a volume whose it is, so that nothing restarts", () => {
+  const postgres = `${writes}, x-aether: { renamed_from: pg }`;
+  const store = "x-aether: { name: store, renamed_from: shop }";
+  expect(convert({ postgres }, { "pg.0.media": "shop/pg.0.media" }).declared).toBeUndefined();
+  expect(convert({ postgres }, { "pg.0.media": "shop/pg.0.media" }, store).declared).toBeUndefined();
+  expect(convert({ postgres }, { "pg.0.media": "shop/media" }, store).declared).toEqual([media]);
 });

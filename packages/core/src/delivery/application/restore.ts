@@ -25,6 +25,7 @@ import type { World } from "../../kernel/world.ts";
 import { runsTheSame, type ServiceRelease } from "../release/release.ts";
 import { stepsFault } from "../release/rollout.ts";
 import { level7ReleaseKeys } from "../release/route-ports.ts";
+import { splitRefusal } from "./split-restore.ts";
 import { level6RouteKeys } from "../routing/features.ts";
 import { level6Keys } from "../../workloads/spec/level6.ts";
 import { level7Keys } from "../../workloads/spec/level7.ts";
@@ -80,7 +81,7 @@ export const serviceBackup: BackupCodec<ServiceRow> = {
   level: requiredFeatureLevel,
   // A deployment does not show in the service's row. With one under way, `restore` is asked even if the row is as in the backup.
   isChanging: (world, id) => findDeploymentUnderWay(world, id) !== undefined,
-  check: (_before, after, changed) => namesakeRefusal(after, changed),
+  check: (before, after, changed) => namesakeRefusal(after, changed) ?? splitRefusal(before, after, changed),
   restore: restoreWithStops,
 };
 

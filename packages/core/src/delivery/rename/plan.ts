@@ -37,7 +37,11 @@ interface NameRecord {
 export const noRename: Rename = { events: [], renamed: [] };
 
 export function renameApplication(world: World, application: Application, to: string): Rename | Rejection {
-  const events = listNameRecords(world, application).map(({ name, rename }) => rename(to, name));
+  const named = keptVolumes(world, application).filter((volume) => !isOfService(volume));
+  const events = [
+    ...listNameRecords(world, application).map(({ name, rename }) => rename(to, name)),
+    ...named.map(({ id }) => VolumeKeptFor.of(id, { application: to })),
+  ];
   if (to === application.name || events.length === 0) return noRename;
   if (world.countBy(services, "application", to) > 0) return reject("conflict", `the name ${to} is taken`, "choose another name");
   const [kept] = keptVolumes(world, { ...application, name: to });
@@ -73,7 +77,9 @@ function partRefusal(world: World, application: Application, from: string, to: s
     return reject("conflict", `${fullName} exists already, so ${from} cannot get that name`, hint);
   }
   // With two sets of volumes under one name, a later deployment could find the wrong one.
-  const kept = keptVolumes(world, application).find((volume) => keptName(volume) === to && writerOf(volume) !== source?.id);
+  const kept = keptVolumes(world, application)
+    .filter(isOfService)
+    .find((volume) => keptName(volume) === to && writerOf(volume) !== source?.id);
   return kept === undefined ? null : keptRefusal(kept, fullName);
 }
 
@@ -100,10 +106,12 @@ function listNameRecords(world: World, application: Application): readonly NameR
       name: row.spec.shortName ?? id,
       rename: (...name) => WorkloadRenamed.of(id, fieldsOf(id, ...name)),
     }));
-  const ofVolumes = keptVolumes(world, application).map((volume): NameRecord => ({
-    name: keptName(volume),
-    rename: (...name) => VolumeKeptFor.of(volume.id, fieldsOf(writerOf(volume), ...name)),
-  }));
+  const ofVolumes = keptVolumes(world, application)
+    .filter(isOfService)
+    .map((volume): NameRecord => ({
+      name: keptName(volume),
+      rename: (...name) => VolumeKeptFor.of(volume.id, fieldsOf(writerOf(volume), ...name)),
+    }));
   return [...ofServices, ...ofJobs, ...ofVolumes];
 }
 
@@ -111,5 +119,8 @@ const fieldsOf = (id: string, application: string, name: string) => ({ applicati
 
 const keptVolumes = (world: World, { name, tenant }: Application): readonly Volume[] =>
   world.by(volumes, "keptFor", name).filter(({ row }) => row.tenant === tenant && row.wanted === "kept");
+
+/** The others are the application's own. They have names of their own, though their ids may begin with a service's. */
+const isOfService = ({ row }: Volume): boolean => row.shortName === undefined;
 
 const keptName = (volume: Volume): string => volume.row.keptAs ?? writerOf(volume);

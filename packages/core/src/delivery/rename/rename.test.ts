@@ -1,5 +1,12 @@
 import { describe, expect, it } from "vitest";
 import type { Command } from "../../kernel/command.ts";
+import type { BackupCodec } from "../../kernel/noun.ts";
+import type { Table } from "../../kernel/world.ts";
+import { SetGitSource } from "../../sources/git-source/commands.ts";
+import { commitCommand, outcomeOf, plainSpec } from "../../sources/git-source/testing/source-bench.ts";
+import { resolveBackupPolicy } from "../../storage/backup/target.ts";
+import { workloadBackup } from "../../workloads/workload/restore.ts";
+import { routings } from "../routing/state.ts";
 import { ownerships } from "../../sources/ownership/state.ts";
 import { objectsIn } from "../../sources/testing/files.ts";
 import { serviceVolumeText, StakesBench } from "../../sources/testing/stakes-bench.ts";
@@ -265,4 +272,47 @@ describe("aether app rename", () => {
     restore(after);
     expect(wanted()).toMatchObject({ shortName: "postgres", formerNames: ["shop/db"] });
   });
+});
+
+describe("a restore across a rename", () => {
+  /** Restores these things to the names from before the rename. Returns the refusal, as "MESSAGE; HINT". */
+  function restoreOnly(serviceIds: readonly string[], jobIds: readonly string[]): string | undefined {
+    const before = new RenameBench();
+    const after = new RenameBench();
+    const backup = new RenameBench().world;
+    for (const bench of [before, after]) bench.must(RenameApplication.of("shop", { to: "store" }));
+    const restore = <Row>(table: Table<Row>, codec: BackupCodec<Row>, ids: readonly string[]) => {
+      for (const id of ids)
+        after.apply(codec.restore(id, after.world.get(table, id)!.row, codec.wanted(backup.get(table, id)!.row)) as never);
+      return () => (ids.length === 0 ? null : codec.check?.(before.world, after.world, new Set(ids)));
+    };
+    const checks = [restore(services, serviceBackup, serviceIds), restore(workloads, workloadBackup, jobIds)];
+    return checks.flatMap((check) => check() ?? []).map(({ message, hint }) => `${message}; ${hint}`)[0];
+  }
+
+  it("takes the whole application back, or nothing", () => {
+    expect(restoreOnly(["db", "web"], ["nightly"])).toBeUndefined();
+    expect(restoreOnly(["db"], [])).toMatch(/db would be part of shop again, and web would stay in store.*app rename store shop/);
+    expect(restoreOnly(["db", "web"], [])).toContain("nightly would stay in store");
+    expect(restoreOnly([], ["nightly"])).toContain("nightly would be part of shop again");
+  });
+});
+
+it("a git source renames without a gate, and the routes and the backup policy stay with their ids", () => {
+  const bench = new StakesBench();
+  const backup = 'backup = { snapshot_schedule = "0 3 * * *" }';
+  const routed = web('routes = [{ host = "shop.example.com" }]');
+  const commit = (name: string, texts: Readonly<Record<string, string>>): string => {
+    const objects = objectsIn(texts, bench.world, operator);
+    const outcome = outcomeOf(bench.try(...commitCommand(bench.world, name, {}, { objects })));
+    bench.settle();
+    return outcome;
+  };
+  bench.must(SetGitSource.of("fleet", { spec: { ...plainSpec, prune: true } }));
+  commit("first", file(named("shop"), database("db", undefined, backup), routed));
+  const kept = () => [bench.world.get(routings, "web")?.row, resolveBackupPolicy(bench.world, "db.0.data")];
+  const before = kept();
+  expect(JSON.stringify(before)).toMatch(/shop\.example\.com.*0 3 \* \* \*/);
+  expect(commit("second", file(named("store", "shop"), database("postgres", "db", backup), routed))).toBe("GitCommitApplied");
+  expect([fullNameOf(bench.world, "db"), kept()]).toEqual(["store/postgres", before]);
 });

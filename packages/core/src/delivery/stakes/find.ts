@@ -13,7 +13,7 @@ import { noStakes, volumeEffects, type ServingAtStake, type Stakes, type VolumeA
 import { describeVolume, nameOfStake, ownerOfVolume } from "../../storage/stakes/volume.ts";
 import { VolumeKeptFor } from "../../storage/volume/events.ts";
 import { volumes, writerOf, type Volume } from "../../storage/volume/state.ts";
-import { isReader, isStandalone, volumeIdOf } from "../../workloads/spec/storage.ts";
+import { applicationSlot, applicationVolumeIds, isReader, isStandalone, volumeIdOf } from "../../workloads/spec/storage.ts";
 import { workloads } from "../../workloads/workload/state.ts";
 import { services } from "../application/state.ts";
 import { deployments } from "../deployment/state.ts";
@@ -58,7 +58,7 @@ export function findStakes({ before, after, touched, undeclared = [] }: Change):
   const comparison = { before, after, claims };
 
   const unused = findUnused(comparison);
-  const abandoned = undeclared.flatMap((name) => before.by(volumes, "workload", name)).filter(hasData);
+  const abandoned = undeclared.flatMap((name) => listVolumesOf(before, name)).filter(hasData);
   const empty = findEmpty(comparison, unused, abandoned);
   // A refusal has only the volumes that need consent, which may be the unused one alone.
   const hints = new Map(
@@ -94,6 +94,13 @@ export const touchedBy = (registry: Registry, events: readonly DomainEvent[]): C
   events.map(({ type, id }) => ({ noun: registry.nounOf(type)?.name ?? "", id }));
 
 const hasData = ({ row }: Volume): boolean => row.used && row.wanted === "kept";
+
+/** Its own, and those of its application that it mounts. */
+function listVolumesOf(world: World, name: string): readonly Volume[] {
+  const claim = claimOf(world, name);
+  const mounted = claim === undefined ? [] : applicationVolumeIds(claim.spec.template);
+  return [...world.by(volumes, "workload", name), ...mounted.flatMap((id) => world.get(volumes, id) ?? [])];
+}
 
 /** A purge deletes the workload's volumes some entries later. It counts when it is ordered, since that is when a person is asked. */
 function isDoomed(world: World, id: string): boolean {
@@ -164,7 +171,7 @@ function findEmpty(
   const unusedIds = unused.filter(({ needsConsent }) => needsConsent).map(({ volume }) => volume);
   const unusedByInstance = new Map(unusedIds.map((id) => [instancePart(id), id]));
   const unusedByName = new Map(unusedIds.map((id) => [namePart(id), id]));
-  const abandonedByName = new Map(abandoned.map(({ id }) => [namePart(id), id]));
+  const abandonedByName = new Map(abandoned.map((volume) => [namePartIfNew(volume), volume.id]));
   return claims.flatMap(({ old, next }) => {
     if (next === undefined) return [];
     const leftAtRemoval = old === undefined ? findOwnUnnamed(after, next) : [];
@@ -196,6 +203,9 @@ function findOwnUnnamed(world: World, claim: Claim): readonly string[] {
 /** Of "db.0.data": "db.0" and "0.data". */
 const instancePart = (id: string): string => id.slice(0, id.lastIndexOf("."));
 const namePart = (id: string): string => id.slice(id.indexOf(".") + 1);
+/** An application's volume that was taken over from a service would be made anew under another form of id. */
+const namePartIfNew = ({ id, row }: Volume): string =>
+  row.shortName === undefined ? namePart(id) : `${applicationSlot}.${row.shortName}`;
 
 interface PlannedVolume {
   readonly id: string;

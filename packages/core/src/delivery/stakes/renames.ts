@@ -2,8 +2,10 @@
 import type { World } from "../../kernel/world.ts";
 import type { VolumeAtStake } from "../../storage/stakes/shapes.ts";
 import { applicationOwner } from "../../storage/stakes/volume.ts";
-import { volumes, writerOf } from "../../storage/volume/state.ts";
-import { fullNameOf, scopedNameOf } from "../../workloads/names/names.ts";
+import { volumes, writerOf, type Volume } from "../../storage/volume/state.ts";
+import { fullNameOf, scopedNameOf, shortNameOf } from "../../workloads/names/names.ts";
+import { membersOf } from "../../workloads/scheduler/volume-group.ts";
+import { applicationVolumeIds } from "../../workloads/spec/storage.ts";
 import { services } from "../application/state.ts";
 import { isRenameBetween } from "../rename/former-names.ts";
 
@@ -22,7 +24,7 @@ export function findRenamedOwners(before: World, after: World, touched: readonly
 /** For a service or job `id` that starts empty while another has the volume `insteadOf`: how its file would keep the data. */
 export function adviseRename(before: World, after: World, id: string, insteadOf: string): Pick<VolumeAtStake, "renameHint"> {
   const volume = before.get(volumes, insteadOf);
-  const old = volume && scopedNameOf(before, writerOf(volume));
+  const old = volume && scopedNameOf(before, findUser(before, volume, shortNameOf(after, id)) ?? "");
   const next = scopedNameOf(after, id);
   if (old === undefined || next === undefined || old.id === id) return {};
   const fullName = fullNameOf(after, id);
@@ -35,4 +37,12 @@ export function adviseRename(before: World, after: World, id: string, insteadOf:
     ...(old.name === next.name ? [] : [`renamed_from = "${old.name}" in ${next.name}`]),
   ];
   return keys.length === 0 ? {} : { renameHint: `if this is a rename, write ${keys.join(", and ")}` };
+}
+
+/** The id of the volume's writer. Of the users of an application's volume, the one with this name is preferred. */
+function findUser(world: World, volume: Volume, name: string): string | undefined {
+  const { keptFor, shortName } = volume.row;
+  if (keptFor === undefined || shortName === undefined) return writerOf(volume);
+  const users = membersOf(world, keptFor).filter(({ spec }) => applicationVolumeIds(spec.template).includes(volume.id));
+  return (users.find(({ id }) => shortNameOf(world, id) === name) ?? users[0])?.id;
 }

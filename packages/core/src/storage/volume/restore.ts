@@ -1,6 +1,7 @@
 /** A backup holds where a volume lies, so that its instance finds the data again. It does not hold the data. */
 import * as Schema from "effect/Schema";
 import { decoded } from "../../kernel/declared-backup.ts";
+import type { DomainEvent } from "../../kernel/event.ts";
 import { NodeName } from "../../kernel/fields.ts";
 import type { BackupCodec } from "../../kernel/noun.ts";
 import { Name, VolumeStorage } from "../../workloads/spec/spec.ts";
@@ -72,7 +73,7 @@ export const volumeBackup: BackupCodec<VolumeRow> = {
     return driver === "qcow2" ? VolumeLocated.level : VolumeBound.level;
   },
   restore: (id, now, wanted) => {
-    if (now !== undefined) return "a restore never deletes or moves a volume";
+    if (now !== undefined) return restoreNames(id, now, wanted) ?? "a restore never deletes or moves a volume";
     return decoded(
       Desired,
       wanted,
@@ -112,3 +113,12 @@ export const volumeBackup: BackupCodec<VolumeRow> = {
     );
   },
 };
+
+/** A restore undoes renames. A volume that kept the later name would be lost to its application, which would start an empty one. */
+function restoreNames(id: string, now: VolumeRow, wanted: unknown): readonly DomainEvent[] | undefined {
+  if (!Schema.is(Desired)(wanted) || wanted.keptFor === undefined || now.keptFor === undefined) return undefined;
+  const { keptFor, keptAs, shortName, tenant } = wanted;
+  const isRenamed = keptFor !== now.keptFor || keptAs !== now.keptAs;
+  if (!isRenamed || tenant !== now.tenant || shortName !== now.shortName || wanted.workload !== now.workload) return undefined;
+  return [VolumeKeptFor.of(id, { application: keptFor, ...(keptAs !== undefined && { shortName: keptAs }) })];
+}

@@ -1,5 +1,8 @@
 /** A workload in a backup. One that the backup lacks is removed, never purged: it can be recovered, and keeps its volumes. */
 import * as Schema from "effect/Schema";
+import { services } from "../../delivery/application/state.ts";
+import { reject, type Rejection } from "../../kernel/command.ts";
+import type { World } from "../../kernel/world.ts";
 import { isSameJson } from "../../kernel/canonical-json.ts";
 import { decoded } from "../../kernel/declared-backup.ts";
 import type { DomainEvent } from "../../kernel/event.ts";
@@ -16,7 +19,7 @@ import {
   StoppedSlots,
   WorkloadSlotsStopped,
 } from "./events.ts";
-import type { WorkloadRow } from "./state.ts";
+import { workloads, type WorkloadRow } from "./state.ts";
 import { isRemoved } from "./transitions.ts";
 
 const Desired = Schema.Struct({
@@ -53,7 +56,26 @@ export const workloadBackup: BackupCodec<WorkloadRow> = {
         specFaults(desired.spec)[0]?.message ?? [...eventsTo(id, now, desired), ...restoreStops(id, now, desired)],
     );
   },
+  check: strayJobRefusal,
 };
+
+/** A job that is restored alone, from before its application's rename, would belong to an application that no longer exists. */
+function strayJobRefusal(before: World, after: World, changed: ReadonlySet<string>): Rejection | null {
+  for (const id of changed) {
+    const from = before.get(workloads, id)?.row.spec.application;
+    const job = after.get(workloads, id)?.row;
+    const to = job?.spec.application;
+    if (job === undefined || from === undefined || to === undefined || from === to || isRemoved(job.wanted)) continue;
+    const left = after.by(services, "application", from).find(({ row }) => !row.removing);
+    if (left === undefined || after.countBy(services, "application", to) > 0) continue;
+    return reject(
+      "conflict",
+      `${id} would be part of ${to} again, and ${left.id} would stay in ${from}`,
+      `restore all of the application, or first: aether app rename ${from} ${to}`,
+    );
+  }
+  return null;
+}
 
 /** A restore stops the instances that the backup has as stopped, and starts none that a person has stopped since. */
 function restoreStops(id: string, row: WorkloadRow | undefined, { stoppedSlots = [] }: Desired): readonly DomainEvent[] {

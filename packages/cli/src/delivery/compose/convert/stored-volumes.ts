@@ -2,6 +2,7 @@
  * Compose identifies a volume by its project and its name. In a cluster the volume of one writer has an id that begins with that service's,
  * so after the service is renamed its data is found only by asking the cluster.
  */
+import type { Renames } from "@aether/core/internal/delivery/rename/commands";
 
 /** A volume that the cluster has of this application. */
 export interface StoredVolume {
@@ -15,16 +16,23 @@ export interface Origin {
   readonly from?: string;
 }
 
-/** The application's volumes among all that the caller sees. A full name is `shop/uploads`, or `shop/db.0.data`. */
+/**
+ * The application's volumes among all that the caller sees, as they are called once the file's `renames` have happened. A full name is
+ * `shop/uploads`, or `shop/db.0.data`.
+ */
 export function listStoredVolumes(
   application: string,
   volumes: readonly { readonly id: string; readonly fullName?: string; readonly deleting: boolean }[],
+  { application: formerApplication = application, parts = [] }: Renames = {},
 ): readonly StoredVolume[] {
+  const hasVolumes = volumes.some(({ fullName }) => fullName?.startsWith(`${application}/`));
+  const prefix = `${hasVolumes ? application : formerApplication}/`;
   return volumes.flatMap(({ id, fullName = "", deleting }): StoredVolume[] => {
-    if (deleting || !fullName.startsWith(`${application}/`)) return [];
-    const [first = "", slot, name] = fullName.slice(application.length + 1).split(".");
+    if (deleting || !fullName.startsWith(prefix)) return [];
+    const [first = "", slot, name] = fullName.slice(prefix.length).split(".");
     if (name === undefined) return [{ name: first }];
-    return slot === "0" ? [{ name, own: { service: first, from: id.slice(0, id.lastIndexOf(".")) } }] : [];
+    const service = parts.find(({ from }) => from === first)?.to ?? first;
+    return slot === "0" ? [{ name, own: { service, from: id.slice(0, id.lastIndexOf(".")) } }] : [];
   });
 }
 
