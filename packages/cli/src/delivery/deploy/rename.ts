@@ -25,7 +25,8 @@ export const run: Run = (call, shell) => {
     call,
     shell,
     async ({ api }) => {
-      const { application, name, id } = findTarget(await readServices(api), call.arg("name").toLowerCase());
+      const all = await readServices(api);
+      const { application, name, id } = findTarget(all, call.arg("name").toLowerCase());
       if (given !== to && (id === undefined || given !== `${application}/${to}`))
         throw usage("a rename moves nothing to another application", `give only the new name, ${to}`);
       const { renames } = clientOf(api);
@@ -36,8 +37,13 @@ export const run: Run = (call, shell) => {
       const [done] = answer.renamed;
       const words = done === undefined ? `${to} has that name already` : `${done.from} is renamed to ${done.to}`;
       printResult(call, shell, { index, renamed: answer.renamed }, words);
-      if (done !== undefined)
-        shell.err(`note: before you deploy its file again, write there: name = "${to}" and renamed_from = "${name}"\n`);
+      if (done === undefined) return exit.done;
+      const hadLifetime =
+        id === undefined && all.some((each) => each.application === application && each.expiresAt !== undefined);
+      const advice = hadLifetime
+        ? `${to} has lost its lifetime, and stays until you remove it; from now on deploy it with --name ${to}`
+        : `before you deploy its file again, write there: name = "${to}" and renamed_from = "${name}"`;
+      shell.err(`note: ${advice}\n`);
       return exit.done;
     },
     7,

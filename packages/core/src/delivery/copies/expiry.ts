@@ -12,9 +12,11 @@ import type { World } from "../../kernel/world.ts";
 import { applicationOwner } from "../../storage/stakes/volume.ts";
 import { VolumeDeletionOrdered } from "../../storage/volume/events.ts";
 import { volumes, writerOf, type Volume } from "../../storage/volume/state.ts";
+import { membersOf, type Member } from "../../workloads/scheduler/volume-group.ts";
 import { SecretRemoved } from "../../workloads/secret/events.ts";
 import { repositoryPasswordRefusal } from "../../workloads/secret/repository-password.ts";
 import { sealedAt } from "../../workloads/secret/state.ts";
+import { entryFor } from "../../workloads/spec/storage.ts";
 import { WorkloadPurgeOrdered } from "../../workloads/workload/events.ts";
 import { workloads, type WorkloadRow } from "../../workloads/workload/state.ts";
 import { isRemoved } from "../../workloads/workload/transitions.ts";
@@ -90,13 +92,17 @@ function isOutsider(world: World, application: string, { spec, wanted }: Workloa
   return !isRemoved(wanted) && owner !== application;
 }
 
-/** For the entry that removes this service. A volume that a workload outside the preview reads is kept, with the others of its writer. */
+/** For the entry that removes this service. A volume that is read or claimed outside the preview is kept, with the others of its writer. */
 export function deleteExpiredVolumes(world: World, service: ServiceRow): readonly DomainEvent[] {
   const { application } = service;
   if (!isExpired(service) || world.countBy(services, "application", application) > 1) return [];
   const isReadOutside = ({ row: { readers = [] } }: Volume): boolean =>
     readers.flatMap((id) => world.get(workloads, id) ?? []).some(({ row }) => isOutsider(world, application, row));
-  const doomed = listOwnVolumes(world, application).filter((volume) => !isReadOutside(volume));
+  const outsiders = listOutsiders(world, application);
+  // A writer with `from` gets the volume only once the preview's has stopped, which is now.
+  const isClaimedOutside = (volume: Volume): boolean =>
+    outsiders.some(({ id, spec }) => id === volume.row.workload || entryFor(id, spec.template.volumes, volume.id) !== undefined);
+  const doomed = listOwnVolumes(world, application).filter((volume) => !isReadOutside(volume) && !isClaimedOutside(volume));
   return [...Map.groupBy(doomed, writerOf)].flatMap(([writer, written]): readonly DomainEvent[] => {
     const workload = world.get(workloads, writer)?.row;
     // A purge deletes all of a workload's volumes, once its instances have ended. Any other volume gets an order of its own.
@@ -106,6 +112,17 @@ export function deleteExpiredVolumes(world: World, service: ServiceRow): readonl
     const areAllDoomed = ofWorkload.size > 0 && ofWorkload.size === written.length - apart.length;
     return areAllDoomed && workload?.wanted !== "purged" ? [...deletions, WorkloadPurgeOrdered.of(writer, {})] : deletions;
   });
+}
+
+/** The workloads outside the application, and the releases that other applications head for, which may have no workload yet. */
+function listOutsiders(world: World, application: string): readonly Pick<Member, "id" | "spec">[] {
+  const applications = new Set(Array.from(world.all(services), ({ row }) => row.application));
+  applications.delete(application);
+  const declared = [...world.all(workloads)].filter(({ row }) => isOutsider(world, application, row));
+  return [
+    ...declared.map(({ id, row }) => ({ id, spec: row.spec })),
+    ...[...applications].flatMap((other) => membersOf(world, other)),
+  ];
 }
 
 /** Whether this owner of volumes is a preview whose lifetime is over. Its deployment has agreed to their deletion. */

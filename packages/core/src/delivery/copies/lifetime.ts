@@ -57,10 +57,12 @@ export function planLifetime(
   if (refusal !== null) return refusal;
   const lifetime = withNextCheck({ application, spanMs, until: context.at + spanMs }, context.at);
   const ownVolumes = wanted.parts.flatMap(({ name, spec }) =>
-    spec.template.volumes.flatMap((entry) => (isReader(entry) || entry.volume !== undefined ? [] : `${name}/${entry.name}`)),
+    spec.template.volumes
+      .filter((entry) => !isReader(entry) && entry.volume === undefined)
+      .map((entry) => (entry.ofApplication === undefined ? `${name}/${entry.name}` : entry.name)),
   );
   return {
-    answer: { lifetime: { spanMs, until: lifetime.until, volumes: ownVolumes, secrets: listOwnSecrets(wanted) } },
+    answer: { lifetime: { spanMs, until: lifetime.until, volumes: [...new Set(ownVolumes)], secrets: listOwnSecrets(wanted) } },
     warnings: [],
     events: ids.map((id) => ServiceLifetimeSet.of(id, { lifetime })),
   };

@@ -11,7 +11,7 @@ export type Question = typeof Question.Type;
 export const CopyPlan = Schema.Struct({
   /** The deployment is refused unless its `confirm` has each `key`. Those that it names are left out. Absent if there are none. */
   questions: Schema.optionalKey(Schema.Array(Question)),
-  /** When the preview ends, and what is deleted then. `volumes` are SERVICE/VOLUME. */
+  /** When the preview ends, and what is deleted then. `volumes` are SERVICE/VOLUME, or the name of an application's volume. */
   lifetime: Schema.optionalKey(Schema.Struct({ spanMs: Count, until: Count, volumes: Texts, secrets: Texts })),
 });
 export type CopyPlan = typeof CopyPlan.Type;

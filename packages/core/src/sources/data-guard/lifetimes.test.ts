@@ -12,7 +12,7 @@ import { volumes, writerOf } from "../../storage/volume/state.ts";
 import { SetSecret } from "../../workloads/secret/commands.ts";
 import { sealedAt } from "../../workloads/secret/state.ts";
 import { workloads } from "../../workloads/workload/state.ts";
-import { workloadText } from "../testing/apply-bench.ts";
+import { blueprintText, workloadText } from "../testing/apply-bench.ts";
 import { CopiesBench, sealed, shopText } from "../testing/copies-bench.ts";
 
 const hourMs = 3_600_000;
@@ -74,6 +74,26 @@ describe("a preview with a lifetime", () => {
     bench.passTime(3 * hourMs);
     expect(bench.applications()).toEqual(["shop"]);
     expect(sealedAt(bench.world, "shop-pr-12/db")).toBeDefined();
+    expect(doomed(bench)).toEqual([]);
+  });
+
+  it("takes along a volume of the application, and lists it once", () => {
+    const mount = 'volumes = [{ name = "uploads", path = "uploads" }]';
+    const worker = `[[services]]\nname = "worker"\ncommand = ["work"]\n${mount}`;
+    const text = shopText({ top: 'volumes = [{ name = "uploads", size = "1GiB" }]', web: `${mount}\n${worker}` });
+    const bench = withPreview(text);
+    expect(bench.deploy(text, forThreeHours).lifetime?.volumes).toEqual(["db/data", "uploads"]);
+    bench.passTime(3 * hourMs);
+    expect(doomed(bench)).toEqual(["shop-pr-12-db.0.data", "shop-pr-12._app.uploads"]);
+  });
+
+  it("leaves a volume that another application is to take over, and never purges that one's service", () => {
+    const bench = withPreview();
+    const takes = 'volumes = [{ name = "data", path = "data", size = "1GiB", from = "shop-pr-12/db" }]';
+    bench.applyFiles({ "blog.toml": blueprintText("blog", takes, "store") });
+    bench.passTime(3 * hourMs);
+    expect(bench.applications()).toEqual(["blog", "shop"]);
+    expect(bench.world.get(workloads, "shop-pr-12-db")?.row.wanted).toBe("removed");
     expect(doomed(bench)).toEqual([]);
   });
 
