@@ -7,6 +7,7 @@ import { volumes } from "../../storage/volume/state.ts";
 import { operator } from "../../testing/rules-bench.ts";
 import { idOfName } from "../../workloads/names/names.ts";
 import { needsIn } from "../../workloads/secret/needs.ts";
+import { SetTenant } from "../../workloads/tenant/commands.ts";
 import { RemoveWorkload } from "../../workloads/workload/commands.ts";
 import { workloads } from "../../workloads/workload/state.ts";
 import { RemoveService } from "./commands.ts";
@@ -181,5 +182,21 @@ describe("a name in a file", () => {
     const groups = () => ["db", "index", "staging-db"].map((id) => templateOf(bench, id)?.container?.peerGroup);
     expect(groups()).toEqual(["backend", "backend", "staging-backend"]);
     expect(bench.plan({ ...member("shop", "db"), ...member("staging", "db") })).toEqual([]);
+  });
+});
+
+describe("a tenant's removed service that a workload without a tenant uses", () => {
+  it("can be deployed again by that tenant, with its data", () => {
+    const bench = new StakesBench();
+    const image = `image = "registry.example.org/db@sha256:${"1".repeat(64)}"`;
+    const volume = 'volumes = [{ name = "data", path = "/data", size = "1GiB" }]';
+    const texts = { "shop.toml": blueprintText("shop", `${image}\n${volume}`, "db") };
+    const asTenant = { as: { name: "ann@acme", role: "operator" } } as const;
+    bench.must(SetTenant.of("acme", { tenant: { quota: {}, vlan: null } }));
+    bench.run(texts, asTenant);
+    bench.run(client('uses = ["shop/db"]'));
+    remove(bench, "db");
+    bench.run(texts, asTenant);
+    expect([idOfName(bench.world, "shop", "db"), volumeIds(bench)]).toEqual(["db", ["db.0.data"]]);
   });
 });

@@ -219,10 +219,14 @@ function tenantRefusal(world: World, actor: Identity, id: string, spec: Workload
 
 /**
  * A tenant may not take a name that a workload without a tenant has in `uses`. Such a workload resolves all names, so the tenant would get
- * the traffic for a service that does not exist yet, or no longer.
+ * the traffic for a service that does not exist yet, or no longer. One whose own removed service has left releases or volumes under the
+ * name may deploy it again, since nobody else can have that name meanwhile.
  */
 export function usedNameRefusal(world: World, actor: Identity, name: string): Rejection | null {
-  if (tenantOf(actor) === undefined) return null;
+  const tenant = tenantOf(actor);
+  if (tenant === undefined) return null;
+  const hasReleases = world.by(workloads, "service", name).some(({ row }) => row.spec.tenant === tenant);
+  if (hasReleases || world.by(volumes, "workload", name).some(({ row }) => row.tenant === tenant)) return null;
   const isUsedOutsideTenants = world.by(workloads, "uses", name).some(({ row }) => row.spec.tenant === undefined);
   return isUsedOutsideTenants ? reject("conflict", `the name ${name} is taken`, "choose another") : null;
 }
