@@ -7,6 +7,10 @@ export interface NameInView {
   readonly shortName?: string;
   /** The full names that a service has had. They still lead to it, unless another has them now. */
   readonly formerNames?: readonly string[];
+  /** The id of each short name in its `uses` that is not that name. It holds also when the used service has been removed. */
+  readonly bound?: Readonly<Record<string, string>>;
+  /** Of a copy's service that is being removed: the original, whose services must not stand in for those that have gone first. */
+  readonly leavingCopyOf?: string;
   readonly tenant: string | null;
 }
 

@@ -10,13 +10,20 @@ import type { NameInView } from "./view-key.ts";
 import { withoutApplication } from "./words.ts";
 
 /** A row does not know its id, so an absent `shortName` stays absent. */
-export const renderServiceName = (
-  { application, shortName, formerNames, tenant }: ServiceRow,
-  level: number,
-): NameInView | undefined =>
-  level < scopesFeatureLevel
-    ? undefined
-    : { application, tenant, ...(shortName !== undefined && { shortName }), ...(formerNames && { formerNames }) };
+export function renderServiceName(row: ServiceRow, level: number): NameInView | undefined {
+  if (level < scopesFeatureLevel) return undefined;
+  const { application, shortName, formerNames, tenant, stable, removing, copyOf } = row;
+  const bindings = stable?.spec.template.bindings ?? [];
+  const bound = bindings.filter(({ key, written }) => key === "uses" && !written.includes("/"));
+  return {
+    application,
+    tenant,
+    ...(shortName !== undefined && { shortName }),
+    ...(formerNames && { formerNames }),
+    ...(bound.length > 0 && { bound: Object.fromEntries(bound.map(({ written, id }) => [written, id])) }),
+    ...(removing && copyOf !== undefined && { leavingCopyOf: copyOf }),
+  };
+}
 
 /** A job has no name in DNS. It is listed for the sake of its application. */
 export function renderJobName({ spec, wanted }: WorkloadRow, level: number): NameInView | undefined {

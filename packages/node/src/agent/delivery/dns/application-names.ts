@@ -59,6 +59,10 @@ export class ApplicationNames {
     if (application === undefined) return undefined;
     const own = this.idOf(application, name);
     if (own !== undefined) return own;
+    // When a copy's own db has been removed, the name must not fall to the original's, which has that id.
+    const { bound = {}, leavingCopyOf } = (this.#things.get(serviceNamesInView.key(scope)) ?? {}) as Partial<NameInView>;
+    if (Object.hasOwn(bound, name)) return bound[name];
+    if (leavingCopyOf !== undefined && this.serviceOf(name)?.application === leavingCopyOf) return undefined;
     // A release has its service's name, and a number.
     const [, service = "", number = ""] = /^(.+)(-r\d+)$/.exec(name) ?? [];
     const released = this.idOf(application, service);

@@ -1,4 +1,7 @@
 import { expect, it } from "vitest";
+import type { ServiceRow } from "@aether/core/internal/delivery/application/state";
+import { renderServiceName } from "@aether/core/internal/workloads/names/view";
+import { specOf } from "@aether/core/internal/workloads/spec/testing/specs";
 import { ApplicationNames } from "./application-names.ts";
 
 const rows = {
@@ -23,4 +26,15 @@ it("a new holder of a former name has it", () => {
   };
   const names = new ApplicationNames(new Map(Object.entries({ ...rows, ...later })));
   expect([names.resolve("test-web", "db"), names.idOf("test", "db")]).toEqual(["qa-db", undefined]);
+});
+
+it("a copy whose db has been removed does not get the original's", () => {
+  const resolveFor = (web: Partial<ServiceRow>, name: string) => {
+    const row = { application: "qa", shortName: "web", copyOf: "shop", tenant: null, stable: null, ...web } as ServiceRow;
+    const things = { "app-service/db": rows["app-service/db"], "app-service/qa-web": renderServiceName(row, 7) };
+    return new ApplicationNames(new Map(Object.entries(things))).resolve("qa-web", name);
+  };
+  const spec = specOf({}, { uses: ["qa-db"], bindings: [{ key: "uses", written: "db", id: "qa-db" }] });
+  expect(resolveFor({ stable: { spec } as ServiceRow["stable"] }, "db")).toBe("qa-db");
+  expect([resolveFor({ removing: true }, "db"), resolveFor({ removing: true }, "mail")]).toEqual([undefined, "mail"]);
 });

@@ -1,6 +1,6 @@
 /** What a node's resolver must not take from workloads. It listens on loopback, and forwards nothing. */
 import { spawnSync } from "node:child_process";
-import { mkdtempSync, readFileSync, rmSync } from "node:fs";
+import { mkdtempSync, readFileSync, rmSync, writeFileSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { afterEach, expect, it } from "vitest";
@@ -13,6 +13,7 @@ import { NodeResolver, type NodeResolverOptions } from "./node-resolver.ts";
 import { Zone } from "./zone.ts";
 
 const canMount = process.getuid?.() === 0 && spawnSync("unshare", ["--mount", "true"]).status === 0;
+const canIsolate = process.getuid?.() === 0 && spawnSync("unshare", ["--net", "ip", "link"]).status === 0;
 const taskOf = (template: Partial<Template> = {}) => ({ tenant: null, template: specOf({}, template).template }) as Task;
 const ends: (() => unknown)[] = [];
 afterEach(() => Promise.all(ends.splice(0).map((end) => end())));
@@ -59,3 +60,18 @@ it.skipIf(!canMount)("points QEMU, which asks one server, to the node's while th
   await resolver.close();
   expect(firsts()).toEqual(["127.0.0.9", agent]);
 });
+
+it.skipIf(!canIsolate)(
+  "containers ask at their service's own address, also after a restart, until its last task has gone",
+  () => {
+    const folder = mkdtempSync(join(tmpdir(), "aether-names-"));
+    ends.push(() => rmSync(folder, { recursive: true }));
+    writeFileSync(join(folder, "podman"), "#!/bin/sh\nprintf 10.89.0.0/24\n", { mode: 0o755 });
+    const script = join(import.meta.dirname, "testing/container-scopes.ts");
+    const env = { ...process.env, PATH: `${folder}:${process.env["PATH"]}`, AETHER_CONTAINER_ENGINE: "podman" };
+    const { stdout, stderr } = spawnSync("unshare", ["--net", process.execPath, script, folder], { encoding: "utf8", env });
+    const own = ["10.0.0.1", "10.0.0.2"];
+    expect(stderr).toBe("");
+    expect(JSON.parse(stdout)).toMatchObject({ answers: own, strangers: ["none"], afterRestart: own, addresses: [2, 1] });
+  },
+);

@@ -113,14 +113,18 @@ export class NodeResolver {
 
   /** Gives up the addresses of the scopes that have had no task for `graceMs`. */
   async prune(tasks: readonly Task[], graceMs?: number): Promise<void> {
-    for (const host of await this.#scopeHosts.takeUnused(tasks, graceMs)) {
-      const listening = this.#listeners.get(host);
-      this.#listeners.delete(host);
+    const unused = await this.#scopeHosts.takeUnused(tasks, graceMs);
+    // The files go before anything is awaited: a task that starts meanwhile writes its own under the same name.
+    for (const host of unused) {
       for (const name of this.#scopeFiles.get(host) ?? []) {
         this.#machineFiles.delete(name);
         rmSync(join(this.#options.folder.path, "names", name), { force: true });
       }
       this.#scopeFiles.delete(host);
+    }
+    for (const host of unused) {
+      const listening = this.#listeners.get(host);
+      this.#listeners.delete(host);
       (await listening?.catch(() => undefined))?.close();
       if (!isLoopback(host)) await failureMessage(runTool("ip", ["address", "delete", `${host}/32`, "dev", "lo"]));
       this.#scopeHosts.release(host);
