@@ -75,14 +75,14 @@ export function fitLines({ instances, complete, waiting }: Fit): readonly string
 
 /** For -o json. `changes` have the form that they had for the fleet files of 0.5.0. */
 export function planResult(
-  { plan: { revision, changes, notes, unlisted, fit, stakes } }: MadePlan,
+  { plan: { revision, changes, notes, unlisted, fit, stakes, questions } }: MadePlan,
   warnings: readonly string[],
 ): object {
   const shown = changes.map((change) => {
     const { kind: noun, name, action, deployments } = change;
     return { noun, name, action, keys: changedKeys(change), deployments };
   });
-  return { revision, changes: shown, warnings, notes, unlisted, fit, ...(stakes && { stakes }) };
+  return { revision, changes: shown, warnings, notes, unlisted, fit, ...(stakes && { stakes }), ...(questions && { questions }) };
 }
 
 export function summarisePlan(

@@ -1,5 +1,5 @@
 import type { CommandSpec, Flag } from "../../base/terminal/command.ts";
-import { confirmVolume, detach, tableAndJson, text, timeout } from "../../base/terminal/flags.ts";
+import { confirmVolume, detach, tableAndJson, text, texts, timeout } from "../../base/terminal/flags.ts";
 
 const files = { name: "file", about: "a file, a folder, or - for standard input", many: true, completion: "file" } as const;
 const stage = text("stage", "NAME", "of the blueprints that have stages");
@@ -47,6 +47,7 @@ export const applyCommands: readonly CommandSpec[] = [
       text("revision", "REVISION", "apply only the plan that a dry run printed; do not ask"),
       ...planFlags,
       { name: "yes", short: "y", kind: "switch", about: "do not ask" },
+      texts("confirm", "KEY", "agree to a sharing or a change of stage"),
       confirmVolume,
       { ...detach, about: "do not follow workloads and deployments" },
       timeout("how long to follow a workload, a deployment or a member without progress"),

@@ -1,11 +1,14 @@
 /** `aether apply FILE…`. */
+import { formatConfirmFlags } from "@aether/core/internal/delivery/copies/questions";
 import type { Document } from "@aether/core/internal/metal/fleet-file/read";
+import type { Plan } from "@aether/core/internal/sources/apply/shapes";
 import type { Connection } from "../../base/context/connection.ts";
 import type { Invocation, Run } from "../../base/terminal/command.ts";
 import { askForConsent, confirmedVolumes } from "../../base/terminal/confirm-stakes.ts";
 import { confirm } from "../../base/terminal/confirm.ts";
 import { counted } from "../../base/terminal/counted.ts";
 import { exit, Failure, usage } from "../../base/terminal/failure.ts";
+import { printable } from "../../base/terminal/printable.ts";
 import { printResult } from "../../base/terminal/result.ts";
 import type { Shell } from "../../base/terminal/shell.ts";
 import { readAllFiles, type Files } from "../../sources/files.ts";
@@ -48,6 +51,7 @@ async function applyAll(files: Files, clusterFile: Document | undefined, connect
       "nothing was changed; review the plan again",
       "stale",
     );
+  if (!dryRun && reviewed === undefined && plan.changes.length > 0) requireAnswers(plan, call, shell);
   const consent = dryRun ? {} : await askForConsent(shell, plan.stakes, confirmedVolumes(call));
   if (!dryRun && warnings.length > 0)
     await confirm(shell, `this plan has ${counted(warnings.length, "warning")}`, call.switched("yes") || reviewed !== undefined);
@@ -69,4 +73,16 @@ async function applyAll(files: Files, clusterFile: Document | undefined, connect
   printResult(call, shell, result, summarisePlan(made, written));
   if (written !== null && !call.switched("detach")) await followChanges(plan.changes, written, session);
   return exit.done;
+}
+
+/** `--yes` does not say that a copy may use another's data. A person at a terminal reads the questions among the warnings. */
+function requireAnswers({ questions = [] }: Pick<Plan, "questions">, call: Invocation, shell: Shell): void {
+  const open = questions.filter(({ key }) => !call.texts("confirm").includes(key));
+  if (open.length === 0 || (shell.inIsTerminal && !call.switched("yes"))) return;
+  const hint = `if that is what you want, add --yes ${printable(formatConfirmFlags(open))}`;
+  throw new Failure(
+    exit.rejected,
+    `--yes alone does not agree to this: ${printable(open.map(({ text }) => text).join("; "))}`,
+    hint,
+  );
 }

@@ -6,6 +6,7 @@ import type { DomainEvent } from "../../kernel/event.ts";
 import type { Registry } from "../../kernel/registry.ts";
 import { tenantOf } from "../../kernel/tenancy.ts";
 import type { World } from "../../kernel/world.ts";
+import type { Question } from "../../delivery/copies/shapes.ts";
 import { DeploymentRequested } from "../../delivery/deployment/events.ts";
 import { jsonBytes } from "../../workloads/spec/rules.ts";
 import type { ObjectKind } from "../object/kind.ts";
@@ -19,6 +20,7 @@ export class Attempt {
   readonly changes: Change[] = [];
   readonly faults: PlanFault[] = [];
   readonly warnings: string[] = [];
+  readonly questions: Question[] = [];
   readonly notes: string[] = [];
   /** Of the events that {@link change} has kept. */
   eventBytes = 0;

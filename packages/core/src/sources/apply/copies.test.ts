@@ -158,7 +158,8 @@ describe("a change of an application's stage", () => {
       "shop runs as the stage production, and the stage test would replace it and get its data",
     );
     expect(test({ confirm: ["stage:staging:test"] })).not.toBe("accepted");
-    expect(bench.planned({ "shop.toml": shopText() }, { choices: { stage: "test" } }).plan.warnings).toHaveLength(1);
+    const { plan } = bench.planned({ "shop.toml": shopText() }, { choices: { stage: "test" } });
+    expect(plan).toMatchObject({ warnings: { length: 1 }, questions: [{ key: "stage:production:test" }] });
     expect(test({ confirm: ["stage:production:test"] })).toBe("accepted");
   });
 

@@ -85,7 +85,7 @@ export function planObjects(registry: Registry, world: World, request: PlanReque
   if (owner === undefined) attemptDrift(attempt, world);
   else attemptOwning(attempt, world, request, owner, pruned);
 
-  const { events, warnings, notes } = attempt;
+  const { events, warnings, questions, notes } = attempt;
   const changes = attempt.changes.toSorted(inPlanOrder);
   const bytes = Math.max(jsonBytes(events), jsonBytes(withChangedSpecs(request, changes).objects));
   if (bytes > changesBytesMax) attempt.fault(null, tooLarge);
@@ -100,6 +100,7 @@ export function planObjects(registry: Registry, world: World, request: PlanReque
     changes,
     faults: attempt.faults.slice(0, faultsMax),
     warnings,
+    ...(questions.length > 0 && { questions }),
     ...(fleet?.rollouts && { rollouts: fleet.rollouts }),
     notes,
     unlisted: unlisted.length,
@@ -234,7 +235,7 @@ function attemptDeclarations(attempt: Attempt, world: World, objects: readonly D
 }
 
 function noteOutcome(
-  { draft, notes, warnings }: Attempt,
+  { draft, notes, warnings, questions: asked }: Attempt,
   world: World,
   { kind, name }: Named,
   answer: unknown,
@@ -250,6 +251,7 @@ function noteOutcome(
   }
   if (kind !== "application") return;
   const { missing, replaced, renamed = [], warnings: advice, questions = [] } = answer as DeployPlan;
+  asked.push(...questions);
   warnings.push(...questions.map(({ text, hint }) => `${text}; ${hint}`));
   const left = missing.filter((service) => world.get(services, service)?.row.removing === false);
   notes.push(

@@ -1,5 +1,6 @@
 /** A plan, as the API gives it. */
 import * as Schema from "effect/Schema";
+import { CopyPlan } from "../../delivery/copies/shapes.ts";
 import { reasons, type Reason } from "../../kernel/command.ts";
 import { Count, named } from "../../kernel/route-shapes.ts";
 import { StakesShape } from "../../storage/stakes/commands.ts";
@@ -45,6 +46,8 @@ export const Plan = Schema.Struct({
   faults: Schema.Array(PlanFault),
   /** What a person should agree to first. */
   warnings: Texts,
+  /** Those of the warnings that are about copies. A general "yes" does not cover them. Left out when there are none. */
+  questions: CopyPlan.fields.questions,
   /** The warnings for applying with `rollOut`, if that would start anything. */
   rollouts: Schema.optionalKey(Texts),
   /** What a person may want to know, and need not agree to. */
