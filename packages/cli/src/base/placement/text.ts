@@ -1,4 +1,5 @@
 /** Instances in words. */
+import { nameCell } from "@aether/core/internal/workloads/names/words";
 import type { Exit } from "@aether/core/internal/workloads/placement/report";
 import type { InstanceShown, Waiting } from "@aether/core/internal/workloads/scheduler/shapes";
 import { printable } from "../terminal/printable.ts";
@@ -33,8 +34,8 @@ export function statusText(instance: Reported): string {
   return (instance.state === "running" ? running[instance.health] : instance.state) + (cause === "" ? "" : `: ${cause}`);
 }
 
-export const instanceColumns = (paint: Paint): readonly Column<InstanceShown>[] => [
-  { title: "INSTANCE", cell: ({ name }) => name, long: "cut" },
+export const instanceColumns = (rows: readonly InstanceShown[], paint: Paint): readonly Column<InstanceShown>[] => [
+  { title: "INSTANCE", cell: nameCell(rows, ({ name }) => name), long: "cut" },
   { title: "NODE", cell: ({ node }) => node },
   { title: "STATE", cell: ({ state }) => paintState(state, paint) },
   { title: "HEALTH", cell: ({ state, health }) => (state !== "running" || health === "unchecked" ? "-" : health), spare: 1 },

@@ -73,7 +73,7 @@ export const run: Run = async (call, shell) => {
   for (const [key, value] of Object.entries(facts)) if (value !== "") shell.out(`${key.padEnd(10)}${printable(value)}\n`);
   if (reserved !== undefined) shell.out(`reserved  ${limitsText(reserved)}\n`);
   for (const pool of pools ?? []) shell.out(`storage   ${poolText(pool)}\n`);
-  const columns = instanceColumns(shell.paint).filter(({ title }) => title !== "NODE");
+  const columns = instanceColumns(instances ?? [], shell.paint).filter(({ title }) => title !== "NODE");
   if (instances !== undefined && instances.length > 0) shell.out(`\n${renderTable(columns, instances, false, shell.columns)}`);
   shell.out("\n");
   for (const { entry, thing } of history.slice(-eventsShown)) shell.out(renderEntry(entry, shell.paint, thing));

@@ -1,4 +1,5 @@
 import type { JobShown } from "@aether/core/internal/storage/backup/shapes";
+import { nameCell } from "@aether/core/internal/workloads/names/words";
 import { allItems, listRoute } from "../../base/context/list-items.ts";
 import { momentText } from "../../base/terminal/moment.ts";
 import { printResult } from "../../base/terminal/result.ts";
@@ -8,8 +9,8 @@ import { activityText } from "./backup-text.ts";
 
 const jobsRoute = listRoute("volumeBackups", "jobs", "jobs", ({ id }) => id);
 
-const columns: readonly Column<JobShown>[] = [
-  { title: "ID", cell: ({ id }) => id },
+const columnsFor = (rows: readonly JobShown[]): readonly Column<JobShown>[] => [
+  { title: "ID", cell: nameCell(rows, ({ id }) => id) },
   { title: "KIND", cell: ({ task }) => task.kind },
   { title: "STATE", cell: ({ state }) => state },
   { title: "NODE", cell: ({ node }) => node ?? "-", spare: 2 },
@@ -28,7 +29,7 @@ export const run = withBackups(async ({ api, call, shell }) => {
   const name = call.args["volume"];
   const { index, items } = await allItems(api, jobsRoute, { prefix: name && `${name}.` });
   const jobs = items.toSorted((a, b) => a.requestedAt - b.requestedAt);
-  const table = renderTable(columns, jobs, call.output === "wide", shell.columns).trimEnd();
+  const table = renderTable(columnsFor(jobs), jobs, call.output === "wide", shell.columns).trimEnd();
   printResult(
     call,
     shell,

@@ -127,13 +127,13 @@ function render(workload: Awaited<ReturnType<typeof withUsage>>, shell: Shell, w
   const table = <Row>(columns: readonly Column<Row>[], rows: readonly Row[]): string =>
     rows.length === 0 ? "" : renderTable(columns, rows, wide, shell.columns);
   const usageTable: readonly Column<(typeof instances)[number]>[] = [
-    { title: "USED BY", cell: (one) => one.name, long: "cut" },
+    { title: "USED BY", cell: (one) => shownName(one.name, one.fullName), long: "cut" },
     ...usageColumns,
   ];
   const nics = instances.flatMap((one) => (one.nic === undefined ? [] : { ...one.nic, instance: one.name }));
   const measured = instances.filter(({ usage }) => usage !== null);
   const tables = [
-    table(instanceColumns(shell.paint), instances),
+    table(instanceColumns(instances, shell.paint), instances),
     formatNics(nics, shell),
     table(usageTable, measured),
     table(volumeColumns, volumes),

@@ -1,4 +1,5 @@
 /** `aether workload top [WORKLOAD]`: what each instance uses. */
+import { nameCell } from "@aether/core/internal/workloads/names/words";
 import type { InstanceUsageShown } from "@aether/core/internal/workloads/scheduler/usage";
 import { poll } from "../../base/context/poll.ts";
 import { withFeature } from "../../base/context/with-feature.ts";
@@ -50,7 +51,7 @@ function render(rows: readonly InstanceUsageShown[], call: Invocation, shell: Sh
   if (rows.length === 0)
     return `${start}no instance runs${call.text("node") === undefined ? "; see: aether workload list" : " there; see: aether node list"}\n`;
   const columns: readonly Column<InstanceUsageShown>[] = [
-    { title: "INSTANCE", cell: ({ name }) => name, long: "cut" },
+    { title: "INSTANCE", cell: nameCell(rows, ({ name }) => name), long: "cut" },
     { title: "NODE", cell: ({ node }) => node },
     { title: "STATE", cell: ({ state }) => paintState(state, shell.paint), spare: 1 },
     ...usageColumns,

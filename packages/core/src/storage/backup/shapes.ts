@@ -11,6 +11,8 @@ export const JobShown = named(
   "VolumeJob",
   Schema.Struct({
     id: Text,
+    /** The id with its volume's full name in front, for a volume of an application. */
+    fullName: Schema.optionalKey(Text),
     volume: Text,
     task: JobTask,
     state: Schema.Literals(jobStates),

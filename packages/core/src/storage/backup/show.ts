@@ -9,13 +9,16 @@ import { jobsOf, swapObstacle } from "./review.ts";
 import type { CatalogShown, JobShown } from "./shapes.ts";
 import { catalogOf, isOfWorkload } from "./state.ts";
 import { resolveBackupPolicy, listSnapshots } from "./target.ts";
+import { fullNameField } from "../../workloads/names/resolve.ts";
+import { isStandalone } from "../../workloads/spec/storage.ts";
 
 export function showJob(world: World, job: VolumeJob): JobShown {
   const { volume, task, state, cancelling, node, report, outcome, dueAt, requested, startedAt, endedAt } = job.row;
   const waiting = explainWait(world, job);
   const progress = report?.progress ?? null;
   const times = { dueAt, requestedAt: requested.at, startedAt, endedAt };
-  return { id: job.id, volume, task, state, cancelling, node, waiting, progress, outcome, ...times };
+  const named = isStandalone(volume) ? {} : fullNameField(world, job.id);
+  return { id: job.id, ...named, volume, task, state, cancelling, node, waiting, progress, outcome, ...times };
 }
 
 function explainWait(world: World, job: VolumeJob): string | null {

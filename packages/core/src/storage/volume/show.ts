@@ -42,7 +42,8 @@ export function showVolume(world: World, volume: Volume, now: number): VolumeSho
   };
   return {
     id,
-    ...fullNameField(world, id),
+    // A standalone volume may have the name of a service.
+    ...(!isStandalone(id) && fullNameField(world, id)),
     node,
     driver,
     sizeBytes,

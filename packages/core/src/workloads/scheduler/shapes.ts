@@ -21,6 +21,8 @@ export const InstanceShown = named(
   Schema.Struct({
     /** "web.0". While an instance moves, two placements have its name. */
     name: Text,
+    /** "shop/web.0", for an instance of an application. */
+    fullName: Schema.optionalKey(Text),
     placement: Text,
     workload: Text,
     node: Text,

@@ -143,6 +143,7 @@ export function showInstance(world: World, placement: Placement): InstanceShown 
   const bridged = showNic(world, row);
   return {
     name: `${workload}.${row.slot}`,
+    ...fullNameField(world, `${workload}.${row.slot}`),
     placement: id,
     workload,
     node,

@@ -17,10 +17,20 @@ import { visibleWorkload, noWorkload } from "./tenant-visibility.ts";
 const Figure = Schema.NullOr(Count);
 export const MeasuredUsage = Schema.Struct({ cpuMillis: Figure, memoryBytes: Figure, diskBytes: Figure });
 
-const { name, placement, workload, node, state, restarts } = InstanceShown.fields;
+const { name, fullName, placement, workload, node, state, restarts } = InstanceShown.fields;
 export const InstanceUsageShown = named(
   "InstanceUsage",
-  Schema.Struct({ name, placement, workload, node, state, restarts, reserved: Resources, usage: Schema.NullOr(MeasuredUsage) }),
+  Schema.Struct({
+    name,
+    fullName,
+    placement,
+    workload,
+    node,
+    state,
+    restarts,
+    reserved: Resources,
+    usage: Schema.NullOr(MeasuredUsage),
+  }),
 );
 export type InstanceUsageShown = typeof InstanceUsageShown.Type;
 
@@ -42,6 +52,7 @@ export function instancesToMeasure(
     const { cpuMillis, memoryBytes, diskBytes } = each.row.reservation;
     return {
       name: shown.name,
+      ...(shown.fullName !== undefined && { fullName: shown.fullName }),
       placement: each.id,
       workload: shown.workload,
       node: shown.node,
