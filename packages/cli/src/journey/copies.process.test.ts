@@ -56,7 +56,7 @@ describe.skipIf(!canRunGuestbook)("copies of the guestbook", () => {
     expect(refusal).toContain("--confirm-copy secret:guestbook/db --confirm-copy secret:guestbook/key");
     expect(await journey.deploy("--stage test --replace", exit.rejected)).toMatch(/stage production, and the stage test/);
     const applied = await journey.operator.run("apply", journey.blueprint, "--stage", "test", "--yes");
-    expect(applied.stderr).toContain("add --yes --confirm stage:production:test");
+    expect(applied.stderr).toContain("add --yes --confirm-copy stage:production:test");
   });
 
   it("a row that is written to production or staging never appears in the other", step, async () => {

@@ -47,7 +47,7 @@ export const applyCommands: readonly CommandSpec[] = [
       text("revision", "REVISION", "apply only the plan that a dry run printed; do not ask"),
       ...planFlags,
       { name: "yes", short: "y", kind: "switch", about: "do not ask" },
-      texts("confirm", "KEY", "agree to a sharing or a change of stage"),
+      texts("confirm-copy", "KEY", "agree to a sharing or a change of stage"),
       confirmVolume,
       { ...detach, about: "do not follow workloads and deployments" },
       timeout("how long to follow a workload, a deployment or a member without progress"),

@@ -77,7 +77,7 @@ async function applyAll(files: Files, clusterFile: Document | undefined, connect
 
 /** `--yes` does not say that a copy may use another's data. A person at a terminal reads the questions among the warnings. */
 function requireAnswers({ questions = [] }: Pick<Plan, "questions">, call: Invocation, shell: Shell): void {
-  const open = questions.filter(({ key }) => !call.texts("confirm").includes(key));
+  const open = questions.filter(({ key }) => !call.texts("confirm-copy").includes(key));
   if (open.length === 0 || (shell.inIsTerminal && !call.switched("yes"))) return;
   const hint = `if that is what you want, add --yes ${printable(formatConfirmFlags(open))}`;
   throw new Failure(
