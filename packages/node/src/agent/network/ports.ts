@@ -3,6 +3,7 @@ import type { ReservedAddresses } from "@aether/core/internal/network/addressing
 import type { Group } from "@aether/core/internal/network/policy/groups";
 import type { NetworkLink, PeerStatus, RouterReport } from "@aether/core/internal/network/protocol/report";
 import type { NetworkNodeView, NetworkSettings } from "@aether/core/internal/network/protocol/view-key";
+import type { Forward } from "../delivery/addresses/table.ts";
 
 /** All that the node's kernel should have. */
 export interface NetworkPlan {
@@ -55,8 +56,39 @@ export interface PlannedPort {
 
 export type Transport = "tcp" | "udp";
 
-/** How the host tells the connections of a task from others: by a container's address, a path below /sys/fs/cgroup, or a user. */
-export type TaskIdentity = { readonly source: string } | { readonly cgroup: string } | { readonly uid: number };
+/** How the host tells the connections of a task from others: by a container's address, or by a cgroup of version 2 below /sys/fs/cgroup. */
+export type TaskIdentity = { readonly source: string } | { readonly cgroup: string };
+
+/** One tenant's lasting address of a service, as the router serves it to instances with an interface. */
+export interface LastingAddress {
+  readonly host: string;
+  /** The placements that may use it. */
+  readonly callers: readonly string[];
+  readonly forwards: readonly Pick<Forward, "port" | "relayPort" | "protocol" | "isDirect" | "sides">[];
+  /** The addresses of the ready instances, for all other ports. Only a caller of the same application or peer group gets there. */
+  readonly instances: readonly string[];
+}
+
+/** A port on some node at which an endpoint answered before it had a private address. Programs may still know it. */
+export interface NodePort {
+  readonly host: string;
+  readonly protocol: Transport;
+  readonly port: number;
+  /** The endpoint's private address, at which the port has the same number. */
+  readonly address: string;
+}
+
+/** What the kernel needs besides the plan. */
+export interface Surroundings {
+  readonly lasting: readonly LastingAddress[];
+  readonly nodePorts: readonly NodePort[];
+  /** The host's IPv4 addresses outside the range. */
+  readonly hostAddresses: readonly string[];
+  /** The ports of the host that everybody may reach, besides those that instances publish: the entrance's. */
+  readonly publicPorts: readonly { readonly protocol: Transport; readonly port: number }[];
+  /** The host's DNS servers, and the addresses of the agent's resolver. */
+  readonly resolvers: readonly string[];
+}
 
 /** The interfaces wg0 and wg1 of the router, their keys and peers, and all routes that lead into them. */
 export interface Tunnels {

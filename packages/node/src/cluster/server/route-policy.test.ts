@@ -65,9 +65,9 @@ describe("role × route", () => {
         "volumes volume createVolume growVolume attachVolume detachVolume promoteVolume deleteVolume; " +
         "volumeBackups: list get request jobs job cancel; services: list get; secrets: list get set remove; logins: logout; " +
         "entrances: list; routings: list beginMaintenance endMaintenance; tls: list; " +
-        "applications: deploy list get scale revert remove; scaling: get model; " +
+        "applications: deploy expire list get scale revert remove; scaling: get model; " +
         "stops: stopApplication startApplication restartApplication stopService startService restartService " +
-        "stopInstance restartInstance startInstance; " +
+        "stopInstance restartInstance startInstance; renames: application service; " +
         "deployments: list get traffic promote pause resume rollback complete; dashboard: link end tunnel; " +
         "git: list get suspend resume approve sync patch propose; " +
         "migrations: start get; operations: list get target cancel; siteProfile: gates; " +

@@ -1,4 +1,5 @@
 /** Runs a program of the host to its end: podman, ip, lvm, zfs. */
+import type { Writable } from "node:stream";
 import { errorText } from "@aether/core/internal/kernel/text/error-text";
 import { runToEnd } from "../../../host/run-to-end.ts";
 
@@ -16,6 +17,8 @@ interface ToolOptions {
   readonly cwd?: string;
   readonly signal?: AbortSignal;
   readonly timeout?: number;
+  /** For its standard input. */
+  readonly input?: string;
 }
 
 /** The agent's environment without Aether's settings, with messages in English and with the sbin folders in PATH. */
@@ -27,8 +30,11 @@ export const toolEnvironment = (): Record<string, string> => ({
 
 /** Resolves with its output, trimmed. */
 export async function runTool(program: string, words: readonly string[], options: ToolOptions = {}): Promise<string> {
-  const settings = { env: toolEnvironment(), timeout: 300_000, killSignal: "SIGKILL", ...options } as const;
-  const { error, stdout, stderr } = await runToEnd(program, words, settings, (stdin) => stdin.destroy());
+  const { input, ...given } = options;
+  const settings = { env: toolEnvironment(), timeout: 300_000, killSignal: "SIGKILL", ...given } as const;
+  // A program that ends without reading its input closes the pipe. Its exit code tells why.
+  const feed = (stdin: Writable) => (input === undefined ? stdin.destroy() : stdin.on("error", () => undefined).end(input));
+  const { error, stdout, stderr } = await runToEnd(program, words, settings, feed);
   if (error === null) return stdout.trim();
   if (error.code === "ENOENT") throw new ToolError(`${program} is not installed`, null);
   const why = error.killed ? "it took too long" : lastWords(stderr) || `it ended with ${error.code ?? error.signal}`;

@@ -1,0 +1,131 @@
+/**
+ * The host's table. It tells the connections of tasks in the host's network from those of other programs, gives them their private
+ * addresses, leads published ports to instances, and masquerades what instances send out. It grants no access: without it, all
+ * programs of the host are unidentified, and routers drop them.
+ */
+import { parseIp } from "@aether/core/internal/kernel/ip";
+import { sharedAddresses } from "@aether/core/internal/network/addressing/blocks";
+import { reachableGroups } from "@aether/core/internal/network/policy/groups";
+import type { Refusal } from "@aether/core/internal/network/protocol/report";
+import type { NetworkPlan, PlannedInstance, Surroundings, TaskIdentity } from "../ports.ts";
+import { hostInterface } from "../router/names.ts";
+import { digestOf, elementsOf, filterVersion, portText, refusalReasons, refusedSet, rejectRules, renderChain, ruleWith } from "../rule-text.ts";
+
+type Identified = PlannedInstance & { readonly identity: TaskIdentity };
+
+const toRouter = `oifname "${hostInterface}"`;
+const fromRouter = `iifname "${hostInterface}"`;
+const destination = "ip daddr . meta l4proto . th dport";
+/** After connection tracking (-200). The translations come before those of podman and Docker (-100 and 100), since only the first counts. */
+const priorities = { identify: -160, destinations: -110, sources: 90 };
+
+const taskChain = ({ placement }: PlannedInstance): string => `task_${digestOf(placement)}`;
+/** A task's connections carry its private address as their mark. */
+const markOf = ({ address }: PlannedInstance): string => String(parseIp(address)?.value);
+
+/** One transaction, so no packet meets an empty table. */
+export function renderHostRules(table: string, plan: NetworkPlan, surroundings: Surroundings): string {
+  const tasks = plan.instances.filter((instance): instance is Identified => instance.link === "host" && instance.identity !== undefined);
+  const nodePorts = surroundings.nodePorts.filter(({ host, address }) => filterVersion(4, [host, address]).length === 2);
+  const known = { ...surroundings, nodePorts };
+  const elements = nodePorts.map((nodePort) => `${nodePort.host} . ${portText(nodePort)}`);
+  const chains = {
+    prerouting: [`type filter hook prerouting priority ${priorities.identify}`, ...tasks.flatMap(identifyContainer)],
+    output: [`type filter hook output priority ${priorities.identify}`, guardReserved(plan), ...tasks.flatMap(identifyProcess)],
+    forward: forwardRules(plan, tasks),
+    destinations: destinationRules(plan, tasks, known),
+    destinations_in: [`type nat hook prerouting priority ${priorities.destinations}`, "jump destinations"],
+    destinations_out: [`type nat hook output priority ${priorities.destinations}`, "jump destinations"],
+    sources: sourceRules(plan, tasks),
+    refuse: rejectRules,
+    ...Object.fromEntries(tasks.map((task) => [taskChain(task), taskRules(task, plan, known)])),
+  };
+  const parts = [
+    `  ${refusedSet("mark")}`,
+    `  set node_ports { type ipv4_addr . inet_proto . inet_service; ${ruleWith(elements, (list) => `elements = ${list}; `).join("")}}`,
+    ...Object.entries(chains).map(([name, rules]) => renderChain(name, rules)),
+  ];
+  return `add table ${table}\ndelete table ${table}\ntable ${table} {\n${parts.join("\n")}\n}\n`;
+}
+
+/** The address counts only on the interface that leads to it, since a neighbour can forge it. */
+const identifyContainer = (task: Identified): readonly string[] =>
+  "source" in task.identity
+    ? filterVersion(4, [task.identity.source]).map(
+        (source) => `ct state new ip saddr ${source} fib saddr . iif oif exists goto ${taskChain(task)}`,
+      )
+    : [];
+
+/** On a host with both versions of cgroups, the second is mounted at "unified", which is no level of its own. */
+function identifyProcess(task: Identified): readonly string[] {
+  if (!("cgroup" in task.identity) || !/^[\w./@:-]+$/.test(task.identity.cgroup)) return [];
+  const { cgroup } = task.identity;
+  const level = cgroup.replace(/^unified\//, "").split("/").length;
+  return [`ct state new socket cgroupv2 level ${level} "${cgroup}" goto ${taskChain(task)}`];
+}
+
+/** A routing rule forbids the same. Each of the two can be removed by another program: this by a flush, that by systemd-networkd. */
+const guardReserved = ({ own }: NetworkPlan): string => `ip saddr { ${own.agent}, ${own.entrance}, ${own.direct} } meta skuid != 0 drop`;
+
+/** A task's first packet of each connection. In the mode counting, the same is counted and nothing is refused. */
+function taskRules(task: Identified, plan: NetworkPlan, surroundings: Surroundings): readonly string[] {
+  const refuse = (match: string, reason: Refusal["reason"]): readonly string[] => [
+    `${match} meta mark set ${refusalReasons.indexOf(reason)} update @refused { ct mark . ${destination} . meta mark }`,
+    "meta mark set 0",
+    ...(plan.settings.mode === "enforcing" ? [`${match} goto refuse`] : []),
+  ];
+  const declared = listDeclared(task, plan, surroundings).map((nodePort) => `${nodePort.host} . ${portText(nodePort)}`);
+  const resolvers = filterVersion(4, surroundings.resolvers);
+  return [
+    `ct mark set ${markOf(task)}`,
+    ...ruleWith(declared, (list) => `${destination} ${list} accept`),
+    ...refuse(`${destination} @node_ports`, "not-used"),
+    ...ruleWith(resolvers, (list) => `ip daddr ${list} meta l4proto { tcp, udp } th dport 53 accept`),
+    ...filterVersion(4, plan.settings.blocked).flatMap((blocked) => refuse(`ip daddr ${blocked}`, "blocked")),
+    ...filterVersion(6, plan.settings.mode === "enforcing" ? plan.settings.blocked : []).map((blocked) => `ip6 daddr ${blocked} goto refuse`),
+  ];
+}
+
+/** The nodes' ports of the endpoints that the task may reach, its own among them. */
+function listDeclared(task: PlannedInstance, { sets }: NetworkPlan, { nodePorts }: Surroundings): Surroundings["nodePorts"] {
+  const reachable = new Set([task.address, ...reachableGroups(task.groups).flatMap((group) => sets[group] ?? [])]);
+  return nodePorts.filter(({ address }) => reachable.has(address));
+}
+
+/** A neighbour can route the range through this node. Only a published port, an answer, or a task of this node gets to the router. */
+const forwardRules = ({ settings }: NetworkPlan, tasks: readonly Identified[]): readonly string[] => [
+  "type filter hook forward priority filter",
+  `${toRouter} ct direction reply accept`,
+  `${toRouter} ct status dnat accept`,
+  ...ruleWith(tasks.map(markOf), (marks) => `${toRouter} ct mark ${marks} accept`),
+  `${toRouter} counter drop`,
+  `ip daddr ${settings.range} counter drop`,
+];
+
+function destinationRules(plan: NetworkPlan, tasks: readonly Identified[], surroundings: Surroundings): readonly string[] {
+  const published = plan.instances
+    .filter(({ link, isHere }) => link !== "host" && isHere)
+    .flatMap(({ address, ports }) =>
+      ports.flatMap(({ protocol, port, published: number }) => (number === undefined ? [] : `${protocol} . ${number} : ${address} . ${port}`)),
+    );
+  const toPrivateAddress = tasks.flatMap((task) => {
+    const declared = listDeclared(task, plan, surroundings);
+    const elements = declared.map((nodePort) => `${nodePort.host} . ${portText(nodePort)} : ${nodePort.address}`);
+    return ruleWith(elements, (map) => `ct mark ${markOf(task)} dnat ip to ${destination} map ${map}`);
+  });
+  // The kernel routes nothing from a loopback address to another interface.
+  const isForThisNode = "ip daddr != 127.0.0.0/8 ip daddr != 240.0.0.0/5 fib daddr type local";
+  return [...ruleWith(published, (map) => `${isForThisNode} dnat ip addr . port to meta l4proto . th dport map ${map}`), ...toPrivateAddress];
+}
+
+function sourceRules({ own, settings }: NetworkPlan, tasks: readonly Identified[]): readonly string[] {
+  const identities = tasks.map((task) => `${markOf(task)} : ${task.address}`);
+  return [
+    `type nat hook postrouting priority ${priorities.sources}`,
+    `${toRouter} ip saddr ${elementsOf([own.agent, own.entrance, own.direct])} accept`,
+    ...ruleWith(identities, (map) => `${toRouter} snat ip to ct mark map ${map}`),
+    // This is an instance that calls a published port of its own node, or a forged source. Any other visitor keeps its address.
+    `${toRouter} ip saddr ${settings.range} snat ip to ${sharedAddresses(settings.range).unidentified}`,
+    `${fromRouter} ip saddr ${settings.range} masquerade`,
+  ];
+}

@@ -1,0 +1,259 @@
+/** Real routers and rules in network namespaces, tried from inside the instances, from the host and by a stranger. */
+import { existsSync, mkdirSync, rmdirSync } from "node:fs";
+import { groups } from "@aether/core/internal/network/policy/groups";
+import type { NetworkSettings } from "@aether/core/internal/network/protocol/view-key";
+import { afterAll, beforeAll, describe, expect, it } from "vitest";
+import type { NodeNetwork } from "./node-network.ts";
+import type { Attachment } from "./plan.ts";
+import type { Surroundings } from "./ports.ts";
+import { Programs } from "./programs.ts";
+import { canMakeSite, lanAddresses, Site, type NodeName } from "./testing/site.ts";
+
+const range = "10.112.0.0/12";
+/** The stranger stands in for a metadata server at this second address. */
+const mockMetadata = "192.0.2.77";
+const shop = groups.application(null, "shop");
+const dbAddress = "240.0.0.5";
+
+/** Each has the declared port 5432, and also answers at 9000. `legacy` and `script` live in the host's network. */
+const instances = {
+  web: { node: "n1", address: "10.112.1.10", groups: [shop, groups.routed] },
+  report: { node: "n1", address: "10.112.1.11", groups: [groups.uses(null, "db")] },
+  intruder: { node: "n1", address: "10.112.1.12", groups: [groups.application("other", "shop")] },
+  legacy: { node: "n1", address: "10.112.1.13", groups: [shop] },
+  script: { node: "n1", address: "10.112.1.14", groups: [groups.uses(null, "db")] },
+  db: { node: "n2", address: "10.112.2.10", groups: [shop, groups.service(null, "db")] },
+  audit: { node: "n2", address: "10.112.2.11", groups: [groups.uses(null, "db")] },
+} as const;
+type Name = keyof typeof instances;
+const { web, report, legacy, script, db, audit } = instances;
+
+const site = new Site();
+const agents = new Map<NodeName, NodeNetwork>();
+const agentOf = (node: NodeName): NodeNetwork => agents.get(node) as NodeNetwork;
+const placementOf = (name: Name): string => `${name}.0.1`;
+const inside = (name: Name): Programs => (name === "legacy" ? site.host("container") : site.instance(instances[name].node, placementOf(name)));
+
+function buildView(mode: NetworkSettings["mode"], changed: Partial<Record<Name, { groups: readonly string[] }>> = {}) {
+  const keys = { direct: "direct", relayed: "relayed" };
+  const addresses = Object.entries(instances).map(([name, { address, ...rest }]) => [
+    `network-address/${address}`,
+    { placement: placementOf(name as Name), routedPorts: ["main"], ...rest, ...changed[name as Name] },
+  ]);
+  const things = {
+    "cluster/test": { privatePorts: true, allowFrom: [], network: { mode, range, port: 7401, blocked: [mockMetadata] } },
+    "network-node/n1": { blocks: ["10.112.1.0"], keys, endpoints: [] },
+    "network-node/n2": { blocks: ["10.112.2.0"], keys, endpoints: [], isEntrance: true },
+    ...(Object.fromEntries(addresses) as object),
+  };
+  return { epoch: { generation: 1, index: 1 }, things };
+}
+
+function surroundingsOf(node: NodeName): Surroundings {
+  const sides = [{ workload: "db", weight: 1, instances: [{ host: db.address, port: 5432 }] }];
+  const forwards = [{ port: 5432, relayPort: 32_001, protocol: "tcp", isDirect: true, sides }] as const;
+  const callers = (["web", "report", "audit", "db"] as const).map(placementOf);
+  return {
+    lasting: [{ host: dbAddress, callers, forwards, instances: [db.address] }],
+    nodePorts: [
+      { host: lanAddresses.n2, protocol: "tcp", port: 5432, address: db.address },
+      { host: lanAddresses.n2, protocol: "tcp", port: 9000, address: audit.address },
+    ],
+    hostAddresses: [lanAddresses[node]],
+    publicPorts: [],
+    resolvers: [],
+  };
+}
+
+function attach(name: Name, more: Partial<Attachment> = {}): Promise<unknown> {
+  const { node } = instances[name];
+  const attachment: Attachment = {
+    placement: placementOf(name),
+    workload: name,
+    link: "veth",
+    host: lanAddresses[node],
+    internet: true,
+    declaredPorts: [{ name: "main", protocol: "tcp", service: 5432 }],
+    ports: { main: 5432 },
+    published: {},
+    ...more,
+  };
+  return agentOf(node).attach(attachment, attachment.link === "veth" ? { kind: "veth" } : undefined);
+}
+
+const obey = (view: ReturnType<typeof buildView>) => Promise.all([...agents.values()].map((agent) => agent.obey(view)));
+
+async function expectCalls(place: Programs, outcomes: Record<string, string>, source?: string): Promise<void> {
+  expect(await site.call(place, Object.keys(outcomes), source)).toEqual(outcomes);
+}
+
+async function listRefusals(node: NodeName): Promise<readonly string[]> {
+  await agentOf(node).check();
+  const receipt = agentOf(node).report();
+  if (receipt?.state !== "ready") throw new Error(JSON.stringify(receipt));
+  return receipt.refusals.map(
+    ({ caller, callee, port, reason, wasAllowed }) => `${caller} ${callee}:${port} ${reason}${wasAllowed ? " allowed" : ""}`,
+  );
+}
+
+describe.skipIf(!canMakeSite)("the private network of two nodes", () => {
+  beforeAll(async () => {
+    await site.open();
+    await site.host("stranger").ip([`address add ${mockMetadata}/24 dev eth0`, `route add ${range} via ${lanAddresses.n2}`]);
+    await site.host("n1").ip([
+      "netns add container",
+      "link add name podman0 up type veth peer name eth0 netns container",
+      "address add 10.89.0.1/24 dev podman0",
+    ]);
+    await inside("legacy").ip(["link set eth0 up", "address add 10.89.0.2/24 dev eth0", "route add default via 10.89.0.1"]);
+    await site.host("n1").run(["nft", "add table ip engine { chain out { type nat hook postrouting priority 100; ip saddr 10.89.0.0/24 masquerade; }; }"]);
+    for (const node of ["n1", "n2"] as const) agents.set(node, site.startAgent(node, () => surroundingsOf(node)));
+    await obey(buildView("enforcing"));
+    await Promise.all([
+      attach("web", { published: { main: 8080 } }),
+      attach("report", { internet: false }),
+      ...(["intruder", "db", "audit"] as const).map((name) => attach(name)),
+      attach("legacy", { link: "host", identity: { source: "10.89.0.2" }, ports: { main: 25_000 } }),
+    ]);
+    await site.joinRouters(range);
+    await Promise.all([
+      ...[inside("web"), inside("db"), site.host("n2"), site.host("stranger")].map((place) => site.serve(place, [5432, 9000])),
+      site.serve(site.host("n1"), [25_000, 9000, 53]),
+    ]);
+  });
+
+  afterAll(async () => {
+    for (const agent of agents.values()) await agent.remove();
+    site.close();
+  });
+
+  it("lets an application reach its own instances at any port, also by a lasting address", () =>
+    expectCalls(inside("web"), {
+      [`tcp:${db.address}:5432`]: web.address,
+      [`tcp:${db.address}:9000`]: web.address,
+      [`udp:${db.address}:9000`]: web.address,
+      [`tcp:${dbAddress}:5432`]: web.address,
+      [`tcp:${dbAddress}:9000`]: web.address,
+      "tcp:10.112.0.1:53": web.address,
+    }));
+
+  it.each(["report", "audit"] as const)("lets the user %s reach a service at its declared ports, and nothing else of its application", (name) =>
+    expectCalls(inside(name), {
+      [`tcp:${db.address}:5432`]: instances[name].address,
+      [`tcp:${dbAddress}:5432`]: instances[name].address,
+      [`tcp:${db.address}:9000`]: "refused",
+      [`tcp:${dbAddress}:9000`]: "refused",
+      [`tcp:${web.address}:5432`]: "refused",
+    }),
+  );
+
+  it("lets an instance reach itself by its service's address", () => expectCalls(inside("db"), { [`tcp:${dbAddress}:5432`]: "10.112.0.1" }));
+
+  it("refuses another tenant's application of the same name, and counts that", async () => {
+    await expectCalls(inside("intruder"), {
+      [`tcp:${db.address}:5432`]: "refused",
+      [`tcp:${dbAddress}:5432`]: "refused",
+      [`tcp:${web.address}:9000`]: "refused",
+    });
+    expect(await listRefusals("n1")).toEqual(expect.arrayContaining(["intruder db:5432 not-used", "intruder web:9000 not-used"]));
+    expect(await listRefusals("n2")).toContain("report db:9000 port-not-declared");
+  });
+
+  it("drops what an instance sends from another's address", async () => {
+    await inside("intruder").ip([`address add ${web.address}/32 dev eth0`]);
+    await expectCalls(inside("intruder"), { [`udp:${db.address}:9000`]: "silent" }, web.address);
+    expect(await site.router("n1").run(["nft", "list chain ip aether sources"])).toMatch(/missing counter packets [1-9]/);
+    await inside("intruder").ip([`address delete ${web.address}/32 dev eth0`]);
+  });
+
+  it("lets an instance out, but not to a blocked address or the node's own services", async () => {
+    await expectCalls(inside("web"), {
+      [`tcp:${lanAddresses.stranger}:9000`]: lanAddresses.n1,
+      [`tcp:${mockMetadata}:9000`]: "refused",
+      [`tcp:${lanAddresses.n1}:9000`]: "refused",
+      "tcp:10.112.1.4:9000": "refused",
+    });
+    await expectCalls(inside("report"), { [`tcp:${lanAddresses.stranger}:9000`]: "refused" });
+  });
+
+  it("gives a stranger the published port alone, though it routes the range through a node", async () => {
+    await expectCalls(site.host("stranger"), { [`tcp:${lanAddresses.n1}:8080`]: lanAddresses.stranger, [`tcp:${db.address}:5432`]: "silent" });
+    await expectCalls(inside("intruder"), { [`tcp:${lanAddresses.n1}:8080`]: "10.112.0.2" });
+  });
+
+  it("admits an entrance at routed ports, an agent at its own instances, and no other program of a host", async () => {
+    const entrance = "10.112.2.3";
+    const agent = "10.112.2.4";
+    const asNobody = new Programs([...site.host("n2").prefix, "setpriv", "--reuid=65534", "--inh-caps=+dac_read_search", "--ambient-caps=+dac_read_search"]);
+    await Promise.all([
+      expectCalls(site.host("n2"), { [`tcp:${web.address}:5432`]: entrance, [`tcp:${web.address}:9000`]: "refused", [`tcp:${db.address}:5432`]: "silent" }, entrance),
+      expectCalls(site.host("n2"), { [`tcp:${db.address}:9000`]: agent }, agent),
+      expectCalls(site.host("n2"), { [`tcp:${db.address}:5432`]: "silent" }),
+      expectCalls(asNobody, { [`tcp:${db.address}:5432`]: "refused" }, agent),
+    ]);
+  });
+
+  it("gives a container in the host's network its address, in both directions", async () => {
+    await expectCalls(inside("legacy"), {
+      [`tcp:${db.address}:9000`]: legacy.address,
+      [`tcp:${lanAddresses.n2}:5432`]: legacy.address,
+      [`tcp:${lanAddresses.n2}:9000`]: "refused",
+      [`tcp:${mockMetadata}:9000`]: "refused",
+      [`tcp:${lanAddresses.stranger}:9000`]: lanAddresses.n1,
+    });
+    await expectCalls(inside("db"), {
+      [`tcp:${legacy.address}:5432`]: "10.112.1.1",
+      [`tcp:${legacy.address}:25000`]: "10.112.1.1",
+      [`tcp:${legacy.address}:9000`]: "refused",
+    });
+  });
+
+  it("knows a process of the host by its cgroup", async () => {
+    const cgroup = `${existsSync("/sys/fs/cgroup/unified") ? "unified/" : ""}aether-network-test-${process.pid}`;
+    mkdirSync(`/sys/fs/cgroup/${cgroup}`);
+    try {
+      await attach("script", { link: "host", identity: { cgroup }, declaredPorts: [] });
+      const joinCgroup = ["sh", "-c", `echo 0 >/sys/fs/cgroup/${cgroup}/cgroup.procs && exec "$@"`, "sh"];
+      await expectCalls(new Programs([...joinCgroup, ...site.host("n1").prefix]), { [`tcp:${db.address}:5432`]: script.address });
+    } finally {
+      await agentOf("n1").detach(placementOf("script"));
+      rmdirSync(`/sys/fs/cgroup/${cgroup}`);
+    }
+  });
+
+  it("only counts an undeclared call to a node's port while the mode is counting", async () => {
+    await obey(buildView("counting"));
+    await expectCalls(inside("legacy"), { [`tcp:${lanAddresses.n2}:9000`]: lanAddresses.n1 });
+    expect(await listRefusals("n1")).toContain("legacy audit:9000 not-used allowed");
+    await obey(buildView("enforcing"));
+  });
+
+  it.each(["n1", "n2"] as const)("ends an open connection when only %s has learned that the access is withdrawn", async (node) => {
+    const held = await site.hold(inside("report"), db.address, 5432);
+    await agentOf(node).obey(buildView("enforcing", { report: { groups: [] } }));
+    await expect.poll(() => held.exitCode).toBe(0);
+    await obey(buildView("enforcing"));
+    await expectCalls(inside("report"), { [`tcp:${db.address}:5432`]: report.address });
+  });
+
+  it("keeps a connection through a restart of the agent and a flush of the host's firewall", async () => {
+    const held = await site.hold(inside("web"), db.address, 5432);
+    await agentOf("n1").close();
+    await site.host("n1").run(["nft", "flush ruleset"]);
+    const published = `tcp:${lanAddresses.n1}:8080`;
+    await expect.poll(() => site.call(site.host("stranger"), [published])).toEqual({ [published]: lanAddresses.stranger });
+    agents.set("n1", site.startAgent("n1", () => surroundingsOf("n1")));
+    await obey(buildView("enforcing"));
+    await attach("web", { published: { main: 8080 } });
+    await expectCalls(inside("report"), { [`tcp:${db.address}:5432`]: report.address, [`tcp:${web.address}:5432`]: "refused" });
+    expect(held.exitCode).toBeNull();
+  });
+
+  it("leaves no interface, rule, route or namespace behind", async () => {
+    await agentOf("n2").remove();
+    const left = await site.host("n2").run(["sh", "-c", "ip link; ip rule; ip route; nft list ruleset"]);
+    expect(left).not.toMatch(/aether|10\.112\./);
+    await expect(site.router("n2").run(["true"])).rejects.toThrow("nsenter");
+    await expect(inside("db").run(["true"])).rejects.toThrow("nsenter");
+  });
+});

@@ -1,0 +1,224 @@
+/**
+ * A node's part of the private network. It keeps the router, the host's side and the tunnels equal to the plan, which follows from the view
+ * and the attached tasks. Everything stays in the kernel when the agent stops, and the next agent goes on from there.
+ */
+import { portPolicyInView } from "@aether/core/internal/cluster/cluster/view-key";
+import { errorText } from "@aether/core/internal/kernel/text/error-text";
+import type { NetworkReport } from "@aether/core/internal/network/protocol/report";
+import { networkAddressesInView } from "@aether/core/internal/network/protocol/view-key";
+import { ProxyFolder } from "../delivery/ingress/proxy-folder.ts";
+import type { AgentClock, View } from "../ports.ts";
+import { KeptTable } from "../workloads/private-ports/kept-table.ts";
+import { connectHost, disconnectHost } from "./host/host-link.ts";
+import { renderHostRules } from "./host/rules.ts";
+import { planNetwork, type Attachment } from "./plan.ts";
+import type { NetworkPlan, Surroundings, Tunnels } from "./ports.ts";
+import { namespacePath, type Programs } from "./programs.ts";
+import { RefusalCounts, takeRefusals, type KernelRefusal } from "./refusals.ts";
+import { networkFolder, routerNamespace, taskNamespace } from "./router/names.ts";
+import { Router, type InterfaceRequest } from "./router/router.ts";
+import { routerTable } from "./router/table.ts";
+
+export interface NodeNetworkOptions {
+  readonly node: string;
+  readonly dataDir: string;
+  readonly clock: Pick<AgentClock, "now">;
+  readonly host: Programs;
+  readonly tunnels: Pick<Tunnels, "apply" | "report" | "close">;
+  readonly surroundings: () => Surroundings;
+  /** The receipt may have changed. */
+  readonly onChange: () => void;
+}
+
+/** An attachment, with the interface that was made for it. */
+interface Attached extends Attachment {
+  readonly request?: InterfaceRequest;
+}
+
+/** In the run folder, so that it goes with a boot, as the interfaces do. */
+const attachmentsFile = "attachments.json";
+/** The most that a receipt takes. */
+const faultCharsMax = 500;
+
+export class NodeNetwork {
+  readonly #options: NodeNetworkOptions;
+  readonly #folder: ProxyFolder;
+  readonly #router: Router;
+  readonly #hostTable: KeptTable;
+  readonly #attached: Map<string, Attached>;
+  readonly #refusals = new RefusalCounts();
+  #view: Pick<View, "epoch" | "things"> | undefined;
+  /** The plan that the kernel has. */
+  #applied: NetworkPlan | undefined;
+  #fault: string | undefined;
+  #isHostInDoubt = true;
+  #lastUpdate: Promise<void> = Promise.resolve();
+  #isUpdateQueued = false;
+
+  constructor(options: NodeNetworkOptions) {
+    const { dataDir, host } = options;
+    this.#options = options;
+    this.#folder = networkFolder(dataDir);
+    this.#router = new Router(routerNamespace(dataDir), host);
+    const nft = (...words: readonly string[]) => host.run(["nft", ...words]);
+    this.#hostTable = new KeptTable(new ProxyFolder(dataDir, "network-host"), "network", nft, [...host.prefix, "nft"]);
+    this.#hostTable.onDeleted = () => void this.#verifyAndUpdate();
+    const stored = JSON.parse(this.#folder.read(attachmentsFile) || "[]") as readonly Attached[];
+    this.#attached = new Map(stored.map((attached) => [attached.placement, attached]));
+  }
+
+  /** Resolves when the kernel has the view, or has failed to take it. */
+  obey(view: Pick<View, "epoch" | "things">): Promise<void> {
+    this.#view = view;
+    return this.update();
+  }
+
+  /**
+   * Resolves when the task's rules, routes and interface exist, and rejects if they cannot be had. Without `request` the task stays in the
+   * host's network. A repeated call keeps the interface, unless `request` differs.
+   */
+  async attach(attachment: Attachment, request?: InterfaceRequest): Promise<{ address: string; namespacePath: string }> {
+    const { placement } = attachment;
+    const address = this.addressOf(placement);
+    if (address === undefined) throw new Error(`${placement} has no address on the private network yet`);
+    // The first update makes the router, which the interface is put into.
+    if (this.#applied === undefined) await this.#updateOrFail();
+    const before = this.#attached.get(placement);
+    if (JSON.stringify(before?.request) !== JSON.stringify(request)) await this.#replaceInterface(placement, request, address);
+    this.#attached.set(placement, { ...attachment, ...(request !== undefined && { request }) });
+    this.#save();
+    await this.#updateOrFail();
+    return { address, namespacePath: namespacePath(taskNamespace(this.#router.name, placement)) };
+  }
+
+  async detach(placement: string): Promise<void> {
+    if (!this.#attached.has(placement)) return;
+    await this.#router.removeInterface(placement);
+    this.#attached.delete(placement);
+    this.#save();
+    await this.update();
+  }
+
+  addressOf(placement: string): string | undefined {
+    return this.#view && networkAddressesInView.entries(this.#view).find(([, value]) => value.placement === placement)?.[0];
+  }
+
+  /** Call it every few seconds. It counts refusals, brings back what another program has removed, and repeats what has failed. */
+  async check(): Promise<void> {
+    if (this.#applied !== undefined) await this.#countRefusals(this.#applied);
+    this.#isHostInDoubt = true;
+    await this.#verifyAndUpdate();
+  }
+
+  /** Undefined until the first update has ended. */
+  report(): NetworkReport | undefined {
+    const tunnels = this.#options.tunnels.report();
+    if (this.#applied === undefined || tunnels === undefined)
+      return this.#fault === undefined ? undefined : { state: "unavailable", why: this.#fault };
+    return {
+      state: "ready",
+      ...tunnels,
+      blocks: this.#applied.own.view.blocks,
+      ...(this.#fault !== undefined && { fault: this.#fault }),
+      refusals: this.#refusals.list(this.#options.clock.now()),
+    };
+  }
+
+  /** Updates run one at a time, and all callers that wait share the next one. So a hundred starts cost a few transactions. */
+  update(): Promise<void> {
+    if (this.#isUpdateQueued) return this.#lastUpdate;
+    this.#isUpdateQueued = true;
+    this.#lastUpdate = this.#lastUpdate.then(async () => {
+      this.#isUpdateQueued = false;
+      try {
+        await this.#apply();
+        this.#fault = undefined;
+      } catch (error) {
+        this.#fault = errorText(error).slice(0, faultCharsMax);
+        this.#router.forget();
+        this.#isHostInDoubt = true;
+      }
+      this.#options.onChange();
+    });
+    return this.#lastUpdate;
+  }
+
+  /** Leaves the network running. */
+  async close(): Promise<void> {
+    this.#view = undefined;
+    await this.#lastUpdate;
+    this.#hostTable.close();
+    await this.#options.tunnels.close();
+  }
+
+  /** Removes every namespace, interface, route and rule of this data folder. Call it when its workloads have ended. */
+  async remove(): Promise<void> {
+    await this.close();
+    await this.#router.remove();
+    await this.#hostTable.remove();
+    await disconnectHost(this.#options.host);
+    await this.#folder.clear();
+  }
+
+  async #apply(): Promise<void> {
+    const { node, host, tunnels } = this.#options;
+    const settings = this.#view && portPolicyInView.entries(this.#view)[0]?.[1].network;
+    const plan = this.#view && settings && planNetwork(this.#view, settings, node, this.#attached);
+    if (plan === undefined) return;
+    const surroundings = this.#options.surroundings();
+    const withInterface = [...this.#attached.values()].filter(({ request }) => request !== undefined);
+    await this.#router.apply(plan, surroundings, new Set(withInterface.map(({ placement }) => placement)));
+    await this.#hostTable.loadRules((table) => renderHostRules(table, plan, surroundings));
+    if (this.#isHostInDoubt) {
+      this.#isHostInDoubt = false;
+      await connectHost(host, plan);
+      await host.setNet({ "ipv4/ip_forward": 1 });
+    }
+    await tunnels.apply(plan);
+    this.#applied = plan;
+  }
+
+  #verifyAndUpdate(): Promise<void> {
+    this.#hostTable.doubt();
+    return this.update();
+  }
+
+  async #updateOrFail(): Promise<void> {
+    await this.update();
+    if (this.#fault !== undefined) throw new Error(`the private network is not ready: ${this.#fault}`);
+    if (this.#applied === undefined) throw new Error("the private network is not ready: this node has no block of addresses yet");
+  }
+
+  async #replaceInterface(placement: string, request: InterfaceRequest | undefined, address: string): Promise<void> {
+    const hadInterface = this.#attached.get(placement)?.request !== undefined;
+    this.#attached.delete(placement);
+    if (hadInterface) await this.#router.removeInterface(placement);
+    if (request === undefined) return;
+    const add = () => this.#router.addInterface(placement, request, address, this.#applied?.settings.range ?? "");
+    // An agent that died in the middle of this step has left a part of the interface.
+    await add().catch(() => this.#router.removeInterface(placement).then(add));
+  }
+
+  async #countRefusals({ settings }: NetworkPlan): Promise<void> {
+    const inRouter = await takeRefusals(this.#router.programs, routerTable).catch(() => []);
+    const onHost = await takeRefusals(this.#options.host, this.#hostTable.name).catch(() => []);
+    for (const refusal of inRouter) this.#count(refusal, false);
+    for (const refusal of onHost) this.#count(refusal, settings.mode === "counting");
+  }
+
+  #count({ from, to, ...rest }: KernelRefusal, wasAllowed: boolean): void {
+    const { nodePorts } = this.#options.surroundings();
+    const callee = nodePorts.find(({ host, port }) => host === to && port === rest.port)?.address ?? to;
+    this.#refusals.add({ caller: this.#nameOf(from), callee: this.#nameOf(callee), ...rest, wasAllowed }, this.#options.clock.now());
+  }
+
+  /** The id of the address's service or workload, or the address itself where the view has none. */
+  #nameOf(address: string): string {
+    const known = this.#view && networkAddressesInView.get(this.#view, address);
+    return known === undefined ? address : (known.alias ?? known.placement.slice(0, known.placement.indexOf(".")));
+  }
+
+  #save(): void {
+    this.#folder.write(attachmentsFile, JSON.stringify([...this.#attached.values()]));
+  }
+}

@@ -1,0 +1,40 @@
+/** Runs `ip`, `nft` and other programs in the host's network namespace, or in a named one. */
+import { runTool } from "../workloads/runtime/tool.ts";
+
+const timeoutMs = 20_000;
+
+export const namespacePath = (name: string): string => `/run/netns/${name}`;
+
+export class Programs {
+  /** The words that stand before each program. */
+  readonly prefix: readonly string[];
+
+  constructor(prefix: readonly string[] = []) {
+    this.prefix = prefix;
+  }
+
+  /** Unlike `ip netns exec`, `nsenter` makes no mount namespace, which takes long on a host with many mounts. */
+  inNamespace(name: string): Programs {
+    return new Programs([...this.prefix, "nsenter", `--net=${namespacePath(name)}`]);
+  }
+
+  run(words: readonly string[], input?: string): Promise<string> {
+    const [program = "", ...rest] = [...this.prefix, ...words];
+    return runTool(program, rest, { timeout: timeoutMs, ...(input !== undefined && { input }) });
+  }
+
+  /** Runs the commands of `ip` in one process, up to the first that fails. */
+  async ip(commands: readonly string[]): Promise<void> {
+    if (commands.length > 0) await this.run(["ip", "-batch", "-"], `${commands.join("\n")}\n`);
+  }
+
+  async list<Item>(...words: readonly string[]): Promise<readonly Item[]> {
+    return JSON.parse((await this.run(["ip", "-json", ...words])) || "[]") as readonly Item[];
+  }
+
+  /** Sets values below /proc/sys/net, such as "ipv4/ip_forward". Minimal hosts lack the program sysctl. */
+  async setNet(values: Readonly<Record<string, number>>): Promise<void> {
+    const script = Object.entries(values).map(([path, value]) => `echo ${value} >/proc/sys/net/${path}`);
+    await this.run(["sh", "-ec", script.join("\n")]);
+  }
+}

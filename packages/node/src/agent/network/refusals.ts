@@ -1,0 +1,61 @@
+/** Counts the connections that the files do not allow. The kernel's sets are emptied at each reading, and the sums of a day are kept here. */
+import { ipText } from "@aether/core/internal/kernel/ip";
+import { selectRefusals, type Refusal } from "@aether/core/internal/network/protocol/report";
+import type { Programs } from "./programs.ts";
+import { refusalReasons } from "./rule-text.ts";
+
+export interface KernelRefusal extends Pick<Refusal, "protocol" | "port" | "reason" | "count"> {
+  /** IP addresses. */
+  readonly from: string;
+  readonly to: string;
+}
+
+interface Listing {
+  readonly nftables: readonly { readonly set?: { readonly elem?: readonly ListedElement[] } }[];
+}
+
+interface ListedElement {
+  readonly elem: { readonly val: { readonly concat: readonly (string | number)[] }; readonly counter: { readonly packets: number } };
+}
+
+const keptMs = 24 * 3_600_000;
+/** One caller's scan of ports must not use up the room of the others. */
+const limits = { all: 1_024, ofCaller: 32 };
+
+/** Reads the set `refused` of the table, and empties it. */
+export async function takeRefusals(programs: Programs, table: string): Promise<readonly KernelRefusal[]> {
+  const listing = JSON.parse(await programs.run(["nft", "--json", `list set ${table} refused`])) as Listing;
+  const elements = listing.nftables.flatMap(({ set }) => set?.elem ?? []);
+  if (elements.length > 0) await programs.run(["nft", `flush set ${table} refused`]);
+  return elements.flatMap(({ elem: { val, counter } }) => {
+    const [from = "", to = "", protocol, port, mark] = val.concat;
+    const reason = refusalReasons[Number(mark)];
+    if (reason === undefined || (protocol !== "tcp" && protocol !== "udp")) return [];
+    // The host's table has the caller's address as a connection's mark, which is a number.
+    const caller = typeof from === "number" ? ipText({ bits: 32, value: BigInt(from) }) : from;
+    return { from: caller, to: String(to), protocol, port: Number(port), reason, count: counter.packets };
+  });
+}
+
+export class RefusalCounts {
+  readonly #counts = new Map<string, { readonly refusal: Refusal; readonly lastAt: number }>();
+
+  add(refusal: Refusal, now: number): void {
+    const { count, ...kind } = refusal;
+    const key = JSON.stringify(kind);
+    const known = this.#counts.get(key);
+    if (known === undefined && !this.#hasRoomFor(refusal.caller)) return;
+    this.#counts.set(key, { refusal: { ...refusal, count: count + (known?.refusal.count ?? 0) }, lastAt: now });
+  }
+
+  /** Those that fit a receipt. One that has not happened for a day is forgotten. */
+  list(now: number): readonly Refusal[] {
+    for (const [key, { lastAt }] of this.#counts) if (now - lastAt > keptMs) this.#counts.delete(key);
+    return selectRefusals([...this.#counts.values()].map(({ refusal }) => refusal));
+  }
+
+  #hasRoomFor(caller: string): boolean {
+    const ofCaller = [...this.#counts.values()].filter(({ refusal }) => refusal.caller === caller);
+    return this.#counts.size < limits.all && ofCaller.length < limits.ofCaller;
+  }
+}

@@ -1,0 +1,64 @@
+/**
+ * The router's address translation: to the resolver, from lasting addresses to instances or to the relay, and to tasks that live in the
+ * host's network. It only redirects. Who may pass is decided by the filter, from the addresses before the translation.
+ */
+import type { HostPort } from "@aether/core/internal/kernel/address";
+import { sharedAddresses } from "@aether/core/internal/network/addressing/blocks";
+import type { LastingAddress, NetworkPlan, PlannedInstance, Surroundings } from "../ports.ts";
+import { filterVersion, portText, ruleWith } from "../rule-text.ts";
+import type { Chains } from "./filter.ts";
+import { uplinkInterface } from "./names.ts";
+
+export function renderTranslation(plan: NetworkPlan, { lasting }: Surroundings): Chains {
+  const { own, settings } = plan;
+  const here = plan.instances.filter(({ isHere }) => isHere);
+  const onHost = new Map(here.filter(({ link }) => link === "host").map((instance) => [instance.address, instance]));
+  const hosts = [...onHost.values()].map(({ host }) => host);
+  return {
+    destinations: [
+      "type nat hook prerouting priority dstnat",
+      `ip daddr ${sharedAddresses(settings.range).gateway} meta l4proto { tcp, udp } th dport 53 dnat to ${own.agent}`,
+      ...ruleWith(here.flatMap(portTranslations), (map) => `dnat ip addr . port to ip daddr . meta l4proto . th dport map ${map}`),
+      ...lasting.flatMap((address) => lastingRules(address, onHost)),
+    ],
+    hairpins: [
+      "type nat hook postrouting priority srcnat",
+      // The caller may be on the host too, whose answer would then not pass the router again.
+      ...ruleWith(hosts, (list) => `oifname "${uplinkInterface}" ct status dnat ip daddr ${list} snat to ${own.tunnels[0]}`),
+      // An instance that reaches itself through its service's address would drop a packet from its own address.
+      ...ruleWith(
+        here.map(({ address }) => `${address} . ${address}`),
+        (pairs) => `ct status dnat ip saddr . ip daddr ${pairs} snat to ${sharedAddresses(settings.range).gateway}`,
+      ),
+    ],
+  };
+}
+
+function portTranslations({ address, link, host, ports }: PlannedInstance): readonly string[] {
+  if (link === "host" && filterVersion(4, [host]).length === 0) return [];
+  return ports.flatMap(({ protocol, port, aliases }) => {
+    const numbers = link === "host" ? [port, ...aliases] : aliases;
+    const target = `${link === "host" ? host : address} . ${port}`;
+    return numbers.map((number) => `${address} . ${portText({ protocol, port: number })} : ${target}`);
+  });
+}
+
+/** Each side, a release, takes its weight's share of the connections that the sides before it have left. */
+function lastingRules({ host, forwards, instances }: LastingAddress, onHost: ReadonlyMap<string, PlannedInstance>): readonly string[] {
+  // A connection is translated only once here, so one to a task on this host goes straight to the node's port.
+  const targetOf = (instance: HostPort): string => `${onHost.get(instance.host)?.host ?? instance.host} . ${instance.port}`;
+  const declared = forwards.flatMap(({ port, relayPort, protocol, isDirect, sides }) => {
+    const match = `ip daddr ${host} ${protocol === "udp" ? "udp" : "tcp"} dport ${port}`;
+    if (!isDirect) return [`${match} dnat to ${host}:${relayPort}`];
+    return sides.map(({ weight, instances: ready }, index) => {
+      const rest = sides.slice(index).reduce((sum, side) => sum + side.weight, 0);
+      const share = weight < rest ? ` numgen random mod ${rest} < ${weight}` : "";
+      return `${match}${share} dnat ip addr . port to ${chooseAmong(ready.map(targetOf))}`;
+    });
+  });
+  const withInterface = filterVersion(4, instances).filter((address) => !onHost.has(address));
+  return withInterface.length === 0 ? declared : [...declared, `ip daddr ${host} dnat to ${chooseAmong(withInterface)}`];
+}
+
+const chooseAmong = (targets: readonly string[]): string =>
+  `numgen random mod ${targets.length} map { ${targets.map((target, turn) => `${turn} : ${target}`).join(", ")} }`;
