@@ -8,6 +8,7 @@ import { buildBidAnswer } from "@aether/core/internal/workloads/bid/score";
 import type { CpuAnswer } from "@aether/core/internal/delivery/scaling/cpu-topic";
 import { needsReplicator, type CopyOrder, type VolumeOrder } from "@aether/core/internal/storage/volume/order";
 import { privatePortsNeed } from "@aether/core/internal/workloads/spec/private-ports";
+import { ownNetworkNeed, privateNetworkNeed } from "@aether/core/internal/workloads/spec/private-network";
 import type { WebSocket } from "ws";
 import { Meter } from "./workloads/bid/meter.ts";
 import { Needs, probeNeed } from "./workloads/bid/needs.ts";
@@ -20,6 +21,7 @@ import type { MigrationOrder } from "./workloads/streams/hop.ts";
 import { Deadman } from "./fencing/deadman/deadman.ts";
 import type { Changes } from "./delivery/dns/directory.ts";
 import { NodeNames } from "./delivery/dns/node-names.ts";
+import { LazyNetwork } from "./network/lazy-network.ts";
 import type { NodeWorkOptions } from "./node-work-options.ts";
 import type { Orders, Work } from "./ports.ts";
 import { repeat } from "./repeat.ts";
@@ -66,6 +68,7 @@ const pressureGraceMs = 5_000;
 
 export class NodeWork implements Work {
   readonly names: NodeNames;
+  readonly network: LazyNetwork;
   readonly privatePorts: PrivatePorts;
   readonly pools: StoragePools;
   readonly runtimes: Runtimes;
@@ -105,7 +108,13 @@ export class NodeWork implements Work {
     await work.ports.open();
     await work.names.open();
     await work.privatePorts.open();
-    const filters = [work.privatePorts, work.names, work.#bridged, new PodmanRules(o.folder.path, () => work.#supervisor.tasks)];
+    const filters = [
+      work.network,
+      work.privatePorts,
+      work.names,
+      work.#bridged,
+      new PodmanRules(o.folder.path, () => work.#supervisor.tasks),
+    ];
     for (const filter of filters) void work.#repeat(everyMs.use, 1, () => filter.check());
     const measure = (): Promise<void> => work.meter.measure(work.#supervisor.tasks, work.#view);
     await sleep(firstSampleMs).then(measure);
@@ -122,9 +131,12 @@ export class NodeWork implements Work {
     this.#options = options;
     this.#store = store;
     this.runtimes = runtimes;
-    this.#needs = new Needs(options.clock, (need) =>
-      need === privatePortsNeed ? this.privatePorts.findLack() : probeNeed(need, runtimes, readSecret, this.#supervisor.tasks),
-    );
+    this.network = new LazyNetwork({ ...options, hasTask: (id) => this.#supervisor.recordOf(id) !== undefined });
+    this.#needs = new Needs(options.clock, (need) => {
+      if (need === privateNetworkNeed || need === ownNetworkNeed) return this.network.findLack(need);
+      if (need === privatePortsNeed) return this.privatePorts.findLack();
+      return probeNeed(need, runtimes, readSecret, this.#supervisor.tasks);
+    });
     this.#risks = new Risks({
       ...options,
       labels: () => ownView(this.#view, options.node)?.labels ?? {},
@@ -239,6 +251,7 @@ export class NodeWork implements Work {
 
   obey(orders: Orders): void {
     this.#view = orders.view;
+    this.network.obey(orders);
     this.names.obey(orders);
     this.privatePorts.obey(orders.view);
     const leaseCounts = this.#deadman.renew(orders.leaseUntil, ownView(orders.view, this.#options.node)?.watchdog);
@@ -263,7 +276,7 @@ export class NodeWork implements Work {
     const ofTasks = this.#supervisor.observe();
     const seen = this.#migrations?.addTo(ofTasks) ?? ofTasks;
     const ofVolumes = { ...this.#lostPromotions, ...this.#replicator?.states, ...this.#jobs.states, ...this.#moves.states };
-    const states = { ...ofVolumes, ...this.#bridged.amendReports(seen.states) };
+    const states = { ...ofVolumes, ...this.network.states, ...this.#bridged.amendReports(seen.states) };
     return { ...seen, ...this.#deadman.report, promotions: this.#promotions, poolFaults: this.pools.faults, states };
   }
 
@@ -354,7 +367,7 @@ export class NodeWork implements Work {
       ),
       sleep(closeMs, undefined, { ref: false }),
     ]);
-    await Promise.all([this.#deadman.close(), this.names.close(), this.privatePorts.close()]);
+    await Promise.all([this.#deadman.close(), this.names.close(), this.privatePorts.close(), this.network.close()]);
     await this.ports.close();
   }
 

@@ -1,11 +1,13 @@
 /** Real routers and rules in network namespaces, tried from inside the instances, from the host and by a stranger. */
+import { spawnSync } from "node:child_process";
 import { existsSync, mkdirSync, rmdirSync } from "node:fs";
 import { groups } from "@aether/core/internal/network/policy/groups";
 import type { NetworkSettings } from "@aether/core/internal/network/protocol/view-key";
 import { afterAll, beforeAll, describe, expect, it } from "vitest";
+import { toolEnvironment } from "../workloads/runtime/tool.ts";
 import type { NodeNetwork } from "./node-network.ts";
 import type { Attachment } from "./plan.ts";
-import type { Surroundings } from "./ports.ts";
+import type { HostEnvironment } from "./ports.ts";
 import { Programs } from "./programs.ts";
 import { canMakeSite, lanAddresses, Site, type NodeName } from "./testing/site.ts";
 
@@ -28,11 +30,13 @@ const instances = {
 type Name = keyof typeof instances;
 const { web, report, legacy, script, db, audit } = instances;
 
+const hasIptables = spawnSync("iptables", ["--version"], { env: toolEnvironment() }).status === 0;
 const site = new Site();
 const agents = new Map<NodeName, NodeNetwork>();
 const agentOf = (node: NodeName): NodeNetwork => agents.get(node) as NodeNetwork;
 const placementOf = (name: Name): string => `${name}.0.1`;
-const inside = (name: Name): Programs => (name === "legacy" ? site.host("container") : site.instance(instances[name].node, placementOf(name)));
+const inside = (name: Name): Programs =>
+  name === "legacy" ? site.host("container") : site.instance(instances[name].node, placementOf(name));
 
 function buildView(mode: NetworkSettings["mode"], changed: Partial<Record<Name, { groups: readonly string[] }>> = {}) {
   const keys = { direct: "direct", relayed: "relayed" };
@@ -49,7 +53,7 @@ function buildView(mode: NetworkSettings["mode"], changed: Partial<Record<Name, 
   return { epoch: { generation: 1, index: 1 }, things };
 }
 
-function surroundingsOf(node: NodeName): Surroundings {
+function environmentOf(node: NodeName): HostEnvironment {
   const sides = [{ workload: "db", weight: 1, instances: [{ host: db.address, port: 5432 }] }];
   const forwards = [{ port: 5432, relayPort: 32_001, protocol: "tcp", isDirect: true, sides }] as const;
   const callers = (["web", "report", "audit", "db"] as const).map(placementOf);
@@ -100,14 +104,25 @@ describe.skipIf(!canMakeSite)("the private network of two nodes", () => {
   beforeAll(async () => {
     await site.open();
     await site.host("stranger").ip([`address add ${mockMetadata}/24 dev eth0`, `route add ${range} via ${lanAddresses.n2}`]);
-    await site.host("n1").ip([
-      "netns add container",
-      "link add name podman0 up type veth peer name eth0 netns container",
-      "address add 10.89.0.1/24 dev podman0",
-    ]);
+    await site
+      .host("n1")
+      .ip([
+        "netns add container",
+        "link add name podman0 up type veth peer name eth0 netns container",
+        "address add 10.89.0.1/24 dev podman0",
+      ]);
     await inside("legacy").ip(["link set eth0 up", "address add 10.89.0.2/24 dev eth0", "route add default via 10.89.0.1"]);
-    await site.host("n1").run(["nft", "add table ip engine { chain out { type nat hook postrouting priority 100; ip saddr 10.89.0.0/24 masquerade; }; }"]);
-    for (const node of ["n1", "n2"] as const) agents.set(node, site.startAgent(node, () => surroundingsOf(node)));
+    await site
+      .host("n1")
+      .run([
+        "nft",
+        "add table ip engine { chain out { type nat hook postrouting priority 100; ip saddr 10.89.0.0/24 masquerade; }; }",
+      ]);
+    for (const node of ["n1", "n2"] as const)
+      agents.set(
+        node,
+        site.startAgent(node, () => environmentOf(node)),
+      );
     await obey(buildView("enforcing"));
     await Promise.all([
       attach("web", { published: { main: 8080 } }),
@@ -123,7 +138,7 @@ describe.skipIf(!canMakeSite)("the private network of two nodes", () => {
   });
 
   afterAll(async () => {
-    for (const agent of agents.values()) await agent.remove();
+    for (const [node, agent] of agents) await agent.close().then(() => site.removeNetwork(node));
     site.close();
   });
 
@@ -137,17 +152,20 @@ describe.skipIf(!canMakeSite)("the private network of two nodes", () => {
       "tcp:10.112.0.1:53": web.address,
     }));
 
-  it.each(["report", "audit"] as const)("lets the user %s reach a service at its declared ports, and nothing else of its application", (name) =>
-    expectCalls(inside(name), {
-      [`tcp:${db.address}:5432`]: instances[name].address,
-      [`tcp:${dbAddress}:5432`]: instances[name].address,
-      [`tcp:${db.address}:9000`]: "refused",
-      [`tcp:${dbAddress}:9000`]: "refused",
-      [`tcp:${web.address}:5432`]: "refused",
-    }),
+  it.each(["report", "audit"] as const)(
+    "lets the user %s reach a service at its declared ports, and nothing else of its application",
+    (name) =>
+      expectCalls(inside(name), {
+        [`tcp:${db.address}:5432`]: instances[name].address,
+        [`tcp:${dbAddress}:5432`]: instances[name].address,
+        [`tcp:${db.address}:9000`]: "refused",
+        [`tcp:${dbAddress}:9000`]: "refused",
+        [`tcp:${web.address}:5432`]: "refused",
+      }),
   );
 
-  it("lets an instance reach itself by its service's address", () => expectCalls(inside("db"), { [`tcp:${dbAddress}:5432`]: "10.112.0.1" }));
+  it("lets an instance reach itself by its service's address", () =>
+    expectCalls(inside("db"), { [`tcp:${dbAddress}:5432`]: "10.112.0.1" }));
 
   it("refuses another tenant's application of the same name, and counts that", async () => {
     await expectCalls(inside("intruder"), {
@@ -177,16 +195,29 @@ describe.skipIf(!canMakeSite)("the private network of two nodes", () => {
   });
 
   it("gives a stranger the published port alone, though it routes the range through a node", async () => {
-    await expectCalls(site.host("stranger"), { [`tcp:${lanAddresses.n1}:8080`]: lanAddresses.stranger, [`tcp:${db.address}:5432`]: "silent" });
+    await expectCalls(site.host("stranger"), {
+      [`tcp:${lanAddresses.n1}:8080`]: lanAddresses.stranger,
+      [`tcp:${db.address}:5432`]: "silent",
+    });
     await expectCalls(inside("intruder"), { [`tcp:${lanAddresses.n1}:8080`]: "10.112.0.2" });
   });
 
   it("admits an entrance at routed ports, an agent at its own instances, and no other program of a host", async () => {
     const entrance = "10.112.2.3";
     const agent = "10.112.2.4";
-    const asNobody = new Programs([...site.host("n2").prefix, "setpriv", "--reuid=65534", "--inh-caps=+dac_read_search", "--ambient-caps=+dac_read_search"]);
+    const asNobody = new Programs([
+      ...site.host("n2").prefix,
+      "setpriv",
+      "--reuid=65534",
+      "--inh-caps=+dac_read_search",
+      "--ambient-caps=+dac_read_search",
+    ]);
     await Promise.all([
-      expectCalls(site.host("n2"), { [`tcp:${web.address}:5432`]: entrance, [`tcp:${web.address}:9000`]: "refused", [`tcp:${db.address}:5432`]: "silent" }, entrance),
+      expectCalls(
+        site.host("n2"),
+        { [`tcp:${web.address}:5432`]: entrance, [`tcp:${web.address}:9000`]: "refused", [`tcp:${db.address}:5432`]: "silent" },
+        entrance,
+      ),
       expectCalls(site.host("n2"), { [`tcp:${db.address}:9000`]: agent }, agent),
       expectCalls(site.host("n2"), { [`tcp:${db.address}:5432`]: "silent" }),
       expectCalls(asNobody, { [`tcp:${db.address}:5432`]: "refused" }, agent),
@@ -228,13 +259,16 @@ describe.skipIf(!canMakeSite)("the private network of two nodes", () => {
     await obey(buildView("enforcing"));
   });
 
-  it.each(["n1", "n2"] as const)("ends an open connection when only %s has learned that the access is withdrawn", async (node) => {
-    const held = await site.hold(inside("report"), db.address, 5432);
-    await agentOf(node).obey(buildView("enforcing", { report: { groups: [] } }));
-    await expect.poll(() => held.exitCode).toBe(0);
-    await obey(buildView("enforcing"));
-    await expectCalls(inside("report"), { [`tcp:${db.address}:5432`]: report.address });
-  });
+  it.each(["n1", "n2"] as const)(
+    "ends an open connection when only %s has learned that the access is withdrawn",
+    async (node) => {
+      const held = await site.hold(inside("report"), db.address, 5432);
+      await agentOf(node).obey(buildView("enforcing", { report: { groups: [] } }));
+      await expect.poll(() => held.exitCode).toBe(0);
+      await obey(buildView("enforcing"));
+      await expectCalls(inside("report"), { [`tcp:${db.address}:5432`]: report.address });
+    },
+  );
 
   it("keeps a connection through a restart of the agent and a flush of the host's firewall", async () => {
     const held = await site.hold(inside("web"), db.address, 5432);
@@ -242,17 +276,41 @@ describe.skipIf(!canMakeSite)("the private network of two nodes", () => {
     await site.host("n1").run(["nft", "flush ruleset"]);
     const published = `tcp:${lanAddresses.n1}:8080`;
     await expect.poll(() => site.call(site.host("stranger"), [published])).toEqual({ [published]: lanAddresses.stranger });
-    agents.set("n1", site.startAgent("n1", () => surroundingsOf("n1")));
+    agents.set(
+      "n1",
+      site.startAgent("n1", () => environmentOf("n1")),
+    );
     await obey(buildView("enforcing"));
     await attach("web", { published: { main: 8080 } });
     await expectCalls(inside("report"), { [`tcp:${db.address}:5432`]: report.address, [`tcp:${web.address}:5432`]: "refused" });
     expect(held.exitCode).toBeNull();
   });
 
+  it.skipIf(!hasIptables)("gets through a firewall that denies by default, as ufw and Docker do", async () => {
+    const published = `tcp:${lanAddresses.n1}:8080`;
+    await site.host("n1").run(["sh", "-ec", "iptables -P INPUT DROP; iptables -P FORWARD DROP"]);
+    await agentOf("n1").check();
+    await expectCalls(site.host("stranger"), { [published]: lanAddresses.stranger });
+    await expectCalls(inside("web"), {
+      [`tcp:${lanAddresses.stranger}:9000`]: lanAddresses.n1,
+      "tcp:10.112.0.1:53": web.address,
+    });
+    await agentOf("n1").check();
+    expect((await site.host("n1").run(["iptables", "-S"])).match(/aether-network/g)).toHaveLength(4);
+  });
+
+  it("makes no router on a host whose own network lies in the range", async () => {
+    const agent = site.startAgent("stranger", () => environmentOf("n1"));
+    const view = buildView("enforcing");
+    await agent.obey({ ...view, things: { ...view.things, "network-node/stranger": { blocks: ["10.112.3.0"], endpoints: [] } } });
+    expect(agent.report()).toEqual({ state: "unavailable", why: expect.stringContaining(`its route to ${range} overlaps`) });
+  });
+
   it("leaves no interface, rule, route or namespace behind", async () => {
-    await agentOf("n2").remove();
+    await agentOf("n2").close();
+    await site.removeNetwork("n2");
     const left = await site.host("n2").run(["sh", "-c", "ip link; ip rule; ip route; nft list ruleset"]);
-    expect(left).not.toMatch(/aether|10\.112\./);
+    expect(left).not.toMatch(/aether|10\.112\.|7401/);
     await expect(site.router("n2").run(["true"])).rejects.toThrow("nsenter");
     await expect(inside("db").run(["true"])).rejects.toThrow("nsenter");
   });

@@ -9,10 +9,12 @@ import { networkAddressesInView } from "@aether/core/internal/network/protocol/v
 import { ProxyFolder } from "../delivery/ingress/proxy-folder.ts";
 import type { AgentClock, View } from "../ports.ts";
 import { KeptTable } from "../workloads/private-ports/kept-table.ts";
+import { changeFirewalld, closeIptables, openIptables } from "./host/firewall.ts";
 import { connectHost, disconnectHost } from "./host/host-link.ts";
+import { findHostLack } from "./host/lack.ts";
 import { renderHostRules } from "./host/rules.ts";
 import { planNetwork, type Attachment } from "./plan.ts";
-import type { NetworkPlan, Surroundings, Tunnels } from "./ports.ts";
+import type { NetworkPlan, HostEnvironment, Tunnels } from "./ports.ts";
 import { namespacePath, type Programs } from "./programs.ts";
 import { RefusalCounts, takeRefusals, type KernelRefusal } from "./refusals.ts";
 import { networkFolder, routerNamespace, taskNamespace } from "./router/names.ts";
@@ -25,7 +27,8 @@ export interface NodeNetworkOptions {
   readonly clock: Pick<AgentClock, "now">;
   readonly host: Programs;
   readonly tunnels: Pick<Tunnels, "apply" | "report" | "close">;
-  readonly surroundings: () => Surroundings;
+  readonly findTunnelLack: () => Promise<string | null>;
+  readonly environment: () => HostEnvironment;
   /** The receipt may have changed. */
   readonly onChange: () => void;
 }
@@ -37,6 +40,8 @@ interface Attached extends Attachment {
 
 /** In the run folder, so that it goes with a boot, as the interfaces do. */
 const attachmentsFile = "attachments.json";
+/** The port that was opened in the firewall. */
+const portFile = "port";
 /** The most that a receipt takes. */
 const faultCharsMax = 500;
 
@@ -60,8 +65,7 @@ export class NodeNetwork {
     this.#options = options;
     this.#folder = networkFolder(dataDir);
     this.#router = new Router(routerNamespace(dataDir), host);
-    const nft = (...words: readonly string[]) => host.run(["nft", ...words]);
-    this.#hostTable = new KeptTable(new ProxyFolder(dataDir, "network-host"), "network", nft, [...host.prefix, "nft"]);
+    this.#hostTable = openHostTable(dataDir, host);
     this.#hostTable.onDeleted = () => void this.#verifyAndUpdate();
     const stored = JSON.parse(this.#folder.read(attachmentsFile) || "[]") as readonly Attached[];
     this.#attached = new Map(stored.map((attached) => [attached.placement, attached]));
@@ -97,6 +101,15 @@ export class NodeNetwork {
     this.#attached.delete(placement);
     this.#save();
     await this.update();
+  }
+
+  /** The plan that the kernel has, if any. */
+  get plan(): NetworkPlan | undefined {
+    return this.#applied;
+  }
+
+  get placements(): readonly string[] {
+    return [...this.#attached.keys()];
   }
 
   addressOf(placement: string): string | undefined {
@@ -151,31 +164,36 @@ export class NodeNetwork {
     await this.#options.tunnels.close();
   }
 
-  /** Removes every namespace, interface, route and rule of this data folder. Call it when its workloads have ended. */
-  async remove(): Promise<void> {
-    await this.close();
-    await this.#router.remove();
-    await this.#hostTable.remove();
-    await disconnectHost(this.#options.host);
-    await this.#folder.clear();
-  }
-
   async #apply(): Promise<void> {
     const { node, host, tunnels } = this.#options;
     const settings = this.#view && portPolicyInView.entries(this.#view)[0]?.[1].network;
-    const plan = this.#view && settings && planNetwork(this.#view, settings, node, this.#attached);
+    if (this.#view === undefined || settings === undefined) return;
+    const plan = planNetwork(this.#view, settings, node, this.#attached);
     if (plan === undefined) return;
-    const surroundings = this.#options.surroundings();
+    if (this.#applied === undefined) await this.#prepareHost(plan);
+    const environment = this.#options.environment();
     const withInterface = [...this.#attached.values()].filter(({ request }) => request !== undefined);
-    await this.#router.apply(plan, surroundings, new Set(withInterface.map(({ placement }) => placement)));
-    await this.#hostTable.loadRules((table) => renderHostRules(table, plan, surroundings));
+    await this.#router.apply(plan, environment, new Set(withInterface.map(({ placement }) => placement)));
+    await this.#hostTable.loadRules((table) => renderHostRules(table, plan, environment));
     if (this.#isHostInDoubt) {
       this.#isHostInDoubt = false;
       await connectHost(host, plan);
+      await openIptables(host, settings.port);
       await host.setNet({ "ipv4/ip_forward": 1 });
     }
     await tunnels.apply(plan);
     this.#applied = plan;
+  }
+
+  /** A router that exists keeps running, whatever has changed around it, because its instances would lose their network. */
+  async #prepareHost({ settings }: NetworkPlan): Promise<void> {
+    const { host, findTunnelLack } = this.#options;
+    if (!(await this.#router.exists().catch(() => false))) {
+      const lack = (await findHostLack(host, settings.range)) ?? (await findTunnelLack());
+      if (lack !== null) throw new Error(lack);
+    }
+    this.#folder.write(portFile, String(settings.port));
+    await changeFirewalld(host, "add", settings.port);
   }
 
   #verifyAndUpdate(): Promise<void> {
@@ -207,9 +225,12 @@ export class NodeNetwork {
   }
 
   #count({ from, to, ...rest }: KernelRefusal, wasAllowed: boolean): void {
-    const { nodePorts } = this.#options.surroundings();
+    const { nodePorts } = this.#options.environment();
     const callee = nodePorts.find(({ host, port }) => host === to && port === rest.port)?.address ?? to;
-    this.#refusals.add({ caller: this.#nameOf(from), callee: this.#nameOf(callee), ...rest, wasAllowed }, this.#options.clock.now());
+    this.#refusals.add(
+      { caller: this.#nameOf(from), callee: this.#nameOf(callee), ...rest, wasAllowed },
+      this.#options.clock.now(),
+    );
   }
 
   /** The id of the address's service or workload, or the address itself where the view has none. */
@@ -221,4 +242,23 @@ export class NodeNetwork {
   #save(): void {
     this.#folder.write(attachmentsFile, JSON.stringify([...this.#attached.values()]));
   }
+}
+
+/** Removes every namespace, interface, route and rule that the agent of this data folder has made. Its tunnels must have ended. */
+export async function removeNetwork(dataDir: string, host: Programs): Promise<void> {
+  const folder = networkFolder(dataDir);
+  const port = folder.read(portFile);
+  // Without that file, whatever the host has belongs to another agent.
+  if (port === "") return;
+  await new Router(routerNamespace(dataDir), host).remove();
+  await openHostTable(dataDir, host).remove();
+  await disconnectHost(host);
+  await closeIptables(host);
+  await changeFirewalld(host, "remove", Number(port));
+  await folder.clear();
+}
+
+function openHostTable(dataDir: string, host: Programs): KeptTable {
+  const nft = (...words: readonly string[]) => host.run(["nft", ...words]);
+  return new KeptTable(new ProxyFolder(dataDir, "network-host"), "network", nft, [...host.prefix, "nft"]);
 }

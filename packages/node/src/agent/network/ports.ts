@@ -79,7 +79,7 @@ export interface NodePort {
 }
 
 /** What the kernel needs besides the plan. */
-export interface Surroundings {
+export interface HostEnvironment {
   readonly lasting: readonly LastingAddress[];
   readonly nodePorts: readonly NodePort[];
   /** The host's IPv4 addresses outside the range. */

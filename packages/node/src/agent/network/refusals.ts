@@ -15,10 +15,14 @@ interface Listing {
 }
 
 interface ListedElement {
-  readonly elem: { readonly val: { readonly concat: readonly (string | number)[] }; readonly counter: { readonly packets: number } };
+  readonly elem: {
+    readonly val: { readonly concat: readonly (string | number)[] };
+    readonly counter: { readonly packets: number };
+  };
 }
 
 const keptMs = 24 * 3_600_000;
+const pauseMs = { shortest: 5_000, longest: 3_600_000 };
 /** One caller's scan of ports must not use up the room of the others. */
 const limits = { all: 1_024, ofCaller: 32 };
 
@@ -39,19 +43,34 @@ export async function takeRefusals(programs: Programs, table: string): Promise<r
 
 export class RefusalCounts {
   readonly #counts = new Map<string, { readonly refusal: Refusal; readonly lastAt: number }>();
+  #listed: readonly Refusal[] = [];
+  #listedAt = -Infinity;
+  #pauseMs = pauseMs.shortest;
+  #hasNewKind = false;
 
   add(refusal: Refusal, now: number): void {
     const { count, ...kind } = refusal;
     const key = JSON.stringify(kind);
     const known = this.#counts.get(key);
     if (known === undefined && !this.#hasRoomFor(refusal.caller)) return;
+    if (known === undefined) this.#hasNewKind = true;
     this.#counts.set(key, { refusal: { ...refusal, count: count + (known?.refusal.count ?? 0) }, lastAt: now });
   }
 
-  /** Those that fit a receipt. One that has not happened for a day is forgotten. */
+  /**
+   * Those that fit a receipt. Each change of the list is an entry in the cluster's log, so a new kind of refusal shows after a pause that
+   * doubles while new ones keep coming, and changed counts only once an hour. One that has not happened for a day is forgotten.
+   */
   list(now: number): readonly Refusal[] {
+    const sinceMs = now - this.#listedAt;
+    if (sinceMs < (this.#hasNewKind ? this.#pauseMs : pauseMs.longest)) return this.#listed;
     for (const [key, { lastAt }] of this.#counts) if (now - lastAt > keptMs) this.#counts.delete(key);
-    return selectRefusals([...this.#counts.values()].map(({ refusal }) => refusal));
+    const keepsComing = this.#hasNewKind && sinceMs < 2 * this.#pauseMs;
+    this.#pauseMs = keepsComing ? Math.min(2 * this.#pauseMs, pauseMs.longest) : pauseMs.shortest;
+    this.#hasNewKind = false;
+    this.#listedAt = now;
+    this.#listed = selectRefusals([...this.#counts.values()].map(({ refusal }) => refusal));
+    return this.#listed;
   }
 
   #hasRoomFor(caller: string): boolean {

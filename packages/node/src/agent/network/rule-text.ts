@@ -7,7 +7,13 @@ import type { Transport } from "./ports.ts";
 export const lastingRange = "240.0.0.0/5";
 
 /** A reason is stored in the kernel as its place in this list, so new ones go to its end. */
-export const refusalReasons: readonly Refusal["reason"][] = ["not-used", "port-not-declared", "no-internet", "blocked", "node-service"];
+export const refusalReasons: readonly Refusal["reason"][] = [
+  "not-used",
+  "port-not-declared",
+  "no-internet",
+  "blocked",
+  "node-service",
+];
 
 /** Caller, callee, protocol, port and reason. The agent empties the set at each reading, and a full set only stops counting. */
 export const refusedSet = (callerType: "ipv4_addr" | "mark"): string =>
@@ -22,7 +28,8 @@ export const elementsOf = (elements: readonly (string | number)[]): string => `{
 export const ruleWith = (elements: readonly (string | number)[], rule: (list: string) => string): readonly string[] =>
   elements.length === 0 ? [] : [rule(elementsOf(elements))];
 
-export const portText = ({ protocol, port }: { readonly protocol: Transport; readonly port: number }): string => `${protocol} . ${port}`;
+export const portText = ({ protocol, port }: { readonly protocol: Transport; readonly port: number }): string =>
+  `${protocol} . ${port}`;
 
 /** Other nodes report addresses, so whatever is no plain address or subnet of this version stays out of the rules. */
 export const filterVersion = (version: 4 | 6, texts: readonly string[]): readonly string[] =>
@@ -31,4 +38,5 @@ export const filterVersion = (version: 4 | 6, texts: readonly string[]): readonl
 /** A reset tells a program at once that it is refused, and ends a connection that was open. */
 export const rejectRules = ["meta l4proto tcp reject with tcp reset", "reject"];
 
-export const renderChain = (name: string, rules: readonly string[]): string => `  chain ${name} {\n    ${rules.join("\n    ")}\n  }`;
+export const renderChain = (name: string, rules: readonly string[]): string =>
+  `  chain ${name} {\n    ${rules.join("\n    ")}\n  }`;

@@ -67,7 +67,8 @@ describe("role × route", () => {
         "entrances: list; routings: list beginMaintenance endMaintenance; tls: list; " +
         "applications: deploy expire list get scale revert remove; scaling: get model; " +
         "stops: stopApplication startApplication restartApplication stopService startService restartService " +
-        "stopInstance restartInstance startInstance; renames: application service; " +
+        "stopInstance restartInstance startInstance; " +
+        "renames: application service; " +
         "deployments: list get traffic promote pause resume rollback complete; dashboard: link end tunnel; " +
         "git: list get suspend resume approve sync patch propose; " +
         "migrations: start get; operations: list get target cancel; siteProfile: gates; " +

@@ -7,9 +7,19 @@ import { parseIp } from "@aether/core/internal/kernel/ip";
 import { sharedAddresses } from "@aether/core/internal/network/addressing/blocks";
 import { reachableGroups } from "@aether/core/internal/network/policy/groups";
 import type { Refusal } from "@aether/core/internal/network/protocol/report";
-import type { NetworkPlan, PlannedInstance, Surroundings, TaskIdentity } from "../ports.ts";
+import type { NetworkPlan, PlannedInstance, HostEnvironment, TaskIdentity } from "../ports.ts";
 import { hostInterface } from "../router/names.ts";
-import { digestOf, elementsOf, filterVersion, portText, refusalReasons, refusedSet, rejectRules, renderChain, ruleWith } from "../rule-text.ts";
+import {
+  digestOf,
+  elementsOf,
+  filterVersion,
+  portText,
+  refusalReasons,
+  refusedSet,
+  rejectRules,
+  renderChain,
+  ruleWith,
+} from "../rule-text.ts";
 
 type Identified = PlannedInstance & { readonly identity: TaskIdentity };
 
@@ -24,10 +34,12 @@ const taskChain = ({ placement }: PlannedInstance): string => `task_${digestOf(p
 const markOf = ({ address }: PlannedInstance): string => String(parseIp(address)?.value);
 
 /** One transaction, so no packet meets an empty table. */
-export function renderHostRules(table: string, plan: NetworkPlan, surroundings: Surroundings): string {
-  const tasks = plan.instances.filter((instance): instance is Identified => instance.link === "host" && instance.identity !== undefined);
-  const nodePorts = surroundings.nodePorts.filter(({ host, address }) => filterVersion(4, [host, address]).length === 2);
-  const known = { ...surroundings, nodePorts };
+export function renderHostRules(table: string, plan: NetworkPlan, environment: HostEnvironment): string {
+  const tasks = plan.instances.filter(
+    (instance): instance is Identified => instance.link === "host" && instance.identity !== undefined,
+  );
+  const nodePorts = environment.nodePorts.filter(({ host, address }) => filterVersion(4, [host, address]).length === 2);
+  const known = { ...environment, nodePorts };
   const elements = nodePorts.map((nodePort) => `${nodePort.host} . ${portText(nodePort)}`);
   const chains = {
     prerouting: [`type filter hook prerouting priority ${priorities.identify}`, ...tasks.flatMap(identifyContainer)],
@@ -65,29 +77,36 @@ function identifyProcess(task: Identified): readonly string[] {
 }
 
 /** A routing rule forbids the same. Each of the two can be removed by another program: this by a flush, that by systemd-networkd. */
-const guardReserved = ({ own }: NetworkPlan): string => `ip saddr { ${own.agent}, ${own.entrance}, ${own.direct} } meta skuid != 0 drop`;
+const guardReserved = ({ own }: NetworkPlan): string =>
+  `ip saddr { ${own.agent}, ${own.entrance}, ${own.direct} } meta skuid != 0 drop`;
 
 /** A task's first packet of each connection. In the mode counting, the same is counted and nothing is refused. */
-function taskRules(task: Identified, plan: NetworkPlan, surroundings: Surroundings): readonly string[] {
+function taskRules(task: Identified, plan: NetworkPlan, environment: HostEnvironment): readonly string[] {
   const refuse = (match: string, reason: Refusal["reason"]): readonly string[] => [
     `${match} meta mark set ${refusalReasons.indexOf(reason)} update @refused { ct mark . ${destination} . meta mark }`,
     "meta mark set 0",
     ...(plan.settings.mode === "enforcing" ? [`${match} goto refuse`] : []),
   ];
-  const declared = listDeclared(task, plan, surroundings).map((nodePort) => `${nodePort.host} . ${portText(nodePort)}`);
-  const resolvers = filterVersion(4, surroundings.resolvers);
+  const declared = listDeclared(task, plan, environment).map((nodePort) => `${nodePort.host} . ${portText(nodePort)}`);
+  const resolvers = filterVersion(4, environment.resolvers);
   return [
     `ct mark set ${markOf(task)}`,
     ...ruleWith(declared, (list) => `${destination} ${list} accept`),
     ...refuse(`${destination} @node_ports`, "not-used"),
     ...ruleWith(resolvers, (list) => `ip daddr ${list} meta l4proto { tcp, udp } th dport 53 accept`),
     ...filterVersion(4, plan.settings.blocked).flatMap((blocked) => refuse(`ip daddr ${blocked}`, "blocked")),
-    ...filterVersion(6, plan.settings.mode === "enforcing" ? plan.settings.blocked : []).map((blocked) => `ip6 daddr ${blocked} goto refuse`),
+    ...filterVersion(6, plan.settings.mode === "enforcing" ? plan.settings.blocked : []).map(
+      (blocked) => `ip6 daddr ${blocked} goto refuse`,
+    ),
   ];
 }
 
 /** The nodes' ports of the endpoints that the task may reach, its own among them. */
-function listDeclared(task: PlannedInstance, { sets }: NetworkPlan, { nodePorts }: Surroundings): Surroundings["nodePorts"] {
+function listDeclared(
+  task: PlannedInstance,
+  { sets }: NetworkPlan,
+  { nodePorts }: HostEnvironment,
+): HostEnvironment["nodePorts"] {
   const reachable = new Set([task.address, ...reachableGroups(task.groups).flatMap((group) => sets[group] ?? [])]);
   return nodePorts.filter(({ address }) => reachable.has(address));
 }
@@ -102,20 +121,25 @@ const forwardRules = ({ settings }: NetworkPlan, tasks: readonly Identified[]): 
   `ip daddr ${settings.range} counter drop`,
 ];
 
-function destinationRules(plan: NetworkPlan, tasks: readonly Identified[], surroundings: Surroundings): readonly string[] {
+function destinationRules(plan: NetworkPlan, tasks: readonly Identified[], environment: HostEnvironment): readonly string[] {
   const published = plan.instances
     .filter(({ link, isHere }) => link !== "host" && isHere)
     .flatMap(({ address, ports }) =>
-      ports.flatMap(({ protocol, port, published: number }) => (number === undefined ? [] : `${protocol} . ${number} : ${address} . ${port}`)),
+      ports.flatMap(({ protocol, port, published: number }) =>
+        number === undefined ? [] : `${protocol} . ${number} : ${address} . ${port}`,
+      ),
     );
   const toPrivateAddress = tasks.flatMap((task) => {
-    const declared = listDeclared(task, plan, surroundings);
+    const declared = listDeclared(task, plan, environment);
     const elements = declared.map((nodePort) => `${nodePort.host} . ${portText(nodePort)} : ${nodePort.address}`);
     return ruleWith(elements, (map) => `ct mark ${markOf(task)} dnat ip to ${destination} map ${map}`);
   });
   // The kernel routes nothing from a loopback address to another interface.
   const isForThisNode = "ip daddr != 127.0.0.0/8 ip daddr != 240.0.0.0/5 fib daddr type local";
-  return [...ruleWith(published, (map) => `${isForThisNode} dnat ip addr . port to meta l4proto . th dport map ${map}`), ...toPrivateAddress];
+  return [
+    ...ruleWith(published, (map) => `${isForThisNode} dnat ip addr . port to meta l4proto . th dport map ${map}`),
+    ...toPrivateAddress,
+  ];
 }
 
 function sourceRules({ own, settings }: NetworkPlan, tasks: readonly Identified[]): readonly string[] {

@@ -8,8 +8,17 @@
 import { sharedAddresses } from "@aether/core/internal/network/addressing/blocks";
 import { admissionsOf, reachableGroups, type Admission, type Group } from "@aether/core/internal/network/policy/groups";
 import type { Refusal } from "@aether/core/internal/network/protocol/report";
-import type { NetworkPlan, PlannedInstance, PlannedPort, Surroundings } from "../ports.ts";
-import { digestOf, elementsOf, filterVersion, lastingRange, portText, refusalReasons, rejectRules, ruleWith } from "../rule-text.ts";
+import type { NetworkPlan, PlannedInstance, PlannedPort, HostEnvironment } from "../ports.ts";
+import {
+  digestOf,
+  elementsOf,
+  filterVersion,
+  lastingRange,
+  portText,
+  refusalReasons,
+  rejectRules,
+  ruleWith,
+} from "../rule-text.ts";
 import { uplinkInterface } from "./names.ts";
 
 /** By name. */
@@ -30,12 +39,12 @@ const callerChain = ({ placement }: PlannedInstance): string => `from_${digestOf
 const calleeChain = ({ placement }: PlannedInstance): string => `to_${digestOf(placement)}`;
 const refuse = (reason: Refusal["reason"]): string => `meta mark set ${refusalReasons.indexOf(reason)} goto refuse`;
 
-export function renderFilter(plan: NetworkPlan, surroundings: Surroundings): Chains {
+export function renderFilter(plan: NetworkPlan, environment: HostEnvironment): Chains {
   const chains: Record<string, readonly string[]> = {
     sources: sourceRules(plan),
     input: inputRules,
     forward: forwardRules(plan),
-    outside: outsideRules(plan, surroundings),
+    outside: outsideRules(plan, environment),
     refuse: [
       "ct state new meta l4proto { tcp, udp } update @refused { ip saddr . ct original ip daddr . meta l4proto . ct original proto-dst . meta mark }",
       "meta mark set 0",
@@ -43,7 +52,7 @@ export function renderFilter(plan: NetworkPlan, surroundings: Surroundings): Cha
     ],
   };
   for (const instance of plan.instances) {
-    chains[callerChain(instance)] = callerRules(instance, plan, surroundings);
+    chains[callerChain(instance)] = callerRules(instance, plan, environment);
     chains[calleeChain(instance)] = calleeRules(instance, plan);
   }
   return chains;
@@ -91,7 +100,7 @@ function forwardRules({ own, settings, instances }: NetworkPlan): readonly strin
 }
 
 /** `return` leaves the decision to the callee's rules. */
-function callerRules(instance: PlannedInstance, { settings }: NetworkPlan, { lasting }: Surroundings): readonly string[] {
+function callerRules(instance: PlannedInstance, { settings }: NetworkPlan, { lasting }: HostEnvironment): readonly string[] {
   const ownLasting = lasting.filter(({ callers }) => callers.includes(instance.placement));
   const lastingPorts = ownLasting.flatMap(({ host, forwards }) =>
     forwards.map(({ protocol, port }) => `${host} . ${portText({ protocol: protocol === "udp" ? "udp" : "tcp", port })}`),
@@ -102,7 +111,10 @@ function callerRules(instance: PlannedInstance, { settings }: NetworkPlan, { las
     ...reachableGroups(instance.groups).map((group) => `${callee} @${groupSet(group)} return`),
     `${callee} ${instance.address} return`,
     `${callee} ${sharedAddresses(settings.range).gateway} ${calleePort} ${dnsPorts} accept`,
-    ...ruleWith(lastingPorts, (list) => `meta l4proto { tcp, udp } ${callee} . meta l4proto . ct original proto-dst ${list} ct status dnat accept`),
+    ...ruleWith(
+      lastingPorts,
+      (list) => `meta l4proto { tcp, udp } ${callee} . meta l4proto . ct original proto-dst ${list} ct status dnat accept`,
+    ),
     ...ownGroups.map(({ from }) => `${callee} ${lastingRange} ct reply ip saddr @${groupSet(from)} accept`),
     `${callee} { ${settings.range}, ${lastingRange} } ${refuse("not-used")}`,
     instance.internet ? "goto outside" : refuse("no-internet"),
@@ -110,14 +122,17 @@ function callerRules(instance: PlannedInstance, { settings }: NetworkPlan, { las
 }
 
 /** Some clouds serve DNS at their metadata address, so the host's resolvers come before the blocked addresses. */
-function outsideRules({ settings, instances }: NetworkPlan, surroundings: Surroundings): readonly string[] {
+function outsideRules({ settings, instances }: NetworkPlan, environment: HostEnvironment): readonly string[] {
   const published = instances.flatMap(({ ports }) =>
     ports.flatMap(({ protocol, published: port }) => (port === undefined ? [] : { protocol, port })),
   );
-  const publicPorts = [...published, ...surroundings.publicPorts].map(portText);
-  const hostAddresses = filterVersion(4, surroundings.hostAddresses);
+  const publicPorts = [...published, ...environment.publicPorts].map(portText);
+  const hostAddresses = filterVersion(4, environment.hostAddresses);
   return [
-    ...ruleWith(filterVersion(4, surroundings.resolvers), (resolvers) => `${callee} ${resolvers} ${calleePort} ${dnsPorts} accept`),
+    ...ruleWith(
+      filterVersion(4, environment.resolvers),
+      (resolvers) => `${callee} ${resolvers} ${calleePort} ${dnsPorts} accept`,
+    ),
     ...filterVersion(4, settings.blocked).map((blocked) => `${callee} ${blocked} ${refuse("blocked")}`),
     ...ruleWith(hostAddresses, (host) => host).flatMap((host) => [
       ...ruleWith(publicPorts, (ports) => `${callee} ${host} ${calleePort} ${ports} accept`),
@@ -160,6 +175,8 @@ const acceptAtAnyPort = (instance: PlannedInstance, match: string): readonly str
   instance.link === "host" ? acceptAt(instance.ports, match) : [`${match} accept`];
 
 function acceptAt(ports: readonly PlannedPort[], match: string): readonly string[] {
-  const numbers = ports.flatMap(({ protocol, port, aliases }) => [port, ...aliases].map((each) => portText({ protocol, port: each })));
+  const numbers = ports.flatMap(({ protocol, port, aliases }) =>
+    [port, ...aliases].map((each) => portText({ protocol, port: each })),
+  );
   return ruleWith(numbers, (list) => `${match} ${calleePort} ${list} accept`);
 }

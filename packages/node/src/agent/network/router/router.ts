@@ -3,13 +3,15 @@
  * so it outlasts the agent, and the host's firewall neither sees nor flushes it.
  */
 import { sharedAddresses } from "@aether/core/internal/network/addressing/blocks";
-import type { NetworkPlan, Surroundings } from "../ports.ts";
+import type { NetworkPlan, HostEnvironment } from "../ports.ts";
 import type { Programs } from "../programs.ts";
 import { hostInterface, instanceInterface, taskNamespace, uplinkInterface } from "./names.ts";
 import { buildTable, renderChange, type RouterTable } from "./table.ts";
 
 /** `ofPid`: the veth goes into the namespace of this process. `name`: of a tap on the host. */
-export type InterfaceRequest = { readonly kind: "veth"; readonly ofPid?: number } | { readonly kind: "tap"; readonly name: string };
+export type InterfaceRequest =
+  | { readonly kind: "veth"; readonly ofPid?: number }
+  | { readonly kind: "tap"; readonly name: string };
 
 /** It passes a nested tunnel over a link of 1,420 bytes, and a guest keeps it when it migrates. */
 export const instanceMtu = 1280;
@@ -46,17 +48,21 @@ export class Router {
   }
 
   /** `interfaces`: the placements whose interface exists. */
-  async apply(plan: NetworkPlan, surroundings: Surroundings, interfaces: ReadonlySet<string>): Promise<void> {
+  async apply(plan: NetworkPlan, environment: HostEnvironment, interfaces: ReadonlySet<string>): Promise<void> {
     const loaded = this.#table;
     this.#table = undefined;
-    if (loaded === undefined && !(await this.#listNamespaces()).includes(this.name)) await this.#host.ip([`netns add ${this.name}`]);
-    const table = buildTable(plan, surroundings);
+    if (loaded === undefined && !(await this.exists())) await this.#host.ip([`netns add ${this.name}`]);
+    const table = buildTable(plan, environment);
     const change = renderChange(loaded, table);
     if (change !== "") await this.programs.run(["nft", "--file", "-"], `${change}\n`);
     // Forwarding is turned on only now, so that no packet passes a router without rules.
     if (loaded === undefined) await this.#connectToHost(plan);
     await this.#route(plan, interfaces, loaded === undefined);
     this.#table = table;
+  }
+
+  async exists(): Promise<boolean> {
+    return (await this.#listNamespaces()).includes(this.name);
   }
 
   /** The next `apply` reads the kernel, and writes all again. */
@@ -69,14 +75,20 @@ export class Router {
     const name = instanceInterface(placement);
     const settings = `address ${routerMac} mtu ${instanceMtu}`;
     this.#routes = new Map([...this.#routes].filter(([routed]) => routed !== address));
-    if (request.kind === "tap") return this.#host.ip([`link set dev ${request.name} netns ${this.name} name ${name} ${settings} up`]);
+    if (request.kind === "tap")
+      return this.#host.ip([`link set dev ${request.name} netns ${this.name} name ${name} ${settings} up`]);
     const namespace = taskNamespace(this.name, placement);
     await this.#host.ip([
       request.ofPid === undefined ? `netns add ${namespace}` : `netns attach ${namespace} ${request.ofPid}`,
       `link add ${name} netns ${this.name} ${settings} up type veth peer name eth0 mtu ${instanceMtu} netns ${namespace}`,
     ]);
     const { gateway } = sharedAddresses(range);
-    const inside = ["link set lo up", "link set eth0 up", `address add ${address}/32 dev eth0`, `route add default via ${gateway} dev eth0 onlink`];
+    const inside = [
+      "link set lo up",
+      "link set eth0 up",
+      `address add ${address}/32 dev eth0`,
+      `route add default via ${gateway} dev eth0 onlink`,
+    ];
     await this.#host.inNamespace(namespace).ip(inside);
   }
 
@@ -85,7 +97,8 @@ export class Router {
     const namespace = taskNamespace(this.name, placement);
     const namespaces = await this.#listNamespaces();
     const name = instanceInterface(placement);
-    if (namespaces.includes(this.name) && (await this.#listInterfaces()).includes(name)) await this.programs.ip([`link delete ${name}`]);
+    if (namespaces.includes(this.name) && (await this.#listInterfaces()).includes(name))
+      await this.programs.ip([`link delete ${name}`]);
     if (namespaces.includes(namespace)) await this.#host.ip([`netns delete ${namespace}`]);
   }
 
@@ -113,7 +126,9 @@ export class Router {
       `link set ${uplinkInterface} up`,
       `address replace ${gateway}/32 dev lo`,
       ...own.tunnels.map((address) => `address replace ${address}/32 dev ${uplinkInterface}`),
-      ...[own.agent, own.entrance, own.direct, unidentified].map((address) => `route replace ${address}/32 dev ${uplinkInterface}`),
+      ...[own.agent, own.entrance, own.direct, unidentified].map(
+        (address) => `route replace ${address}/32 dev ${uplinkInterface}`,
+      ),
       // What no tunnel takes must not follow the default route, where it would leave in clear.
       `route replace unreachable ${settings.range} metric 1000`,
       `route replace default via ${own.agent} dev ${uplinkInterface}`,

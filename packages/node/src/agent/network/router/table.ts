@@ -1,5 +1,5 @@
 /** The router's table of nftables, and the transaction that leads from one to the next. */
-import type { NetworkPlan, Surroundings } from "../ports.ts";
+import type { NetworkPlan, HostEnvironment } from "../ports.ts";
 import { elementsOf, filterVersion, refusedSet, renderChain } from "../rule-text.ts";
 import { groupSet, relaySet, renderFilter, type Chains } from "./filter.ts";
 import { renderTranslation } from "./translation.ts";
@@ -12,11 +12,12 @@ export interface RouterTable {
 
 export const routerTable = "ip aether";
 
-export function buildTable(plan: NetworkPlan, surroundings: Surroundings): RouterTable {
+export function buildTable(plan: NetworkPlan, environment: HostEnvironment): RouterTable {
   const sets = new Map<string, ReadonlySet<string>>();
   for (const [group, addresses] of Object.entries(plan.sets)) sets.set(groupSet(group), new Set(filterVersion(4, addresses)));
-  for (const [group, addresses] of Object.entries(plan.relaySets)) sets.set(relaySet(group), new Set(filterVersion(4, addresses)));
-  return { chains: { ...renderFilter(plan, surroundings), ...renderTranslation(plan, surroundings) }, sets };
+  for (const [group, addresses] of Object.entries(plan.relaySets))
+    sets.set(relaySet(group), new Set(filterVersion(4, addresses)));
+  return { chains: { ...renderFilter(plan, environment), ...renderTranslation(plan, environment) }, sets };
 }
 
 /**
@@ -30,7 +31,11 @@ export function renderChange(loaded: RouterTable | undefined, wanted: RouterTabl
   const goneSets = [...before.sets.keys()].filter((name) => !wanted.sets.has(name));
   const stale = [...changed.map(([name]) => name).filter((name) => Object.hasOwn(before.chains, name)), ...goneChains];
   const chains = changed.map(([name, rules]) => renderChain(name, rules));
-  const fresh = [`add table ${routerTable}`, `delete table ${routerTable}`, `table ${routerTable} {\n  ${refusedSet("ipv4_addr")}\n}`];
+  const fresh = [
+    `add table ${routerTable}`,
+    `delete table ${routerTable}`,
+    `table ${routerTable} {\n  ${refusedSet("ipv4_addr")}\n}`,
+  ];
   return [
     ...(loaded === undefined ? fresh : []),
     ...[...wanted.sets].flatMap(([name, addresses]) => changeSet(name, before.sets.get(name), addresses)),

@@ -4,12 +4,12 @@
  */
 import type { HostPort } from "@aether/core/internal/kernel/address";
 import { sharedAddresses } from "@aether/core/internal/network/addressing/blocks";
-import type { LastingAddress, NetworkPlan, PlannedInstance, Surroundings } from "../ports.ts";
+import type { LastingAddress, NetworkPlan, PlannedInstance, HostEnvironment } from "../ports.ts";
 import { filterVersion, portText, ruleWith } from "../rule-text.ts";
 import type { Chains } from "./filter.ts";
 import { uplinkInterface } from "./names.ts";
 
-export function renderTranslation(plan: NetworkPlan, { lasting }: Surroundings): Chains {
+export function renderTranslation(plan: NetworkPlan, { lasting }: HostEnvironment): Chains {
   const { own, settings } = plan;
   const here = plan.instances.filter(({ isHere }) => isHere);
   const onHost = new Map(here.filter(({ link }) => link === "host").map((instance) => [instance.address, instance]));
@@ -18,7 +18,10 @@ export function renderTranslation(plan: NetworkPlan, { lasting }: Surroundings):
     destinations: [
       "type nat hook prerouting priority dstnat",
       `ip daddr ${sharedAddresses(settings.range).gateway} meta l4proto { tcp, udp } th dport 53 dnat to ${own.agent}`,
-      ...ruleWith(here.flatMap(portTranslations), (map) => `dnat ip addr . port to ip daddr . meta l4proto . th dport map ${map}`),
+      ...ruleWith(
+        here.flatMap(portTranslations),
+        (map) => `dnat ip addr . port to ip daddr . meta l4proto . th dport map ${map}`,
+      ),
       ...lasting.flatMap((address) => lastingRules(address, onHost)),
     ],
     hairpins: [
@@ -44,7 +47,10 @@ function portTranslations({ address, link, host, ports }: PlannedInstance): read
 }
 
 /** Each side, a release, takes its weight's share of the connections that the sides before it have left. */
-function lastingRules({ host, forwards, instances }: LastingAddress, onHost: ReadonlyMap<string, PlannedInstance>): readonly string[] {
+function lastingRules(
+  { host, forwards, instances }: LastingAddress,
+  onHost: ReadonlyMap<string, PlannedInstance>,
+): readonly string[] {
   // A connection is translated only once here, so one to a task on this host goes straight to the node's port.
   const targetOf = (instance: HostPort): string => `${onHost.get(instance.host)?.host ?? instance.host} . ${instance.port}`;
   const declared = forwards.flatMap(({ port, relayPort, protocol, isDirect, sides }) => {

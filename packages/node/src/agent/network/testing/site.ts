@@ -8,15 +8,16 @@ import { mkdtempSync, rmSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { toolEnvironment } from "../../workloads/runtime/tool.ts";
-import { NodeNetwork } from "../node-network.ts";
-import type { Surroundings } from "../ports.ts";
+import { NodeNetwork, removeNetwork } from "../node-network.ts";
+import type { HostEnvironment } from "../ports.ts";
 import { Programs } from "../programs.ts";
 import { routerNamespace, taskNamespace } from "../router/names.ts";
 
 const main = join(import.meta.dirname, "echo-main.ts");
 const trial = "ip link add name br0 type bridge && nft 'add table t; add chain t c { type nat hook output priority 0; }'";
 export const canMakeSite =
-  process.getuid?.() === 0 && spawnSync("unshare", ["--net", "--mount", "sh", "-c", trial], { env: toolEnvironment() }).status === 0;
+  process.getuid?.() === 0 &&
+  spawnSync("unshare", ["--net", "--mount", "sh", "-c", trial], { env: toolEnvironment() }).status === 0;
 
 export const lanAddresses = { n1: "192.0.2.1", n2: "192.0.2.2", stranger: "192.0.2.9" } as const;
 export type NodeName = "n1" | "n2";
@@ -28,6 +29,7 @@ export class Site {
   readonly folder = mkdtempSync(join(tmpdir(), "aether-network-"));
   readonly #children: ChildProcessWithoutNullStreams[] = [];
   #lan = new Programs();
+  #now = 0;
 
   async open(): Promise<void> {
     // It ends with its input, so also when the test's process dies. Named namespaces live in its /run/netns alone.
@@ -48,17 +50,21 @@ export class Site {
   instance = (node: NodeName, placement: string): Programs => this.host(taskNamespace(this.#routerName(node), placement));
 
   /** The network of a newly started agent. */
-  startAgent(node: NodeName, surroundings: () => Surroundings): NodeNetwork {
+  startAgent(node: keyof typeof lanAddresses, environment: () => HostEnvironment): NodeNetwork {
     return new NodeNetwork({
       node,
       dataDir: join(this.folder, node),
-      clock: { now: () => 0 },
+      // Each reading of the clock is an hour later, so a receipt holds back no refusal.
+      clock: { now: () => (this.#now += 3_600_000) },
+      findTunnelLack: () => Promise.resolve(null),
       host: this.host(node),
       tunnels: { apply: () => Promise.resolve(), report: () => tunnelReport, close: () => Promise.resolve() },
-      surroundings,
+      environment,
       onChange: () => undefined,
     });
   }
+
+  removeNetwork = (node: NodeName): Promise<void> => removeNetwork(join(this.folder, node), this.host(node));
 
   async joinRouters(range: string): Promise<void> {
     await this.router("n1").ip([`link add wg0 type veth peer name wg0 netns ${this.#routerName("n2")}`]);

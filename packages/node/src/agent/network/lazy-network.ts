@@ -1,0 +1,149 @@
+/**
+ * The private network as the rest of the agent sees it. Its code is loaded with the first view that has the network, so an agent of a
+ * cluster without one pays nothing. A node whose workloads are on loopback needs no router, and works as without the network.
+ */
+import { networkInterfaces } from "node:os";
+import { portPolicyInView } from "@aether/core/internal/cluster/cluster/view-key";
+import { isLoopback } from "@aether/core/internal/kernel/address";
+import { errorText } from "@aether/core/internal/kernel/text/error-text";
+import type { ReservedAddresses } from "@aether/core/internal/network/addressing/blocks";
+import type { NetworkReport } from "@aether/core/internal/network/protocol/report";
+import {
+  networkAddressesInView,
+  networkNodesInView,
+  type NetworkSettings,
+} from "@aether/core/internal/network/protocol/view-key";
+import { ownNetworkNeed } from "@aether/core/internal/workloads/spec/private-network";
+import type { NodeWorkOptions } from "../node-work-options.ts";
+import type { Orders, View } from "../ports.ts";
+import type { NodeNetwork } from "./node-network.ts";
+import type { HostEnvironment, Tunnels } from "./ports.ts";
+
+/** `onChange`: the receipt may have changed, or the state of a path. */
+export type OpenNetwork = (
+  environment: () => HostEnvironment,
+  onChange: () => void,
+) => Promise<{ readonly network: NodeNetwork; readonly tunnels: Tunnels }>;
+
+type Options = Pick<NodeWorkOptions, "node" | "address" | "log" | "onChange"> & {
+  /** Whether the node has the task of this placement. */
+  readonly hasTask: (placement: string) => boolean;
+};
+
+export class LazyNetwork {
+  /** The network's module sets it, because the tunnels need the agent's session. */
+  open: OpenNetwork | undefined;
+  /** Undefined while the network is off. */
+  settings: NetworkSettings | undefined;
+  tunnels: Tunnels | undefined;
+  readonly #options: Options;
+  readonly #pathListeners: (() => void)[] = [];
+  #given: Omit<HostEnvironment, "hostAddresses"> = { lasting: [], nodePorts: [], publicPorts: [], resolvers: [] };
+  #view: Pick<View, "epoch" | "things"> | undefined;
+  #network: NodeNetwork | undefined;
+  #loading: Promise<void> | undefined;
+  #isOnLoopback = false;
+
+  constructor(options: Options) {
+    this.#options = options;
+  }
+
+  /** After a recovery the log may lack addresses that are in use, so a router that exists is left alone until the view is settled. */
+  obey({ view, settled }: Orders): void {
+    if (!settled && this.#network?.plan !== undefined) return;
+    this.#view = view;
+    this.settings = portPolicyInView.entries(view)[0]?.[1].network;
+    if (this.settings === undefined) return;
+    if (this.#network === undefined) void this.#load();
+    else void this.#network.obey(view);
+  }
+
+  /** Whether the node's tasks get addresses. False while the network is off, and on a node that has no router. */
+  async hasRouter(): Promise<boolean> {
+    if (this.settings === undefined) return false;
+    await this.#load();
+    return this.#network?.plan !== undefined;
+  }
+
+  async findLack(need: string): Promise<string | null> {
+    if (await this.hasRouter()) return null;
+    if (this.#isOnLoopback) return need === ownNetworkNeed ? "its workloads are on loopback, outside the private network" : null;
+    const report = this.#network?.report();
+    return `it is not in the private network${report?.state === "unavailable" ? `: ${report.why}` : " yet"}`;
+  }
+
+  attach: NodeNetwork["attach"] = async (attachment, request) => {
+    await this.#load();
+    if (this.#network === undefined) throw new Error("this node is not in the private network");
+    return this.#network.attach(attachment, request);
+  };
+
+  detach = async (placement: string): Promise<void> => this.#network?.detach(placement);
+  addressOf = (placement: string): string | undefined => this.#network?.addressOf(placement);
+  pathTo = (address: string): ReturnType<Tunnels["pathTo"]> => this.tunnels?.pathTo(address) ?? "unknown";
+  onPathChange = (listener: () => void): void => void this.#pathListeners.push(listener);
+
+  /** The addresses from which the entrance and the agent call instances. Undefined without a router. */
+  sources(): ReservedAddresses | undefined {
+    return this.settings && this.#network?.plan?.own;
+  }
+
+  /** The placement of this node that has the address. */
+  taskAt(address: string): string | undefined {
+    const known = this.#view && networkAddressesInView.get(this.#view, address);
+    return known?.node === this.#options.node ? known.placement : undefined;
+  }
+
+  /** Resolves when the kernel has the change, or has failed to take it. */
+  async setEnvironment(change: Partial<Omit<HostEnvironment, "hostAddresses">>): Promise<void> {
+    this.#given = { ...this.#given, ...change };
+    await this.#network?.update();
+  }
+
+  /** Call it every few seconds. */
+  async check(): Promise<void> {
+    if (this.settings !== undefined) await this.#load();
+    for (const placement of this.#network?.placements ?? []) if (!this.#options.hasTask(placement)) await this.detach(placement);
+    await this.#network?.check();
+  }
+
+  /** The node's receipt, by its thing. It has none until the view has that thing. */
+  get states(): Readonly<Record<string, NetworkReport>> {
+    const { node } = this.#options;
+    const report = this.#isOnLoopback ? ({ state: "loopback" } as const) : this.#network?.report();
+    if (report === undefined || this.#view === undefined || !networkNodesInView.has(this.#view, node)) return {};
+    return { [networkNodesInView.key(node)]: report };
+  }
+
+  async close(): Promise<void> {
+    await this.#loading;
+    await this.#network?.close();
+  }
+
+  #load(): Promise<void> {
+    this.#loading ??= this.#openNetwork().catch((error: unknown) => {
+      this.#loading = undefined;
+      this.#options.log.warn("network-not-opened", { why: errorText(error) });
+    });
+    return this.#loading;
+  }
+
+  async #openNetwork(): Promise<void> {
+    this.#isOnLoopback = isLoopback(await this.#options.address());
+    if (this.#isOnLoopback || this.open === undefined) return this.#options.onChange();
+    const onChange = (): void => {
+      for (const listener of this.#pathListeners) listener();
+      this.#options.onChange();
+    };
+    const { network, tunnels } = await this.open(() => ({ ...this.#given, hostAddresses: listHostAddresses() }), onChange);
+    this.#network = network;
+    this.tunnels = tunnels;
+    if (this.#view !== undefined) await network.obey(this.#view);
+  }
+}
+
+/** The addresses on the router's link lie in the range, which is closed anyway. */
+function listHostAddresses(): readonly string[] {
+  const all = Object.entries(networkInterfaces()).flatMap(([name, addresses = []]) => (name === "aether0" ? [] : addresses));
+  return all.filter(({ family }) => family === "IPv4").map(({ address }) => address);
+}
