@@ -9,6 +9,8 @@ import { identityDomain } from "./identity/nouns.ts";
 import { maintenanceDomain } from "./maintenance/nouns.ts";
 import { metalDomain } from "./metal/nouns.ts";
 import { monitoringDomain } from "./monitoring/nouns.ts";
+import { withNetworkGuard } from "./network/mode/guard.ts";
+import { networkDomain } from "./network/nouns.ts";
 import { sitesDomain } from "./sites/nouns.ts";
 import { withSiteGates } from "./sites/profile/gates.ts";
 import { withObserverGuard } from "./sites/observer/guard.ts";
@@ -42,6 +44,7 @@ export const domains: readonly DomainWithKinds[] = [
   maintenanceDomain,
   bundlesDomain,
   deliveryDomain,
+  networkDomain,
   monitoringDomain,
   sourcesDomain,
   sitesDomain,
@@ -59,6 +62,7 @@ const listed = sortNouns([
   ...domains
     .flatMap((domain) => domain.nouns)
     .map(withPromotionGuard)
+    .map(withNetworkGuard)
     .map((noun) => withBlueprintRenames(() => objectRegistry, noun))
     .map((noun) => withDrainsFollowed(operationCatalog.kinds, noun)),
   secretNoun(secretGrants),

@@ -7,6 +7,7 @@ import { identityModule } from "./identity/module.ts";
 import { maintenanceModule } from "./maintenance/module.ts";
 import { metalModule } from "./metal/module.ts";
 import { monitoringModule } from "./monitoring/module.ts";
+import { networkModule } from "./network/module.ts";
 import { fleetModule } from "./sites/fleet-module.ts";
 import { sitesModule } from "./sites/module.ts";
 import { sourcesModule } from "./sources/module.ts";
@@ -29,6 +30,7 @@ export const modules = [
   monitoringModule,
   storageModule,
   deliveryModule,
+  networkModule,
   observationModule,
   sitesModule,
 ] as const;

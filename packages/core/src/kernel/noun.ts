@@ -76,7 +76,10 @@ export interface Noun<R = unknown> extends Table<R> {
   /** What agents get of its things. */
   readonly view?: NounView<R>;
   /** For a noun whose `view` goes to single agents: what all agents get of its things besides, in `broadcast` frames. */
-  readonly broadcast?: Pick<NounView<R>, "render">;
+  readonly broadcast?: Pick<NounView<R>, "render"> & {
+    /** While it is true, none of them is sent. It is asked after every entry, so it must be cheap. */
+    readonly isWithheld?: (world: World) => boolean;
+  };
   /** The leader runs it. */
   readonly controller?: Controller;
   /** What can be wrong with its things; each is an alert rule. */

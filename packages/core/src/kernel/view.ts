@@ -18,11 +18,20 @@ export interface Stamp {
   readonly sequence: number;
 }
 
+/** A noun whose ids are the names of agents, and its index of the keys that each of them watches. */
+export interface Watchers {
+  readonly noun: string;
+  readonly index: string;
+}
+
 export interface NounView<R = unknown, V = unknown> {
   /** What the agent reads the things by. Optional only for nouns of programs that were written for 0.5.0. */
   readonly key?: ViewKey<V>;
-  /** Who gets a thing: every agent, the agent whose name is its id, those that an index of the noun names, or those with a row in another noun. */
-  readonly to: "all" | "self" | { readonly index: string } | { readonly agentsIn: string };
+  /**
+   * Who gets a thing: every agent, the agent whose name is its id, those that an index of the noun names, or those with a row in another noun.
+   * With `watchedBy`, the index gives keys and no names. The thing then goes to each agent whose own row in that noun has one of them.
+   */
+  readonly to: "all" | "self" | { readonly index: string; readonly watchedBy?: Watchers } | { readonly agentsIn: string };
   /** For many things that go to "all" and have neither `needs` nor receipts: they travel in `broadcast` frames, beside the view. */
   readonly broadcast?: true;
   /** The feature level that an agent needs for this row. An older agent gets only the thing's name. Default: any level. */

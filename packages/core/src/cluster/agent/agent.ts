@@ -10,6 +10,7 @@ import { agentBackup } from "./restore.ts";
 import { agentNodeRoutes, agentRoutes } from "./routes.ts";
 import { agents, evolveAgent } from "./state.ts";
 import { agentView, renderNodeAddresses } from "./view.ts";
+import { networkSettingsOf } from "../cluster/port-policy.ts";
 
 export const agent = defineNoun({
   ...agents,
@@ -19,7 +20,8 @@ export const agent = defineNoun({
   controller: agentController,
   routes: [agentNodeRoutes, agentRoutes],
   view: agentView,
-  broadcast: { render: renderNodeAddresses },
+  // In an enforcing private network no port admits other nodes, and a node knows only its peers.
+  broadcast: { render: renderNodeAddresses, isWithheld: (world) => networkSettingsOf(world)?.mode === "enforcing" },
   backup: agentBackup,
   conditions: [nodeLost, nodeCloned, nodeDiskFull, agentWarning, storagePoolLow, snapshotOverflowed],
 });

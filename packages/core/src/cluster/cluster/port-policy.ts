@@ -37,8 +37,6 @@ export function networkRefusal(world: World, changes: readonly Difference[]): Re
   if (own.length === 0) return null;
   if (featureLevelOf(world) < networkFeatureLevel)
     return reject("feature_level", `[network] needs feature level ${networkFeatureLevel}`, "see: aether cluster upgrade --help");
-  if (own.some(({ key, wanted }) => key === "network.mode" && wanted !== "off" && wanted !== null))
-    return reject("not_ready", "this build has no private network", 'write mode = "off"');
   // An older agent would leave its ports open, and would bid for hardly any workload from then on.
   const [old] = world.by(agents, "has", "no-port-filter");
   if (old === undefined || !own.some(({ key, wanted }) => key === "network.private_ports" && wanted === true)) return null;

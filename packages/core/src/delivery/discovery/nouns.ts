@@ -1,6 +1,8 @@
 /** How services are found: docs/internals/delivery/names.md. */
+import { networkFeatureLevel } from "../../config/network-settings.ts";
 import { decoded } from "../../kernel/declared-backup.ts";
 import { defineNoun, type BackupCodec } from "../../kernel/noun.ts";
+import { toWatchers } from "../../network/node/state.ts";
 import { feedFailing } from "./conditions.ts";
 import { addressRules, endpointRules, feedObstacle, feedRules } from "./decide.ts";
 import {
@@ -22,13 +24,9 @@ export const endpoint = defineNoun({
   events: endpointEvents,
   commands: endpointRules,
   evolve: evolveEndpoint,
+  view: { key: endpointsInView, to: toWatchers, render: (row, level) => (level >= networkFeatureLevel ? row : undefined) },
   // An older agent has no resolver, so it misses nothing.
-  view: {
-    key: endpointsInView,
-    to: "all",
-    broadcast: true,
-    render: (row, level) => (level >= namesFeatureLevel ? row : undefined),
-  },
+  broadcast: { render: (row, level) => (level >= namesFeatureLevel && row.isPrivate !== true ? row : undefined) },
   routes: [serviceRoutes],
 });
 

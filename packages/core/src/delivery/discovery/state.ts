@@ -10,9 +10,9 @@ import type { EndpointRow } from "./endpoint.ts";
 import type { AddressEvent, EndpointEvent, FeedEvent } from "./events.ts";
 import type { FeedTarget } from "./feed-target.ts";
 
-export const endpoints: Table<EndpointRow, "service" | "cluster"> = {
+export const endpoints: Table<EndpointRow, "service" | "cluster" | "group"> = {
   name: "endpoint",
-  indexes: { service: (_row, id) => [workloadOf(id)], cluster: () => [""] },
+  indexes: { service: (_row, id) => [workloadOf(id)], cluster: () => [""], group: (row) => row.groups ?? [] },
   sums: { cluster: ({ ports }) => ({ ports: ports.length }) },
 };
 

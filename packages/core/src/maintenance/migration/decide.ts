@@ -16,6 +16,7 @@ import type { DomainEvent } from "../../kernel/event.ts";
 import { sees } from "../../kernel/tenancy.ts";
 import { isNewer } from "../../kernel/view.ts";
 import type { World } from "../../kernel/world.ts";
+import { moveAddress } from "../../network/address/state.ts";
 import * as moveEvents from "../../storage/migration/events.ts";
 import { VolumeMigrated, VolumeMoved } from "../../storage/volume/events.ts";
 import { volumes } from "../../storage/volume/state.ts";
@@ -194,14 +195,18 @@ function commit(world: World, { id, row }: Migration, source: PlacementRow): rea
   });
   // The guest's health, and the address that it was found to have, may have changed since the migration began.
   const current = { arrival: { migration: id, wasReady: isServing(source) }, ...(source.nic && { nic: source.nic }) };
+  const hasTap = source.report?.state.link === "tap";
   return [
     events.MigrationCommitted.of(id, {}),
     PlacementMigrated.of(row.source.placement, { to: node }),
     ...moves,
     AuctionWon.of(source.workload, row.auction),
     PlacementMade.of(row.target.placement, { ...row.placement, ...current, ...(generation > 1 && { generation }) }),
-    // A bridged guest keeps its address and ports, so it need not leave routes and names until the target has reported.
-    ...(source.nic && source.report && source.ended === null ? [PlacementReported.of(row.target.placement, source.report)] : []),
+    ...(hasTap ? moveAddress(world, row.source.placement, { placement: row.target.placement, node }) : []),
+    // A guest that is bridged or on a tap keeps its address and ports, so it need not leave routes and names until the target has reported.
+    ...((source.nic || hasTap) && source.report && source.ended === null
+      ? [PlacementReported.of(row.target.placement, source.report)]
+      : []),
   ];
 }
 

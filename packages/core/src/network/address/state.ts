@@ -20,7 +20,7 @@ export const holdStepMs = 5 * 60_000;
 
 export const heldKey = (node: string, owner: string): string => `${node}/${owner}`;
 
-const nodesOf = ({ node, movingTo }: NetworkAddressRow): readonly string[] =>
+export const nodesOf = ({ node, movingTo }: NetworkAddressRow): readonly string[] =>
   movingTo === undefined ? [node] : [node, movingTo.node];
 
 const whileUsed = (keysOf: (row: NetworkAddressRow) => readonly string[]) => (row: NetworkAddressRow) =>

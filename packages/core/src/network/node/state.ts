@@ -59,6 +59,9 @@ export const networkNodes: Table<NetworkNodeRow, "block" | "group" | "watches" |
   due: (row) => row.relayedUntil ?? null,
 };
 
+/** For the view of a noun with the index `group`: a thing goes to the nodes that watch one of its groups. */
+export const toWatchers = { index: "group", watchedBy: { noun: networkNodes.name, index: "watches" } } as const;
+
 export function evolveNetworkNode(
   row: NetworkNodeRow | undefined,
   event: NetworkNodeEvent,

@@ -16,6 +16,7 @@ import { asWritten, listNames, withBindings, writtenName, type BoundKey, type Na
 import type { Template, WorkloadSpec } from "../spec/spec.ts";
 import { workloads } from "../workload/state.ts";
 import { isRemoved } from "../workload/transitions.ts";
+import { isSharedWith } from "./grant.ts";
 import { keptNamesIn } from "./kept.ts";
 import { findByShortName, joinFullName, scopedNameOf, scopedNamesIn, splitFullName, type ScopedName } from "./names.ts";
 
@@ -128,7 +129,8 @@ function findIn(world: World, scope: Scope, key: BoundKey, application: string, 
   if (own !== undefined) return own;
   const kept = key === "from" ? keptNamesIn(world, application).map((each) => ({ ...each, id: each.stem })) : [];
   const known = [...scopedNamesIn(world, application), ...kept];
-  return known.find((each) => each.name === name && fitsKey(each, key) && reaches(scope, each.tenant))?.id;
+  const isShared = (id: string): boolean => key === "uses" && scope.tenant !== null && isSharedWith(world, id, scope.tenant);
+  return known.find((each) => each.name === name && fitsKey(each, key) && (reaches(scope, each.tenant) || isShared(each.id)))?.id;
 }
 
 const fitsKey = ({ kind }: ScopedName, key: BoundKey): boolean => kind === "service" || key === "from";

@@ -1,10 +1,11 @@
-import { arePortsPrivate } from "../../cluster/cluster/port-policy.ts";
+import { arePortsPrivate, networkSettingsOf } from "../../cluster/cluster/port-policy.ts";
 import type { World } from "../../kernel/world.ts";
 import { storeFor } from "../secret-store/state.ts";
 import { hasShadowingName } from "../names/view.ts";
 import { scopedNamesNeed } from "../spec/needs.ts";
 import { isolationNeeds } from "../placement/isolation.ts";
 import { requiredCapabilities } from "../spec/required-capabilities.ts";
+import { asksForInterface, needsPrivateNetwork, ownNetworkNeed, privateNetworkNeed } from "../spec/private-network.ts";
 import { needsPortFilter, privatePortsNeed } from "../spec/private-ports.ts";
 import type { WorkloadSpec } from "../spec/spec.ts";
 import { fetchNeed, purposeOf } from "./names.ts";
@@ -21,7 +22,8 @@ export function needsIn(world: World, spec: WorkloadSpec, workload = ""): readon
   const needs = [
     ...requiredCapabilities(template, tenant),
     ...isolationNeeds(world, workload),
-    ...(needsPortFilter(template, tenant ?? null, arePortsPrivate(world)) ? [privatePortsNeed] : []),
+    ...closureNeeds(world, spec),
+    ...(asksForInterface(template) ? [ownNetworkNeed] : []),
     ...(hasShadowingName(world, spec) ? [scopedNamesNeed] : []),
     // An older agent would pull without the login, and share the image with all tenants.
     ...(loginPathsOf(template.image, tenant).some((path) => sealedAt(world, path) !== undefined)
@@ -32,4 +34,10 @@ export function needsIn(world: World, spec: WorkloadSpec, workload = ""): readon
   return [
     ...new Set(needs.map((need) => (need.startsWith("secret:") && isGiven(need.slice("secret:".length)) ? fetchNeed : need))),
   ];
+}
+
+/** What keeps strangers and other tenants from the workload's ports, and it from theirs. */
+function closureNeeds(world: World, spec: WorkloadSpec): readonly string[] {
+  if (networkSettingsOf(world)?.mode === "enforcing") return needsPrivateNetwork(spec) ? [privateNetworkNeed] : [];
+  return needsPortFilter(spec.template, spec.tenant ?? null, arePortsPrivate(world)) ? [privatePortsNeed] : [];
 }

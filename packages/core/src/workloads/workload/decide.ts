@@ -17,6 +17,7 @@
 import { artifacts, tagsFor } from "../artifact/state.ts";
 import { AuctionClosed } from "../auction/events.ts";
 import { auctions } from "../auction/state.ts";
+import { networkSettingsOf } from "../../cluster/cluster/port-policy.ts";
 import { featureLevelOf } from "../../cluster/cluster/state.ts";
 import { services } from "../../delivery/application/state.ts";
 import { underPolicies } from "./policies.ts";
@@ -43,6 +44,7 @@ import { artifactsOf } from "../spec/artifacts.ts";
 import { level6Keys } from "../spec/level6.ts";
 import { level7Keys } from "../spec/level7.ts";
 import { hasNameSettings } from "../spec/needs.ts";
+import { asksForInterface, findNetworkKey } from "../spec/private-network.ts";
 import { specFaults } from "../spec/rules.ts";
 import type { WorkloadSpec } from "../spec/spec.ts";
 import * as commands from "./commands.ts";
@@ -221,14 +223,17 @@ function tenantRefusal(world: World, actor: Identity, id: string, spec: Workload
  * A tenant may not take a name that a workload without a tenant has in `uses`. Such a workload resolves all names, so the tenant would get
  * the traffic for a service that does not exist yet, or no longer. One whose own removed service has left releases or volumes under the
  * name may deploy it again, since nobody else can have that name meanwhile.
+ * In the private network the workloads of other tenants count too, since the new owner of the name could share it with them.
  */
 export function usedNameRefusal(world: World, actor: Identity, name: string): Rejection | null {
   const tenant = tenantOf(actor);
   if (tenant === undefined) return null;
   const hasReleases = world.by(workloads, "service", name).some(({ row }) => row.spec.tenant === tenant);
   if (hasReleases || world.by(volumes, "workload", name).some(({ row }) => row.tenant === tenant)) return null;
-  const isUsedOutsideTenants = world.by(workloads, "uses", name).some(({ row }) => row.spec.tenant === undefined);
-  return isUsedOutsideTenants ? reject("conflict", `the name ${name} is taken`, "choose another") : null;
+  const canShare = networkSettingsOf(world) !== undefined;
+  const users = world.by(workloads, "uses", name).map(({ row }) => row.spec.tenant);
+  const isUsedByOthers = users.some((user) => user === undefined || (canShare && user !== tenant));
+  return isUsedByOthers ? reject("conflict", `the name ${name} is taken`, "choose another") : null;
 }
 
 /** The checks for every caller: of the spec by itself, against the workload that exists, and against the rest of the cluster. */
@@ -255,7 +260,7 @@ function validateWorkload(
   if (backupRefusal !== null) return backupRefusal;
   if (existing === undefined && world.count(workloads) >= workloadsMax)
     return reject("too_large", `a cluster has at most ${workloadsMax} workloads`, "purge some first");
-  const levelRefusal = featureLevelRefusal(world, spec);
+  const levelRefusal = featureLevelRefusal(world, spec) ?? networkKeyRefusal(world, spec);
   if (levelRefusal !== null) return levelRefusal;
   if (spec.tenant !== undefined && world.get(tenants, spec.tenant) === undefined) return noTenant(spec.tenant);
   const missingArtifact = beforeUpload ? null : artifactRefusal(world, actor, spec);
@@ -282,6 +287,16 @@ function featureLevelRefusal(world: World, spec: WorkloadSpec): Rejection | null
   }
   if (level < 4 && hasNameSettings(spec.template)) return belowLevel("uses and dns need feature level 4");
   return null;
+}
+
+function networkKeyRefusal(world: World, spec: WorkloadSpec): Rejection | null {
+  const key = findNetworkKey(spec);
+  if (key === undefined) return null;
+  if (networkSettingsOf(world) === undefined)
+    return reject("conflict", `${key} needs the private network, which is off`, "an operator turns it on: aether network count");
+  const hasVlan = spec.template.kind === "vm" && (world.get(tenants, spec.tenant ?? "")?.row.vlan ?? null) !== null;
+  if (!hasVlan || !asksForInterface(spec.template)) return null;
+  return reject("conflict", `a machine in the VLAN of tenant ${spec.tenant} cannot have ${key}`, "leave that key out");
 }
 
 const belowLevel = (requirement: string): Rejection =>

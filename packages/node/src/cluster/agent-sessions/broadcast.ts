@@ -30,6 +30,8 @@ export class Broadcast {
   readonly #readers = new Set<Reader>();
   /** The readers that already get changes, but still wait for the frame with all things. */
   readonly #waiting = new Set<Reader>();
+  /** The names of the nouns whose things were withheld when they were last rendered. */
+  readonly #withheld = new Set<string>();
   /** The earliest time at which the rate limit allows the next frame with all things. */
   #nextAt = -Infinity;
   #cancelPause: (() => void) | undefined;
@@ -62,9 +64,24 @@ export class Broadcast {
     if (changed === null) {
       this.#byFeatureLevel.clear();
       for (const reader of this.#readers) this.#waiting.add(reader);
-    } else if (this.#byFeatureLevel.size > 0)
-      this.#sendChanges([...changed].filter((thing) => this.#nounOf(thing) !== undefined));
+    } else if (this.#byFeatureLevel.size > 0) {
+      const things = [...changed].filter((thing) => this.#nounOf(thing) !== undefined);
+      this.#sendChanges([...things, ...this.#followWithholding()]);
+    }
     this.#sendWhole();
+  }
+
+  /** Returns all things of the nouns that have begun or ceased to be withheld. */
+  #followWithholding(): readonly string[] {
+    const things = new Array<string>();
+    for (const noun of this.#nouns.values()) {
+      const isWithheld = noun.broadcast?.isWithheld?.(this.#world) === true;
+      if (isWithheld === this.#withheld.has(noun.name)) continue;
+      if (isWithheld) this.#withheld.add(noun.name);
+      else this.#withheld.delete(noun.name);
+      for (const { id } of this.#world.all(noun)) things.push(`${noun.name}/${id}`);
+    }
+    return things;
   }
 
   #sendChanges(changed: readonly string[]): void {
@@ -113,6 +130,7 @@ export class Broadcast {
   #renderedAt(level: number): Rendered {
     let known = this.#byFeatureLevel.get(level);
     if (known !== undefined) return known;
+    if (this.#byFeatureLevel.size === 0) this.#followWithholding();
     this.#byFeatureLevel.set(level, (known = { texts: new Map(), whole: null }));
     for (const noun of this.#nouns.values())
       for (const { id } of this.#world.all(noun)) {
@@ -128,8 +146,9 @@ export class Broadcast {
 
   #render(thing: string, level: number): string | undefined {
     const noun = this.#nounOf(thing);
-    const row = noun && this.#world.get(noun, thing.slice(noun.name.length + 1))?.row;
-    const rendered = row === undefined ? undefined : (noun?.broadcast ?? noun?.view)?.render(row, level, this.#world);
+    if (noun === undefined || this.#withheld.has(noun.name)) return undefined;
+    const row = this.#world.get(noun, thing.slice(noun.name.length + 1))?.row;
+    const rendered = row === undefined ? undefined : (noun.broadcast ?? noun.view)?.render(row, level, this.#world);
     return rendered === undefined ? undefined : `${JSON.stringify(thing)}:${JSON.stringify(rendered)}`;
   }
 }

@@ -62,6 +62,11 @@ export class Liveness implements NodeController {
     return this.#term === null || this.#term.hasSilentNode || this.#ports.timers.now() < this.#term.settledAt;
   }
 
+  /** {@link Confirmation.unsure} */
+  get hasSilentNode(): boolean {
+    return this.#term?.hasSilentNode ?? true;
+  }
+
   onRole(role: Role): void {
     this.#outage.onRole(role);
   }

@@ -4,12 +4,14 @@
  * - "all": every agent.
  * - "self": the agent whose name is the thing's id.
  * - `{index}`: the agents that this index of the noun gives for the row.
+ * - `{index, watchedBy}`: the agents that watch one of the keys that this index gives for the row.
  * - `{agentsIn}`: the agents that have a row in that other noun.
  */
 import type { Noun } from "@aether/core/internal/kernel/noun";
 import type { Epoch, NounView } from "@aether/core/internal/kernel/view";
 import { byName, type Stored, type World } from "@aether/core/internal/kernel/world";
 import type { Session } from "./session.ts";
+import { Watches } from "./watches.ts";
 
 type Viewed = Noun & { readonly view: NounView };
 /** JSON; or the feature level that an agent needs to read the thing; or undefined when it is not in the view. */
@@ -28,6 +30,7 @@ export class Views {
    * to tell.
    */
   readonly #holders = new Map<string, Set<Session>>();
+  readonly #watches: Watches;
 
   constructor(world: World, nouns: readonly Noun[], sessions: ReadonlyMap<string, Session>) {
     this.#world = world;
@@ -35,6 +38,7 @@ export class Views {
       nouns.flatMap((noun) => (noun.view === undefined || noun.view.broadcast ? [] : [[noun.name, noun as Viewed]])),
     );
     this.#sessions = sessions;
+    this.#watches = new Watches(world, nouns);
   }
 
   nounOf(thing: string): Viewed | undefined {
@@ -43,9 +47,10 @@ export class Views {
 
   sendWhole(session: Session, epoch: Epoch): void {
     this.forget(session);
+    this.#watches.add(session);
     const all: Changes = new Map();
     for (const noun of this.#nouns.values()) {
-      for (const { id, row } of this.#thingsOf(noun, session.name)) {
+      for (const { id, row } of this.#thingsOf(noun, session)) {
         const rendered = render(noun.view, row, session.level, this.#world);
         if (rendered !== undefined) all.set(`${noun.name}/${id}`, rendered);
       }
@@ -56,13 +61,17 @@ export class Views {
   /** One frame for each agent that any of these things concerns. */
   sendChanges(changed: Iterable<string>, epoch: Epoch): void {
     const pending = new Map<Session, Changes>();
-    for (const thing of this.#withDependants(changed)) {
+    const note = (session: Session, thing: string, rendered: Rendered): void => {
+      if (session.sent.get(thing) !== rendered)
+        pending.set(session, (pending.get(session) ?? new Map<string, Rendered>()).set(thing, rendered));
+    };
+    const things = this.#withDependants(changed);
+    // This comes first, because the readers of a thing are found by what the sessions watch now.
+    for (const session of this.#watches.sessionsOf(things, this.#sessions))
+      for (const [thing, rendered] of this.#followWatches(session)) note(session, thing, rendered);
+    for (const thing of things) {
       const noun = this.nounOf(thing);
       if (noun === undefined) continue;
-      const note = (session: Session, rendered: Rendered): void => {
-        if (session.sent.get(thing) !== rendered)
-          pending.set(session, (pending.get(session) ?? new Map<string, Rendered>()).set(thing, rendered));
-      };
       const id = thing.slice(noun.name.length + 1);
       if (noun.view.to === "self" && !this.#sessions.has(id)) continue;
       const row = this.#world.get(noun, id)?.row;
@@ -70,9 +79,9 @@ export class Views {
       const byLevel = new Map<number, Rendered>();
       for (const session of readers) {
         if (!byLevel.has(session.level)) byLevel.set(session.level, render(noun.view, row, session.level, this.#world));
-        note(session, byLevel.get(session.level));
+        note(session, thing, byLevel.get(session.level));
       }
-      for (const session of this.#holders.get(thing) ?? []) if (!readers.has(session)) note(session, undefined);
+      for (const session of this.#holders.get(thing) ?? []) if (!readers.has(session)) note(session, thing, undefined);
     }
     for (const [session, changes] of pending) this.#send(session, epoch, changes, false);
   }
@@ -84,6 +93,17 @@ export class Views {
 
   forget(session: Session): void {
     for (const thing of session.sent.keys()) this.#record(session, thing, undefined);
+    this.#watches.forget(session);
+  }
+
+  /** The things under the keys that the session has begun or ceased to watch, as it should have them. No other session is concerned. */
+  #followWatches(session: Session): Changes {
+    const changes: Changes = new Map();
+    for (const { noun, stored, isWatched } of this.#watches.follow(session)) {
+      const view = isWatched ? noun.view : undefined;
+      changes.set(`${noun.name}/${stored.id}`, view && render(view, stored.row, session.level, this.#world));
+    }
+    return changes;
   }
 
   /** Adds all things of each noun that depends on a changed noun, through its view's `follows` or `agentsIn`: they are rendered again. */
@@ -98,23 +118,27 @@ export class Views {
     return [...things, ...dependants];
   }
 
-  /** The things of this noun that the agent `name` sees. */
-  #thingsOf(noun: Viewed, name: string): Iterable<Stored> {
+  /** The things of this noun that the session's agent sees. */
+  #thingsOf(noun: Viewed, session: Session): Iterable<Stored> {
+    const { name } = session;
     const { to } = noun.view;
     if (to === "all") return this.#world.all(noun);
     if (to !== "self" && "agentsIn" in to)
       return this.#world.get(byName(to.agentsIn), name) === undefined ? [] : this.#world.all(noun);
+    if (to !== "self" && to.watchedBy !== undefined) return this.#watches.thingsOf(noun, session);
     if (to !== "self") return this.#world.by(noun, to.index, name);
     const own = this.#world.get(noun, name);
     return own === undefined ? [] : [own];
   }
 
   /** The sessions that see this thing. `row` is undefined for a thing that is gone. */
-  #readersOf({ view: { to }, indexes }: Viewed, id: string, row: unknown): ReadonlySet<Session> {
+  #readersOf(noun: Viewed, id: string, row: unknown): ReadonlySet<Session> {
+    const { to } = noun.view;
     if (to === "all") return new Set(this.#sessions.values());
     if (to !== "self" && "agentsIn" in to)
       return new Set([...this.#world.all(byName(to.agentsIn))].flatMap((agent) => this.#sessions.get(agent.id) ?? []));
-    const assigned = to === "self" || row === undefined ? undefined : indexes?.[to.index]?.(row, id);
+    const assigned = to === "self" || row === undefined ? undefined : noun.indexes?.[to.index]?.(row, id);
+    if (to !== "self" && to.watchedBy !== undefined) return this.#watches.watchersOf(noun, assigned ?? []);
     return new Set((to === "self" ? [id] : (assigned ?? [])).flatMap((name) => this.#sessions.get(name) ?? []));
   }
 

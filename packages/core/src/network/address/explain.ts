@@ -1,0 +1,64 @@
+/** Whether the files let one instance reach another, and if not, which line is missing. */
+import { lastingPorts } from "../../delivery/discovery/address.ts";
+import type { World } from "../../kernel/world.ts";
+import { findOwner, mayUse } from "../../workloads/names/grant.ts";
+import { fullNameOf } from "../../workloads/names/names.ts";
+import type { PlacementRow } from "../../workloads/placement/state.ts";
+import { templateAt, workloads } from "../../workloads/workload/state.ts";
+import { admissionsOf, groups, type Access, type Group } from "../policy/groups.ts";
+import { groupsOf } from "./membership.ts";
+
+/** An instance; or without a placement, a workload at one of its revisions. */
+type Party = Pick<PlacementRow, "workload" | "revision"> & Partial<Pick<PlacementRow, "report">>;
+
+export type AccessVerdict =
+  | { readonly isAllowed: true; readonly by: Group; readonly access: Access }
+  | {
+      readonly isAllowed: false;
+      readonly reason: "not-used" | "not-shared" | "port-not-declared" | "not-routed";
+      /** The id of the service or workload in whose file the line is missing. Null: no single line allows it. */
+      readonly allow: { readonly workload: string; readonly line: string } | null;
+    };
+
+/** `port` is a declared port's name or any of its numbers, or another number. The verdict names other tenants' workloads. */
+export function explainAccess(world: World, from: Party | "entrance", to: Party, port: number | string): AccessVerdict {
+  const callerGroups = from === "entrance" ? [groups.entrances] : groupsOf(world, from).groups;
+  const callee = groupsOf(world, to);
+  const name = findPortName(world, to, port);
+  const isOpen: Readonly<Record<Access, boolean>> = {
+    "any-port": true,
+    "declared-ports": name !== undefined,
+    "routed-ports": name !== undefined && callee.routedPorts?.includes(name) === true,
+  };
+  const admissions = admissionsOf(callee.groups).filter((admission) => callerGroups.includes(admission.from));
+  const admission = admissions.find(({ access }) => isOpen[access]);
+  if (admission !== undefined) return { isAllowed: true, by: admission.from, access: admission.access };
+  if (from === "entrance") return { isAllowed: false, reason: "not-routed", allow: null };
+  if (admissions.length > 0) return { isAllowed: false, reason: "port-not-declared", allow: null };
+  return explainStranger(world, from.workload, to.workload);
+}
+
+function explainStranger(world: World, caller: string, callee: string): AccessVerdict {
+  const callerSpec = world.get(workloads, caller)?.row.spec;
+  const calleeSpec = world.get(workloads, callee)?.row.spec;
+  const service = calleeSpec?.service ?? callee;
+  const owner = findOwner(world, service);
+  if (callerSpec === undefined || owner === undefined || calleeSpec?.type === "job")
+    return { isAllowed: false, reason: "not-used", allow: null };
+  if (!mayUse(callerSpec.tenant ?? null, owner))
+    return {
+      isAllowed: false,
+      reason: "not-shared",
+      allow: { workload: service, line: `shared_with = ["${callerSpec.tenant}"]` },
+    };
+  const allow = { workload: callerSpec.service ?? caller, line: `uses = ["${fullNameOf(world, service)}"]` };
+  return { isAllowed: false, reason: "not-used", allow };
+}
+
+function findPortName(world: World, { workload, revision, report }: Party, port: number | string): string | undefined {
+  const row = world.get(workloads, workload)?.row;
+  const ports = (row && templateAt(row, revision))?.ports ?? [];
+  const lasting = lastingPorts(ports);
+  const declared = ports.find(({ name, to, host }, index) => [name, to, host, lasting[index]].includes(port));
+  return (declared ?? report?.state.ports.find((bound) => bound.port === port))?.name;
+}
