@@ -23,6 +23,7 @@ const controller: Controller = {
   name: "migrations",
   // Late for `class`, `node`, `node-role`, `node-system`, `vm-snapshot`, `volume-backup`: they describe the nodes as candidates, and the
   // snapshots that make a machine immovable.
+  // Needs no wake-up for `network-address`: a commit takes the address along, and does not wait for one.
   watches: read.map(({ name }) => name),
   reconcile(world, wakeup) {
     if (world.count(migrations) === 0) return [];
