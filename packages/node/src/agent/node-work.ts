@@ -149,6 +149,7 @@ export class NodeWork implements Work {
     this.names = new NodeNames({
       ...options,
       checkInstance,
+      network: this.network,
       launcher: runtimes.launcher,
       supervisor: () => this.#supervisor,
       allowsUnconfined: () => this.#risks.allowsUnconfined,
@@ -226,7 +227,7 @@ export class NodeWork implements Work {
       runtimeOf: this.runtimes.of,
       checkHealth: (task, signal, kind) =>
         checkHealth(
-          this.#bridged.locate(task),
+          this.network.withSource(this.#bridged.locate(task)),
           (command) => this.exec(task.id, { command: fillCommand(task, command) }),
           signal,
           kind,
@@ -328,7 +329,7 @@ export class NodeWork implements Work {
   }
 
   locate(id: string): Task {
-    return this.#bridged.locate(this.#runningTask(id));
+    return this.network.withSource(this.#bridged.locate(this.#runningTask(id)));
   }
 
   async execInVolume(volume: VolumeAccess, command: readonly string[]): Promise<Execution> {

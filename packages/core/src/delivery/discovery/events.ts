@@ -27,7 +27,7 @@ export const EndpointFields = Schema.Struct({
   address: Schema.optionalKey(Ipv4),
   /** The nodes that watch one of these have the endpoint in their views. */
   groups: Schema.optionalKey(listOf(text(200), 48)),
-  /** Of an instance with an interface: the ports at which its node publishes it. */
+  /** The ports of its node at which everybody reaches it. */
   published: Schema.optionalKey(listOf(Schema.Struct({ name: Name, port: port.port }), 32)),
   /** It is in no broadcast. */
   isPrivate: Schema.optionalKey(Schema.Literal(true)),
@@ -62,9 +62,8 @@ export const AddressFields = Schema.Struct({
   drainMs: Index,
   /** The containers of this group and tenant reach it without `uses`, also by these further names. */
   peers: Schema.optionalKey(Schema.Struct({ group: PeerGroup, names: listOf(HostName, 48) })),
-  /** The other tenants that may use it, and the application that reaches it without `uses`. Feature level 7. */
+  /** The other tenants that may use it. Feature level 7. */
   sharedWith: Schema.optionalKey(listOf(Name, 64)),
-  application: Schema.optionalKey(Name),
 });
 
 /** The id is the service's name. */

@@ -1,10 +1,14 @@
 import { agents } from "../../cluster/agent/state.ts";
+import { networkSettingsOf } from "../../cluster/cluster/port-policy.ts";
 import { findAlias } from "../application/alias.ts";
 import { parseAddress } from "../../kernel/address.ts";
 import { foreignEvent, type EventContext } from "../../kernel/event.ts";
 import type { Table, World } from "../../kernel/world.ts";
+import { calleeGroupsOf, type NetworkAddress } from "../../network/address/state.ts";
 import { templateOf } from "../../workloads/placement/decide.ts";
-import { isActive, isServing, placements, workloadOf } from "../../workloads/placement/state.ts";
+import { isActive, isServing, placements, workloadOf, type PlacementRow } from "../../workloads/placement/state.ts";
+import { privatePortsOf } from "../../workloads/spec/private-ports.ts";
+import { servedAddressOf } from "../routing/private-address.ts";
 import type { AddressRow } from "./address.ts";
 import type { EndpointRow } from "./endpoint.ts";
 import type { AddressEvent, EndpointEvent, FeedEvent } from "./events.ts";
@@ -24,10 +28,13 @@ export const limits = { instancesOfService: 1_000, portsOfCluster: 20_000 };
 
 export const listedPorts = (world: World): number => world.sumBy(endpoints, "cluster", "")["ports"] ?? 0;
 
-/** The placement's endpoint according to its node's latest report. Undefined if it does not serve, or has no port and no NIC. */
+/** The placement's endpoint according to its node's latest report. Undefined if it does not serve, or has no port and no address of its own. */
 export function reportedEndpoint(world: World, id: string): EndpointRow | undefined {
   const row = world.get(placements, id)?.row;
-  if (row?.report == null || (row.report.state.ports.length === 0 && row.nic === undefined)) return undefined;
+  if (row?.report == null) return undefined;
+  const address = servedAddressOf(world, { id, row });
+  const hasOwnAddress = row.nic !== undefined || (address !== undefined && row.report.state.link !== "host");
+  if (row.report.state.ports.length === 0 && !hasOwnAddress) return undefined;
   if (row.workloadType === "job" || !isActive(row) || !isServing(row)) return undefined;
   const { host, ports: bound } = row.report.state;
   const pool = world.get(agents, row.node)?.row.profile.pool;
@@ -35,7 +42,7 @@ export function reportedEndpoint(world: World, id: string): EndpointRow | undefi
     const port = bound.find((one) => one.name === name)?.port;
     return port === undefined ? [] : { name, protocol, port };
   });
-  if (pool === undefined || (ports.length === 0 && row.nic === undefined) || !isIpAddress(host)) return undefined;
+  if (pool === undefined || (ports.length === 0 && !hasOwnAddress) || !isIpAddress(host)) return undefined;
   const alias = findAlias(world, row.workload);
   return {
     node: row.node,
@@ -44,7 +51,26 @@ export function reportedEndpoint(world: World, id: string): EndpointRow | undefi
     ...(alias !== undefined && { alias }),
     host,
     ports,
+    ...(address && privateFieldsOf(world, row, address)),
   };
+}
+
+function privateFieldsOf(world: World, row: PlacementRow, address: NetworkAddress) {
+  const published = listPublished(world, row);
+  return {
+    address: address.id,
+    groups: calleeGroupsOf(address.row),
+    ...(published.length > 0 && { published }),
+    ...(networkSettingsOf(world)?.mode === "enforcing" && { isPrivate: true as const }),
+  };
+}
+
+function listPublished(world: World, row: PlacementRow): NonNullable<EndpointRow["published"]> {
+  const { link, ports = [], published = [] } = row.report?.state ?? {};
+  const template = templateOf(world, row);
+  if (link !== "host" || template === undefined) return published;
+  const closed = privatePortsOf(template, true).map(({ name }) => name);
+  return ports.filter(({ name }) => !closed.includes(name));
 }
 
 const isIpAddress = (host: string): boolean =>

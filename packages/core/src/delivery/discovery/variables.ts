@@ -25,7 +25,7 @@ export function serviceVariables(
     [`${prefix}_ADDRESSES`]: addresses.join(","),
     ...(chosen && {
       [`${prefix}_HOST`]: chosen.host,
-      [`${prefix}_PORT`]: String(chosen.ports[0]?.port),
+      ...(chosen.ports[0] && { [`${prefix}_PORT`]: String(chosen.ports[0].port) }),
       ...Object.fromEntries(chosen.ports.map(({ name, port }) => [`${prefix}_PORT_${variable(name)}`, String(port)])),
     }),
   };

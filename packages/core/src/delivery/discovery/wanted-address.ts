@@ -1,18 +1,28 @@
 /** What a service's lasting address should be, by the rows of its workloads and deployments. */
+import { networkSettingsOf } from "../../cluster/cluster/port-policy.ts";
 import { computeSides } from "../application/sides.ts";
 import { services, type Service } from "../application/state.ts";
 import { deploymentsOf } from "../deployment/state.ts";
 import type { World } from "../../kernel/world.ts";
 import { defaultDrain, wholeWeight } from "../routing/spec.ts";
+import { findOwner } from "../../workloads/names/grant.ts";
 import { toRemoteCheck } from "../../workloads/spec/checks.ts";
 import type { WorkloadSpec } from "../../workloads/spec/spec.ts";
 import { workloads } from "../../workloads/workload/state.ts";
 import { isRemoved } from "../../workloads/workload/transitions.ts";
 import { lastingPorts, type AddressRow } from "./address.ts";
 
-/** Undefined: there is no such service, or no workload uses it and it is in no peer group. */
+/**
+ * Undefined: there is no such service. Without the private network also if it has no ports, or if no workload uses it and it is in no peer
+ * group. With the network its application reaches it at any port, and the attempts of others are counted under its name.
+ */
 export function wantedAddress(world: World, name: string): AddressRow | undefined {
   const address = findAddress(world, name);
+  if (address !== undefined && networkSettingsOf(world) !== undefined) {
+    const { sharedWith = [] } = findOwner(world, name) ?? {};
+    return { ...address, ...(sharedWith.length > 0 && { sharedWith }) };
+  }
+  if (address?.ports.length === 0) return undefined;
   return address?.peers !== undefined || world.countBy(workloads, "uses", name) > 0 ? address : undefined;
 }
 
@@ -53,7 +63,7 @@ function buildAddress(specs: readonly WorkloadSpec[], sides: AddressRow["sides"]
   );
   const ports = all.filter((one, at) => all.findIndex(({ name, port }) => name === one.name && port === one.port) === at);
   const [first] = specs;
-  if (first === undefined || ports.length === 0) return undefined;
+  if (first === undefined) return undefined;
   const containers = specs.map(({ template }) => template.container ?? {});
   const group = containers.findLast(({ peerGroup }) => peerGroup !== undefined)?.peerGroup;
   return {

@@ -53,6 +53,10 @@ export function setRouting(
   const fault = sidesFault(routing);
   if (fault !== undefined) return reject("invalid", `routing ${id}: ${fault}`);
 
+  const hasAddresses = routing.sides.some(({ instances }) => instances.some(({ address }) => address !== undefined));
+  const tooOld = hasAddresses ? clusterRefusal(world, "an instance's private address", 7) : undefined;
+  if (tooOld !== undefined) return tooOld;
+
   // Routes that were accepted once are not checked again when only instances or weights change, even if they would be refused by now.
   const areRoutesAccepted = row !== undefined && hasSameRoutes(row.routing, routing);
   const refusal = areRoutesAccepted ? undefined : routesRefusal(world, id, routing);

@@ -2,7 +2,7 @@
 import { foreignEvent, type DomainEvent, type EventContext } from "../../kernel/event.ts";
 import type { Stored, Table, World } from "../../kernel/world.ts";
 import { blockOf } from "../addressing/blocks.ts";
-import { groups, isNodeGroup } from "../policy/groups.ts";
+import { admissionsOf, groups, isNodeGroup, type Group } from "../policy/groups.ts";
 import type { NetworkAddressView } from "../protocol/view-key.ts";
 import { NetworkAddressMoved, type Membership, type NetworkAddressEvent } from "./events.ts";
 
@@ -48,6 +48,10 @@ export const networkAddresses: Table<NetworkAddressRow, "placement" | "group" | 
 
 export const addressOf = (world: World, placement: string): NetworkAddress | undefined =>
   world.by(networkAddresses, "placement", placement)[0];
+
+/** Those that admit somebody, and its node's. A service's node need not know the endpoints of the service's users. */
+export const calleeGroupsOf = (row: NetworkAddressRow): readonly Group[] =>
+  row.groups.filter((group) => isNodeGroup(group) || admissionsOf([group]).length > 0);
 
 /** For the entry that commits a live migration of a guest on a tap: its address follows it. */
 export function moveAddress(world: World, source: string, { placement, node }: Place): readonly DomainEvent[] {

@@ -8,7 +8,7 @@ import { answerProbe } from "./dns/probe.ts";
 import { WithEntrance } from "./ingress/with-entrance.ts";
 
 export const deliveryModule: AgentModule = ({ work, options }, inner) => {
-  const entrance = new WithEntrance(inner, options);
+  const entrance = new WithEntrance(inner, { ...options, network: work.network });
   return {
     work: entrance,
     topics: [

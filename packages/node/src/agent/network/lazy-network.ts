@@ -16,12 +16,14 @@ import {
 import { ownNetworkNeed } from "@aether/core/internal/workloads/spec/private-network";
 import type { NodeWorkOptions } from "../node-work-options.ts";
 import type { Orders, View } from "../ports.ts";
+import type { LocatedTask } from "../workloads/resources/health-check.ts";
+import type { Task } from "../workloads/runtime/runtime.ts";
 import type { NodeNetwork } from "./node-network.ts";
 import type { HostEnvironment, Tunnels } from "./ports.ts";
 
 /** `onChange`: the receipt may have changed, or the state of a path. */
 export type OpenNetwork = (
-  environment: () => HostEnvironment,
+  environment: () => Partial<HostEnvironment>,
   onChange: () => void,
 ) => Promise<{ readonly network: NodeNetwork; readonly tunnels: Tunnels }>;
 
@@ -38,7 +40,7 @@ export class LazyNetwork {
   tunnels: Tunnels | undefined;
   readonly #options: Options;
   readonly #pathListeners: (() => void)[] = [];
-  #given: Omit<HostEnvironment, "hostAddresses"> = { lasting: [], nodePorts: [], publicPorts: [], resolvers: [] };
+  #given: Partial<HostEnvironment> = {};
   #view: Pick<View, "epoch" | "things"> | undefined;
   #network: NodeNetwork | undefined;
   #loading: Promise<void> | undefined;
@@ -86,6 +88,11 @@ export class LazyNetwork {
   /** The addresses from which the entrance and the agent call instances. Undefined without a router. */
   sources(): ReservedAddresses | undefined {
     return this.settings && this.#network?.plan?.own;
+  }
+
+  /** For checks and forwards. A task with an interface admits the agent only from the node's `agent` address. */
+  withSource(task: Task): LocatedTask {
+    return task.network === undefined || task.network.link === "host" ? task : { ...task, localAddress: this.sources()?.agent };
   }
 
   /** The placement of this node that has the address. */

@@ -28,7 +28,7 @@ export interface NodeNetworkOptions {
   readonly host: Programs;
   readonly tunnels: Pick<Tunnels, "apply" | "report" | "close">;
   readonly findTunnelLack: () => Promise<string | null>;
-  readonly environment: () => HostEnvironment;
+  readonly environment: () => Partial<HostEnvironment>;
   /** The receipt may have changed. */
   readonly onChange: () => void;
 }
@@ -40,6 +40,8 @@ interface Attached extends Attachment {
 
 /** In the run folder, so that it goes with a boot, as the interfaces do. */
 const attachmentsFile = "attachments.json";
+const environmentFile = "environment.json";
+const emptyEnvironment: HostEnvironment = { lasting: [], nodePorts: [], hostAddresses: [], publicPorts: [], resolvers: [] };
 /** The port that was opened in the firewall. */
 const portFile = "port";
 /** The most that a receipt takes. */
@@ -56,6 +58,7 @@ export class NodeNetwork {
   /** The plan that the kernel has. */
   #applied: NetworkPlan | undefined;
   #fault: string | undefined;
+  #storedEnvironment: string | undefined;
   #isHostInDoubt = true;
   #lastUpdate: Promise<void> = Promise.resolve();
   #isUpdateQueued = false;
@@ -171,7 +174,7 @@ export class NodeNetwork {
     const plan = planNetwork(this.#view, settings, node, this.#attached);
     if (plan === undefined) return;
     if (this.#applied === undefined) await this.#prepareHost(plan);
-    const environment = this.#options.environment();
+    const environment = this.#environment();
     const withInterface = [...this.#attached.values()].filter(({ request }) => request !== undefined);
     await this.#router.apply(plan, environment, new Set(withInterface.map(({ placement }) => placement)));
     await this.#hostTable.loadRules((table) => renderHostRules(table, plan, environment));
@@ -225,10 +228,11 @@ export class NodeNetwork {
   }
 
   #count({ from, to, ...rest }: KernelRefusal, wasAllowed: boolean): void {
-    const { nodePorts } = this.#options.environment();
+    const { nodePorts = [], lasting = [] } = this.#options.environment();
+    const service = lasting.find(({ host }) => host === to)?.service;
     const callee = nodePorts.find(({ host, port }) => host === to && port === rest.port)?.address ?? to;
     this.#refusals.add(
-      { caller: this.#nameOf(from), callee: this.#nameOf(callee), ...rest, wasAllowed },
+      { caller: this.#nameOf(from), callee: service ?? this.#nameOf(callee), ...rest, wasAllowed },
       this.#options.clock.now(),
     );
   }
@@ -237,6 +241,20 @@ export class NodeNetwork {
   #nameOf(address: string): string {
     const known = this.#view && networkAddressesInView.get(this.#view, address);
     return known === undefined ? address : (known.alias ?? known.placement.slice(0, known.placement.indexOf(".")));
+  }
+
+  /**
+   * A restarted agent's router is updated before its names and its entrance have spoken. Until they have, what the last agent was told
+   * holds: without it, open connections to lasting addresses would be reset.
+   */
+  #environment(): HostEnvironment {
+    this.#storedEnvironment ??= this.#folder.read(environmentFile) || "{}";
+    const stored = JSON.parse(this.#storedEnvironment) as Partial<HostEnvironment>;
+    const environment = { ...emptyEnvironment, ...stored, ...this.#options.environment() };
+    const text = JSON.stringify(environment);
+    if (text !== this.#storedEnvironment) this.#folder.write(environmentFile, text);
+    this.#storedEnvironment = text;
+    return environment;
   }
 
   #save(): void {

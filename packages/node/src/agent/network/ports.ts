@@ -61,6 +61,8 @@ export type TaskIdentity = { readonly source: string } | { readonly cgroup: stri
 
 /** One tenant's lasting address of a service, as the router serves it to instances with an interface. */
 export interface LastingAddress {
+  /** Refusals are counted under this id. */
+  readonly service?: string;
   readonly host: string;
   /** The placements that may use it. */
   readonly callers: readonly string[];
@@ -76,7 +78,12 @@ export interface NodePort {
   readonly port: number;
   /** The endpoint's private address, at which the port has the same number. */
   readonly address: string;
+  /** Everybody may reach it at the node. */
+  readonly isPublished?: boolean;
 }
+
+/** A port of an instance. */
+export type TargetPort = Pick<NodePort, "address" | "protocol" | "port">;
 
 /** What the kernel needs besides the plan. */
 export interface HostEnvironment {
@@ -88,6 +95,11 @@ export interface HostEnvironment {
   readonly publicPorts: readonly { readonly protocol: Transport; readonly port: number }[];
   /** The host's DNS servers, and the addresses of the agent's resolver. */
   readonly resolvers: readonly string[];
+  /** Where the resolver listens at the node's `agent` address. Default: 53. */
+  readonly resolverPort?: number;
+  /** What a built-in proxy and a relay of 0.6.0 connect to. They choose no source address, so the host gives them theirs. */
+  readonly adoptedEntrance?: readonly TargetPort[];
+  readonly adoptedRelay?: readonly TargetPort[];
 }
 
 /** The interfaces wg0 and wg1 of the router, their keys and peers, and all routes that lead into them. */

@@ -4,11 +4,13 @@
  */
 import { agents, agentLifecycle } from "@aether/core/internal/cluster/agent/state";
 import { services } from "@aether/core/internal/delivery/application/state";
+import { networkSettingsOf } from "@aether/core/internal/cluster/cluster/port-policy";
 import { clusters, theCluster } from "@aether/core/internal/cluster/cluster/state";
 import { deployments } from "@aether/core/internal/delivery/deployment/state";
 import { isSameJson } from "@aether/core/internal/kernel/canonical-json";
 import type { Command } from "@aether/core/internal/kernel/command";
 import { changedIds, type Wakeup } from "@aether/core/internal/kernel/controller";
+import { networkAddresses } from "@aether/core/internal/network/address/state";
 import { placements } from "@aether/core/internal/workloads/placement/state";
 import { serviceOf } from "@aether/core/internal/delivery/release/release";
 import { batchMax, UpdateEndpoints } from "@aether/core/internal/delivery/discovery/commands";
@@ -36,7 +38,7 @@ const batchesMax = 5;
 export const endpointController = (ports: EndpointPorts): NodeController => ({
   name: "endpoints",
   // Late for `volume`, `workload`: they give the template with an instance's ports, and its service's alias.
-  watches: [placements.name, agents.name, endpoints.name, clusters.name, services.name, deployments.name],
+  watches: [placements, agents, endpoints, clusters, services, deployments, networkAddresses].map(({ name }) => name),
   gapMs: pauseMs.min,
   start(context) {
     const term = new EndpointReconciler(ports, context);
@@ -54,6 +56,7 @@ class EndpointReconciler {
   /** Instances that serve but did not fit the limits. They are tried again when an endpoint is removed. */
   readonly #overLimit = new Set<string>();
   #hasSwept = false;
+  #networkMode: string | undefined;
   #nextRoundAt = 0;
   #nextWriteAt = 0;
 
@@ -70,7 +73,10 @@ class EndpointReconciler {
     const { world, wakeIn } = this.#context;
     const now = this.#ports.timers.now();
     if ((theCluster(world)?.row.featureLevel ?? 0) < namesFeatureLevel) return [];
-    if (wakeup.sweep || !this.#hasSwept) this.#sweep();
+    const mode = networkSettingsOf(world)?.mode;
+    const hasOtherMode = mode !== this.#networkMode;
+    this.#networkMode = mode;
+    if (wakeup.sweep || !this.#hasSwept || hasOtherMode) this.#sweep();
     else this.#follow(wakeup);
     if (!this.#reachability.isIdle) {
       if (now >= this.#nextRoundAt) {
@@ -98,6 +104,10 @@ class EndpointReconciler {
 
   #follow(wakeup: Wakeup): void {
     for (const id of changedIds(wakeup, placements.name)) this.#readPlacement(id, true);
+    for (const address of changedIds(wakeup, networkAddresses.name)) {
+      const placement = this.#context.world.get(networkAddresses, address)?.row.placement;
+      if (placement !== undefined) this.#readPlacement(placement, false);
+    }
     // An application's service may have given its name to another release.
     for (const name of new Set([...changedIds(wakeup, services.name), ...changedIds(wakeup, deployments.name).map(serviceOf)]))
       for (const release of this.#context.world.by(workloads, "service", name))

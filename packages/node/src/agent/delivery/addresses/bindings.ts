@@ -10,6 +10,7 @@ import type { Endpoint } from "@aether/core/internal/delivery/discovery/endpoint
 import { portKey } from "@aether/core/internal/workloads/spec/needs";
 import { obstacleAt } from "../ingress/free-port.ts";
 import type { Checked } from "../ingress/instance-checks.ts";
+import type { Dialled } from "../ingress/network-ports.ts";
 import type { ServiceAddress, Task } from "../../workloads/runtime/runtime.ts";
 import type { Forward } from "./table.ts";
 
@@ -112,14 +113,17 @@ export function addressFor(task: Pick<Task, "template">, binding: Binding, row: 
   return { address, hasName: !binding.isShared && ports[0]?.port === row?.ports[0]?.port };
 }
 
-type InstancesOf = (workload: string) => readonly Endpoint[];
+type InstancesOf = (workload: string) => readonly Dialled<Endpoint>[];
+
+const sourceOf = ({ localAddress }: Dialled<Endpoint>) => localAddress !== undefined && { localAddress };
 
 /** Each instance with the check of its own release. */
 export function listCheckedInstances(row: AddressRow | undefined, instancesOf: InstancesOf): readonly Checked[] {
   return (row?.sides ?? []).flatMap(({ workload, check }) =>
-    instancesOf(workload).flatMap(({ id, host, ports }) => {
+    instancesOf(workload).flatMap((endpoint) => {
+      const { id, host, ports } = endpoint;
       const port = ports.find(({ name, protocol }) => (check === undefined ? protocol !== "udp" : name === check.port))?.port;
-      return port === undefined ? [] : [{ id, host, port, check: check && { ...check, port } }];
+      return port === undefined ? [] : [{ id, host, port, ...sourceOf(endpoint), check: check && { ...check, port } }];
     }),
   );
 }
@@ -153,7 +157,7 @@ function forwardsTo(
       instances: instancesOf(workload).flatMap((endpoint) => {
         // A release may give a number to another of its ports. The row has the stable release's ports first.
         const found = declared.flatMap((one) => endpoint.ports.find(({ name }) => name === one.name) ?? []).at(at === 0 ? 0 : -1);
-        return found === undefined ? [] : [{ host: endpoint.host, port: found.port }];
+        return found === undefined ? [] : [{ host: endpoint.host, port: found.port, ...sourceOf(endpoint) }];
       }),
     }));
     // A side without instances leaves its share to the other. But a candidate gets no connection before it is given a share.

@@ -18,6 +18,12 @@ const route = (verb: string, host: string) => tool("ip", "route", verb, "local",
 const tableOf = (runFolder: string): string => `${basename(runFolder)}-addresses`;
 const hostsIn = (runFolder: string): readonly string[] => textIn(join(runFolder, hostsFile)).match(/[\d.]+/g) ?? [];
 
+/** The rules for the node's own programs, and for what arrives from its containers and its router. */
+export interface Translations {
+  readonly output: readonly string[];
+  readonly prerouting: readonly string[];
+}
+
 export const addressFolder = (dataDir: string): ProxyFolder => new ProxyFolder(dataDir, "addresses");
 
 export class Kernel {
@@ -47,13 +53,13 @@ export class Kernel {
   lackOfNat(host: string): Promise<string | null> {
     const sides = [{ workload: "", weight: 1, instances: [{ host, port: 1 }] }];
     const sample = { service: "", host, port: 1, relayPort: 1, protocol: "tcp", isDirect: true, subnets: [], sides } as const;
-    this.#folder.write(rulesFile, renderRules(tableOf(this.#folder.path), [host], [sample]));
+    this.#folder.write(rulesFile, renderRules(tableOf(this.#folder.path), [host], translationsOf([sample])));
     return failureMessage(tool("nft", "--check", "--file", this.#folder.pathOf(rulesFile)));
   }
 
   /** Replaces the table's rules in one transaction. Open connections keep their instance. */
-  async translate(hosts: readonly string[], forwards: readonly Forward[]): Promise<void> {
-    const rules = renderRules(tableOf(this.#folder.path), hosts, forwards);
+  async translate(hosts: readonly string[], chains: Translations): Promise<void> {
+    const rules = renderRules(tableOf(this.#folder.path), hosts, chains);
     if (rules === this.#rules) return;
     this.#folder.write(rulesFile, rules);
     await tool("nft", "--file", this.#folder.pathOf(rulesFile));
@@ -100,10 +106,18 @@ async function unroute(hosts: readonly string[]): Promise<void> {
   for (const host of hosts) await route("delete", host).catch(tolerate(/No such process|not permitted|not installed/));
 }
 
-/** Only addresses and numbers get into the text. Chains of the type nat see only a connection's first packet. */
-function renderRules(table: string, hosts: readonly string[], forwards: readonly Forward[]): string {
-  const all = `{ ${hosts.join(", ")} }`;
+/** `match` narrows each rule to some callers. */
+export function translationsOf(forwards: readonly Forward[], match = ""): Translations {
   const ofContainers = forwards.filter(({ subnets }) => subnets.length > 0);
+  return {
+    output: forwards.flatMap((forward) => translations(forward, match)),
+    prerouting: ofContainers.flatMap((forward) => translations(forward, `${match}ip saddr { ${forward.subnets.join(", ")} } `)),
+  };
+}
+
+/** Only addresses and numbers get into the text. Chains of the type nat see only a connection's first packet. */
+function renderRules(table: string, hosts: readonly string[], { output, prerouting }: Translations): string {
+  const all = `{ ${hosts.join(", ")} }`;
   // Any other port would lead to a program that listens on all of the node's addresses. At port 1 nothing does, so the kernel refuses.
   const lines = (rules: readonly string[]): string =>
     [...rules, `ip daddr ${all} meta l4proto { tcp, udp } dnat to :1`].join("\n    ");
@@ -112,11 +126,11 @@ flush table ip ${table}
 table ip ${table} {
   chain output {
     type nat hook output priority -100;
-    ${lines(forwards.flatMap((forward) => translations(forward, "")))}
+    ${lines(output)}
   }
   chain prerouting {
     type nat hook prerouting priority -100;
-    ${lines(ofContainers.flatMap((forward) => translations(forward, `ip saddr { ${forward.subnets.join(", ")} } `)))}
+    ${lines(prerouting)}
   }
   # A process dials from the lasting address itself, which no other node knows.
   chain postrouting {

@@ -22,9 +22,10 @@ import {
   type Binding,
   type Means,
 } from "./bindings.ts";
-import { addressFolder, clearAddresses, clearStaleTables, Kernel } from "./kernel.ts";
+import { addressFolder, clearAddresses, clearStaleTables, Kernel, translationsOf } from "./kernel.ts";
+import type { PrivateAddresses } from "./private-addresses.ts";
 import { applyToRelay, readRelay } from "./relay-process.ts";
-import { relayFlag } from "./table.ts";
+import { bindsSourceFile, relayFlag, type Forward } from "./table.ts";
 
 export interface AddressOptions extends CheckPorts {
   readonly folder: Pick<AgentFolder, "path" | "read" | "save">;
@@ -35,6 +36,8 @@ export interface AddressOptions extends CheckPorts {
   readonly tasks: () => readonly Task[];
   /** No leader has confirmed the node's heartbeats lately. */
   readonly isCutOff: () => boolean;
+  /** Undefined while the private network is off. "unknown": the agent has not read its view yet. */
+  readonly privateAddresses?: () => Promise<PrivateAddresses | "unknown" | undefined>;
   /** Default: this program. */
   readonly relayCommand?: readonly string[];
 }
@@ -45,6 +48,7 @@ interface Stored {
   readonly bindings: readonly Binding[];
   /** The rows and endpoints of these services. endpoints.json may lag by minutes, and must not undo a release after a crash. */
   readonly things: Readonly<Record<string, unknown>>;
+  readonly isInNetwork?: true;
 }
 
 const pollMs = 500;
@@ -56,6 +60,7 @@ export class ServiceAddresses {
   readonly #checks: InstanceChecks;
   readonly #bindings = new Map<string, Binding>();
   #means: Means = "loopback";
+  #network: PrivateAddresses | undefined;
   /** The ids of the endpoints that fail this node's own checks. */
   #failing: ReadonlySet<string> = new Set();
   #timer: NodeJS.Timeout | undefined;
@@ -101,7 +106,7 @@ export class ServiceAddresses {
         this.#bindings.set(keyOf(fresh), subnets.length > 0 ? { ...known, subnets } : known);
         return keyOf(fresh);
       });
-      await this.#apply();
+      await this.#apply([task]);
       const serviceAddresses: Record<string, ServiceAddress> = {};
       const hosts: Record<string, string> = {};
       for (const binding of keys.flatMap((key) => this.#bindings.get(key) ?? [])) {
@@ -157,10 +162,18 @@ export class ServiceAddresses {
 
   #rowOf = ({ service, tenant }: Binding): AddressRow | undefined => this.#options.directory.addressOf(service, tenant);
 
+  #instancesOf =
+    ({ tenant }: Binding) =>
+    (workload: string) =>
+      (this.#network ?? this.#options.directory).instancesOf(workload, tenant);
+
   /** Never rejects. */
-  async #apply(): Promise<void> {
-    if (this.#isClosed) return;
-    const faults = await this.#forward().catch((error: unknown) => [reasonOf(error)]);
+  async #apply(starting: readonly Task[] = []): Promise<void> {
+    const network = await this.#options.privateAddresses?.();
+    // Without the view, the rules would let everybody in and lead to closed ports.
+    if (this.#isClosed || (network === "unknown" && this.#stored?.isInNetwork === true)) return;
+    this.#network = network === "unknown" ? undefined : network;
+    const faults = await this.#forward(starting).catch((error: unknown) => [reasonOf(error)]);
     const unsaved = await failureMessage(this.#save());
     const fault = [...faults, unsaved ?? []].flat().join("; ");
     if (fault !== "" && fault !== this.#fault) this.#options.log.warn("service-address-failed", { why: fault });
@@ -168,11 +181,13 @@ export class ServiceAddresses {
   }
 
   /** Applies the bindings, and returns the faults. The relay is updated first, so that the kernel never leads to a port without a listener. */
-  async #forward(): Promise<readonly string[]> {
-    const { folder, directory } = this.#options;
+  async #forward(starting: readonly Task[]): Promise<readonly string[]> {
+    const { folder, tasks } = this.#options;
+    const network = this.#network;
     const means = this.#means;
     if (this.#bindings.size === 0) {
       this.#kernel.forget();
+      await network?.publish({ lasting: [], adoptedRelay: [] });
       await clearAddresses(folder.path);
       return [];
     }
@@ -180,32 +195,38 @@ export class ServiceAddresses {
     if (means !== "loopback") await this.#kernel.route(hosts);
     for (const [key, binding] of this.#bindings)
       this.#bindings.set(key, await withPorts(binding, this.#rowOf(binding), means, [...this.#bindings.values()]));
-    const forwards = [...this.#bindings.values()].flatMap((binding) =>
-      buildForwards(
-        binding,
-        this.#rowOf(binding),
-        means,
-        (workload) => directory.instancesOf(workload, binding.tenant),
-        this.#failing,
-      ),
-    );
-    let faults: readonly string[] = [];
-    if (
-      JSON.stringify(forwards) !== this.#relayed &&
-      (forwards.some(({ isDirect }) => !isDirect) || this.#folder.runs("proxy"))
-    ) {
-      const command = this.#options.relayCommand ?? [process.execPath, process.argv[1] ?? "", "agent", relayFlag];
-      faults = await applyToRelay(this.#folder, command, { dataDir: folder.path, forwards }).catch((error: unknown) => [
-        reasonOf(error),
-      ]);
-      this.#relayed = faults.length === 0 ? JSON.stringify(forwards) : "";
+    const bound = Array.from(this.#bindings.values(), (binding) => ({
+      binding,
+      forwards: buildForwards(binding, this.#rowOf(binding), means, this.#instancesOf(binding), this.#failing),
+    }));
+    const served = network?.serve(bound, [...tasks(), ...starting]);
+    const forwards = served?.forwards ?? bound.flatMap((one) => one.forwards);
+    const needsRelay = served?.needsRelay ?? forwards.some(({ isDirect }) => !isDirect);
+    const faults = needsRelay || this.#folder.runs("proxy") ? await this.#updateRelay(forwards) : [];
+    if (network !== undefined && served !== undefined) {
+      const isAdopted = this.#folder.runs("proxy") && this.#folder.read(bindsSourceFile) === "";
+      await network.publish({ lasting: served.lasting, adoptedRelay: isAdopted ? network.listDatagramTargets(forwards) : [] });
     }
-    if (means === "nat") await this.#kernel.translate(hosts, forwards);
+    if (means === "nat") await this.#kernel.translate(hosts, served?.translations ?? translationsOf(forwards));
+    return faults;
+  }
+
+  async #updateRelay(forwards: readonly Forward[]): Promise<readonly string[]> {
+    if (JSON.stringify(forwards) === this.#relayed) return [];
+    const command = this.#options.relayCommand ?? [process.execPath, process.argv[1] ?? "", "agent", relayFlag];
+    const table = { dataDir: this.#options.folder.path, forwards };
+    const faults = await applyToRelay(this.#folder, command, table).catch((error: unknown) => [reasonOf(error)]);
+    this.#relayed = faults.length === 0 ? JSON.stringify(forwards) : "";
     return faults;
   }
 
   async #save(): Promise<void> {
-    const stored = { means: this.#means, bindings: [...this.#bindings.values()], things: this.#things() };
+    const stored: Stored = {
+      means: this.#means,
+      bindings: [...this.#bindings.values()],
+      things: this.#things(),
+      ...(this.#network && { isInNetwork: true }),
+    };
     if (isDeepStrictEqual(stored, this.#stored)) return;
     await this.#options.folder.save(addressesFile, stored);
     this.#stored = stored;
@@ -239,7 +260,7 @@ export class ServiceAddresses {
 
   #watch(): void {
     const all = (this.#options.isCutOff() ? [...this.#bindings.values()] : []).flatMap((binding) =>
-      listCheckedInstances(this.#rowOf(binding), (workload) => this.#options.directory.instancesOf(workload, binding.tenant)),
+      listCheckedInstances(this.#rowOf(binding), this.#instancesOf(binding)),
     );
     const before = this.#failing;
     this.#failing = new Set(this.#checks.failing(all).map(({ id }) => id));

@@ -1,11 +1,12 @@
 /** What a node's lasting addresses lead to. A relay outlives upgrades, so later releases must keep to this shape. */
 import type { HostPort } from "@aether/core/internal/kernel/address";
+import type { Dialled } from "../ingress/network-ports.ts";
 
 /** A release with its share, and at least one instance. */
 export interface Side {
   readonly workload: string;
   readonly weight: number;
-  readonly instances: readonly HostPort[];
+  readonly instances: readonly Dialled<HostPort>[];
 }
 
 /** One port of a lasting address. */
@@ -34,6 +35,8 @@ export interface RelayTable {
 export const tableFile = "table.json";
 export const controlSocket = "control.sock";
 export const trafficSocket = "traffic.sock";
+/** A relay writes it if it sends datagrams from an instance's `localAddress`. That of 0.6.0 does so only for connections. */
+export const bindsSourceFile = "binds-source";
 
 /** As `aetherd agent --relay`, it runs the relay. */
 export const relayFlag = "--relay";

@@ -12,10 +12,11 @@ import {
   type Endpoint,
   type EndpointRow,
 } from "@aether/core/internal/delivery/discovery/endpoint";
+import { serviceOfWorkload } from "@aether/core/internal/delivery/discovery/naming";
 import { addressesInView, endpointsInView } from "@aether/core/internal/delivery/discovery/view-key";
 import type { Task } from "../../workloads/runtime/runtime.ts";
 import { ApplicationNames, isNameThing } from "./application-names.ts";
-import { Zone } from "./zone.ts";
+import { Zone, type ZoneAccess } from "./zone.ts";
 
 export type Changes = Omit<Frame<"broadcast">, "t">;
 
@@ -27,6 +28,8 @@ export interface Peer {
 /** A release answers to its workload's name, `web-r3`, and while it leads also to its service's, `web`. */
 const namesOf = (id: string, { alias }: EndpointRow): readonly string[] => [id.slice(0, id.indexOf(".")), alias ?? []].flat();
 
+export const atPrivateAddress = (endpoint: Endpoint): Endpoint => ({ ...endpoint, host: endpoint.address ?? endpoint.host });
+
 export class Directory {
   readonly #reportOf: (id: string) => PlacementReport | undefined;
   /** The endpoints of each service name, sorted by slot. */
@@ -37,6 +40,16 @@ export class Directory {
   #zone: Zone | undefined;
   /** The services of each "TENANT GROUP". */
   #peers: ReadonlyMap<string, readonly Peer[]> | undefined;
+  /**
+   * With the private network, endpoints come in views too, and then only there. One that either of the two has is listed, so that none is
+   * missing for a moment when the mode changes. Until the first view, the private ones of the agent's files stand for it.
+   */
+  readonly #broadcast = new Map<string, EndpointRow>();
+  #inView = new Map<string, EndpointRow>();
+  #hasView = false;
+  /** The services of an application reach each other without `uses`. */
+  hasApplicationPeers = false;
+  findPlaced: ZoneAccess["findPlaced"];
   onChange = (): void => undefined;
 
   /** `reportOf`: the state of a task of this node. */
@@ -46,7 +59,7 @@ export class Directory {
 
   /** Applies a broadcast: `things` are new or changed rows, and with `whole` they replace all. Only the services that it changes are rebuilt. */
   take({ whole, things, removed }: Changes): void {
-    if (whole) for (const known of [this.things, this.#services]) known.clear();
+    if (whole) for (const known of [this.things, this.#services, this.#broadcast]) known.clear();
     const isOfService = (thing: string): boolean => addressesInView.owns(thing) || isNameThing(thing);
     for (const thing of removed) if (isOfService(thing)) this.things.delete(thing);
     for (const [thing, row] of Object.entries(things)) if (isOfService(thing)) this.things.set(thing, row);
@@ -54,19 +67,43 @@ export class Directory {
       this.#peers = undefined;
       this.#names = new ApplicationNames(this.things);
     }
+    const named = [...removed, ...Object.keys(things)].filter((one) => endpointsInView.owns(one));
+    if (whole && !this.#hasView) this.#inView.clear();
+    for (const thing of named) {
+      const row = things[thing] as EndpointRow | undefined;
+      this.#broadcast.delete(thing);
+      if (row?.isPrivate !== true && row !== undefined) this.#broadcast.set(thing, row);
+      if (this.#hasView) continue;
+      if (row?.isPrivate === true) this.#inView.set(thing, row);
+      else this.#inView.delete(thing);
+    }
+    this.#rebuild(whole ? [...named, ...this.#inView.keys()] : named);
+  }
+
+  /** Takes the endpoints of a view, and returns whether any has changed. */
+  takeView(view: { readonly things: Readonly<Record<string, unknown>> }): boolean {
+    const before = this.#inView;
+    this.#inView = new Map(endpointsInView.entries(view).map(([id, row]) => [endpointsInView.key(id), row]));
+    this.#hasView = true;
+    const changed = [...before.keys(), ...this.#inView.keys()].filter((thing) => before.get(thing) !== this.#inView.get(thing));
+    if (changed.length > 0) this.#rebuild(changed);
+    return changed.length > 0;
+  }
+
+  #rebuild(things: readonly string[]): void {
     const changed = new Map<string, Map<string, Endpoint>>();
     const instancesOf = (name: string): Map<string, Endpoint> => {
       if (!changed.has(name)) changed.set(name, new Map(this.#services.get(name)?.map((one) => [one.id, one])));
       return changed.get(name)!;
     };
-    for (const thing of [...removed, ...Object.keys(things)].filter((one) => endpointsInView.owns(one))) {
+    for (const thing of things) {
       const id = thing.slice(endpointsInView.key("").length);
       const before = this.things.get(thing) as EndpointRow | undefined;
-      const row = things[thing] as EndpointRow | undefined;
+      const row = this.#inView.get(thing) ?? this.#broadcast.get(thing);
       if (before !== undefined) for (const name of namesOf(id, before)) instancesOf(name).delete(id);
       if (row === undefined) this.things.delete(thing);
       else {
-        const endpoint = endpointOf(id, row);
+        const endpoint = row.isPrivate ? atPrivateAddress(endpointOf(id, row)) : endpointOf(id, row);
         for (const name of namesOf(id, row)) instancesOf(name).set(id, endpoint);
         this.things.set(thing, row);
       }
@@ -83,7 +120,30 @@ export class Directory {
     this.onChange();
   }
 
-  zone = (): Zone => (this.#zone ??= new Zone(this.#services, (one) => this.#serves(one), this.#names));
+  zone = (): Zone => (this.#zone ??= this.#buildZone(this.#services));
+
+  /** A zone with private addresses also while the cluster only counts. It is for the tasks with an interface. */
+  buildPrivateZone(): Zone {
+    return this.#buildZone(new Map(Array.from(this.#services, ([name, all]) => [name, all.map(atPrivateAddress)])));
+  }
+
+  #buildZone(services: ReadonlyMap<string, readonly Endpoint[]>): Zone {
+    const access = { isVisibleTo: this.#isVisibleTo, findPlaced: this.findPlaced };
+    return new Zone(services, (one) => this.#serves(one), this.#names, access);
+  }
+
+  #isVisibleTo = (tenant: string | null, endpoint: EndpointRow & { readonly service?: string }): boolean => {
+    if (isVisibleTo(tenant, endpoint)) return true;
+    const { service = "" } = endpoint;
+    const rows = [service, serviceOfWorkload(service)].map((name) => this.addressOf(name, tenant));
+    return rows.some((row) => row !== undefined && row.tenant === endpoint.tenant);
+  };
+
+  /** Whether the endpoint answers at all ports of its private address. */
+  hasInterface(id: string): boolean {
+    const row = this.things.get(endpointsInView.key(id)) as EndpointRow | undefined;
+    return row !== undefined && row.host === row.address;
+  }
 
   get names(): ApplicationNames {
     return this.#names;
@@ -91,17 +151,29 @@ export class Directory {
 
   /** The healthy instances, as a workload of this tenant may see them. */
   instancesOf(service: string, tenant: string | null): readonly Endpoint[] {
-    return (this.#services.get(service) ?? []).filter((one) => isVisibleTo(tenant, one) && this.#serves(one));
+    return (this.#services.get(service) ?? []).filter((one) => this.#isVisibleTo(tenant, one) && this.#serves(one));
   }
 
-  /** Undefined: nobody uses the service, or it is another tenant's. */
+  /** Undefined: nobody uses the service, or it is another tenant's that is not shared with this one. */
   addressOf(service: string, tenant: string | null): AddressRow | undefined {
     const row = this.things.get(addressesInView.key(service)) as AddressRow | undefined;
-    return tenant === null || row?.tenant === tenant ? row : undefined;
+    return tenant === null || row?.tenant === tenant || row?.sharedWith?.includes(tenant) === true ? row : undefined;
   }
 
-  /** The services of a container's peer group, sorted by name. Each tenant has groups of its own. */
-  peersOf({ tenant, template }: Pick<Task, "tenant" | "template">): readonly Peer[] {
+  /** The services that a task reaches without `uses`: those of its peer group, and in the private network those of its application. */
+  peersOf(task: Pick<Task, "tenant" | "template" | "scope">): readonly Peer[] {
+    const ofGroup = this.#peersInGroup(task);
+    const application = this.hasApplicationPeers && task.scope !== undefined ? this.#names.applicationOf(task.scope) : undefined;
+    if (application === undefined) return ofGroup;
+    const further = this.#names.idsIn(application).filter((id) => {
+      const row = this.addressOf(id, null);
+      return row !== undefined && (row.tenant ?? null) === task.tenant && ofGroup.every(({ service }) => service !== id);
+    });
+    return [...ofGroup, ...further.toSorted().map((service) => ({ service, names: [] }))];
+  }
+
+  /** Sorted by name. Each tenant has groups of its own. */
+  #peersInGroup({ tenant, template }: Pick<Task, "tenant" | "template">): readonly Peer[] {
     const group = template.container?.peerGroup;
     if (group === undefined) return [];
     if (this.#peers === undefined) {

@@ -17,6 +17,9 @@ export interface Resolver {
   readonly scope?: string | undefined;
 }
 
+/** Null: the query gets no answer. */
+export type Answer = (bytes: Buffer, transport: Transport, source: string) => Buffer | Promise<Buffer> | null;
+
 export interface Listener extends HostPort {
   close(): void;
 }
@@ -26,22 +29,26 @@ const connectionsMax = 128;
 const connectionMs = 10_000;
 
 /** IPv4 only. Rejects with the error of the bind. Processes of one user share the port: an agent and its stand-in do. */
-export async function listen(host: string, port: number, resolver: Resolver): Promise<Listener> {
+export async function listen(host: string, port: number, resolver: Resolver | Answer): Promise<Listener> {
+  const answer = typeof resolver === "function" ? resolver : answerOf(resolver);
   // With port 0 the kernel picks one that is free for UDP, which may be in use for TCP.
   for (let triesLeft = port === 0 ? 5 : 0; triesLeft > 0; triesLeft--) {
-    const listener = await bind(host, port, resolver).catch(() => null);
+    const listener = await bind(host, port, answer).catch(() => null);
     if (listener !== null) return listener;
   }
-  return bind(host, port, resolver);
+  return bind(host, port, answer);
 }
 
-async function bind(host: string, port: number, resolver: Resolver): Promise<Listener> {
-  const answer = (bytes: Buffer, transport: Transport, source: string): Buffer | Promise<Buffer> | null => {
+function answerOf(resolver: Resolver): Answer {
+  return (bytes, transport, source) => {
     const tenant = resolver.tenantAt(source);
     if (tenant === undefined) return null;
     const result = respond(bytes, transport, resolver.zone, tenant, resolver.scope);
     return result === null || Buffer.isBuffer(result) ? result : resolver.forwarder.forward(result, tenant);
   };
+}
+
+async function bind(host: string, port: number, answer: Answer): Promise<Listener> {
   const connections = new Set<Socket>();
   let isOpen = true;
   // A port that the kernel picks could be one that another listener has.

@@ -5,13 +5,16 @@
 import { randomInt } from "node:crypto";
 import { existsSync } from "node:fs";
 import { join } from "node:path";
+import { portPolicyInView } from "@aether/core/internal/cluster/cluster/view-key";
 import type { SideReading } from "@aether/core/internal/delivery/routing/traffic";
 import { serviceOfWorkload } from "@aether/core/internal/delivery/discovery/naming";
 import { addressVariables, serviceVariables } from "@aether/core/internal/delivery/discovery/variables";
+import { networkNodesInView } from "@aether/core/internal/network/protocol/view-key";
 import { placementsInView } from "@aether/core/internal/workloads/placement/view-key";
 import { seenName } from "@aether/core/internal/workloads/spec/bindings";
 import type { ServiceAddresses } from "../addresses/service-addresses.ts";
 import type { CheckPorts } from "../ingress/instance-checks.ts";
+import type { NetworkPorts } from "../ingress/network-ports.ts";
 import { addressesFile } from "../../folder.ts";
 import type { AgentClock, Orders } from "../../ports.ts";
 import { isConfined, tenantIdOf } from "../../workloads/runtime/confinement.ts";
@@ -22,16 +25,19 @@ import { failureMessage, runTool } from "../../workloads/runtime/tool.ts";
 import { reasonOf } from "../../workloads/tasks/record.ts";
 import type { Supervisor } from "../../workloads/tasks/supervisor.ts";
 import { isNameThing } from "./application-names.ts";
-import { Directory, type Changes } from "./directory.ts";
+import { atPrivateAddress, Directory, type Changes } from "./directory.ts";
 import { EndpointsFile } from "./endpoints-file.ts";
 import { etcHosts, lackOfHostsMount, writeHostsFile } from "./hosts-file.ts";
-import { NodeResolver, readFileStamp, type NodeResolverOptions } from "./node-resolver.ts";
+import { hasInterface, NodeResolver, readFileStamp, type NodeResolverOptions } from "./node-resolver.ts";
+import type { PrivateNames } from "./private-names.ts";
 import { dnsPort } from "./resolv-conf.ts";
 import { hasStandIn, startStandIn } from "./stand-in.ts";
 import { dnsNameOf, listHostNames } from "./task-hosts.ts";
 import { filterTenants, isFiltered, isFilterMissing } from "./tenant-filter.ts";
 
 interface NodeNamesOptions extends Omit<NodeResolverOptions, "zone">, Pick<CheckPorts, "checkInstance"> {
+  readonly node?: string;
+  readonly network?: NetworkPorts;
   readonly clock: AgentClock;
   readonly launcher: Pick<Launcher, "locate">;
   readonly supervisor: () => Pick<Supervisor, "recordOf" | "tasks">;
@@ -79,6 +85,8 @@ export class NodeNames {
    */
   #hasAddresses = false;
   #view: Orders["view"] | undefined;
+  #privateNames: Promise<PrivateNames> | undefined;
+  #isInNetwork = false;
 
   constructor(options: NodeNamesOptions) {
     this.directory = new Directory((id) => options.supervisor().recordOf(id)?.report);
@@ -96,8 +104,36 @@ export class NodeNames {
 
   obey({ view, leaseUntil }: Pick<Orders, "view" | "leaseUntil">): void {
     this.#leaseUntil = leaseUntil;
-    this.#view = view;
     this.#hasAddresses = (view.level ?? 0) >= 6;
+    if (view === this.#view) return;
+    this.#view = view;
+    const wasInNetwork = this.#isInNetwork;
+    const mode = portPolicyInView.entries(view)[0]?.[1].network?.mode;
+    const hasRouter = networkNodesInView.get(view, this.#options.node ?? "")?.keys !== undefined;
+    this.#isInNetwork = mode !== undefined;
+    this.directory.hasApplicationPeers = mode === "enforcing" && hasRouter;
+    if (this.directory.takeView(view)) this.#file.changed();
+    if (this.#isInNetwork || wasInNetwork) this.directory.forget();
+    void this.#followNetwork();
+  }
+
+  async #followNetwork(): Promise<void> {
+    await (await this.#openPrivateNames())?.follow();
+  }
+
+  /** Undefined while the private network is off. */
+  #openPrivateNames(): Promise<PrivateNames> | undefined {
+    const { node = "", network, key, supervisor } = this.#options;
+    if (!this.#isInNetwork || network === undefined) return undefined;
+    return (this.#privateNames ??= import("./private-names.ts").then(({ PrivateNames }) => {
+      network.onPathChange(() => {
+        this.directory.onChange();
+        void this.#followNetwork();
+      });
+      const view = () => this.#view ?? { things: {} };
+      const tasks = () => supervisor().tasks;
+      return new PrivateNames({ node, key, network, view, tasks, directory: this.directory, resolver: this.#resolver });
+    }));
   }
 
   /** Takes the changes of endpoints and service addresses that a member has broadcast. */
@@ -105,6 +141,9 @@ export class NodeNames {
     this.directory.take(changes);
     // After a crash, a name that the file lacked would lead to another application's service.
     this.#file.changed([...changes.removed, ...Object.keys(changes.things)].some(isNameThing));
+    void this.#followNetwork();
+    // The resolver gives out a new peer's lasting address at once, so that must not wait for the next check.
+    if (this.directory.hasApplicationPeers) void this.#followPeers();
   }
 
   /** Call it every few seconds: it follows the node's resolv.conf and hosts, and repeats what has failed. */
@@ -118,6 +157,7 @@ export class NodeNames {
     if (isStale || mounting.length > 0) await this.#resume();
     await this.#resolver.prune(this.#options.supervisor().tasks);
     await this.#checkFilters();
+    await this.#followNetwork();
     await (await this.#addresses)?.check();
     await this.#followPeers();
   }
@@ -168,8 +208,9 @@ export class NodeNames {
 
   /** Has another process answer the tasks' names, for at most so long. */
   startStandIn(forMs: number): Promise<void> {
-    const { folder, upstreams, supervisor } = this.#options;
-    return startStandIn({ dataDir: folder.path, upstreams, dnsPort: this.#options.dnsPort, tasks: supervisor().tasks, forMs });
+    const { folder, upstreams, supervisor, node } = this.#options;
+    const order = { dataDir: folder.path, upstreams, dnsPort: this.#options.dnsPort, tasks: supervisor().tasks, forMs };
+    return startStandIn(this.#isInNetwork && node !== undefined ? { ...order, networkNode: node } : order);
   }
 
   /**
@@ -235,7 +276,9 @@ export class NodeNames {
   /** Replaces the resolver and the hosts that the task's previous start was given. */
   async #withNames({ resolver: _resolver, hosts: _hosts, ...task }: Task): Promise<Task> {
     this.release(task.id);
-    const resolver = await this.#resolver.attach(task);
+    const resolver = await (hasInterface(task) ? await this.#openPrivateNames() : this.#resolver)?.attach(task);
+    // The kernel must know the resolver's address, which may lie among the blocked ones.
+    await this.#followNetwork();
     const { uses = [] } = task.template;
     const peers = this.directory.peersOf(task);
     if (uses.length + peers.length === 0) return { ...task, ...(resolver && { resolver }) };
@@ -243,7 +286,8 @@ export class NodeNames {
     const { serviceAddresses, names } = await this.#bindServices(task);
     const variables = uses.flatMap((service) => {
       const name = seenName(task.template, service);
-      const instances = this.directory.instancesOf(service, task.tenant);
+      const listed = this.directory.instancesOf(service, task.tenant);
+      const instances = hasInterface(task) ? listed.map(atPrivateAddress) : listed;
       return Object.entries({
         ...serviceVariables(name, instances, randomInt(2 ** 30), dnsNameOf(this.directory.names, task.scope, service)),
         ...addressVariables(name, serviceAddresses[service]),
@@ -291,6 +335,7 @@ export class NodeNames {
         ...this.#options,
         directory: this.directory,
         tasks: () => this.#options.supervisor().tasks.map((task) => this.#withPeers(task)),
+        privateAddresses: async () => (this.#view === undefined ? "unknown" : (await this.#openPrivateNames())?.addresses()),
         isCutOff: () => this.#leaseUntil - this.#options.clock.now() < leaseLeftMsMin,
       });
       await addresses.open();

@@ -14,7 +14,7 @@ import { failureMessage, runTool } from "../../workloads/runtime/tool.ts";
 import { textIn } from "../../monitoring/telemetry/reading.ts";
 import { reasonOf } from "../../workloads/tasks/record.ts";
 import { Forwarder } from "./forwarder.ts";
-import { listen, type Listener, type Resolver } from "./listener.ts";
+import { listen, type Answer, type Listener, type Resolver } from "./listener.ts";
 import { writeInPlace } from "./mounted-file.ts";
 import {
   dnsPort,
@@ -49,7 +49,7 @@ const subnetsFile = "container-subnets.json";
 
 export class NodeResolver {
   readonly #options: NodeResolverOptions;
-  readonly #forwarder = new Forwarder(() => this.#upstreams);
+  readonly forwarder = new Forwarder(() => this.#upstreams);
   /** By address. */
   readonly #listeners = new Map<string, Promise<Listener>>();
   readonly #scopeHosts = new ScopeHosts();
@@ -94,7 +94,8 @@ export class NodeResolver {
   async resume(tasks: readonly Task[], pidOf: (task: Task) => number | undefined): Promise<void> {
     this.#hasFailed = false;
     this.#leavePortTo(tasks);
-    const attached = tasks.filter(({ resolver }) => resolver !== undefined);
+    const withResolver = tasks.filter(({ resolver }) => resolver !== undefined);
+    const attached = withResolver.filter((task) => !hasInterface(task));
     const onHost = attached.filter(({ template }) => template.kind !== "container");
     const warn = (error: unknown): undefined => this.#warn(error);
     for (const task of attached) this.#scopeHosts.adopt(task);
@@ -107,8 +108,24 @@ export class NodeResolver {
       await this.#admit(null, [])
         .then(() => this.#forContainers(task, task.resolver?.scope))
         .catch(warn);
+    const inRouter = withResolver.filter((task) => hasInterface(task) && task.template.kind === "process");
+    for (const task of inRouter) this.atGateway(task, task.resolver?.nameservers[0] ?? "");
     // Linux drops the mounts over the node's resolv.conf when that file is replaced.
-    for (const task of onHost) await remount(task, pidOf(task)).catch(warn);
+    for (const task of [...onHost, ...inRouter]) await remount(task, pidOf(task)).catch(warn);
+  }
+
+  /** A task with an interface asks its gateway, and the router passes that to the listener of `listenAt`. */
+  atGateway({ template }: Task, gateway: string): TaskResolver {
+    const isClosed = template.internet === false;
+    const nameservers = nameserversOf(gateway, isClosed ? [] : this.#serversBeyondLoopback());
+    const reached = { address: addressText({ host: gateway, port: dnsPort }), nameservers };
+    if (template.kind !== "process") return { ...reached, files: {} };
+    return { ...reached, files: this.#writeFiles(isClosed ? "gateway-only.conf" : "gateway.conf", nameservers) };
+  }
+
+  /** The addresses at which tasks ask: the node's servers, and this resolver's. */
+  get servers(): readonly string[] {
+    return [...new Set([...this.#serversBeyondLoopback().map(({ host }) => host), ...this.#listeners.keys()])];
   }
 
   /** Gives up the addresses of the scopes that have had no task for `graceMs`. */
@@ -171,14 +188,10 @@ export class NodeResolver {
     // A resolv.conf cannot name a port.
     if (listener.port !== dnsPort) return { ...reached, nameservers: [], files: {} };
     const nameservers = nameserversOf(listener.host, this.#upstreams);
-    const nsswitch = rewriteNsswitch(textIn(nsswitchConf));
     const fileName = fileNameOf(task, scope);
     if (task.template.kind === "vm") this.#machineFiles.add(fileName);
     if (scope !== undefined) this.#scopeFiles.set(host, new Set(this.#scopeFiles.get(host)).add(fileName));
-    const files = {
-      [resolvConf]: this.#write(fileName, renderResolvConf(this.#nodeConf.text, nameservers)),
-      ...(nsswitch !== null && { [nsswitchConf]: this.#write("nsswitch.conf", nsswitch) }),
-    };
+    const files = this.#writeFiles(fileName, nameservers);
     this.#canMount ??= failureMessage(
       runTool("/usr/bin/unshare", ["--mount", "/bin/sh", "-ec", strictMountLines(files).join("\n")]),
     ).then((why) => {
@@ -204,14 +217,25 @@ export class NodeResolver {
       return scope === undefined || tenant === task.tenant ? tenant : undefined;
     };
     const listener = await this.#listen(host, tenantAt, scope);
-    const reachable = serversBeyondLoopback(this.#upstreams, () =>
-      this.#options.upstreams ? "" : behindStubs.map((path) => textIn(path)).join("\n"),
-    );
     return {
       address: addressText(listener),
       ...(scope !== undefined && { scope }),
-      nameservers: listener.port === dnsPort ? nameserversOf(host, reachable) : [],
+      nameservers: listener.port === dnsPort ? nameserversOf(host, this.#serversBeyondLoopback()) : [],
       files: {},
+    };
+  }
+
+  #serversBeyondLoopback(): readonly HostPort[] {
+    return serversBeyondLoopback(this.#upstreams, () =>
+      this.#options.upstreams ? "" : behindStubs.map((path) => textIn(path)).join("\n"),
+    );
+  }
+
+  #writeFiles(fileName: string, nameservers: readonly string[]): TaskResolver["files"] {
+    const nsswitch = rewriteNsswitch(textIn(nsswitchConf));
+    return {
+      [resolvConf]: this.#write(fileName, renderResolvConf(this.#nodeConf.text, nameservers)),
+      ...(nsswitch !== null && { [nsswitchConf]: this.#write("nsswitch.conf", nsswitch) }),
     };
   }
 
@@ -235,9 +259,18 @@ export class NodeResolver {
    * answer.
    */
   #listen(host: string, tenantAt: Resolver["tenantAt"], scope: string | undefined): Promise<Listener> {
+    return this.#listenOnce(host, { zone: this.#options.zone, forwarder: this.forwarder, tenantAt, scope });
+  }
+
+  /** The router translates the port, so port 53 stays free for workloads and for the host's own resolver. */
+  listenAt(host: string, answer: Answer): Promise<Listener> {
+    return this.#listenOnce(host, answer, unprivilegedDnsPort);
+  }
+
+  #listenOnce(host: string, resolver: Resolver | Answer, port = this.#port): Promise<Listener> {
     const open = async (): Promise<Listener> => {
-      const resolver = { zone: this.#options.zone, forwarder: this.#forwarder, tenantAt, scope };
-      const listener = await listen(host, this.#port, resolver).catch((error: unknown) => {
+      const listener = await listen(host, port, resolver).catch((error: unknown) => {
+        if (typeof resolver === "function") throw error;
         if (process.getuid?.() === 0) this.#options.log.warn("resolver-port-taken", { why: reasonOf(error), next: withoutPort });
         return listen(host, unprivilegedDnsPort, resolver);
       });
@@ -282,6 +315,8 @@ export class NodeResolver {
     return undefined;
   }
 }
+
+export const hasInterface = ({ network }: Task): boolean => network !== undefined && network.link !== "host";
 
 const fileNameOf = ({ tenant, template }: Task, scope: string | undefined): string =>
   [template.kind === "vm" ? "qemu" : "resolv", tenant ?? "", scope ?? [], "conf"].flat().join(".");

@@ -71,7 +71,7 @@ export function respond(
   const key = `${transport} ${tenant ?? ""} ${scope ?? ""} ${bytes.toString("latin1", 2)}`;
   let known = prepared.byQuery.get(key);
   if (known === undefined) {
-    const query = read(bytes, transport);
+    const query = readQuery(bytes, transport);
     if (query === null || Buffer.isBuffer(query) || !isInZone(query.question.name)) return query;
     if (query.question.class !== classes.IN && query.question.class !== classes.ANY) return emptyAnswer(query, rcodes.REFUSED);
     known = { query, records: prepared.zone.lookUp(tenant, query.question.name, query.question.type, scope), answers: [] };
@@ -104,7 +104,7 @@ function nextTurn(records: Records): number {
 }
 
 /** Returns the parsed query, or the answer that refuses it, or null for a message that is itself a response. */
-function read(bytes: Buffer, transport: Transport): Buffer | Query | null {
+export function readQuery(bytes: Buffer, transport: Transport): Buffer | Query | null {
   if ((bytes.readUInt16BE(2) & flags.QR) !== 0) return null;
   if ((bytes.readUInt16BE(2) & flags.opcode) !== 0) return header(bytes, rcodes.NOTIMP, 0, 0, 0, 0);
   // The header's four counts, read in pairs: one question and no answer; no authority and at most two additional records. Only the OPT
@@ -132,6 +132,9 @@ function encodeAnswer({ query, records: found }: Prepared, turn: number): Buffer
   const extra = isWhole ? fitting(found.additionals, 0, answers.room).records : [];
   return message(query, flags.AA | (isWhole || transport === "tcp" ? 0 : flags.TC), answers.records, [], extra);
 }
+
+/** An answer that the zone does not have. */
+export const answerWith = (query: Query, records: readonly Buffer[]): Buffer => message(query, flags.AA, records, [], []);
 
 export const emptyAnswer = (query: Query, bits: number): Buffer => message(query, bits, [], [], []);
 

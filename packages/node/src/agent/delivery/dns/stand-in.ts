@@ -5,6 +5,7 @@
 import { existsSync, readFileSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
 import { setTimeout as sleep } from "node:timers/promises";
+import { portPolicyInView } from "@aether/core/internal/cluster/cluster/view-key";
 import { endpointsFile, type AgentFolder } from "../../folder.ts";
 import type { Task } from "../../workloads/runtime/runtime.ts";
 import { ProxyFolder, waitUntil } from "../ingress/proxy-folder.ts";
@@ -14,6 +15,8 @@ import { NodeResolver, readFileStamp, type NodeResolverOptions } from "./node-re
 export interface StandInOrder extends Pick<NodeResolverOptions, "upstreams" | "dnsPort"> {
   readonly dataDir: string;
   readonly tasks: readonly Task[];
+  /** The node's name, if the cluster has a private network. */
+  readonly networkNode?: string;
   /** It ends by itself after so long. */
   readonly forMs: number;
 }
@@ -48,7 +51,7 @@ export async function startStandIn(order: StandInOrder): Promise<void> {
 
 /** Runs in the stand-in's folder. `openFolder` must return a folder that discards writes, because the agent holds the lock. */
 export async function serveStandIn(openFolder: (dataDir: string) => AgentFolder): Promise<void> {
-  const { dataDir, tasks, forMs, ...settings } = JSON.parse(readFileSync(orderFile, "utf8")) as StandInOrder;
+  const { dataDir, tasks, forMs, networkNode, ...settings } = JSON.parse(readFileSync(orderFile, "utf8")) as StandInOrder;
   const folder = openFolder(dataDir);
   const directory = new Directory(() => undefined);
   const identity = await folder.readIdentity();
@@ -62,8 +65,25 @@ export async function serveStandIn(openFolder: (dataDir: string) => AgentFolder)
   };
   await follow();
   const log = { info: () => undefined, warn: () => undefined };
-  const resolver = new NodeResolver({ ...settings, folder, log, key: await folder.keyOf(identity), zone: directory.zone });
+  const key = await folder.keyOf(identity);
+  const resolver = new NodeResolver({ ...settings, folder, log, key, zone: directory.zone });
   await resolver.resume(tasks, () => undefined);
+  const view = networkNode === undefined ? null : await folder.readView().catch(() => null);
+  if (networkNode !== undefined && view !== null) {
+    const { PrivateNames } = await import("./private-names.ts");
+    // The kernel keeps what the agent has told it.
+    const network = { tunnels: undefined, pathTo: () => "unknown" as const, setEnvironment: async () => undefined };
+    directory.hasApplicationPeers = portPolicyInView.entries(view)[0]?.[1].network?.mode === "enforcing";
+    await new PrivateNames({
+      node: networkNode,
+      key,
+      directory,
+      resolver,
+      network,
+      view: () => view,
+      tasks: () => tasks,
+    }).follow();
+  }
   writeFileSync(readyFile, "");
   for (const end = performance.now() + forMs; performance.now() < end && existsSync(dataDir); await sleep(pollMs)) await follow();
 }

@@ -43,12 +43,22 @@ export const isInZone = (name: string): boolean => name === clusterDomain || nam
 interface Holders {
   readonly own?: readonly Endpoint[];
   readonly below?: readonly Endpoint[];
+  /** Answers for an instance's name while none of `own` does. */
+  readonly placed?: Endpoint | undefined;
+}
+
+/** What the private network changes. */
+export interface ZoneAccess {
+  readonly isVisibleTo: typeof isVisibleTo;
+  /** The instance in this slot, which is in lower case, from its placement on. */
+  readonly findPlaced?: ((service: string, slot: string) => Endpoint | undefined) | undefined;
 }
 
 export class Zone {
   readonly #services: ReadonlyMap<string, readonly Endpoint[]>;
   readonly #serves: (endpoint: Endpoint) => boolean;
   readonly #names: ApplicationNames;
+  readonly #access: ZoneAccess;
   /** Indexes that are built on first use. Most queries name a service or an instance, and need none of them. */
   #endpoints: readonly Endpoint[] | undefined;
   #slots: ReadonlyMap<string, readonly Endpoint[]> | undefined;
@@ -61,10 +71,12 @@ export class Zone {
     services: ReadonlyMap<string, readonly Endpoint[]>,
     serves = (_endpoint: Endpoint) => true,
     names = new ApplicationNames(),
+    access: ZoneAccess = { isVisibleTo },
   ) {
     this.#services = services;
     this.#serves = serves;
     this.#names = names;
+    this.#access = access;
   }
 
   /** Null: for this tenant there is no such name, nor one below it (RFC 8020). `name` is in the zone. */
@@ -88,10 +100,11 @@ export class Zone {
       return type === types.SOA ? { answers: [recordBytes(questionName, type, ttlSeconds, soaData)], additionals: [] } : noData;
     // `labels` is the prefix of an SRV query, such as `_http._tcp.`, or only its protocol, or empty.
     const [, labels = "", name = ""] = /^((?:_[a-z0-9-]+\.)?_(?:tcp|udp)\.)?(.*)$/s.exec(relative) ?? [];
-    const { own = [], below = [] } = this.#holdersOf(scope, name);
+    const { own = [], below = [], placed } = this.#holdersOf(scope, name);
     const targetOf = (endpoint: Endpoint) => this.#targetOf(scope, endpoint);
-    const isOffered = (endpoint: Endpoint): boolean => isVisibleTo(tenant, endpoint) && this.#serves(endpoint);
+    const isOffered = (endpoint: Endpoint): boolean => this.#access.isVisibleTo(tenant, endpoint) && this.#serves(endpoint);
     const visible = own.filter(isOffered);
+    if (visible.length === 0 && placed !== undefined && this.#access.isVisibleTo(tenant, placed)) visible.push(placed);
     if (labels === "") {
       if (visible.length === 0) return below.some(isOffered) ? noData : null;
       return type === types.SRV ? srvRecords(visible, targetOf, ({ ports }) => ports[0]) : addressRecords(visible, type);
@@ -106,13 +119,17 @@ export class Zone {
   #holdersOf(scope: string | undefined, name: string): Holders {
     const [first = "", ...rest] = name.split(".");
     if ((rest.at(-1) ?? first) === "app") return this.#holdersInApplication(name.split(".").slice(0, -1));
-    const instances = this.#instancesOf(this.#names.resolve(scope, first));
+    const id = this.#names.resolve(scope, first);
+    const instances = this.#instancesOf(id);
     if (name === "service" || name === "instance" || name === "pool") return { below: this.#all() };
     if (name === serviceName(first)) return { own: instances };
     if (name === `${first}.instance`)
       return { below: (this.#slots ??= Map.groupBy(this.#all(), ({ slot }) => slot.toLowerCase())).get(first) ?? [] };
     if (rest.at(-1) === "instance")
-      return { own: instances.filter(({ slot }) => instanceName({ service: first, slot }) === name) };
+      return {
+        own: instances.filter(({ slot }) => instanceName({ service: first, slot }) === name),
+        placed: this.#findPlaced(id, rest.slice(0, -1).join(".")),
+      };
     if (rest.at(-1) !== "pool") return {};
     const pools = (this.#pools ??= Map.groupBy(this.#all(), poolName));
     return {
@@ -127,9 +144,15 @@ export class Zone {
     const [application, name, ...slotLabels] = labels.toReversed();
     if (application === undefined || name === undefined)
       return { below: this.#names.idsIn(application).flatMap((id) => this.#instancesOf(id)) };
-    const instances = this.#instancesOf(this.#names.idOf(application, name));
+    const id = this.#names.idOf(application, name);
+    const instances = this.#instancesOf(id);
     const asked = slotLabels.toReversed().join(".");
-    return { own: asked === "" ? instances : instances.filter(({ slot }) => slot.toLowerCase() === asked) };
+    if (asked === "") return { own: instances };
+    return { own: instances.filter(({ slot }) => slot.toLowerCase() === asked), placed: this.#findPlaced(id, asked) };
+  }
+
+  #findPlaced(id: string | undefined, slot: string): Endpoint | undefined {
+    return id === undefined ? undefined : this.#access.findPlaced?.(id, slot);
   }
 
   #instancesOf(id: string | undefined): readonly Endpoint[] {

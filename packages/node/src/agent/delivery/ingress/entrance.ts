@@ -4,6 +4,7 @@
  */
 import { isDeepStrictEqual } from "node:util";
 import { killAfterMs } from "@aether/core/internal/cluster/agent-protocol/times";
+import { portPolicyInView } from "@aether/core/internal/cluster/cluster/view-key";
 import type { EntranceReport, EntranceView } from "@aether/core/internal/delivery/ingress/settings";
 import { defaultDrain, drainingMax } from "@aether/core/internal/delivery/routing/plan";
 import type { Routing, RoutingReport, RoutingView } from "@aether/core/internal/delivery/routing/spec";
@@ -20,6 +21,7 @@ import { InstanceChecks } from "./instance-checks.ts";
 import { serviceOfPart, splitIntoParts, sumOverParts } from "./parts.ts";
 import { PasswordCache } from "./password-cache.ts";
 import { forever, type Draining, type EntrancePorts, type ProxyTable } from "./ports.ts";
+import type { PrivatePaths } from "./private-paths.ts";
 import { readById } from "./things.ts";
 
 /** How often the proxy is polled: for `eagerMs` after an instance has begun to drain, and otherwise. */
@@ -36,6 +38,10 @@ export class Entrance implements Work {
   #orders: Orders | null = null;
   /** What the running proxy has, and when to give it again because a part has failed. */
   #applied: { readonly table: ProxyTable; readonly faults: readonly string[]; readonly againAt: number } | null = null;
+  /** Undefined while the private network is off. */
+  #paths: PrivatePaths | undefined;
+  /** The routings with an instance whose path has not been tried yet. They are not confirmed. */
+  #untried: ReadonlySet<string> = new Set();
   /** Since when an instance drains, by "routing instance". */
   #drainingSince = new Map<string, number>();
   /** The states to report, by thing. `of` is the thing's value in the view at that time; a state is not reported once that has changed. */
@@ -56,6 +62,7 @@ export class Entrance implements Work {
     this.#certificates = new CertificateCache(ports, () => this.#wake());
     this.#passwords = new PasswordCache(ports, () => this.#wake());
     this.#checks = new InstanceChecks(ports);
+    ports.network?.onPathChange(() => this.#wake());
   }
 
   obey(orders: Orders): void {
@@ -114,6 +121,12 @@ export class Entrance implements Work {
     const { proxy, node } = this.#ports;
     const own = entrancesInView.get(orders.view, node);
     let draining: readonly Draining[] | null = [];
+    const { network } = this.#ports;
+    const isInNetwork = network !== undefined && portPolicyInView.entries(orders.view)[0]?.[1].network !== undefined;
+    const hadPaths = this.#paths !== undefined;
+    this.#paths = isInNetwork ? new (await import("./private-paths.ts")).PrivatePaths(orders.view, node, network) : undefined;
+    // The kernel hears of the entrance with the next table.
+    if (isInNetwork && !hadPaths && this.#applied !== null) this.#applied = { ...this.#applied, againAt: 0 };
     try {
       if (own?.closing === false && orders.carries) draining = await this.#serve(orders, own);
       // After a recovery, the view may lack an entrance that should run. So only a settled view stops the proxy.
@@ -127,7 +140,9 @@ export class Entrance implements Work {
     }
     const isRunning = proxy.running() !== null;
     if (!isRunning) {
+      if (this.#applied !== null && isInNetwork) void network.setEnvironment({ publicPorts: [], adoptedEntrance: [] });
       this.#applied = null;
+      this.#untried = new Set();
       draining = [];
     }
     if (own !== undefined && this.#host === "") this.#host = await this.#ports.address().catch(() => "");
@@ -157,6 +172,7 @@ export class Entrance implements Work {
       return null;
     }
     if (this.#applied === null || clock.now() >= this.#applied.againAt || !isDeepStrictEqual(this.#applied.table, table)) {
+      await this.#describeToNetwork(table);
       const faults = await this.#twice(() => proxy.apply(table));
       this.#applied = { table, faults, againAt: faults.length > 0 ? clock.now() + retryMs.max : Infinity };
     }
@@ -166,6 +182,13 @@ export class Entrance implements Work {
     const draining = await this.#twice(() => this.#drain(table.routings));
     this.#failure = null;
     return draining;
+  }
+
+  async #describeToNetwork(table: ProxyTable): Promise<void> {
+    const { proxy, network } = this.#ports;
+    if (this.#paths === undefined) return;
+    const bindsSource = await this.#twice(async () => proxy.bindsSource?.() ?? true);
+    await network?.setEnvironment(this.#paths.describeEntrance(table, bindsSource));
   }
 
   /**
@@ -179,7 +202,8 @@ export class Entrance implements Work {
   /** While a lasting entrance has no lease, no leader removes failing instances from its view. The entrance then checks them itself. */
   #tableOf({ view, leaseUntil }: Orders, { closing: _closing, opened: _opened, lasting, ...settings }: EntranceView): ProxyTable {
     const isStale = lasting === true && leaseUntil <= this.#ports.clock.now();
-    const inView = readRoutings(view);
+    const inView = readRoutings(view, this.#paths);
+    this.#untried = new Set(Object.entries(inView).flatMap(([id, routing]) => (this.#paths?.hasUnknownPath(routing) ? id : [])));
     this.#passwords.follow(Object.values(inView));
     const gates = Object.values(inView).flatMap((routing) => buildGates(routing, this.#passwords.credentialsAt));
     const parts = Object.entries(this.#checks.filter(inView, isStale)).flatMap(([id, routing]) =>
@@ -230,7 +254,7 @@ export class Entrance implements Work {
     for (const [id, routing] of Object.entries(readById(view, routingsInView))) {
       const instances =
         draining && [...new Set(draining.flatMap((one) => (serviceOfPart(one.routing) === id ? [one.instance] : [])))].toSorted();
-      if (instances === null || instances.length > drainingMax) continue;
+      if (instances === null || instances.length > drainingMax || this.#untried.has(id)) continue;
       states.set(routingsInView.key(id), {
         of: routing,
         state: { revision: routing.revision, draining: instances } satisfies RoutingReport,
@@ -257,10 +281,12 @@ export class Entrance implements Work {
   }
 }
 
-function readRoutings(view: View): Readonly<Record<string, RoutingView>> {
+function readRoutings(view: View, paths: PrivatePaths | undefined): Readonly<Record<string, RoutingView>> {
   const routings: Record<string, RoutingView> = Object.create(null);
-  for (const [id, { level7Sides, ...routing }] of routingsInView.entries(view))
-    routings[id] = { ...routing, sides: level7Sides ?? routing.sides };
+  for (const [id, { level7Sides, ...routing }] of routingsInView.entries(view)) {
+    const whole = { ...routing, sides: level7Sides ?? routing.sides };
+    routings[id] = paths?.forEntrance(whole) ?? whole;
+  }
   return routings;
 }
 

@@ -5,6 +5,7 @@
 import { planTrafficSplit } from "@aether/core/internal/delivery/routing/plan";
 import type { Instance, InstanceCheck, Routing, RoutingView, SharedCheck } from "@aether/core/internal/delivery/routing/spec";
 import { reasonOf } from "../../workloads/tasks/record.ts";
+import type { Dialled } from "./network-ports.ts";
 import { proxyTimesMs } from "./own-paths.ts";
 import type { EntrancePorts } from "./ports.ts";
 
@@ -17,7 +18,7 @@ interface Watched {
 export type CheckPorts = Pick<EntrancePorts, "log" | "checkInstance"> & { readonly clock: Pick<EntrancePorts["clock"], "now"> };
 
 /** Without a check, its port must take a connection. */
-export interface Checked extends Instance {
+export interface Checked extends Dialled<Instance> {
   readonly check?: InstanceCheck | undefined;
 }
 
@@ -66,12 +67,13 @@ export class InstanceChecks {
     return filtered;
   }
 
-  async #check(watched: Watched, { id, host, port, check = { port, timeoutMs: proxyTimesMs.connect } }: Checked): Promise<void> {
+  async #check(watched: Watched, instance: Checked): Promise<void> {
+    const { id, host, port, localAddress, check = { port, timeoutMs: proxyTimesMs.connect } } = instance;
     const { clock, log, checkInstance } = this.#ports;
     watched.nextAt = Infinity;
     this.#checks++;
     try {
-      await checkInstance?.(host, check);
+      await checkInstance?.(host, check, localAddress);
       if (watched.failures >= failuresMax) log.info("instance-passes", { instance: id });
       watched.failures = 0;
     } catch (error) {

@@ -35,9 +35,9 @@ export function splitIntoParts(id: string, routing: Routing): readonly (readonly
 
 function sideFor({ name, weight, instances, http2 }: Side, target: Target | undefined): ProxyRouting["sides"][number] {
   if (target === undefined) return { name, weight, instances, ...(http2 && { http2 }) };
-  const atTarget = instances.flatMap(({ id, host, ports = {} }) => {
+  const atTarget = instances.flatMap(({ ports = {}, ...instance }) => {
     const port = Object.hasOwn(ports, target.port) ? ports[target.port] : undefined;
-    return port === undefined ? [] : { id, host, port };
+    return port === undefined ? [] : { ...instance, port };
   });
   return { name, weight, instances: atTarget, ...(target.http2 && { http2: true }), ...(target.https && { https: true }) };
 }

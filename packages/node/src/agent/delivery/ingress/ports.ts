@@ -1,13 +1,17 @@
 /** What an entrance needs of its machine. HAProxy, the built-in proxy and the simulator's fake differ only in these. */
 import type { EntranceSettings, EntranceView, ProxyKind } from "@aether/core/internal/delivery/ingress/settings";
-import type { InstanceCheck, Routing, Side } from "@aether/core/internal/delivery/routing/spec";
+import type { Instance, InstanceCheck, Routing, Side } from "@aether/core/internal/delivery/routing/spec";
 import type { SideReading } from "@aether/core/internal/delivery/routing/traffic";
 import type { AgentPorts } from "../../ports.ts";
 import type { Gate } from "./gates.ts";
+import type { Dialled, NetworkPorts } from "./network-ports.ts";
 
 /** One part of a service: all its routes reach a side's instances at their `port`, and in the same way (parts.ts). */
 export interface ProxyRouting extends Routing {
-  readonly sides: readonly (Side & { readonly https?: true })[];
+  readonly sides: readonly (Omit<Side, "instances"> & {
+    readonly instances: readonly Dialled<Instance>[];
+    readonly https?: true;
+  })[];
 }
 
 /** All that a proxy must know. A built-in proxy outlives upgrades, so fields may only be added. */
@@ -42,6 +46,8 @@ export interface Proxy {
   draining(): Promise<readonly Draining[]>;
   cut(cut: Cut): Promise<void>;
   traffic(routings: readonly string[]): Promise<readonly SideReading[]>;
+  /** False: it ignores an instance's `localAddress`. */
+  bindsSource?(): Promise<boolean>;
 }
 
 /** A time of the agent's clock that never comes. */
@@ -75,7 +81,8 @@ export interface EntrancePorts extends Pick<AgentPorts, "clock" | "log"> {
   /** The same for the digests of passwords. */
   readonly passwordCopy?: EntrancePorts["certificateCopy"];
   /** Rejects with the reason. */
-  readonly checkInstance?: (host: string, check: InstanceCheck) => Promise<void>;
+  readonly checkInstance?: (host: string, check: InstanceCheck, localAddress?: string) => Promise<void>;
+  readonly network?: NetworkPorts | undefined;
   /** `observe` would give something new. */
   readonly onChange: () => void;
 }

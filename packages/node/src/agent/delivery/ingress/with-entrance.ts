@@ -8,10 +8,11 @@ import type { Orders, Work } from "../../ports.ts";
 import { checkInstance } from "../../workloads/resources/health-check.ts";
 import { copyOnDisk } from "../../workloads/resources/secret-copies.ts";
 import type { Entrance } from "./entrance.ts";
+import type { NetworkPorts } from "./network-ports.ts";
 import { ProxyFolder } from "./proxy-folder.ts";
 
 type EntranceOptions = Pick<NodeWorkOptions, "node" | "folder" | "clock" | "log" | "address" | "fetchSecrets" | "onChange"> &
-  Partial<Pick<NodeWorkOptions, "key">>;
+  Partial<Pick<NodeWorkOptions, "key">> & { readonly network?: NetworkPorts };
 
 /** As `aetherd agent --proxy`, it runs the built-in proxy. */
 export const proxyFlag = "--proxy";

@@ -7,7 +7,7 @@ import { parseIp } from "@aether/core/internal/kernel/ip";
 import { sharedAddresses } from "@aether/core/internal/network/addressing/blocks";
 import { reachableGroups } from "@aether/core/internal/network/policy/groups";
 import type { Refusal } from "@aether/core/internal/network/protocol/report";
-import type { NetworkPlan, PlannedInstance, HostEnvironment, TaskIdentity } from "../ports.ts";
+import type { NetworkPlan, PlannedInstance, HostEnvironment, TargetPort, TaskIdentity } from "../ports.ts";
 import { hostInterface } from "../router/names.ts";
 import {
   digestOf,
@@ -40,7 +40,8 @@ export function renderHostRules(table: string, plan: NetworkPlan, environment: H
   );
   const nodePorts = environment.nodePorts.filter(({ host, address }) => filterVersion(4, [host, address]).length === 2);
   const known = { ...environment, nodePorts };
-  const elements = nodePorts.map((nodePort) => `${nodePort.host} . ${portText(nodePort)}`);
+  const closedPorts = nodePorts.filter(({ isPublished }) => isPublished !== true);
+  const elements = closedPorts.map((nodePort) => `${nodePort.host} . ${portText(nodePort)}`);
   const chains = {
     prerouting: [`type filter hook prerouting priority ${priorities.identify}`, ...tasks.flatMap(identifyContainer)],
     output: [`type filter hook output priority ${priorities.identify}`, guardReserved(plan), ...tasks.flatMap(identifyProcess)],
@@ -48,7 +49,7 @@ export function renderHostRules(table: string, plan: NetworkPlan, environment: H
     destinations: destinationRules(plan, tasks, known),
     destinations_in: [`type nat hook prerouting priority ${priorities.destinations}`, "jump destinations"],
     destinations_out: [`type nat hook output priority ${priorities.destinations}`, "jump destinations"],
-    sources: sourceRules(plan, tasks),
+    sources: sourceRules(plan, tasks, environment),
     refuse: rejectRules,
     ...Object.fromEntries(tasks.map((task) => [taskChain(task), taskRules(task, plan, known)])),
   };
@@ -142,12 +143,24 @@ function destinationRules(plan: NetworkPlan, tasks: readonly Identified[], envir
   ];
 }
 
-function sourceRules({ own, settings }: NetworkPlan, tasks: readonly Identified[]): readonly string[] {
+function sourceRules(
+  { own, settings }: NetworkPlan,
+  tasks: readonly Identified[],
+  environment: HostEnvironment,
+): readonly string[] {
+  // Root may bind these addresses anyway.
+  const adopt = (targets: readonly TargetPort[] | undefined, source: string) =>
+    ruleWith(
+      (targets ?? []).map((target) => `${target.address} . ${portText(target)}`),
+      (list) => `${toRouter} meta skuid 0 ${destination} ${list} snat ip to ${source}`,
+    );
   const identities = tasks.map((task) => `${markOf(task)} : ${task.address}`);
   return [
     `type nat hook postrouting priority ${priorities.sources}`,
     `${toRouter} ip saddr ${elementsOf([own.agent, own.entrance, own.direct])} accept`,
     ...ruleWith(identities, (map) => `${toRouter} snat ip to ct mark map ${map}`),
+    ...adopt(environment.adoptedEntrance, own.entrance),
+    ...adopt(environment.adoptedRelay, own.agent),
     // This is an instance that calls a published port of its own node, or a forged source. Any other visitor keeps its address.
     `${toRouter} ip saddr ${settings.range} snat ip to ${sharedAddresses(settings.range).unidentified}`,
     `${fromRouter} ip saddr ${settings.range} masquerade`,

@@ -2,6 +2,7 @@
  * The router's address translation: to the resolver, from lasting addresses to instances or to the relay, and to tasks that live in the
  * host's network. It only redirects. Who may pass is decided by the filter, from the addresses before the translation.
  */
+import { isIPv4 } from "node:net";
 import type { HostPort } from "@aether/core/internal/kernel/address";
 import { sharedAddresses } from "@aether/core/internal/network/addressing/blocks";
 import type { LastingAddress, NetworkPlan, PlannedInstance, HostEnvironment } from "../ports.ts";
@@ -9,20 +10,21 @@ import { filterVersion, portText, ruleWith } from "../rule-text.ts";
 import type { Chains } from "./filter.ts";
 import { uplinkInterface } from "./names.ts";
 
-export function renderTranslation(plan: NetworkPlan, { lasting }: HostEnvironment): Chains {
+export function renderTranslation(plan: NetworkPlan, { lasting, resolverPort = 53 }: HostEnvironment): Chains {
   const { own, settings } = plan;
   const here = plan.instances.filter(({ isHere }) => isHere);
   const onHost = new Map(here.filter(({ link }) => link === "host").map((instance) => [instance.address, instance]));
+  const guests = here.filter(({ link }) => link === "tap").map(({ address }) => address);
   const hosts = [...onHost.values()].map(({ host }) => host);
   return {
     destinations: [
       "type nat hook prerouting priority dstnat",
-      `ip daddr ${sharedAddresses(settings.range).gateway} meta l4proto { tcp, udp } th dport 53 dnat to ${own.agent}`,
+      `ip daddr ${sharedAddresses(settings.range).gateway} meta l4proto { tcp, udp } th dport 53 dnat to ${own.agent}:${resolverPort}`,
       ...ruleWith(
         here.flatMap(portTranslations),
         (map) => `dnat ip addr . port to ip daddr . meta l4proto . th dport map ${map}`,
       ),
-      ...lasting.flatMap((address) => lastingRules(address, onHost)),
+      ...lasting.flatMap((address) => lastingRules(address, onHost, guests)),
     ],
     hairpins: [
       "type nat hook postrouting priority srcnat",
@@ -50,17 +52,23 @@ function portTranslations({ address, link, host, ports }: PlannedInstance): read
 function lastingRules(
   { host, forwards, instances }: LastingAddress,
   onHost: ReadonlyMap<string, PlannedInstance>,
+  guests: readonly string[],
 ): readonly string[] {
   // A connection is translated only once here, so one to a task on this host goes straight to the node's port.
   const targetOf = (instance: HostPort): string => `${onHost.get(instance.host)?.host ?? instance.host} . ${instance.port}`;
   const declared = forwards.flatMap(({ port, relayPort, protocol, isDirect, sides }) => {
     const match = `ip daddr ${host} ${protocol === "udp" ? "udp" : "tcp"} dport ${port}`;
-    if (!isDirect) return [`${match} dnat to ${host}:${relayPort}`];
-    return sides.map(({ weight, instances: ready }, index) => {
-      const rest = sides.slice(index).reduce((sum, side) => sum + side.weight, 0);
-      const share = weight < rest ? ` numgen random mod ${rest} < ${weight}` : "";
-      return `${match}${share} dnat ip addr . port to ${chooseAmong(ready.map(targetOf))}`;
-    });
+    const direct = (from: string) =>
+      sides.map(({ weight, instances: ready }, index) => {
+        const rest = sides.slice(index).reduce((sum, side) => sum + side.weight, 0);
+        const share = weight < rest ? ` numgen random mod ${rest} < ${weight}` : "";
+        return `${from}${match}${share} dnat ip addr . port to ${chooseAmong(ready.map(targetOf))}`;
+      });
+    if (isDirect) return direct("");
+    // A connection through the relay could not follow a guest to another node.
+    const isIpv4 = sides.every((side) => side.instances.every((instance) => isIPv4(instance.host)));
+    const ofGuests = protocol !== "udp" && isIpv4 ? ruleWith(guests, (list) => `ip saddr ${list} `).flatMap(direct) : [];
+    return [...ofGuests, `${match} dnat to ${host}:${relayPort}`];
   });
   const withInterface = filterVersion(4, instances).filter((address) => !onHost.has(address));
   return withInterface.length === 0 ? declared : [...declared, `ip daddr ${host} dnat to ${chooseAmong(withInterface)}`];

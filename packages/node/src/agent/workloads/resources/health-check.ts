@@ -13,6 +13,9 @@ import { redactedExcerpt } from "./check-output.ts";
 import { withSecrets } from "./secrets.ts";
 import type { TaskSecrets } from "./task-secrets.ts";
 
+/** A task with an interface admits the agent only from `localAddress`. */
+export type LocatedTask = Task & { readonly localAddress?: string | undefined };
+
 type Secrets = Pick<TaskSecrets, "of" | "valuesOf">;
 
 const keptCharsMax = 4_096;
@@ -21,7 +24,7 @@ const lastOutputMs = 100;
 
 /** Rejects with the reason if the check fails. The reason quotes the check's output only if `secrets` can tell what to hide in it. */
 export async function checkHealth(
-  task: Task,
+  task: LocatedTask,
   exec: (command: readonly string[]) => Promise<Execution>,
   signal: AbortSignal,
   kind: CheckKind = "health",
@@ -40,15 +43,15 @@ export async function checkHealth(
 }
 
 /** Checks an instance that may be on another node, for a node that routes to it. Rejects with the reason. */
-export async function checkInstance(host: string, check: InstanceCheck): Promise<void> {
-  const failure = await ask(host, check, AbortSignal.timeout(check.timeoutMs));
+export async function checkInstance(host: string, check: InstanceCheck, localAddress?: string): Promise<void> {
+  const failure = await ask({ host, localAddress }, check, AbortSignal.timeout(check.timeoutMs));
   if (failure !== undefined) throw new Error(failure.reason);
 }
 
 /** Undefined: the check has passed. */
 type Failure = { readonly reason: string; readonly output: string } | undefined;
 
-async function askPort(task: Task, check: Check, signal: AbortSignal, secrets: Secrets | undefined): Promise<Failure> {
+async function askPort(task: LocatedTask, check: Check, signal: AbortSignal, secrets: Secrets | undefined): Promise<Failure> {
   // Node would take an empty host for the node itself.
   if (task.host === "") return { reason: "the machine has no address yet", output: "" };
   const { path = "/" } = check;
@@ -59,7 +62,7 @@ async function askPort(task: Task, check: Check, signal: AbortSignal, secrets: S
     isTls: declared?.protocol === "https",
     headers: await resolveHeaders(task, check, secrets),
   };
-  return ask(task.host, { port, ...http }, signal).catch((error: NodeJS.ErrnoException) => {
+  return ask(task, { port, ...http }, signal).catch((error: NodeJS.ErrnoException) => {
     if (error.code !== "ECONNREFUSED" || declared === undefined) throw error;
     // The usual cause is a program that listens on a port of its own choice.
     const references = `${declared === task.template.ports[0] ? "$PORT or " : ""}\${ports:${declared.name}}`;
@@ -69,9 +72,13 @@ async function askPort(task: Task, check: Check, signal: AbortSignal, secrets: S
 }
 
 /** Without a path, the port must take a connection. With one, a GET must be answered with 2xx or 3xx. Network errors reject. */
-async function ask(host: string, check: Omit<InstanceCheck, "timeoutMs">, signal: AbortSignal): Promise<Failure> {
+async function ask(
+  { host, localAddress }: Pick<LocatedTask, "host" | "localAddress">,
+  check: Omit<InstanceCheck, "timeoutMs">,
+  signal: AbortSignal,
+): Promise<Failure> {
   const { port, path, isTls, headers } = check;
-  const target = { host, port, signal };
+  const target = { host, port, signal, ...(localAddress !== undefined && { localAddress }) };
   if (path === undefined) {
     const socket = connect(target);
     await once(socket, "connect").finally(() => socket.destroy());

@@ -39,6 +39,8 @@ export interface Task extends NodeAssignment {
     /** The agent may still be rolled back to one that does not mount these, so the links in the working folder do not use them. */
     readonly mayMeetOlderAgent?: boolean;
   };
+  /** How its latest start was joined to the private network. */
+  readonly network?: { readonly address: string; readonly link: "veth" | "tap" | "host" };
   /** The resolver that it got at its latest start. Absent: it has the node's own resolvers. */
   readonly resolver?: TaskResolver;
   /** The environment variables that describe the services that it uses, as of its latest start. */

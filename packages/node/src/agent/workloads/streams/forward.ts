@@ -2,6 +2,7 @@
 import { once } from "node:events";
 import { connect } from "node:net";
 import { networkInterfaces } from "node:os";
+import type { LocatedTask } from "../resources/health-check.ts";
 import type { Task } from "../runtime/runtime.ts";
 import { breakConnection, carryConnection, connectionOptions } from "./connection.ts";
 import { channels, type StreamEnd } from "./stream-end.ts";
@@ -9,9 +10,13 @@ import { channels, type StreamEnd } from "./stream-end.ts";
 const connectMs = 10_000;
 
 /** Resolves when both directions have ended. Rejects with a sentence for the client. */
-export async function serveForward(end: StreamEnd, task: Task, name: string): Promise<void> {
+export async function serveForward(end: StreamEnd, task: LocatedTask, name: string): Promise<void> {
   const { host, port } = addressOfPort(task, name);
-  const socket = connect({ host, port, ...connectionOptions }).on("error", () => undefined);
+  const { localAddress } = task;
+  const socket = connect({ host, port, ...(localAddress !== undefined && { localAddress }), ...connectionOptions }).on(
+    "error",
+    () => undefined,
+  );
   void end.closed.then(() => breakConnection(socket));
   const late = AbortSignal.timeout(connectMs);
   await once(socket, "connect", { signal: late }).catch(({ code }: NodeJS.ErrnoException) => {

@@ -26,6 +26,7 @@ export function relayDatagrams(server: Socket, targets: Targets, admits: (source
     if (instance === undefined) return undefined;
     if (flows.size >= flowsMax) end(flows.keys().next().value ?? "");
     const socket = createSocket(isIPv6(instance.host) ? "udp6" : "udp4").on("error", () => undefined);
+    if (instance.localAddress !== undefined) socket.bind(0, instance.localAddress);
     socket.on("message", (answer, { port }) => port === instance.port && server.send(answer, client.port, client.host));
     return flows.set(key, { socket, instance, timer: setTimeout(end, idleMs, key) }).get(key);
   };

@@ -1,11 +1,11 @@
 /** The relay: it listens at a node's lasting addresses, and passes connections on to instances. */
 import { createSocket } from "node:dgram";
 import { once } from "node:events";
-import { existsSync, readFileSync, rmSync } from "node:fs";
+import { existsSync, readFileSync, rmSync, writeFileSync } from "node:fs";
 import { BlockList, createServer, isIPv6 } from "node:net";
 import { isLoopback } from "@aether/core/internal/kernel/address";
 import { listenFault } from "../../ingress/free-port.ts";
-import { controlSocket, tableFile, trafficSocket, type Forward, type RelayTable } from "../table.ts";
+import { bindsSourceFile, controlSocket, tableFile, trafficSocket, type Forward, type RelayTable } from "../table.ts";
 import { Connection, socketOptions, type Count } from "./connection.ts";
 import { Counters } from "./counters.ts";
 import { relayDatagrams } from "./datagrams.ts";
@@ -25,6 +25,7 @@ export async function serveRelay(): Promise<void> {
   const { dataDir, forwards } = read();
   let applied = relay.apply(forwards);
   const applyAgain = () => (applied = applied.then(() => relay.apply(read().forwards)));
+  writeFileSync(bindsSourceFile, String(process.pid));
   for (const path of [controlSocket, trafficSocket]) rmSync(path, { force: true });
   createServer((socket) => {
     socket.on("error", () => undefined).resume();

@@ -1,5 +1,6 @@
 /** Chooses among the instances behind one port of a lasting address. */
 import { addressText, type HostPort } from "@aether/core/internal/kernel/address";
+import type { Dialled } from "../../ingress/network-ports.ts";
 import type { Side } from "../table.ts";
 
 /** An instance that took no connection is the last choice for so long. */
@@ -37,7 +38,7 @@ export class Targets {
   }
 
   /** The side's instances in turn. If they are all shunned, those of the other side. */
-  pick(side = this.pickSide()): HostPort | undefined {
+  pick(side = this.pickSide()): Dialled<HostPort> | undefined {
     if (side === undefined) return undefined;
     const turn = (this.#turns.get(side) ?? Math.floor(Math.random() * side.instances.length)) + 1;
     this.#turns.set(side, turn);

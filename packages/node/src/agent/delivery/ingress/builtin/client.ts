@@ -36,9 +36,15 @@ export class BuiltinProxy implements ProxyProgram {
   async isOutdated(table: ProxyTable): Promise<boolean> {
     if (table.settings.proxyProtocol === true) return true;
     const level = levelOf(table);
-    if (level < 6) return false;
+    return level >= 6 && (await this.#readLevel()) < level;
+  }
+
+  /** A source address is no reason for a restart, which would lose requests. The kernel gives an older proxy that address. */
+  bindsSource = async (): Promise<boolean> => (await this.#readLevel()) >= 7;
+
+  async #readLevel(): Promise<number> {
     const reply = await exchange(this.#folder.pathOf(controlSocket), JSON.stringify({ t: "level" } satisfies Order));
-    return ((JSON.parse(reply) as { readonly result?: number }).result ?? 0) < level;
+    return (JSON.parse(reply) as { readonly result?: number }).result ?? 0;
   }
 
   async #ask<T>(order: Order): Promise<T> {

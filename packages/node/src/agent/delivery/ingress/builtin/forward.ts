@@ -21,7 +21,7 @@ import { withPage } from "./gate.ts";
 import { endToEnd, expectsContinue, isTooLarge, requestHeaders } from "./headers.ts";
 import type { Pool, Target } from "./pool.ts";
 import type { Destination, OwnAnswer } from "./router.ts";
-import { tlsOptions, tlsUpstream, upstream } from "./upstream.ts";
+import { dialOptions, tlsOptions, tlsUpstream, upstream } from "./upstream.ts";
 import { peerAddress } from "./visitor.ts";
 
 /** The proxy's own answer for one kind of failure. `untaken` means that no instance took the request. */
@@ -86,7 +86,7 @@ export function forwardRequest(request: IncomingMessage, response: ServerRespons
   const attempt = (target: Target | null): void => {
     if (target === null) return fail(failure(503, limits, "untaken"));
     const transport = target.https ? { agent: tlsUpstream, ...tlsOptions(destination.serverName) } : { agent: upstream };
-    const options = { host: target.host, port: target.port, path: url, headers, ...transport };
+    const options = { ...dialOptions(target), path: url, headers, ...transport };
     outgoing = sendOnce(request, options, limits, (how, mayRepeat, isAtFault) => {
       if (!mayRepeat || !attempts.retry(isAtFault)) fail(how);
     }).once("response", relay);
@@ -246,7 +246,7 @@ function withInstance(
   let server: Socket | undefined;
   const attempt = (target: Target | null): void => {
     if (target === null) return fail(attempts.pool);
-    const options = { host: target.host, port: target.port, allowHalfOpen: true };
+    const options = { ...dialOptions(target), allowHalfOpen: true };
     const own: Socket = target.https ? connectSecurely({ ...options, ...tlsOptions(destination.serverName) }) : connect(options);
     server = own.setNoDelay();
     let isConnected = false;

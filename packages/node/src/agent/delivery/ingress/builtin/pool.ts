@@ -3,13 +3,14 @@ import { randomUUID } from "node:crypto";
 import { latencyBucket, noTraffic } from "@aether/core/internal/delivery/routing/counters";
 import type { Instance } from "@aether/core/internal/delivery/routing/spec";
 import type { Traffic } from "@aether/core/internal/delivery/routing/traffic";
+import type { Dialled } from "../network-ports.ts";
 import { proxyTimesMs } from "../own-paths.ts";
 import type { Cut } from "../ports.ts";
 
 /** An instance, with the `requests` and the `connections` that are open to it. */
 export interface Target extends Listed, Record<Cut["what"], Set<Use>> {}
 
-type Listed = Instance & { readonly https?: true };
+type Listed = Dialled<Instance> & { readonly https?: true };
 
 /** A request or connection that wants an instance. It is given one, or null when none is left or the wait was too long. */
 export interface Use {
@@ -21,7 +22,7 @@ export interface Use {
 }
 
 const queueMax = 10_000;
-const keyOf = ({ id, host, port, https }: Listed): string => `${id} ${host} ${port} ${https}`;
+const keyOf = ({ id, host, port, https, localAddress }: Listed): string => `${id} ${host} ${port} ${https} ${localAddress}`;
 
 export class Pool {
   /** Identifies these counters, so that a reader notices when the counts have started again at 0. */

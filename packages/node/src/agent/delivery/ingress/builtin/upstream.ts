@@ -2,6 +2,7 @@
 import { Agent, type ClientRequestArgs } from "node:http";
 import { Agent as HttpsAgent } from "node:https";
 import { isIP, Socket, type TcpNetConnectOpts } from "node:net";
+import type { Target } from "./pool.ts";
 
 type Done = (error?: Error | null) => void;
 
@@ -35,6 +36,12 @@ class Upstream extends Agent {
 /** Closes idle connections before the instance would: a Node.js server does so after 5 s. */
 export const upstream = new Upstream({ keepAlive: true, timeout: 2_000 });
 export const tlsUpstream = new HttpsAgent({ keepAlive: true, timeout: 2_000 });
+
+export const dialOptions = ({ host, port, localAddress }: Target) => ({
+  host,
+  port,
+  ...(localAddress !== undefined && { localAddress }),
+});
 
 /** An instance has no name that a certificate could prove, so any certificate is accepted. SNI takes no IP address (RFC 6066, 3). */
 export const tlsOptions = (name = "") => ({

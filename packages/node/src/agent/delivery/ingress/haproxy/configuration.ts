@@ -47,8 +47,9 @@ const rewriteBytes = 4_096;
 export const latencyMap = latencyBoundsMs.map((bound, at) => `${at === 0 ? "" : 0}:${bound} ${at}\n`).join("");
 
 /** A server that is added at run time has no defaults, and would keep no idle connection. */
-export const serverOptions = (lane: string, { address, concurrency, role, http2, https }: Server): string =>
+export const serverOptions = (lane: string, { address, source, concurrency, role, http2, https }: Server): string =>
   address +
+  (source === undefined ? "" : ` source ${source}`) +
   (https && lane !== "t" ? tlsOptions[lane === http2Lane ? "http2" : "http1"] : "") +
   (http2 && lane === http2Lane ? http2ServerOptions : "") +
   (isRequestLane(lane) ? ` maxconn ${concurrency} pool-max-conn -1 pool-purge-delay 2s` : "") +

@@ -5,6 +5,7 @@
 import { addressText } from "@aether/core/internal/kernel/address";
 import { anyHost, fallbacksOf, isHttp, planTrafficSplit, routeText } from "@aether/core/internal/delivery/routing/plan";
 import type { HttpRoute, Instance, Routing, Rule } from "@aether/core/internal/delivery/routing/spec";
+import type { Dialled } from "../network-ports.ts";
 import type { ProxyTable } from "../ports.ts";
 import { digestOf } from "../sticky-sessions.ts";
 import { addGate } from "./gate-rules.ts";
@@ -24,6 +25,8 @@ export type MapName = (typeof mapNames)[number];
 export interface Server {
   readonly pool: number;
   readonly address: string;
+  /** In the private network. */
+  readonly source?: string;
   readonly concurrency: number;
   readonly routing: string;
   readonly instance: string;
@@ -61,7 +64,7 @@ export function buildLayout(
     const poolOf = (side: string): number => pools.get(sideKey(id, side)) ?? 0;
     for (const { name, instances, http2, https } of routing.sides) {
       if (http2) http2Pools.set(String(poolOf(name)), http2Lane);
-      const add = (instance: Instance, role?: Server["role"]): void => {
+      const add = (instance: Dialled<Instance>, role?: Server["role"]): void => {
         const server = {
           pool: poolOf(name),
           address: addressText(instance),
@@ -70,6 +73,7 @@ export function buildLayout(
           ...(role && { role }),
           ...(http2 && { http2 }),
           ...(https && { https }),
+          ...(instance.localAddress !== undefined && { source: instance.localAddress }),
         };
         const prefix = role === "backup" ? backupPrefix : "s";
         servers.set(prefix + digestOf(JSON.stringify(server)), { ...server, concurrency: routing.concurrency });

@@ -1,0 +1,112 @@
+/** Who may use each lasting address in the private network, as rules for the relay, the host and the router. It is loaded only with the network. */
+import { parseIp } from "@aether/core/internal/kernel/ip";
+import { networkAddressesInView } from "@aether/core/internal/network/protocol/view-key";
+import type { View } from "../../ports.ts";
+import type { Task } from "../../workloads/runtime/runtime.ts";
+import type { Directory } from "../dns/directory.ts";
+import type { NetworkEnvironment, RoutedAddress } from "../ingress/network-ports.ts";
+import { listPrivateTargets, type PrivatePaths } from "../ingress/private-paths.ts";
+import type { Binding } from "./bindings.ts";
+import { translationsOf, type Translations } from "./kernel.ts";
+import type { Forward } from "./table.ts";
+
+export interface Bound {
+  readonly binding: Binding;
+  readonly forwards: readonly Forward[];
+}
+
+export interface Served {
+  /** For the relay. */
+  readonly forwards: readonly Forward[];
+  readonly needsRelay: boolean;
+  readonly translations: Translations;
+  readonly lasting: readonly RoutedAddress[];
+}
+
+/** The host's interface to the router. */
+const fromRouter = 'iifname "aether0"';
+
+export class PrivateAddresses {
+  readonly #paths: PrivatePaths;
+  readonly #directory: Directory;
+  /** By placement. */
+  readonly #addresses: ReadonlyMap<string, string>;
+  /** Resolves when the router has it. */
+  readonly publish: (change: Pick<NetworkEnvironment, "lasting" | "adoptedRelay">) => Promise<void>;
+
+  constructor(view: Pick<View, "things">, paths: PrivatePaths, directory: Directory, publish: PrivateAddresses["publish"]) {
+    this.#paths = paths;
+    this.#directory = directory;
+    this.#addresses = new Map(networkAddressesInView.entries(view).map(([address, { placement }]) => [placement, address]));
+    this.publish = publish;
+  }
+
+  /** An instance whose path is broken is left out while its release has another. */
+  instancesOf(workload: string, tenant: string | null) {
+    const all = this.#paths.dial(this.#directory.instancesOf(workload, tenant), "agent");
+    const open = all.filter((one) => !this.#paths.isBroken(one));
+    return open.length > 0 ? open : all;
+  }
+
+  /** `tasks` have their peers among their `uses`. Undefined without a router: the node then serves its addresses as without the network. */
+  serve(bound: readonly Bound[], tasks: readonly Task[]): Served | undefined {
+    if (this.#paths.sources === undefined) return undefined;
+    const all = bound.map((one) => this.#serveOne(one, tasks));
+    return {
+      forwards: all.flatMap(({ forwards }) => forwards),
+      needsRelay: all.some(({ needsRelay }) => needsRelay),
+      translations: {
+        output: all.flatMap(({ translations }) => translations.output),
+        prerouting: all.flatMap(({ translations }) => translations.prerouting),
+      },
+      lasting: all.flatMap(({ lasting }) => lasting),
+    };
+  }
+
+  listDatagramTargets = (forwards: readonly Forward[]): NetworkEnvironment["adoptedRelay"] =>
+    forwards.flatMap(({ protocol, sides }) =>
+      protocol === "udp" ? sides.flatMap(({ instances }) => listPrivateTargets(instances, "udp")) : [],
+    );
+
+  #serveOne({ binding: { service, tenant, host }, forwards }: Bound, tasks: readonly Task[]): Served {
+    const row = this.#directory.addressOf(service, tenant);
+    const users =
+      row === undefined ? [] : tasks.filter((task) => task.tenant === tenant && task.template.uses?.includes(service));
+    const callers = [...new Set(users.map(({ id }) => id))].toSorted();
+    const sources = callers.flatMap((id) => this.#addresses.get(id) ?? []);
+    // As at the declared ports, a candidate gets nothing before it is given a share.
+    const sides = row?.sides.filter(({ weight }) => weight > 0) ?? [];
+    const ready = sides.flatMap(({ workload }) => this.instancesOf(workload, tenant));
+    const instances = ready.flatMap(({ id, address }) => (this.#directory.hasInterface(id) ? (address ?? []) : []));
+
+    // The network's table marks the connections of a task on the host with its address. No other program may borrow the relay's rights.
+    const marks = `ct mark { ${sources.map((address) => parseIp(address)?.value).join(", ")} } `;
+    const ofTasks = translationsOf(sources.length === 0 ? [] : forwards, marks);
+    const otherPorts =
+      sources.length === 0 || instances.length === 0 ? [] : [`${marks}ip daddr ${host} dnat to ${chooseAmong(instances)}`];
+    // While the cluster only counts, a task that the host cannot tell from other programs keeps its way, through the relay.
+    const open = this.#paths.isEnforcing ? [] : forwards.map(throughRelayIfPrivate);
+    const ofOthers = translationsOf(open);
+    const ofRouter = forwards.map(
+      ({ protocol, relayPort }) =>
+        `${fromRouter} ip daddr ${host} ${protocol === "udp" ? "udp" : "tcp"} dport ${relayPort} accept`,
+    );
+    return {
+      forwards: forwards.map((forward) => ({ ...forward, subnets: [...forward.subnets, ...sources.map((one) => `${one}/32`)] })),
+      needsRelay: [...forwards, ...open].some(({ isDirect }) => !isDirect),
+      translations: {
+        output: [...ofTasks.output, ...ofOthers.output, ...otherPorts],
+        prerouting: [...ofRouter, ...ofTasks.prerouting, ...ofOthers.prerouting, ...otherPorts],
+      },
+      lasting: [{ service, host, callers, forwards, instances }],
+    };
+  }
+}
+
+function throughRelayIfPrivate(forward: Forward): Forward {
+  const isPrivate = forward.sides.some(({ instances }) => instances.some(({ localAddress }) => localAddress !== undefined));
+  return isPrivate ? { ...forward, isDirect: false } : forward;
+}
+
+const chooseAmong = (hosts: readonly string[]): string =>
+  `numgen random mod ${hosts.length} map { ${hosts.map((host, turn) => `${turn} : ${host}`).join(", ")} }`;

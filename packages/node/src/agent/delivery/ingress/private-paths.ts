@@ -1,0 +1,77 @@
+/** How a node's proxies reach instances while the cluster has a private network. It is loaded only then. */
+import { portPolicyInView } from "@aether/core/internal/cluster/cluster/view-key";
+import { isHttp, planTrafficSplit } from "@aether/core/internal/delivery/routing/plan";
+import type { RoutingView } from "@aether/core/internal/delivery/routing/spec";
+import { reservedAddresses, type ReservedAddresses } from "@aether/core/internal/network/addressing/blocks";
+import { networkNodesInView } from "@aether/core/internal/network/protocol/view-key";
+import type { View } from "../../ports.ts";
+import type { Dialled, NetworkPorts, NetworkTarget } from "./network-ports.ts";
+import type { ProxyTable } from "./ports.ts";
+
+interface Addressed {
+  readonly host: string;
+  readonly address?: string | undefined;
+}
+
+export class PrivatePaths {
+  readonly isEnforcing: boolean;
+  /** Undefined without a router. They come from the view, so an agent that restarts gives its proxies the table that they have. */
+  readonly sources: ReservedAddresses | undefined;
+  readonly #network: Pick<NetworkPorts, "pathTo" | "tunnels">;
+
+  constructor(view: Pick<View, "things">, node: string, network: Pick<NetworkPorts, "pathTo" | "tunnels">) {
+    const { keys, blocks: [block] = [] } = networkNodesInView.get(view, node) ?? {};
+    this.isEnforcing = portPolicyInView.entries(view)[0]?.[1].network?.mode === "enforcing";
+    this.sources = keys === undefined || block === undefined ? undefined : reservedAddresses(block);
+    this.#network = network;
+  }
+
+  /** A closed UDP port must not break a cluster that only counts. So there a pair keeps the node's port until its path has been open. */
+  isPrivate({ host, address }: Addressed): boolean {
+    if (address === undefined) return false;
+    if (this.isEnforcing || host === address) return true;
+    return this.sources !== undefined && this.#network.tunnels?.hasBeenOpen?.(address) === true;
+  }
+
+  /** Where to connect, and from which address. Without a router a private address would leave by the default route, so it is left out. */
+  dial<Instance extends Addressed>(instances: readonly Instance[], source: "entrance" | "agent"): readonly Dialled<Instance>[] {
+    return instances.flatMap((instance) => {
+      if (!this.isPrivate(instance)) return [instance];
+      return this.sources === undefined ? [] : [{ ...instance, host: instance.address, localAddress: this.sources[source] }];
+    });
+  }
+
+  isBroken = (instance: Dialled<Addressed>): boolean => this.#stateOf(instance) === "broken";
+
+  /** An instance whose path is broken is left out, unless nothing would serve then. */
+  forEntrance(routing: RoutingView): RoutingView {
+    const all = routing.sides.map((side) => ({ ...side, instances: this.dial(side.instances, "entrance") }));
+    const open = all.map((side) => ({ ...side, instances: side.instances.filter((one) => !this.isBroken(one)) }));
+    return { ...routing, sides: planTrafficSplit({ sides: open, rules: [] }).shares.length > 0 ? open : all };
+  }
+
+  /** The old instances stop once a revision is confirmed, so the ways to the new ones must have been tried by then. */
+  hasUnknownPath = ({ sides }: Pick<RoutingView, "sides">): boolean =>
+    sides.some(({ instances }) => instances.some((one) => this.#stateOf(one) === "unknown"));
+
+  /** What the kernel must know of an entrance. `bindsSource` is false for a built-in proxy that 0.6.0 has started. */
+  describeEntrance({ settings, routings }: ProxyTable, bindsSource: boolean) {
+    const all = Object.values(routings);
+    const tcpPorts = all.flatMap(({ routes }) => routes.flatMap((route) => (isHttp(route) ? [] : route.port)));
+    const instances = bindsSource ? [] : all.flatMap(({ sides }) => sides.flatMap((side) => side.instances));
+    return {
+      publicPorts: [settings.httpPort, settings.httpsPort, ...tcpPorts].map((port) => ({ protocol: "tcp" as const, port })),
+      adoptedEntrance: listPrivateTargets(instances, "tcp"),
+    };
+  }
+
+  #stateOf({ host, localAddress }: Dialled<Addressed>): ReturnType<NetworkPorts["pathTo"]> {
+    return localAddress === undefined ? "open" : this.#network.pathTo(host);
+  }
+}
+
+export const listPrivateTargets = (
+  instances: readonly Dialled<{ readonly host: string; readonly port: number }>[],
+  protocol: NetworkTarget["protocol"],
+): readonly NetworkTarget[] =>
+  instances.flatMap(({ host, port, localAddress }) => (localAddress === undefined ? [] : { address: host, protocol, port }));
