@@ -9,6 +9,7 @@ import { routeText } from "../routing/spec.ts";
 import { WorkloadReader, type FileEnvironment } from "../../workloads/file/reader.ts";
 import { sectionsByName, topKeys } from "../../workloads/file/schema.ts";
 import { declareCopy, readCopyNames, type CopyNames } from "./copy.ts";
+import { withDataName } from "./data-name.ts";
 import { readJobs, type ParsedJob } from "./job.ts";
 import { translate } from "./original-form.ts";
 import { readScaling } from "./scaling.ts";
@@ -54,7 +55,7 @@ export function parseBlueprint(text: string, around: FileEnvironment, { name, st
   const staged = applyStage(translated.tree, stage);
   const names = readCopyNames(translated.tree, staged.tree, around, { name, stage });
   const reader = new WorkloadReader(names.around);
-  const volumes = shareVolumes(reader, { ...staged.tree, ...(name !== undefined && { name }) });
+  const volumes = shareVolumes(reader, { ...withDataName(staged.tree, names.dataName), ...(name !== undefined && { name }) });
   const blueprint = checkMounts(reader, volumes, readBlueprint(reader, volumes.tree, names, strategy, translated.slices));
   const renames = readRenames(reader, translated.tree, stage, blueprint);
 

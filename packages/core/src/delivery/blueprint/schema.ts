@@ -46,6 +46,12 @@ export const applicationKeys = {
     "none",
     "The application of that name, if there is one, becomes this one, with its data.",
   ),
+  data_name: key(
+    is.name,
+    '"old-shop"',
+    "the `name` beside it",
+    "What `${env:app.name}` stands for in the paths of secrets, backup repositories, nodes' folders and standalone volumes.",
+  ),
   tenant: key(is.name, '"shop"', "none", "Whose application it is."),
   stage: key(is.name, '"production"', "none", "The stage that is deployed without `--stage`."),
   generated_secrets: key(

@@ -11,6 +11,7 @@ const optional = Schema.optionalKey;
 /** The kinds of thing that two copies can share. The key of a question is KIND:NAME. */
 export const sharedKinds = ["service", "secret", "host", "repository", "volume", "folder", "group"] as const;
 export const answersMax = 256;
+export const relativesMax = 128;
 /** Answers every question. A plan of `apply` uses it, and then asks by its own warnings. */
 export const everyAnswer = "*";
 
@@ -19,6 +20,8 @@ export const CopyDeclaration = Schema.Struct({
   ...Origin.fields,
   /** It has its name from `--name`. */
   isPreview: optional(Schema.Literal(true)),
+  /** The other names in its blueprint: those of stages, and former ones. Applications of these names are copies too. */
+  relatives: optional(listOf(Name, relativesMax)),
   /** The keys of the questions that are answered with yes. */
   confirm: optional(listOf(text(1_100), answersMax)),
 });

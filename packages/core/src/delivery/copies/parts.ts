@@ -56,13 +56,18 @@ export function readCopy(world: World, application: string): Copy {
 
 /** The services of the applications that have one of these names, or are copies of it. */
 export const listRelatives = (world: World, blueprints: readonly string[]): readonly ServiceRow[] =>
-  blueprints
-    .flatMap((name) => withRenames(world, name))
+  [...new Set(blueprints.flatMap((name) => listBlueprintNames(world, name)))]
     .flatMap((name) => [...world.by(services, "application", name), ...world.by(services, "copyOf", name)])
     .map(({ row }) => row);
 
+/** The names under which the copies of this one are on record. It may be a copy itself. */
+function listBlueprintNames(world: World, name: string): readonly string[] {
+  const copyOf = world.by(services, "application", name)[0]?.row.copyOf;
+  return [name, ...(copyOf === undefined ? [] : [copyOf])].flatMap((each) => withRenames(world, each));
+}
+
 /** Copies name their blueprint as it was called at their last deployment, which may have been before or after its rename. */
-function withRenames(world: World, name: string): readonly string[] {
+export function withRenames(world: World, name: string): readonly string[] {
   const later = world.by(services, "formerApplication", name).map(({ row }) => row.application);
   const formerNames = world.by(services, "application", name).flatMap(({ row }) => row.formerNames ?? []);
   return [...new Set([name, ...later, ...formerNames.flatMap((fullName) => fullName.split("/", 1))])];

@@ -20,8 +20,9 @@ import { everyAnswer } from "./commands.ts";
 import { ServiceOriginSet } from "./events.ts";
 import { generatedSecretsRefusal } from "./generated-secrets.ts";
 import { planLifetime } from "./lifetime.ts";
-import { declaredCopy, listRelatives, readCopy, type Copy } from "./parts.ts";
-import { askAboutSharing, askAboutStage, questionsRefusal, warnOfSharing } from "./questions.ts";
+import { findMoves } from "./moved.ts";
+import { declaredCopy, listRelatives, readCopy, withRenames, type Copy } from "./parts.ts";
+import { askAboutMove, askAboutSharing, askAboutStage, questionsRefusal, warnOfSharing } from "./questions.ts";
 import type { CopyPlan } from "./shapes.ts";
 import { findSharings } from "./sharing.ts";
 import { isExpired, originOf } from "./state.ts";
@@ -50,7 +51,9 @@ export function planCopy(
   const running = readCopy(world, command.id);
   const others = readOthers(world, context.actor, command, origin.copyOf);
   const refusal =
-    replacementRefusal(command, row) ?? routeRefusal(wanted, running, others) ?? generatedSecretsRefusal(world, command, wanted);
+    replacementRefusal(world, command, row) ??
+    routeRefusal(wanted, running, others) ??
+    generatedSecretsRefusal(world, command, wanted);
   if (refusal !== null) return refusal;
 
   // Services that the blueprint lacks run on, and belong to the copy as before.
@@ -62,7 +65,12 @@ export function planCopy(
   const sharings = findSharings(world, wanted, others).filter(({ key }) => !confirm.includes(key));
   const sharedBefore = new Set(findSharings(world, running, others).map(({ key }) => key));
   const { kept = [], added = [] } = Object.groupBy(sharings, ({ key }) => (sharedBefore.has(key) ? "kept" : "added"));
-  const questions = [...askIfStageChanges(command, row), ...added.map((sharing) => askAboutSharing(command.id, sharing))];
+  const moves = findMoves(world, running, wanted).map((move) => askAboutMove(command.id, move));
+  const questions = [
+    ...askIfStageChanges(command, row),
+    ...moves.filter(({ key }) => !confirm.includes(key)),
+    ...added.map((sharing) => askAboutSharing(command.id, sharing)),
+  ];
   const unanswered = command.dryRun === true || confirm.includes(everyAnswer) ? null : questionsRefusal(questions);
   if (unanswered !== null) return unanswered;
 
@@ -90,27 +98,38 @@ function levelRefusal({ isPreview, generatedSecrets = [], lifetimeMs }: Deploy):
 /**
  * Anybody can write any `copyOf`. So a tenant's people learn nothing of another tenant's application by it, and a copy in another tenant
  * raises no question for the original.
+ *
+ * If a preview's original does not run, it may run under a name that the file does not state. Then all of the tenant's applications count.
  */
 function readOthers(
   world: World,
   actor: Identity,
-  { id: application, tenant }: Deploy,
+  { id: application, tenant, isPreview, relatives = [] }: Deploy,
   copyOf: string | undefined,
 ): readonly Copy[] {
+  const named = [...(copyOf === undefined ? [] : [copyOf]), ...relatives];
   const counts = (row: ServiceRow): boolean =>
-    row.tenant === (tenant ?? null) || (row.application === copyOf && sees(actor, row.tenant));
-  const relatives = listRelatives(world, copyOf === undefined ? [application] : [application, copyOf]);
-  const names = relatives.flatMap((row) => (row.application !== application && counts(row) ? row.application : []));
+    row.tenant === (tenant ?? null) || (copyOf !== undefined && named.includes(row.application) && sees(actor, row.tenant));
+  const related = listRelatives(world, [application, ...named]);
+  const lacksOriginal = isPreview === true && !related.some((row) => counts(row) && row.copyOf === undefined);
+  const rows = lacksOriginal ? Array.from(world.all(services), ({ row }) => row) : related;
+  const names = rows.flatMap((row) => (row.application !== application && counts(row) ? row.application : []));
   return [...new Set(names)].toSorted().map((name) => readCopy(world, name));
 }
 
-function replacementRefusal({ id, isPreview, copyOf }: Deploy, row: ServiceRow | undefined): Rejection | null {
+function replacementRefusal(
+  world: World,
+  { id, isPreview, copyOf, relatives = [] }: Deploy,
+  row: ServiceRow | undefined,
+): Rejection | null {
   if (isPreview && (copyOf === undefined || copyOf === id))
     return reject("invalid", "a preview must name the blueprint that it copies", "set copyOf to another name than its own");
   if (row === undefined) return null;
   if (isExpired(row))
     return reject("conflict", `${id} has expired, and is being removed`, "when that has ended: aether deploy FILE");
-  if (isPreview && row.copyOf !== copyOf)
+  const isSameBlueprint =
+    row.copyOf !== undefined && withRenames(world, row.copyOf).some((name) => name === copyOf || relatives.includes(name));
+  if (isPreview && !isSameBlueprint)
     return reject("conflict", `${id} is another application, and no copy of ${copyOf}`, "choose another --name");
   return null;
 }

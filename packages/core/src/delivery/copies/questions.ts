@@ -1,6 +1,7 @@
 /** The words in which a deployment asks about what it would share, and about a change of its stage. */
 import { reject, type Rejection } from "../../kernel/command.ts";
 import { shellWord } from "../../kernel/text/shell-quote.ts";
+import type { Move } from "./moved.ts";
 import type { Question } from "./shapes.ts";
 import type { Sharing } from "./sharing.ts";
 
@@ -34,6 +35,12 @@ export const askAboutSharing = (application: string, sharing: Sharing): Question
 
 export const warnOfSharing = (application: string, sharing: Sharing): string =>
   `${application} shares ${formatShared(sharing)}; ${adviseOn(sharing)}`;
+
+export const askAboutMove = (application: string, { kind, from, to, dataName }: Move): Question => ({
+  key: `moved:${to}`,
+  text: `since its name has changed, ${application} would leave the ${wording[kind].noun} ${from} for ${to}`,
+  hint: `to keep it, write data_name = "${dataName}" beside name = "${application}"`,
+});
 
 export function askAboutStage(application: string, from: string | null, to: string): Question {
   const present = from === null ? "without a stage" : `as the stage ${from}`;

@@ -42,7 +42,7 @@ const resource = (kind: Resource["kind"], name: string, identity = name): Resour
 const service = (world: World, id: string): Resource => resource("service", fullNameOf(world, id), id);
 
 /** A part counts as a user of itself, so that a copy which names it has it in common with its application. */
-function listResources(world: World, part: Part): readonly Resource[] {
+export function listResources(world: World, part: Part): readonly Resource[] {
   const { template, backup, tenant } = part.spec;
   const repository = backup?.repository?.location.replace(/(?<=.)\/+$/, "");
   const certificates = part.routes.filter(isHttp).flatMap(({ tls }) => (typeof tls === "object" ? tls.secret : []));

@@ -42,10 +42,20 @@ export function movedSecretRefusal(world: World, application: Application, specs
       .map((words) => folder + path.slice(folder.length).replaceAll(/(?<=^|\/)[^/.]+/g, (word) => words.get(word) ?? word))
       .find((each) => path.startsWith(folder) && sealedAt(world, each) !== undefined);
     if (earlier === undefined) continue;
-    const hint = `a rename moves no secret. Write the old path in the file, or set the new one: aether secret set ${path} -`;
+    const hint = `a rename moves no secret. ${adviseOnSecret(world, application, earlier)}, or set the new one: aether secret set ${path} -`;
     return reject("conflict", `the secret ${path} does not exist; before the rename it was ${earlier}`, hint);
   }
   return null;
+}
+
+function adviseOnSecret(world: World, { name }: Application, earlier: string): string {
+  const formerNames = world.by(services, "application", name).flatMap(({ row }) => row.formerNames ?? []);
+  const words = earlier.split(/[/.]/);
+  const dataName = formerNames
+    .map((each) => splitFullName(each).application)
+    .find((each) => each !== name && words.includes(each ?? name));
+  if (dataName === undefined) return "Write the old path in the file";
+  return `If its path has \${env:app.name}, write data_name = "${dataName}" beside name = "${name}". Otherwise write the old path`;
 }
 
 /** For each former name of a service: what its present name, its application's, or both were then. */

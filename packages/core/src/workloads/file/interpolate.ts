@@ -7,6 +7,8 @@ const pieces = new RegExp(String.raw`(\$\$\{|\$\{(?:env|secrets?):(?![-=+?])[^{}
 const candidate = new RegExp(String.raw`^\$\{(${referenceForm})\}$`);
 /** An escape, or what a blueprint knows of its application (delivery/blueprint/copy.ts). No variable can have such a name. */
 const ofApplication = /\$\$\{|\$\{env:(app\.(?:name|stage))\}/g;
+/** Text that ends inside the path of a secret. */
+const openSecret = /(?<!\$)\$\{secrets:(?:[^{}]|\$\{env:app\.\w+\})*$/;
 
 /**
  * Fills in `${env:…}`. With `keepsSecrets` the node reads the result again, so every plain `${` in it is escaped.
@@ -27,8 +29,10 @@ export function interpolate(
   let done = "";
   let plain = "";
   // These are filled in first, so that they can stand in the path of a secret.
-  const named = written.replaceAll(ofApplication, (piece, name: string | undefined) => {
+  const named = written.replaceAll(ofApplication, (piece, name: string | undefined, at: number) => {
     if (name === undefined) return piece;
+    const dataName = name === "app.name" ? env["app.data_name"] : undefined;
+    if (dataName !== undefined && openSecret.test(written.slice(Math.max(0, at - 600), at))) return dataName;
     if (env[name] === undefined)
       faults.push({ message: `${piece} has no value here`, expected: "a blueprint, and for app.stage a --stage" });
     return env[name] ?? "none";

@@ -166,7 +166,7 @@ async function editLines(text: string, declared: FileObject, live: ObjectShown, 
 /** Without what a blueprint says only to its own deployment. */
 function asStored({ kind, spec }: DeclaredObject): unknown {
   if (kind !== "application") return spec;
-  const { isPreview: _isPreview, confirm: _confirm, ...stored } = spec as DeclaredApplication;
+  const { isPreview: _isPreview, relatives: _relatives, confirm: _confirm, ...stored } = spec as DeclaredApplication;
   return stored;
 }
 
