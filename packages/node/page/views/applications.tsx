@@ -121,6 +121,15 @@ function Details({ application }: { readonly application: Application }) {
   return (
     <>
       <FindingsAbout things={things} />
+      {services
+        .filter((one) => one.isInMaintenance)
+        .map((one) => (
+          <Callout
+            key={one.name}
+            tone="warn"
+            text={`${nameInApplication(one)} is in maintenance: visitors get 503. End it on the page Routes.`}
+          />
+        ))}
       {services.map((one) => (
         <Condition key={one.name} service={one} />
       ))}

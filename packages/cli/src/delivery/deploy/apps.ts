@@ -39,7 +39,11 @@ export const run: Run = (call, shell) =>
     return exit.done;
   });
 
-const shownState = ({ state, failing }: ServiceShown): string => (failing === undefined ? state : "failing");
+function shownState({ state, failing, isInMaintenance }: ServiceShown): string {
+  const shown = failing === undefined ? state : "failing";
+  if (isInMaintenance !== true) return shown;
+  return shown === "running" ? "in maintenance" : `${shown}, in maintenance`;
+}
 
 const failuresText = (list: readonly ServiceShown[]): string =>
   list.map(({ failing }) => (failing?.lastLines ? `\n${formatLastLines(failing.lastLines).join("\n")}\n` : "")).join("");

@@ -6,6 +6,7 @@ import { readVolume } from "../../base/placement/volumes.ts";
 import { confirmByName } from "../../base/terminal/confirm.ts";
 import { exit, Failure, usage } from "../../base/terminal/failure.ts";
 import { momentText } from "../../base/terminal/moment.ts";
+import { awaitUsers, listReadyUsers } from "./await-users.ts";
 import { checkedSnapshot, checkedVolume, readCatalog, runJob, withBackups, type Session } from "./backup-api.ts";
 import { checkedPath } from "./backup-stream.ts";
 import { chooseBackup } from "./choose-backup.ts";
@@ -37,6 +38,7 @@ export const run = withBackups(async (session) => {
     shell.err(`backups leave out ${printable(restorePlan.excluded.join(", "))}; what this backup has left out stays as it is\n`);
   const subject = path === "" ? `the data of ${id}` : `${path} in ${id}`;
   await confirmByName(shell, `this replaces ${subject} with ${what}${consequenceText(volume)}`, id, call.switched("yes"));
+  const users = call.switched("detach") ? [] : await listReadyUsers(api, volume);
   const { outcome } = await runJob(
     session,
     id,
@@ -47,6 +49,7 @@ export const run = withBackups(async (session) => {
   if (outcome.kept?.whyNot !== undefined) shell.err(`warning: the replaced data is not kept: ${outcome.kept.whyNot}\n`);
   else if (outcome.kept?.volumes.includes(id) === true)
     shell.err(`to undo this within a day: aether volume restore ${id} --undo\n`);
+  await awaitUsers(session, users);
 });
 
 function excludedText({ excluded: { kept = [], missing = [] } = { kept: [], missing: [] } }: Outcome): string {

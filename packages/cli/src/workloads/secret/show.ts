@@ -18,7 +18,12 @@ const columns: readonly Column<SecretListed>[] = [
   { title: "REVISION", cell: ({ revision }) => String(revision), right: true, wide: true },
   { title: "CHANGED (UTC)", cell: ({ changedAt }) => momentText(changedAt) },
   { title: "BY", cell: ({ changedBy }) => changedBy, wide: true },
-  { title: "USED BY", cell: ({ usedBy }) => usedBy.map((user) => user.replace(/^workload /, "")).join(", ") || "-", long: "cut" },
+  {
+    title: "USED BY",
+    cell: ({ usedBy, userNames }) =>
+      usedBy.map((user) => (userNames?.[user] ?? user).replace(/^workload /, "")).join(", ") || "-",
+    long: "cut",
+  },
 ];
 
 const historyColumns: readonly Column<SecretShown["history"][number]>[] = [

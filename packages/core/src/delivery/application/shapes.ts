@@ -161,6 +161,8 @@ export const ServiceShown = named(
     scaled: maybe(Schema.Struct({ at: Count, by: Text, cause: Text })),
     /** Of its blueprint. Absent if that has none. */
     minAvailable: Schema.optionalKey(Count),
+    /** Its routes answer visitors with 503. Absent if they do not. */
+    isInMaintenance: Schema.optionalKey(Schema.Literal(true)),
     /** The instances that a person has stopped one by one, such as "web.2". Absent if there are none. */
     stoppedInstances: Schema.optionalKey(Texts),
     /** A stop, start or restart that has not ended. `waitsFor` is null once it is the service's turn. */

@@ -6,6 +6,7 @@ import type { World } from "../../kernel/world.ts";
 import { workloadName } from "../release/release.ts";
 import { whole } from "../release/rollout.ts";
 import { routeAddresses } from "../routing/addresses.ts";
+import { routings } from "../routing/state.ts";
 import { preparationDeadline, findBlocker, preparationText } from "./candidate-health.ts";
 import { summariseWorkload } from "../../workloads/scheduler/show.ts";
 import type { Workload } from "../../workloads/scheduler/instances.ts";
@@ -48,6 +49,7 @@ export function showService(world: World, service: Service, now: number): Servic
     floor,
     scaled,
     ...showStops(world, service),
+    ...(world.get(routings, service.id)?.row.maintenance !== undefined && { isInMaintenance: true }),
     ...(service.row.settings.minAvailable !== null && { minAvailable: service.row.settings.minAvailable }),
     trouble: shortSide === undefined ? null : preparationText(world, shortSide, now),
     ...(failing && { failing }),

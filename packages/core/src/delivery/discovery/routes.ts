@@ -20,6 +20,7 @@ import { EndpointFields } from "./events.ts";
 import { FeedTarget } from "./feed-target.ts";
 import { clusterDomain, instanceName, serviceName } from "./naming.ts";
 import { endpoints, feeds, reportedEndpoint, type FeedRow } from "./state.ts";
+import { shortNameOf } from "../../workloads/names/names.ts";
 import { fullNameField } from "../../workloads/names/resolve.ts";
 
 const summary = {
@@ -114,7 +115,7 @@ const summariseService = (world: World, { id, row: { spec } }: Workload): Servic
   tenant: spec.tenant ?? null,
   pool: spec.constraints.pool,
   ports: spec.template.ports.map(({ name, protocol, host }) => ({ name, protocol, port: host ?? null })),
-  addresses: lastingPorts(spec.template.ports).map((port) => `${spec.service ?? id}:${port}`),
+  addresses: lastingPorts(spec.template.ports).map((port) => `${shortNameOf(world, spec.service ?? id)}:${port}`),
   listed: world.countBy(endpoints, "service", id),
 });
 

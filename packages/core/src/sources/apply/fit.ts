@@ -3,6 +3,7 @@
  * the next. It is an estimate. It leaves out preemption, and the room that removals and old releases will free.
  */
 import { agents } from "../../cluster/agent/state.ts";
+import { listMissingSecrets } from "../../delivery/copies/generated-secrets.ts";
 import { workloadName } from "../../delivery/release/release.ts";
 import type { World } from "../../kernel/world.ts";
 import { Tallies, tallyText, type Reason } from "../../workloads/auction/reasons.ts";
@@ -41,11 +42,13 @@ const effortMax = 300_000;
 
 /** `world` has the changes applied. */
 export function listDemands(world: World, changes: readonly Change[]): readonly Demand[] {
+  // The leader fills these as soon as the plan is applied.
+  const generated = listMissingSecrets(world);
   const demand = (name: string, workload: string, spec: WorkloadSpec) => ({
     name,
     workload,
     spec,
-    needs: needsIn(world, spec, workload),
+    needs: needsIn(world, spec, workload, generated),
   });
   return changes.flatMap(({ kind, name, after }) => {
     if (after === null) return [];

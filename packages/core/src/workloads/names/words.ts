@@ -52,7 +52,7 @@ const commandsByKind: Readonly<Record<NameKind, string>> = {
 };
 
 /** A full stop after an id ends the sentence. A word before a slash is an application, and so the start of a full name. */
-const idPattern = String.raw`[a-z][a-z0-9-]*(?:\.[a-z0-9-]+)*(?!\.?[\w/-])`;
+const idPattern = String.raw`[a-z][a-z0-9-]*(?:\._?[a-z0-9-]+)*(?!\.?[\w/-])`;
 
 const hintPatterns: readonly (readonly [NameKind, RegExp])[] = [
   ...nameKinds.map((kind) => [kind, new RegExp(`(?<=\\baether (?:${commandsByKind[kind]}) )${idPattern}`, "g")] as const),

@@ -14,10 +14,10 @@ import { sealedAt } from "./state.ts";
 import { vmNetworks } from "../network/state.ts";
 
 /** A workload's needs in this cluster: for a secret that members can give, a node needs no file, but must be able to fetch it. */
-export function needsIn(world: World, spec: WorkloadSpec, workload = ""): readonly string[] {
+export function needsIn(world: World, spec: WorkloadSpec, workload = "", generated: readonly string[] = []): readonly string[] {
   const { template, tenant } = spec;
   const isGiven = (path: string): boolean =>
-    purposeOf(path) === undefined && (sealedAt(world, path) ?? storeFor(world, path)) !== undefined;
+    purposeOf(path) === undefined && (generated.includes(path) || (sealedAt(world, path) ?? storeFor(world, path)) !== undefined);
   const network = template.vm?.network && world.get(vmNetworks, template.vm.network.name)?.row;
   const needs = [
     ...requiredCapabilities(template, tenant),

@@ -19,6 +19,8 @@ const listed = {
   changedBy: Schema.String,
   changedAt: Count,
   usedBy: Schema.Array(Schema.String),
+  /** Those of `usedBy` whose id is not their name, each with the full name in its place. From 0.7.0 on. */
+  userNames: Schema.optionalKey(Schema.Record(Schema.String, Schema.String)),
 };
 const SecretListed = named("SecretListed", Schema.Struct(listed));
 export type SecretListed = typeof SecretListed.Type;

@@ -2,6 +2,8 @@
 import type { Identity } from "../../kernel/event.ts";
 import { sees, tenantOf } from "../../kernel/tenancy.ts";
 import type { Stored, World } from "../../kernel/world.ts";
+import { fullNameOfPart } from "../names/resolve.ts";
+import { shownName } from "../names/words.ts";
 import { inTenant } from "../spec/secrets.ts";
 import { workloads } from "../workload/state.ts";
 import { isRemoved } from "../workload/transitions.ts";
@@ -39,13 +41,19 @@ function listed({ world, caller, grants, keyIds }: Reader, { id, row: { sealed, 
   const [{ revision, by, at }] = changes;
   const isVisible = (user: string): boolean =>
     sees(caller, world.get(workloads, user.replace(/^workload /, ""))?.row.spec.tenant);
+  const usedBy = usersOf(grants, world, id).filter(isVisible);
+  const userNames = usedBy.flatMap((user) => {
+    const named = user.replace(/(?<=workload |routes of )\S+$/, (part) => shownName(part, fullNameOfPart(world, part)));
+    return named === user ? [] : [[user, named] as const];
+  });
   return {
     name: id.slice(inTenant("", tenantOf(caller)).length),
     state: deriveState(sealed, keyIds),
     revision,
     changedBy: by,
     changedAt: at,
-    usedBy: usersOf(grants, world, id).filter(isVisible),
+    usedBy,
+    ...(userNames.length > 0 && { userNames: Object.fromEntries(userNames) }),
   };
 }
 

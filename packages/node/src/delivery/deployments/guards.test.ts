@@ -3,6 +3,8 @@ import { expect, it } from "vitest";
 import { FeatureLevelRaised } from "@aether/core/internal/cluster/cluster/events";
 import { theCluster } from "@aether/core/internal/cluster/cluster/state";
 import { RevertService } from "@aether/core/internal/delivery/application/commands";
+import { showService } from "@aether/core/internal/delivery/application/show";
+import { services } from "@aether/core/internal/delivery/application/state";
 import { SetRoutingMaintenance } from "@aether/core/internal/delivery/routing/commands";
 import { routePasswordGrant } from "@aether/core/internal/delivery/routing/passwords";
 import { routing } from "@aether/core/internal/delivery/routing/routing";
@@ -63,6 +65,7 @@ it("going back to an earlier release keeps the guards, and so does not end a mai
   expect(site.refusal(RevertService.of("web", {}))).toBe("accepted");
   await site.pass(30_000);
   expect(site.split()).toBe("web-r3 100% ×4");
+  expect(showService(site.world, site.world.get(services, "web")!, site.clock.now()).isInMaintenance).toBe(true);
   expect(viewOf(site)).toMatchObject({
     routes: [{ allow: ["::1"] }, { passwordSecret: "staff" }],
     maintenance: { retryAfterMs: 60_000 },
