@@ -7,6 +7,7 @@
  * 3. The faults of the text, without a plan. A request with `check` ends here, also without faults.
  * 4. The plan. If the cluster's rules refuse some objects, the answer has both these faults and the plan.
  */
+import type { DeclaredApplication } from "@aether/core/internal/delivery/blueprint/write";
 import { isSameJson } from "@aether/core/internal/kernel/canonical-json";
 import type { Rejection } from "@aether/core/internal/kernel/command";
 import type { Identity } from "@aether/core/internal/kernel/event";
@@ -54,7 +55,8 @@ export async function planFile(parts: FilePlanParts, request: FileRequest, calle
 function describePlan(world: World, plan: PlanAnswer, reading: TextReading, caller: Identity): FilePlan {
   const faults = plan.faults.map((fault) => locateFault(fault, reading.fileObjects));
   // A refused plan may name another tenant, whose secrets are not the caller's to know of.
-  const secretNotes = faults.length > 0 ? [] : noteMissingSecrets(world, reading.specs, caller);
+  const secretNotes =
+    faults.length > 0 ? [] : noteMissingSecrets(world, reading.specs, listGeneratedSecrets(plan.changes), caller);
   return {
     needs: reading.needs,
     faults,
@@ -112,14 +114,29 @@ function warnOfRootDisk({ kind, name, before, after }: Change): readonly string[
   return [`${name} starts again from its ${bootMedium}: its root disk is no volume, and is lost`];
 }
 
+function listGeneratedSecrets(changes: readonly Change[]): readonly string[] {
+  return changes.flatMap(({ kind, after }) => {
+    if (kind !== "application" || after === null) return [];
+    const { generatedSecrets = [], tenant } = after as DeclaredApplication;
+    return generatedSecrets.map((path) => inTenant(path, tenant));
+  });
+}
+
 /** A missing secret is a note and no fault, because a secret store or a node's file may have it. */
-function noteMissingSecrets(world: World, specs: readonly WorkloadSpec[], caller: Identity): readonly string[] {
+function noteMissingSecrets(
+  world: World,
+  specs: readonly WorkloadSpec[],
+  generated: readonly string[],
+  caller: Identity,
+): readonly string[] {
   const paths = new Set(specs.flatMap(({ template, tenant }) => [...secretPathsOf(template, tenant)]));
   // The first of `changes` is the newest. A removed secret may still have a row.
   const isSet = (path: string): boolean => world.get(secrets, path)?.row.changes[0]?.action === "set";
   // A tenant's people know their secrets without the tenant's prefix.
   const tenantPrefix = inTenant("", tenantOf(caller));
-  const missingNames = [...paths].filter((path) => !isSet(path)).map((path) => path.slice(tenantPrefix.length));
+  const missingNames = [...paths]
+    .filter((path) => !isSet(path) && !generated.includes(path))
+    .map((path) => path.slice(tenantPrefix.length));
   return missingNames.map(
     (name) => `the cluster has no secret ${name}; unless a secret store or a node's file has it, set it first`,
   );

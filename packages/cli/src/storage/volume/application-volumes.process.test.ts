@@ -76,6 +76,7 @@ describe.skipIf(!pathOf("restic") || !pathOf("rsync"))("an application's volume"
     expect(await aether("volume backup create shop/uploads")).toContain("frozen");
     await inside("web.0", "echo damaged >data/photo");
     await aether("volume restore shop/uploads --yes");
+    expect((await shown()).users).toHaveLength(3);
     await expect.poll(starts, patiently).toBe("7 web 3 worker\n");
     expect(await inside("web.1", "cat data/photo data/hook")).toBe("old\nresized\nworker\n");
   });
