@@ -22,6 +22,7 @@ import { Deadman } from "./fencing/deadman/deadman.ts";
 import type { Changes } from "./delivery/dns/directory.ts";
 import { NodeNames } from "./delivery/dns/node-names.ts";
 import { LazyNetwork } from "./network/lazy-network.ts";
+import { LazyLinks } from "./network/tasks/lazy-links.ts";
 import type { NodeWorkOptions } from "./node-work-options.ts";
 import type { Orders, Work } from "./ports.ts";
 import { repeat } from "./repeat.ts";
@@ -74,6 +75,7 @@ export class NodeWork implements Work {
   readonly runtimes: Runtimes;
   readonly #options: NodeWorkOptions;
   readonly #store: TaskStore;
+  readonly #links: LazyLinks;
   readonly #needs: Needs;
   readonly #risks: Risks;
   readonly meter: Meter;
@@ -132,6 +134,7 @@ export class NodeWork implements Work {
     this.#store = store;
     this.runtimes = runtimes;
     this.network = new LazyNetwork({ ...options, hasTask: (id) => this.#supervisor.recordOf(id) !== undefined });
+    this.#links = new LazyLinks({ dataDir: options.folder.path, network: this.network, runtimes, view: () => this.#view });
     this.#needs = new Needs(options.clock, (need) => {
       if (need === privateNetworkNeed || need === ownNetworkNeed) return this.network.findLack(need);
       if (need === privatePortsNeed) return this.privatePorts.findLack();
@@ -199,6 +202,7 @@ export class NodeWork implements Work {
       ...options,
       names: this.names,
       privatePorts: this.privatePorts,
+      linksOf: this.#links.of,
       store: this.#store,
       runtimes,
       secrets,
@@ -225,6 +229,7 @@ export class NodeWork implements Work {
       resources: this.#resources,
       secrets: this.#resources,
       runtimeOf: this.runtimes.of,
+      linksOf: this.#links.of,
       checkHealth: (task, signal, kind) =>
         checkHealth(
           this.network.withSource(this.#bridged.locate(task)),

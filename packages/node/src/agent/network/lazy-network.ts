@@ -20,6 +20,7 @@ import type { LocatedTask } from "../workloads/resources/health-check.ts";
 import type { Task } from "../workloads/runtime/runtime.ts";
 import type { NodeNetwork } from "./node-network.ts";
 import type { HostEnvironment, Tunnels } from "./ports.ts";
+import { atOwnAddress, hasOwnInterface } from "../workloads/runtime/own-interface.ts";
 
 /** `onChange`: the receipt may have changed, or the state of a path. */
 export type OpenNetwork = (
@@ -81,7 +82,7 @@ export class LazyNetwork {
   };
 
   detach = async (placement: string): Promise<void> => this.#network?.detach(placement);
-  addressOf = (placement: string): string | undefined => this.#network?.addressOf(placement);
+  addressOf: NodeNetwork["addressOf"] = (placement, arrivesFrom) => this.#network?.addressOf(placement, arrivesFrom);
   pathTo = (address: string): ReturnType<Tunnels["pathTo"]> => this.tunnels?.pathTo(address) ?? "unknown";
   onPathChange = (listener: () => void): void => void this.#pathListeners.push(listener);
 
@@ -92,7 +93,7 @@ export class LazyNetwork {
 
   /** For checks and forwards. A task with an interface admits the agent only from the node's `agent` address. */
   withSource(task: Task): LocatedTask {
-    return task.network === undefined || task.network.link === "host" ? task : { ...task, localAddress: this.sources()?.agent };
+    return hasOwnInterface(task) ? { ...atOwnAddress(task), localAddress: this.sources()?.agent } : task;
   }
 
   /** The placement of this node that has the address. */

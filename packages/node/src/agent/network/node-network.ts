@@ -86,7 +86,7 @@ export class NodeNetwork {
    */
   async attach(attachment: Attachment, request?: InterfaceRequest): Promise<{ address: string; namespacePath: string }> {
     const { placement } = attachment;
-    const address = this.addressOf(placement);
+    const address = this.addressOf(placement, attachment.arrivesFrom);
     if (address === undefined) throw new Error(`${placement} has no address on the private network yet`);
     // The first update makes the router, which the interface is put into.
     if (this.#applied === undefined) await this.#updateOrFail();
@@ -115,8 +115,13 @@ export class NodeNetwork {
     return [...this.#attached.keys()];
   }
 
-  addressOf(placement: string): string | undefined {
-    return this.#view && networkAddressesInView.entries(this.#view).find(([, value]) => value.placement === placement)?.[0];
+  /** `arrivesFrom`: see {@link Attachment}. */
+  addressOf(placement: string, arrivesFrom?: string): string | undefined {
+    const addresses = this.#view === undefined ? [] : networkAddressesInView.entries(this.#view);
+    return addresses.find(
+      ([, value]) =>
+        value.placement === placement || (value.placement === arrivesFrom && value.movingTo?.node === this.#options.node),
+    )?.[0];
   }
 
   /** Call it every few seconds. It counts refusals, brings back what another program has removed, and repeats what has failed. */

@@ -17,6 +17,8 @@ import type { NetworkPlan, PlannedInstance, PlannedPeer, PlannedPort, TaskIdenti
 /** A task that is joined to the router. */
 export interface Attachment {
   readonly placement: string;
+  /** For the target of a live migration: the source's placement, which has the address until the commit. */
+  readonly arrivesFrom?: string;
   readonly workload: string;
   readonly link: NetworkLink;
   readonly identity?: TaskIdentity;
@@ -45,8 +47,9 @@ export function planNetwork(
   const firstBlock = own?.blocks[0];
   if (own === undefined || firstBlock === undefined) return undefined;
   const addresses = networkAddressesInView.entries(view);
+  const arriving = new Map([...attachments.values()].map((attachment) => [attachment.arrivesFrom, attachment]));
   const instances = addresses.flatMap(([address, value]) => {
-    const attachment = attachments.get(value.placement);
+    const attachment = value.node === node ? attachments.get(value.placement) : arriving.get(value.placement);
     const isOwn = value.node === node || value.movingTo?.node === node;
     return isOwn && attachment !== undefined ? [planInstance(address, value, attachment, node)] : [];
   });

@@ -12,6 +12,7 @@ import { isLoopback } from "@aether/core/internal/kernel/address";
 import { pidsIn } from "../../workloads/runtime/cgroups.ts";
 import { processOf } from "../../workloads/runtime/processes.ts";
 import type { Task } from "../../workloads/runtime/runtime.ts";
+import { atOwnAddress, hasOwnInterface } from "../../workloads/runtime/own-interface.ts";
 
 export interface Processes {
   readonly cgroups: readonly string[];
@@ -60,9 +61,12 @@ export async function readInnerTraffic(task: Task, processes: Processes, others:
 export async function listClients(task: Task, processes: Processes, inner: InnerTraffic): Promise<readonly Client[]> {
   // A connection between two addresses on loopback comes from 127.0.0.1, whichever its sender listens at.
   const isPeer = (host: string): boolean => inner.peerHosts.has(host) || (isLoopback(host) && isLoopback(task.host));
-  return (await readTables(task, processes)).flatMap(({ isOfNode, sockets }) =>
+  const { ports } = atOwnAddress(task);
+  // The node's own sockets at the numbers of a task with an interface are other programs'.
+  const tables = (await readTables(task, processes)).filter(({ isOfNode }) => !isOfNode || !hasOwnInterface(task));
+  return tables.flatMap(({ isOfNode, sockets }) =>
     task.template.ports.flatMap(({ name, to }) => {
-      const port = (isOfNode ? undefined : to) ?? task.ports[name] ?? 0;
+      const port = (isOfNode ? undefined : to) ?? ports[name] ?? 0;
       return sockets
         .filter(({ local, remote }) => portOf(local) === port && !inner.ownEnds.has(formatEnd(remote)))
         .filter(({ remote }) => !inner.peerPorts.has(name) || !isPeer(hostOf(remote)))
@@ -90,7 +94,10 @@ async function listOwnInodes({ cgroups, pid: leader }: Processes): Promise<Reado
 async function readTables(task: Task, { cgroups }: Processes) {
   const readNamespace = (pid: number): Promise<string> => readlink(`/proc/${pid}/ns/net`).catch(() => "");
   const pids = new Map<string, number>();
-  for (const pid of [...(task.template.kind === "container" ? cgroups.flatMap(pidsIn) : []), process.pid])
+  for (const pid of [
+    ...(task.template.kind === "container" || hasOwnInterface(task) ? cgroups.flatMap(pidsIn) : []),
+    process.pid,
+  ])
     pids.set(await readNamespace(pid), pid);
   pids.delete("");
   const tables = Array.from(pids.values(), async (pid) => {

@@ -12,6 +12,7 @@ export function findBlockers(p: Pick<QemuPorts, "launcher">, task: Task): readon
   const blockers: string[] = [];
   if (!existsSync(join(p.launcher.runFolder(task), migrationMonitor)))
     blockers.push("an earlier release has started it; restart it once");
+  if (task.network?.link === "tap") blockers.push("its private address cannot follow it to another node");
   if (task.template.mounts.length > 0) blockers.push("it mounts folders of its node");
   if (!Object.values(task.serviceAddresses ?? {}).every(isPortable))
     blockers.push("its node has no nftables or no root, so the addresses of the services that it uses cannot follow it");

@@ -2,11 +2,12 @@ import { variable } from "@aether/core/internal/delivery/discovery/variables";
 import { isPlugged } from "@aether/core/internal/workloads/spec/storage";
 import { volumePathOf } from "../runtime/account.ts";
 import type { Inputs, Task } from "../runtime/runtime.ts";
+import { atOwnAddress } from "../runtime/own-interface.ts";
 
 /** The environment variables that tell an instance about itself. Ports and paths are as the instance sees them. */
 export function ownVariables(task: Task, node: string): Inputs["environment"] {
-  const { workload, slot, host, dueAt, template } = task;
-  const ports = template.ports.map(({ name, to }) => [`AETHER_PORT_${variable(name)}`, String(to ?? task.ports[name])] as const);
+  const { workload, slot, host, ports: numbers, dueAt, template } = atOwnAddress(task);
+  const ports = template.ports.map(({ name, to }) => [`AETHER_PORT_${variable(name)}`, String(to ?? numbers[name])] as const);
   const volumes = template.volumes
     .filter((entry) => !isPlugged(entry))
     .map(

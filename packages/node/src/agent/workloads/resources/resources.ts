@@ -12,7 +12,7 @@ import { accountFor, opensFolder } from "../runtime/account.ts";
 import { runtimeNameOf, type Runtimes } from "../runtime/list.ts";
 import { fillText } from "../runtime/references.ts";
 import type { Inputs, Task } from "../runtime/runtime.ts";
-import type { SecretOutage } from "../tasks/ports.ts";
+import type { SecretOutage, WorkPorts } from "../tasks/ports.ts";
 import { PortClaims } from "./addresses.ts";
 import { ownVariables } from "./environment.ts";
 import { LastLinesReader } from "./last-lines.ts";
@@ -25,7 +25,7 @@ import type { TaskSecrets } from "./task-secrets.ts";
 import type { TaskStore } from "./task-store.ts";
 import { attachVolumes, deleteVolume, discardNewVolumes, type VolumeSources } from "../../storage/volumes/volumes.ts";
 
-interface Sources extends VolumeSources, Pick<LoadSources, "fetchSecrets"> {
+interface Sources extends VolumeSources, Pick<LoadSources, "fetchSecrets">, Pick<WorkPorts, "linksOf"> {
   readonly node: string;
   readonly store: TaskStore;
   readonly names: Pick<NodeNames, "attach" | "awaitedBy" | "drain" | "release">;
@@ -68,7 +68,8 @@ export class Resources {
     const volumes = await attachVolumes(this.#sources, assignment);
     await this.#sources.evictSquatters?.(template);
     const host = await this.#sources.address();
-    const ports = await this.ports.assign(id, template, {}, assignment);
+    const links = await this.#sources.linksOf?.({ ...assignment, host });
+    const ports = await this.ports.assign(id, links?.nodeTemplateOf(assignment) ?? template, {}, assignment);
     const task: Task = {
       ...assignment,
       ...this.#sources.store.placeOf(id),
@@ -102,13 +103,16 @@ export class Resources {
     if ((await (await this.#sources.runtimes.of(task)).isPaused?.(task)) !== true) await this.#sources.names.drain(task, isOver);
   }
 
-  async renew(task: Task): Promise<Task> {
-    const host = await this.#sources.address().catch(() => task.host);
+  async renew(stored: Task): Promise<Task> {
+    const host = await this.#sources.address().catch(() => stored.host);
+    const links = await this.#sources.linksOf?.({ ...stored, host });
+    const task = (await links?.renew(stored)) ?? stored;
+    const onNode = links?.nodeTemplateOf(task, task.network?.link ?? "host") ?? task.template;
     await this.#sources.evictSquatters?.(task.template);
     const renewed = {
       ...(await this.#sources.names.attach(task)),
       host,
-      ports: await this.ports.assign(task.id, task.template, task.ports, task),
+      ports: await this.ports.assign(task.id, onNode, task.ports, task),
       volumes: await attachVolumes(this.#sources, task),
     };
     await this.#sources.privatePorts?.beforeStart(renewed);
@@ -135,7 +139,8 @@ export class Resources {
       tpmKey: tpmKey && withSecrets(tpmKey, task.tenant, secrets.read),
     };
     await secrets.seal();
-    return { ...inputs, node: this.#sources.node };
+    const links = task.network && (await this.#sources.linksOf?.(task));
+    return { ...inputs, node: this.#sources.node, ...(links && { joinNetwork: (how) => links.join(task, how) }) };
   }
 
   async lastLinesOf(task: Task): Promise<readonly string[]> {
@@ -167,6 +172,7 @@ export class Resources {
   }
 
   async release(id: string, task?: Task): Promise<void> {
+    if (task?.network !== undefined) await (await this.#sources.linksOf?.(task))?.release(task);
     if (task !== undefined) await this.ports.hold(task, task.ports);
     this.ports.release(id);
     this.#sources.names.release(id);

@@ -18,6 +18,7 @@ import { systemPath, type Program } from "./shim.ts";
 import { isInMountFolder, prepareStableMounts, stableMountLines, type StableMount } from "./stable-paths.ts";
 import { failureMessage, runTool, ToolError } from "./tool.ts";
 import { workFolderOf } from "./work-folder.ts";
+import { hasLowPort } from "./own-interface.ts";
 
 /** The exit code of getent(1) for a key that does not exist. */
 const notFound = 2;
@@ -134,13 +135,12 @@ function inOpenFolder(task: Task, command: readonly string[]): readonly string[]
  * that PATH or LD_PRELOAD cannot steer what still runs as root. A task without an account keeps the agent's user, and only gets its mounts.
  */
 export function asAccount(task: Task, program: Program): Program {
-  const { account, template } = task;
+  const { account } = task;
   if (account === undefined)
     return withReadOnlyVolumes(task, { ...program, command: withResolver(task, inOpenFolder(task, program.command)) });
   const variables = Object.entries(program.environment);
-  const hasLowPort = template.ports.some(({ host }) => host !== undefined && host < 1_024);
   // Without this capability, only root can listen on a port below 1024.
-  const capabilities = hasLowPort ? ["--inh-caps=+net_bind_service", "--ambient-caps=+net_bind_service"] : [];
+  const capabilities = hasLowPort(task) ? ["--inh-caps=+net_bind_service", "--ambient-caps=+net_bind_service"] : [];
   const asRoot = [
     ...bindLines(task),
     ...mountLines(task.resolver?.files),

@@ -85,8 +85,15 @@ export class ProcessRuntime implements Runtime {
     if (task.isOpen) await openUp(task, this.#launcher.runFolder(task));
     // Firewall rules let a tenant's process receive only at its own ports. If they cannot be set, it starts all the same: the node was
     // accepted as it is, or the agent's next check raises an alert.
-    const filter = isConfined(task) ? (cgroups: readonly string[]) => filterPorts(task, cgroups) : undefined;
-    await this.#launcher.start(task, { ...asAccount(task, program), limits: template.resources }, filter);
+    const prepareNetwork = async (cgroups: readonly string[]): Promise<void> => {
+      if (isConfined(task)) await filterPorts(task, cgroups);
+      await inputs.joinNetwork?.(task.network?.link === "veth" ? { kind: "veth" } : { kind: "host", cgroups });
+    };
+    await this.#launcher.start(
+      task,
+      { ...inNetwork(task, asAccount(task, program)), limits: template.resources },
+      prepareNetwork,
+    );
   }
 
   observe = (task: Task): Promise<Observation> => this.#launcher.observe(task);
@@ -110,7 +117,7 @@ export class ProcessRuntime implements Runtime {
 
   async exec(task: Task, inputs: Inputs, { command, terminal }: ExecRequest): Promise<Execution> {
     const words = command.length > 0 ? command : [(await lackOfProgram("/bin/bash")) === null ? "/bin/bash" : "/bin/sh"];
-    const program = asAccount(task, buildProgram(task, inputs, words));
+    const program = inNetwork(task, asAccount(task, buildProgram(task, inputs, words)));
     const { cgroups, mark, pid = 0, start } = this.#launcher.locate(task);
     // A singleton must still run after the command has joined its cgroups. Only then is the command sure to be killed with it.
     const gate = needsLease(task.template) ? `(${livesFunction}; lives ${pid} ${start}) 2>/dev/null || exit 125` : ":";
@@ -142,6 +149,12 @@ async function unpackArtifact(task: Task, signal: AbortSignal | undefined): Prom
   });
   // The workload's own files and volumes take the place of the archive's.
   for (const { path } of [...volumes, ...files]) await removeTree(join(folder, path)).catch(() => undefined);
+}
+
+/** Wraps the program of a task with an interface. `nsenter` has an absolute path, because PATH may be the workload's. */
+function inNetwork({ network }: Task, program: Program): Program {
+  if (network?.namespace === undefined) return program;
+  return { ...program, command: ["/usr/bin/nsenter", `--net=${network.namespace}`, "--", ...program.command] };
 }
 
 function buildCommand({ template: { command, artifact } }: Task): readonly string[] {

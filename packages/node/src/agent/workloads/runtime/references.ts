@@ -10,6 +10,7 @@ import {
 } from "@aether/core/internal/workloads/spec/references";
 import { homeOf, volumePathOf } from "./account.ts";
 import type { Task } from "./runtime.ts";
+import { atOwnAddress } from "./own-interface.ts";
 
 /** Fills in the references. Use it for the commands of the spec, never for one that an operator types. */
 export const fillCommand = (task: Task, command: readonly string[]): readonly string[] =>
@@ -29,13 +30,13 @@ function resolveReference(task: Task, inner: string, rest: string): string {
   const named = ({ name }: { readonly name: string }): boolean => name === reference.name;
   switch (reference.kind) {
     case "ports":
-      return String(template.ports.find(named)?.to ?? task.ports[reference.name]);
+      return String(template.ports.find(named)?.to ?? atOwnAddress(task).ports[reference.name]);
     case "volumes":
       return isProcess ? volumePathOf(task, reference.name) : (template.volumes.find(named)?.path ?? "");
     case "instance":
       if (reference.name === "folder") return homeOf(task);
       // A container or machine cannot listen on the node's address.
-      return isProcess ? hostBefore(task.host, rest) : "0.0.0.0";
+      return isProcess ? hostBefore(atOwnAddress(task).host, rest) : "0.0.0.0";
     case "services":
       return serviceValue(task, reference, rest);
   }

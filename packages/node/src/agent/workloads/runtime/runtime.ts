@@ -40,7 +40,7 @@ export interface Task extends NodeAssignment {
     readonly mayMeetOlderAgent?: boolean;
   };
   /** How its latest start was joined to the private network. */
-  readonly network?: { readonly address: string; readonly link: "veth" | "tap" | "host" };
+  readonly network?: TaskNetwork;
   /** The resolver that it got at its latest start. Absent: it has the node's own resolvers. */
   readonly resolver?: TaskResolver;
   /** The environment variables that describe the services that it uses, as of its latest start. */
@@ -50,6 +50,21 @@ export interface Task extends NodeAssignment {
   /** For its /etc/hosts: the address of each short name. */
   readonly hosts?: Readonly<Record<string, string>>;
 }
+
+/** With the link "veth" or "tap" the task answers at `address`: see own-interface.ts. */
+export interface TaskNetwork {
+  readonly address: string;
+  readonly link: "veth" | "tap" | "host";
+  /** The path of the network namespace that has its veth. */
+  readonly namespace?: string;
+}
+
+/** What a runtime has made for a task's link. `ofPid`: the veth goes into that process's namespace. `source`: a container's address, or "". */
+export type NetworkJoin =
+  | { readonly kind: "veth"; readonly ofPid?: number }
+  | { readonly kind: "tap"; readonly name: string }
+  | { readonly kind: "host"; readonly cgroups: readonly string[] }
+  | { readonly kind: "host"; readonly source: string };
 
 /** What it takes to load an image. An instance that the node is to run next has this before it has a task. */
 export interface ImageUser extends Pick<Task, "folder" | "tenant" | "artifacts"> {
@@ -98,6 +113,8 @@ export interface Inputs {
   readonly tpmKey?: string | undefined;
   /** The name of this node. A spec can set the variable AETHER_NODE, but not this. */
   readonly node?: string;
+  /** For a task with `network`. Its runtime calls it once in each start, as early as it can. */
+  readonly joinNetwork?: (how: NetworkJoin) => Promise<void>;
 }
 
 /** Takes the path of a registry's secret. Null: there is none. It rejects when that is not known, or the value is no login. */
@@ -146,6 +163,8 @@ export interface Runtime {
   foldersOf?(task: Task): Promise<readonly string[]>;
   /** Gives a running container the task's `hosts`. False: it has not started yet. */
   setHosts?(task: Task): Promise<boolean>;
+  /** The address that its engine has given a container, or "" once that has ended. */
+  sourceAddressOf?(task: Task): Promise<string>;
   /** Frees all but its log and volumes. */
   remove(task: Task): Promise<void>;
   /** Runs a command inside a running task: for health checks, `exec`, `shell` and `cp`. */

@@ -53,7 +53,7 @@ export async function removeTap({ id }: { readonly id: string }): Promise<void> 
 }
 
 /** An interface's name has at most 15 characters. */
-const tapName = (id: string): string => `ae-${createHash("sha256").update(id).digest("hex").slice(0, 12)}`;
+export const tapName = (id: string): string => `ae-${createHash("sha256").update(id).digest("hex").slice(0, 12)}`;
 
 export const isInterface = (name: string): boolean => existsSync(`/proc/sys/net/ipv4/conf/${name}`);
 

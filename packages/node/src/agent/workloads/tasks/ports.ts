@@ -5,7 +5,7 @@ import type { VolumeOrder } from "@aether/core/internal/storage/volume/order";
 import type { CheckKind } from "@aether/core/internal/workloads/spec/checks";
 import type { LoadOrder } from "@aether/core/internal/workloads/successor/view-key";
 import type { AgentPorts } from "../../ports.ts";
-import type { Inputs, Runtime, Task } from "../runtime/runtime.ts";
+import type { Inputs, NetworkJoin, NodeAssignment, Runtime, Task } from "../runtime/runtime.ts";
 
 /** Why the supervisor ends a run. `interrupted`: the node cannot keep it, through no fault of the workload. */
 export interface StopCause {
@@ -48,6 +48,28 @@ export interface SecretOutage {
 export interface StoredWork {
   readonly records: readonly TaskRecord[];
   readonly leaseUntil: number;
+}
+
+/** `isOptional`: the task can also run without an address. */
+export interface AddressWait {
+  readonly message: string;
+  readonly isOptional: boolean;
+}
+
+/** Joins tasks to the private network. */
+export interface TaskLinks {
+  /** Undefined: the task has its address, or needs none. */
+  findWait(task: Task): Promise<AddressWait | undefined>;
+  /** Its template with only the ports that it has on the node. `link`: by default the one that a start would choose now. */
+  nodeTemplateOf(assignment: NodeAssignment, link?: NonNullable<Task["network"]>["link"]): Task["template"];
+  /** Before each start: the task with the `network` of its next run. */
+  renew(task: Task): Promise<Task>;
+  join(task: Task, how: NetworkJoin): Promise<void>;
+  /** Joins a running task that is not joined yet. Resolves with the same object unless its `network` has changed. */
+  review(task: Task): Promise<Task | "needs-restart">;
+  /** After each run. Its cgroup is about to go, and its engine may give its address to another container. */
+  forgetIdentity(task: Task): Promise<void>;
+  release(task: Task): Promise<void>;
 }
 
 export interface WorkPorts extends Pick<AgentPorts, "boot" | "clock" | "log"> {
@@ -102,6 +124,8 @@ export interface WorkPorts extends Pick<AgentPorts, "boot" | "clock" | "log"> {
     markEnded(task: Task): void;
     hasEnded(task: Task): boolean;
   };
+  /** Undefined for a task that the private network does not concern. */
+  readonly linksOf?: (task: Pick<Task, "network" | "nic" | "host">) => Promise<TaskLinks> | undefined;
   readonly runtimeOf: (task: Task) => Promise<Runtime>;
   /** One check: it rejects with the reason. `signal` ends it. */
   readonly checkHealth: (task: Task, signal: AbortSignal, kind?: CheckKind) => Promise<void>;

@@ -18,6 +18,7 @@ import { Slots } from "./slots.ts";
 import type { Supervision, Wanted } from "./supervision.ts";
 import { retryMs, TaskRunner } from "./task-runner.ts";
 import { loadOrdersOf, placementsOf, preloadsOf, volumeIdsOf, volumesOf } from "./view.ts";
+import { reportLink } from "../runtime/own-interface.ts";
 
 export const preparationsMax = 4;
 const startsMax = 8;
@@ -133,6 +134,7 @@ export class Supervisor implements Work {
           ...this.#withPreload(id, report),
           ...this.#unrecordedPaths(record),
           ...this.#lastLines(record),
+          ...reportLink(record.task),
         };
     }
     for (const [id, { order, fault }] of this.#successorLoads.results)

@@ -13,6 +13,7 @@ import { unknownExit } from "./restart-policy.ts";
 import type { RunSupervisor } from "./run-supervisor.ts";
 import { leaseLost } from "./stop-cause.ts";
 import type { TaskContext } from "./task-context.ts";
+import { atOwnAddress, listReportedPorts } from "../runtime/own-interface.ts";
 
 const uncoveredRetryMs = 1_000;
 /** A step of the preparation is named only after this time, because each report is an entry of the log. */
@@ -110,12 +111,12 @@ export class TaskStarter {
 
   #saveLaunch(task: Task): Promise<void> {
     const { boot, clock } = this.#context.ports;
-    const ports = Object.entries(task.ports).map(([name, port]) => ({ name, port }));
+    const located = atOwnAddress(task);
     // A task is ready at its start if it has neither a check nor an init to wait for.
     const health = isReadyAtStart(task.template) ? "unchecked" : "unknown";
     const timeLimit = this.#timeLimitOf(task);
     const changes = { task, stage: "launching", boot, startAt: clock.now(), ...timeLimit } as const;
-    return this.#context.state.save(changes, { host: task.host, ports, health });
+    return this.#context.state.save(changes, { host: located.host, ports: listReportedPorts(located), health });
   }
 
   /** A job's time limit begins with its first start. A restart in the same boot gets only what is left of it. */

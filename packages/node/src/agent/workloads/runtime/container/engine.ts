@@ -18,6 +18,8 @@ export interface Engine {
   hasEnded(task: Task): boolean;
   /** Its writable layer, and the anonymous volumes of its image. */
   foldersOf(task: Task): Promise<readonly string[]>;
+  /** Its address in the engine's network of its tenant, or "" once it has ended. */
+  sourceAddressOf(task: Task): Promise<string>;
   /** The file of the node that is its /etc/hosts. */
   hostsFileOf(task: Task): Promise<string>;
   /** The command line that runs `command` in it. `variables` are NAME=VALUE, and no secrets. */

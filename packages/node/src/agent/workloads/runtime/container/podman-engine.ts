@@ -15,7 +15,7 @@ import { logName } from "../shim.ts";
 import { failureMessage, runTool, tolerate, toolEnvironment } from "../tool.ts";
 import { startMsMax, type Engine } from "./engine.ts";
 import { environmentOptions, hasSecretVariables, moveBundle, removeSecrets } from "./environment.ts";
-import { Networks } from "./networks.ts";
+import { natName, Networks } from "./networks.ts";
 import { podmanImages } from "./podman-images.ts";
 import { commonOptions, containerName, limitOptions, pidFile, podman, taskArguments, taskOptions } from "./podman.ts";
 import { admitPublishedPorts } from "./published-ports.ts";
@@ -58,13 +58,17 @@ export class PodmanEngine implements Engine {
 
   async run(task: Task, inputs: Inputs, imageId: string): Promise<void> {
     await this.remove(task);
+    const namespace = task.network?.namespace;
+    if (namespace !== undefined) await inputs.joinNetwork?.({ kind: "veth" });
     const options = [
-      ...(await this.#networks.options(task, macAddress(task, "tenant"))),
+      ...(namespace === undefined
+        ? await this.#networks.options(task, macAddress(task, "tenant"))
+        : [`--network=ns:${namespace}`]),
       ...(await environmentOptions(task, inputs, join(this.#launcher.runFolder(task), "podman.env"))),
       ...taskOptions(task, inputs),
     ];
     await this.#run(task, task.template.resources, [...options, imageId, ...taskArguments(task)], hasSecretVariables(task));
-    if (process.getuid?.() === 0) await admitPublishedPorts();
+    if (process.getuid?.() === 0 && namespace === undefined) await admitPublishedPorts();
   }
 
   async observe(task: Task, seen: Observation): Promise<Observation> {
@@ -84,6 +88,11 @@ export class PodmanEngine implements Engine {
   async foldersOf(task: Task): Promise<readonly string[]> {
     const format = '{{index .GraphDriver.Data "UpperDir"}}{{range .Mounts}}{{if eq .Type "volume"}}\t{{.Source}}{{end}}{{end}}';
     return (await podman("container", "inspect", `--format=${format}`, containerName(task))).split("\t").filter(Boolean);
+  }
+
+  async sourceAddressOf(task: Task): Promise<string> {
+    const format = `{{with index .NetworkSettings.Networks "${natName(task.tenant)}"}}{{.IPAddress}}{{end}}`;
+    return podman("container", "inspect", `--format=${format}`, containerName(task));
   }
 
   hostsFileOf = (task: Task): Promise<string> => podman("container", "inspect", "--format={{.HostsPath}}", containerName(task));

@@ -10,6 +10,7 @@ import type { Inputs, Task } from "../runtime.ts";
 import { runTool } from "../tool.ts";
 import { listBinds, type Bind } from "./binds.ts";
 import { pidsMax } from "./engine.ts";
+import { hasLowPort, hasOwnInterface, listHostEntries } from "../own-interface.ts";
 
 export const podman = (...words: readonly string[]): Promise<string> => runTool("podman", words);
 
@@ -46,8 +47,10 @@ export function taskOptions(task: Task, inputs: Inputs): readonly string[] {
     ...(command.length === 0 ? [] : [`--entrypoint=${JSON.stringify(command)}`]),
     ...(user === undefined ? [] : [`--user=${user}`]),
     ...(task.resolver?.nameservers ?? []).map((server) => `--dns=${server}`),
-    ...Object.entries(task.hosts ?? {}).map(([name, address]) => `--add-host=${name}:${address}`),
-    ...ports.map(({ name, to, protocol }) => {
+    ...listHostEntries(task).map((entry) => `--add-host=${entry}`),
+    // With an interface it listens at its natural ports, whatever its user. Docker allows that by itself.
+    ...(hasOwnInterface(task) && hasLowPort(task) ? ["--sysctl=net.ipv4.ip_unprivileged_port_start=0"] : []),
+    ...(hasOwnInterface(task) ? [] : ports).map(({ name, to, protocol }) => {
       const port = task.ports[name];
       return `--publish=${host}:${port}:${to ?? port}/${protocol === "udp" ? "udp" : "tcp"}`;
     }),

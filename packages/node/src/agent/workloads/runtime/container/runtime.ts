@@ -87,7 +87,12 @@ export class ContainerRuntime implements Runtime {
       await run();
     };
     await run().catch(runAgain);
+    // The task's hook tries again if the engine does not answer.
+    const source = task.network?.link === "host" ? await this.sourceAddressOf(task).catch(() => undefined) : undefined;
+    if (source !== undefined) await inputs.joinNetwork?.({ kind: "host", source });
   }
+
+  sourceAddressOf = (task: Task): Promise<string> => this.#engine.sourceAddressOf(task);
 
   /**
    * A job's container that has ended has no exit code until its engine has cleaned up. If it counted as running until then, a timeout or a

@@ -117,4 +117,5 @@ export async function makeEngineSocket(
   throw new Error(`the machine's engine has made no socket ${name}`);
 }
 
-const readEngineUser = (runFolder: string): Promise<EngineUser | null> => stat(join(runFolder, engineFolder)).catch(() => null);
+export const readEngineUser = (runFolder: string): Promise<EngineUser | null> =>
+  stat(join(runFolder, engineFolder)).catch(() => null);

@@ -12,7 +12,7 @@ import type { Launcher } from "../launcher.ts";
 import type { ExecRequest, Execution, Inputs, Observation, Runtime, Task } from "../runtime.ts";
 import { logName } from "../shim.ts";
 import { lastWords, failureMessage, runTool, toolEnvironment } from "../tool.ts";
-import { attachTap, removeTap } from "../vlan.ts";
+import { attachTap, makeTap, removeTap, tapName } from "../vlan.ts";
 import { attachPort, portOf, removePort } from "./bridge/port.ts";
 import type { Channel } from "./channel.ts";
 import { prepareDisks, refuseChangedDisks, scratchDisk } from "./disks.ts";
@@ -91,7 +91,7 @@ export class MachineRuntime implements Runtime {
     await refuseChangedDisks(task);
     const cwd = this.#launcher.runFolder(task);
     const user = await findEngineUser(task, await claimEngineUid(task, cwd));
-    const tap = await (task.nic ? attachPort(portOf(task, task.nic), user?.uid) : attachTap(task, user?.uid));
+    const tap = await prepareTap(task, user?.uid);
     const plan = await this.#engine.plan(task, cwd, tap, user, inputs.node);
     await (task.incoming === undefined ? writeSeed(cwd, task, inputs, plan.guest) : writeEmptySeed(cwd, task.incoming.machine));
     await writeTpmKey(cwd, task, inputs);
@@ -99,13 +99,19 @@ export class MachineRuntime implements Runtime {
     this.#starting.add(task.id);
     try {
       if (plan.boot !== undefined) await writeFile(unbootedMarker(task), "");
-      await this.#launcher.start(task, {
+      const program = {
         command: ["sh", "-c", [`echo ${startLine}`, ...plan.before, 'exec "$@"'].join("\n"), "sh", ...plan.command],
         environment: { PATH: toolEnvironment()["PATH"] ?? "" },
         cwd,
         limits: { cpuMillis, memoryBytes: memoryBytes + overheadBytes },
+      };
+      const link = task.network?.link;
+      await this.#launcher.start(task, program, async (cgroups) => {
+        if (link === "host") await inputs.joinNetwork?.({ kind: "host", cgroups });
       });
       await this.#awaitEngine(task, cwd);
+      // QEMU opens a tap in its own namespace, so the tap moves to the router only now. It is down until then.
+      if (link === "tap") await inputs.joinNetwork?.({ kind: "tap", name: tapName(task.id) });
       await plan.boot?.(AbortSignal.timeout(startTimeoutMs));
     } catch (error) {
       await this.#launcher.stop(task, "SIGKILL", 0);
@@ -184,6 +190,14 @@ export class MachineRuntime implements Runtime {
       await sleep(20);
     }
   }
+}
+
+/** Resolves with the name of the machine's tap, if it has one. `owner`: the engine's user. */
+async function prepareTap(task: Task, owner: number | undefined): Promise<string | null> {
+  if (task.nic !== undefined) return attachPort(portOf(task, task.nic), owner);
+  if (task.network?.link !== "tap") return attachTap(task, owner);
+  await makeTap(tapName(task.id), owner);
+  return tapName(task.id);
 }
 
 /** Exists while the engine is being configured. If an agent dies then, the next one finds it and kills the engine. */

@@ -95,6 +95,7 @@ const isRestricted = ({ tap, isIsolated }: QemuHost): boolean => isIsolated || t
  * which the ports are unique.
  */
 export function relayedAddress(task: Task, host: QemuHost): string | null {
+  if (task.network?.link === "tap") return null;
   if (!isRestricted(host) && host.isRelayed !== true) return null;
   return `127.${[...hash("sha256", task.host, "buffer").subarray(0, 3)].map((byte) => 1 + (byte % 254)).join(".")}`;
 }
@@ -108,6 +109,8 @@ function networkOptions(task: Task, host: QemuHost): string[] {
     ...nicDevice(task, `netdev=${id},mac=${id === "lan" ? nic?.mac : macAddress(task, id)}`),
   ];
   if (nic !== undefined) return nicArguments("lan", `tap,ifname=${tap},script=no,downscript=no`);
+  // The card has the place and the MAC address that it has in the user network, so a guest's stored settings still match.
+  if (task.network?.link === "tap") return nicArguments("user", `tap,ifname=${tap},script=no,downscript=no`);
   const forwards = portForwards(task);
   if (forwards.length > 0 && !isIPv4(task.host))
     throw new Error(`QEMU forwards no ports of ${task.host}: choose a node with an IPv4 address`);

@@ -5,6 +5,7 @@ import { DrainHook } from "./drain.ts";
 import type { TaskHook } from "./hook.ts";
 import { LastLinesHook } from "./last-lines.ts";
 import { MigrationHook } from "./migration.ts";
+import { AddressWaitHook, RunningLinkHook } from "./private-network.ts";
 import { SecretsHook } from "./secrets.ts";
 import { UsedServicesHook } from "./used-services.ts";
 
@@ -12,14 +13,17 @@ import { UsedServicesHook } from "./used-services.ts";
  * Hooks are asked in this order:
  * - migration before disks, so that a machine which has ended while it is being sent keeps its disks until the migration is over;
  * - disks before secrets, whose step is chosen again and again while their source is away;
- * - used services before secrets, so that a start which waits for a service fetches no secrets;
+ * - used services and the private address before secrets, so that a start which waits for either fetches no secrets;
+ * - the running task's link after all other steps of a running task, since it has a step whenever it is asked;
  * - the last lines before the drain, so that a rollback shows them without waiting for connections.
  */
 export const createHooks = (context: TaskContext): readonly TaskHook[] => [
   new MigrationHook(context),
   new AttachedDisksHook(context),
   new UsedServicesHook(context),
+  new AddressWaitHook(context),
   new SecretsHook(context),
+  new RunningLinkHook(context),
   new LastLinesHook(context),
   new DrainHook(context),
 ];

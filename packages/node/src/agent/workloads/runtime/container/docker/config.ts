@@ -10,6 +10,8 @@ import { natName } from "../networks.ts";
 import { taskArguments } from "../podman.ts";
 import type { ImageConfig } from "./images.ts";
 import { withSecrets } from "./secrets.ts";
+import { hasOwnInterface, listHostEntries } from "../../own-interface.ts";
+import { holderName } from "./holder.ts";
 
 interface Parts {
   readonly imageId: string;
@@ -30,21 +32,18 @@ export function listPlainVariables(task: Task, { environment }: Inputs): readonl
 }
 
 export function buildConfig(task: Task, inputs: Inputs, parts: Parts): object {
-  const { user = "", ports, stop, container = {} } = task.template;
-  const published = ports.map(({ name, to, protocol }) => ({
-    key: portKey(to ?? task.ports[name] ?? 0, protocol),
-    HostIp: task.host,
-    HostPort: String(task.ports[name]),
-  }));
+  const { user = "", stop, container = {} } = task.template;
+  const network = hasOwnInterface(task)
+    ? { config: {}, host: { NetworkMode: `container:${holderName(task)}` } }
+    : buildNetwork(task);
   const command = findCommand(task, parts.image);
   return {
     Image: `sha256:${parts.imageId}`,
-    Hostname: `${task.workload}-${task.slot}`.slice(0, 64),
+    ...network.config,
     User: user,
     WorkingDir: container.workingDir ?? "",
     Env: listPlainVariables(task, inputs),
     Entrypoint: hasSecretVariables(task) ? withSecrets(command) : command,
-    ExposedPorts: Object.fromEntries(published.map(({ key }) => [key, {}])),
     Healthcheck: { Test: ["NONE"] },
     // For a daemon that stops.
     StopSignal: stop.signal,
@@ -52,10 +51,7 @@ export function buildConfig(task: Task, inputs: Inputs, parts: Parts): object {
     AttachStdout: true,
     AttachStderr: true,
     HostConfig: {
-      NetworkMode: natName(task.tenant),
-      PortBindings: Object.groupBy(published, ({ key }) => key),
-      Dns: task.resolver?.nameservers ?? [],
-      ExtraHosts: Object.entries(task.hosts ?? {}).map(([name, address]) => `${name}:${address}`),
+      ...network.host,
       // The daemon's own defaults for these can be others. It must never start a container by itself.
       RestartPolicy: { Name: "no" },
       LogConfig: { Type: "none" },
@@ -66,6 +62,27 @@ export function buildConfig(task: Task, inputs: Inputs, parts: Parts): object {
       ...buildLimits(task),
       ...buildPrivileges(task),
       ...buildMounts(task, parts.binds),
+    },
+  };
+}
+
+/** For a container in Docker's own network. Docker refuses all of this for one that shares a holder's. */
+function buildNetwork(task: Task): { readonly config: object; readonly host: object } {
+  const published = task.template.ports.map(({ name, to, protocol }) => ({
+    key: portKey(to ?? task.ports[name] ?? 0, protocol),
+    HostIp: task.host,
+    HostPort: String(task.ports[name]),
+  }));
+  return {
+    config: {
+      Hostname: `${task.workload}-${task.slot}`.slice(0, 64),
+      ExposedPorts: Object.fromEntries(published.map(({ key }) => [key, {}])),
+    },
+    host: {
+      NetworkMode: natName(task.tenant),
+      PortBindings: Object.groupBy(published, ({ key }) => key),
+      Dns: task.resolver?.nameservers ?? [],
+      ExtraHosts: listHostEntries(task),
     },
   };
 }

@@ -14,7 +14,7 @@ import { failureMessage, runTool, toolEnvironment } from "../../tool.ts";
 import { listBinds, type Bind } from "../binds.ts";
 import { startMsMax, type Engine } from "../engine.ts";
 import { hasSecretVariables } from "../environment.ts";
-import { expectIpv4 } from "../networks.ts";
+import { expectIpv4, natName } from "../networks.ts";
 import { containerName } from "../podman.ts";
 import { docker, dockerCommand, ifStatus, inspect } from "./api.ts";
 import { attachCommand } from "./attach.ts";
@@ -24,6 +24,8 @@ import { dockerImages, readImageConfig, type ImageConfig } from "./images.ts";
 import { readSubnets } from "./networks.ts";
 import { giveToUser } from "./owner.ts";
 import { renderSecrets, secretsPath, withSecrets } from "./secrets.ts";
+import { hasOwnInterface } from "../../own-interface.ts";
+import { removeHolder, startHolder } from "./holder.ts";
 
 interface Daemon {
   readonly CgroupDriver: string;
@@ -34,6 +36,7 @@ interface Daemon {
 interface Container {
   readonly State: { readonly Status: string; readonly Pid: number; readonly Error: string };
   readonly HostsPath: string;
+  readonly NetworkSettings: { readonly Networks: Readonly<Record<string, { readonly IPAddress: string }>> | null };
   readonly Mounts: readonly { readonly Type: string; readonly Source: string }[];
 }
 
@@ -77,6 +80,10 @@ export class DockerEngine implements Engine {
     const { CgroupDriver } = await readDaemon();
     const image = await readImageConfig(imageId);
     const binds = [...listBinds(task, inputs), ...(await this.#writeSecrets(task, inputs, image))];
+    if (hasOwnInterface(task)) {
+      const ofPid = await startHolder(task);
+      await inputs.joinNetwork?.({ kind: "veth", ofPid });
+    }
     await this.#launcher.startThroughDaemon(task, async () => {
       const { path: cgroup, parent: cgroupParent } = await makeCgroup(this.#dataDir, task, CgroupDriver);
       const json = buildConfig(task, inputs, { imageId, image, binds, cgroupParent });
@@ -102,6 +109,9 @@ export class DockerEngine implements Engine {
     return [layer, (await describe(task)).Mounts.flatMap(({ Type, Source }) => (Type === "volume" ? Source : []))].flat();
   }
 
+  sourceAddressOf = async (task: Task): Promise<string> =>
+    (await describe(task)).NetworkSettings.Networks?.[natName(task.tenant)]?.IPAddress ?? "";
+
   hostsFileOf = async (task: Task): Promise<string> => (await describe(task)).HostsPath;
 
   execCommand(task: Task, command: readonly string[], variables: readonly string[], hasTerminal: boolean): readonly string[] {
@@ -113,6 +123,7 @@ export class DockerEngine implements Engine {
   /** The container goes first: its cgroup is sealed, and so stands in the way of a start that the daemon has yet to carry out. */
   async remove(task: Task): Promise<void> {
     await docker("DELETE", `/containers/${containerName(task)}?force=1&v=1`).catch(ifStatus(404));
+    if (task.network !== undefined) await removeHolder(task);
     await removeSlice(this.#dataDir, task);
   }
 

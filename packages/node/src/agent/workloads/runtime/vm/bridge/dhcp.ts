@@ -2,7 +2,20 @@
 import type { Nic } from "@aether/core/internal/workloads/network/nic";
 
 export const messageTypes = { discover: 1, offer: 2, request: 3, decline: 4, ack: 5, nak: 6, release: 7, inform: 8 } as const;
-const codes = { pad: 0, mask: 1, router: 3, dns: 6, hostName: 12, requested: 50, lease: 51, type: 53, server: 54, end: 255 };
+const codes = {
+  pad: 0,
+  mask: 1,
+  router: 3,
+  dns: 6,
+  hostName: 12,
+  mtu: 26,
+  requested: 50,
+  lease: 51,
+  type: 53,
+  server: 54,
+  routes: 121,
+  end: 255,
+};
 /** Offsets in a BOOTP message. */
 const at = { xid: 4, flags: 10, ciaddr: 12, yiaddr: 16, chaddr: 28, cookie: 236, options: 240 };
 const cookie = 0x63_82_53_63;
@@ -13,6 +26,9 @@ const bootpBytesMin = 300;
 export const noAddress = "0.0.0.0";
 export const broadcast = "255.255.255.255";
 export const infiniteLease = 0xff_ff_ff_ff;
+
+/** What a guest is told. In the private network its subnet is a /32. */
+export type Lease = Pick<Nic, "mac" | "address" | "subnet" | "gateway" | "dns"> & { readonly mtu?: number };
 
 export interface DhcpMessage {
   readonly isReply: boolean;
@@ -68,8 +84,8 @@ function readOptions(bytes: Buffer): ReadonlyMap<number, Buffer> {
 }
 
 /** The frame that answers a client, or null. The lease has no end, so the guest keeps its address while no agent runs. */
-export function answerDhcp(request: DhcpMessage, nic: Nic, hostName: string): Buffer | null {
-  const { address, gateway, dns = [], subnet } = nic;
+export function answerDhcp(request: DhcpMessage, nic: Lease, hostName: string): Buffer | null {
+  const { address, gateway, dns = [], subnet, mtu } = nic;
   const type = address === undefined || request.isReply ? undefined : chooseAnswer(request, address);
   if (address === undefined || type === undefined) return null;
   const [base = "", prefix] = subnet.split("/");
@@ -86,6 +102,8 @@ export function answerDhcp(request: DhcpMessage, nic: Nic, hostName: string): Bu
     option(codes.router, ...(gateway === undefined ? [] : [addressBytes(gateway)])),
     option(codes.dns, ...dns.map(addressBytes)),
     option(codes.hostName, Buffer.from(hostName)),
+    option(codes.mtu, ...(mtu === undefined ? [] : [wordBytes(mtu).subarray(2)])),
+    option(codes.routes, ...(prefix === "32" && gateway !== undefined ? routesThrough(gateway) : [])),
   ];
   const options = Buffer.concat([
     option(codes.type, Buffer.of(type)),
@@ -105,6 +123,12 @@ export function answerDhcp(request: DhcpMessage, nic: Nic, hostName: string): Bu
   // Every client takes a broadcast while it has no address, and only this guest gets it.
   return frameReply(bootp, server, isRefusal || request.clientAddress === noAddress ? broadcast : request.clientAddress, nic.mac);
 }
+
+/** Classless routes (RFC 3442) for a gateway outside the subnet: first the gateway on the link, then the default route through it. */
+const routesThrough = (gateway: string): readonly Buffer[] => [
+  Buffer.of(32, ...addressBytes(gateway), ...addressBytes(noAddress)),
+  Buffer.of(0, ...addressBytes(gateway)),
+];
 
 function chooseAnswer({ type, requested, clientAddress }: DhcpMessage, address: string): number | undefined {
   if (type === messageTypes.discover) return messageTypes.offer;

@@ -1,0 +1,68 @@
+/**
+ * The holder of a container's interface in the private network. Docker cannot start a container in a namespace that the agent has made, but
+ * in that of another container. So a sleeping one starts without a network, gets the interface, and shares it, with its hosts and resolv.conf.
+ */
+import { existsSync, realpathSync } from "node:fs";
+import { join } from "node:path";
+import { Readable } from "node:stream";
+import { listHostEntries } from "../../own-interface.ts";
+import type { Task } from "../../runtime.ts";
+import { toolEnvironment } from "../../tool.ts";
+import { containerName } from "../podman.ts";
+import { docker, expectSuccess, ifStatus, inspect } from "./api.ts";
+
+/** It has no files. The holder runs the node's own `sleep`, so that nothing needs a registry. */
+const image = "localhost/aether-holder";
+const systemFolders = ["/usr", "/bin", "/lib", "/lib64", "/nix"];
+/** A tar archive ends with two blocks of zeros. */
+const emptyArchiveBytes = 1_024;
+
+let importing: Promise<void> | undefined;
+
+export const holderName = (task: Task): string => `${containerName(task)}-network`;
+
+/** Resolves with the pid of its process. */
+export async function startHolder(task: Task): Promise<number> {
+  await (importing ??= importImage().finally(() => (importing = undefined)));
+  await docker("POST", `/containers/create?name=${holderName(task)}`, { json: buildConfig(task) });
+  await docker("POST", `/containers/${holderName(task)}/start`);
+  const { State } = await inspect<{ readonly State: { readonly Pid: number } }>(`/containers/${holderName(task)}/json`);
+  if (State.Pid === 0) throw new Error(`the container that holds its network has ended; see: docker inspect ${holderName(task)}`);
+  return State.Pid;
+}
+
+export async function removeHolder(task: Task): Promise<void> {
+  await docker("DELETE", `/containers/${holderName(task)}?force=1`).catch(ifStatus(404));
+}
+
+/** It asks each time, because `docker image prune` removes an image that is idle. */
+async function importImage(): Promise<void> {
+  if ((await inspect(`/images/${image}/json`).catch(ifStatus(404))) !== null) return;
+  const tar = Readable.from([Buffer.alloc(emptyArchiveBytes)]);
+  expectSuccess(await docker("POST", `/images/create?fromSrc=-&repo=${image}&tag=latest`, { tar }));
+}
+
+/** Only the folder is resolved: `sleep` may be a link to a program that tells by its name what to do. */
+function findSleep(): string {
+  const folder = (toolEnvironment()["PATH"] ?? "").split(":").find((each) => existsSync(join(each, "sleep")));
+  return join(realpathSync(folder ?? "/bin"), "sleep");
+}
+
+const buildConfig = (task: Task): object => ({
+  Image: image,
+  Hostname: `${task.workload}-${task.slot}`.slice(0, 64),
+  User: "65534:65534",
+  Entrypoint: [findSleep(), "infinity"],
+  // The first process of a container ignores other signals, and would hold up a daemon that stops.
+  StopSignal: "SIGKILL",
+  HostConfig: {
+    NetworkMode: "none",
+    Dns: task.resolver?.nameservers ?? [],
+    ExtraHosts: listHostEntries(task),
+    RestartPolicy: { Name: "no" },
+    LogConfig: { Type: "none" },
+    Init: false,
+    CapDrop: ["ALL"],
+    Mounts: systemFolders.filter(existsSync).map((path) => ({ Type: "bind", Source: path, Target: path, ReadOnly: true })),
+  },
+});
