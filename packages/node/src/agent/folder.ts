@@ -19,6 +19,8 @@ export const nodeAddressesFile = "node-addresses.json";
 export const machineFile = "machine.json";
 export const certificatesFile = "certificates.json";
 export const passwordsFile = "passwords.json";
+export const tunnelKeysFile = "network/keys.json";
+export const tunnelPeersFile = "network/peers.json";
 
 /** The release that an upgrade has selected (cluster/upgrade/folder.ts). It is deleted on leaving: the next cluster may be older than that. */
 const selectionFile = "releases/selected.json";
@@ -84,6 +86,8 @@ export class AgentFolder {
       certificatesFile,
       passwordsFile,
       machineFile,
+      tunnelKeysFile,
+      tunnelPeersFile,
     ])
       await rm(join(this.path, file), { force: true });
     await this.#disk.writeDurably(join(this.path, files.key), key);
@@ -101,6 +105,8 @@ export class AgentFolder {
       certificatesFile,
       passwordsFile,
       machineFile,
+      tunnelKeysFile,
+      tunnelPeersFile,
       selectionFile,
     ];
     for (const file of [...ofCluster, files.key, files.identity]) await rm(join(this.path, file), { force: true });

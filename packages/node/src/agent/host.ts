@@ -7,6 +7,8 @@ export interface AgentHost {
   readonly version: string;
   /** The IP address at which workloads answer, if a person has named one. */
   readonly workloadHost?: string | undefined;
+  /** AETHER_NETWORK_ENDPOINT, if it is set: "IP" or "IP:PORT". */
+  readonly networkEndpoint?: string | undefined;
   /** AETHER_DNS_UPSTREAM, if it is set. */
   readonly upstreams?: readonly HostPort[] | undefined;
   readonly dnsPort?: number | undefined;

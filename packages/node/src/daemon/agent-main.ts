@@ -5,6 +5,8 @@ import { isIP } from "node:net";
 import { setTimeout as sleep } from "node:timers/promises";
 import { parseArgs } from "node:util";
 import { memberRegistryVariable, watchMember } from "@aether/cloud/internal/local/member-watch";
+import { parseAddress } from "@aether/core/internal/kernel/address";
+import { parseIp } from "@aether/core/internal/kernel/ip";
 import { decodeText } from "@aether/core/internal/kernel/text/decode-text";
 import { relayFlag } from "../agent/delivery/addresses/table.ts";
 import { proxyFlag } from "../agent/delivery/ingress/with-entrance.ts";
@@ -53,6 +55,10 @@ Environment:
   AETHER_WORKLOAD_HOST
                       the IP address at which workloads answer; default: the
                       one by which this host reaches the members
+  AETHER_NETWORK_ENDPOINT
+                      IP or IP:PORT at which other nodes reach this host's end
+                      of the private network; default: the workloads' address,
+                      and the one that the members see
   AETHER_WORKLOAD_USER
                       the user of processes that name none; default: the
                       agent's own. Aether's systemd units set it to nobody
@@ -126,12 +132,21 @@ const isObserver = async (folder: AgentFolder): Promise<boolean> =>
 
 type ProcessParts = Pick<AgentHost, "log" | "readLog" | "memberFolder"> & { readonly releases?: AgentReleaseFolder };
 
+function checkedEndpoint(text: string | undefined): string | undefined {
+  if (text === undefined) return undefined;
+  const { host, port } = parseAddress(text) ?? { host: text };
+  if (parseIp(host) !== null && port !== 0) return text;
+  const hint = "name the address at which other nodes reach this host, such as 203.0.113.7 or 203.0.113.7:7401";
+  throw new AgentFault("configuration", "AETHER_NETWORK_ENDPOINT is no IP address", hint);
+}
+
 async function runAgent(folder: AgentFolder, env: NodeJS.ProcessEnv, processParts: ProcessParts): Promise<ExitCode> {
   const { log, releases } = processParts;
   const addresses = checkedAddresses(env["AETHER_JOIN"] ?? "");
   const workloadHost = given(env["AETHER_WORKLOAD_HOST"]);
   if (workloadHost !== undefined && (isIP(workloadHost) === 0 || workloadHost.includes("%")))
     throw new AgentFault("configuration", "AETHER_WORKLOAD_HOST is no IP address", "name one of this host, such as 10.0.0.7");
+  const networkEndpoint = checkedEndpoint(given(env["AETHER_NETWORK_ENDPOINT"]));
   const watchdog = given(env["AETHER_WATCHDOG"]) ?? "off";
   if (!/^(?:off$|auto$|\/)/.test(watchdog))
     throw new AgentFault("configuration", "AETHER_WATCHDOG names no watchdog", "use auto, off, or a path such as /dev/watchdog0");
@@ -152,7 +167,17 @@ async function runAgent(folder: AgentFolder, env: NodeJS.ProcessEnv, processPart
   if (!Number.isInteger(dnsPort) || dnsPort < 1 || dnsPort > 65_535)
     throw new AgentFault("configuration", "AETHER_DNS_PORT is no port", "use a number from 1 to 65535, such as 10053");
   const agent = new AgentProcess(
-    { ...processParts, version, workloadHost, watchdog, reboot, root: given(env["AETHER_ROOT"]), upstreams, dnsPort },
+    {
+      ...processParts,
+      version,
+      workloadHost,
+      networkEndpoint,
+      watchdog,
+      reboot,
+      root: given(env["AETHER_ROOT"]),
+      upstreams,
+      dnsPort,
+    },
     folder,
     addresses,
   );

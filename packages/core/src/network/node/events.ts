@@ -42,6 +42,7 @@ export const Report = Schema.Union([
     keys: PublicKeys,
     nextKeys: optional(PublicKeys),
     rotated: Index,
+    rotationWaitsFor: optional(listOf(NodeName, reportLimits.rotationWaitsFor)),
     endpoints: listOf(Endpoint, 8),
     isBehindNat: Schema.Boolean,
     usesRelay: optional(Schema.Literal(true)),

@@ -17,6 +17,8 @@ export interface RouterReport {
   readonly nextKeys?: PublicKeys;
   /** The `rotation` of its view that it has completed, or 0. */
   readonly rotated: number;
+  /** The peers that hold its rotation up: their agents are down, or have not heard of `nextKeys`. */
+  readonly rotationWaitsFor?: readonly string[];
   readonly endpoints: readonly string[];
   readonly isBehindNat: boolean;
   /** It sends to some peer through a relay node, and so must stay in the group `relayed:`. */
@@ -81,7 +83,7 @@ export interface ConnectAnswer {
 }
 
 /** A receipt goes into the log, so its lists are short. One caller's scan of ports must not hide the others. */
-export const reportLimits = { brokenPaths: 16, refusals: 32, refusalsOfCaller: 4 } as const;
+export const reportLimits = { brokenPaths: 16, rotationWaitsFor: 8, refusals: 32, refusalsOfCaller: 4 } as const;
 
 /** The refusals that fit into a receipt, the most frequent first. */
 export function selectRefusals(all: readonly Refusal[]): readonly Refusal[] {

@@ -111,8 +111,10 @@ export interface Tunnels {
   apply(plan: NetworkPlan): Promise<void>;
   /** Its part of the node's receipt. Undefined until the first `apply` has ended. */
   report(): TunnelReport | undefined;
-  /** "unknown" until the first probe of that address's node has ended. */
+  /** "unknown" until that address's node has answered a probe, or all ways to it have failed. */
   pathTo(address: string): "open" | "broken" | "unknown";
+  /** Whether that address's node has ever answered a probe, also one of an earlier agent. */
+  hasBeenOpen(address: string): boolean;
   /** The named peers that answer, each with the index that its kernel has. Null: its agent is down. */
   probePeers(names: readonly string[]): Promise<ReadonlyMap<string, number | null>>;
   status(names?: readonly string[]): Promise<readonly PeerStatus[]>;
@@ -120,4 +122,4 @@ export interface Tunnels {
   close(): Promise<void>;
 }
 
-export type TunnelReport = Omit<RouterReport, "state" | "blocks" | "fault" | "refusals">;
+export type TunnelReport = Omit<RouterReport, "state" | "blocks" | "refusals">;

@@ -97,8 +97,8 @@ export class ProxyFolder {
   }
 }
 
-export async function waitUntil(holds: () => boolean | Promise<boolean>, withinMs: number): Promise<boolean> {
-  for (const end = performance.now() + withinMs; !(await holds()); await sleep(pollMs))
+export async function waitUntil(holds: () => boolean | Promise<boolean>, withinMs: number, pauseMs = pollMs): Promise<boolean> {
+  for (const end = performance.now() + withinMs; !(await holds()); await sleep(pauseMs))
     if (performance.now() >= end) return false;
   return true;
 }
