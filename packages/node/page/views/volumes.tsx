@@ -177,7 +177,8 @@ function Summary({ volume, catalog }: { readonly volume: VolumeShown; readonly c
         </p>
         <Facts
           of={{
-            Workload: workload && <ThingLink thing={`workload/${workload}`} />,
+            Workload: volume.users === undefined && workload && <ThingLink thing={`workload/${workload}`} />,
+            "Used by": volume.users?.join(", "),
             Node: node !== "" && <NodeLink name={node} />,
             Size: sizeText(sizeBytes) + (standalone?.growingTo ? `, growing to ${sizeText(standalone.growingTo)}` : ""),
             Used: usageText(volume),

@@ -5,7 +5,9 @@ import { featureLevelOf } from "@aether/core/internal/cluster/cluster/state";
 import { findUsers, planMove } from "@aether/core/internal/maintenance/volume-migration/plan";
 import { volumeJobs } from "@aether/core/internal/storage/job/state";
 import { showVolume } from "@aether/core/internal/storage/volume/show";
+import { volumeFull } from "@aether/core/internal/storage/volume/usage";
 import { viewersOf, volumes } from "@aether/core/internal/storage/volume/state";
+import { locateBackupReader } from "@aether/core/internal/workloads/exec/backup-stream";
 import { resolveName } from "@aether/core/internal/workloads/names/resolve";
 import { placements } from "@aether/core/internal/workloads/placement/state";
 import { isShared } from "@aether/core/internal/workloads/spec/storage";
@@ -167,6 +169,83 @@ describe("an application's volume", () => {
   });
 });
 
+describe("the other volumes of its users", () => {
+  const withOwn = (name: string, more = ""): string =>
+    user(name, more).replace("}]", '}, { name = "own", path = "own", size = "1GiB" }]');
+
+  function moved(site: Shop, named: string): readonly string[] {
+    const plan = planMove(site.world, { volume: named });
+    return "rejected" in plan ? [plan.message] : plan.volumes.map((move) => move.id).toSorted();
+  }
+
+  it("migrate together, also that of an instance which was scaled away", async () => {
+    const site = await deployed(volume() + withOwn("web", "instances = 2") + withOwn("db"));
+    await site.order("ScaleService", "web", { total: 1, cause: "by hand" });
+    await site.pass(12_000);
+    for (const named of ["web.1.own", id]) expect(moved(site, named)).toEqual(["db.0.own", id, "web.0.own", "web.1.own"]);
+  });
+
+  it("are not left behind when the volume of a removed service migrates", async () => {
+    const site = await deployed(volume() + withOwn("web") + withOwn("db"));
+    await site.order("RemoveService", "web");
+    await site.pass(12_000);
+    expect(moved(site, "web.0.own")).toEqual(["db.0.own", id, "web.0.own"]);
+  });
+
+  it("must be on one node before their services share a volume", async () => {
+    const apart = (name: string, node: string): string =>
+      withOwn(name, `constraints = { nodes = ["${node}"] }`).replace('{ name = "uploads", path = "data" }, ', "");
+    const site = await deployed(apart("web", "a1") + apart("db", "a2"));
+    expect(site.refusal(site.command(volume() + withOwn("web") + withOwn("db")))).toContain(
+      "web.0.own is on a1, and db.0.own on a2",
+    );
+  });
+
+  it("are emptied without it, and the other users run on", async () => {
+    const site = await deployed(volume() + withOwn("db") + user("worker"));
+    await site.order("StartWorkloadInstance", "db.0", { empty: true, confirmVolumes: ["db.0.own"] });
+    const jobs = [...site.world.all(volumeJobs)];
+    expect(jobs.map(({ row }) => row.volume)).toEqual(["db.0.own"]);
+    await report(site, jobs[0]!.id, { staged: true });
+    await site.pass(3_000);
+    expect(site.running()).toBe("worker ×1");
+  });
+});
+
+describe("with stopped users", () => {
+  it("a restore starts only those that ran", async () => {
+    const site = await deployed(shop(backup) + user("api"));
+    await site.order("StopService", "api");
+    await site.order("StopWorkloadInstance", "web.0");
+    await site.pass(5_000);
+    const job = await ask(site, { ...restore, from: id, path: "photos" }, id);
+    await report(site, job, { staged: true });
+    await site.pass(3_000);
+    expect([shown(site, job).state, site.running()]).toEqual(["swapping", ""]);
+    await report(site, job, { outcome: {} });
+    await site.pass(3_000);
+    expect(site.running()).toBe("web ×1, worker ×1");
+  });
+
+  it("a full volume raises its alert while any user runs", async () => {
+    const site = await deployed();
+    await site.order("StopService", site.volume().workload!);
+    await site.pass(5_000);
+    expect(volumeFull.check(site.world.get(volumes, id)!.row, id, site.world, site.clock.now())).toBe("unknown");
+  });
+
+  it("the hints lead to an empty volume", async () => {
+    const site = await deployed();
+    for (const command of [{ type: "DeleteVolume" }, { type: "RequestVolumeJob", task: { kind: "empty" } }])
+      expect(site.try({ ...command, id })).toMatchObject({
+        rejection: { hint: expect.stringContaining("aether app stop shop") },
+      });
+    await site.order("StopApplication", "shop");
+    await site.pass(5_000);
+    expect(site.refusal({ type: "DeleteVolume", id })).toBe("accepted");
+  });
+});
+
 describe("a service's own volume", () => {
   const own = (more = ""): string => user("web", more, ', size = "1GiB"');
 
@@ -177,6 +256,15 @@ describe("a service's own volume", () => {
     await site.order("RevertService", "web");
     await site.pass(12_000);
     expect([site.running(), site.volume("web.0.uploads").users?.length]).toEqual(["web ×1, worker ×1", 2]);
+  });
+
+  it("is not emptied with its former instance after a rollback", async () => {
+    const site = await deployed(own());
+    await site.deploy(volume() + user("web") + user("worker"));
+    await site.order("RevertService", "web");
+    await site.pass(60_000);
+    const command = { type: "StartWorkloadInstance", id: "web.0", empty: true, confirmVolumes: ["web.0.uploads"] };
+    expect(site.refusal(command)).toContain("has no volume of its own");
   });
 
   it("must be named if several instances have one", async () => {
@@ -215,6 +303,17 @@ describe("its data", () => {
     expect(site.world.by(volumeJobs, "volume", id).map(({ row }) => row.order)).toMatchObject([
       { lead: "worker", policy: { before: ["sync"] } },
     ]);
+  });
+
+  it("is kept from a tenant's people in its backups too, if they may not copy from its users", async () => {
+    const site = new Shop();
+    site.must("SetTenant", "acme", { tenant: { quota: {}, vlan: null } });
+    await site.deploy(volume(backup) + user("web", 'user = "root"'), undefined, { tenant: "acme" });
+    const job = await ask(site, { kind: "read", from: id, backup: restore.backup }, id);
+    const locate = (name: string) =>
+      locateBackupReader(site.world, { name }, "shop", { t: "backup", job, action: "list", path: "" });
+    expect(locate("admin")).toHaveProperty("node");
+    expect(locate("ann@acme")).toMatchObject({ message: expect.stringContaining("a process that names its user") });
   });
 
   it("goes to its replica after a fence, with all users", async () => {
@@ -258,4 +357,24 @@ it("writers with different users need a mode, and instances that exclude each ot
   expect(site.refusal(site.command(spread))).toContain("run on one node, but the instances of web have a strict spread");
   const frozen = shop(`driver = "shared"\n${backup}schedule = "@daily"\nmethod = "snapshot"`);
   expect(site.refusal(site.command(frozen))).toContain("no node could pause them all");
+});
+
+it("containers of different images count as different users", () => {
+  const site = new Shop();
+  const container = (name: string, image: string, digit: string): string =>
+    user(name, `image = "docker.io/library/${image}@sha256:${digit.repeat(64)}"`).replace('"data"', '"/data"');
+  const outcome = (more: string, image: string): string =>
+    site.refusal(site.command(volume(more) + container("web", "php", "1") + container("cron", image, "2")));
+  expect(outcome("", "node")).toContain("as the user of the image docker.io/library/php, and cron as the user of the image");
+  expect(outcome("", "php")).toBe("accepted");
+});
+
+it("one service backs up several volumes whose policies differ only in what they leave out", () => {
+  const declared = (name: string): string => volume(`${backup}exclude = ["${name}/cache"]`).replace('"uploads"', `"${name}"`);
+  const web = user("web").replace("}]", '}, { name = "media", path = "media" }]');
+  const policyOf = (text: string) => new Shop().command(text) as object;
+  expect(policyOf(declared("uploads") + declared("media") + web)).toMatchObject({
+    services: [{ content: { spec: { backup: { volumes: ["uploads", "media"], exclude: ["uploads/cache", "media/cache"] } } } }],
+  });
+  expect(faultsOf(volume(backup) + user("web", backup.replace("volumes.", "services.")))).toEqual([]);
 });

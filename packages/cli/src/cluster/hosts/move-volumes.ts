@@ -2,6 +2,7 @@
 import { randomBytes } from "node:crypto";
 import { bytesText } from "@aether/core/internal/kernel/text/bytes-text";
 import type { MovePlanShown } from "@aether/core/internal/maintenance/volume-migration/routes";
+import { formatUsers } from "@aether/core/internal/storage/migration/users-text";
 import { unconfirmedVolumes, type VolumeAtStake } from "@aether/core/internal/storage/stakes/shapes";
 import { clientOf, once, type Api, type NodeAnswer } from "../../base/context/api.ts";
 import { allItems } from "../../base/context/list-items.ts";
@@ -94,7 +95,9 @@ async function listOpenMigrations(api: Api, node: string): Promise<readonly stri
   });
 }
 
-function formatMove({ volumes, instance, mode, leftBehind }: MovePlanShown): string {
+function formatMove(plan: MovePlanShown): string {
+  const { volumes, mode, leftBehind } = plan;
+  const instance = formatUsers(plan);
   const pause = mode === "live" ? "pauses" : "stops";
   const effect = instance === null ? "" : `; ${instance} ${pause} for the last changes`;
   const names = volumes.map(({ id, sizeBytes }) => `${id} (${bytesText(sizeBytes)})`).join(", ");

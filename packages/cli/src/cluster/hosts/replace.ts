@@ -171,7 +171,7 @@ async function placeReplacement(r: Replacing, connection: Connection, row: NodeA
   const ignoresRsync = call.texts("ignore-check").some((check) => check === "rsync" || check === "all");
   if (!ignoresRsync) await requireRsync(api, cluster.instances, name, moves);
   await confirmLoss(r, { volumes: stuck, serving: [] });
-  const migrated = moves.flatMap(({ instance }) => instance ?? []);
+  const migrated = moves.flatMap(({ instance, users }) => users ?? instance ?? []);
   shell.err(await warnOfDrain(api, row, migrated));
   const first = moves.length === 0 ? "" : "moves those volumes, ";
   const question = `this ${first}gives up the disk of ${name} on ${old.name} and reinstalls ${name} on ${host.name}`;

@@ -8,7 +8,9 @@ import { projectWith } from "./testing/folder.ts";
 
 /** `stored` has the full name of each volume in the cluster, by its id. */
 function convert(services: Readonly<Record<string, string>>, stored: Readonly<Record<string, string>> = {}, top = "") {
-  const lines = Object.entries(services).map(([name, keys]) => `  ${name}: { image: app, ${keys} }\n`);
+  const lines = Object.entries(services).map(
+    ([name, keys]) => `  ${name}: { image: ${name === "cron" ? "tools" : "app"}, ${keys} }\n`,
+  );
   const file = projectWith({ "compose.yaml": `name: shop\n${top}\nservices:\n${lines.join("")}volumes: { media: }` });
   const volumes = Object.entries(stored).map(([id, fullName]) => ({ id, fullName, deleting: false }));
   const call = { args: { file }, texts: () => [] } as unknown as Invocation;
@@ -43,6 +45,7 @@ it("a volume with several writers becomes the application's", () => {
 
 it("writers with different users can all write", () => {
   expect(convert({ web: writes, worker: `${writes}, user: "33"` }).declared).toEqual([{ ...media, mode: "777" }]);
+  expect(convert({ web: writes, cron: writes }).declared).toEqual([{ ...media, mode: "777" }]);
 });
 
 it("a renamed service takes its volume along, and keeps it from then on", () => {

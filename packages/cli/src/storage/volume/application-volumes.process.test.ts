@@ -55,6 +55,7 @@ describe.skipIf(!pathOf("restic") || !pathOf("rsync"))("an application's volume"
     await deploy(service("web", "", ', size = "8MiB"'));
     await inside("web", "echo old >data/photo");
     const backup = `[volumes.backup]\nrepository = "${repository}"\npassword = "\${secrets:restic}"\nmethod = "snapshot"
+      exclude = ["uploads/cache"]
       service = "worker"\nbefore = ["sh", "-c", "echo $ROLE >data/hook"]`;
     const worker = service("worker", 'environment = { ROLE = "worker" }');
     await deploy(`[[volumes]]\nname = "uploads"\nsize = "8MiB"\n${backup}\n${service("web", "instances = 2")}${worker}`);
@@ -66,6 +67,8 @@ describe.skipIf(!pathOf("restic") || !pathOf("rsync"))("an application's volume"
 
   it("migrates with all its writers", async () => {
     const before = await shown();
+    expect(await aether("volume list worker")).toContain("shop/uploads");
+    expect(await aether("volume migrate shop/uploads --dry-run")).toContain("each of web.0, web.1, worker.0 runs");
     await aether("volume migrate shop/uploads --yes");
     await expect.poll(starts, patiently).toBe("5 web 2 worker\n");
     expect((await shown()).node).not.toBe(before.node);
@@ -79,5 +82,25 @@ describe.skipIf(!pathOf("restic") || !pathOf("rsync"))("an application's volume"
     expect((await shown()).users).toHaveLength(3);
     await expect.poll(starts, patiently).toBe("7 web 3 worker\n");
     expect(await inside("web.1", "cat data/photo data/hook")).toBe("old\nresized\nworker\n");
+  });
+
+  it("gives one file back while a user is stopped, and that can be undone", async () => {
+    await aether("workload stop web.0");
+    await inside("worker", "echo cropped >data/photo; mkdir data/cache; echo small >data/cache/photo");
+    expect(await aether("volume backup show shop/uploads")).toMatch(/^file .* photo$[^]*^excluded .* cache$/m);
+    const photos = () => inside("web.1", "cat data/photo data/cache/photo");
+    await aether("volume restore shop/uploads --path photo --yes");
+    await expect.poll(photos, patiently).toBe("old\nresized\nsmall\n");
+    await aether("volume restore shop/uploads --undo --yes");
+    await expect.poll(photos, patiently).toBe("cropped\nsmall\n");
+    await expect.poll(async () => (await shown()).users?.length, patiently).toBe(2);
+  });
+
+  it("starts empty by the way that the refusal names", async () => {
+    expect((await operator.run("volume", "remove", "shop/uploads", "--yes")).stderr).toContain("aether app stop shop");
+    await aether("app stop shop");
+    await aether("volume remove shop/uploads --yes");
+    await aether("app start shop");
+    await expect.poll(starts, patiently).toBe("2 web 1 worker\n");
   });
 });

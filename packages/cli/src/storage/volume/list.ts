@@ -1,6 +1,8 @@
 import { bytesText } from "@aether/core/internal/kernel/text/bytes-text";
 import type { CatalogShown } from "@aether/core/internal/storage/backup/shapes";
 import type { VolumeShown } from "@aether/core/internal/storage/volume/shapes";
+import type { Api } from "../../base/context/api.ts";
+import { orNull, readWorkload } from "../../base/placement/read.ts";
 import { allItems } from "../../base/context/list-items.ts";
 import type { Run } from "../../base/terminal/command.ts";
 import { exit } from "../../base/terminal/failure.ts";
@@ -42,11 +44,14 @@ const columns = (rows: readonly Row[]): readonly Column<Row>[] => [
 export const run: Run = (call, shell) =>
   withWorkloads(call, shell, async ({ api }) => {
     const name = call.args["workload"];
-    const prefix = name && `${name}.`;
-    const [{ index, items: found }, catalogs] = await Promise.all([
+    const selection = await selectVolumes(api, name);
+    const { prefix } = selection;
+    const [{ index, items: all }, allCatalogs] = await Promise.all([
       allItems(api, volumesRoute, { prefix }),
       readCatalogs(api, prefix),
     ]);
+    const found = all.filter(({ id }) => selection.has(id));
+    const catalogs = new Map([...allCatalogs].filter(([id]) => selection.has(id)));
     const items = found.map((volume) => ({ ...volume, backup: catalogs.get(volume.id) ?? null }));
     const table = renderTable(columns(items), items, call.output === "wide", shell.columns).trimEnd();
     printResult(
@@ -59,3 +64,18 @@ export const run: Run = (call, shell) =>
     for (const catalog of catalogs.values()) shell.err(warningsOf(catalog));
     return exit.done;
   });
+
+interface Selection {
+  /** The members can narrow the list down by this. */
+  readonly prefix: string | undefined;
+  readonly has: (id: string) => boolean;
+}
+
+/** A volume that the workload has adopted, or that is its application's, has an id that begins with another name. */
+async function selectVolumes(api: Api, name: string | undefined): Promise<Selection> {
+  if (name === undefined) return { prefix: undefined, has: () => true };
+  const prefix = `${name}.`;
+  const workload = await orNull(readWorkload(api, name));
+  const others = (workload?.volumes ?? []).map(({ id }) => id).filter((id) => !id.startsWith(prefix));
+  return { prefix: others.length === 0 ? prefix : undefined, has: (id) => id.startsWith(prefix) || others.includes(id) };
+}

@@ -1,4 +1,5 @@
 /** `aether volume migrate`. */
+import { formatUsers } from "@aether/core/internal/storage/migration/users-text";
 import { randomBytes } from "node:crypto";
 import { bytesText } from "@aether/core/internal/kernel/text/bytes-text";
 import { parseDurationMs } from "@aether/core/internal/kernel/text/parse-duration";
@@ -64,7 +65,9 @@ function parseKeep(call: Invocation): number | undefined {
 
 const storageText = ({ driver, location }: Storage): string => (location === undefined ? driver : `${driver} at ${location}`);
 
-function planText({ mode, from, to, volumes, instance }: MovePlanShown): string {
+function planText(plan: MovePlanShown): string {
+  const { mode, from, to, volumes } = plan;
+  const instance = formatUsers(plan);
   const how = {
     cold: `${instance === null ? "nothing can use it" : `${instance} does not run`} until all is copied`,
     precopy: `${instance} runs while most is copied, and then stops for the rest`,

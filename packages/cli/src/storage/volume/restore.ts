@@ -79,8 +79,10 @@ function planText(id: string, plan: RestorePlan, volume: VolumeShown | undefined
   return `the present data of ${id} (${plan.replaces}) ${fate}`;
 }
 
-const consequenceText = (volume: VolumeShown | undefined): string =>
-  volume?.inUse === true ? ", and restarts its instance" : "";
+function consequenceText(volume: VolumeShown | undefined): string {
+  if (volume?.inUse !== true) return "";
+  return volume.users === undefined ? ", and restarts its instance" : `, and restarts its users: ${volume.users.join(", ")}`;
+}
 
 async function chooseSource(session: Session, id: string, path: string): Promise<Choice> {
   const snapshot = session.call.text("snapshot");

@@ -15,7 +15,7 @@ import { ownerOfVolume, applicationOwner } from "../../storage/stakes/volume.ts"
 import { VolumeNamed } from "../../storage/volume/events.ts";
 import { asMigrated, volumes, writerOf, type Volume } from "../../storage/volume/state.ts";
 import { idOfName, shortNameOf } from "../../workloads/names/names.ts";
-import { membersOf, whyNotOnOneNode, type Member } from "../../workloads/scheduler/volume-group.ts";
+import { membersOf, ownVolumesOf, whyNotOnOneNode, type Member } from "../../workloads/scheduler/volume-group.ts";
 import { mountingWorkloads } from "../../workloads/placement/volume-users.ts";
 import type { Template, WorkloadSpec } from "../../workloads/spec/spec.ts";
 import { applicationSlot, applicationVolumeIds, entryFor, isShared, slotOf } from "../../workloads/spec/storage.ts";
@@ -45,7 +45,10 @@ export function bindVolumes(world: World, command: Deploy): Deploy | Rejection {
   for (const declaration of declarations) {
     const id = chooseId(world, command, declaration);
     if (typeof id !== "string") return id;
-    const refusal = usersRefusal(world, declaration, id) ?? undeclaredWriterRefusal(world, command, declaration, id);
+    const refusal =
+      usersRefusal(world, declaration, id) ??
+      scatteredDataRefusal(world, declaration, id) ??
+      undeclaredWriterRefusal(world, command, declaration, id);
     if (refusal !== null) return refusal;
     ids.set(declaration.name, id);
   }
@@ -176,6 +179,24 @@ function usersRefusal(world: World, { name, entry, users }: Declaration, id: str
     "invalid",
     `the users of ${name} run on one node, but ${why}`,
     'change that, or write driver = "nfs" or "shared"',
+  );
+}
+
+/** The users of a local volume run on one node. One whose own data lies on another would wait for ever. */
+function scatteredDataRefusal(world: World, { name, entry, users }: Declaration, id: string): Rejection | null {
+  const shared = world.get(volumes, id);
+  if (isShared(asMigrated(entry, shared?.row).driver)) return null;
+  // A group may be apart while its volumes are restored one by one. That must not hold up its releases.
+  const mounting = world.by(workloads, "applicationVolume", id);
+  if (users.every((user) => mounting.some((each) => each.id === user.id))) return null;
+  const own = users.flatMap((user) => ownVolumesOf(world, user).filter((volume) => Number(slotOf(volume.id)) < user.instances));
+  const [first, ...others] = shared === undefined ? own : [shared, ...own];
+  const stray = others.find(({ row }) => row.node !== first?.row.node);
+  if (first === undefined || stray === undefined) return null;
+  return reject(
+    "conflict",
+    `the users of ${name} run on one node, but ${first.id} is on ${first.row.node}, and ${stray.id} on ${stray.row.node}`,
+    `first: aether volume migrate ${stray.id} --to ${first.row.node}`,
   );
 }
 

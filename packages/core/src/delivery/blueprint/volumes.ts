@@ -168,8 +168,7 @@ function copyBackup(
   if (named.length === 0)
     return reader.fault([...path, "service"], `no such service mounts ${name}`, "name the one in which the hooks are to run");
   const isFree = ({ table: { backup } }: User): boolean =>
-    backup === undefined ||
-    (isTable(backup) && Array.isArray(backup["volumes"]) && isSameJson({ ...backup, volumes: [] }, { ...policy, volumes: [] }));
+    backup === undefined || (isTable(backup) && isSameJson({ ...backup, ...noLists }, { ...policy, ...noLists }));
   const free = named.filter(isFree);
   const writers = free.filter((user) => user.path[0] === "services" && findMount(user.table, name)?.["access"] !== "read-only");
   const preferred = writers.length > 0 ? writers : free;
@@ -181,10 +180,22 @@ function copyBackup(
       `make the policies the same, or remove this one and let a service's [services.backup] cover ${name}`,
     );
   for (const { table, path: userPath } of hasHooks ? preferred.slice(0, 1) : preferred) {
-    const listed = isTable(table["backup"]) ? (table["backup"]["volumes"] as readonly unknown[]) : [];
-    table["backup"] = { ...policy, volumes: [...new Set([...listed, name])] };
+    table["backup"] = joinPolicies(isTable(table["backup"]) ? table["backup"] : { volumes: [] }, policy, name);
     places.set([...userPath, "backup"].join("."), path);
   }
+}
+
+/** Two policies may differ in these keys, since each of their items names its volume. */
+const noLists = { volumes: [], exclude: [] };
+
+/** A user's policy without `volumes` covers all that it mounts, and stays so. A value that is no list is kept for its reader to refuse. */
+function joinPolicies(own: Table, policy: Table, name: string): Table {
+  const joined = { ...own, ...policy };
+  const { volumes, exclude } = own;
+  const added = policy["exclude"];
+  if (Array.isArray(volumes)) joined["volumes"] = [...new Set<unknown>(volumes).add(name)];
+  if (Array.isArray(exclude) && Array.isArray(added)) joined["exclude"] = [...new Set<unknown>([exclude, added].flat())];
+  return joined;
 }
 
 /** The inverse, for an export: the declarations at the top, and a written service or job whose entries only mount them. */

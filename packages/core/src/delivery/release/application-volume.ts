@@ -37,9 +37,15 @@ const declaredPart = ({ path: _path, readOnly: _readOnly, ofApplication, ...decl
   takesOver: ofApplication?.from ?? null,
 });
 
-function accountOf({ kind, user }: Template): string {
+/**
+ * Only a node can read an image's user. An empty volume goes to whichever container starts last, so images of different repositories count as
+ * different users. Uploaded images have no name to compare, and count as one.
+ */
+function accountOf({ kind, user, image }: Template): string {
   if (user !== undefined) return `the user ${user}`;
-  return kind === "container" ? "its image's user" : "the default user";
+  if (kind !== "container") return "the default user";
+  if (image === undefined || !("reference" in image)) return "its image's user";
+  return `the user of the image ${image.reference.replace(/(?::[^/@]*)?@.*$/, "")}`;
 }
 
 const isWritableByGroup = (mode = 0): boolean => (mode & 0o020) !== 0;

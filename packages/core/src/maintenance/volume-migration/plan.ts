@@ -50,7 +50,14 @@ import {
 import { locationFaults, whyNotDrbd, whyNotShared } from "../../workloads/spec/volume-rules.ts";
 import { workloads } from "../../workloads/workload/state.ts";
 import { groupOfVolume } from "../../workloads/scheduler/application-volumes.ts";
-import { findMismatch, membersOf, volumesOfGroup, whyNotOnOneNode, type Member } from "../../workloads/scheduler/volume-group.ts";
+import {
+  findMismatch,
+  membersOf,
+  ownVolumesOf,
+  volumesOfGroup,
+  whyNotOnOneNode,
+  type Member,
+} from "../../workloads/scheduler/volume-group.ts";
 import { isApplicationVolume } from "../../workloads/placement/volume-users.ts";
 import { stopTargetOf } from "../../workloads/placement/stop-target.ts";
 
@@ -141,8 +148,12 @@ function findCompanions(world: World, owner: Owner, volume: Volume): readonly Vo
   return [...new Map(all.map((each) => [each.id, each])).values()].filter(({ id }) => id !== volume.id);
 }
 
-const groupVolumesOn = (world: World, id: string, node: string): readonly Volume[] =>
-  volumesOfGroup(world, groupOfVolume(world, id)).filter(({ row }) => row.node === node);
+/** With the volumes of instances that were scaled away. Such an instance could not come back if its volume stayed behind. */
+function groupVolumesOn(world: World, id: string, node: string): readonly Volume[] {
+  const group = groupOfVolume(world, id);
+  const all = [...volumesOfGroup(world, group), ...group.members.flatMap((member) => ownVolumesOf(world, member))];
+  return all.filter(({ row }) => row.node === node);
+}
 
 function describeMove({ id, row }: Volume, { spec }: Owner, newStorage?: Storage): VolumeMove {
   const from = storageOf(row);

@@ -12,7 +12,8 @@ import { leftBehindFields } from "../../workloads/scheduler/shapes.ts";
 import { maySeeOperation } from "../operation/state.ts";
 import { holdRefusal } from "../operation/wave-plan.ts";
 import { tenantMoveRefusal } from "./choose.ts";
-import { planMove } from "./plan.ts";
+import { findUsers, planMove } from "./plan.ts";
+import { isApplicationVolume } from "../../workloads/placement/volume-users.ts";
 
 const Text = Schema.String;
 const CountOrNull = Schema.NullOr(Count);
@@ -28,6 +29,8 @@ const PlanShown = named(
     volumes: Schema.Array(Move),
     /** The instance that uses them now. */
     instance: Schema.NullOr(Text),
+    /** If one is an application's volume: all instances that use them now. `instance` is then the first of these. */
+    users: Schema.optionalKey(Schema.Array(Text)),
     ...leftBehindFields,
   }),
 );
@@ -135,5 +138,9 @@ function showPlan(world: World, request: MoveRequest): MovePlanShown | Rejection
   const { mode, from, to, volumes, instance, user } = plan;
   const ids = plan.volumes.map(({ id }) => id);
   const held = holdRefusal(world, { things: [...ids.map((id) => `volume/${id}`), `instance/${instance}`] });
-  return held ?? { mode, from, to, volumes, instance: user === undefined ? null : instance, ...showLeftBehind(world, volumes) };
+  if (held !== null) return held;
+  const shown = { mode, from, to, volumes, instance: user === undefined ? null : instance, ...showLeftBehind(world, volumes) };
+  if (!ids.some((id) => isApplicationVolume(world, id))) return shown;
+  const users = [...new Set(findUsers(world, volumes).map(({ row }) => `${row.workload}.${row.slot}`))].toSorted();
+  return { ...shown, instance: users[0] ?? null, users };
 }

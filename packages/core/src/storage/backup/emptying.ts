@@ -3,6 +3,7 @@ import { featureLevelOf } from "../../cluster/cluster/state.ts";
 import { reject, type DecideContext, type Rejection } from "../../kernel/command.ts";
 import type { DomainEvent } from "../../kernel/event.ts";
 import type { World } from "../../kernel/world.ts";
+import { isApplicationVolume } from "../../workloads/placement/volume-users.ts";
 import type { Workload } from "../../workloads/scheduler/instances.ts";
 import { instanceNameOf } from "../../workloads/scheduler/stopped-instances.ts";
 import { isResponding } from "../../workloads/scheduler/volume-failover.ts";
@@ -31,7 +32,10 @@ export function requestEmptying(
   const { template } = workload.row.spec;
   const name = instanceNameOf(world, workload, slot);
   // What the instance only reads is another's data, and so is a volume of the application.
-  const entries = template.volumes.filter(({ readOnly, ofApplication }) => readOnly !== true && ofApplication === undefined);
+  // After a rollback the entry of a volume that the application has taken over looks like the instance's own, so the id decides.
+  const entries = template.volumes.filter(
+    (entry) => entry.readOnly !== true && !isApplicationVolume(world, volumeIdOf(workload.id, slot, entry)),
+  );
   if (entries.length === 0) return reject("conflict", `${name} has no volume of its own`, "leave out --empty");
   const own = entries
     .flatMap((entry) => world.get(volumes, volumeIdOf(workload.id, slot, entry)) ?? [])

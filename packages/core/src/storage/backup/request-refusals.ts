@@ -39,6 +39,7 @@ import { declarationOf, listSnapshots, needsData, resolveBackupPolicy } from "./
 import { disksWith } from "./vm-jobs.ts";
 import { featureLevelOf } from "../../cluster/cluster/state.ts";
 import { parseBackupPath } from "../job/backup-path.ts";
+import { formatEmptyStart } from "../../workloads/placement/volume-users.ts";
 import { specOfVolume } from "../volume/replicas.ts";
 
 /** Of one instance, over all its volumes. */
@@ -63,8 +64,10 @@ function level7Refusal(world: World, id: string, task: JobTask): Rejection | nul
   if (featureLevelOf(world) < 7)
     return reject("feature_level", "this job needs feature level 7", "see: aether cluster upgrade --help");
   // That command gets the consent, and empties all volumes of the instance at once.
-  if (task.kind === "empty")
-    return reject("invalid", "a volume is emptied with its instance", `use: aether workload start ${parentOf(id)} --empty`);
+  if (task.kind === "empty") {
+    const hint = formatEmptyStart(world, id) ?? `use: aether workload start ${parentOf(id)} --empty`;
+    return reject("invalid", "only an instance's own volumes are emptied, at its start", hint);
+  }
   if (specOfVolume(world, id)?.template.kind === "vm")
     return reject(
       "conflict",

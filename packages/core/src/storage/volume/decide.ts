@@ -48,7 +48,7 @@ import { allCopyHolders } from "../migration/state.ts";
 import { noVolume } from "../../workloads/scheduler/tenant-visibility.ts";
 import { chooseCopy, recordDrbdReport } from "../drbd/decide.ts";
 import { DrbdCopyRemoved } from "../drbd/events.ts";
-import { isApplicationVolume } from "../../workloads/placement/volume-users.ts";
+import { formatEmptyStart } from "../../workloads/placement/volume-users.ts";
 import { findMismatch } from "../../workloads/scheduler/volume-group.ts";
 import { groupOfVolume } from "../../workloads/scheduler/application-volumes.ts";
 import { stopTargetOf } from "../../workloads/placement/stop-target.ts";
@@ -104,11 +104,12 @@ function orderDeletion(world: World, volume: Volume): Decision {
     return reject("conflict", `volume ${id} is attached to ${machine}`, `first: aether volume detach ${id}`);
   if (row.node === unbound) return { events: [events.VolumeReleased.of(id, {})] };
   // Another node may use an application's volume on shared storage.
-  if (user !== undefined && isApplicationVolume(world, id))
+  const emptyStart = formatEmptyStart(world, id);
+  if (user !== undefined && emptyStart !== undefined)
     return reject(
       "conflict",
       `${user.id} may be using volume ${id}`,
-      "first take its mounts out of the blueprint, and deploy that",
+      `first take its mounts out of the blueprint, and deploy that; or, ${emptyStart}`,
     );
   if (user?.row.node === row.node)
     return reject(

@@ -7,7 +7,7 @@ import { isShared } from "../../workloads/spec/storage.ts";
 import { workloads } from "../../workloads/workload/state.ts";
 import { fullnessOf } from "./fullness.ts";
 import { volumes, type Volume, type VolumeRow } from "./state.ts";
-import { workloadOfVolume } from "../../workloads/scheduler/volume-failover.ts";
+import { workloadsOfVolume } from "../../workloads/scheduler/volume-failover.ts";
 import { volumesOfWorkload } from "../../workloads/placement/volume-users.ts";
 
 /** Null if its node has not measured it. A silent node's last figure stands. */
@@ -35,8 +35,9 @@ export const volumeFull: Condition<VolumeRow> = {
     workload: (world, name) => volumesOfWorkload(world, name).map(({ id }) => id),
   },
   check(row, id, world) {
-    const writer = world.get(workloads, workloadOfVolume(world, id))?.row;
-    if (row.wanted !== "kept" || isShared(row.driver) || writer?.wanted !== "running") return null;
+    const users = workloadsOfVolume(world, id).flatMap((name) => world.get(workloads, name)?.row ?? []);
+    const writer = users.find(({ wanted }) => wanted === "running");
+    if (row.wanted !== "kept" || isShared(row.driver) || writer === undefined) return null;
     // A machine's disk keeps every block that its guest has ever written, so its usage does not tell whether the guest has room.
     if (writer.spec.template.kind === "vm") return null;
     const usedBytes = usedBytesOf(world, { id, row });

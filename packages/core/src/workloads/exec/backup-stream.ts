@@ -4,6 +4,7 @@ import type { Identity } from "../../kernel/event.ts";
 import { sees } from "../../kernel/tenancy.ts";
 import type { World } from "../../kernel/world.ts";
 import { volumeJobs } from "../../storage/job/state.ts";
+import { workloadOfVolume } from "../scheduler/volume-failover.ts";
 import { isolationRefusal } from "../tenant/policy.ts";
 import { workloads } from "../workload/state.ts";
 import type { BackupRequest } from "./routes.ts";
@@ -21,6 +22,6 @@ export function locateBackupReader(
   if (job.order === null || job.cancelling)
     return reject("conflict", `job ${id} does not run`, `see: aether volume job list ${job.volume}`);
   // Whoever may not copy the files from the volume may not get them from its backup either.
-  const template = world.get(workloads, stem)?.row.spec.template;
+  const template = world.get(workloads, workloadOfVolume(world, job.volume))?.row.spec.template;
   return (template && isolationRefusal(world, caller, template)) ?? { node: job.order.node };
 }

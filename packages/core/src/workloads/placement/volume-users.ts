@@ -22,6 +22,13 @@ export const isApplicationVolume = (world: World, id: string): boolean =>
 /** `shop/uploads`. For any other volume, the id. */
 export const volumeFullName = (world: World, id: string): string => fullNameOfVolume(world, id) ?? id;
 
+/** For a hint: how an application's volume that the blueprint still mounts gets to be empty. Undefined for any other volume. */
+export function formatEmptyStart(world: World, id: string): string | undefined {
+  const { keptFor, shortName } = world.get(volumes, id)?.row ?? {};
+  if (keptFor === undefined || shortName === undefined) return undefined;
+  return `to go on with an empty one: aether app stop ${keptFor}, and then remove the volume`;
+}
+
 /** The application of a job, or of a service's release. */
 export function applicationOfSpec(world: World, { application, service }: WorkloadSpec): string | undefined {
   return service === undefined ? application : world.get(services, service)?.row.application;

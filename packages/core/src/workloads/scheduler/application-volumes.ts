@@ -14,7 +14,7 @@ import { volumes, type Volume } from "../../storage/volume/state.ts";
 import type { BackupPolicy } from "../spec/backup.ts";
 import { isActive, placements } from "../placement/state.ts";
 import type { Template, WorkloadSpec } from "../spec/spec.ts";
-import { applicationVolumeIds, isShared } from "../spec/storage.ts";
+import { applicationVolumeIds, entryFor, isShared } from "../spec/storage.ts";
 import { workloads } from "../workload/state.ts";
 import { placementPresence } from "./eligibility.ts";
 import { findGroup, volumesOfGroup, type Group } from "./volume-group.ts";
@@ -44,8 +44,25 @@ export function locateGroup(world: World, spec: WorkloadSpec): { readonly node?:
 /** The group that the volume is in, be it the application's or a member's own. It has no members if there is none. */
 export function groupOfVolume(world: World, id: string): Group {
   const spec = world.get(workloads, workloadOfVolume(world, id))?.row.spec;
-  const application = spec && applicationOfSpec(world, spec);
-  return application === undefined ? { members: [], volumes: new Map() } : findGroup(world, application, [id]);
+  const beside = listMountedBeside(world, id);
+  const application = (spec && applicationOfSpec(world, spec)) ?? beside[0]?.row.keptFor;
+  if (application === undefined) return { members: [], volumes: new Map() };
+  return findGroup(world, application, [id, ...beside.map((volume) => volume.id)]);
+}
+
+/**
+ * For a workload's own local volume: the application's volumes on the same node that its instance mounts too. They lead to the group also if
+ * that instance is no member, because it was scaled away or removed. Its migration would otherwise take them from the rest of the group.
+ */
+function listMountedBeside(world: World, id: string): readonly Volume[] {
+  const row = world.get(volumes, id)?.row;
+  if (row === undefined || row.shortName !== undefined || isShared(row.driver)) return [];
+  const workload = workloadOfVolume(world, id);
+  const template = world.get(workloads, workload)?.row.spec.template;
+  if (template === undefined || entryFor(workload, template.volumes, id) === undefined) return [];
+  return applicationVolumeIds(template)
+    .flatMap((each) => world.get(volumes, each) ?? [])
+    .filter((volume) => volume.row.node === row.node && !isShared(volume.row.driver));
 }
 
 /** Why this user cannot have the application's volume now, or null. */

@@ -14,7 +14,7 @@ import { noReservation, plus, type Reservation } from "../bid/protocol.ts";
 import { needsIn } from "../secret/needs.ts";
 import { portKey } from "../spec/needs.ts";
 import type { Template, WorkloadSpec } from "../spec/spec.ts";
-import { isReader, isShared, roomFor, storageKey, volumeIdOf } from "../spec/storage.ts";
+import { entryFor, isReader, isShared, roomFor, storageKey, volumeIdOf } from "../spec/storage.ts";
 import { workloads } from "../workload/state.ts";
 import { isRemoved } from "../workload/transitions.ts";
 import { mismatch, type Candidate } from "./eligibility.ts";
@@ -88,6 +88,15 @@ function localVolumesOf(world: World, { id: workload, spec, instances }: Member)
 /** The group's volumes that exist. */
 export const volumesOfGroup = (world: World, group: Group): readonly Volume[] =>
   [...group.volumes.keys()].flatMap((id) => world.get(volumes, id) ?? []);
+
+/** The local volumes with data that the member's spec names as its own, also those of slots above its number of instances. */
+export function ownVolumesOf(world: World, { id: workload, spec }: Member): readonly Volume[] {
+  const ownEntries = spec.template.volumes.filter(({ ofApplication }) => ofApplication === undefined);
+  return world
+    .by(volumes, "workload", workload)
+    .filter(({ row }) => row.wanted === "kept" && row.used && !isShared(row.driver))
+    .filter(({ id }) => entryFor(workload, ownEntries, id) !== undefined);
+}
 
 /** The room of all instances, without their volumes. Jobs take turns as a rule, so only the one with the most memory counts. */
 export function roomOfMembers(world: World, { members }: Group): Reservation {

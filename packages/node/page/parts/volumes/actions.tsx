@@ -1,4 +1,5 @@
 /** What a person can do to a whole volume. */
+import { formatUsers } from "@aether/core/internal/storage/migration/users-text";
 import { apiPaths } from "@aether/core/internal/api/client-paths";
 import type { MovePlanShown } from "@aether/core/internal/maintenance/volume-migration/routes";
 import type { CatalogShown } from "@aether/core/internal/storage/backup/shapes";
@@ -104,7 +105,8 @@ export function Restore({ volume, catalog, source }: VolumeProps & { readonly so
       )}
       <p>
         {replacedText(catalog)}
-        {volume?.inUse === true && " Its instance stops for the swap, and starts again."}
+        {volume?.inUse === true &&
+          ` ${volume.users ? "Each of its users" : "Its instance"} stops for the swap, and starts again.`}
       </p>
       <TypedName name={id} />
     </Action>
@@ -154,14 +156,14 @@ function MovePlan({ id, to }: { readonly id: string; readonly to: string }) {
   const read = useRead<MovePlanShown>(withQuery(apiPaths.volumeMigrations.plan(id), { to: to || null }));
   return (
     <Loaded read={read}>
-      {({ mode, from, volumes, instance, leftBehind = [] }) => (
+      {({ mode, from, volumes, instance, users, leftBehind = [] }) => (
         <p>
           {volumes.map((one) => `${one.id} (${sizeText(one.sizeBytes)})`).join(", ")} {volumes.length === 1 ? "leaves" : "leave"}{" "}
           {from}.{" "}
           {
             {
-              cold: `${instance === null ? "Nothing can use it" : `${instance} does not run`} until all is copied.`,
-              precopy: `${instance} runs while most is copied, and then stops for the rest.`,
+              cold: `${instance === null ? "Nothing can use it" : `${formatUsers({ instance, users })} does not run`} until all is copied.`,
+              precopy: `${formatUsers({ instance, users })} runs while most is copied, and then stops for the rest.`,
               mirror: `${instance} runs on, and pauses for the switch.`,
               live: `${instance} migrates live, with its memory, and pauses for the switch.`,
             }[mode]

@@ -142,12 +142,13 @@ export class Storage {
         `the volume ${name} keeps the data that ${origin.from} has`,
         "to start empty, give it another name",
       );
-    const hasSeveralAccounts = new Set(writers.map((table) => table["user"])).size > 1 && !("mode" in declared);
+    // Without `user`, each image has its own.
+    const hasSeveralAccounts = new Set(writers.map((table) => table["user"] ?? table["image"])).size > 1 && !("mode" in declared);
     if (hasSeveralAccounts)
       this.#noteChange(
         owner,
         `every user may write to the top folder of ${name}`,
-        "its writers have different users; give them one",
+        "its writers have different users or images; give them one user",
       );
     for (const { table, isReadOnly } of uses) {
       // The service's list already holds this table, so it is changed in place.
