@@ -12,9 +12,9 @@ const names = (some: readonly { readonly path: readonly string[] }[]) => some.ma
 const isPlural = (word = ""): boolean => /(?<!s|u|^chassi|^tl)s$/.test(word);
 
 describe("the grammar", () => {
-  it("has at most 46 words at the top, each under one heading", () => {
+  it("has at most 47 words at the top, each under one heading", () => {
     const top = nextWords([], commands, groups);
-    expect(top.length).toBeLessThanOrEqual(46);
+    expect(top.length).toBeLessThanOrEqual(47);
     expect(
       listHeadings(commands, groups)
         .flatMap(([, words]) => words)
@@ -41,9 +41,9 @@ describe("the grammar", () => {
   it("has one verb for one thing", () => {
     const others = /^(?:ls|get|describe|info|view|delete|del|rm|unset|drop|trigger|new|update|edit|put|abort)$/;
     expect(names(shown.filter(({ path }) => others.test(path.at(-1) ?? "")))).toEqual([]);
-    // Many things are shown by NOUN list. `close-ports` is a verb with its object.
+    // Many things are shown by NOUN list. `close-ports` and `rotate-keys` are verbs with their objects.
     const plural = shown.filter(({ path }) => path.length > 1 && isPlural(path.at(-1)) && path.at(-1) !== "logs");
-    expect(names(plural)).toEqual(["cloud orphans", "cluster close-ports", "fence levels"]);
+    expect(names(plural)).toEqual(["cloud orphans", "cluster close-ports", "fence levels", "network rotate-keys"]);
   });
 
   it("has one flag for one thing", () => {
@@ -113,6 +113,8 @@ describe("an old spelling", () => {
 
   it("may be mixed with new ones, but gives no value twice", () => {
     expect(parse("settings show a").command.path).toEqual(["setting", "show"]);
+    expect(parse("network list").command.path).toEqual(["fleet", "network", "list"]);
+    expect(parse("network show lan").command.path).toEqual(["fleet", "network", "show"]);
     expect(parse("fence start box7 --because=x").text("reason")).toBe("x");
     expect(parse("fence start --held batch --because x").args).toEqual({});
     expect(parse("fence start --reason x").args).toEqual({});

@@ -462,6 +462,12 @@ export const clientRoutes = {
     get: "GET /v1/volume-migrations/{id}",
     discardSource: "DELETE /v1/volume-migrations/{id}/source",
   },
+  privateNetwork: {
+    status: "GET /v1/network",
+    refusals: "GET /v1/network/refusals",
+    check: "POST /v1/network/check",
+    rotate: "POST /v1/network/nodes/{name}/rotation",
+  },
   alertRules: {
     list: "GET /v1/alert-rules",
     set: "PUT /v1/alert-rules/{name}",
@@ -634,6 +640,7 @@ export interface DeclaredGroups {
   vmNetworks: typeof import("../workloads/network/routes.ts").vmNetworkRoutes;
   vmSnapshots: typeof import("../storage/vm-snapshot/routes.ts").vmSnapshotRoutes;
   volumeMigrations: typeof import("../maintenance/volume-migration/routes.ts").volumeMigrationRoutes;
+  privateNetwork: typeof import("../network/status/routes.ts").privateNetworkRoutes;
   alertRules: ReturnType<typeof import("../monitoring/alert-rule/routes.ts").alertRuleRoutes>;
   owners: typeof import("../sources/ownership/routes.ts").ownerRoutes;
   rebalance: typeof import("../workloads/rebalance/routes.ts").rebalanceRoutes;

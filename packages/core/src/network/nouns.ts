@@ -10,6 +10,8 @@ import { networkNodeEvents } from "./node/events.ts";
 import { evolveNetworkNode, networkNodes, toWatchers } from "./node/state.ts";
 import { networkNodeView } from "./node/view.ts";
 import { networkAddressesInView } from "./protocol/view-key.ts";
+import { networkConditions } from "./status/conditions.ts";
+import { privateNetworkRoutes } from "./status/routes.ts";
 
 const networkNode = defineNoun({
   ...networkNodes,
@@ -17,6 +19,8 @@ const networkNode = defineNoun({
   commands: networkNodeRules,
   evolve: evolveNetworkNode,
   view: networkNodeView,
+  conditions: networkConditions,
+  routes: [privateNetworkRoutes],
 });
 
 const networkAddress = defineNoun({

@@ -69,7 +69,7 @@ const groupRenames: readonly Rename[] = [
   ["routes", "ingress route"],
   ["entrance", "ingress"],
   ["tls", "ingress tls"],
-  ...[...declared, "enrollment"].map((noun): Rename => [noun, `fleet ${noun}`]),
+  ...["class", "profile", "disk-policy", "enrollment"].map((noun): Rename => [noun, `fleet ${noun}`]),
   ["settings", "setting"],
   ["auction", "workload auction"],
   ["reboot", "operation"],

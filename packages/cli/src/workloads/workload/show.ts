@@ -1,11 +1,13 @@
 import { isDeepStrictEqual } from "node:util";
+import type { ShownRefusal } from "@aether/core/internal/network/status/shapes";
 import type { WorkloadShown } from "@aether/core/internal/workloads/scheduler/shapes";
 import { bytesText } from "@aether/core/internal/kernel/text/bytes-text";
 import { isTiedToNode } from "@aether/core/internal/workloads/spec/lease";
 import { readTarget } from "../exec/instances.ts";
-import type { Api } from "../../base/context/api.ts";
+import { clientOf, type Api } from "../../base/context/api.ts";
 import { poll } from "../../base/context/poll.ts";
 import { orNull, readWorkload } from "../../base/placement/read.ts";
+import { formatRefusals } from "../../base/placement/refusals.ts";
 import { causeText, instanceColumns, reasonsText, statusText } from "../../base/placement/text.ts";
 import { readUsage, usageColumns } from "../../base/placement/usage.ts";
 import type { Run } from "../../base/terminal/command.ts";
@@ -30,7 +32,7 @@ export const run: Run = (call, shell) =>
     for await (const { now, before } of poll(shell, () => readWorkload(api, name))) {
       // Usage changes all the time, so only a change of the workload itself prints another block.
       if (!isRedrawn && isDeepStrictEqual(now, before)) continue;
-      const measured = await withUsage(api, now);
+      const measured = { ...(await withUsage(api, now)), ...(await readRefusals(api, name)) };
       if (isJson) shell.out(`${JSON.stringify(measured)}\n`);
       else {
         const separator = before === undefined ? "" : "\n";
@@ -48,6 +50,14 @@ async function withUsage(api: Api, workload: WorkloadShown) {
   const usages = new Map(rows?.map(({ placement, usage }) => [placement, usage]));
   return { ...workload, instances: workload.instances.map((one) => ({ ...one, usage: usages.get(one.placement) ?? null })) };
 }
+
+/** Nothing where there are none, or the cluster is too old to count them. They are an addition, so they need no quorum. */
+async function readRefusals(api: Api, workload: string): Promise<{ readonly refusals?: readonly ShownRefusal[] }> {
+  const answer = await orNull(clientOf(api).privateNetwork.refusals({ query: { workload, consistency: "stale" } }));
+  return answer === null || answer.refusals.length === 0 ? {} : { refusals: answer.refusals };
+}
+
+type Measured = Awaited<ReturnType<typeof withUsage>> & Awaited<ReturnType<typeof readRefusals>>;
 
 const volumeColumns: readonly Column<WorkloadShown["volumes"][number]>[] = [
   { title: "VOLUME", cell: ({ id, deleting }) => (deleting ? `${id} (being deleted)` : id), long: "cut" },
@@ -100,7 +110,7 @@ function groupText(groups: Map<string, WorkloadShown["instances"]>): string {
   ).join("; ");
 }
 
-function render(workload: Awaited<ReturnType<typeof withUsage>>, shell: Shell, wide: boolean): string {
+function render(workload: Measured, shell: Shell, wide: boolean): string {
   const { name, state, ready, desired, waiting, nextRunAt, instances, earlier, volumes } = workload;
   const unenforced = [...new Set(instances.flatMap((instance) => instance.unenforced))];
   const facts = factLines({
@@ -137,6 +147,7 @@ function render(workload: Awaited<ReturnType<typeof withUsage>>, shell: Shell, w
     formatNics(nics, shell),
     table(usageTable, measured),
     table(volumeColumns, volumes),
+    formatRefusals(workload.refusals ?? [], wide, shell.columns),
   ];
   return [facts, ...tables, notes.join("")].filter((part) => part !== "").join("\n");
 }

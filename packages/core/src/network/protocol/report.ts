@@ -78,6 +78,8 @@ export interface ConnectRequest {
 export interface ConnectAnswer {
   readonly outcome: "connected" | "refused" | "unreachable" | "timed-out";
   readonly tookMs: number;
+  /** The task has no namespace of its own, so its node has called from the `agent` address, which reaches only declared ports. */
+  readonly isFromNode: boolean;
   /** The index of the view that the node's kernel has. */
   readonly appliedIndex: number;
 }

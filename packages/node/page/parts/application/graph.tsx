@@ -6,6 +6,7 @@ import { layOut, shownState, type Application, type Cell } from "../../text/appl
 import { toneOf } from "../../text/tones.ts";
 import { stateToRank } from "../applications.tsx";
 import { Card, Mark } from "../basics.tsx";
+import { Refusals } from "./refusals.tsx";
 import { nameInApplication } from "@aether/core/internal/workloads/names/words";
 
 /** No service has a capital letter in its name. */
@@ -17,7 +18,7 @@ const boxWidthMin = 100;
 
 const jobRank = ({ outcome, state }: JobShown): string => (outcome === "failed" ? "failed" : state);
 
-export function Graph({ application: { services } }: { readonly application: Application }) {
+export function Graph({ application: { name: application, services } }: { readonly application: Application }) {
   const jobs = services[0]?.jobs ?? [];
   const routed = services.filter(({ routes }) => routes.length > 0).map(({ name }) => name);
   const uses = new Map([
@@ -79,6 +80,7 @@ export function Graph({ application: { services } }: { readonly application: App
           </ul>
         </div>
       </div>
+      <Refusals key={application} application={application} />
     </Card>
   );
 }

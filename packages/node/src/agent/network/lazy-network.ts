@@ -81,6 +81,11 @@ export class LazyNetwork {
     return this.#network.attach(attachment, request);
   };
 
+  tryConnection: NodeNetwork["tryConnection"] = async (request) => {
+    if (this.#network === undefined) throw new Error("this node is not in the private network");
+    return this.#network.tryConnection(request);
+  };
+
   detach = async (placement: string): Promise<void> => this.#network?.detach(placement);
   addressOf: NodeNetwork["addressOf"] = (placement, arrivesFrom) => this.#network?.addressOf(placement, arrivesFrom);
   pathTo = (address: string): ReturnType<Tunnels["pathTo"]> => this.tunnels?.pathTo(address) ?? "unknown";

@@ -164,6 +164,17 @@ describe.skipIf(!canMakeSite)("the private network of two nodes", () => {
       }),
   );
 
+  it("tries a connection with a caller's rights, and only within the range", async () => {
+    const attempt = (name: Name, port: number, address: string = db.address) =>
+      agentOf("n1").tryConnection({ from: { placement: placementOf(name) }, address, port });
+    expect(await attempt("web", 9000)).toMatchObject({ outcome: "connected", isFromNode: false });
+    expect(await attempt("report", 9000)).toMatchObject({ outcome: "refused" });
+    expect(await attempt("legacy", 5432)).toMatchObject({ outcome: "connected", isFromNode: true });
+    const ofEntrance = await agentOf("n2").tryConnection({ from: "entrance", address: web.address, port: 5432 });
+    expect(ofEntrance.outcome).toBe("connected");
+    await expect(attempt("web", 9000, lanAddresses.stranger)).rejects.toThrow("is not in the private network");
+  });
+
   it("lets an instance reach itself by its service's address", () =>
     expectCalls(inside("db"), { [`tcp:${dbAddress}:5432`]: "10.112.0.1" }));
 

@@ -4,11 +4,12 @@
  */
 import { portPolicyInView } from "@aether/core/internal/cluster/cluster/view-key";
 import { errorText } from "@aether/core/internal/kernel/text/error-text";
-import type { NetworkReport } from "@aether/core/internal/network/protocol/report";
+import type { ConnectAnswer, ConnectRequest, NetworkReport } from "@aether/core/internal/network/protocol/report";
 import { networkAddressesInView } from "@aether/core/internal/network/protocol/view-key";
 import { ProxyFolder } from "../delivery/ingress/proxy-folder.ts";
 import type { AgentClock, View } from "../ports.ts";
 import { KeptTable } from "../workloads/private-ports/kept-table.ts";
+import { tryConnection } from "./connect.ts";
 import { changeFirewalld, closeIptables, openIptables } from "./host/firewall.ts";
 import { connectHost, disconnectHost } from "./host/host-link.ts";
 import { findHostLack } from "./host/lack.ts";
@@ -122,6 +123,11 @@ export class NodeNetwork {
       ([, value]) =>
         value.placement === placement || (value.placement === arrivesFrom && value.movingTo?.node === this.#options.node),
     )?.[0];
+  }
+
+  async tryConnection(request: ConnectRequest): Promise<ConnectAnswer> {
+    if (this.#applied === undefined) throw new Error("this node has no router");
+    return tryConnection(this.#options.host, this.#router.name, this.#applied, request);
   }
 
   /** Call it every few seconds. It counts refusals, brings back what another program has removed, and repeats what has failed. */

@@ -1,0 +1,79 @@
+/** What can be wrong with the private network. None holds while it is off. */
+import { networkSettingsOf } from "../../cluster/cluster/port-policy.ts";
+import { theCluster } from "../../cluster/cluster/state.ts";
+import type { Condition } from "../../kernel/condition.ts";
+import { blockCount } from "../addressing/blocks.ts";
+import { networkNodes, routerOf, type NetworkNodeRow } from "../node/state.ts";
+import { brokenPathsOf, countTakenBlocks, isLost } from "./status.ts";
+import { formatBrokenPath } from "./wording.ts";
+
+const statusOf = (node: string) => ({ when: "to see it", command: `aether network status --node ${node}` });
+
+const pathBroken: Condition<NetworkNodeRow> = {
+  name: "network-path-broken",
+  about: "a node does not reach another through the private network",
+  severity: "critical",
+  // Longer than a node that has died takes to be lost, which explains its paths.
+  forMs: 60_000,
+  recheckMs: 10_000,
+  check: (row, node, world) => {
+    const settings = networkSettingsOf(world);
+    const [first, ...others] = brokenPathsOf(world, row);
+    if (settings === undefined || first === undefined || isLost(world, node)) return null;
+    const rest = others.length === 0 ? "" : `; its paths to ${others.map(({ peer }) => peer).join(", ")} are broken too`;
+    return {
+      summary: `${formatBrokenPath(node, first, settings.port)}${rest}`,
+      next: statusOf(node),
+      // While the cluster counts, a pair that has never had a path keeps the nodes' ports.
+      ...(settings.mode === "counting" && { severity: "warning" }),
+      needsPerson: true,
+    };
+  },
+};
+
+const unavailable: Condition<NetworkNodeRow> = {
+  name: "network-unavailable",
+  about: "a node has no router for the private network, or cannot change its rules",
+  severity: "warning",
+  forMs: 60_000,
+  check: (row, node, world) => {
+    if (networkSettingsOf(world) === undefined) return null;
+    const report = row.report?.state;
+    const finding = { next: statusOf(node), needsPerson: true };
+    if (report?.state === "unavailable") return { ...finding, summary: `${node} is not in the private network: ${report.why}` };
+    const fault = routerOf(row)?.fault;
+    return fault === undefined ? null : { ...finding, summary: `${node} cannot change its private network: ${fault}` };
+  },
+};
+
+const slow: Condition<NetworkNodeRow> = {
+  name: "network-slow",
+  about: "a node's kernel has no WireGuard, so it uses the slower wireguard-go",
+  severity: "warning",
+  forMs: 300_000,
+  check: (row, node, world) =>
+    networkSettingsOf(world) === undefined || routerOf(row)?.engine !== "wireguard-go"
+      ? null
+      : { summary: `${node} uses wireguard-go, which is slow, because its kernel has no WireGuard`, next: statusOf(node) },
+};
+
+const addressesLow: Condition<NetworkNodeRow> = {
+  name: "network-addresses-low",
+  about: "four fifths of the private network's blocks of addresses are taken",
+  severity: "warning",
+  forMs: 60_000,
+  alsoOf: "cluster",
+  recheckMs: 10_000,
+  cost: (world, id) => (id === theCluster(world)?.id ? 1 + world.count(networkNodes) / 100 : 1),
+  check: (_row, id, world) => {
+    const range = networkSettingsOf(world)?.range;
+    if (range === undefined || id !== theCluster(world)?.id || countTakenBlocks(world) < 0.8 * blockCount(range)) return null;
+    return {
+      summary: `four fifths of the private network's range ${range} are taken`,
+      next: { when: "to see what is left", command: "aether network" },
+      needsPerson: true,
+    };
+  },
+};
+
+export const networkConditions = [pathBroken, unavailable, slow, addressesLow];

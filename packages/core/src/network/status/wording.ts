@@ -1,0 +1,25 @@
+/** The words for refusals and broken paths, which the commands, the dashboard and the alerts share. */
+import type { BrokenPath } from "../protocol/report.ts";
+import type { ShownRefusal } from "./shapes.ts";
+
+const reasonTexts: Readonly<Record<ShownRefusal["reason"], string>> = {
+  "not-used": "no line: the callee is no service that the caller can use",
+  "not-shared": "the other tenant must share the service",
+  "port-not-declared": "declare the port in the callee's [[ports]]",
+  "no-internet": "the caller has internet = false",
+  blocked: "the address is in [network] blocked of the cluster file",
+  "node-service": "no line: workloads do not reach the node's own services",
+};
+
+/** What would allow the connection. */
+export const formatRemedy = ({ allow, reason }: Pick<ShownRefusal, "allow" | "reason">): string =>
+  allow === null ? reasonTexts[reason] : `in ${allow.workload}: ${allow.line}`;
+
+export const formatPort = ({ port, protocol }: Pick<ShownRefusal, "port" | "protocol">): string =>
+  protocol === "tcp" ? String(port) : `${port}/udp`;
+
+/** `port` is WireGuard's. */
+export const formatBrokenPath = (node: string, { peer, cause }: BrokenPath, port: number): string =>
+  cause === "silent"
+    ? `${node} does not reach ${peer} at UDP port ${port}`
+    : `${node} reaches ${peer} at UDP port ${port} only with small packets: the MTU between them is too low`;
