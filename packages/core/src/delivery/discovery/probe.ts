@@ -7,10 +7,13 @@ export const connectMs = 1_000;
 
 /** Without targets it only asks for a sign of life. */
 export interface Probe {
-  readonly targets: readonly HostPort[];
+  readonly targets: readonly ProbeTarget[];
 }
 
-/** For each target, whether it accepted a TCP connection. Null: the node could not try. */
+/** A `peer` is a node of the private network, whose instances admit no witness. Its tunnel is probed instead. Feature level 7. */
+export type ProbeTarget = HostPort | { readonly peer: string };
+
+/** For each target, whether it accepted a TCP connection or answered. Null: the node could not try. */
 export interface ProbeAnswer {
   readonly reached: readonly (boolean | null)[];
 }

@@ -1,7 +1,7 @@
 /** A node in the private network: its blocks, its groups, and what its router has reported. The id is the node's name. */
 import { foreignEvent, type EventContext } from "../../kernel/event.ts";
 import type { Stamp } from "../../kernel/view.ts";
-import type { Table } from "../../kernel/world.ts";
+import type { Table, World } from "../../kernel/world.ts";
 import { watchedGroups, type Group } from "../policy/groups.ts";
 import type { NetworkReport, RouterReport } from "../protocol/report.ts";
 import type { NetworkNodeEvent } from "./events.ts";
@@ -61,6 +61,12 @@ export const networkNodes: Table<NetworkNodeRow, "block" | "group" | "watches" |
 
 /** For the view of a noun with the index `group`: a thing goes to the nodes that watch one of its groups. */
 export const toWatchers = { index: "group", watchedBy: { noun: networkNodes.name, index: "watches" } } as const;
+
+/** The nodes with a router that have a tunnel to this one, sorted. */
+export function listPeers(world: World, node: string): readonly string[] {
+  const watchers = (world.get(networkNodes, node)?.row.groups ?? []).flatMap((group) => world.by(networkNodes, "watches", group));
+  return [...new Set(watchers.flatMap(({ id, row }) => (id === node || routerOf(row) === undefined ? [] : id)))].toSorted();
+}
 
 export function evolveNetworkNode(
   row: NetworkNodeRow | undefined,

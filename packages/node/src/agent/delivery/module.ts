@@ -12,7 +12,7 @@ export const deliveryModule: AgentModule = ({ work, options }, inner) => {
   return {
     work: entrance,
     topics: [
-      [probeTopic, (body) => answerProbe(body as Probe)],
+      [probeTopic, (body) => answerProbe(body as Probe, (name) => work.network.probePeer(name))],
       [challengeTopic, entrance.answersChallenge],
       [trafficTopic, (body) => (Array.isArray(body) ? entrance : work.names).traffic(body)],
       [cpuTopic, (body) => work.cpuOf(body as string[])],

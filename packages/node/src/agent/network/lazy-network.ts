@@ -96,6 +96,12 @@ export class LazyNetwork {
     return this.settings && this.#network?.plan?.own;
   }
 
+  /** Whether that node's kernel answers through the tunnel, with or without its agent. Null: it is no peer. */
+  async probePeer(name: string): Promise<boolean | null> {
+    if (this.tunnels === undefined || this.#network?.plan?.peers.some((peer) => peer.name === name) !== true) return null;
+    return (await this.tunnels.probePeers([name])).has(name);
+  }
+
   /** For checks and forwards. A task with an interface admits the agent only from the node's `agent` address. */
   withSource(task: Task): LocatedTask {
     return hasOwnInterface(task) ? { ...atOwnAddress(task), localAddress: this.sources()?.agent } : task;

@@ -11,6 +11,7 @@ import { isSameJson } from "@aether/core/internal/kernel/canonical-json";
 import type { Command } from "@aether/core/internal/kernel/command";
 import { changedIds, type Wakeup } from "@aether/core/internal/kernel/controller";
 import { networkAddresses } from "@aether/core/internal/network/address/state";
+import { listPeers } from "@aether/core/internal/network/node/state";
 import { placements } from "@aether/core/internal/workloads/placement/state";
 import { serviceOf } from "@aether/core/internal/delivery/release/release";
 import { batchMax, UpdateEndpoints } from "@aether/core/internal/delivery/discovery/commands";
@@ -38,6 +39,7 @@ const batchesMax = 5;
 export const endpointController = (ports: EndpointPorts): NodeController => ({
   name: "endpoints",
   // Late for `volume`, `workload`: they give the template with an instance's ports, and its service's alias.
+  // Needs no wake-up for `network-node`: each round reads the peers of the silent nodes.
   watches: [placements, agents, endpoints, clusters, services, deployments, networkAddresses].map(({ name }) => name),
   gapMs: pauseMs.min,
   start(context) {
@@ -63,10 +65,11 @@ class EndpointReconciler {
   constructor(ports: EndpointPorts, context: ControllerContext) {
     this.#ports = ports;
     this.#context = context;
-    this.#reachability = new Reachability(ports.askAgents, (id) => {
+    const onChange = (id: string): void => {
       this.#unsettled.add(id);
       context.wake();
-    });
+    };
+    this.#reachability = new Reachability(ports.askAgents, onChange, (node) => listPeers(context.world, node));
   }
 
   pass(wakeup: Wakeup): readonly Command[] {

@@ -2,12 +2,14 @@
  * The leader's controller of feeds, which copy the cluster's endpoints to an outside DNS zone or to Consul. A feed marks its records in
  * that target, so a new leader finds them there.
  */
+import { agents } from "@aether/core/internal/cluster/agent/state";
 import { theCluster } from "@aether/core/internal/cluster/cluster/state";
 import { RecordFeed } from "@aether/core/internal/delivery/discovery/commands";
-import { bySlot, endpointOf } from "@aether/core/internal/delivery/discovery/endpoint";
+import { bySlot, endpointOf, type Endpoint } from "@aether/core/internal/delivery/discovery/endpoint";
 import type { FeedTarget } from "@aether/core/internal/delivery/discovery/feed-target";
 import { endpoints, feeds, type FeedRow } from "@aether/core/internal/delivery/discovery/state";
 import { backoffMs } from "@aether/core/internal/kernel/backoff";
+import type { World } from "@aether/core/internal/kernel/world";
 import type { Clock } from "@aether/raft/internal/types";
 import type { ControllerContext, NodeController } from "../../cluster/runner/controller.ts";
 import type { Sink, SinkOptions } from "./sink.ts";
@@ -36,6 +38,7 @@ interface Progress {
 export const feedController = (ports: FeedPorts): NodeController => ({
   name: "feeds",
   // Needs no wake-up for `cluster`: it only gives the cluster's name, which never changes.
+  // Late for `agent`: it gives the address of a node that publishes an instance with an interface.
   watches: [feeds.name, endpoints.name],
   gapMs: 250,
   start(context) {
@@ -88,7 +91,9 @@ async function syncFeed(
       progress.openAt = timers.now() + rereadMs;
     }
     progress.isBehind = false;
-    const all = removing ? [] : Array.from(world.all(endpoints), (one) => endpointOf(one.id, one.row));
+    const all = removing
+      ? []
+      : Array.from(world.all(endpoints), (one) => endpointOf(one.id, one.row)).flatMap((one) => atNode(world, one) ?? []);
     const fed = all.filter(({ tenant }) => tenant === undefined || target.tenants.includes(tenant));
     const leftOut = await progress.sink.sync(fed.toSorted(bySlot));
     progress.failures = 0;
@@ -103,6 +108,17 @@ async function syncFeed(
   const seen = world.get(feeds, id)?.row.seen;
   if (signal.aborted || (seen?.order === order && seen.fault === fault)) return;
   if (!(await submit(RecordFeed.of(id, { order, fault }))).ok) retry();
+}
+
+/** A feed's clients are outside the private network. They reach an instance with an interface only at the ports that its node publishes. */
+function atNode(world: World, endpoint: Endpoint): Endpoint | undefined {
+  if (endpoint.host !== endpoint.address) return endpoint;
+  const host = world.get(agents, endpoint.node)?.row.report?.state.host;
+  const ports = endpoint.ports.flatMap((declared) => {
+    const port = endpoint.published?.find(({ name }) => name === declared.name)?.port;
+    return port === undefined ? [] : { ...declared, port };
+  });
+  return host === undefined || ports.length === 0 ? undefined : { ...endpoint, host, ports };
 }
 
 const openSink = async (target: FeedTarget, options: SinkOptions): Promise<Sink> =>

@@ -2,7 +2,6 @@
  * Tracks whether the instances on silent nodes are still reachable. The leader pings the agents, and asks witnesses (agents that answered)
  * to connect to the instances of those that did not: docs/internals/delivery/names.md.
  */
-import type { HostPort } from "@aether/core/internal/kernel/address";
 import { workloadOf } from "@aether/core/internal/workloads/placement/state";
 import type { EndpointRow } from "@aether/core/internal/delivery/discovery/endpoint";
 import {
@@ -11,6 +10,7 @@ import {
   probeTopic,
   type Probe,
   type ProbeAnswer,
+  type ProbeTarget,
 } from "@aether/core/internal/delivery/discovery/probe";
 import type { Question, Reply } from "../../cluster/agent-sessions/questions.ts";
 
@@ -35,12 +35,12 @@ interface Watched {
   readonly probed: Map<string, { readonly isReached: boolean | undefined; readonly round: number }>;
 }
 
-/** An endpoint on a silent node, with the TCP port that witnesses try. */
+/** An endpoint on a silent node, with what witnesses try. */
 interface Suspect {
   readonly id: string;
   readonly node: Watched;
   readonly pool: string;
-  readonly target: HostPort;
+  readonly target: ProbeTarget;
 }
 
 interface Round {
@@ -54,14 +54,16 @@ interface Round {
 export class Reachability {
   readonly #ask: AskAgents;
   readonly #onChange: (id: string) => void;
+  readonly #peersOf: (node: string) => readonly string[];
   readonly #nodes = new Map<string, Watched>();
   readonly #nodeOf = new Map<string, string>();
   /** The pool of each agent that is in contact. */
   readonly pools = new Map<string, string>();
   #round = 0;
 
-  /** `onChange`: the verdict on this endpoint may be another. */
-  constructor(ask: AskAgents, onChange: (id: string) => void) {
+  /** `onChange`: the verdict on this endpoint may be another. `peersOf`: in the private network. */
+  constructor(ask: AskAgents, onChange: (id: string) => void, peersOf: (node: string) => readonly string[]) {
+    this.#peersOf = peersOf;
     this.#ask = ask;
     this.#onChange = onChange;
   }
@@ -117,13 +119,14 @@ export class Reachability {
       node.isHeard = isHeard;
       if (isHeard) node.probed.clear();
       if (isHeard && wasHeard === true) continue;
-      for (const [id, { host, ports, pool }] of node.endpoints) {
+      for (const [id, endpoint] of node.endpoints) {
         if (isHeard !== wasHeard) this.#onChange(id);
-        const port = ports.find(({ protocol }) => protocol !== "udp")?.port;
-        if (!isHeard && port !== undefined) suspects.push({ id, node, pool, target: { host, port } });
+        const target = isHeard ? undefined : targetOf(endpoint);
+        if (target !== undefined) suspects.push({ id, node, pool: endpoint.pool, target });
       }
     }
-    if (suspects.length === 0 || witnesses.length === 0) return;
+    // A peer may have been asked nothing, since it has no endpoint.
+    if (suspects.length === 0 || (witnesses.length === 0 && suspects.every(({ target }) => !("peer" in target)))) return;
     const spared = this.#spared(suspects);
     const again = this.#askAgain(asked.flatMap(([name]) => (heard.has(name) ? [] : name)));
     await Promise.all(
@@ -163,6 +166,7 @@ export class Reachability {
   }
 
   async #probe(batch: readonly Suspect[], names: readonly string[], { round, spared, again }: Round): Promise<void> {
+    if (names.length === 0) return;
     const body: Probe = { targets: batch.map(({ target }) => target) };
     const [replies] = await Promise.all([this.#ask({ names, topic: probeTopic, body, withinMs: probeMs }), again]);
     for (const [at, { id, node }] of batch.entries()) {
@@ -182,10 +186,20 @@ export class Reachability {
    * Nodes of the same pool first: they are the likeliest to have a route. `turn` rotates the choice from batch to batch and round to round.
    */
   #chooseWitnesses(witnesses: readonly string[], [first]: readonly Suspect[], turn: number): readonly string[] {
+    if (first !== undefined && "peer" in first.target) return this.#choosePeers(witnesses, first.target.peer, turn);
     const start = (turn * witnessesAsked) % witnesses.length;
     const turned = [...witnesses.slice(start), ...witnesses.slice(0, start)];
     const near = turned.filter((name) => this.pools.get(name) === first?.pool).slice(0, witnessesAsked);
     return [...new Set([...near, ...turned.slice(0, witnessesAsked)])].slice(0, witnessesAsked);
+  }
+
+  /** Only a node's peers have a tunnel to it. Those that have just answered come first. */
+  #choosePeers(witnesses: readonly string[], node: string, turn: number): readonly string[] {
+    const peers = this.#peersOf(node).filter((name) => this.pools.has(name) && this.#nodes.get(name)?.isHeard !== false);
+    const start = (turn * witnessesAsked) % Math.max(1, peers.length);
+    const turned = [...peers.slice(start), ...peers.slice(0, start)];
+    const heard = new Set(witnesses);
+    return [...new Set([...turned.filter((name) => heard.has(name)), ...turned])].slice(0, witnessesAsked);
   }
 
   /** Nodes without endpoints that could be witnesses. */
@@ -197,16 +211,24 @@ export class Reachability {
   }
 }
 
-/** Splits the suspects into batches of one pool each. Those that do not fit come first in the next round. */
+/** The first TCP port, unless that is closed to witnesses. */
+function targetOf({ node, host, address, ports, isPrivate }: EndpointRow): ProbeTarget | undefined {
+  if (isPrivate === true || host === address) return { peer: node };
+  const port = ports.find(({ protocol }) => protocol !== "udp")?.port;
+  return port === undefined ? undefined : { host, port };
+}
+
+/** Splits the suspects into batches of one pool each, or of one peer. Those that do not fit come first in the next round. */
 function planBatches(suspects: readonly Suspect[]): readonly (readonly Suspect[])[] {
   const lastRound = ({ id, node }: Suspect): number => node.probed.get(id)?.round ?? 0;
   const batches = new Array<Suspect[]>();
   const filling = new Map<string, Suspect[]>();
   for (const suspect of suspects.toSorted((a, b) => lastRound(a) - lastRound(b))) {
-    let batch = filling.get(suspect.pool);
+    const key = "peer" in suspect.target ? `peer ${suspect.target.peer}` : suspect.pool;
+    let batch = filling.get(key);
     if (batch === undefined || batch.length === probeTargetsMax) {
       if (batches.length === questionsMax) continue;
-      filling.set(suspect.pool, (batch = []));
+      filling.set(key, (batch = []));
       batches.push(batch);
     }
     batch.push(suspect);

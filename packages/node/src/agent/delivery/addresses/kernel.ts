@@ -25,6 +25,7 @@ export interface Translations {
 }
 
 export const addressFolder = (dataDir: string): ProxyFolder => new ProxyFolder(dataDir, "addresses");
+export const httpRelayFolder = (dataDir: string): ProxyFolder => new ProxyFolder(dataDir, "http-relay");
 
 export class Kernel {
   readonly #folder: ProxyFolder;
@@ -83,6 +84,7 @@ export class Kernel {
 export async function clearAddresses(dataDir: string): Promise<void> {
   const folder = addressFolder(dataDir);
   if (!folder.exists) return;
+  await httpRelayFolder(dataDir).clear();
   if (folder.read(rulesFile) !== "") await deleteTable(tableOf(folder.path));
   await unroute(hostsIn(folder.path));
   await folder.clear();

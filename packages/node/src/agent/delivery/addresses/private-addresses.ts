@@ -1,4 +1,5 @@
 /** Who may use each lasting address in the private network, as rules for the relay, the host and the router. It is loaded only with the network. */
+import type { HostPort } from "@aether/core/internal/kernel/address";
 import { parseIp } from "@aether/core/internal/kernel/ip";
 import { networkAddressesInView } from "@aether/core/internal/network/protocol/view-key";
 import type { View } from "../../ports.ts";
@@ -7,6 +8,7 @@ import type { Directory } from "../dns/directory.ts";
 import type { NetworkEnvironment, RoutedAddress } from "../ingress/network-ports.ts";
 import { listPrivateTargets, type PrivatePaths } from "../ingress/private-paths.ts";
 import type { Binding } from "./bindings.ts";
+import type { HttpRelay } from "./http-relay.ts";
 import { translationsOf, type Translations } from "./kernel.ts";
 import type { Forward } from "./table.ts";
 
@@ -31,13 +33,20 @@ export class PrivateAddresses {
   readonly #directory: Directory;
   /** By placement. */
   readonly #addresses: ReadonlyMap<string, string>;
+  readonly httpRelay: Pick<HttpRelay, "apply" | "traffic">;
   /** Resolves when the router has it. */
   readonly publish: (change: Pick<NetworkEnvironment, "lasting" | "adoptedRelay">) => Promise<void>;
 
-  constructor(view: Pick<View, "things">, paths: PrivatePaths, directory: Directory, publish: PrivateAddresses["publish"]) {
+  constructor(
+    view: Pick<View, "things">,
+    paths: PrivatePaths,
+    directory: Directory,
+    { httpRelay, publish }: Pick<PrivateAddresses, "httpRelay" | "publish">,
+  ) {
     this.#paths = paths;
     this.#directory = directory;
     this.#addresses = new Map(networkAddressesInView.entries(view).map(([address, { placement }]) => [placement, address]));
+    this.httpRelay = httpRelay;
     this.publish = publish;
   }
 
@@ -49,9 +58,13 @@ export class PrivateAddresses {
   }
 
   /** `tasks` have their peers among their `uses`. Undefined without a router: the node then serves its addresses as without the network. */
-  serve(bound: readonly Bound[], tasks: readonly Task[]): Served | undefined {
+  async serve(bound: readonly Bound[], tasks: readonly Task[]): Promise<Served | undefined> {
     if (this.#paths.sources === undefined) return undefined;
-    const all = bound.map((one) => this.#serveOne(one, tasks));
+    const haproxy = await this.httpRelay.apply(
+      this.#paths.sources.agent,
+      bound.flatMap(({ forwards }) => forwards),
+    );
+    const all = bound.map((one) => this.#serveOne(one, tasks, haproxy));
     return {
       forwards: all.flatMap(({ forwards }) => forwards),
       needsRelay: all.some(({ needsRelay }) => needsRelay),
@@ -68,7 +81,11 @@ export class PrivateAddresses {
       protocol === "udp" ? sides.flatMap(({ instances }) => listPrivateTargets(instances, "udp")) : [],
     );
 
-  #serveOne({ binding: { service, tenant, host }, forwards }: Bound, tasks: readonly Task[]): Served {
+  #serveOne(
+    { binding: { service, tenant, host }, forwards }: Bound,
+    tasks: readonly Task[],
+    haproxy: HostPort | undefined,
+  ): Served {
     const row = this.#directory.addressOf(service, tenant);
     const users =
       row === undefined ? [] : tasks.filter((task) => task.tenant === tenant && task.template.uses?.includes(service));
@@ -91,16 +108,33 @@ export class PrivateAddresses {
       ({ protocol, relayPort }) =>
         `${fromRouter} ip daddr ${host} ${protocol === "udp" ? "udp" : "tcp"} dport ${relayPort} accept`,
     );
+    const toHaproxy = redirect(forwards, haproxy, sources.length === 0 ? undefined : marks);
     return {
       forwards: forwards.map((forward) => ({ ...forward, subnets: [...forward.subnets, ...sources.map((one) => `${one}/32`)] })),
       needsRelay: [...forwards, ...open].some(({ isDirect }) => !isDirect),
       translations: {
-        output: [...ofTasks.output, ...ofOthers.output, ...otherPorts],
-        prerouting: [...ofRouter, ...ofTasks.prerouting, ...ofOthers.prerouting, ...otherPorts],
+        output: [...toHaproxy.output, ...ofTasks.output, ...ofOthers.output, ...otherPorts],
+        prerouting: [...toHaproxy.prerouting, ...ofRouter, ...ofTasks.prerouting, ...ofOthers.prerouting, ...otherPorts],
       },
       lasting: [{ service, host, callers, forwards, instances }],
     };
   }
+}
+
+/**
+ * A forward without instances stays with the relay in Node, which lets a connection wait for one. A program that dials HAProxy's listener
+ * itself has named no lasting address, and is refused.
+ */
+function redirect(forwards: readonly Forward[], haproxy: HostPort | undefined, marks: string | undefined): Translations {
+  if (haproxy === undefined) return { output: [], prerouting: [] };
+  const carried = forwards.filter(({ protocol, sides }) => protocol === "http" && sides.length > 0);
+  const rule = (match: string, host: string, port: number) =>
+    `${match}ip daddr ${host} tcp dport ${port} dnat to ${haproxy.host}:${haproxy.port}`;
+  const ofTasks = marks === undefined ? [] : carried.map(({ host, port }) => rule(marks, host, port));
+  return {
+    output: ofTasks,
+    prerouting: [...ofTasks, ...carried.map(({ host, relayPort }) => rule(`${fromRouter} `, host, relayPort))],
+  };
 }
 
 function throughRelayIfPrivate(forward: Forward): Forward {

@@ -22,7 +22,7 @@ import {
   type Binding,
   type Means,
 } from "./bindings.ts";
-import { addressFolder, clearAddresses, clearStaleTables, Kernel, translationsOf } from "./kernel.ts";
+import { addressFolder, clearAddresses, clearStaleTables, httpRelayFolder, Kernel, translationsOf } from "./kernel.ts";
 import type { PrivateAddresses } from "./private-addresses.ts";
 import { applyToRelay, readRelay } from "./relay-process.ts";
 import { bindsSourceFile, relayFlag, type Forward } from "./table.ts";
@@ -144,7 +144,8 @@ export class ServiceAddresses {
   }
 
   async traffic(service: string): Promise<readonly SideReading[]> {
-    return (await readRelay(this.#folder)).filter(({ routing }) => routing === service);
+    const ofRelay = (await readRelay(this.#folder)).filter(({ routing }) => routing === service);
+    return [...ofRelay, ...((await this.#network?.httpRelay.traffic(service)) ?? [])];
   }
 
   /** Stops following changes. The relay and the kernel's rules stay, so the addresses keep working. */
@@ -199,7 +200,7 @@ export class ServiceAddresses {
       binding,
       forwards: buildForwards(binding, this.#rowOf(binding), means, this.#instancesOf(binding), this.#failing),
     }));
-    const served = network?.serve(bound, [...tasks(), ...starting]);
+    const served = await network?.serve(bound, [...tasks(), ...starting]);
     const forwards = served?.forwards ?? bound.flatMap((one) => one.forwards);
     const needsRelay = served?.needsRelay ?? forwards.some(({ isDirect }) => !isDirect);
     const faults = needsRelay || this.#folder.runs("proxy") ? await this.#updateRelay(forwards) : [];
@@ -208,6 +209,7 @@ export class ServiceAddresses {
       await network.publish({ lasting: served.lasting, adoptedRelay: isAdopted ? network.listDatagramTargets(forwards) : [] });
     }
     if (means === "nat") await this.#kernel.translate(hosts, served?.translations ?? translationsOf(forwards));
+    if (network === undefined && this.#stored?.isInNetwork === true) await httpRelayFolder(folder.path).clear();
     return faults;
   }
 

@@ -123,7 +123,7 @@ export class NodeNames {
 
   /** Undefined while the private network is off. */
   #openPrivateNames(): Promise<PrivateNames> | undefined {
-    const { node = "", network, key, supervisor } = this.#options;
+    const { node = "", network, supervisor } = this.#options;
     if (!this.#isInNetwork || network === undefined) return undefined;
     return (this.#privateNames ??= import("./private-names.ts").then(({ PrivateNames }) => {
       network.onPathChange(() => {
@@ -132,7 +132,15 @@ export class NodeNames {
       });
       const view = () => this.#view ?? { things: {} };
       const tasks = () => supervisor().tasks;
-      return new PrivateNames({ node, key, network, view, tasks, directory: this.directory, resolver: this.#resolver });
+      return new PrivateNames({
+        ...this.#options,
+        node,
+        network,
+        view,
+        tasks,
+        directory: this.directory,
+        resolver: this.#resolver,
+      });
     }));
   }
 

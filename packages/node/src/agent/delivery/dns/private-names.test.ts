@@ -72,6 +72,8 @@ async function start(mode: "counting" | "enforcing", endpoints: object, sharedWi
   const names = new PrivateNames({
     node: "n1",
     key: "key",
+    folder: { path: "/nowhere" },
+    log: { warn: () => undefined },
     directory,
     view: () => view,
     tasks: () => Object.values(tasks),
@@ -160,7 +162,7 @@ describe("the resolver at the gateway", () => {
 
 describe("a lasting address", () => {
   it("lets in only the tasks that may use it, and dials from the agent's address", async () => {
-    const served = (await start("enforcing", ready, ["other"])).serve("other");
+    const served = await (await start("enforcing", ready, ["other"])).serve("other");
     expect(served?.lasting).toMatchObject([{ callers: ["partner.0.1"], instances: ["10.112.2.10"] }]);
     expect(served?.forwards).toMatchObject([
       { subnets: [`${partner}/32`], sides: [{ instances: [{ host: "10.112.2.10", localAddress: "10.112.1.4" }] }] },
@@ -169,17 +171,20 @@ describe("a lasting address", () => {
   });
 
   it("has no caller once the grant is withdrawn", async () => {
-    const served = (await start("enforcing", ready)).serve("other");
+    const served = await (await start("enforcing", ready)).serve("other");
     expect([served?.lasting[0]?.callers, served?.translations.output]).toEqual([[], []]);
   });
 
   it("keeps the node's port while the cluster counts, until the path has been open", async () => {
     const { names, serve, open, environment } = await start("counting", onNodePort);
-    const target = () => serve("acme")?.forwards[0]?.sides[0]?.instances[0]?.host;
-    expect([target(), environment.nodePorts]).toEqual(["192.0.2.2", []]);
+    const target = async () => (await serve("acme"))?.forwards[0]?.sides[0]?.instances[0]?.host;
+    expect([await target(), environment.nodePorts]).toEqual(["192.0.2.2", []]);
     open.add("10.112.2.10");
     await names.follow();
-    expect([target(), environment.nodePorts]).toMatchObject(["10.112.2.10", [{ host: "192.0.2.2", address: "10.112.2.10" }]]);
+    expect([await target(), environment.nodePorts]).toMatchObject([
+      "10.112.2.10",
+      [{ host: "192.0.2.2", address: "10.112.2.10" }],
+    ]);
   });
 });
 

@@ -6,8 +6,9 @@ import { endpointsInView } from "@aether/core/internal/delivery/discovery/view-k
 import { sharedAddresses } from "@aether/core/internal/network/addressing/blocks";
 import { networkAddressesInView } from "@aether/core/internal/network/protocol/view-key";
 import { unprivilegedDnsPort } from "@aether/core/internal/workloads/spec/needs";
-import type { View } from "../../ports.ts";
+import type { AgentPorts, View } from "../../ports.ts";
 import type { Task, TaskResolver } from "../../workloads/runtime/runtime.ts";
+import { HttpRelay } from "../addresses/http-relay.ts";
 import { PrivateAddresses } from "../addresses/private-addresses.ts";
 import type { NetworkEnvironment, NetworkPorts } from "../ingress/network-ports.ts";
 import { PrivatePaths } from "../ingress/private-paths.ts";
@@ -20,6 +21,8 @@ import type { Zone } from "./zone.ts";
 export interface PrivateNamesOptions {
   readonly node: string;
   readonly key: string;
+  readonly folder: { readonly path: string };
+  readonly log: Pick<AgentPorts["log"], "warn">;
   readonly directory: Directory;
   readonly resolver: Pick<NodeResolver, "atGateway" | "forwarder" | "listenAt" | "servers">;
   readonly network: Omit<NetworkPorts, "onPathChange">;
@@ -33,6 +36,7 @@ const refusingMax = 256;
 export class PrivateNames {
   readonly #options: PrivateNamesOptions;
   readonly #answer: Answer;
+  readonly #httpRelay: HttpRelay;
   /** The service of each lasting address that was given out only to be refused. */
   readonly #refusing = new Map<string, string>();
   readonly #privateZones = new WeakMap<Zone, Zone>();
@@ -44,6 +48,9 @@ export class PrivateNames {
   constructor(options: PrivateNamesOptions) {
     const { directory, resolver, view, tasks } = options;
     this.#options = options;
+    this.#httpRelay = new HttpRelay(options.folder.path, (why) =>
+      options.log.warn("service-address-failed", { why, next: "HTTP to services passes the slower relay" }),
+    );
     this.#answer = answerAtGateway({
       ...options,
       forwarder: resolver.forwarder,
@@ -80,9 +87,12 @@ export class PrivateNames {
 
   /** As of the present view and paths. */
   addresses(): PrivateAddresses {
-    return new PrivateAddresses(this.#options.view(), this.#paths(), this.#options.directory, ({ lasting, adoptedRelay }) => {
-      this.#served = lasting;
-      return this.#publish({ lasting: this.#listLasting(), adoptedRelay });
+    return new PrivateAddresses(this.#options.view(), this.#paths(), this.#options.directory, {
+      httpRelay: this.#httpRelay,
+      publish: ({ lasting, adoptedRelay }) => {
+        this.#served = lasting;
+        return this.#publish({ lasting: this.#listLasting(), adoptedRelay });
+      },
     });
   }
 

@@ -6,9 +6,26 @@ import { connectMs, probeTargetsMax, type Probe, type ProbeAnswer } from "@aethe
 /** These errors mean that the target is dead. Others, such as a lack of descriptors or of any route, are faults of this node. */
 const deadCodes = new Set(["ECONNREFUSED", "EHOSTUNREACH", "ETIMEDOUT"]);
 
-export const answerProbe = async ({ targets }: Probe): Promise<ProbeAnswer> => ({
-  reached: await Promise.all(targets.slice(0, probeTargetsMax).map(reaches)),
-});
+/** Null: that node is no peer of this one. */
+export type ProbePeer = (name: string) => Promise<boolean | null>;
+
+export async function answerProbe({ targets }: Probe, probePeer: ProbePeer = async () => null): Promise<ProbeAnswer> {
+  const peers = new Map<string, Promise<boolean | null>>();
+  const reached = targets.slice(0, probeTargetsMax).map((target) => {
+    if (!("peer" in target)) return reaches(target);
+    const verdict = peers.get(target.peer) ?? inTime(probePeer(target.peer));
+    peers.set(target.peer, verdict);
+    return verdict;
+  });
+  return { reached: await Promise.all(reached) };
+}
+
+function inTime(verdict: Promise<boolean | null>): Promise<boolean | null> {
+  const { promise, resolve } = Promise.withResolvers<boolean | null>();
+  const timer = setTimeout(() => setImmediate(resolve, false), connectMs);
+  verdict.then(resolve, () => resolve(null));
+  return promise.finally(() => clearTimeout(timer));
+}
 
 async function reaches({ host, port }: HostPort): Promise<boolean | null> {
   if (isIP(host) === 0) return null;

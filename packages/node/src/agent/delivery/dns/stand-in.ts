@@ -76,6 +76,8 @@ export async function serveStandIn(openFolder: (dataDir: string) => AgentFolder)
     directory.hasApplicationPeers = portPolicyInView.entries(view)[0]?.[1].network?.mode === "enforcing";
     await new PrivateNames({
       node: networkNode,
+      folder,
+      log,
       key,
       directory,
       resolver,

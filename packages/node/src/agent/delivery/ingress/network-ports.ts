@@ -1,5 +1,11 @@
 /** What names, lasting addresses and the entrance need of the node's private network. `agent/network/ports.ts` explains the fields. */
 
+/**
+ * HAProxy gives up root, and workloads may run as `nobody`. So to send from one of the node's reserved addresses it takes a user that nothing
+ * else has. These follow the tenants' range, which no distribution hands out either.
+ */
+export const proxyUids = { entrance: 0x7f_f0_00_00, agent: 0x7f_f0_00_01 } as const;
+
 /** `localAddress` is the source of connections to a private address. Node's sockets take it under this name. */
 export type Dialled<Target> = Target & { readonly localAddress?: string };
 

@@ -1,25 +1,32 @@
 /**
  * The host's end of the link to its router. The whole range is routed there, from the unidentified address, so no packet for an instance
- * can leave by the default route. Only root may send from the node's reserved addresses, which routers trust.
+ * can leave by the default route. Only root and HAProxy may send from the node's reserved addresses, which routers trust.
  */
 import { sharedAddresses } from "@aether/core/internal/network/addressing/blocks";
+import { proxyUids } from "../../delivery/ingress/network-ports.ts";
 import type { NetworkPlan } from "../ports.ts";
 import type { Programs } from "../programs.ts";
 import { hostInterface } from "../router/names.ts";
 
 /** Marks the routing rules, so that they are found without knowing the addresses. They come before the main table's, 32766. */
 const rulePriority = "112";
-const allButRoot = "1-4294967294";
+const uidMax = 4_294_967_294;
+
+const guardOf = (address: string, from: number, to: number): string => `from ${address} uidrange ${from}-${to} prohibit`;
+const guardsAround = (address: string, uid: number) => [guardOf(address, 1, uid - 1), guardOf(address, uid + 1, uidMax)];
 
 /** It can be repeated, and then brings back what another program has removed. */
 export async function connectHost(host: Programs, { own, settings }: NetworkPlan): Promise<void> {
   const { unidentified } = sharedAddresses(settings.range);
   const reserved = [own.agent, own.entrance, own.direct];
-  const guarded = await listGuarded(host);
+  const guards = [
+    ...guardsAround(own.agent, proxyUids.agent),
+    ...guardsAround(own.entrance, proxyUids.entrance),
+    guardOf(own.direct, 1, uidMax),
+  ];
+  const present = await listGuards(host);
   await host.ip([
-    ...reserved
-      .filter((address) => !guarded.includes(address))
-      .map((address) => `rule add priority ${rulePriority} from ${address} uidrange ${allButRoot} prohibit`),
+    ...guards.filter((guard) => !present.includes(guard)).map((guard) => `rule add priority ${rulePriority} ${guard}`),
     `link set ${hostInterface} up`,
     // An engine that masquerades its containers takes the interface's first address.
     ...[unidentified, ...reserved].map((address) => `address replace ${address}/32 dev ${hostInterface}`),
@@ -29,11 +36,18 @@ export async function connectHost(host: Programs, { own, settings }: NetworkPlan
 
 /** The addresses and the route go with the interface. Forwarding stays on, since container engines may rely on it by now. */
 export async function disconnectHost(host: Programs): Promise<void> {
-  const guarded = await listGuarded(host);
-  await host.ip(guarded.map((address) => `rule delete priority ${rulePriority} from ${address} uidrange ${allButRoot} prohibit`));
+  const guards = await listGuards(host);
+  await host.ip(guards.map((guard) => `rule delete priority ${rulePriority} ${guard}`));
 }
 
-async function listGuarded(host: Programs): Promise<readonly string[]> {
-  const rules = await host.list<{ readonly src: string; readonly action?: string }>("rule", "show", "priority", rulePriority);
-  return rules.filter(({ action }) => action === "prohibit").map(({ src }) => src);
+interface RoutingRule {
+  readonly src: string;
+  readonly uid_start: number;
+  readonly uid_end: number;
+  readonly action?: string;
+}
+
+async function listGuards(host: Programs): Promise<readonly string[]> {
+  const rules = await host.list<RoutingRule>("rule", "show", "priority", rulePriority);
+  return rules.filter(({ action }) => action === "prohibit").map((rule) => guardOf(rule.src, rule.uid_start, rule.uid_end));
 }

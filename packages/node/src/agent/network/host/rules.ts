@@ -7,6 +7,7 @@ import { parseIp } from "@aether/core/internal/kernel/ip";
 import { sharedAddresses } from "@aether/core/internal/network/addressing/blocks";
 import { reachableGroups } from "@aether/core/internal/network/policy/groups";
 import type { Refusal } from "@aether/core/internal/network/protocol/report";
+import { proxyUids } from "../../delivery/ingress/network-ports.ts";
 import type { NetworkPlan, PlannedInstance, HostEnvironment, TargetPort, TaskIdentity } from "../ports.ts";
 import { hostInterface } from "../router/names.ts";
 import {
@@ -44,7 +45,11 @@ export function renderHostRules(table: string, plan: NetworkPlan, environment: H
   const elements = closedPorts.map((nodePort) => `${nodePort.host} . ${portText(nodePort)}`);
   const chains = {
     prerouting: [`type filter hook prerouting priority ${priorities.identify}`, ...tasks.flatMap(identifyContainer)],
-    output: [`type filter hook output priority ${priorities.identify}`, guardReserved(plan), ...tasks.flatMap(identifyProcess)],
+    output: [
+      `type filter hook output priority ${priorities.identify}`,
+      ...guardReserved(plan),
+      ...tasks.flatMap(identifyProcess),
+    ],
     forward: forwardRules(plan, tasks),
     destinations: destinationRules(plan, tasks, known),
     destinations_in: [`type nat hook prerouting priority ${priorities.destinations}`, "jump destinations"],
@@ -78,8 +83,11 @@ function identifyProcess(task: Identified): readonly string[] {
 }
 
 /** A routing rule forbids the same. Each of the two can be removed by another program: this by a flush, that by systemd-networkd. */
-const guardReserved = ({ own }: NetworkPlan): string =>
-  `ip saddr { ${own.agent}, ${own.entrance}, ${own.direct} } meta skuid != 0 drop`;
+const guardReserved = ({ own }: NetworkPlan): readonly string[] => [
+  `ip saddr ${own.agent} meta skuid != { 0, ${proxyUids.agent} } drop`,
+  `ip saddr ${own.entrance} meta skuid != { 0, ${proxyUids.entrance} } drop`,
+  `ip saddr ${own.direct} meta skuid != 0 drop`,
+];
 
 /** A task's first packet of each connection. In the mode counting, the same is counted and nothing is refused. */
 function taskRules(task: Identified, plan: NetworkPlan, environment: HostEnvironment): readonly string[] {

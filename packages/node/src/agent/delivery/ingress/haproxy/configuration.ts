@@ -16,7 +16,7 @@ import { challengePath, healthPath, limitAnswers, ownAnswers, retriesMax } from 
 import { cookieAttributes, digestOf } from "../sticky-sessions.ts";
 import { connectionGateRules, errorBody, errorTypeRule } from "./gate-rules.ts";
 import { grpcHeaderRule, grpcScript, grpcScriptFile, http2ServerOptions } from "./grpc.ts";
-import { backupPrefix, http2Lane, isRequestLane, lanes, lanesOf, type Server } from "./layout.ts";
+import { backupPrefix, http2Lane, isRequestLane, lanes, lanesOf, mapNames, type Server } from "./layout.ts";
 import { connectionRules, forwardingRules, optionRules } from "./visitor-rules.ts";
 
 /** What only a reload can change. */
@@ -30,6 +30,8 @@ export interface Frame {
   readonly rules?: string | undefined;
   /** Set once any side speaks HTTP/2. `judged`: a Lua filter counts the gRPC errors in trailers. `unjudged`: this HAProxy has no Lua. */
   readonly http2?: "judged" | "unjudged" | undefined;
+  /** Set once any server has a source address. Until then the worker runs as `nobody`. */
+  readonly uid?: number | undefined;
 }
 
 /** The stick table `latency` counts answers in a histogram for each pool. Its key is pool × this + the histogram's bucket. */
@@ -76,8 +78,29 @@ export function renderConfiguration(settings: EntranceSettings, frame: Frame, se
     `bind ${addressText({ host: settings.address, port })}${settings.address === "::" ? " v4v6" : ""}${options}`,
     ...(frame.ipv6Ports?.includes(port) === true ? [`bind [::]:${port} v6only${options}`] : []),
   ];
+  const tcp =
+    frame.tcpPorts.length === 0
+      ? []
+      : ["frontend ports from tcp", ...indented([...frame.tcpPorts.flatMap((port) => bind(port)), ...tcpRules(settings)])];
+  const web = [
+    ...bind(settings.httpPort),
+    ...bind(settings.httpsPort, " ssl crt-list certificates.list strict-sni alpn h2,http/1.1"),
+  ];
+  const rules = indented([...web, ...requestRules(settings), ...answerRules(limitsOf(settings), frame), ...backendRules(frame)]);
+  return [
+    head(limitsOf(settings), frame),
+    "frontend web from http",
+    ...rules,
+    ...tcp,
+    ownBackends,
+    ...renderBackends(frame, servers),
+    "",
+  ].join("\n");
+}
+
+function renderBackends(frame: Frame, servers: ReadonlyMap<string, Server>): readonly string[] {
   const byPool = Map.groupBy(servers, ([, { pool }]) => pool);
-  const backends = Array.from({ length: frame.pools }, (_, at) => at + 1).flatMap((pool) =>
+  return Array.from({ length: frame.pools }, (_, at) => at + 1).flatMap((pool) =>
     [...lanes, ...(frame.http2 ? [http2Lane] : [])].flatMap((lane) => [
       `backend ${lane}${pool} from ${lane === "t" ? "tcp" : "http"}`,
       // A call whose client has left is cancelled. In HTTP/1 a close may be only half of one.
@@ -88,16 +111,47 @@ export function renderConfiguration(settings: EntranceSettings, frame: Frame, se
       ),
     ]),
   );
-  const tcp =
-    frame.tcpPorts.length === 0
-      ? []
-      : ["frontend ports from tcp", ...indented([...frame.tcpPorts.flatMap((port) => bind(port)), ...tcpRules(settings)])];
-  const web = [
-    ...bind(settings.httpPort),
-    ...bind(settings.httpsPort, " ssl crt-list certificates.list strict-sni alpn h2,http/1.1"),
+}
+
+/**
+ * For the relay of lasting addresses. It has one listener, to which the kernel redirects. `dst` is the address that was dialled, and finds
+ * the row. It adds no header. What is not HTTP/1, such as gRPC on a port that is declared as HTTP, passes as bytes.
+ */
+export function renderRelayConfiguration(settings: EntranceSettings, frame: Frame, servers: ReadonlyMap<string, Server>): string {
+  const limits = limitsOf(settings);
+  const row = "var(sess.dialled),hex,concat(:2F),map(routes.map)";
+  const rules = [
+    `bind ${addressText({ host: settings.address, port: settings.httpPort })}`,
+    `timeout http-keep-alive ${limits.keepAliveMs}`,
+    "tcp-request session set-var(sess.port) dst_port",
+    "tcp-request session set-var(sess.dialled) dst,concat(-,sess.port)",
+    "tcp-request inspect-delay 2s",
+    `tcp-request content reject unless { ${row} -m found }`,
+    "tcp-request content switch-mode http if !{ req.payload(0,4) -m bin 50524920 } HTTP",
+    `tcp-request content set-var(txn.pool) ${row}`,
+    ...planRules("tcp-request content", "accept"),
+    `tcp-request content set-var(txn.bucket) rand(${wholeWeight})`,
+    ...splitRules("tcp-request content", "accept"),
+    "http-request disable-l7-retry unless METH_GET",
+    "http-request set-var(txn.began) date(0,ms)",
+    `http-request set-var(txn.pool) ${row}`,
+    ...planRules("http-request", "allow").slice(1),
+    `http-request set-var(txn.bucket) rand(${wholeWeight})`,
+    ...splitRules("http-request", "allow"),
+    ...countingRules,
+    "use_backend t%[var(txn.pool)] unless { var(txn.began) -m found }",
+    ...backendRules(frame).slice(0, -1),
+    // The driver fills every map, and HAProxy knows only those that a rule names.
+    ...mapNames.map((map) => `use_backend h0 if FALSE { str(-),map(${map}.map) -m found }`),
   ];
-  const rules = indented([...web, ...requestRules(settings), ...answerRules(limitsOf(settings), frame), ...backendRules(frame)]);
-  return [head(limitsOf(settings), frame), "frontend web from http", ...rules, ...tcp, ownBackends, ...backends, ""].join("\n");
+  return [
+    head(limits, frame),
+    "frontend relay from tcp",
+    ...indented(rules),
+    ownBackends,
+    ...renderBackends(frame, servers),
+    "",
+  ].join("\n");
 }
 
 const indented = (lines: readonly string[]): readonly string[] => lines.map((line) => `  ${line}`);
@@ -127,7 +181,7 @@ function instanceErrorRules(limits: Limits): readonly string[] {
   return [...Object.entries(words).map(([status, one]) => `http-error status ${status} ${errorBody(one)}`), errorTypeRule];
 }
 
-const head = (limits: Limits, { http2 }: Frame): string => `global
+const head = (limits: Limits, { http2, uid = nobody }: Frame): string => `global
   noreuseport
   fd-hard-limit 131072
   ssl-default-bind-options ssl-min-ver TLSv1.2
@@ -137,7 +191,7 @@ const head = (limits: Limits, { http2 }: Frame): string => `global
   tune.maxrewrite ${rewriteBytes}
   tune.http.maxhdr ${4 * headerLinesMax}
 ${http2 === "judged" ? `  lua-load-per-thread ${grpcScriptFile}` : ""}
-${process.getuid?.() === 0 ? `  uid ${nobody}\n  gid ${nobody}` : ""}
+${process.getuid?.() === 0 ? `  uid ${uid}\n  gid ${nobody}` : ""}
 defaults tcp
   mode tcp
 ${shared(limits)}
@@ -215,14 +269,18 @@ const requestRules = (settings: EntranceSettings, limits = limitsOf(settings)): 
   ...splitRules("http-request", "allow"),
 ];
 
+const countingRules = [
+  `http-response set-var(txn.key) var(txn.pool),mul(${bucketsPerPool})`,
+  `http-response track-sc0 date(0,ms),sub(txn.began),map_int_int(latency.map,${latencyBoundsMs.length}),add(txn.key) table latency`,
+  `http-response track-sc1 var(txn.key),add(${divertedBucket}) table latency if { srv_name -m beg ${backupPrefix} } { status lt 500 }`,
+];
+
 const answerRules = (limits: Limits, { http2 }: Frame): readonly string[] => [
   `acl large_answer res.hdrs,length gt ${limits.headerBytes}`,
   `acl large_answer res.fhdr_cnt() gt ${headerLinesMax}`,
   `http-response deny status 502 ${errorBody(limitAnswers(limits).largeAnswer)} if large_answer`,
   ...instanceErrorRules(limits),
-  `http-response set-var(txn.key) var(txn.pool),mul(${bucketsPerPool})`,
-  `http-response track-sc0 date(0,ms),sub(txn.began),map_int_int(latency.map,${latencyBoundsMs.length}),add(txn.key) table latency`,
-  `http-response track-sc1 var(txn.key),add(${divertedBucket}) table latency if { srv_name -m beg ${backupPrefix} } { status lt 500 }`,
+  ...countingRules,
   ...(http2 ? [grpcHeaderRule] : []),
   `http-after-response add-header set-cookie "${visitorCookie}=%[var(txn.fresh)]; ${cookieAttributes}" if { var(txn.fresh) -m found }`,
   `http-after-response set-header connection close if { var(${reloadingVariable}) -m found } !{ status 101 }`,

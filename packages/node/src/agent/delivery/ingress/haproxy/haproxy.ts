@@ -15,6 +15,7 @@ import { runTool } from "../../../workloads/runtime/tool.ts";
 import { answerMs } from "../control-socket.ts";
 import { ipv6Faults, ipv6Socket, obstacleAt, tryListening } from "../free-port.ts";
 import type { ProxyProgram } from "../guarded-proxy.ts";
+import { proxyUids } from "../network-ports.ts";
 import type { Cut, Draining, ProxyTable } from "../ports.ts";
 import { waitUntil, type ProxyFolder } from "../proxy-folder.ts";
 import { HaproxyCertificates } from "./certificates.ts";
@@ -50,8 +51,16 @@ export async function haproxyObstacle(): Promise<string | null> {
 
 const hasLua = async (): Promise<boolean> => / \+LUA\b/.test(await runTool("haproxy", ["-vv"], { timeout: answerMs }));
 
+/** What differs between an entrance and the relay of lasting addresses. */
+export interface Role {
+  readonly render: typeof renderConfiguration;
+  /** The user that may send from its source address. */
+  readonly uid: number;
+}
+
 export class Haproxy implements ProxyProgram {
   readonly #folder: ProxyFolder;
+  readonly #role: Role;
   readonly #api: RuntimeApi;
   readonly #pools: Pools;
   readonly #certificates: HaproxyCertificates;
@@ -60,7 +69,8 @@ export class Haproxy implements ProxyProgram {
   #applied: { readonly layout: Layout; readonly sides: ReadonlySet<string> } | null = null;
   #mayHaveOldWorkers = true;
 
-  constructor(folder: ProxyFolder) {
+  constructor(folder: ProxyFolder, role: Role = { render: renderConfiguration, uid: proxyUids.entrance }) {
+    this.#role = role;
     this.#folder = folder;
     this.#api = new RuntimeApi(folder);
     this.#pools = new Pools(folder);
@@ -194,7 +204,9 @@ export class Haproxy implements ProxyProgram {
       if (error === null) ipv6Ports.push(port);
       else faults.push(...ipv6Faults(port, error));
     }
-    const frame = { pools, tcpPorts, ipv6Ports, rules: rulesDigest(table.settings), http2 };
+    const hasSource = [...layout.servers.values()].some(({ source }) => source !== undefined);
+    const uid = hasSource ? this.#role.uid : this.#pools.frame.uid;
+    const frame = { pools, tcpPorts, ipv6Ports, rules: rulesDigest(table.settings), http2, uid };
     return { frame, layout, faults };
   }
 
@@ -202,7 +214,7 @@ export class Haproxy implements ProxyProgram {
     for (const map of mapNames) this.#folder.write(`${map}.map`, [...maps[map]].map((row) => `${row.join(" ")}\n`).join(""));
     this.#folder.write("latency.map", latencyMap);
     this.#folder.write(grpcScriptFile, grpcScript);
-    this.#folder.write("haproxy.cfg", renderConfiguration(settings, frame, servers));
+    this.#folder.write("haproxy.cfg", this.#role.render(settings, frame, servers));
   }
 
   /** `reload` answers nothing in 2.6. It is over when another worker answers, and the old ones take nothing new. */

@@ -8,6 +8,7 @@ import { bootClock } from "../../../boot-clock.ts";
 import { checkInstance } from "../../../workloads/resources/health-check.ts";
 import { Entrance } from "../entrance.ts";
 import { GuardedProxy } from "../guarded-proxy.ts";
+import type { NetworkPorts } from "../network-ports.ts";
 import { ProxyFolder, waitUntil } from "../proxy-folder.ts";
 
 const builtin = [process.execPath, join(import.meta.dirname, "builtin-main.ts")];
@@ -23,12 +24,14 @@ export class Rig {
   readonly #dataDir = mkdtempSync(join(tmpdir(), "entrance-"));
   #things: Record<string, unknown> = {};
   #revision = 0;
+  readonly #network: NetworkPorts | undefined;
   entrance: Entrance;
   leaseMs = 600_000;
   /** No member answers for secrets. */
   isCutOff = false;
 
-  constructor(settings: EntranceSettings) {
+  constructor(settings: EntranceSettings, network?: NetworkPorts) {
+    this.#network = network;
     this.settings = settings;
     this.folder = new ProxyFolder(this.#dataDir);
     this.entrance = this.#open();
@@ -91,6 +94,7 @@ export class Rig {
       },
       passwordCopy: { load: async () => this.#passwordCopy, save: async (copy) => void (this.#passwordCopy = copy) },
       checkInstance,
+      network: this.#network,
       certificateCopy: { load: async () => this.#copy, save: async (copy) => void (this.#copy = copy) },
       onChange: () => undefined,
     });
