@@ -5,6 +5,7 @@ import { once } from "node:events";
 import { writeFileSync } from "node:fs";
 import { join } from "node:path";
 import { promisify } from "node:util";
+import { parseIp } from "@aether/core/internal/kernel/ip";
 import { groups } from "@aether/core/internal/network/policy/groups";
 import { specOf } from "@aether/core/internal/workloads/spec/testing/specs";
 import { httpRelayFolder } from "../../delivery/addresses/kernel.ts";
@@ -31,6 +32,7 @@ const ports = [
 const instances = {
   api: { address: "10.112.1.10", groups: [shop, groups.service(null, "api"), groups.routed], routedPorts: ["web"] },
   front: { address: "10.112.1.11", groups: [shop] },
+  script: { address: "10.112.1.13", groups: [shop] },
   other: { address: "10.112.1.12", groups: [] },
 };
 const things = {
@@ -102,10 +104,11 @@ const rows = {
   "service-address/api": { ports, sides: [{ workload: "api", weight: 10_000 }], hasContainers: false, drainMs: 0 },
   "app-service/api": { application: "shop", tenant: null },
   "app-service/front": { application: "shop", tenant: null },
+  "app-service/script": { application: "shop", tenant: null },
 };
 agent.names.take({ whole: true, things: rows, removed: [] });
 const namespaces = new Map<string, string>();
-for (const task of tasks) {
+for (const task of tasks.filter(({ workload }) => workload !== "script")) {
   const declared = { declaredPorts: ports.map(({ name, protocol, port }) => ({ name, protocol, to: port })), published: {} };
   const attachment = { placement: task.id, workload: task.workload, host: "192.0.2.1", internet: true, ...declared };
   const joined = await agent.network.attach(
@@ -116,7 +119,8 @@ for (const task of tasks) {
   assert.deepEqual((await agent.names.attach(task)).resolver?.nameservers, ["10.112.0.1"]);
 }
 
-const enter = (name: string): readonly string[] => (name === "host" ? [] : [`--net=${namespaces.get(name)}`]);
+const enter = (name: string): readonly string[] =>
+  namespaces.has(name) ? [`--net=${namespaces.get(name)}`] : ["--setgid", name === "script" ? "4242" : "0"];
 async function run(name: string, ...words: readonly string[]): Promise<string> {
   return (await promisify(execFile)("nsenter", [...enter(name), process.execPath, ...words], { timeout: 20_000 })).stdout.trim();
 }
@@ -158,6 +162,22 @@ const overHttp2 = `new Promise((done, fail) => { const session = http2.connect("
   session.request().on("error", fail).on("data", (data) => { done(String(data)); session.destroy(); }); })`;
 assert.equal(await print("front", overHttp2), own.agent);
 
+// A task on the host gets through by its mark. Here its group stands in for its cgroup.
+const onHost = {
+  placement: "script.0.1",
+  workload: "script",
+  host: "192.0.2.1",
+  internet: true,
+  declaredPorts: [],
+  ports: {},
+  published: {},
+};
+await agent.network.attach({ ...onHost, link: "host", identity: { source: "192.0.2.13" } });
+const marking = `add table t; add chain t c { type filter hook output priority -160; }
+  add rule t c meta skgid 4242 ct mark set ${parseIp(instances.script.address)?.value}`;
+await new Programs().run(["nft", marking]);
+assert.deepEqual(await call("script", `tcp:${lasting}:5432`, `udp:${lasting}:5432`), [instances.script.address, own.agent]);
+
 // HAProxy has carried and counted the request. Without it the relay in Node takes over.
 if ((await haproxyObstacle()) === null) {
   const counted = await agent.names.traffic({ relayed: "api" });
@@ -166,6 +186,29 @@ if ((await haproxyObstacle()) === null) {
     [["api", 1]],
   );
   assert.ok(httpRelayFolder(dataDir).runs("proxy"), warnings.join());
+  assert.equal(await fetchIn("script", lasting), own.agent);
+
+  // Shares count for each request of a connection that is kept alive.
+  const sides = ["api", "next"].map((workload) => ({ workload, weight: 5_000 }));
+  const split = {
+    "service-address/api": { ...rows["service-address/api"], sides },
+    "endpoint/next.0.1": { ...things["endpoint/api.0.1"], isPrivate: undefined },
+  };
+  agent.names.take({ whole: false, things: split, removed: [] });
+  await agent.names.check();
+  await print(
+    "front",
+    `(async () => { for (let left = 40; left > 0; left--)
+    await new Promise((done) => http.get("http://${lasting}:8080", (answer) => answer.resume().on("end", done))); })()`,
+  );
+  const shared = await agent.names.traffic({ relayed: "api" });
+  assert.deepEqual(
+    shared.map(({ side, requests, errors }) => [side, requests > 4, errors]),
+    [
+      ["api", true, 0],
+      ["next", true, 0],
+    ],
+  );
   await httpRelayFolder(dataDir).end("proxy", 0);
   const { PATH } = process.env;
   process.env["PATH"] = "/usr/bin";
