@@ -134,7 +134,13 @@ export class NodeWork implements Work {
     this.#store = store;
     this.runtimes = runtimes;
     this.network = new LazyNetwork({ ...options, hasTask: (id) => this.#supervisor.recordOf(id) !== undefined });
-    this.#links = new LazyLinks({ dataDir: options.folder.path, network: this.network, runtimes, view: () => this.#view });
+    this.#links = new LazyLinks({
+      ...options,
+      dataDir: options.folder.path,
+      network: this.network,
+      runtimes,
+      view: () => this.#view,
+    });
     this.#needs = new Needs(options.clock, (need) => {
       if (need === privateNetworkNeed || need === ownNetworkNeed) return this.network.findLack(need);
       if (need === privatePortsNeed) return this.privatePorts.findLack();
@@ -393,7 +399,7 @@ export class NodeWork implements Work {
     };
     const ofNode = { ...this.#options, link, dataDir: this.#options.folder.path, runtimes, launcher: runtimes.launcher };
     const ofDriver = { ...ofNode, view: () => this.#view, copied: async (id: string) => this.#replicator?.idle(id) };
-    return openMigrations(ports, ofDriver, (orders) => this.obey(orders));
+    return openMigrations(ports, { ...ofDriver, linksOf: this.#links.of }, (orders) => this.obey(orders));
   }
 
   #replicate({ view, settled }: Orders): void {

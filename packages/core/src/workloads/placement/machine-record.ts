@@ -1,5 +1,6 @@
 /** What decides where a running machine can migrate to. Agents load this file, so it holds no Schema. */
 import { hash } from "node:crypto";
+import { ownNetworkNeed } from "../spec/private-network.ts";
 
 /** An agent reads the record from QEMU after it has reported the guest: at each start or arrival, and after its own restart. */
 export const unrecorded = { why: "its node has not reported its machine type and CPU", patienceMs: 30_000 };
@@ -37,9 +38,11 @@ export const serialOf = (volume: string): string =>
   volume.length <= 20 ? volume : `${volume.slice(0, 7)}_${hash("sha256", volume).slice(0, 12)}`;
 
 /** What a target must meet besides the needs of the template. An agent that cannot receive a machine knows neither need. */
-export const machineNeeds = ({ type, accelerator, cpuModel, cpuFlags }: MachineRecord): readonly string[] => [
+export const machineNeeds = ({ type, accelerator, cpuModel, cpuFlags, link }: MachineRecord): readonly string[] => [
   `machine-type:${type}`,
   `machine-cpu:${accelerator} ${cpuModel} ${cpuFlags.join(",")}`,
+  // A guest on a tap takes its private address and its tracked connections along.
+  ...(link === "tap" ? [ownNetworkNeed, "program:conntrack"] : []),
 ];
 
 /** Reads what follows "machine-cpu:". */

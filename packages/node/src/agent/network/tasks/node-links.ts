@@ -18,10 +18,12 @@ import type { TaskIdentity } from "../ports.ts";
 import { namespacePath, Programs } from "../programs.ts";
 import { routerNamespace, taskNamespace } from "../router/names.ts";
 import { GuestDhcp } from "./guest-dhcp.ts";
+import { AddressHandover } from "./handover.ts";
 
 export interface LinkOptions {
+  readonly node: string;
   readonly dataDir: string;
-  readonly network: Pick<LazyNetwork, "settings" | "hasRouter" | "attach" | "detach" | "addressOf">;
+  readonly network: Pick<LazyNetwork, "settings" | "hasRouter" | "attach" | "detach" | "addressOf" | "tunnels">;
   readonly runtimes: Pick<Runtimes, "of" | "launcher">;
   readonly view: () => View;
 }
@@ -125,6 +127,26 @@ export class NodeLinks implements TaskLinks {
     this.#joined.delete(task.id);
     if (task.network?.link === "tap") await this.#dhcp.remove(task);
     await this.#options.network.detach(task.id);
+    // After a migration, from either end. Without conntrack(8) there was none, and a failure costs only those connections.
+    await this.handoverOf(task)
+      ?.untranslateConnections()
+      .catch(() => undefined);
+  }
+
+  handoverOf({ network: own }: Task): AddressHandover | undefined {
+    if (own?.link !== "tap") return undefined;
+    const { node, network, view } = this.#options;
+    const probePeers = async (names: readonly string[]) => {
+      if (network.tunnels === undefined) throw new Error("this node is not in the private network");
+      return network.tunnels.probePeers(names);
+    };
+    return new AddressHandover({
+      node,
+      address: own.address,
+      router: new Programs().inNamespace(this.#router),
+      view,
+      probePeers,
+    });
   }
 
   /** A guest keeps its link through a migration, since that is part of its hardware. */

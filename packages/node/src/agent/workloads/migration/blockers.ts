@@ -4,15 +4,17 @@ import { join } from "node:path";
 import { keptSnapshotPattern } from "@aether/core/internal/storage/job/limits";
 import { volumeIdOf } from "@aether/core/internal/workloads/spec/storage";
 import { isPortable } from "../../delivery/addresses/bindings.ts";
+import { lackOfProgram } from "../runtime/process.ts";
 import type { Task } from "../runtime/runtime.ts";
 import { migrationMonitor, staysInPlace } from "../runtime/vm/incoming.ts";
 import type { QemuPorts } from "./qemu-driver.ts";
 
-export function findBlockers(p: Pick<QemuPorts, "launcher">, task: Task): readonly string[] {
+export async function findBlockers(p: Pick<QemuPorts, "launcher">, task: Task): Promise<readonly string[]> {
   const blockers: string[] = [];
   if (!existsSync(join(p.launcher.runFolder(task), migrationMonitor)))
     blockers.push("an earlier release has started it; restart it once");
-  if (task.network?.link === "tap") blockers.push("its private address cannot follow it to another node");
+  if (task.network?.link === "tap" && (await lackOfProgram("conntrack")) !== null)
+    blockers.push("its node lacks conntrack, which moves its connections; install the package conntrack there");
   if (task.template.mounts.length > 0) blockers.push("it mounts folders of its node");
   if (!Object.values(task.serviceAddresses ?? {}).every(isPortable))
     blockers.push("its node has no nftables or no root, so the addresses of the services that it uses cannot follow it");

@@ -10,6 +10,10 @@ export interface DiskSize {
 export type ControlMessage =
   /** From the source: the next bytes of the seed, in base64. */
   | { readonly t: "seed"; readonly bytes: string }
+  /** From the source of a guest on a tap, after the seed: the next nodes that the target must reach. An empty list ends them. */
+  | { readonly t: "peers"; readonly items: readonly string[] }
+  /** From the same, in the pause: the next of the guest's tracked connections. An empty list ends them. */
+  | { readonly t: "connections"; readonly items: readonly string[] }
   /** From the target: it has the seed, and takes mirrors of these drives. */
   | { readonly t: "ready"; readonly drives: readonly string[] }
   /** From the source: its mirrors have ended well, and its QEMU will not continue the guest by itself. */
@@ -22,6 +26,8 @@ export type ControlMessage =
   | { readonly t: "paused" };
 
 export const seedPieceBytes = 32 * 1024;
+/** With these many names or connections a message stays below the 64 KiB of a line. */
+const piecesMax = 200;
 
 export class Control {
   readonly #channel: Channel;
@@ -41,6 +47,20 @@ export class Control {
     for (;;) {
       const message = JSON.parse(await this.#line()) as ControlMessage;
       if (message.t === t) return message as Extract<ControlMessage, { t: T }>;
+    }
+  }
+
+  sendList(t: "peers" | "connections", items: readonly string[]): void {
+    for (let at = 0; at < items.length; at += piecesMax) this.send({ t, items: items.slice(at, at + piecesMax) });
+    this.send({ t, items: [] });
+  }
+
+  async receiveList(t: "peers" | "connections"): Promise<readonly string[]> {
+    const all: string[] = [];
+    for (;;) {
+      const { items } = await this.receive(t);
+      if (items.length === 0) return all;
+      all.push(...items);
     }
   }
 

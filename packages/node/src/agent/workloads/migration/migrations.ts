@@ -113,6 +113,7 @@ export class Migrations {
       return {
         ...run.hardware,
         ...(services.length > 0 && { services }),
+        ...(task.network?.link === "tap" && { link: "tap" as const }),
         blockers: blockers.map((text) => text.slice(0, recordLimits.blockerChars).toWellFormed()),
       };
     };

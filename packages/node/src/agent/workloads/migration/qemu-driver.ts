@@ -21,6 +21,7 @@ import { pluggedDisks } from "../runtime/vm/disks.ts";
 import { continueGuest, migrationMonitor, staysInPlace } from "../runtime/vm/incoming.ts";
 import { readMachine } from "../runtime/vm/machine-record.ts";
 import { Monitor, withMonitor, type Drive } from "../runtime/vm/monitor.ts";
+import type { Handover, WorkPorts } from "../tasks/ports.ts";
 import { reasonOf } from "../tasks/record.ts";
 import { findBlockers, refuseSnapshots } from "./blockers.ts";
 import { Control } from "./control.ts";
@@ -30,7 +31,7 @@ import { cancelSending, sendMachine } from "./send.ts";
 import { acceptThroughMembers, dialDirectly, dialThroughMembers, listenDirectly, parsePorts } from "./transport.ts";
 import type { Endpoint, Pairing, Purpose } from "./transport.ts";
 
-export interface QemuPorts extends VolumeSources, Pick<AgentPorts, "log"> {
+export interface QemuPorts extends VolumeSources, Pick<AgentPorts, "log">, Pick<WorkPorts, "linksOf"> {
   /** The agent's private key. */
   readonly key: string;
   readonly link: MigrationLink;
@@ -49,7 +50,7 @@ export class QemuDriver implements MigrationDriver {
   runs = (task: Task): boolean => this.#ports.launcher.runs(task);
   readHardware = (task: Task) =>
     withMonitor(this.#ports.launcher.runFolder(task), "qmp", AbortSignal.timeout(monitorMs.read), readMachine);
-  findBlockers = async (task: Task) => findBlockers(this.#ports, task);
+  findBlockers = (task: Task) => findBlockers(this.#ports, task);
   readNote = (task: Task): string => textIn(this.#noteOf(task));
   cancelSending = (task: Task): Promise<boolean> => this.#withMonitor(task, cancelSending);
   deleteVolume = (id: string, storage: Storage) => deleteVolume(this.#ports, id, storage);
@@ -74,7 +75,8 @@ export class QemuDriver implements MigrationDriver {
     const control = new Control(await dial("control"), view.target.node);
     const { limits, target } = view;
     const isMirrored = isMirroredIn(task);
-    await sendMachine({ ...departure, monitor, runFolder, control, peer: target.node, dial, limits, isMirrored });
+    const handover = await this.#handoverOf(task);
+    await sendMachine({ ...departure, handover, monitor, runFolder, control, peer: target.node, dial, limits, isMirrored });
     return Promise.race([control.untilBroken(), monitor.closed.then((error) => Promise.reject(error))]);
   }
 
@@ -92,6 +94,7 @@ export class QemuDriver implements MigrationDriver {
       signal,
       peer: source.node,
       isMirrored: isMirroredIn(task),
+      handover: await this.#handoverOf(task),
       isVerified: limits.verify === true,
       onPrepared: async (take) => {
         const ports = parsePorts(process.env["AETHER_MIGRATION_PORTS"]);
@@ -103,6 +106,8 @@ export class QemuDriver implements MigrationDriver {
     hooks.onReceived(digest);
     throw await monitor.closed;
   }
+
+  #handoverOf = async (task: Task): Promise<Handover | undefined> => (await this.#ports.linksOf?.(task))?.handoverOf(task);
 
   #noteOf = (task: Task): string => join(this.#ports.launcher.runFolder(task), "migration-id");
 

@@ -7,6 +7,7 @@ import { setTimeout as sleep } from "node:timers/promises";
 import { makeEngineSocket } from "../runtime/vm/engine-user.ts";
 import { listDrives, type Drive, type Monitor } from "../runtime/vm/monitor.ts";
 import { seedFile } from "../runtime/vm/seed.ts";
+import type { Handover } from "../tasks/ports.ts";
 import { joinSockets } from "./carry.ts";
 import { compareAll, compareRest } from "./comparison.ts";
 import { Control } from "./control.ts";
@@ -24,6 +25,7 @@ export interface Receiving {
   readonly peer: string;
   readonly isMirrored: (drive: Drive) => boolean;
   readonly isVerified: boolean;
+  readonly handover?: Handover | undefined;
   /** Ends all connections. */
   readonly signal: AbortSignal;
   /** QEMU is ready. `take` gets the source's connections from now on. */
@@ -54,10 +56,11 @@ export async function receiveMachine(r: Receiving): Promise<Received> {
     const receive = async (): Promise<Received> => {
       const control = await dialled.control.promise;
       await receiveSeed(control, join(runFolder, seedFile));
+      await r.handover?.awaitPeers(await control.receiveList("peers"), signal);
       control.send({ t: "ready", drives: drives.map(({ id }) => id) });
       const comparing = r.isVerified ? dialled.checksums.promise.then((each) => compareDisks(r, each)) : undefined;
       // QEMU's own `completed` is not enough: a source whose last write fails continues the guest, although all has arrived.
-      const stopped = control.receive("sent").then(({ pausedMs }) => performance.now() - pausedMs);
+      const stopped = awaitSent(control, r.handover);
       const [stoppedAt, digest] = await Promise.all([stopped, comparing, syncUntil(stopped, files)]);
       const { status } = await monitor.watch<{ status: string }>("query-status", (seen) => seen.status !== "inmigrate");
       if (status !== "paused") throw new Error(`QEMU is in the state ${status} after it has loaded the guest`);
@@ -70,6 +73,13 @@ export async function receiveMachine(r: Receiving): Promise<Received> {
   } finally {
     for (const file of files) file.close().catch(() => undefined);
   }
+}
+
+/** Resolves with the time at which the source stopped the guest. */
+async function awaitSent(control: Control, handover: Handover | undefined): Promise<number> {
+  await handover?.loadConnections(await control.receiveList("connections"));
+  const { pausedMs } = await control.receive("sent");
+  return performance.now() - pausedMs;
 }
 
 /**

@@ -9,6 +9,7 @@ import { lendToEngine } from "../runtime/vm/engine-user.ts";
 import { endDiskCopy } from "../runtime/vm/disk-copy.ts";
 import { listDrives, type Drive, type Monitor } from "../runtime/vm/monitor.ts";
 import { seedFile } from "../runtime/vm/seed.ts";
+import type { Handover } from "../tasks/ports.ts";
 import { joinSockets } from "./carry.ts";
 import { compareAll, compareRest, unequalMax, type Block } from "./comparison.ts";
 import { Control, seedPieceBytes } from "./control.ts";
@@ -27,6 +28,7 @@ export interface Sending {
   /** The drives that the target cannot open itself. */
   readonly isMirrored: (drive: Drive) => boolean;
   readonly limits: MigrationLimits;
+  readonly handover?: Handover | undefined;
   /** Ends all connections, and the monitor's. */
   readonly signal: AbortSignal;
   readonly dial: (purpose: Purpose) => Promise<Duplex>;
@@ -67,6 +69,7 @@ export async function sendMachine(s: Sending): Promise<void> {
   const seed = await readFile(join(s.runFolder, seedFile));
   for (let at = 0; at < seed.length; at += seedPieceBytes)
     control.send({ t: "seed", bytes: seed.toString("base64", at, at + seedPieceBytes) });
+  if (s.handover !== undefined) control.sendList("peers", await s.handover.listPeers());
   const ready = await control.receive("ready");
   const ours = drives
     .map(({ id }) => id)
@@ -82,6 +85,7 @@ export async function sendMachine(s: Sending): Promise<void> {
     const compareInPause = s.limits.verify ? await compareDisks(s, drives) : undefined;
     await sendMemory(s, drives.length);
     s.onSwitchover();
+    if (s.handover !== undefined) control.sendList("connections", await s.handover.readConnections());
     await endMirrors(monitor, drives);
     await compareInPause?.();
     await monitor.ask("migrate-continue", { state: "pre-switchover" });

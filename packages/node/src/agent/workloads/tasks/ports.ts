@@ -56,6 +56,17 @@ export interface AddressWait {
   readonly isOptional: boolean;
 }
 
+/** What a live migration does for a guest on a tap. */
+export interface Handover {
+  /** On the source: the nodes that talk to the guest, and answer. */
+  listPeers(): Promise<readonly string[]>;
+  /** On the target: resolves when each of them answers here too, and knows of the migration. Rejects with one that does not. */
+  awaitPeers(names: readonly string[], signal: AbortSignal): Promise<void>;
+  /** The guest's tracked connections, as lines of conntrack(8). */
+  readConnections(): Promise<readonly string[]>;
+  loadConnections(lines: readonly string[]): Promise<void>;
+}
+
 /** Joins tasks to the private network. */
 export interface TaskLinks {
   /** Undefined: the task has its address, or needs none. */
@@ -70,6 +81,8 @@ export interface TaskLinks {
   /** After each run. Its cgroup is about to go, and its engine may give its address to another container. */
   forgetIdentity(task: Task): Promise<void>;
   release(task: Task): Promise<void>;
+  /** Undefined unless its link is "tap". */
+  handoverOf(task: Task): Handover | undefined;
 }
 
 export interface WorkPorts extends Pick<AgentPorts, "boot" | "clock" | "log"> {
