@@ -6,7 +6,7 @@ import type { BackupRequest, VolumeAccess } from "@aether/core/internal/workload
 import { bidVersion, type Announcement, type BidAnswer } from "@aether/core/internal/workloads/bid/protocol";
 import { buildBidAnswer } from "@aether/core/internal/workloads/bid/score";
 import type { CpuAnswer } from "@aether/core/internal/delivery/scaling/cpu-topic";
-import { needsReplicator, type CopyOrder, type VolumeOrder } from "@aether/core/internal/storage/volume/order";
+import type { CopyOrder } from "@aether/core/internal/storage/volume/order";
 import { privatePortsNeed } from "@aether/core/internal/workloads/spec/private-ports";
 import { ownNetworkNeed, privateNetworkNeed } from "@aether/core/internal/workloads/spec/private-network";
 import type { WebSocket } from "ws";
@@ -26,7 +26,7 @@ import { LazyLinks } from "./network/tasks/lazy-links.ts";
 import type { NodeWorkOptions } from "./node-work-options.ts";
 import type { Orders, Work } from "./ports.ts";
 import { repeat } from "./repeat.ts";
-import type { Replicator } from "./storage/replication/replicator.ts";
+import { LazyReplicator } from "./storage/replication/lazy-replicator.ts";
 import { checkHealth, checkInstance } from "./workloads/resources/health-check.ts";
 import type { PortClaims } from "./workloads/resources/addresses.ts";
 import { DiskPressure, isWatched } from "./workloads/resources/disk-pressure.ts";
@@ -83,6 +83,7 @@ export class NodeWork implements Work {
   readonly #resources: Resources;
   readonly #deadman: Deadman;
   readonly #supervisor: Supervisor;
+  readonly #replicator: LazyReplicator;
   readonly #jobs: LazyJobs;
   readonly #moves: LazyMoves;
   readonly #bridged: BridgedMachines;
@@ -91,11 +92,8 @@ export class NodeWork implements Work {
   readonly #listDiskUsers = () => this.#supervisor.tasks.filter((task) => isWatched(task) && this.runtimes.launcher.runs(task));
   readonly #sessions = new WritingSessions(() => this.#view);
   #view = emptyView;
-  #volumes: ReadonlyMap<string, VolumeOrder> = new Map();
   #lostPromotions = {};
   #promotions: ReturnType<typeof notedPromotions> = [];
-  #replicator: Replicator | undefined;
-  #loading: Promise<void> | undefined;
   #change: NodeJS.Immediate | undefined;
   #isClosed = false;
 
@@ -134,13 +132,9 @@ export class NodeWork implements Work {
     this.#store = store;
     this.runtimes = runtimes;
     this.network = new LazyNetwork({ ...options, hasTask: (id) => this.#supervisor.recordOf(id) !== undefined });
-    this.#links = new LazyLinks({
-      ...options,
-      dataDir: options.folder.path,
-      network: this.network,
-      runtimes,
-      view: () => this.#view,
-    });
+    const ofNode = { ...options, dataDir: options.folder.path, runtimes, launcher: runtimes.launcher, view: () => this.#view };
+    this.#links = new LazyLinks({ ...ofNode, network: this.network });
+    this.#replicator = new LazyReplicator({ ...ofNode, driver: runtimes.driver, tasks: () => this.#supervisor.tasks });
     this.#needs = new Needs(options.clock, (need) => {
       if (need === privateNetworkNeed || need === ownNetworkNeed) return this.network.findLack(need);
       if (need === privatePortsNeed) return this.privatePorts.findLack();
@@ -173,13 +167,7 @@ export class NodeWork implements Work {
     runtimes.readLogin = (path) => readRegistryLogin(options, path);
     runtimes.keptImages = () => keptImagesOf(this.#view);
     this.#resources = this.#buildResources(secrets);
-    this.#deadman = new Deadman({
-      ...options,
-      dataDir: options.folder.path,
-      setting: options.watchdog ?? "off",
-      launcher: runtimes.launcher,
-      supervisor: () => this.#supervisor,
-    });
+    this.#deadman = new Deadman({ ...ofNode, setting: options.watchdog ?? "off", supervisor: () => this.#supervisor });
     runtimes.launcher.guardOf = this.#deadman.guardOf;
     this.#jobs = new LazyJobs({
       ...options,
@@ -189,15 +177,9 @@ export class NodeWork implements Work {
       exec: (id, request) => this.exec(id, request),
       logFile: (id) => this.logFile(id),
     });
-    const volumes = { ...options, dataDir: options.folder.path, runtimes, launcher: runtimes.launcher, view: () => this.#view };
-    this.#moves = new LazyMoves({ ...volumes, tasks: () => this.#supervisor.tasks });
+    this.#moves = new LazyMoves({ ...ofNode, tasks: () => this.#supervisor.tasks });
     this.#migrations = options.link && this.#openMigrations(options.link, stored);
-    this.#bridged = new BridgedMachines({
-      ...options,
-      launcher: runtimes.launcher,
-      supervisor: () => this.#supervisor,
-      view: () => this.#view,
-    });
+    this.#bridged = new BridgedMachines({ ...ofNode, supervisor: () => this.#supervisor });
     this.#supervisor = new Supervisor(this.#buildWorkPorts(secrets), stored);
   }
 
@@ -216,7 +198,7 @@ export class NodeWork implements Work {
       earlierPaths: () => this.#supervisor.earlierPaths,
       dataDir: options.folder.path,
       view: () => this.#view,
-      copied: async (id) => this.#replicator?.idle(id),
+      copied: this.#replicator.idle,
       fetchArtifact: (digest, signal) => options.artifacts.fetch(digest, signal),
       lackOf: (need) => this.#needs.lackOf(need),
       findRefusal: async (assignment) =>
@@ -287,15 +269,13 @@ export class NodeWork implements Work {
   observe(): ReturnType<Work["observe"]> {
     const ofTasks = this.#supervisor.observe();
     const seen = this.#migrations?.addTo(ofTasks) ?? ofTasks;
-    const ofVolumes = { ...this.#lostPromotions, ...this.#replicator?.states, ...this.#jobs.states, ...this.#moves.states };
+    const ofVolumes = { ...this.#lostPromotions, ...this.#replicator.states, ...this.#jobs.states, ...this.#moves.states };
     const states = { ...ofVolumes, ...this.network.states, ...this.#bridged.amendReports(seen.states) };
     return { ...seen, ...this.#deadman.report, promotions: this.#promotions, poolFaults: this.pools.faults, states };
   }
 
-  async copyVolume(end: StreamEnd, order: CopyOrder): Promise<void> {
-    await this.#loading;
-    if (this.#replicator === undefined) throw new Error("its view has no replicated volume yet");
-    await this.#replicator.serve(end, order);
+  copyVolume(end: StreamEnd, order: CopyOrder): Promise<void> {
+    return this.#replicator.serve(end, order);
   }
 
   acceptMigration(ws: WebSocket, order: MigrationOrder): void {
@@ -398,25 +378,14 @@ export class NodeWork implements Work {
       recordOf: (id: string) => this.#supervisor.recordOf(id),
     };
     const ofNode = { ...this.#options, link, dataDir: this.#options.folder.path, runtimes, launcher: runtimes.launcher };
-    const ofDriver = { ...ofNode, view: () => this.#view, copied: async (id: string) => this.#replicator?.idle(id) };
+    const ofDriver = { ...ofNode, view: () => this.#view, copied: this.#replicator.idle };
     return openMigrations(ports, { ...ofDriver, linksOf: this.#links.of }, (orders) => this.obey(orders));
   }
 
   #replicate({ view, settled }: Orders): void {
     this.#lostPromotions = settled ? {} : lostPromotions(this.#options.folder.path, volumesOf(view));
     this.#promotions = view.epoch.generation > 1 ? notedPromotions(this.#options.folder.path, volumesOf(view)) : [];
-    this.#volumes = settled && !this.#isClosed ? volumesOf(view) : new Map();
-    this.#replicator?.obey(this.#volumes);
-    if (![...this.#volumes.values()].some((order) => needsReplicator(order, this.#options.node))) return;
-    const load = async (): Promise<void> => {
-      const { Replicator } = await import("./storage/replication/replicator.ts");
-      if (this.#isClosed) return;
-      const dataDir = this.#options.folder.path;
-      const { launcher, driver } = this.runtimes;
-      this.#replicator = new Replicator({ ...this.#options, dataDir, launcher, driver, tasks: () => this.#supervisor.tasks });
-      this.#replicator.obey(this.#volumes);
-    };
-    this.#loading ??= load().catch((error: unknown) => this.#options.log.warn("volume-stuck", { why: reasonOf(error) }));
+    this.#replicator.obey(settled ? volumesOf(view) : new Map());
   }
 
   #repeat(pauseMs: number, rest: number, measure: () => Promise<void>, nextPauseMs?: () => number): Promise<void> {

@@ -135,7 +135,13 @@ async function runAndAdopt(template: Partial<Template>, changes: Partial<Task> =
     { name: "main", protocol: "tcp", service: 80, private: false },
     { name: "admin", protocol: "tcp" },
   ] as const;
-  const ofServer = { ...template, command: serving, ports, user: "65534", ...(template.kind === "process" && { ownNetwork: true as const }) };
+  const ofServer = {
+    ...template,
+    command: serving,
+    ports,
+    user: "65534",
+    ...(template.kind === "process" && { ownNetwork: true as const }),
+  };
   const planned = buildTask("server", ofServer, { ...changes, ports: { main: 25_000 } });
   assert.deepEqual(links.nodeTemplateOf(planned).ports, [ports[0]]);
   let server = await start(planned);
