@@ -23,7 +23,7 @@ class Scene {
       () => new Date(0),
     );
     const askAgents = async ({ names, body, withinMs }: Question) => {
-      const reached = (body as Probe).targets.map(({ host }) => !this.dead.has(host));
+      const reached = (body as Probe).targets.map((target) => "host" in target && !this.dead.has(target.host));
       if (names.some((name) => this.silent.has(name)) || reached.includes(false))
         await new Promise<void>((resume) => clock.after(withinMs, resume));
       return names.flatMap((name) => (this.silent.has(name) ? [] : { name, body: { reached } }));

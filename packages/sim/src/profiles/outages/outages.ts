@@ -39,7 +39,7 @@ export class Outages {
       if (!this.#accepts(address, port)) throw new Error("ECONNREFUSED");
     });
     const probe = (body: unknown): ProbeAnswer => ({
-      reached: (body as Probe).targets.map((target) => this.#accepts(target.host, target.port)),
+      reached: (body as Probe).targets.map((target) => ("peer" in target ? null : this.#accepts(target.host, target.port))),
     });
     return { ...hooks, work, topics: new Map([...topics, [probeTopic, probe]]) };
   };
