@@ -147,11 +147,3 @@ it("the conditions name what is wrong, and hold only while the network is on", a
   expect(bench.configure({ mode: "off" })).toBe("accepted");
   expect(findings()).toEqual([]);
 });
-
-it("twelve nodes take four fifths of a small range", async () => {
-  const names = Array.from({ length: 12 }, (_, index) => `a${index}`);
-  const bench = await new NetworkBench(new Market(...names)).start({ mode: "enforcing", range: "10.112.0.0/22" });
-  const low = networkConditions.find(({ name }) => name === "network-addresses-low")!;
-  expect(low.check(bench.node("a0")!, "home", bench.market.world, 0)).toHaveProperty("summary");
-  expect(low.check(bench.node("a0")!, "a0", bench.market.world, 0)).toBeNull();
-});

@@ -9,7 +9,7 @@ import { samples as auctionSamples } from "@aether/core/internal/workloads/aucti
 import { samples as backupJobSamples } from "@aether/core/internal/cluster/backup-job/testing/samples";
 import { CertificateIssued } from "@aether/core/internal/delivery/certificate/events";
 import { samples as certificateSamples } from "@aether/core/internal/delivery/certificate/testing/samples";
-import { LogTimeAhead } from "@aether/core/internal/cluster/cluster/events";
+import { ClusterConfigured, LogTimeAhead } from "@aether/core/internal/cluster/cluster/events";
 import { DeploymentAdvanced } from "@aether/core/internal/delivery/deployment/events";
 import { samples as deploymentSamples } from "@aether/core/internal/delivery/deployment/testing/samples";
 import type { State, Trigger } from "@aether/core/internal/delivery/deployment/transitions";
@@ -23,6 +23,7 @@ import { samples as machineSamples } from "@aether/core/internal/metal/machine/t
 import { NodeLost, NodeReturned, NodeSuspected } from "@aether/core/internal/cluster/member/events";
 import { OperatorAdded, OperatorRevoked } from "@aether/core/internal/identity/operator/events";
 import { samples as placementSamples } from "@aether/core/internal/workloads/placement/testing/samples";
+import { samples as networkSamples } from "@aether/core/internal/network/node/testing/samples";
 import { samples as operationSamples } from "@aether/core/internal/maintenance/operation/testing/samples";
 import { samples as nodeRoleSamples } from "@aether/core/internal/bundles/node-role/testing/samples";
 import { revisionOf } from "@aether/core/internal/maintenance/rollout/state";
@@ -52,6 +53,7 @@ const samples = [
   instanceSamples,
   instanceConditionSamples,
   machineSamples,
+  networkSamples,
   operationSamples,
   placementSamples,
   rebootSamples,
@@ -112,6 +114,16 @@ const volumeOf = (driver: string) => [
   sample("VolumeBound", { driver }),
 ];
 
+const inNetwork = (...names: readonly string[]) => [
+  ClusterConfigured.of("home", { configuration: { network: { mode: "enforcing", range: "10.112.0.0/22" } } }),
+  ...names.map((id, place) => sample("NetworkNodeAdded", { id, block: `10.112.${1 + (place % 3)}.${64 * Math.floor(place / 3)}` })),
+];
+const routed = (changes: object = {}): DomainEvent => {
+  const reported = sample("NetworkNodeReported");
+  return { ...reported, state: { ...(reported["state"] as object), brokenPaths: [], ...changes } };
+};
+const statusOfNode = "aether network status --node a1";
+
 const declared = sample("HostDeploymentDeclared");
 const revision = revisionOf(declared["spec"] as never);
 
@@ -121,6 +133,20 @@ const stories: readonly (readonly [
   wrong: readonly DomainEvent[],
   well: DomainEvent | readonly DomainEvent[],
 ])[] = [
+  [
+    "network-path-broken:a1 critical",
+    statusOfNode,
+    [...inNetwork("a1", "a2"), sample("NetworkNodeReported")],
+    routed(),
+  ],
+  ["network-unavailable:a1 warning", statusOfNode, [...inNetwork("a1"), routed({ fault: "nft has failed" })], routed()],
+  ["network-slow:a1 warning", statusOfNode, [...inNetwork("a1"), routed({ engine: "wireguard-go" })], routed()],
+  [
+    "network-addresses-low:home warning",
+    "aether network",
+    inNetwork(...Array.from({ length: 12 }, (_, place) => `a${place}`)),
+    sample("NetworkNodeRemoved"),
+  ],
   ["node-cloned:a1 critical", "aether node revoke a1", [warned("name-shared")], warned()],
   ["node-disk-full:a1 critical", "aether volume list", [warned("disk-full")], warned()],
   ["agent-warning:a1 warning", "aether node logs a1", [warned("task-stuck")], warned()],
