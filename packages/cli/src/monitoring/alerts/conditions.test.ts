@@ -116,7 +116,9 @@ const volumeOf = (driver: string) => [
 
 const inNetwork = (...names: readonly string[]) => [
   ClusterConfigured.of("home", { configuration: { network: { mode: "enforcing", range: "10.112.0.0/22" } } }),
-  ...names.map((id, place) => sample("NetworkNodeAdded", { id, block: `10.112.${1 + (place % 3)}.${64 * Math.floor(place / 3)}` })),
+  ...names.map((id, place) =>
+    sample("NetworkNodeAdded", { id, block: `10.112.${1 + (place % 3)}.${64 * Math.floor(place / 3)}` }),
+  ),
 ];
 const routed = (changes: object = {}): DomainEvent => {
   const reported = sample("NetworkNodeReported");
@@ -133,12 +135,7 @@ const stories: readonly (readonly [
   wrong: readonly DomainEvent[],
   well: DomainEvent | readonly DomainEvent[],
 ])[] = [
-  [
-    "network-path-broken:a1 critical",
-    statusOfNode,
-    [...inNetwork("a1", "a2"), sample("NetworkNodeReported")],
-    routed(),
-  ],
+  ["network-path-broken:a1 critical", statusOfNode, [...inNetwork("a1", "a2"), sample("NetworkNodeReported")], routed()],
   ["network-unavailable:a1 warning", statusOfNode, [...inNetwork("a1"), routed({ fault: "nft has failed" })], routed()],
   ["network-slow:a1 warning", statusOfNode, [...inNetwork("a1"), routed({ engine: "wireguard-go" })], routed()],
   [

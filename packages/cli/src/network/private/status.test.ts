@@ -23,7 +23,9 @@ const status: NetworkStatus = {
   port: 7_401,
   addresses: { used: 2, held: 1, freeBlocks: 16_381, heldFor: "a9" },
   nodes: [node, { ...node, name: "a4", state: "unavailable", why: "no\u001b[2J nft", brokenPaths: [], peers: null }],
-  refusals: [{ caller: "report", callee: "shop/db", protocol: "tcp", port: 5432, reason: "not-used", wasAllowed: true, count: 12, allow }],
+  refusals: [
+    { caller: "report", callee: "shop/db", protocol: "tcp", port: 5432, reason: "not-used", wasAllowed: true, count: 12, allow },
+  ],
   obstacles: ["node a4 has no router"],
   olderWorkloads: [],
 };

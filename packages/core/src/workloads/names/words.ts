@@ -44,7 +44,7 @@ export function chooseTypable(id: string, matches: readonly NameMatch[]): string
 /** The commands whose first argument is a name, also as 0.5.0 spelled them. cli/src/names.test.ts compares this with the table of commands. */
 const commandsByKind: Readonly<Record<NameKind, string>> = {
   workload: [
-    "logs|exec|shell|forward|service show|volume (?:job )?list",
+    "logs|exec|shell|forward|network (?:check|refusal list)|service show|volume (?:job )?list",
     "workload (?:snapshot [a-z]+|auction show|(?!import|network|cp|list|rebalance|snapshot|auction)[a-z]+)",
   ].join("|"),
   app: "ingress maintenance o(?:n|ff)|app deployment show|app (?!deployment)[a-z]+|deploy (?:status|promote|rollback|resume|pause|complete)",
