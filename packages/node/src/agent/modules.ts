@@ -3,6 +3,7 @@ import { deliveryModule } from "./delivery/module.ts";
 import { maintenanceModule } from "./maintenance/module.ts";
 import type { AgentModule, AgentPart, AgentServices } from "./module-contract.ts";
 import { monitoringModule } from "./monitoring/module.ts";
+import { networkModule } from "./network/module.ts";
 import type { Work } from "./ports.ts";
 import { workloadsModule } from "./workloads/module.ts";
 import { factsModule } from "./sites/facts/module.ts";
@@ -15,6 +16,7 @@ const modules: readonly AgentModule[] = [
   storageModule,
   volumeUsageModule,
   deliveryModule,
+  networkModule,
   monitoringModule,
   maintenanceModule,
   factsModule,

@@ -1,15 +1,13 @@
 /** Real routers and rules in network namespaces, tried from inside the instances, from the host and by a stranger. */
-import { spawnSync } from "node:child_process";
 import { existsSync, mkdirSync, rmdirSync } from "node:fs";
 import { groups } from "@aether/core/internal/network/policy/groups";
 import type { NetworkSettings } from "@aether/core/internal/network/protocol/view-key";
 import { afterAll, beforeAll, describe, expect, it } from "vitest";
-import { toolEnvironment } from "../workloads/runtime/tool.ts";
 import type { NodeNetwork } from "./node-network.ts";
 import type { Attachment } from "./plan.ts";
 import type { HostEnvironment } from "./ports.ts";
 import { Programs } from "./programs.ts";
-import { canMakeSite, lanAddresses, Site, type NodeName } from "./testing/site.ts";
+import { canMakeSite, hasIptables, lanAddresses, Site, type NodeName } from "./testing/site.ts";
 
 const range = "10.112.0.0/12";
 /** The stranger stands in for a metadata server at this second address. */
@@ -30,7 +28,6 @@ const instances = {
 type Name = keyof typeof instances;
 const { web, report, legacy, script, db, audit } = instances;
 
-const hasIptables = spawnSync("iptables", ["--version"], { env: toolEnvironment() }).status === 0;
 const site = new Site();
 const agents = new Map<NodeName, NodeNetwork>();
 const agentOf = (node: NodeName): NodeNetwork => agents.get(node) as NodeNetwork;

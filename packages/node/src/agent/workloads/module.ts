@@ -1,5 +1,4 @@
 /** What members may ask an agent about workloads. */
-import { connectTopic, type ConnectRequest } from "@aether/core/internal/network/protocol/report";
 import { bidTopic, type Announcement } from "@aether/core/internal/workloads/bid/protocol";
 import { usageSeriesTopic, usageTopic, type UsageSeriesQuestion } from "@aether/core/internal/workloads/scheduler/usage-topic";
 import type { AgentModule } from "../module-contract.ts";
@@ -9,7 +8,6 @@ export const workloadsModule: AgentModule = ({ work, streams, dialStream }) => (
     ["stream", (body) => streams.answer(body, dialStream)],
     [usageTopic, (body) => work.usageOf(body as string[] | null)],
     [usageSeriesTopic, (body) => work.meter.seriesOf(body as UsageSeriesQuestion)],
-    [connectTopic, (body) => work.network.tryConnection(body as ConnectRequest)],
     [bidTopic, (body, withinMs) => work.bid(body as Announcement, withinMs)],
   ],
 });

@@ -4,8 +4,8 @@
  */
 import { spawn, spawnSync, type ChildProcessWithoutNullStreams } from "node:child_process";
 import { once } from "node:events";
-import { mkdtempSync, rmSync } from "node:fs";
-import { tmpdir } from "node:os";
+import { existsSync, mkdtempSync, rmSync, writeFileSync } from "node:fs";
+import { homedir, tmpdir } from "node:os";
 import { join } from "node:path";
 import { toolEnvironment } from "../../workloads/runtime/tool.ts";
 import { NodeNetwork, removeNetwork } from "../node-network.ts";
@@ -19,6 +19,14 @@ export const canMakeSite =
   process.getuid?.() === 0 &&
   spawnSync("unshare", ["--net", "--mount", "sh", "-c", trial], { env: toolEnvironment() }).status === 0;
 
+/** `npm run test:tools` only unpacks iptables, so that nothing on this computer starts to use it. */
+const unpacked = join(process.env["XDG_CACHE_HOME"] ?? join(homedir(), ".cache"), "aether-netavark/usr");
+export const hasIptables = existsSync(join(unpacked, "sbin/xtables-nft-multi"));
+const iptablesScript = `#!/bin/sh
+libraries=${unpacked}/lib/x86_64-linux-gnu
+LD_LIBRARY_PATH=$libraries XTABLES_LIBDIR=$libraries/xtables exec ${unpacked}/sbin/xtables-nft-multi iptables "$@"
+`;
+
 export const lanAddresses = { n1: "192.0.2.1", n2: "192.0.2.2", stranger: "192.0.2.9" } as const;
 export type NodeName = "n1" | "n2";
 
@@ -28,7 +36,8 @@ const tunnelReport = { engine: "kernel", keys, rotated: 0, endpoints: [], isBehi
 export class Site {
   readonly folder = mkdtempSync(join(tmpdir(), "aether-network-"));
   readonly #children: ChildProcessWithoutNullStreams[] = [];
-  #lan = new Programs();
+  /** Until the site is open every program fails, so that nothing can reach this computer's own network. */
+  #lan = new Programs(["false"]);
   #now = 0;
 
   async open(): Promise<void> {
@@ -37,7 +46,9 @@ export class Site {
     const holder = spawn("unshare", ["--net", "--mount", "sh", "-ec", script], { env: toolEnvironment() });
     this.#children.push(holder);
     await once(holder.stdout, "data");
-    this.#lan = new Programs(["nsenter", `--target=${holder.pid}`, "--net", "--mount"]);
+    if (hasIptables) writeFileSync(join(this.folder, "iptables"), iptablesScript, { mode: 0o755 });
+    const path = `PATH=${this.folder}:${toolEnvironment()["PATH"]}`;
+    this.#lan = new Programs(["nsenter", `--target=${holder.pid}`, "--net", "--mount", "env", path]);
     await this.#lan.ip(["link add name br0 up type bridge"]);
     for (const [name, address] of Object.entries(lanAddresses)) {
       await this.#lan.ip([`netns add ${name}`, `link add name to-${name} up master br0 type veth peer name eth0 netns ${name}`]);

@@ -190,6 +190,16 @@ describe.skipIf(!canMakeSite)("a node's private ports", { timeout: 90_000 }, () 
     expect(rig.logged).toEqual([]);
   });
 
+  it("are closed to other nodes too while the private network is enforced, and not while it only counts", async () => {
+    const network = { range: "10.112.0.0/12", port: 7401, blocked: [] };
+    rig.obey({ privatePorts: true, network: { ...network, mode: "enforcing" } });
+    await rig.ports.check();
+    expect(await site.reached("peer", allTargets)).toEqual(publicTargets);
+    rig.obey({ privatePorts: true, network: { ...network, mode: "counting" } });
+    await rig.ports.check();
+    expect(await site.reached("peer", allTargets)).toEqual(allTargets);
+  });
+
   it("leave no table when the last of them is gone", async () => {
     await rig.ports.close();
     rig = new Rig(dataDir, newTable(), [published]);

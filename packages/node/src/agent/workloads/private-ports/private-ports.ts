@@ -189,7 +189,7 @@ export class PrivatePorts {
     return null;
   }
 
-  async #buildFilter(tasks: readonly Task[], { privatePorts, allowFrom, members }: Settings): Promise<PortFilter> {
+  async #buildFilter(tasks: readonly Task[], { privatePorts, allowFrom, members, network }: Settings): Promise<PortFilter> {
     const containers = tasks.filter(({ template }) => template.kind === "container");
     const subnets = new Map<string | null, readonly string[]>();
     for (const tenant of new Set(containers.map((task) => task.tenant))) subnets.set(tenant, await this.#subnetsOf(tenant));
@@ -200,6 +200,7 @@ export class PrivatePorts {
       // This node's own address may not have come back in a broadcast yet.
       nodes: [...this.#nodes.addresses, ...ofMembers, ...tasks.map(({ host }) => host)],
       allowFrom,
+      ...(network !== undefined && { networkMode: network.mode }),
       containerSubnets: [...subnets.values()].flat(),
       tenants: this.#listTenants(tasks).map((tenant) => this.#buildAccess(tenant, tasks, subnets.get(tenant) ?? [])),
     };

@@ -1,5 +1,6 @@
 /** The nftables table that keeps ports private, as text: docs/internals/workloads/private-ports.md. */
 import { isIP } from "node:net";
+import type { NetworkMode } from "@aether/core/internal/network/protocol/view-key";
 import { dynamicPorts } from "@aether/core/internal/workloads/spec/needs";
 
 export interface Port {
@@ -26,6 +27,8 @@ export interface PortFilter {
   readonly allowFrom: readonly string[];
   readonly containerSubnets: readonly string[];
   readonly tenants: readonly TenantAccess[];
+  /** Absent while the private network is off. */
+  readonly networkMode?: NetworkMode;
 }
 
 const families = [
@@ -45,7 +48,7 @@ export function renderRules(table: string, filter: PortFilter): string {
   const parts = [
     renderSet("ports", "type inet_proto . inet_service", filter.ports.map(renderPort)),
     ...families.flatMap((family) => renderAddressSets(family, filter)),
-    renderChain("from_nodes", fromNodesRules),
+    renderChain("from_nodes", fromNodesRules(filter.networkMode)),
     renderChain("to_other_tenants", toOtherTenantsRules),
     ...filter.tenants.map((tenant, index) => renderChain(`tenant_${index}`, tenantRules(tenant))),
     renderChain("prerouting", preroutingRules(filter.tenants)),
@@ -78,15 +81,22 @@ function preroutingRules(tenants: readonly TenantAccess[]): readonly string[] {
 /**
  * Another node must call an address that all nodes know, because it keeps its tenants from no other, such as a virtual IP.
  * This node's containers call from their own addresses. Those count only on the interface that leads to them.
+ *
+ * The router of the private network has checked its callers itself. While that network is enforced, other nodes must come through it, and
+ * keep only the connections that they have.
  */
-const fromNodesRules = [
-  ...families.flatMap(({ match, version }) => [
-    `${match} saddr @nodes${version} ${match} daddr @nodes${version} accept`,
-    `${match} saddr @allowed${version} accept`,
-    `${match} saddr @containers${version} fib saddr . iif oif exists accept`,
-  ]),
-  "counter drop",
-];
+function fromNodesRules(mode: NetworkMode | undefined): readonly string[] {
+  const state = mode === "enforcing" ? "ct state established " : "";
+  return [
+    ...(mode === undefined ? [] : ['iifname "aether0" accept']),
+    ...families.flatMap(({ match, version }) => [
+      `${state}${match} saddr @nodes${version} ${match} daddr @nodes${version} accept`,
+      `${match} saddr @allowed${version} accept`,
+      `${match} saddr @containers${version} fib saddr . iif oif exists accept`,
+    ]),
+    "counter drop",
+  ];
+}
 
 /** Only new connections are judged, so those to an instance that is being drained go on after its endpoint is gone. */
 const outputRules = (tenants: readonly TenantAccess[]): readonly string[] => [

@@ -5,6 +5,7 @@ import { clearAddresses } from "../../delivery/addresses/kernel.ts";
 import { DeadmanProcess } from "../../fencing/deadman/deadman-process.ts";
 import { ProxyFolder } from "../../delivery/ingress/proxy-folder.ts";
 import { certificatesFile, passwordsFile, type AgentFolder } from "../../folder.ts";
+import { networkFolder } from "../../network/router/names.ts";
 import { clearPrivatePorts } from "../private-ports/table.ts";
 import { endService } from "../runtime/cgroups.ts";
 import { Runtimes } from "../runtime/list.ts";
@@ -39,6 +40,7 @@ export async function endWork(folder: AgentFolder, how: keyof typeof graceMsMax)
   await Promise.all(ends);
   // A container that could not be stopped must keep its filter, so this comes after the errors above.
   await clearPrivatePorts(folder.path);
+  if (networkFolder(folder.path).exists) await (await import("../../network/open.ts")).clearNetwork(folder.path);
   const kept = [
     store.path,
     join(folder.path, "artifacts"),
