@@ -74,6 +74,19 @@ describe.skipIf(chromiumPath === undefined)("applications in the dashboard", { t
     expect(await tab.barriers()).toEqual([]);
   });
 
+  it("lists refused connections there, with the line that would allow them", async () => {
+    // A local cluster has no routers, so none is ever counted.
+    const allow = { workload: "report", line: 'uses = ["market/db"]' };
+    const refusal = { caller: markup, callee: "market/db", protocol: "tcp", port: 5432, reason: "not-used", count: 3, allow };
+    const reads = /network\/refusals\?.*application=market/;
+    await tab.page.route(reads, (route) => route.fulfill({ json: { refusals: [{ ...refusal, wasAllowed: false }] } }));
+    await tab.page.reload();
+    await tab.sees(/<img src=x.*5432.*refused 3×.*in report: uses = \["market\/db"\]/, tab.region("Who uses whom"));
+    expect(await tab.barriers()).toEqual([]);
+    await tab.page.unroute(reads);
+    await tab.page.reload();
+  });
+
   it("a job is run from there, and its failed run leads to its output", async () => {
     const row = (job: string) => tab.region("Jobs").getByRole("row", { name: new RegExp(`^${job}`) });
     await tab.sees(/before a release of web.*succeeded/, row("migrate"));
