@@ -7,6 +7,7 @@ const packages = [
   ["ufw", "nftables", "iproute2", "procps", "rsync"],
   ["podman", "crun", "netavark", "aardvark-dns"],
   ["docker.io", "runc"],
+  ["wireguard-tools", "wireguard-go", "conntrack", "tcpdump"],
 ].flat();
 
 /** One root has both engines. {@link engineScript} hides one of them from each machine. */

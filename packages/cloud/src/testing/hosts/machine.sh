@@ -44,6 +44,8 @@ case $2 in
       # The engines and ufw set the values below /proc/sys/net, which belong to the machine's own network namespace.
       mount --bind proc/sys/net proc/sys/net
       mount -o remount,bind,rw proc/sys/net
+      # For wireguard-go. The interfaces that it makes belong to the machine's network namespace too.
+      [ ! -c /dev/net/tun ] || { mkdir dev/net; cp -a /dev/net/tun dev/net/tun; }
       # An overlay cannot have its layers on another overlay.
       for store in containers docker; do mkdir -p var/lib/$store; mount --bind "$machine/engine/$store" var/lib/$store; done
     else
