@@ -198,6 +198,8 @@ describe.skipIf(!canMakeSite)("the private network of two nodes", () => {
       [`tcp:${mockMetadata}:9000`]: "refused",
       [`tcp:${lanAddresses.n1}:9000`]: "refused",
       "tcp:10.112.1.4:9000": "refused",
+      "tcp:10.89.0.1:9000": "refused",
+      [`tcp:${lanAddresses.n2}:9000`]: "refused",
     });
     await expectCalls(inside("report"), { [`tcp:${lanAddresses.stranger}:9000`]: "refused" });
   });

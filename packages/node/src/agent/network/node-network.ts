@@ -179,7 +179,7 @@ export class NodeNetwork {
   }
 
   async #apply(): Promise<void> {
-    const { node, host, tunnels } = this.#options;
+    const { node, tunnels } = this.#options;
     const settings = this.#view && portPolicyInView.entries(this.#view)[0]?.[1].network;
     if (this.#view === undefined || settings === undefined) return;
     const plan = planNetwork(this.#view, settings, node, this.#attached);
@@ -188,15 +188,24 @@ export class NodeNetwork {
     const environment = this.#environment();
     const withInterface = [...this.#attached.values()].filter(({ request }) => request !== undefined);
     await this.#router.apply(plan, environment, new Set(withInterface.map(({ placement }) => placement)));
-    await this.#hostTable.loadRules((table) => renderHostRules(table, plan, environment));
-    if (this.#isHostInDoubt) {
-      this.#isHostInDoubt = false;
-      await connectHost(host, plan);
-      await openIptables(host, settings.port);
-      await host.setNet({ "ipv4/ip_forward": 1 });
+    try {
+      await this.#applyToHost(plan, environment);
+    } finally {
+      // A fault of the host's firewall must not keep the key of a revoked node.
+      await tunnels.apply(plan);
     }
-    await tunnels.apply(plan);
     this.#applied = plan;
+  }
+
+  async #applyToHost(plan: NetworkPlan, environment: HostEnvironment): Promise<void> {
+    const { host } = this.#options;
+    await this.#hostTable.loadRules((table) => renderHostRules(table, plan, environment));
+    if (!this.#isHostInDoubt) return;
+    this.#isHostInDoubt = false;
+    await connectHost(host, plan);
+    await openIptables(host, plan.settings.port);
+    await host.setNet({ "ipv4/ip_forward": 1 });
+    if (this.#applied === undefined) await changeFirewalld(host, "add", plan.settings.port);
   }
 
   /** A router that exists keeps running, whatever has changed around it, because its instances would lose their network. */
@@ -207,7 +216,6 @@ export class NodeNetwork {
       if (lack !== null) throw new Error(lack);
     }
     this.#folder.write(portFile, String(settings.port));
-    await changeFirewalld(host, "add", settings.port);
   }
 
   #verifyAndUpdate(): Promise<void> {

@@ -2,7 +2,7 @@
 import { createHash } from "node:crypto";
 import { isIP } from "node:net";
 import type { Refusal } from "@aether/core/internal/network/protocol/report";
-import type { Transport } from "./ports.ts";
+import type { HostEnvironment, PlannedInstance, Transport } from "./ports.ts";
 
 export const lastingRange = "240.0.0.0/5";
 
@@ -40,3 +40,13 @@ export const rejectRules = ["meta l4proto tcp reject with tcp reset", "reject"];
 
 export const renderChain = (name: string, rules: readonly string[]): string =>
   `  chain ${name} {\n    ${rules.join("\n    ")}\n  }`;
+
+/** The ports of the node that everybody may reach: those that instances publish, and the host's own. */
+export function listPublicPorts(
+  instances: readonly PlannedInstance[],
+  ofHost: HostEnvironment["publicPorts"],
+): readonly string[] {
+  const ports = instances.flatMap((instance) => instance.ports);
+  const published = ports.flatMap(({ protocol, published: port }) => (port === undefined ? [] : { protocol, port }));
+  return [...published, ...ofHost].map(portText);
+}

@@ -27,6 +27,8 @@ export async function connectHost(host: Programs, { own, settings }: NetworkPlan
   const present = await listGuards(host);
   await host.ip([
     ...guards.filter((guard) => !present.includes(guard)).map((guard) => `rule add priority ${rulePriority} ${guard}`),
+    // It stays when the link goes, so that the range never follows the default route.
+    `route replace unreachable ${settings.range} metric 1000 proto ${rulePriority}`,
     `link set ${hostInterface} up`,
     // An engine that masquerades its containers takes the interface's first address.
     ...[unidentified, ...reserved].map((address) => `address replace ${address}/32 dev ${hostInterface}`),
@@ -37,7 +39,10 @@ export async function connectHost(host: Programs, { own, settings }: NetworkPlan
 /** The addresses and the route go with the interface. Forwarding stays on, since container engines may rely on it by now. */
 export async function disconnectHost(host: Programs): Promise<void> {
   const guards = await listGuards(host);
-  await host.ip(guards.map((guard) => `rule delete priority ${rulePriority} ${guard}`));
+  await host.ip([
+    ...guards.map((guard) => `rule delete priority ${rulePriority} ${guard}`),
+    `route flush type unreachable proto ${rulePriority}`,
+  ]);
 }
 
 interface RoutingRule {

@@ -10,7 +10,7 @@ export async function findHostLack(host: Programs, range: string): Promise<strin
   const links = await host.list<{ readonly ifname: string }>("link", "show");
   if (links.some(({ ifname }) => ifname === hostInterface))
     return `another agent on this computer has the interface ${hostInterface}; run one agent on each computer`;
-  const routes = await host.list<{ readonly dst: string }>("-4", "route", "show");
+  const routes = await host.list<{ readonly dst: string }>("-4", "route", "show", "type", "unicast");
   const taken = routes.find(({ dst }) => overlaps(dst, range));
   return taken === undefined ? null : `its route to ${taken.dst} overlaps the range ${range}; choose another [network] range`;
 }

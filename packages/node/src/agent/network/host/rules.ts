@@ -14,6 +14,8 @@ import {
   digestOf,
   elementsOf,
   filterVersion,
+  lastingRange,
+  listPublicPorts,
   portText,
   refusalReasons,
   refusedSet,
@@ -50,7 +52,8 @@ export function renderHostRules(table: string, plan: NetworkPlan, environment: H
       ...guardReserved(plan),
       ...tasks.flatMap(identifyProcess),
     ],
-    forward: forwardRules(plan, tasks),
+    input: inputRules(plan, environment),
+    forward: [...forwardRules(plan, tasks), ...nodePortRules(plan, known)],
     destinations: destinationRules(plan, tasks, known),
     destinations_in: [`type nat hook prerouting priority ${priorities.destinations}`, "jump destinations"],
     destinations_out: [`type nat hook output priority ${priorities.destinations}`, "jump destinations"],
@@ -100,6 +103,8 @@ function taskRules(task: Identified, plan: NetworkPlan, environment: HostEnviron
   const resolvers = filterVersion(4, environment.resolvers);
   return [
     `ct mark set ${markOf(task)}`,
+    // The router decides about these, also where `blocked` has a subnet around them.
+    `ip daddr { ${plan.settings.range}, ${lastingRange} } accept`,
     ...ruleWith(declared, (list) => `${destination} ${list} accept`),
     ...refuse(`${destination} @node_ports`, "not-used"),
     ...ruleWith(resolvers, (list) => `ip daddr ${list} meta l4proto { tcp, udp } th dport 53 accept`),
@@ -129,6 +134,37 @@ const forwardRules = ({ settings }: NetworkPlan, tasks: readonly Identified[]): 
   `${toRouter} counter drop`,
   `ip daddr ${settings.range} counter drop`,
 ];
+
+/** What an instance sends out is masqueraded, so another node would take it for this node's own call, and admit it at any private port. */
+function nodePortRules(plan: NetworkPlan, environment: HostEnvironment): readonly string[] {
+  const declared = plan.instances
+    .filter(({ link }) => link !== "host")
+    .flatMap((instance) =>
+      listDeclared(instance, plan, environment).map(
+        (nodePort) => `${instance.address} . ${nodePort.host} . ${portText(nodePort)}`,
+      ),
+    );
+  return [
+    ...ruleWith(declared, (list) => `${fromRouter} ip saddr . ${destination} ${list} accept`),
+    `${fromRouter} ${destination} @node_ports goto refuse`,
+  ];
+}
+
+/** The router refuses the host's addresses that the agent has listed. This closes the others too, such as that of an idle bridge. */
+function inputRules({ own, settings, instances }: NetworkPlan, { publicPorts, resolvers }: HostEnvironment): readonly string[] {
+  return [
+    "type filter hook input priority filter",
+    `iifname != "${hostInterface}" accept`,
+    "ct direction reply accept",
+    "ct status dnat accept",
+    // The router has translated these itself, or has checked them as probes.
+    `ip saddr ${own.tunnels[0]} accept`,
+    `ip daddr { ${settings.range}, ${lastingRange} } accept`,
+    ...ruleWith(listPublicPorts(instances, publicPorts), (list) => `meta l4proto . th dport ${list} accept`),
+    ...ruleWith(filterVersion(4, resolvers), (list) => `ip daddr ${list} meta l4proto { tcp, udp } th dport 53 accept`),
+    "goto refuse",
+  ];
+}
 
 function destinationRules(plan: NetworkPlan, tasks: readonly Identified[], environment: HostEnvironment): readonly string[] {
   const published = plan.instances

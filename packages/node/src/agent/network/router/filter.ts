@@ -14,6 +14,7 @@ import {
   elementsOf,
   filterVersion,
   lastingRange,
+  listPublicPorts,
   portText,
   refusalReasons,
   rejectRules,
@@ -123,10 +124,7 @@ function callerRules(instance: PlannedInstance, { settings }: NetworkPlan, { las
 
 /** Some clouds serve DNS at their metadata address, so the host's resolvers come before the blocked addresses. */
 function outsideRules({ settings, instances }: NetworkPlan, environment: HostEnvironment): readonly string[] {
-  const published = instances.flatMap(({ ports }) =>
-    ports.flatMap(({ protocol, published: port }) => (port === undefined ? [] : { protocol, port })),
-  );
-  const publicPorts = [...published, ...environment.publicPorts].map(portText);
+  const publicPorts = listPublicPorts(instances, environment.publicPorts);
   const hostAddresses = filterVersion(4, environment.hostAddresses);
   return [
     ...ruleWith(

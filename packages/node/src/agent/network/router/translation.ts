@@ -13,7 +13,9 @@ import { uplinkInterface } from "./names.ts";
 export function renderTranslation(plan: NetworkPlan, { lasting, resolverPort = 53 }: HostEnvironment): Chains {
   const { own, settings } = plan;
   const here = plan.instances.filter(({ isHere }) => isHere);
-  const onHost = new Map(here.filter(({ link }) => link === "host").map((instance) => [instance.address, instance]));
+  // The range is of IPv4, so nothing can be translated to a task at a node's IPv6 address.
+  const translated = here.filter(({ link, host }) => link === "host" && isIPv4(host));
+  const onHost = new Map(translated.map((instance) => [instance.address, instance]));
   const guests = here.filter(({ link }) => link === "tap").map(({ address }) => address);
   const hosts = [...onHost.values()].map(({ host }) => host);
   return {
