@@ -33,7 +33,9 @@ const template: Partial<Template> = {
 const asUser = { user: "nobody" };
 
 class TestNode {
-  readonly dataDir = mkdtempSync(join(tmpdir(), "aether paths-"));
+  /** Only root can pass it, as with a home folder. */
+  readonly #home = mkdtempSync(join(tmpdir(), "aether paths-"));
+  readonly dataDir = join(this.#home, "data");
   readonly volumeFolder = join(this.dataDir, "volumes", "web.0.data");
   /** What the cluster has recorded. Undefined below feature level 7. */
   processPaths: ProcessPaths | null | undefined = null;
@@ -43,10 +45,11 @@ class TestNode {
   #newest = "";
 
   constructor() {
+    mkdirSync(this.dataDir);
     onTestFinished(async () => {
       await this.#work?.close();
       await endWorkIn(this.dataDir, "kill");
-      rmSync(this.dataDir, { recursive: true });
+      rmSync(this.#home, { recursive: true });
     });
   }
 
@@ -149,6 +152,14 @@ describe.skipIf(!canMount)(`the paths of a process${canMount ? "" : " (skipped: 
   it("outlast a change of the user", async () => {
     const node = new TestNode();
     expect([await node.place(1), await node.place(2, asUser), await node.place(3)]).toEqual(["1", "2", "3"]);
+  });
+
+  it("outlast a move and a change of the user", async () => {
+    const node = new TestNode();
+    expect(await node.place(1)).toBe("1");
+    const target = new TestNode();
+    await node.moveTo(target);
+    expect(await target.place(2, asUser)).toBe("2");
   });
 
   it("that an earlier release has started are kept, also below feature level 7 and on another node", async () => {

@@ -103,4 +103,11 @@ describe.skipIf(!pathOf("restic") || !pathOf("rsync"))("an application's volume"
     await aether("app start shop");
     await expect.poll(starts, patiently).toBe("2 web 1 worker\n");
   });
+
+  it.runIf(process.getuid?.() === 0)("takes writers with different users, and none takes the other's files", async () => {
+    const writers = service("web", "instances = 2") + service("worker");
+    const cron = service("cron", 'user = "nobody"').replace("echo cron >>data/starts; ", "");
+    await deploy(`[[volumes]]\nname = "uploads"\nsize = "8MiB"\nmode = "777"\n${writers}${cron}`);
+    await expect.poll(() => inside("cron", "stat -c %U data/cron data/web | xargs"), patiently).toBe("nobody root\n");
+  });
 });

@@ -144,7 +144,7 @@ export function asAccount(task: Task, program: Program): Program {
   const asRoot = [
     ...bindLines(task),
     ...mountLines(task.resolver?.files),
-    ...stableMountLines(task, listStableMounts(task)),
+    ...stableMountLines(task, listStableMounts(task), `setpriv ${setprivOptions(account).join(" ")}`),
     // Only the owner of a pipe or terminal can open it again, as /dev/stdout.
     `if [ -p /proc/self/fd/1 ] || [ -t 1 ]; then chown +${account.uid} /proc/self/fd/1; fi`,
     ...(isConfined(task) ? confinementLines(task) : []),

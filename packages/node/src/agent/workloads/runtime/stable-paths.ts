@@ -104,10 +104,21 @@ function coversOf(task: Task, mounts: readonly StableMount[]): readonly string[]
   return [...new Set(mounts.map(({ path }) => (path.startsWith(`${dataDir}/`) ? dataDir : dirname(path))))].toSorted();
 }
 
+/** The folders that another user must pass on its way to a real path, outermost first. One may be closed to it, as root's home is. */
+function listOuterFolders({ account }: Task, covers: readonly string[]): readonly string[] {
+  if (account === undefined) return [];
+  const above = (path: string): readonly string[] => (dirname(path) === "/" ? [] : [...above(dirname(path)), dirname(path)]);
+  return [...new Set(covers.filter((cover) => !mountFolderPattern.test(cover)).flatMap(above))];
+}
+
+const mayHideDataDir = (task: Task, covers: readonly string[]): boolean =>
+  covers.includes(dataDirOf(task)) || listOuterFolders(task, covers).length > 0;
+
 /** Before each start, since a boot empties /run. */
 export async function prepareStableMounts(task: Task, mounts: readonly StableMount[]): Promise<void> {
-  for (const cover of coversOf(task, mounts)) {
-    if (cover === dataDirOf(task)) await mkdir(passageOf(task), { recursive: true, mode: 0o700 });
+  const covers = coversOf(task, mounts);
+  if (mayHideDataDir(task, covers)) await mkdir(passageOf(task), { recursive: true, mode: 0o700 });
+  for (const cover of covers) {
     await mkdir(cover, { recursive: true });
     if (!mountFolderPattern.test(cover)) continue;
     if (!isOwnFolder(cover)) throw new Error(`${cover} belongs to another user; remove it`);
@@ -115,14 +126,21 @@ export async function prepareStableMounts(task: Task, mounts: readonly StableMou
   }
 }
 
-/** Shell commands for root in the task's namespace. They come after the mounts whose sources they may hide. */
-export function stableMountLines(task: Task, mounts: readonly StableMount[]): readonly string[] {
+/**
+ * Shell commands for root in the task's namespace. They come after the mounts whose sources they may hide. `asUser` begins a command that
+ * runs as the task's account.
+ */
+export function stableMountLines(task: Task, mounts: readonly StableMount[], asUser = ""): readonly string[] {
   if (mounts.length === 0) return [];
   const covers = coversOf(task, mounts);
-  const dataDir = dataDirOf(task);
+  const mountEmpty = "/bin/mount -n -t tmpfs -o mode=755,nodev,nosuid paths";
+  const outerFolders = listOuterFolders(task, covers).map(quoted);
   return [
-    ...(covers.includes(dataDir) ? [`/bin/mount -n --bind ${quoted(dataDir)} ${quoted(passageOf(task))}`] : []),
-    ...covers.map((cover) => `/bin/mount -n -t tmpfs -o mode=755,nodev,nosuid paths ${quoted(cover)}`),
+    ...(mayHideDataDir(task, covers) ? [`/bin/mount -n --bind ${quoted(dataDirOf(task))} ${quoted(passageOf(task))}`] : []),
+    // Covering a folder that the user cannot pass takes nothing from it. The kernel decides that, because groups and ACLs count too.
+    ...outerFolders.map((folder) => `[ ! -d ${folder} ] || ${asUser} test -x ${folder} || ${mountEmpty} ${folder}`),
+    ...(outerFolders.length > 0 ? [`(umask 022; /bin/mkdir -p ${covers.map(quoted).join(" ")})`] : []),
+    ...covers.map((cover) => `${mountEmpty} ${quoted(cover)}`),
     `(umask 022; /bin/mkdir -p ${mounts.map(({ path }) => quoted(path)).join(" ")})`,
     ...mounts.map(({ source, path }) => `/bin/mount -n --bind ${quoted(source)} ${quoted(path)}`),
   ];
