@@ -71,8 +71,13 @@ const NoPast = () => (
 );
 
 /** The API names the user of a secret in words, such as "workload web" or "the backups of workload db". Only a workload gets a link. */
-const User = ({ of: user }: { readonly of: string }) =>
-  user.startsWith("workload ") ? <ThingLink thing={user.replace(" ", "/")} /> : <>{user}</>;
+function User({ of: user, names }: { readonly of: string; readonly names: SecretListed["userNames"] }) {
+  const named = names?.[user] ?? user;
+  if (!user.startsWith("workload ")) return <>{named}</>;
+  return <ThingLink thing={user.replace(" ", "/")}>{named.replace("workload ", "")}</ThingLink>;
+}
+
+const nameUsers = ({ usedBy, userNames }: SecretListed): readonly string[] => usedBy.map((user) => userNames?.[user] ?? user);
 
 function Secrets() {
   const read = useWorld<SecretList>(isPast() ? null : apiPaths.secrets.list, watchedNouns);
@@ -90,14 +95,14 @@ function Secrets() {
             {({ secrets }) => (
               <Table
                 label="Secrets"
-                rows={matching(secrets, ({ name, usedBy, changedBy }) => [name, changedBy, ...usedBy])}
+                rows={matching(secrets, (secret) => [secret.name, secret.changedBy, ...secret.usedBy, ...nameUsers(secret)])}
                 keyOf={({ name }) => name}
                 // With null, a table whose rows are all filtered out says "Nothing matches."
                 empty={secrets.length === 0 ? <Empty>There are no secrets.</Empty> : null}
                 columns={{
                   Secret: ({ name }) => <ThingLink thing={`secret/${name}`} />,
                   State: ({ state }) => <Status of={state} tone={stateTones[state]} />,
-                  "Used by": ({ usedBy }) => drawFirstUsers(usedBy),
+                  "Used by": (secret) => drawFirstUsers(secret),
                   Revision: ({ revision }) => revision,
                   Changed: ({ changedAt }) => <Time at={changedAt} />,
                   By: ({ changedBy }) => changedBy,
@@ -113,9 +118,9 @@ function Secrets() {
 }
 
 /** Such as "a, b, c and 2 more". */
-function drawFirstUsers(users: readonly string[]) {
+function drawFirstUsers({ usedBy: users, userNames }: SecretListed) {
   if (users.length === 0) return <span class="quiet">nothing</span>;
-  const listed = users.slice(0, listedUsersMax).map((user, index) => [index > 0 && ", ", <User of={user} />]);
+  const listed = users.slice(0, listedUsersMax).map((user, index) => [index > 0 && ", ", <User of={user} names={userNames} />]);
   const unlistedCount = users.length - listedUsersMax;
   return [listed, unlistedCount > 0 && ` and ${unlistedCount} more`];
 }
@@ -174,7 +179,11 @@ function Secret({ id }: { readonly id: string }) {
   );
 }
 
-const Details = ({ secret: { name, state, revision, usedBy, onChange, history } }: { readonly secret: SecretShown }) => (
+const Details = ({
+  secret: { name, state, revision, usedBy, userNames, onChange, history },
+}: {
+  readonly secret: SecretShown;
+}) => (
   <>
     {state === "unreadable" && (
       <Callout tone="bad" text="It is sealed under another cluster secret. Set it again, or give that one:">
@@ -191,7 +200,7 @@ const Details = ({ secret: { name, state, revision, usedBy, onChange, history } 
           rows={usedBy}
           empty={<Empty>Nothing uses it.</Empty>}
           columns={{
-            User: (user) => <User of={user} />,
+            User: (user) => <User of={user} names={userNames} />,
             "When it changes": (user) => effectOfChange(user, onChange),
           }}
         />
@@ -314,8 +323,8 @@ function drawValueField(answers: Answers) {
   );
 }
 
-function drawReplacementWarning({ usedBy }: SecretListed) {
-  const users = cut(usedBy.join(", "), usersTextCharsMax);
+function drawReplacementWarning(secret: SecretListed) {
+  const users = cut(nameUsers(secret).join(", "), usersTextCharsMax);
   return (
     <Callout tone="warn" text={["This replaces its value for good.", users !== "" && ` What uses it may restart: ${users}.`]} />
   );
