@@ -9,6 +9,8 @@ export interface NameInView {
   readonly formerNames?: readonly string[];
   /** The id of each short name in its `uses` that is not that name. It holds also when the used service has been removed. */
   readonly bound?: Readonly<Record<string, string>>;
+  /** The blueprint that its application is a copy of. */
+  readonly copyOf?: string;
   /** Of a copy's service that is being removed: the original, whose services must not stand in for those that have gone first. */
   readonly leavingCopyOf?: string;
   readonly tenant: string | null;

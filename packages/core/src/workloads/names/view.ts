@@ -21,6 +21,7 @@ export function renderServiceName(row: ServiceRow, level: number): NameInView | 
     ...(shortName !== undefined && { shortName }),
     ...(formerNames && { formerNames }),
     ...(bound.length > 0 && { bound: Object.fromEntries(bound.map(({ written, id }) => [written, id])) }),
+    ...(copyOf !== undefined && { copyOf }),
     ...(removing && copyOf !== undefined && { leavingCopyOf: copyOf }),
   };
 }

@@ -2,6 +2,7 @@
  * The names that services have within their applications, as members have broadcast them. A *scope* is the id of the service or job that
  * an asking task belongs to. It is undefined for a task outside applications.
  */
+import { serviceOfWorkload } from "@aether/core/internal/delivery/discovery/naming";
 import { jobNamesInView, serviceNamesInView, type NameInView } from "@aether/core/internal/workloads/names/view-key";
 import { withoutApplication } from "@aether/core/internal/workloads/names/words";
 
@@ -9,11 +10,23 @@ export const isNameThing = (thing: string): boolean => serviceNamesInView.owns(t
 
 const applicationIn = (fullName: string): string => fullName.slice(0, fullName.indexOf("/"));
 
+/** Whether the service got an id other than its name when it was first declared, which 0.6.0 never did. */
+const hasChosenId = (id: string, { shortName, formerNames = [] }: NameInView): boolean =>
+  shortName !== undefined && !formerNames.map(withoutApplication).includes(id);
+
+interface Copy {
+  /** The present name of its original, or its own name if it is no copy. */
+  readonly blueprint: string;
+  /** False for an application that 0.6.0 could have run. Its short names keep leading to the other copies, as they did there. */
+  readonly isIsolated: boolean;
+}
+
 export class ApplicationNames {
   readonly #things: ReadonlyMap<string, unknown>;
   /** The id of each "APPLICATION/NAME". It is built on first use. */
   #ids: ReadonlyMap<string, string> | undefined;
   #idsByFormerName: ReadonlyMap<string, string> | undefined;
+  #copiesByApplication: ReadonlyMap<string, Copy> | undefined;
 
   /** Make a new one when a name in `things` changes. */
   constructor(things: ReadonlyMap<string, unknown> = new Map()) {
@@ -51,9 +64,19 @@ export class ApplicationNames {
 
   /**
    * The id that a short name stands for in this scope. Undefined while the node has not heard of the scope's application: no answer is
-   * better than another application's database.
+   * better than another application's database. Also undefined where the name would lead to another copy of the same blueprint.
    */
   resolve(scope: string | undefined, name: string): string | undefined {
+    const id = this.#findId(scope, name);
+    return id === undefined || this.#isOfOtherCopy(scope, id) ? undefined : id;
+  }
+
+  /** Whether the id, written as a name in this scope, means another service or none. Then only its full name leads to it. */
+  isShadowed(scope: string | undefined, id: string): boolean {
+    return (this.#findId(scope, id) ?? id) !== id || this.#isOfOtherCopy(scope, id);
+  }
+
+  #findId(scope: string | undefined, name: string): string | undefined {
     if (scope === undefined) return name;
     const application = this.applicationOf(scope);
     if (application === undefined) return undefined;
@@ -69,9 +92,36 @@ export class ApplicationNames {
     return released === undefined ? name : released + number;
   }
 
-  /** Whether the id, written as a name in this scope, means another service. */
-  isShadowed(scope: string | undefined, id: string): boolean {
-    return (this.resolve(scope, id) ?? id) !== id;
+  /** `id` is that of a service or of one of its releases. */
+  #isOfOtherCopy(scope: string | undefined, id: string): boolean {
+    const asking = scope === undefined ? undefined : this.applicationOf(scope);
+    const owner = (this.serviceOf(id) ?? this.serviceOf(serviceOfWorkload(id)))?.application;
+    if (asking === undefined || owner === undefined || owner === asking) return false;
+    const copy = this.#copies().get(asking);
+    return copy?.isIsolated === true && copy.blueprint === this.#copies().get(owner)?.blueprint;
+  }
+
+  #copies(): ReadonlyMap<string, Copy> {
+    if (this.#copiesByApplication !== undefined) return this.#copiesByApplication;
+    const services = Array.from(this.#allIds().values(), (id) => ({
+      id,
+      row: this.#things.get(serviceNamesInView.key(id)) as NameInView,
+    }));
+    // A copy names its original as that was called at the copy's last deployment.
+    const presentNames = new Map([
+      ...services.flatMap(({ row }) =>
+        (row.formerNames ?? []).map((former) => [applicationIn(former), row.application] as const),
+      ),
+      ...services.map(({ row }) => [row.application, row.application] as const),
+    ]);
+    const copies = new Map<string, Copy>();
+    for (const [application, own] of Map.groupBy(services, ({ row }) => row.application)) {
+      const original = own.find(({ row }) => row.copyOf !== undefined)?.row.copyOf ?? application;
+      const isIsolated = own.some(({ id, row }) => hasChosenId(id, row));
+      copies.set(application, { blueprint: presentNames.get(original) ?? original, isIsolated });
+    }
+    this.#copiesByApplication = copies;
+    return copies;
   }
 
   /** Each former name within the present application, and within the former one while no other application has that name. */
