@@ -10,7 +10,8 @@ async function deployAt(featureLevel: number) {
   const call = { args: { file: folder }, texts: () => [] } as unknown as Invocation;
   const warnings: string[] = [];
   const shell = { env: {}, err: (text: string) => warnings.push(text) } as unknown as Shell;
-  const api = { call: async () => ({ featureLevel }) } as unknown as Api;
+  const noVolumes = Buffer.from(`${JSON.stringify({ index: 1, volumes: [] })}\n`);
+  const api = { call: async () => ({ featureLevel }), bytes: async () => [noVolumes] } as unknown as Api;
   const blueprint = readComposeBlueprint(call, shell, {});
   // The command asks once for its dry run, and once for the deployment.
   await blueprint.forCluster(api);

@@ -16,6 +16,7 @@ const pathBroken: Condition<NetworkNodeRow> = {
   // Longer than a node that has died takes to be lost, which explains its paths.
   forMs: 60_000,
   recheckMs: 10_000,
+  // Needs no wake-up for `agent`, `cluster`: a lost node and the mode only end or soften the alert, which its next recheck finds.
   check: (row, node, world) => {
     const settings = networkSettingsOf(world);
     const [first, ...others] = brokenPathsOf(world, row);
@@ -36,6 +37,8 @@ const unavailable: Condition<NetworkNodeRow> = {
   about: "a node has no router for the private network, or cannot change its rules",
   severity: "warning",
   forMs: 60_000,
+  recheckMs: 10_000,
+  // Needs no wake-up for `cluster`: turning the network off only ends the alert, which its next recheck finds.
   check: (row, node, world) => {
     if (networkSettingsOf(world) === undefined) return null;
     const report = row.report?.state;
@@ -51,6 +54,8 @@ const slow: Condition<NetworkNodeRow> = {
   about: "a node's kernel has no WireGuard, so it uses the slower wireguard-go",
   severity: "warning",
   forMs: 300_000,
+  recheckMs: 60_000,
+  // Needs no wake-up for `cluster`: turning the network off only ends the alert, which its next recheck finds.
   check: (row, node, world) =>
     networkSettingsOf(world) === undefined || routerOf(row)?.engine !== "wireguard-go"
       ? null

@@ -32,7 +32,7 @@ it("each file of the folder views has its line in the table, and exports a view"
   expect(files.filter((file) => !readFileSync(join(folder, file), "utf8").includes("export const view: View"))).toEqual([]);
 });
 
-it("the page takes no code from other packages than the paths of the API, the words for names, and the text of stakes", async () => {
+it("the page takes no code from other packages than the paths of the API, and the texts that it shares with the commands", async () => {
   const inputs = Object.keys((await bundlePage()).metafile?.inputs ?? {}).filter((path) => !path.startsWith("later:"));
   expect(inputs).toContain("packages/node/page/main.ts");
   const allowed = [
@@ -40,7 +40,7 @@ it("the page takes no code from other packages than the paths of the API, the wo
     /^packages\/core\/src\/(api\/client-(paths|routes)|kernel\/(route|grammar)|workloads\/((artifact|secret)\/names|spec\/archives))\.ts$/,
     /^packages\/core\/src\/(storage\/stakes\/(shapes|text)|sources\/git-source\/volume-reasons|kernel\/(command|text\/(bytes|day)-text))\.ts$/,
     /node_modules\/(preact|uplot|@xterm|@novnc|smol-toml|ignore|@noble\/hashes)\//,
-    /core\/src\/workloads\/names\/words\.ts$/,
+    /core\/src\/(workloads\/names\/words|network\/status\/wording|storage\/migration\/users-text)\.ts$/,
     /node_modules\/(@codemirror|@lezer|@marijn|crelt|style-mod|w3c-keyname)\//,
   ];
   expect(inputs.filter((path) => !allowed.some((pattern) => pattern.test(path)))).toEqual([]);

@@ -42,6 +42,7 @@ const buttons: Readonly<Record<string, readonly string[]>> = {
   plans: ["make", "apply"],
   power: ["set"],
   receivers: ["resume", "test"],
+  routings: ["beginMaintenance", "endMaintenance"],
   secrets: ["set", "remove"],
   stakes: ["preview"],
   stops: ["stop", "start", "restart"].flatMap((verb) => [`${verb}Application`, `${verb}Service`, `${verb}Instance`]),

@@ -6,6 +6,8 @@ import { PlacementStopOrdered } from "@aether/core/internal/workloads/placement/
 import { placements } from "@aether/core/internal/workloads/placement/state";
 import { registry } from "@aether/core/internal/registry";
 import { releaseOf, rolloutOf } from "@aether/core/internal/delivery/release/testing/releases";
+import { RoutingSet } from "@aether/core/internal/delivery/routing/events";
+import { canary } from "@aether/core/internal/delivery/routing/testing/samples";
 import { plainSpec } from "@aether/core/internal/sources/git-source/testing/source-bench";
 import { OwnerSet } from "@aether/core/internal/sources/ownership/events";
 import { VolumeCreated } from "@aether/core/internal/storage/volume/events";
@@ -85,6 +87,9 @@ describe("a tenant's people", () => {
     m.must("SetSecret", secret, { sealed });
     m.must("DeployApplication", "api", { ...owner, services });
     m.must("RequestVolumeJob", "web.0.data", { task: { kind: "snapshot" } });
+    m.apply([
+      RoutingSet.of("site", { revision: 1, routing: { ...canary, tenant: ("tenant" in owner ? owner.tenant : null) ?? null } }),
+    ]);
     const disk = { driver: "folder", sizeBytes: GiB, requestedNode: null } as const;
     m.apply([VolumeCreated.of("disk", { ...disk, tenant: ("tenant" in owner ? owner.tenant : null) ?? null })]);
     m.apply([
@@ -109,6 +114,8 @@ describe("a tenant's people", () => {
       artifact: digest,
       secret,
       "app-service": "api",
+      routing: "site",
+      ...Object.fromEntries(["Stop", "Start", "Restart"].map((verb) => [`${verb}WorkloadInstance`, "web.0"])),
       deployment: "api.1",
     };
     const fields: Record<string, object> = {
@@ -134,6 +141,9 @@ describe("a tenant's people", () => {
         uploads: [],
       },
       RemoveSecret: { force: true },
+      SetRoutingMaintenance: { maintenance: null },
+      RenameApplication: { to: "other" },
+      RenameService: { to: "other" },
       ScaleService: { total: 2, cause: "a test" },
     };
     const creating = ["DeclareWorkload", "DeployApplication", "CreateVolume", "ApplyObjects"];
@@ -150,8 +160,11 @@ describe("a tenant's people", () => {
       const decision = rule.decide(m.world, { type, id, ...fields[type] }, { actor: operator, at: 0, bits: "0".repeat(32) });
       expect("rejected" in decision ? `${decision.reason}: ${decision.message}` : "ok", type).not.toBe(refusal);
     }
-    for (const application of ["api", "mine"])
-      expect(ask("DeployApplication", application, { services })).toBe("conflict: the name api is taken");
+    expect(ask("DeployApplication", "api", { services })).toBe("conflict: the name api is taken");
+    // A service of the same name in an application of their own is another service.
+    const unrouted = services.map((service) => ({ ...service, content: { ...content, routes: [] } }));
+    expect(ask("DeployApplication", "mine", { services: unrouted })).toBe("ok");
+    expect(m.events("ServiceDeclared").map(({ id }) => id)).toEqual(["api", "mine-api"]);
     const renamed = services.map((service) => ({ ...service, name: "own" }));
     expect(ask("DeployApplication", "mine", { tenant: "bank", services: renamed })).toMatch(/^forbidden/);
     expect(declare()).toBe("conflict: the name web is taken");
