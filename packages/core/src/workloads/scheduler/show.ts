@@ -9,6 +9,7 @@
  *
  * A placement is *ready* if it is wanted running, runs, passes its checks, and its node is not lost.
  */
+import { agents } from "../../cluster/agent/state.ts";
 import { arePortsPrivate } from "../../cluster/cluster/port-policy.ts";
 import { auctionId } from "../auction/events.ts";
 import { Tallies, tallyText } from "../auction/reasons.ts";
@@ -311,20 +312,28 @@ function successorText(world: World, { id, row }: Placement): string {
   return `it runs on while ${successor.node} loads revision ${successor.revision}`;
 }
 
-/** The address of each port that the node has reported, by the port's name: a URL for http and https, and else HOST:PORT. */
-function listAddresses(world: World, { workload, revision, report, ended }: PlacementRow): Readonly<Record<string, string>> {
+/**
+ * The address of each port that the node has reported, by the port's name: a URL for http and https, and else HOST:PORT. An instance with
+ * an interface of its own reports its private address, but visitors reach its published ports at its node's.
+ */
+function listAddresses(world: World, row: PlacementRow): Readonly<Record<string, string>> {
+  const { workload, revision, report, ended } = row;
   const workloadRow = world.get(workloads, workload)?.row;
   if (workloadRow === undefined || ended !== null || report === null || report.state.host === "") return {};
-  const { host, ports: reportedPorts } = report.state;
-  const isIpv6 = host.includes(":");
-  const hostText = isIpv6 ? `[${host}]` : host;
+  const { host, ports, published = [] } = report.state;
+  const nodeHost = world.get(agents, row.node)?.row.report?.state.host;
+  const listeners = [
+    ...(nodeHost === undefined ? [] : published.map((port) => ({ ...port, host: nodeHost }))),
+    ...ports.map((port) => ({ ...port, host })),
+  ];
   // The placement may still run an earlier template than the workload's.
   const declaredPorts = templateAt(workloadRow, revision)?.ports ?? [];
   const entries = declaredPorts.flatMap(({ name, protocol }) => {
-    const port = reportedPorts.find((reported) => reported.name === name)?.port;
-    if (port === undefined) return [];
+    const listener = listeners.find((reported) => reported.name === name);
+    if (listener === undefined) return [];
     const scheme = protocol.startsWith("http") ? `${protocol}://` : "";
-    return [[name, `${scheme}${hostText}:${port}`] as const];
+    const hostText = listener.host.includes(":") ? `[${listener.host}]` : listener.host;
+    return [[name, `${scheme}${hostText}:${listener.port}`] as const];
   });
   return Object.fromEntries(entries);
 }
