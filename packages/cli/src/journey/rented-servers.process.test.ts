@@ -39,27 +39,7 @@ let hasFailed = false;
 const addressOf = (server: string): string => servers.find(({ name }) => name === server)?.address ?? "";
 const addressesOf = (...names: readonly string[]): readonly string[] => names.map(addressOf);
 
-/** Waits for a visit through every entrance. */
-async function untilVisited(): Promise<void> {
-  const goal = visitor.visits + visitor.entrances.length;
-  await expect.poll(() => visitor.visits, patiently).toBeGreaterThanOrEqual(goal);
-}
-
-/** Waits until the visitor has been served through every entrance without a failure, and forgets the failures until then. */
-async function untilServed(): Promise<void> {
-  let goal = visitor.visits + visitor.entrances.length;
-  let lastFailures: readonly string[] = [];
-  const progress = (): string => {
-    if (visitor.failures.length > 0) {
-      lastFailures = visitor.failures.splice(0);
-      goal = visitor.visits + visitor.entrances.length;
-    }
-    return visitor.visits >= goal ? "served" : `not served: ${lastFailures.join("\n")}`;
-  };
-  await expect.poll(progress, patiently).toBe("served");
-}
-
-/** A step may lose no acknowledged write. It may fail no visit either, unless it ends with {@link untilServed}. */
+/** A step may lose no acknowledged write. It may fail no visit either, unless it ends with {@link NotesVisitor.untilServed}. */
 function step(title: string, act: () => Promise<void>, form: "always" | "long" = "always"): void {
   it.skipIf(form === "long" && isShort)(title, { timeout: 400_000 }, async () => {
     if (hasFailed) throw new Error("an earlier step has failed");
@@ -87,7 +67,7 @@ function firstDay(): void {
     expect(await rented.lab.on("alpha", "podman ps --format {{.Names}}")).toContain("aether-db");
     expect(await rented.lab.on("beta", "docker ps --format {{.Names}}")).toContain("aether-cache");
     visitor.begin(addressesOf("alpha", "beta", "gamma"));
-    await untilServed();
+    await visitor.untilServed();
   });
 
   step("the published port serves under both engines", async () => {
@@ -104,7 +84,7 @@ function firstDay(): void {
       const ofMember = [...publicPorts, agentPort];
       const ofWeb = [...publicPorts, publishedPort, agentPort];
       expect(open).toEqual({ alpha: ofMember, beta: ofWeb, gamma: ofWeb, delta: [sshPort] });
-      await untilServed();
+      await visitor.untilServed();
     },
     "long",
   );
@@ -129,7 +109,7 @@ function withoutQuorum(): void {
       await onServers(["beta", "gamma"], "systemctl stop aetherd");
       await onServers(["alpha", "beta", "gamma"], "systemctl restart aetherd-agent");
       await expect.poll(() => rented.aether("workload list"), patiently).toContain("note: stale");
-      await untilVisited();
+      await visitor.untilVisited();
     },
     "long",
   );
@@ -154,7 +134,7 @@ function withoutQuorum(): void {
       // The agent brings back podman's rules. Only Docker's daemon can bring back its own.
       await rented.lab.on("beta", "systemctl restart docker");
       await onServers(["alpha", "beta"], "systemctl start aetherd-agent");
-      await untilServed();
+      await visitor.untilServed();
     },
     "long",
   );
@@ -166,7 +146,7 @@ function withoutQuorum(): void {
       await expect.poll(() => rented.aether("settings set quorum back"), patiently).toBeDefined();
       await rented.aether("app rollback db");
       expect(await findDatabase("alpha", "podman")).toBe(database);
-      await untilServed();
+      await visitor.untilServed();
     },
     "long",
   );
@@ -180,7 +160,7 @@ function replacement(): void {
     const printed = await rented.aether(replaceByDelta, exit.rejected);
     expect(printed).toContain("db.0.db-data cannot move");
     expect(printed).toMatch(/volume db\.0\.db-data is deleted \(.*256 MiB on n1, no backup\)/);
-    await untilVisited();
+    await visitor.untilVisited();
   });
 
   step("nor is it replaced while it lacks rsync", async () => {
@@ -202,7 +182,7 @@ function replacement(): void {
     expect(printed).toContain("db.0.db-data has moved");
     expect(printed).toContain("(it has data of volume old.0.data); later: aether cluster host clean");
     visitor.entrances = addressesOf("delta", "beta", "gamma");
-    await untilServed();
+    await visitor.untilServed();
     expect(visitor.acknowledged.length).toBeGreaterThan(before + visitor.entrances.length);
   });
 
@@ -228,7 +208,7 @@ function failedUpdate(): void {
         /n2 could not load db\.0: cannot load the image: .*127\.0\.0\.1:5999/,
       );
       expect(await findDatabase("beta", "docker")).toBe(database);
-      await untilVisited();
+      await visitor.untilVisited();
     },
     "long",
   );
@@ -245,7 +225,7 @@ function deadServer(): void {
       await rented.aether(`run ${rented.writeFile("diary.toml", diaryFile)}`);
       await expect.poll(readDiary, patiently).toBe("dear diary\n");
       visitor.entrances = addressesOf("beta", "gamma");
-      await untilVisited();
+      await visitor.untilVisited();
       await rented.lab.powerOff("delta");
       await expect.poll(() => rented.aether("node list"), patiently).toMatch(/n1 .*lost/);
       expect(await rented.aether(replaceByAlpha, exit.rejected)).toMatch(
@@ -255,7 +235,7 @@ function deadServer(): void {
         "aether volume remove diary.0.data",
       );
       visitor.entrances = addressesOf("alpha", "beta", "gamma");
-      await untilServed();
+      await visitor.untilServed();
     },
     "long",
   );

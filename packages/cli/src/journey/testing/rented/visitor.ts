@@ -2,10 +2,15 @@
 import { execFile } from "node:child_process";
 import { setTimeout as sleep } from "node:timers/promises";
 import { promisify } from "node:util";
+import { expect } from "vitest";
 import type { HostsLab } from "@aether/cloud/internal/testing/hosts/lab";
 
 const pauseMs = 300;
 const lifeMs = 1_800_000;
+const patiently = { timeout: 60_000, interval: 200 };
+
+/** Sent with each request. */
+export const visitorCookie = "session=of-the-visitor";
 
 export class NotesVisitor {
   /** The addresses that the site's name resolves to. */
@@ -37,6 +42,28 @@ export class NotesVisitor {
   async leave(): Promise<void> {
     this.#endsAt = 0;
     await this.#loop;
+  }
+
+  /** Waits for a visit through every entrance, so many times. */
+  async untilVisited(rounds = 1): Promise<void> {
+    for (let round = 0; round < rounds; round++) {
+      const goal = this.visits + this.entrances.length;
+      await expect.poll(() => this.visits, patiently).toBeGreaterThanOrEqual(goal);
+    }
+  }
+
+  /** Waits until it has been served through every entrance without a failure, and forgets the failures until then. */
+  async untilServed(): Promise<void> {
+    let goal = this.visits + this.entrances.length;
+    let lastFailures: readonly string[] = [];
+    const progress = (): string => {
+      if (this.failures.length > 0) {
+        lastFailures = this.failures.splice(0);
+        goal = this.visits + this.entrances.length;
+      }
+      return this.visits >= goal ? "served" : `not served: ${lastFailures.join("\n")}`;
+    };
+    await expect.poll(progress, patiently).toBe("served");
   }
 
   /** `place`: an address, with a port unless that is 80. */
@@ -84,7 +111,8 @@ export class NotesVisitor {
   async #ask(place: string, page: string): Promise<string> {
     const url = `http://${place}/cgi-bin/${page}`;
     const options = ["--silent", "--show-error", "--fail-with-body", "--max-time", "10", "--noproxy", "*"];
-    const words = [`--net=${this.#network}`, "curl", ...options, "--header", "Host: notes.example.com", url];
+    const headers = ["--header", "Host: notes.example.com", "--cookie", visitorCookie];
+    const words = [`--net=${this.#network}`, "curl", ...options, ...headers, url];
     const { stdout } = await promisify(execFile)("nsenter", words).catch((error: { stdout: string; stderr: string }) => {
       throw new Error(`${url}: ${error.stderr.trim()} ${error.stdout.trim()}`);
     });

@@ -1,0 +1,178 @@
+/**
+ * The rented servers turn the private network on while their Compose project serves a visitor. The tunnels are those of wireguard-go, unless
+ * this computer's kernel has WireGuard. The steps build on each other; see docs/internals/testing.md.
+ */
+import { execFile } from "node:child_process";
+import { join } from "node:path";
+import { promisify } from "node:util";
+import { afterAll, beforeAll, describe, expect, it } from "vitest";
+import { exit } from "../base/terminal/failure.ts";
+import { keptSecondsMax, publishedPort, RentedServers, rentedObstacle, servers } from "./testing/rented/servers.ts";
+import { NotesVisitor, visitorCookie } from "./testing/rented/visitor.ts";
+
+const obstacle = rentedObstacle();
+const patiently = { timeout: 60_000, interval: 500 };
+const members = servers.slice(0, 3);
+const addresses = members.map(({ address }) => address);
+
+/** Neither names the database in `uses`. The container gets an interface, and the process stays in the host's network. */
+const outsiders = {
+  report: 'image = "./notes.tar"\ncommand = ["sleep", "100000"]\nmemory = "64MiB"\nconstraints = { nodes = ["n3"] }',
+  script: 'command = ["sleep", "infinity"]\nconstraints = { nodes = ["n2"] }',
+};
+
+/** Prints whatever the private network has left on a server. */
+const tracesScript = `ip netns list; pgrep --list-name wireguard-go
+{ ip address; ip route; ip rule; nft list ruleset; iptables -S; ip6tables -S; } 2>&1 | grep -E 'aether(0|-network|-[0-9a-f]+-)|wg[01]|prohibit'
+true`;
+
+let rented: RentedServers;
+let visitor: NotesVisitor;
+let hasFailed = false;
+
+const onMembers = (script: string) => Promise.all(members.map(({ name }) => rented.lab.on(name, script)));
+
+/** A step may fail no visit, unless it ends with {@link NotesVisitor.untilServed}. */
+function step(title: string, act: () => Promise<void>): void {
+  it(title, { timeout: 400_000 }, async () => {
+    if (hasFailed) throw new Error("an earlier step has failed");
+    hasFailed = true;
+    try {
+      await act();
+      expect(visitor.failures).toEqual([]);
+    } catch (error) {
+      process.stderr.write((await rented.operator.run("network")).stdout + (await rented.describe()));
+      throw error;
+    }
+    hasFailed = false;
+  });
+}
+
+/** Which of the visitor's secrets can be read between beta and the other members, while it visits each entrance three times. */
+async function captureSecrets(): Promise<readonly string[]> {
+  const filter = `host ${addresses[0]} or host ${addresses[2]}`;
+  await rented.lab.on(
+    "beta",
+    `systemd-run --unit capture --collect tcpdump -i eth0 -n -Z root --immediate-mode -w /run/capture ${filter}`,
+  );
+  await visitor.untilVisited(3);
+  const packets = await rented.lab.on("beta", "systemctl stop capture && tcpdump -n -A -Z root -r /run/capture | head -c 900000");
+  expect(packets).toContain(`IP ${addresses[0]}`);
+  return [visitorCookie, "insert into notes"].filter((secret) => packets.includes(secret));
+}
+
+async function findAddressOf(workload: string): Promise<string> {
+  const { workloads } = await rented.operator.json<{ workloads: { name: string; address: string }[] }>("workload", "list");
+  return workloads.find(({ name }) => name === workload)?.address ?? "";
+}
+
+function turningOn(): void {
+  step("without the network, the project serves, and its cookies and SQL cross the wire in clear", async () => {
+    const hosts = servers.map(({ address }) => `--host admin@${address}`).join(" ");
+    await rented.aether(`cluster init ${rented.operator.file} ${hosts}`);
+    await rented.aether(`cluster bootstrap --config ${rented.operator.file}`);
+    await rented.aether("node label n1 database=yes");
+    await rented.aether(`deploy ${rented.composeFile} --wait`);
+    visitor.begin(addresses);
+    await visitor.untilServed();
+    expect(await captureSecrets()).toEqual([visitorCookie, "insert into notes"]);
+  });
+
+  step("counting opens the tunnels behind ufw, and finds nothing undeclared", async () => {
+    await rented.aether("network count --yes");
+    await expect.poll(async () => (await rented.aether("network")).match(/^n\d +n\d +direct/gm), patiently).toHaveLength(6);
+    await expect.poll(captureSecrets, patiently).toEqual([]);
+    expect(await rented.aether("network refusal list")).toContain("no refused connections");
+  });
+
+  step("enforcing loses no request", async () => {
+    expect(await rented.aether("network enforce --yes")).toContain("aether workload restart notes/db");
+    expect(await captureSecrets()).toEqual([]);
+  });
+
+  step("a restart gives the containers of both engines interfaces, and the published port stays at the nodes", async () => {
+    expect(await rented.aether("workload restart notes/web")).not.toContain("does not answer");
+    await visitor.untilVisited();
+    expect(visitor.failures).toEqual([]);
+    expect(await findAddressOf("web")).toMatch(/^192\.0\.2\.1[23]:8000$/);
+    for (const address of addresses.slice(1))
+      expect(await visitor.readNotes(`${address}:${publishedPort}`)).toContain(visitor.acknowledged[0]);
+
+    for (const service of ["cache", "db"]) await rented.aether(`workload restart notes/${service}`);
+    await visitor.untilServed();
+    expect(await findAddressOf("db")).toMatch(/^10\.[\d.]+:5432$/);
+    expect(await captureSecrets()).toEqual([]);
+  });
+}
+
+function enforced(): void {
+  step("workloads without uses cannot connect to the database, and are listed with the missing line", async () => {
+    for (const [name, keys] of Object.entries(outsiders))
+      await rented.aether(`run ${rented.writeFile(`notes/${name}.toml`, `name = "${name}"\ncpu = 0.1\n${keys}\n`)}`);
+    const [host = ""] = (await findAddressOf("db")).split(":");
+    const attempts = { report: ["psql", "--host", host, "--list"], script: ["bash", "-c", `echo >/dev/tcp/${host}/5432`] };
+    for (const [name, words] of Object.entries(attempts)) {
+      expect((await rented.operator.run("exec", name, "--", ...words)).stderr).toContain("Connection refused");
+      await expect
+        .poll(() => rented.aether("network refusal list"), patiently)
+        .toMatch(new RegExp(`${name} +notes/db +5432 .*refused +in ${name}: uses = \\["notes/db"\\]`));
+    }
+  });
+
+  step("a check connects on the declared ways, and names the line that another lacks", async () => {
+    for (const way of ["web db", "web cache", "entrance web"])
+      expect(await rented.aether(`network check ${way}`)).toMatch(/^connect +passed/m);
+    expect(await rented.aether("network check report db", exit.failed)).toContain('in report: uses = ["notes/db"]');
+  });
+
+  step("the operator's psql reaches the database through a forward", async () => {
+    const forward = rented.operator.begin(["forward", "db", "15432:5432"]);
+    try {
+      await forward.sees("forwarding to db");
+      rented.lab.wrap("operator-psql", ["psql", "--host", "127.0.0.1", "--port", "15432", "--username", "postgres"]);
+      const query = ["--no-align", "--tuples-only", "--command", "select number from notes"];
+      const { stdout } = await promisify(execFile)(join(rented.lab.bin, "operator-psql"), query);
+      expect(stdout.split("\n")).toContain(String(visitor.acknowledged[0]));
+    } finally {
+      forward.process.kill("SIGINT");
+      await forward.ended;
+    }
+  });
+
+  step("no request is lost without members, while the agents restart and while they are stopped", async () => {
+    for (const change of ["stop aetherd", "restart aetherd-agent", "stop aetherd-agent", "start aetherd aetherd-agent"]) {
+      await onMembers(`systemctl ${change}`);
+      await visitor.untilVisited(5);
+    }
+    await expect.poll(() => rented.aether("network check web db"), patiently).toMatch(/^connect +passed/m);
+    expect(await visitor.missing()).toEqual([]);
+  });
+
+  step("destroy leaves no namespace, interface, route or rule", async () => {
+    await visitor.leave();
+    expect(await rented.lab.on("beta", tracesScript)).toContain("aether0");
+    await rented.aether("cluster destroy --yes");
+    expect(await onMembers(tracesScript)).toEqual(["", "", ""]);
+  });
+}
+
+describe.skipIf(obstacle !== null)(
+  `the private network on rented servers${obstacle === null ? "" : ` (skipped: ${obstacle})`}`,
+  () => {
+    beforeAll(async () => {
+      rented = await RentedServers.rent();
+      visitor = await NotesVisitor.arrive(rented.lab);
+    }, 900_000);
+    afterAll(
+      async () => {
+        if (hasFailed && process.env["AETHER_KEEP_LAB"] === "yes") await rented.keepForInspection();
+        await visitor.leave();
+        await rented.close();
+      },
+      (keptSecondsMax + 60) * 1_000,
+    );
+
+    turningOn();
+    enforced();
+  },
+);
