@@ -89,7 +89,12 @@ it("the commands of the operator's guide work as printed there", { timeout: 400_
   await typed("aether app scale my-service --instances 1");
   await restartUnderLoad();
   expect(await says("aether workload show my-service")).toMatch(/^workload +my-service-r5$/m);
-  expect(await typed("aether __complete workload my")).toEqual(["my-service", "my-service-r5"]);
+  expect(await typed("aether __complete workload my")).toEqual([
+    "my-app/my-service",
+    "my-app/my-service-r5",
+    "my-service",
+    "my-service-r5",
+  ]);
   expect(JSON.parse(await says("aether service show my-service -o json"))).toMatchObject({
     dnsName: "my-service.service.aether",
   });
