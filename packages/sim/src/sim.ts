@@ -10,7 +10,7 @@ import { checkRunFlags, givenFlags, runFlagOptions } from "./plan/run-flags.ts";
 
 const usage = `usage: npm run sim -- --seed N
                    [--mixed | --agents | --workloads | --fences | --deployments | --alerts | --machines |
-                    --rollouts | --migrations | --replication | --flips | --clocks | --outages | --everything]
+                    --rollouts | --migrations | --replication | --flips | --network | --clocks | --outages | --everything]
                    [--short] [--timeline] [--for MS] [--without KIND,KIND]
                       [--defect NAME] [--pin FILE]
        npm run sim -- --plan FILE [--timeline] [--for MS]
@@ -27,6 +27,7 @@ const usage = `usage: npm run sim -- --seed N
   --migrations      running machines with local volumes migrate
   --flips           two hosts flip the mode of their bond
   --clocks          members' clocks are wrong by up to a year
+  --network         tenants' workloads talk through the private network
   --outages         routes, names and secrets go on while the members are away for minutes
   --everything      outages, workloads, fences, alerts, machines, backups and restores at once
   --short           with --everything: a small fleet and about a minute of faults

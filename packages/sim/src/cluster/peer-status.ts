@@ -125,6 +125,6 @@ export function startRounds(cluster: Cluster, node: SimNode, process: Process, r
 
 /** How many times longer than in the product a run waits between two rounds. */
 function roundSlowdown({ short, profile, outages }: Cluster["plan"]): number {
-  if (short === true || ["rollouts", "migrations", "replication", "flips"].includes(profile)) return 15;
+  if (short === true || ["rollouts", "migrations", "replication", "flips", "network"].includes(profile)) return 15;
   return profile === "fences" || outages !== undefined ? 5 : 1;
 }

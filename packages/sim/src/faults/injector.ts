@@ -7,7 +7,7 @@ import type { Stream } from "../world/stream.ts";
 
 /** The time between two draws of faults. */
 const stepMs = ({ plan }: Cluster): number =>
-  ["fences", "rollouts", "migrations", "flips"].includes(plan.profile) || plan.outages !== undefined ? 500 : 50;
+  ["fences", "rollouts", "migrations", "flips", "network"].includes(plan.profile) || plan.outages !== undefined ? 500 : 50;
 
 export class FaultInjector {
   readonly #ownCounts = { crashes: 0, pauses: 0, partitions: 0, resets: 0, snapshotCrashes: 0, steps: 0 };

@@ -25,6 +25,7 @@ export interface Mutant {
     | "migrations"
     | "replication"
     | "flips"
+    | "network"
     | "clocks"
     | "outages"
     | "short";
@@ -34,6 +35,11 @@ export interface Mutant {
   readonly before: readonly string[];
   readonly after: readonly string[];
 }
+
+const profiles =
+  "agents workloads fences deployments alerts machines rollouts migrations replication flips network clocks outages";
+/** The lines of a heading that say in which runs a mutant is tried. */
+const kindsOfRun = ["versions: mixed", ...profiles.split(" ").map((profile) => `profile: ${profile}`)];
 
 /** Lines that one mutant may take away or put in. */
 const changedLinesMax = 3;
@@ -46,12 +52,7 @@ export function parseMutant(name: string, text: string): Mutant {
   const heading = new Map<string, string>();
   for (const line of lines.slice(0, Math.max(start, 0))) {
     const [, key = "", value = ""] = /^([a-z-]+): (.+)$/.exec(line) ?? [];
-    if (
-      !["name", "breaks", "not-caught-because"].includes(key) &&
-      !/^(versions: mixed|profile: (agents|workloads|fences|deployments|alerts|machines|rollouts|migrations|replication|flips|clocks|outages))$/.test(
-        line,
-      )
-    )
+    if (!["name", "breaks", "not-caught-because"].includes(key) && !kindsOfRun.includes(line))
       throw wrong(`its heading has the line "${line}"`);
     heading.set(key, value);
   }

@@ -4,6 +4,7 @@ import { fenceFaultKinds } from "./fencing.ts";
 import { rolloutFaultKinds } from "./maintenance.ts";
 import { machineFaultKinds } from "./metal.ts";
 import { migrationFaultKinds } from "./migration.ts";
+import { networkFaultKinds } from "./network.ts";
 import { outageFaultKinds } from "./outages.ts";
 import { workloadFaultKinds } from "./workloads.ts";
 import { replicationFaultKinds } from "./replication.ts";
@@ -46,5 +47,6 @@ export const faultKinds = [
   ...migrationFaultKinds,
   ...replicationFaultKinds,
   ...flipFaultKinds,
+  ...networkFaultKinds,
 ] as const;
 export type FaultKind = (typeof faultKinds)[number];

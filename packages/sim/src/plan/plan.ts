@@ -11,6 +11,7 @@ import { withMigrations, type MigrationsPlan } from "./migration.ts";
 import { forAlerts } from "./monitoring.ts";
 import { withEverything } from "./everything.ts";
 import { besideFences, drawFences, type FencesPlan } from "./fencing.ts";
+import { withNetwork, type NetworkRunPlan } from "./network.ts";
 import { withOutages, type OutagesPlan } from "./outages.ts";
 import { shortened } from "./short.ts";
 import { withUpgrade, type UpgradePlan } from "./upgrade.ts";
@@ -42,6 +43,7 @@ type AgentProfile =
   | "migrations"
   | "replication"
   | "flips"
+  | "network"
   | "outages"
   | "everything";
 export type WorkloadProfile = (typeof profiles)[number] | "pairs" | "changes" | "clocks" | AgentProfile | "none";
@@ -143,6 +145,7 @@ export interface Plan extends ServicesPlan {
   readonly migrations?: MigrationsPlan;
   readonly replication?: ReplicationPlan;
   readonly flips?: FlipsPlan;
+  readonly privateNetwork?: NetworkRunPlan;
   readonly clocks?: ClocksPlan;
   readonly short?: boolean;
   /** Empty appends are held for the time that members use, not for the simulator's longer one. */
@@ -182,6 +185,7 @@ export function drawPlan(options: RunOptions): Plan {
     return withReplication(withWorkloads({ ...options, replication: false }, off), options.forMs, off);
   if (options.migrations === true)
     return withMigrations(withWorkloads({ ...options, migrations: false }, off), options.forMs, off);
+  if (options.network === true) return withNetwork(withWorkloads({ ...options, network: false }, off), options.forMs, off);
   if (options.flips === true) return withFlips(withWorkloads({ ...options, flips: false }, off), options.forMs, off);
   if (options.alerts === true) return forAlerts(withAgents({ ...options, alerts: false }, drawAgents(seed, off)), options.forMs);
   if (options.machines === true) return withMachines(withAgents({ ...options, machines: false }, drawAgents(seed, off)), off);

@@ -10,6 +10,7 @@ const profiles = [
   "migrations",
   "replication",
   "flips",
+  "network",
   "clocks",
   "outages",
   "everything",

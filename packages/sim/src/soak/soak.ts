@@ -35,6 +35,7 @@ const profiles = [
   "migrations",
   "replication",
   "flips",
+  "network",
   "clocks",
   "machines",
   "alerts",

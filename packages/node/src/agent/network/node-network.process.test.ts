@@ -5,9 +5,10 @@ import type { NetworkSettings } from "@aether/core/internal/network/protocol/vie
 import { afterAll, beforeAll, describe, expect, it } from "vitest";
 import type { NodeNetwork } from "./node-network.ts";
 import type { Attachment } from "./plan.ts";
-import type { HostEnvironment } from "./ports.ts";
+import type { HostEnvironment, NetworkPlan } from "./ports.ts";
 import { Programs } from "./programs.ts";
 import { canMakeSite, hasIptables, lanAddresses, Site, type NodeName } from "./testing/site.ts";
+import { findReceiver, mayLeave } from "./testing/packet-model.ts";
 
 const range = "10.112.0.0/12";
 /** The stranger stands in for a metadata server at this second address. */
@@ -183,6 +184,28 @@ describe.skipIf(!canMakeSite)("the private network of two nodes", () => {
     });
     expect(await listRefusals("n1")).toEqual(expect.arrayContaining(["intruder db:5432 not-used", "intruder web:9000 not-used"]));
     expect(await listRefusals("n2")).toContain("report db:9000 port-not-declared");
+  });
+
+  it("agrees with the simulator's model for every caller", async () => {
+    const planOf = (node: NodeName) => agentOf(node).plan as NetworkPlan;
+    const callers = [
+      ...(["web", "report", "intruder", "db", "audit"] as const).map((name) => ({ ...instances[name], place: inside(name) })),
+      { node: "n2", address: planOf("n2").own.entrance, place: site.host("n2") } as const,
+    ];
+    const targets = [web, db].flatMap((callee) => [5432, 9000].map((port) => ({ ...callee, port })));
+    const compare = async ({ node, address: from, place }: (typeof callers)[number]): Promise<void> => {
+      const outcomes = await site.call(
+        place,
+        targets.map(({ address, port }) => `tcp:${address}:${port}`),
+        from,
+      );
+      const modelled = targets.map(({ node: calleeNode, address: to, port }) => {
+        const packet = { from, to, port };
+        return mayLeave(planOf(node), packet) && findReceiver(planOf(calleeNode), packet) !== undefined;
+      });
+      expect([from, Object.values(outcomes).map((seen) => seen === from)]).toEqual([from, modelled]);
+    };
+    await Promise.all(callers.map(compare));
   });
 
   it("drops what an instance sends from another's address", async () => {

@@ -27,7 +27,7 @@ export const secretPath = "shop/token";
 
 export function operate(scene: Scene): void {
   const { cluster } = scene;
-  const { outages } = cluster.plan;
+  const { outages, privateNetwork } = cluster.plan;
   const draw = cluster.stream("deployments/operator");
   const names = draw.chance(cluster.plan.short === true ? 0.1 : 0.3) ? serviceNames : serviceNames.slice(0, 1);
   const deploy = (replace: boolean): Command =>
@@ -56,7 +56,7 @@ export function operate(scene: Scene): void {
   scene.repeat("entrances", 0.5, open);
   // A short run has few orders, and none to lose before there is a service.
   if (cluster.plan.short === true) scene.beforeEnd(draw.between(500, 3_000), () => cluster.order(deploy(false)));
-  scene.repeat("deployment orders", outages?.ordersPerS ?? 0.7, () =>
+  scene.repeat("deployment orders", (outages ?? privateNetwork)?.ordersPerS ?? 0.7, () =>
     [draw.pick(orders)(draw.pick(names))].flat().forEach((command) => cluster.order(command)),
   );
 }

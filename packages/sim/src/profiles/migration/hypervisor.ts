@@ -46,7 +46,9 @@ export class Hypervisor {
     this.machine = machine;
     this.#parts = parts;
     machine.programs.onStart = (program) => {
-      const [volume = ""] = volumeIdsOf(program.task);
+      const [volume] = volumeIdsOf(program.task);
+      // The profile `network` has other programs beside its guests.
+      if (volume === undefined) return;
       const guest = new Guest(machine, program, volume, this.disks.get(volume) ?? blank(null), parts.beforeRun);
       this.#guests.set(program.task.id, guest);
       if (program.task.incoming === undefined) guest.enter("running");

@@ -72,7 +72,7 @@ export class Machine {
       resources: {
         acquire: async (id, assignment) => {
           for (const volume of volumeIdsOf(assignment)) await write(() => this.volumes.add(volume));
-          const bound = this.#scene.cluster.plan.profile === "deployments" ? { http: 20_000 } : {};
+          const bound = ["deployments", "network"].includes(this.#scene.cluster.plan.profile) ? { http: 20_000 } : {};
           return { ...assignment, id, folder: id, host: "192.0.2.1", ports: bound, artifacts: {}, volumes: {} };
         },
         renew: async (task) => task,

@@ -62,7 +62,8 @@ export class Workloads {
       cluster.observe(() => this.#committed(ours as WorkEvent[], index));
     };
     cluster.askAgents = (parts, question) => askAgents(parts, question).finally(this.#strikeLeader(parts.node));
-    if (!["deployments", "outages", "migrations", "replication"].includes(cluster.plan.profile)) operate(this.scene, this.#plan);
+    if (!["deployments", "outages", "migrations", "replication", "network"].includes(cluster.plan.profile))
+      operate(this.scene, this.#plan);
   }
 
   /** `must` lets time pass until the list is empty. The agents have settled. */
@@ -79,7 +80,7 @@ export class Workloads {
       const resting = schedules().filter(({ row }) => isBetweenRuns(row) && counts["WorkloadRunDue"] === runs);
       return [...outcome().gaps(), ...resting.map(({ id }) => `${id} does not come due`)];
     });
-    if (["fences", "deployments", "outages", "rollouts", "flips"].includes(cluster.plan.profile)) return;
+    if (["fences", "deployments", "outages", "rollouts", "flips", "network"].includes(cluster.plan.profile)) return;
     await must("an idle cluster writes nothing", () => {
       for (const { id } of schedules()) cluster.order(StopWorkload.of(id, {}));
       return cluster.world.now < this.#lastWrite.at + idleMs ? [this.#lastWrite.what] : outcome().gaps();

@@ -19,7 +19,7 @@ interface SentReceipt {
 
 /** The types of events that change nothing in the compared parts of views, so that the expected views need no new scan. */
 const leavesViewsAlone =
-  /^(Setting|JobReported|Workload|Auction|Placement|Volume|Fenc|Routing|Deployment|Endpoint|Alert|Notif|Install|Target|NodeSystem|NodeFacts)/;
+  /^(Setting|JobReported|Workload|Auction|Placement|Volume|Fenc|Routing|Deployment|Endpoint|Alert|Notif|Install|Target|NodeSystem|NodeFacts|Network)/;
 
 const keyOf = ({ boot, sequence }: Stamp): string => `${boot} ${sequence}`;
 

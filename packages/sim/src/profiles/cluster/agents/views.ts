@@ -12,7 +12,7 @@ import { jobs } from "@aether/node/internal/cluster/agent-sessions/testing/job-n
 const refusal = "needs a newer agent";
 const toJsonLine = (things: object): string => canonicalJson(things).replaceAll(/\n */g, "");
 
-/** Placements, successors, images, volumes, jobs, routing, migrations and operation orders are left out: other rules check their effects. */
+/** Placements, successors, images, volumes, jobs, routing, migrations, the network and operation orders are left out: other rules check their effects. */
 const uncomparedNouns = new Set([
   "placement",
   "successor",
@@ -27,6 +27,9 @@ const uncomparedNouns = new Set([
   "node-facts",
   "migration",
   "volume-migration",
+  "cluster",
+  "network-node",
+  "network-address",
 ]);
 
 const isCompared = ([thing]: readonly [string, unknown]): boolean => !uncomparedNouns.has(thing.slice(0, thing.indexOf("/")));
