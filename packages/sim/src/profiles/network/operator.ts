@@ -1,4 +1,5 @@
 /** Turns the network on, and changes who uses and who shares what. A purged name comes back under any tenant. */
+import { RevokeAgent } from "@aether/core/internal/cluster/agent/commands";
 import { ConfigureCluster } from "@aether/core/internal/cluster/cluster/commands";
 import { networkSettingsOf } from "@aether/core/internal/cluster/cluster/port-policy";
 import { theCluster } from "@aether/core/internal/cluster/cluster/state";
@@ -37,8 +38,8 @@ const kinds: Readonly<Record<string, readonly [Partial<WorkloadSpec>, Partial<Te
   batch: [{ type: "job" }],
 };
 const names = Object.keys(kinds);
-/** The last two belong to the operators of deployments and of migrations. */
-const usable = ["store", "till", "queue", "shipper", "web", "vm1"];
+/** The last three belong to the operators of deployments and of migrations. */
+const usable = ["store", "till", "queue", "shipper", "web", "vm1", "vm2"];
 
 export function operate(scene: Scene, { ordersPerS, exile }: NetworkRunPlan): void {
   const { cluster } = scene;
@@ -60,11 +61,23 @@ export function operate(scene: Scene, { ordersPerS, exile }: NetworkRunPlan): vo
   });
   for (const name of names) scene.beforeEnd(draw.between(4_000, 10_000), () => cluster.order(declare(name)));
   scene.repeat("network orders", ordersPerS, () => cluster.order(draw.pick(orders)(draw.pick(names))));
+  // The agents' operator replaces a revoked node at once, which would hide a peer that is kept.
+  if (exile === null && scene.plan.removalsPerS > 0 && draw.chance(0.4))
+    scene.beforeEnd(0.6 * cluster.plan.forMs, () => cluster.order(RevokeAgent.of(`a${scene.plan.boxes}`, {})));
   const tick = (): void => {
     const command = { type: "SetSetting", id: tickSetting, value: scene.count("ticks") };
     if (scene.hasFaults) insist(cluster, command, () => cluster.world.after(exile === null ? 2_000 : 15_000, null, "tick", tick));
   };
   tick();
+}
+
+/** Releases the addresses that an exile knows. Shortly before the faults end, a stranger asks for the lowest free one of each node. */
+export function handOnAddresses(scene: Scene): void {
+  const { cluster } = scene;
+  for (const name of names) cluster.order(purge(name));
+  const spec = drawSpec("shipper", undefined, cluster.stream("network/stranger"));
+  const declare = (): void => cluster.order(DeclareWorkload.of("stranger", { spec }));
+  scene.beforeEnd(cluster.faultsEndAt - cluster.world.now - 30_000, declare);
 }
 
 export function configure({ rows }: Scene, mode: string): Command {

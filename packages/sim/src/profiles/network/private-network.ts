@@ -5,7 +5,7 @@ import { Scene } from "../cluster/agents/scene.ts";
 import type { HostWork, SimHost, WorkHost } from "../cluster/agents/sim-host.ts";
 import { loseQuorum } from "../outages/faults.ts";
 import type { Workloads } from "../workloads/workloads.ts";
-import { configure, operate } from "./operator.ts";
+import { configure, handOnAddresses, operate } from "./operator.ts";
 import { findGaps } from "./outcome.ts";
 import { Router } from "./router.ts";
 import { NetworkRules } from "./rules.ts";
@@ -112,6 +112,7 @@ export class PrivateNetwork {
     const [router] = this.#routers.toSorted((a, b) => known(b) - known(a));
     if (router === undefined) return;
     this.#scene.count(`exiles.${this.#plan.exile}`);
+    this.#scene.beforeEnd(2_000, () => handOnAddresses(this.#scene));
     if (this.#plan.exile === "faulty") return this.#spoil(router, Infinity);
     const { simHost } = router.machine;
     const until = Math.min(cluster.faultsEndAt, this.#plan.exile === "brief" ? cluster.world.now + briefExileMs : Infinity);
