@@ -45,6 +45,17 @@ export function networkSettingsIn(configuration: unknown): NetworkSettings | und
   return mode === "off" ? undefined : { mode, range, port, blocked };
 }
 
+/**
+ * A bootstrap with the bundle of an older release stores `mode`, and the upgrade brings it into force. Workloads may be running by then, so
+ * the network must not begin by enforcing.
+ */
+export function countingFirst(configuration: unknown): unknown {
+  const section = networkSectionIn(configuration);
+  return section.mode === "enforcing"
+    ? { ...(configuration as object), network: { ...section, mode: "counting" } }
+    : configuration;
+}
+
 const keptKeys = ["private_ports", "mode", "range", "port", "blocked"] as const;
 
 /**

@@ -2,7 +2,7 @@
 import { dialFromHere } from "@aether/cloud/internal/hosts/port-checks";
 import { buildMachineSpec, zonesOf } from "@aether/cloud/internal/contract/machine";
 import { memberRolesIn, memberRolesFeatureLevel } from "@aether/core/internal/config/member-roles";
-import { networkFeatureLevel, networkSectionIn } from "@aether/core/internal/config/network-settings";
+import { networkFeatureLevel, networkSectionIn, networkSettingsIn } from "@aether/core/internal/config/network-settings";
 import type { EntranceShown } from "@aether/core/internal/delivery/ingress/routes";
 import { addressText, parseAddress } from "@aether/core/internal/kernel/address";
 import { clientOf } from "../../base/context/api.ts";
@@ -51,6 +51,10 @@ export async function verifyMemberRoles(b: Bootstrap, { context, nodes }: Identi
 }
 
 function warnOfNetwork({ plan, steps }: Bootstrap, featureLevel: number): void {
+  if (networkSettingsIn(plan.configuration) !== undefined) {
+    if (featureLevel >= networkFeatureLevel) return;
+    steps.warn("there is no private network: for that, bundle_url or the image must be of 0.7.0 or later");
+  }
   steps.warn("traffic between workloads on different nodes is not encrypted; where others share that network, use a private one");
   const { private_ports: isPrivate } = networkSectionIn(plan.configuration);
   if (isPrivate === undefined) steps.warn("workloads' ports are open to strangers; close them: aether cluster close-ports");

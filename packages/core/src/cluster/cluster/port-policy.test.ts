@@ -8,7 +8,7 @@ import { specOf } from "../../workloads/spec/testing/specs.ts";
 import { AgentJoined, AgentReported } from "../agent/events.ts";
 import { defaultProfile } from "../../kernel/labels.ts";
 import { FeatureLevelRaised } from "./events.ts";
-import { arePortsPrivate } from "./port-policy.ts";
+import { arePortsPrivate, networkSettingsOf } from "./port-policy.ts";
 import { theCluster } from "./state.ts";
 
 const sources = { env: {}, readSecret: () => undefined };
@@ -80,3 +80,19 @@ it("allow_from takes only addresses and subnets", () => {
   expect(["10.0.0.7", "2001:db8::/32"].map(parse)).toMatchObject([{ ok: {} }, { ok: {} }]);
   expect(parse("monitoring.example")).toMatchObject({ errors: [{ key: "network.allow_from" }] });
 });
+
+it("a cluster that an older bundle has made with an enforcing network begins by counting when it is upgraded", () => {
+  const bench = clusterOf(`${oldFile}[network]\nmode = "enforcing"\n`);
+  expect(networkSettingsOf(bench.world)?.mode).toBe("enforcing");
+  bench.world.apply([FeatureLevelRaised.of("home", { from: 7, level: 6 })]);
+  expect(networkSettingsOf(bench.world)).toBeUndefined();
+  bench.world.apply([FeatureLevelRaised.of("home", { from: 6, level: 7 })]);
+  expect(networkSettingsOf(bench.world)?.mode).toBe("counting");
+});
+
+it.each(["10.112.0.1/12", "10.0.0.0/7", "10.112.0.0/23", "127.0.0.0/12", "240.0.0.0/12", "fd00::/16"])(
+  "%s is no range",
+  (range) => {
+    expect(() => stored(`${oldFile}[network]\nrange = "${range}"\n`)).toThrow("an IPv4 subnet from /8 to /22");
+  },
+);

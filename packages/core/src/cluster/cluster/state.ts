@@ -1,4 +1,5 @@
 /** The cluster itself: one row, whose id is its name. */
+import { countingFirst, networkFeatureLevel } from "../../config/network-settings.ts";
 import { foreignEvent, type EventContext } from "../../kernel/event.ts";
 import type { Provider } from "../../kernel/grammar.ts";
 import type { Stored, Table, World } from "../../kernel/world.ts";
@@ -143,6 +144,8 @@ export function evolveCluster(row: ClusterRow | undefined, event: ClusterEvent, 
         ...row,
         featureLevel: event.level,
         ...(row.featureLevel < 6 && event.level >= 6 && { level6Index: context.index }),
+        ...(row.featureLevel < networkFeatureLevel &&
+          event.level >= networkFeatureLevel && { configuration: countingFirst(row.configuration) }),
       };
     case "ClusterRecovered":
       return recovered(row, event);

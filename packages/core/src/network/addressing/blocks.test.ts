@@ -1,18 +1,11 @@
 import { describe, expect, it } from "vitest";
-import {
-  blockCount,
-  blockOf,
-  defaultRange,
-  findFreeBlock,
-  instanceAddresses,
-  reservedAddresses,
-  sharedAddresses,
-} from "./blocks.ts";
+import { networkDefaults } from "../../config/network-settings.ts";
+import { blockCount, blockOf, findFreeBlock, instanceAddresses, reservedAddresses, sharedAddresses } from "./blocks.ts";
 
 describe("the private network's addresses", () => {
   it("the default range has three blocks for each of 5,000 nodes", () => {
-    expect(blockCount(defaultRange)).toBe(16_383);
-    expect(sharedAddresses(defaultRange)).toEqual({ gateway: "10.112.0.1", unidentified: "10.112.0.2" });
+    expect(blockCount(networkDefaults.range)).toBe(16_383);
+    expect(sharedAddresses(networkDefaults.range)).toEqual({ gateway: "10.112.0.1", unidentified: "10.112.0.2" });
   });
 
   it("a node's own addresses go to no instance", () => {
@@ -44,7 +37,10 @@ describe("the private network's addresses", () => {
   });
 
   it("another random number gives another block", () => {
-    expect([0, 4].map((random) => findFreeBlock(defaultRange, random, () => false))).toEqual(["10.112.0.64", "10.112.1.64"]);
+    expect([0, 4].map((random) => findFreeBlock(networkDefaults.range, random, () => false))).toEqual([
+      "10.112.0.64",
+      "10.112.1.64",
+    ]);
   });
 
   it.each(["fd00::/16", "10.0.0.0/26", "10.0.0.0"])("%s is no range", (range) => {

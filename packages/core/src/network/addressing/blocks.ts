@@ -1,8 +1,5 @@
 /** How the private network's range is divided: nodes get blocks, and instances single addresses. Agents load this file. */
-import { networkDefaults } from "../../config/network-settings.ts";
 import { ipText, parseIp, parseSubnet } from "../../kernel/ip.ts";
-
-export const defaultRange = networkDefaults.range;
 
 /** A block is written as its first address. WireGuard's lists name blocks, so a new instance rarely changes them. */
 export const blockPrefix = 26;

@@ -26,7 +26,7 @@ export function operate(scene: Scene, { machines, migrationsPerS, ordersPerS }: 
   // A name is used once, so a volume's id stands for one history of writes.
   const declare = (): string => {
     const name = `vm${scene.count("machines")}`;
-    insist(cluster, DeclareWorkload.of(name, { spec: drawMachine(draw) }));
+    insist(cluster, DeclareWorkload.of(name, { spec: drawMachine(draw, cluster.plan.privateNetwork !== undefined) }));
     return name;
   };
   const names: string[] = [];
@@ -67,9 +67,10 @@ export function operate(scene: Scene, { machines, migrationsPerS, ordersPerS }: 
   scene.repeat("giving up", 0.01, () => send(some(scene.rows.by(agents, "contact", "lost")).map(({ id }) => giveUp(id))));
 }
 
-function drawMachine(draw: Stream): WorkloadSpec {
+function drawMachine(draw: Stream, hasPort: boolean): WorkloadSpec {
   const onDrain = draw.pick([{}, {}, { onDrain: "migrate" }] as const);
-  return specOf({ replicas: 1, ...onDrain }, { ...machineTemplate, ...drawTemplate(draw) });
+  const ports = hasPort ? ([{ name: "sql", protocol: "tcp", to: 5432 }] as const) : [];
+  return specOf({ replicas: 1, ...onDrain }, { ...machineTemplate, ports, ...drawTemplate(draw) });
 }
 
 const drawTemplate = (draw: Stream): Partial<Template> => ({

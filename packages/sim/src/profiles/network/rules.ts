@@ -14,7 +14,7 @@ import type { Kernel, Router } from "./router.ts";
 import { carry } from "./wire.ts";
 
 /** The ports that callers try: every declared one of the run, and one that nobody declares. */
-export const triedPorts = [5432, 8000, 80, 22];
+export const triedPorts = [5432, 8000, 22];
 
 /** The setting that the operator writes every few seconds, each time after the one before has been committed. */
 export const tickSetting = "network-tick";
