@@ -41,6 +41,9 @@ const names = Object.keys(kinds);
 /** The last three belong to the operators of deployments and of migrations. */
 const usable = ["store", "till", "queue", "shipper", "web", "vm1", "vm2"];
 
+/** On every node, so that each has to follow a machine that migrates. */
+const monitor = specOf({ type: "daemon" }, { uses: ["vm1", "vm2", "vm3", "vm4"], waitFor: [] });
+
 export function operate(scene: Scene, { ordersPerS, exile }: NetworkRunPlan): void {
   const { cluster } = scene;
   const draw = cluster.stream("network/operator");
@@ -60,6 +63,7 @@ export function operate(scene: Scene, { ordersPerS, exile }: NetworkRunPlan): vo
     else if (mode === "counting" && draw.chance(0.1)) cluster.order(configure(scene, "enforcing"));
   });
   for (const name of names) scene.beforeEnd(draw.between(4_000, 10_000), () => cluster.order(declare(name)));
+  if (cluster.plan.migrations !== undefined) insist(cluster, DeclareWorkload.of("monitor", { spec: monitor }));
   scene.repeat("network orders", ordersPerS, () => cluster.order(draw.pick(orders)(draw.pick(names))));
   // The agents' operator replaces a revoked node at once, which would hide a peer that is kept.
   if (exile === null && scene.plan.removalsPerS > 0 && draw.chance(0.4))
