@@ -1,4 +1,4 @@
-/** Carries a packet as WireGuard does: to the peer with the longest prefix, by its key, and only if the receiver ties the source to the sender's key. */
+/** Carries a packet as WireGuard does: to the key with the longest prefix, and only if the receiver ties the source to the sender's key. */
 import { blockOf, blockPrefix } from "@aether/core/internal/network/addressing/blocks";
 import type { NetworkPlan, PlannedPeer } from "@aether/node/internal/agent/network/ports";
 import { findReceiver, mayLeave, type Packet } from "@aether/node/internal/agent/network/testing/packet-model";

@@ -12,7 +12,7 @@ import { jobs } from "@aether/node/internal/cluster/agent-sessions/testing/job-n
 const refusal = "needs a newer agent";
 const toJsonLine = (things: object): string => canonicalJson(things).replaceAll(/\n */g, "");
 
-/** Placements, successors, images, volumes, jobs, routing, migrations, the network and operation orders are left out: other rules check their effects. */
+/** The things of these nouns are left out: other rules check them, or their effects. */
 const uncomparedNouns = new Set([
   "placement",
   "successor",
