@@ -10,10 +10,10 @@ import { Operator } from "../../testing/operator.ts";
 const patiently = { timeout: 60_000, interval: 200 };
 const canMount = process.getuid?.() === 0 && spawnSync("unshare", ["--mount", "true"]).status === 0;
 
-/** It answers with the first text that it was ever sent. */
+/** It answers with the first row that it was ever sent. A client's question is no row, since another application may ask first. */
 const database = `net.createServer((socket) => socket.on("error", () => {}).on("data", (row) => {
-  if (!fs.existsSync("data/row")) fs.writeFileSync("data/row", row);
-  socket.end(fs.readFileSync("data/row"));
+  if (!fs.existsSync("data/row") && String(row).endsWith(" row")) fs.writeFileSync("data/row", row);
+  socket.end(fs.existsSync("data/row") ? fs.readFileSync("data/row") : "no row");
 })).listen(process.env.PORT, "127.0.0.1")`;
 
 const migration = `net.connect(...process.env.DB.split(":").toReversed()).on("data", () => process.exit(0)).write(process.env.ROW)`;
