@@ -118,8 +118,8 @@ describe("data at stake", { timeout: 400_000 }, () => {
     writeFileSync(join(folder, "db.toml"), `${keys(volumeName)}[[volumes]]\n${volume(volumeName)}`);
     return join(folder, "db.toml");
   }
-  function blueprint(name: string): string {
-    const service = `[[services]]\nname = "pg"\n${keys(name)}[[services.volumes]]\n${volume("data")}`;
+  function blueprint(name: string, volumeKeys = ""): string {
+    const service = `[[services]]\nname = "pg"\n${keys(name)}[[services.volumes]]\n${volume("data")}${volumeKeys}`;
     writeFileSync(join(operator.folder, `${name}.toml`), `name = "${name}"\n[deployment]\nhealthy_for = "0s"\n${service}`);
     return join(operator.folder, `${name}.toml`);
   }
@@ -158,10 +158,11 @@ describe("data at stake", { timeout: 400_000 }, () => {
   it("a removed application's data goes to another only by name", async () => {
     await aether(`deploy ${blueprint("one")}`);
     expect(await aether("app remove one --yes")).toMatch(leftUnused("pg.0.data"));
+    expect(await aether(`deploy ${blueprint("two")} --dry-run`)).toMatch(/pg starts with an empty volume.*from = "one\/pg"/);
+    const taking = blueprint("two", 'from = "one/pg"\n');
     const handedOver = "volume pg.0.data goes with its data from application one to application two";
-    expect(await aether(`deploy ${blueprint("two")} --dry-run`)).toContain(handedOver);
-    expect(await aether(`deploy ${blueprint("two")}`, exit.rejected)).toContain("aether volume remove pg.0.data");
-    await aether(`deploy ${blueprint("two")} --confirm-volume pg.0.data`);
+    expect(await aether(`deploy ${taking} --dry-run`)).toContain(handedOver);
+    await aether(`deploy ${taking}`);
     await expectWriter("pg", "one\n");
   });
 });

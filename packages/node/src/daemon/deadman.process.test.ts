@@ -332,7 +332,7 @@ describe("a watchdog", () => {
   });
 
   it("that was turned off holds singletons back until the cluster knows", async () => {
-    order(work, { ...placed(stubborn), "agent/box": { watchdog } }, clock.now() + longMs);
+    order(work, { ...placed(stubborn), "agent/box": { watchdog, labels: {} } }, clock.now() + longMs);
     await until(() => report()?.message === "it waits for the node's lease");
     expect(new Launcher(dataDir).runs({ id, folder: file("") })).toBe(false);
     await run();
