@@ -137,6 +137,18 @@ describe("an application's volume", () => {
     expect(site.volume()).toMatchObject({ fullName: "store/uploads", users: { length: 3 } });
   });
 
+  it.each([
+    ["refused", 1],
+    ["failed", 0],
+  ])("is forgotten at a refusal only if no user has run: after one that has %s, %i times", async (phase, times) => {
+    const site = new Shop();
+    for (const node of ["a1", "a2"]) site.box(node).reports = { phase: "starting" };
+    await site.deploy(volume() + user("web") + user("worker"));
+    site.report("web", { phase });
+    site.report("worker", { phase: "refused" });
+    expect(site.events("VolumeReleased")).toHaveLength(times);
+  });
+
   it("grows once", async () => {
     const site = await deployed();
     await site.deploy(shop().replace("1GiB", "2GiB"));
@@ -326,6 +338,19 @@ describe("its data", () => {
     site.receipt(replication!.node!, "ReportVolume", id, { index, leftovers: [], unpacked: true });
     await site.pass(5_000);
     expect([site.running(), site.nodes()]).toEqual(["web ×2, worker ×1", [replication?.node]]);
+  });
+
+  it("keeps its replica while a release that would not fit the replica's node can still be taken back", async () => {
+    const replicated = volume('replicate_every = "1m"');
+    const site = await deployed(replicated + user("web") + user("worker"));
+    const pinned = `constraints = { nodes = ["${site.volume().node}"] }\nenvironment = { RELEASE = "2" }`;
+    site.stopsTo = "stopping";
+    await site.deploy(replicated + user("web") + user("worker", pinned));
+    await site.pass(60_000);
+    expect(site.events("VolumeReplicaDropped")).toEqual([]);
+    site.stopsTo = "stopped";
+    await site.pass(60_000);
+    expect(site.events("VolumeReplicaDropped")).toHaveLength(1);
   });
 
   it("on shared storage is used on several nodes, which all see it and cannot take one snapshot", async () => {

@@ -1,4 +1,6 @@
-import { clientOf, once } from "../../base/context/api.ts";
+import { clientOf, once, type Api } from "../../base/context/api.ts";
+import { allItems } from "../../base/context/list-items.ts";
+import { volumesRoute } from "../../base/placement/volumes.ts";
 import { requireFeatureLevel } from "../../base/context/require-feature-level.ts";
 import type { Run } from "../../base/terminal/command.ts";
 import { confirmByName } from "../../base/terminal/confirm.ts";
@@ -18,7 +20,7 @@ export const run: Run = (call, shell) =>
     const readOwn = async () => (await readServices(api)).filter(({ application }) => application === name);
     // Anything but a preview with a lifetime gets the cluster's refusal, and no question before it.
     if ((await readOwn()).some(({ expiresAt }) => expiresAt !== undefined))
-      await confirmByName(shell, `this removes ${name}, and deletes its volumes and its own secrets`, name, call.switched("yes"));
+      await confirmByName(shell, await describeExpiry(api, name), name, call.switched("yes"));
     await clientOf(api).applications.expire(name, once());
     const checkRemoved = async () => {
       const left = (await readOwn()).map((service) => service.name);
@@ -36,3 +38,12 @@ export const run: Run = (call, shell) =>
     printResult(call, shell, { name, state }, `${name} is ${state}`);
     return exit.done;
   });
+
+async function describeExpiry(api: Api, application: string): Promise<string> {
+  const { items: volumes } = await allItems(api, volumesRoute, {});
+  const names = volumes.flatMap(({ fullName = "", deleting }) =>
+    !deleting && fullName.startsWith(`${application}/`) ? fullName : [],
+  );
+  const listed = names.length === 0 ? "" : ` (${names.join(", ")})`;
+  return `this removes ${application}, and deletes its volumes${listed} and its own secrets`;
+}

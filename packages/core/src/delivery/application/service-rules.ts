@@ -8,7 +8,8 @@ import { deploymentId, routesMax, runsTheSame, type ServiceRelease } from "../re
 import { fastRollout } from "../release/rollout.ts";
 import { portOfRoute } from "../release/route-ports.ts";
 import { isGuarded, withGuardsOf } from "../routing/guards.ts";
-import { routeText } from "../routing/spec.ts";
+import { isHttp } from "../routing/plan.ts";
+import { routeText, type Route } from "../routing/spec.ts";
 import { visibleWorkload } from "../../workloads/scheduler/tenant-visibility.ts";
 import { specRefusal } from "../../workloads/tenant/policy.ts";
 import { actorRefusal } from "../../cluster/cluster/access.ts";
@@ -107,12 +108,19 @@ function withPresentGuards(earlier: ServiceRelease, stable: ServiceRelease | nul
   const kept = earlier.routes.map((route) => withGuardsOf(route, guarded.get(routeText(route))));
   for (const route of kept) guarded.delete(routeText(route));
   // Without its own route, a guarded path would be served by the open route above it.
-  const added = [...guarded.values()].map((route) => {
-    const { to: _missing, ...toFirstPort } = route;
-    if (portOfRoute(earlier.spec.template.ports, route) !== undefined) return [route];
-    return "host" in toFirstPort ? [toFirstPort] : [];
-  });
-  return { ...earlier, routes: [...kept, ...added.flat()] };
+  const added = [...guarded.values()].flatMap((route) => leadToRoutedPort(earlier, route) ?? []);
+  return { ...earlier, routes: [...kept, ...added] };
+}
+
+/** A port that the release's own routes never led to may be a debugger's, so it gets no visitors. Undefined if no port is left. */
+function leadToRoutedPort({ routes, spec }: ServiceRelease, route: Route): Route | undefined {
+  const port = portOfRoute(spec.template.ports, route);
+  if (port !== undefined && routes.some((own) => portOfRoute(spec.template.ports, own) === port)) return route;
+  if (!isHttp(route)) return undefined;
+  const httpRoutes = routes.filter(isHttp);
+  const above = httpRoutes.find(({ host }) => host === route.host) ?? httpRoutes[0];
+  const { to: _unrouted, ...toFirstPort } = route;
+  return above && { ...toFirstPort, ...(above.to !== undefined && { to: above.to }) };
 }
 
 export function withService<C extends Command>(

@@ -9,7 +9,8 @@ import type { DomainEvent } from "../../kernel/event.ts";
 import { sees } from "../../kernel/tenancy.ts";
 import type { World } from "../../kernel/world.ts";
 import { applicationOwner, ownerOfVolume } from "../../storage/stakes/volume.ts";
-import { volumes, type Volume } from "../../storage/volume/state.ts";
+import { volumes, writerOf, type Volume } from "../../storage/volume/state.ts";
+import { shortNameOf } from "../../workloads/names/names.ts";
 import { inTenant, secretPathsOf } from "../../workloads/spec/secrets.ts";
 import { isReader, isStandalone } from "../../workloads/spec/storage.ts";
 import type { DeployApplication } from "../application/commands.ts";
@@ -61,8 +62,10 @@ export function planLifetime(
       .filter((entry) => !isReader(entry) && entry.volume === undefined)
       .map((entry) => (entry.ofApplication === undefined ? `${name}/${entry.name}` : entry.name)),
   );
+  const formerVolumes = present === undefined ? [] : listKeptVolumeNames(world, application);
+  const deleted = [...new Set([...ownVolumes, ...formerVolumes])];
   return {
-    answer: { lifetime: { spanMs, until: lifetime.until, volumes: [...new Set(ownVolumes)], secrets: listOwnSecrets(wanted) } },
+    answer: { lifetime: { spanMs, until: lifetime.until, volumes: deleted, secrets: listOwnSecrets(wanted) } },
     warnings: [],
     events: ids.map((id) => ServiceLifetimeSet.of(id, { lifetime })),
   };
@@ -87,7 +90,16 @@ export function listOwnSecrets({ name, parts }: Copy): readonly string[] {
   return [...new Set(paths)].toSorted();
 }
 
-/** It reads every volume, because no index knows owners. A preview asks twice in its life. Standalone volumes are never a preview's. */
+/** As SERVICE/VOLUME, or by the name of an application's volume. The end of a lifetime also deletes those that have left the blueprint. */
+const listKeptVolumeNames = (world: World, application: string): readonly string[] =>
+  listOwnVolumes(world, application)
+    .filter(({ row }) => row.wanted === "kept")
+    .map((volume) => {
+      const { id, row } = volume;
+      return row.shortName ?? `${row.keptAs ?? shortNameOf(world, writerOf(volume))}/${id.slice(id.lastIndexOf(".") + 1)}`;
+    });
+
+/** It reads every volume, because no index knows owners. Only previews ask. Standalone volumes are never a preview's. */
 export const listOwnVolumes = (world: World, application: string): readonly Volume[] =>
   [...world.all(volumes)].filter(
     (volume) => !isStandalone(volume.id) && ownerOfVolume(world, volume) === applicationOwner(application),

@@ -204,12 +204,16 @@ function evaluateAnswer(world: World, { spec, plan, needs, reservation }: MoveLo
   if (plan.volumes.some(({ id }) => spareCopyHolders(world, id).includes(node)))
     return noBid("it has not yet deleted an earlier copy");
   // The instance will follow its volumes, so another node must have its fixed ports free.
+  const ledger = new Ledger(world);
   const ports = node === plan.from ? [] : (plan.spec?.template.ports ?? []);
-  const takenPort = ports.find(({ host, protocol }) => host && new Ledger(world).isPortTaken(node, portKey(host, protocol)));
+  const takenPort = ports.find(({ host, protocol }) => host && ledger.isPortTaken(node, portKey(host, protocol)));
   if (takenPort !== undefined) return noBid(`another instance has port ${takenPort.host}`);
   const groupPorts = node === plan.from ? [] : portsOfGroup(groupOfVolume(world, spec.request.volume));
-  const takenGroupPort = groupPorts.find((port) => new Ledger(world).isPortTaken(node, port));
+  const takenGroupPort = groupPorts.find((port) => ledger.isPortTaken(node, port));
   if (takenGroupPort !== undefined) return noBid(`another instance has port ${takenGroupPort}`);
+  const ownPorts = ports.flatMap(({ host, protocol }) => (host === undefined ? [] : portKey(host, protocol)));
+  const entrancePort = [...ownPorts, ...groupPorts].find((port) => ledger.isEntrancePort(node, port));
+  if (entrancePort !== undefined) return noBid(`the entrance has port ${entrancePort}`);
 
   const demand = plan.volumes.reduce((sum, { to, sizeBytes }) => plus(sum, roomFor(to, sizeBytes)), reservation);
   const supply = { offer: answer.offer, reserved: sumAccount(world, "node", node).reserved, limits: candidate.profile.limits };

@@ -67,6 +67,13 @@ describe("a preview with a lifetime", () => {
     expect(doomed(bench)).toEqual(["shop-pr-12-db.0.data"]);
   });
 
+  it("also names a volume that has left its blueprint", () => {
+    const bench = withPreview();
+    const renamed = shopText().replace('name = "data"', 'name = "pgdata"');
+    const fields = { confirmVolumes: ["shop-pr-12-db.0.data"] };
+    expect(bench.deploy(renamed, { name, fields }).lifetime?.volumes).toEqual(["db/pgdata", "db/data"]);
+  });
+
   it("leaves a secret and a volume that somebody else uses", () => {
     const bench = withPreview();
     const reads = 'volumes = [{ name = "data", path = "data", size = "1GiB", from = "shop-pr-12-db", access = "read-only" }]';

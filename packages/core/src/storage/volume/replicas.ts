@@ -19,7 +19,7 @@ import {
 } from "../../workloads/scheduler/volume-failover.ts";
 import { VolumePromotionAbandoned, VolumePromotionOrdered, VolumeReplicaDropped } from "./events.ts";
 import { type Volume } from "./state.ts";
-import { findMismatch } from "../../workloads/scheduler/volume-group.ts";
+import { findMismatch, hasReleaseOnTrial } from "../../workloads/scheduler/volume-group.ts";
 import { groupOfVolume } from "../../workloads/scheduler/application-volumes.ts";
 
 /** A lost replica is replaced when a copy is overdue by so much. */
@@ -60,8 +60,10 @@ export function reviewReplica(world: World, volume: Volume, now: number): Domain
     if (replication === undefined) return VolumeReplicaDropped.of(id, { unwanted: true });
     const isOverdue = replica.copy === null || now > replica.copy.asOf + replication.everyMs + overdueMs;
     const isLost = isOverdue && world.get(agents, replica.node)?.row.contact === "lost";
-    const isUnfit = hasLeft || mismatch(holder, constraints) !== null || findMismatch(group, holder) !== undefined;
-    return isUnfit || isLost ? VolumeReplicaDropped.of(id, { unwanted: false }) : null;
+    if (hasLeft || isLost) return VolumeReplicaDropped.of(id, { unwanted: false });
+    const isUnfit = mismatch(holder, constraints) !== null || findMismatch(group, holder) !== undefined;
+    // A release on trial may be taken back, and the replica fits the one before it.
+    return isUnfit && !hasReleaseOnTrial(world, group) ? VolumeReplicaDropped.of(id, { unwanted: false }) : null;
   }
 
   const lossMs = estimateLossMs(world, volume, now) ?? Infinity;

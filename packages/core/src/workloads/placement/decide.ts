@@ -19,7 +19,7 @@ import type { VolumePaths } from "./report.ts";
 import { isActive, placements, runKey, withRebound, type PlacementRow } from "./state.ts";
 import { isFinal, type Phase } from "./transitions.ts";
 import { isCurrent, peersOf } from "../../storage/drbd/state.ts";
-import { isApplicationVolume, liveUsersOf } from "./volume-users.ts";
+import { isApplicationVolume, placementsOfUsers } from "./volume-users.ts";
 
 export const placementRules = [
   ReportPlacement.decidedBy((world, { id, stamp, state: { paths = [], lastLines = [], ...state } }, { actor }) => {
@@ -78,15 +78,18 @@ function volumeEvents(world: World, row: PlacementRow, phase: Phase): readonly D
   if (row.exclusive !== true) return [];
   const entries = (templateOf(world, row)?.volumes ?? []).filter((entry) => !isPlugged(entry));
   const unused = volumesOf(world, row.workload, row.slot, entries).filter((volume) => !volume.row.used);
-  const isLastUser = (id: string): boolean => liveUsersOf(world, id).length === 1;
   if (phase === "refused")
     return unused
       .filter(({ id, index }) =>
-        isApplicationVolume(world, id) ? isLastUser(id) : index === row.placed.index && !isStandalone(id),
+        isApplicationVolume(world, id) ? isOnlyUnrefusedUser(world, id) : index === row.placed.index && !isStandalone(id),
       )
       .map(({ id }) => VolumeReleased.of(id, {}));
   return phase === "running" || phase === "succeeded" ? unused.map(({ id }) => VolumeUsed.of(id, {})) : [];
 }
+
+/** A user that has failed may have written to the volume without ever being reported as running. */
+const isOnlyUnrefusedUser = (world: World, volume: string): boolean =>
+  placementsOfUsers(world, volume).filter(({ row }) => row.report?.state.phase !== "refused").length === 1;
 
 /** The first paths that are reported for a volume hold for its whole life. A node speaks only for the volumes that its placement writes to. */
 function pathEvents(world: World, row: PlacementRow, paths: readonly VolumePaths[]): readonly DomainEvent[] {

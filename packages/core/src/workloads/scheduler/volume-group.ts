@@ -49,6 +49,9 @@ export function membersOf(world: World, application: string): readonly Member[] 
   return [...ofServices, ...ofJobs];
 }
 
+export const hasReleaseOnTrial = (world: World, { members }: Group): boolean =>
+  members.some(({ id }) => deploymentsOf(world, id, "open").some(({ row }) => isForward(row.state)));
+
 /** The group that has one of these volumes. It has no members if none mounts them. */
 export function findGroup(world: World, application: string, volumeIds: readonly string[]): Group {
   const others = new Map(membersOf(world, application).map((member) => [member, localVolumesOf(world, member)]));

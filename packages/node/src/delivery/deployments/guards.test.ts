@@ -72,6 +72,18 @@ it("going back to an earlier release keeps the guards, and so does not end a mai
   });
 });
 
+it("going back opens no port that the earlier release did not route to", async () => {
+  const site = await upgradedSite();
+  await site.deploy(routed(2, `{ ${web}, to = "site" }`, 'ports = [{ name = "debug" }, { name = "site" }]'));
+  await site.pass(20_000);
+  const routes = `{ ${web} }, { ${web}, path = "/admin", password_secret = "staff" }`;
+  await site.deploy(routed(3, routes, 'ports = [{ name = "site" }]'));
+  await site.pass(20_000);
+  expect(site.refusal(RevertService.of("web", {}))).toBe("accepted");
+  await site.pass(30_000);
+  expect(site.world.get(services, "web")?.row.stable?.routes).toMatchObject([{ to: "site" }, { path: "/admin", to: "site" }]);
+});
+
 it("a tenant cannot put another's service into maintenance", async () => {
   const site = await upgradedSite();
   const command = SetRoutingMaintenance.of("web", { maintenance: { retryAfterMs: 60_000 } });
