@@ -2,11 +2,12 @@
  * The private network as the rest of the agent sees it. Its code is loaded with the first view that has the network, so an agent of a
  * cluster without one pays nothing. A node whose workloads are on loopback needs no router, and works as without the network.
  */
+import { isIPv4 } from "node:net";
 import { networkInterfaces } from "node:os";
 import { portPolicyInView } from "@aether/core/internal/cluster/cluster/view-key";
 import { isLoopback } from "@aether/core/internal/kernel/address";
 import { errorText } from "@aether/core/internal/kernel/text/error-text";
-import type { ReservedAddresses } from "@aether/core/internal/network/addressing/blocks";
+import { reservedAddresses, type ReservedAddresses } from "@aether/core/internal/network/addressing/blocks";
 import type { NetworkReport } from "@aether/core/internal/network/protocol/report";
 import {
   networkAddressesInView,
@@ -20,7 +21,7 @@ import type { LocatedTask } from "../workloads/resources/health-check.ts";
 import type { Task } from "../workloads/runtime/runtime.ts";
 import type { NodeNetwork } from "./node-network.ts";
 import type { HostEnvironment, Tunnels } from "./ports.ts";
-import { atOwnAddress, hasOwnInterface } from "../workloads/runtime/own-interface.ts";
+import { atOwnAddress } from "../workloads/runtime/own-interface.ts";
 
 /** `onChange`: the receipt may have changed, or the state of a path. */
 export type OpenNetwork = (
@@ -102,9 +103,13 @@ export class LazyNetwork {
     return (await this.tunnels.probePeers([name])).has(name);
   }
 
-  /** For checks and forwards. A task with an interface admits the agent only from the node's `agent` address. */
+  /** For checks and forwards. A task in the network admits the agent only from the node's `agent` address. */
   withSource(task: Task): LocatedTask {
-    return hasOwnInterface(task) ? { ...atOwnAddress(task), localAddress: this.sources()?.agent } : task;
+    // The view has that address before a restarted agent has read its router.
+    const block = this.settings && this.#view && networkNodesInView.get(this.#view, this.#options.node)?.blocks[0];
+    const located = atOwnAddress(task);
+    if (task.network === undefined || block === undefined || !isIPv4(located.host)) return located;
+    return { ...located, localAddress: reservedAddresses(block).agent };
   }
 
   /** The placement of this node that has the address. */

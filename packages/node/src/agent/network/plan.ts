@@ -1,4 +1,5 @@
 /** Turns a node's view and its attached tasks into the plan of its kernel. It is pure, so that the simulator reads the same plan. */
+import { portPolicyInView } from "@aether/core/internal/cluster/cluster/view-key";
 import { lastingPorts } from "@aether/core/internal/delivery/discovery/address";
 import { blockOf, blockPrefix, reservedAddresses } from "@aether/core/internal/network/addressing/blocks";
 import { groups, watchedGroups, type Group } from "@aether/core/internal/network/policy/groups";
@@ -30,6 +31,8 @@ export interface Attachment {
   readonly ports: Readonly<Record<string, number>>;
   /** By name, the port of the node for each one that is published. */
   readonly published: Readonly<Record<string, number>>;
+  /** The same for the private ports of a task with an interface, which have a number on the node only for `allow_from`. */
+  readonly allowed?: Readonly<Record<string, number>>;
 }
 
 type Addresses = readonly (readonly [address: string, value: NetworkAddressView])[];
@@ -57,6 +60,7 @@ export function planNetwork(
   return {
     index: view.epoch.index,
     settings,
+    allowFrom: portPolicyInView.entries(view)[0]?.[1].allowFrom ?? [],
     own: { ...reservedAddresses(firstBlock), name: node, view: own },
     peers: planPeers(nodes, addresses, node),
     ...planSets(watched, nodes, addresses, node),
@@ -81,7 +85,7 @@ function planInstance(address: string, value: NetworkAddressView, attachment: At
 }
 
 /** A client may know a port by any number that the file gives it. A number at which another port answers keeps that meaning. */
-function planPorts({ declaredPorts, ports, published }: Attachment, routed: readonly string[]): readonly PlannedPort[] {
+function planPorts({ declaredPorts, ports, published, allowed }: Attachment, routed: readonly string[]): readonly PlannedPort[] {
   const lasting = lastingPorts(declaredPorts);
   const keyOf = (protocol: string, number: number | undefined): string => `${protocol === "udp" ? "udp" : "tcp"} ${number}`;
   const taken = new Set(declaredPorts.map(({ name, protocol }) => keyOf(protocol, ports[name])));
@@ -95,12 +99,14 @@ function planPorts({ declaredPorts, ports, published }: Attachment, routed: read
       aliases.push(number);
     }
     const publishedPort = published[name];
+    const allowedPort = allowed?.[name];
     return {
       protocol: protocol === "udp" ? "udp" : "tcp",
       port,
       aliases,
       isRouted: routed.includes(name),
       ...(publishedPort !== undefined && { published: publishedPort }),
+      ...(allowedPort !== undefined && { allowed: allowedPort }),
     };
   });
 }

@@ -10,6 +10,8 @@ export interface NetworkPlan {
   /** Of the view that it was made from. */
   readonly index: number;
   readonly settings: NetworkSettings;
+  /** The addresses and subnets outside the network that reach private ports on the node. */
+  readonly allowFrom: readonly string[];
   readonly own: ReservedAddresses & { readonly name: string; readonly view: NetworkNodeView };
   readonly peers: readonly PlannedPeer[];
   /** The addresses in each group that an instance of this node admits or reaches. */
@@ -52,6 +54,8 @@ export interface PlannedPort {
   readonly isRouted: boolean;
   /** The port of the node at which everybody reaches it. */
   readonly published?: number;
+  /** For a private port of an instance with an interface: the port of the node at which `allowFrom` reaches it. */
+  readonly allowed?: number;
 }
 
 export type Transport = "tcp" | "udp";

@@ -1,7 +1,7 @@
 /**
  * The host's table. It tells the connections of tasks in the host's network from those of other programs, gives them their private
  * addresses, leads published ports to instances, and masquerades what instances send out. It grants no access: without it, all
- * programs of the host are unidentified, and routers drop them.
+ * programs of the host are unidentified, and routers drop them. When enforcing, it also keeps those programs from tasks' ports on the node.
  */
 import { parseIp } from "@aether/core/internal/kernel/ip";
 import { sharedAddresses } from "@aether/core/internal/network/addressing/blocks";
@@ -51,6 +51,7 @@ export function renderHostRules(table: string, plan: NetworkPlan, environment: H
       `type filter hook output priority ${priorities.identify}`,
       ...guardReserved(plan),
       ...tasks.flatMap(identifyProcess),
+      ...otherProgramRules(plan),
     ],
     input: inputRules(plan, environment),
     forward: [...forwardRules(plan, tasks), ...nodePortRules(plan, known)],
@@ -58,6 +59,7 @@ export function renderHostRules(table: string, plan: NetworkPlan, environment: H
     destinations_in: [`type nat hook prerouting priority ${priorities.destinations}`, "jump destinations"],
     destinations_out: [`type nat hook output priority ${priorities.destinations}`, "jump destinations"],
     sources: sourceRules(plan, tasks, environment),
+    private_ports: privatePortRules(plan),
     refuse: rejectRules,
     ...Object.fromEntries(tasks.map((task) => [taskChain(task), taskRules(task, plan, known)])),
   };
@@ -92,6 +94,43 @@ const guardReserved = ({ own }: NetworkPlan): readonly string[] => [
   `ip saddr ${own.direct} meta skuid != 0 drop`,
 ];
 
+/** Programs that are no task. The agent calls from its own address. A task at an IPv6 address cannot be called so, and admits root. */
+function otherProgramRules({ own, allowFrom, instances }: NetworkPlan): readonly string[] {
+  const ipv6Hosts = instances.flatMap(({ host }) => filterVersion(6, [host]));
+  // Docker's proxy dials the container for some callers of a published port.
+  const proxied = listContainerAddresses(instances.filter(({ ports }) => ports.some(({ published }) => published !== undefined)));
+  return [
+    "ct state != new accept",
+    `ip daddr ${lastingRange} accept`,
+    `ip saddr ${own.agent} meta skuid 0 accept`,
+    ...ruleWith(ipv6Hosts, (list) => `ip6 daddr ${list} meta skuid 0 accept`),
+    ...ruleWith(proxied, (list) => `ip daddr ${list} meta skuid 0 accept`),
+    ...filterVersion(4, allowFrom).map((subnet) => `ip saddr ${subnet} accept`),
+    ...filterVersion(6, allowFrom).map((subnet) => `ip6 saddr ${subnet} accept`),
+    "jump private_ports",
+  ];
+}
+
+/** Closes the tasks' private ports on the node to the host's own programs. The table of private ports closes them to everybody else. */
+function privatePortRules({ settings, instances }: NetworkPlan): readonly string[] {
+  if (settings.mode !== "enforcing") return [];
+  const onNode = instances.flatMap(({ link, ports }) =>
+    ports.flatMap(({ protocol, port, published, allowed }) => {
+      const number = link === "host" && published === undefined ? port : allowed;
+      return number === undefined ? [] : portText({ protocol, port: number });
+    }),
+  );
+  return [
+    ...ruleWith(onNode, (list) => `fib daddr type { local, broadcast, multicast } meta l4proto . th dport ${list} goto refuse`),
+    ...ruleWith(listContainerAddresses(instances), (list) => `ip daddr ${list} goto refuse`),
+  ];
+}
+
+const listContainerAddresses = (instances: readonly PlannedInstance[]): readonly string[] =>
+  instances.flatMap(({ identity }) =>
+    identity !== undefined && "source" in identity ? filterVersion(4, [identity.source]) : [],
+  );
+
 /** A task's first packet of each connection. In the mode counting, the same is counted and nothing is refused. */
 function taskRules(task: Identified, plan: NetworkPlan, environment: HostEnvironment): readonly string[] {
   const refuse = (match: string, reason: Refusal["reason"]): readonly string[] => [
@@ -103,10 +142,14 @@ function taskRules(task: Identified, plan: NetworkPlan, environment: HostEnviron
   const resolvers = filterVersion(4, environment.resolvers);
   return [
     `ct mark set ${markOf(task)}`,
-    // The router decides about these, also where `blocked` has a subnet around them.
-    `ip daddr { ${plan.settings.range}, ${lastingRange} } accept`,
+    // Other rules decide about these, also where `blocked` has a subnet around them.
+    `ip daddr ${lastingRange} accept`,
     ...ruleWith(declared, (list) => `${destination} ${list} accept`),
+    ...ruleWith(task.ports.map(portText), (list) => `fib daddr type local meta l4proto . th dport ${list} accept`),
     ...refuse(`${destination} @node_ports`, "not-used"),
+    // This comes first, since a program that listens on all addresses also answers at the host's own in the range.
+    "jump private_ports",
+    `ip daddr ${plan.settings.range} accept`,
     ...ruleWith(resolvers, (list) => `ip daddr ${list} meta l4proto { tcp, udp } th dport 53 accept`),
     ...filterVersion(4, plan.settings.blocked).flatMap((blocked) => refuse(`ip daddr ${blocked}`, "blocked")),
     ...filterVersion(6, plan.settings.mode === "enforcing" ? plan.settings.blocked : []).map(
@@ -167,10 +210,10 @@ function inputRules({ own, settings, instances }: NetworkPlan, { publicPorts, re
 }
 
 function destinationRules(plan: NetworkPlan, tasks: readonly Identified[], environment: HostEnvironment): readonly string[] {
-  const published = plan.instances
-    .filter(({ link, isHere }) => link !== "host" && isHere)
-    .flatMap(({ address, ports }) =>
-      ports.flatMap(({ protocol, port, published: number }) =>
+  const withInterface = plan.instances.filter(({ link, isHere }) => link !== "host" && isHere);
+  const mapPorts = (kind: "published" | "allowed") =>
+    withInterface.flatMap(({ address, ports }) =>
+      ports.flatMap(({ protocol, port, [kind]: number }) =>
         number === undefined ? [] : `${protocol} . ${number} : ${address} . ${port}`,
       ),
     );
@@ -181,8 +224,12 @@ function destinationRules(plan: NetworkPlan, tasks: readonly Identified[], envir
   });
   // The kernel routes nothing from a loopback address to another interface.
   const isForThisNode = "ip daddr != 127.0.0.0/8 ip daddr != 240.0.0.0/5 fib daddr type local";
+  const toInstance = (map: string): string => `${isForThisNode} dnat ip addr . port to meta l4proto . th dport map ${map}`;
   return [
-    ...ruleWith(published, (map) => `${isForThisNode} dnat ip addr . port to meta l4proto . th dport map ${map}`),
+    ...ruleWith(mapPorts("published"), toInstance),
+    ...filterVersion(4, plan.allowFrom).flatMap((subnet) =>
+      ruleWith(mapPorts("allowed"), (map) => `ip saddr ${subnet} ${toInstance(map)}`),
+    ),
     ...toPrivateAddress,
   ];
 }

@@ -146,13 +146,16 @@ function outsideRules({ settings, instances }: NetworkPlan, environment: HostEnv
  * A caller that this node knows is told of a wrong port. Any other is dropped without a word: its address may only be on its way here in a
  * view, and TCP then tries again.
  */
-function calleeRules(instance: PlannedInstance, { own }: NetworkPlan): readonly string[] {
+function calleeRules(instance: PlannedInstance, { own, settings, allowFrom }: NetworkPlan): readonly string[] {
   const admissions = admissionsOf(instance.groups);
   const published = instance.ports.filter((port) => port.published !== undefined);
+  const allowed = instance.ports.filter((port) => port.allowed !== undefined);
   return [
     ...admissions.flatMap((admission) => admissionRules(instance, admission)),
     ...acceptAtAnyPort(instance, `${caller} { ${own.agent}, ${instance.address} }`),
     ...acceptAt(published, `${caller} != 0.0.0.0`),
+    // A wide subnet, such as 10.0.0.0/8, must not open the port to the instances in the range.
+    ...filterVersion(4, allowFrom).flatMap((subnet) => acceptAt(allowed, `${caller} != ${settings.range} ${caller} ${subnet}`)),
     ...admissions.map(({ from }) => `${caller} @${groupSet(from)} ${refuse("port-not-declared")}`),
     // This ends an open connection whose caller has lost its access, also while the caller's node has a stale view.
     "ct state established meta l4proto tcp reject with tcp reset",

@@ -1,5 +1,5 @@
 /** Chooses how each task is joined to the node's router, and joins it (docs/internals/network/README.md#links). */
-import { portPolicyInView } from "@aether/core/internal/cluster/cluster/view-key";
+import { portPolicyInView, type PortPolicy } from "@aether/core/internal/cluster/cluster/view-key";
 import { sharedAddresses } from "@aether/core/internal/network/addressing/blocks";
 import type { NetworkLink } from "@aether/core/internal/network/protocol/report";
 import { migrationsInView } from "@aether/core/internal/workloads/migration/view-key";
@@ -67,8 +67,10 @@ export class NodeLinks implements TaskLinks {
 
   nodeTemplateOf(assignment: NodeAssignment, link = this.#linkOf(assignment)): Task["template"] {
     const { template } = assignment;
-    if (link === "host") return template;
-    const hidden = privatePortsOf(template, portPolicyInView.entries(this.#options.view())[0]?.[1].privatePorts === true);
+    const { privatePorts, allowFrom } = this.#policy();
+    // The hosts of `allow_from` are outside the network, and can dial only the node.
+    if (link === "host" || allowFrom.length > 0) return template;
+    const hidden = privatePortsOf(template, privatePorts);
     return { ...template, ports: template.ports.filter((port) => !hidden.includes(port)) };
   }
 
@@ -171,6 +173,9 @@ export class NodeLinks implements TaskLinks {
   #attachmentOf(task: Task): Attachment {
     const { id, workload, host, template, network } = task;
     const arrivesFrom = this.#sourceOf(task);
+    // A task without an interface is not attached again when the cluster begins to enforce, so its ports count as they will then.
+    const hidden = privatePortsOf(template, !hasOwnInterface(task) || this.#policy().privatePorts).map(({ name }) => name);
+    const onNode = Object.entries(task.ports);
     return {
       placement: id,
       ...(arrivesFrom !== undefined && { arrivesFrom }),
@@ -180,8 +185,13 @@ export class NodeLinks implements TaskLinks {
       internet: template.internet !== false,
       declaredPorts: template.ports,
       ports: atOwnAddress(task).ports,
-      published: hasOwnInterface(task) ? task.ports : {},
+      published: Object.fromEntries(onNode.filter(([name]) => !hidden.includes(name))),
+      ...(hasOwnInterface(task) && { allowed: Object.fromEntries(onNode.filter(([name]) => hidden.includes(name))) }),
     };
+  }
+
+  #policy(): PortPolicy {
+    return portPolicyInView.entries(this.#options.view())[0]?.[1] ?? { privatePorts: false, allowFrom: [] };
   }
 
   async #joinInterface(task: Task, request: Exclude<NetworkJoin, { kind: "host" }>): Promise<void> {

@@ -195,6 +195,7 @@ describe.skipIf(!canMakeSite)("a node's private ports", { timeout: 90_000 }, () 
     rig.obey({ privatePorts: true, network: { ...network, mode: "enforcing" } });
     await rig.ports.check();
     expect(await site.reached("peer", allTargets)).toEqual(publicTargets);
+    expect(await site.reached("container", privateOverIpv4)).toEqual([]);
     rig.obey({ privatePorts: true, network: { ...network, mode: "counting" } });
     await rig.ports.check();
     expect(await site.reached("peer", allTargets)).toEqual(allTargets);

@@ -83,7 +83,7 @@ function preroutingRules(tenants: readonly TenantAccess[]): readonly string[] {
  * This node's containers call from their own addresses. Those count only on the interface that leads to them.
  *
  * The router of the private network has checked its callers itself. While that network is enforced, other nodes must come through it, and
- * keep only the connections that they have.
+ * keep only the connections that they have. So do containers, unless the network's table has checked the call, and marked it.
  */
 function fromNodesRules(mode: NetworkMode | undefined): readonly string[] {
   const state = mode === "enforcing" ? "ct state established " : "";
@@ -92,8 +92,9 @@ function fromNodesRules(mode: NetworkMode | undefined): readonly string[] {
     ...families.flatMap(({ match, version }) => [
       `${state}${match} saddr @nodes${version} ${match} daddr @nodes${version} accept`,
       `${match} saddr @allowed${version} accept`,
-      `${match} saddr @containers${version} fib saddr . iif oif exists accept`,
+      `${match} saddr @containers${version} fib saddr . iif oif exists ${state}accept`,
     ]),
+    ...(mode === "enforcing" ? ["ip saddr @containers4 fib saddr . iif oif exists ct mark != 0 accept"] : []),
     "counter drop",
   ];
 }

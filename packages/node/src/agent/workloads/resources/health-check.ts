@@ -13,7 +13,7 @@ import { redactedExcerpt } from "./check-output.ts";
 import { withSecrets } from "./secrets.ts";
 import type { TaskSecrets } from "./task-secrets.ts";
 
-/** A task with an interface admits the agent only from `localAddress`. */
+/** A task in the private network admits the agent only from `localAddress`. */
 export type LocatedTask = Task & { readonly localAddress?: string | undefined };
 
 type Secrets = Pick<TaskSecrets, "of" | "valuesOf">;

@@ -44,7 +44,7 @@ export class Members {
     });
     const own = { ...this.addressesOf(name), name, view: this.#viewOf(name) };
     const settings = { mode: "enforcing", range, port: 7401, blocked: [] } as const;
-    return { index: this.index, settings, own, peers, sets: {}, relaySets: {}, instances: [] };
+    return { index: this.index, settings, allowFrom: [], own, peers, sets: {}, relaySets: {}, instances: [] };
   }
 
   #viewOf(name: string): NetworkNodeView {

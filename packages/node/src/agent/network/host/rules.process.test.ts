@@ -1,0 +1,147 @@
+/** One real router and its host in network namespaces, as the host's other programs and its neighbours meet them. */
+import { existsSync, mkdirSync, rmdirSync } from "node:fs";
+import { groups } from "@aether/core/internal/network/policy/groups";
+import type { NetworkSettings } from "@aether/core/internal/network/protocol/view-key";
+import { afterAll, beforeAll, describe, expect, it } from "vitest";
+import type { NodeNetwork } from "../node-network.ts";
+import type { Attachment } from "../plan.ts";
+import { Programs } from "../programs.ts";
+import { canMakeSite, lanAddresses, Site } from "../testing/site.ts";
+
+const node = lanAddresses.n1;
+const agentAddress = "10.112.1.4";
+/** `db` and `other` are processes, `legacy` is a container on the engine's bridge, and `web` has an interface. */
+const instances = {
+  db: { address: "10.112.1.10", groups: [groups.service(null, "db")] },
+  other: { address: "10.112.1.11", groups: [] },
+  legacy: { address: "10.112.1.12", groups: [] },
+  web: { address: "10.112.1.13", groups: [groups.uses(null, "db")] },
+};
+const environment = { lasting: [], nodePorts: [], hostAddresses: [node], publicPorts: [], resolvers: [] };
+
+const site = new Site();
+let agent: NodeNetwork;
+
+const cgroupOf = (name: string): string =>
+  `${existsSync("/sys/fs/cgroup/unified") ? "unified/" : ""}aether-host-test-${process.pid}-${name}`;
+function asProcess(name: string): Programs {
+  const joinCgroup = ["sh", "-c", `echo 0 >/sys/fs/cgroup/${cgroupOf(name)}/cgroup.procs && exec "$@"`, "sh"];
+  return new Programs([...joinCgroup, ...site.host("n1").prefix]);
+}
+
+function obey(mode: NetworkSettings["mode"], allowFrom: readonly string[] = []): Promise<void> {
+  const addresses = Object.entries(instances).map(([name, { address, groups: own }]) => [
+    `network-address/${address}`,
+    { placement: `${name}.0.1`, node: "n1", groups: own },
+  ]);
+  const things = {
+    "cluster/test": { privatePorts: true, allowFrom, network: { mode, range: "10.112.0.0/12", port: 7401, blocked: [] } },
+    "network-node/n1": { blocks: ["10.112.1.0"], endpoints: [] },
+    ...(Object.fromEntries(addresses) as object),
+  };
+  return agent.obey({ epoch: { generation: 1, index: 1 }, things });
+}
+
+function attach(workload: keyof typeof instances, more: Partial<Attachment>): Promise<unknown> {
+  const attachment: Attachment = {
+    placement: `${workload}.0.1`,
+    workload,
+    link: "host",
+    host: node,
+    internet: true,
+    declaredPorts: ["main", "open"].map((name) => ({ name, protocol: "tcp" })),
+    ports: {},
+    published: {},
+    ...more,
+  };
+  return agent.attach(attachment, attachment.link === "veth" ? { kind: "veth" } : undefined);
+}
+
+async function expectCalls(place: Programs, outcomes: Record<string, unknown>, source?: string): Promise<void> {
+  expect(await site.call(place, Object.keys(outcomes), source)).toEqual(outcomes);
+}
+
+/** Gives the node a further interface, with one host behind it at SUBNET.2. */
+async function addNetwork(device: string, host: string, subnet: string): Promise<void> {
+  const link = `link add name ${device} up type veth peer name eth0 netns ${host}`;
+  await site.host("n1").ip([`netns add ${host}`, link, `address add ${subnet}.1/24 dev ${device}`]);
+  await site.host(host).ip(["link set eth0 up", `address add ${subnet}.2/24 dev eth0`, `route add default via ${subnet}.1`]);
+}
+
+describe.skipIf(!canMakeSite)("the host of a router", () => {
+  beforeAll(async () => {
+    await site.open();
+    for (const name of ["db", "other"]) mkdirSync(`/sys/fs/cgroup/${cgroupOf(name)}`);
+    await site.host("n1").setNet({ "ipv4/ip_forward": 0 });
+    await addNetwork("podman0", "container", "10.89.0");
+    await addNetwork("eth1", "storage", "198.51.100");
+    await site.host("stranger").ip([`route add default via ${node}`]);
+    agent = site.startAgent("n1", () => environment);
+    await obey("enforcing");
+    await Promise.all([
+      attach("db", { identity: { cgroup: cgroupOf("db") }, ports: { main: 25_000, open: 8080 }, published: { open: 8080 } }),
+      attach("other", { identity: { cgroup: cgroupOf("other") } }),
+      attach("legacy", { identity: { source: "10.89.0.2" }, ports: { main: 26_000 } }),
+      attach("web", { link: "veth", ports: { main: 5432 }, allowed: { main: 27_000 } }),
+    ]);
+    await Promise.all([
+      site.serve(site.host("n1"), [25_000, 8080]),
+      ...["container", "storage", "stranger"].map((name) => site.serve(site.host(name), [5432])),
+      site.serve(site.instance("n1", "web.0.1"), [5432]),
+    ]);
+  });
+
+  afterAll(async () => {
+    await agent.close();
+    await site.removeNetwork("n1");
+    site.close();
+    for (const name of ["db", "other"]) rmdirSync(`/sys/fs/cgroup/${cgroupOf(name)}`);
+  });
+
+  it("keeps its programs and other tasks from the private port of a task without an interface, at any of its addresses", async () => {
+    const closed = { [`tcp:${node}:25000`]: "refused", [`tcp:${agentAddress}:25000`]: "refused" };
+    const ofProgram = {
+      ...closed,
+      "tcp:127.0.0.1:25000": "refused",
+      "tcp:10.89.0.2:5432": "refused",
+      [`tcp:${node}:8080`]: node,
+    };
+    await Promise.all([
+      expectCalls(site.host("n1"), ofProgram, node),
+      expectCalls(asProcess("other"), ofProgram),
+      expectCalls(site.host("container"), { ...closed, [`tcp:${node}:8080`]: "10.89.0.2" }),
+    ]);
+  });
+
+  it("admits there the task itself, the agent, and its users", async () => {
+    await Promise.all([
+      expectCalls(asProcess("db"), { "tcp:127.0.0.1:25000": "127.0.0.1", [`tcp:${node}:25000`]: node }),
+      expectCalls(site.host("n1"), { [`tcp:${node}:25000`]: agentAddress }, agentAddress),
+      expectCalls(site.instance("n1", "web.0.1"), {
+        [`tcp:${instances.db.address}:25000`]: "10.112.1.1",
+        [`tcp:${node}:8080`]: instances.web.address,
+      }),
+    ]);
+  });
+
+  it("admits all its programs there while the cluster only counts, and those of allow_from always", async () => {
+    await obey("counting");
+    await expectCalls(site.host("n1"), { [`tcp:${node}:25000`]: node });
+    await obey("enforcing", ["127.0.0.1"]);
+    await expectCalls(site.host("n1"), { "tcp:127.0.0.1:25000": "127.0.0.1", [`tcp:${node}:25000`]: "refused" });
+  });
+
+  it("leads the hosts of allow_from to an instance with an interface, and nobody else", async () => {
+    const target = `tcp:${node}:27000`;
+    await obey("enforcing", [lanAddresses.stranger, "10.0.0.0/8"]);
+    await Promise.all([
+      expectCalls(site.host("stranger"), { [target]: lanAddresses.stranger }),
+      expectCalls(site.host("n2"), { [target]: "refused" }),
+      expectCalls(asProcess("other"), { [target]: "refused" }),
+      expectCalls(site.host("n1"), { [`tcp:${instances.web.address}:5432`]: "silent" }),
+    ]);
+    const held = await site.hold(site.host("stranger"), node, 27_000);
+    await obey("enforcing");
+    await expect.poll(() => held.exitCode).toBe(0);
+  });
+});
