@@ -1,4 +1,5 @@
 import type { EndpointRow } from "@aether/core/internal/delivery/discovery/endpoint";
+import type { PlacementReport } from "@aether/core/internal/workloads/placement/report";
 import { describe, expect, it } from "vitest";
 import { Directory } from "./directory.ts";
 import { types } from "./wire.ts";
@@ -36,4 +37,19 @@ describe("a service of an application", () => {
     take({}, [second]);
     expect(["back.service", "back-r2.service", "default.pool"].map(count)).toEqual([0, 0, 0]);
   });
+});
+
+it("an instance that drains on this node serves until another does, and one that has failed does not", () => {
+  const [old, next] = ["db.0.00000001", "db.0.00000002"];
+  let report = { phase: "stopping", health: "healthy" } as PlacementReport;
+  const directory = new Directory((id) => (id === old ? report : undefined));
+  const list = () => directory.instancesOf("db", null).map(({ id }) => id);
+  directory.take({ whole: true, things: { [`endpoint/${old}`]: row(1) }, removed: [] });
+  expect(list()).toEqual([old]);
+  expect(directory.zone().lookUp(null, "db.service.aether", types.SRV)?.answers).toHaveLength(1);
+  report = { ...report, health: "unhealthy" };
+  expect(list()).toEqual([]);
+  report = { ...report, health: "healthy" };
+  directory.take({ whole: false, things: { [`endpoint/${next}`]: row(2) }, removed: [] });
+  expect(list()).toEqual([next]);
 });

@@ -199,9 +199,20 @@ export class Directory {
     return Object.fromEntries(names.map((name) => [name, this.things.get(name)]));
   }
 
-  /** An instance on another node has no report here, and counts as healthy while it is broadcast. */
+  /** The order to stop can come before the successor's endpoint. The instance drains while it is listed, so it serves until then. */
   #serves({ id }: Endpoint): boolean {
+    const state = this.#stateOf(id);
+    if (state !== "draining") return state === "ready";
+    const siblings = this.#services.get(id.slice(0, id.indexOf("."))) ?? [];
+    return siblings.every((sibling) => this.#stateOf(sibling.id) !== "ready");
+  }
+
+  /** An instance on another node has no report here, and counts as ready while it is broadcast. */
+  #stateOf(id: string): "ready" | "draining" | "down" {
     const report = this.#reportOf(id);
-    return report === undefined || (report.phase === "running" && (report.health === "healthy" || report.health === "unchecked"));
+    if (report === undefined) return "ready";
+    if (report.health !== "healthy" && report.health !== "unchecked") return "down";
+    if (report.phase === "running") return "ready";
+    return report.phase === "stopping" ? "draining" : "down";
   }
 }
