@@ -148,7 +148,8 @@ function putControl(o: DebianOptions, tree: string): void {
     `Installed-Size: ${kibibytes}`,
     // What the node binary and the modules are linked with.
     "Depends: adduser, libc6 (>= 2.28), libgcc-s1, libstdc++6 (>= 7)",
-    "Recommends: ca-certificates, git, iproute2, nftables, openssh-client",
+    "Recommends: ca-certificates, conntrack, git, iproute2, nftables, openssh-client, wireguard-tools",
+    "Suggests: wireguard-go",
     "Section: admin",
     "Priority: optional",
     `Description: ${description.split(":")[0]?.replace(/^A /, "")}`,

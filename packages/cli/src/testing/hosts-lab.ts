@@ -11,8 +11,8 @@ if (obstacle !== null) {
   );
   process.exit(1);
 }
-process.stderr.write("starting five Debian machines; the first time takes a minute\n");
-const lab = await HostsLab.open(["alpha", "beta", "gamma", "delta", "epsilon"].map((name) => ({ name })));
+process.stderr.write("starting five Debian machines; the first time takes two minutes\n");
+const lab = await HostsLab.open(["alpha", "beta", "gamma", "delta", "epsilon"].map((name) => ({ name, engine: "podman" })));
 lab.wrap("aether", [process.execPath, builtCommand]);
 process.stdout.write(`# alpha, beta, gamma, delta and epsilon are 192.0.2.11 to 15 and 2001:db8::11 to 15.
 # Users: root, admin (sudo), careful (sudo with the password ${sudoPassword}), guest (no sudo).

@@ -7,11 +7,12 @@ import type { Host } from "@aether/core/internal/config/hosts-settings";
 import { CloudFailure } from "../contract/failure.ts";
 import { passed, refused, warned } from "../contract/preflight.ts";
 import type { PreflightCheck } from "../contract/provider.ts";
-import { gatherFacts } from "./facts.ts";
+import { gatherFacts, type HostFacts } from "./facts.ts";
 import { asAnswer, remedies } from "./failure.ts";
 import type { HostInstances } from "./instances.ts";
 import { daemonOn, dialFrom, dialFromHere, listenOn, routeOf, type Listener } from "./port-checks.ts";
 import { isOn } from "./power.ts";
+import { checkTunnelPort } from "./tunnel-checks.ts";
 import { checkHostFacts } from "./verdicts.ts";
 
 export const hostCheckNames: readonly string[] = [
@@ -20,6 +21,8 @@ export const hostCheckNames: readonly string[] = [
   "architecture",
   "systemd",
   "nftables",
+  "wireguard",
+  "containers",
   "rsync",
   "memory",
   "disk",
@@ -30,14 +33,22 @@ export const hostCheckNames: readonly string[] = [
   "power",
   "port",
   "peers",
+  "tunnel port",
 ];
 
 export interface HostCheck extends PreflightCheck {
   readonly host: string;
 }
 
+/** Given for hosts that get an agent. */
+export interface WorkloadNeeds {
+  /** The private network's UDP port; absent while the network is off. */
+  readonly tunnelPort: number | undefined;
+}
+
 interface Examined {
   readonly host: Host;
+  readonly facts?: HostFacts;
   readonly checks: readonly PreflightCheck[];
   /** Whether we can log in there, to test its connections to the others. */
   readonly canDial: boolean;
@@ -54,8 +65,10 @@ export async function checkHosts(
   hosts: readonly Host[],
   members: readonly Host[],
   role: "member" | "agent" = "member",
+  needs?: WorkloadNeeds,
 ): Promise<readonly HostCheck[]> {
-  const examined = await Promise.all(hosts.map((host) => examine(instances, host, role === "member")));
+  const hasPrivateNetwork = needs?.tunnelPort !== undefined;
+  const examined = await Promise.all(hosts.map((host) => examine(instances, host, role === "member", hasPrivateNetwork)));
   const listeners = examined.flatMap(({ listener }) => listener ?? []);
   const running = members.map((host): Examined => ({ host, checks: [], canDial: host.login !== null, listener: null }));
   try {
@@ -70,13 +83,45 @@ export async function checkHosts(
         : [];
       return [...checks, ...peers].map((check) => ({ host: host.name, ...check }));
     });
-    return (await Promise.all(checksByHost)).flat();
+    const checks = (await Promise.all(checksByHost)).flat();
+    if (needs === undefined) return checks;
+    const engines = members.length === 0 ? checkContainerEngines(examined) : [];
+    return [...checks, ...(await checkTunnels(instances, examined, running, needs)), ...engines];
   } finally {
     await Promise.all(listeners.map((listener) => listener.close()));
   }
 }
 
-async function examine(instances: HostInstances, host: Host, listens: boolean): Promise<Examined> {
+/** One warning for a new cluster in which no container could run. */
+function checkContainerEngines(examined: readonly Examined[]): readonly HostCheck[] {
+  const [first] = examined;
+  if (first === undefined || examined.some(({ facts }) => facts?.containerEngine !== "")) return [];
+  const detail = "no machine has podman or Docker, so no container and no Compose project can run";
+  return [
+    {
+      host: first.host.name,
+      ...warned("containers", detail, "run on each: sudo apt-get install podman (or dnf install podman)"),
+    },
+  ];
+}
+
+async function checkTunnels(
+  { options }: HostInstances,
+  examined: readonly Examined[],
+  running: readonly Examined[],
+  { tunnelPort }: WorkloadNeeds,
+): Promise<readonly HostCheck[]> {
+  if (tunnelPort === undefined) return [];
+  // A host whose node runs has the port in use.
+  const fresh = examined.filter(({ facts }) => facts?.isActive === false).map(({ host }) => host);
+  const others = [...examined, ...running]
+    .filter(({ host, canDial }) => canDial && !fresh.includes(host))
+    .map(({ host }) => host);
+  const checks = await checkTunnelPort(options.logins, tunnelPort, fresh, fresh.length === 0 ? [] : others);
+  return [...checks].map(([host, check]) => ({ host: host.name, ...check }));
+}
+
+async function examine(instances: HostInstances, host: Host, listens: boolean, hasPrivateNetwork: boolean): Promise<Examined> {
   const { logins, settings } = instances.options;
   const withoutLogin = (check: PreflightCheck): Examined => ({ host, checks: [check], canDial: false, listener: null });
   if (host.login === null)
@@ -90,14 +135,14 @@ async function examine(instances: HostInstances, host: Host, listens: boolean): 
   const expected = { arch: host.bundle === null ? process.arch : null, installations: await instances.records(), otherHosts };
   const checks = [
     passed("login", `ssh ${host.login}`),
-    ...checkHostFacts(facts, expected),
+    ...checkHostFacts(facts, { ...expected, hasPrivateNetwork }),
     ...(host.bundle === null ? [] : [checkBundle(host.bundle)]),
     ...(host.powerCommand === null ? [] : [await checkPower(instances, host)]),
   ];
-  if (!listens) return { host, checks, canDial: true, listener: null };
+  if (!listens) return { host, facts, checks, canDial: true, listener: null };
   const listener = facts.isActive ? daemonOn(host) : await listenOn(logins, host, settings.nodePort);
   checks.push(await checkPort(host, listener));
-  return { host, checks, canDial: true, listener: typeof listener === "string" ? null : listener };
+  return { host, facts, checks, canDial: true, listener: typeof listener === "string" ? null : listener };
 }
 
 const checkBundle = (path: string): PreflightCheck =>

@@ -2,6 +2,7 @@
 import type { Host } from "@aether/core/internal/config/hosts-settings";
 import { parseClaim, type Installation } from "./installations.ts";
 import type { Logins } from "./logins.ts";
+import { findPackagesScript, kernelHasWireguard } from "./network-packages.ts";
 import { plainLines } from "./program.ts";
 import { claimFile, leftoversFunction, preamble } from "./scripts.ts";
 
@@ -14,6 +15,15 @@ export interface HostFacts {
   readonly missing: string;
   /** Whether it has nft, with which an agent keeps ports private. */
   readonly hasNftables: boolean;
+  /** The packages of the private network that it lacks, without wireguard-go. */
+  readonly missingPackages: string;
+  readonly wireguard: "kernel" | "wireguard-go" | "none";
+  /** Whether it has /dev/net/tun, which wireguard-go needs. */
+  readonly hasTun: boolean;
+  /** Whether it has apt-get or dnf. */
+  readonly hasPackageManager: boolean;
+  /** "podman" or "docker"; "" for neither. */
+  readonly containerEngine: string;
   /** Whether it has rsync, with which volumes migrate. */
   readonly hasRsync: boolean;
   /** As `uname -m` says it. */
@@ -49,6 +59,12 @@ for tool in bash flock find gzip sha256sum tar timeout useradd; do command -v $t
 ldconfig -p | grep -qF libstdc++.so.6 || missing="$missing libstdc++"
 echo "missing=$missing"
 command -v nft >/dev/null && echo nftables=yes
+${findPackagesScript("wireguard")}
+echo "packages=$packages"
+if ${kernelHasWireguard}; then echo wireguard=kernel; elif has wireguard-go; then echo wireguard=wireguard-go; fi
+[ -c /dev/net/tun ] && echo tun=yes
+{ has apt-get || has dnf; } && echo manager=yes
+for engine in podman docker; do has $engine && echo "engine=$engine"; done
 command -v rsync >/dev/null && echo rsync=yes
 echo "processor=$(uname -m)"
 [ -d /run/systemd/system ] && echo "systemd=$(systemctl --version | sed -n '1s/^systemd //p')"
@@ -77,6 +93,11 @@ export async function gatherFacts(logins: Logins, host: Host): Promise<HostFacts
     libc: text("libc"),
     missing: text("missing"),
     hasNftables: text("nftables") === "yes",
+    missingPackages: text("packages"),
+    wireguard: (["kernel", "wireguard-go"] as const).find((engine) => engine === text("wireguard")) ?? "none",
+    hasTun: text("tun") === "yes",
+    hasPackageManager: text("manager") === "yes",
+    containerEngine: text("engine"),
     hasRsync: text("rsync") === "yes",
     processor: text("processor"),
     systemd: number("systemd"),

@@ -7,6 +7,11 @@ const fit: HostFacts = {
   libc: "glibc 2.36",
   missing: "",
   hasNftables: true,
+  missingPackages: "",
+  wireguard: "kernel",
+  hasTun: true,
+  hasPackageManager: true,
+  containerEngine: "podman",
   hasRsync: true,
   processor: "x86_64",
   systemd: 252,
@@ -49,4 +54,21 @@ it.each<[Partial<HostFacts>, string]>([
     ({ verdict }) => verdict !== "ok",
   );
   expect(doubts.map(({ check, verdict }) => `${check} ${verdict}`).join()).toBe(expected);
+});
+
+it.each<[Partial<HostFacts>, string]>([
+  [{}, "ok: in the kernel"],
+  [{ missingPackages: "wireguard-tools" }, "warning: not installed: wireguard-tools"],
+  [{ missingPackages: "nftables", hasPackageManager: false }, "no: not installed: nftables"],
+  [{ wireguard: "none" }, "warning: not installed: wireguard-go"],
+  [{ wireguard: "none", missingPackages: "iproute2", hasTun: false }, "warning: not installed: iproute2"],
+  [{ wireguard: "wireguard-go" }, "warning: the kernel has no WireGuard, so the slower wireguard-go is used"],
+  [{ wireguard: "wireguard-go", hasTun: false }, "no: the kernel has no WireGuard, and wireguard-go needs /dev/net/tun"],
+])("for the private network, a host with %o gets %s", (facts, expected) => {
+  const checks = checkHostFacts(
+    { ...fit, ...facts },
+    { arch: "x64", installations: [], otherHosts: [], hasPrivateNetwork: true },
+  );
+  const found = checks.find(({ check }) => check === "wireguard");
+  expect(`${found?.verdict}: ${found?.detail}`).toBe(expected);
 });

@@ -14,12 +14,23 @@ export interface Expected {
   readonly installations: readonly Installation[];
   /** The names of the rest of the inventory. */
   readonly otherHosts: readonly string[];
+  /** Whether the host gets an agent in a cluster with the private network. */
+  readonly hasPrivateNetwork?: boolean;
 }
 
 export const checkHostFacts = (facts: HostFacts, expected: Expected): readonly PreflightCheck[] =>
-  [distribution, architecture, systemd, nftables, rsync, memory, disk, syncTime, clock, leftovers].map((evaluate) =>
-    evaluate(facts, expected),
-  );
+  [
+    distribution,
+    architecture,
+    systemd,
+    expected.hasPrivateNetwork === true ? wireguard : nftables,
+    rsync,
+    memory,
+    disk,
+    syncTime,
+    clock,
+    leftovers,
+  ].map((evaluate) => evaluate(facts, expected));
 
 const mib = 1024;
 const gib = 1024 * mib;
@@ -56,6 +67,27 @@ function nftables({ hasNftables }: HostFacts): PreflightCheck {
   if (hasNftables) return passed("nftables", "installed");
   const hint = "run there: sudo apt-get install nftables (or dnf install nftables)";
   return warned("nftables", "not installed, so this machine will run no workload that has a private port", hint);
+}
+
+/** What a package manager can bring is only a warning, since it is installed before the node is. */
+function wireguard({ missingPackages, wireguard: engine, hasTun, hasPackageManager }: HostFacts): PreflightCheck {
+  const check = "wireguard";
+  const without = `or do without the private network: [network] mode = "off"`;
+  // The kernel is asked with `ip`, so without that program nothing is known of it.
+  const isKernelKnown = !missingPackages.includes("iproute");
+  if (engine !== "kernel" && isKernelKnown && !hasTun)
+    return refused(
+      check,
+      "the kernel has no WireGuard, and wireguard-go needs /dev/net/tun",
+      `boot Linux 5.6 or later, ${without}`,
+    );
+  const missing = `${missingPackages} ${engine === "none" && isKernelKnown ? "wireguard-go" : ""}`.trim();
+  if (missing !== "")
+    return hasPackageManager
+      ? warned(check, `not installed: ${missing}`, "Aether installs them with the node, from the machine's package sources")
+      : refused(check, `not installed: ${missing}`, `install them, ${without}`);
+  if (engine === "kernel") return passed(check, "in the kernel");
+  return warned(check, "the kernel has no WireGuard, so the slower wireguard-go is used", "for speed, boot Linux 5.6 or later");
 }
 
 /** Only a warning: nothing needs it until a volume is to move. */

@@ -69,7 +69,7 @@ const members = struct({
     "true",
     memberRoleDefault,
     "Whether members that run workloads also take the traffic of services: on ports 80 and 443, or on this computer on the first free " +
-      "ones from 8080 and 8443 on. Firewalls must let these in, and ports 20000 to 31999 between the nodes.",
+      "ones from 8080 and 8443 on. Firewalls must let these in. Without the private network, they must also open ports 20000 to 31999 between the nodes.",
   ),
 });
 
@@ -95,7 +95,7 @@ const network = struct({
     '"enforcing"',
     "off in a new cluster; a running one keeps what it has",
     "The private network, in which each instance has its own address and traffic between nodes is encrypted. While it is counting, " +
-      "connections that no file declares still pass, and are listed. Agents need root, nftables and wireguard-tools.",
+      "connections that no file declares still pass, and are listed. Agents need root, nftables and wireguard-tools, except on this computer.",
   ),
   range: key(
     is.optional(is.checked("text", Schema.String, isRange, "an IPv4 subnet from /8 to /22, written with its first address")),

@@ -37,12 +37,18 @@ export const networkFeatureLevel = 7;
 
 export const networkSectionIn = (configuration: unknown): NetworkSection => (configuration as Stored)?.network ?? {};
 
-export const hasPrivatePorts = (configuration: unknown): boolean => networkSectionIn(configuration).private_ports === true;
-
 /** Undefined while the private network is off. */
 export function networkSettingsIn(configuration: unknown): NetworkSettings | undefined {
   const { mode = "off", range, port, blocked } = { ...networkDefaults, ...networkSectionIn(configuration) };
   return mode === "off" ? undefined : { mode, range, port, blocked };
+}
+
+/** What a machine with an agent must have installed for this configuration. */
+export type NetworkTools = "none" | "nftables" | "wireguard";
+
+export function networkToolsIn(configuration: unknown): NetworkTools {
+  if (networkSettingsIn(configuration) !== undefined) return "wireguard";
+  return networkSectionIn(configuration).private_ports === true ? "nftables" : "none";
 }
 
 /**

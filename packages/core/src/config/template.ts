@@ -80,6 +80,7 @@ export function clusterFileTemplate({ provider, name, hosts = [] }: Template): s
     "cloud.provider": `"${provider}"`,
     "members.agents": "true",
     "members.entrances": "true",
+    "network.mode": '"enforcing"',
     "network.private_ports": "true",
     ...(!isCloud(provider)
       ? {}

@@ -1,4 +1,5 @@
 import type { ConnectAnswer, Refusal } from "@aether/core/internal/network/protocol/report";
+import { networkNotes } from "@aether/core/internal/monitoring/health/network-notes";
 import { networkConditions } from "@aether/core/internal/network/status/conditions";
 import { listRefusals } from "@aether/core/internal/network/status/refusals";
 import type { CheckRequest } from "@aether/core/internal/network/status/shapes";
@@ -142,8 +143,9 @@ it("the conditions name what is wrong, and hold only while the network is on", a
   expect(findings()).toMatchObject([
     { summary: "a does not reach b at UDP port 7401" },
     { summary: "a cannot change its private network: nft has failed" },
-    { summary: expect.stringContaining("wireguard-go") as string },
   ]);
+  // A slow node is no fault, so it must not change the exit code of `aether health`.
+  expect(networkNotes(bench.market.world)).toEqual([expect.stringMatching(/wireguard-go: a$/)]);
   expect(bench.configure({ mode: "off" })).toBe("accepted");
   expect(findings()).toEqual([]);
 });

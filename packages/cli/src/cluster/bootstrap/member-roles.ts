@@ -2,7 +2,7 @@
 import { dialFromHere } from "@aether/cloud/internal/hosts/port-checks";
 import { buildMachineSpec, zonesOf } from "@aether/cloud/internal/contract/machine";
 import { memberRolesIn, memberRolesFeatureLevel } from "@aether/core/internal/config/member-roles";
-import { networkFeatureLevel, networkSectionIn, networkSettingsIn } from "@aether/core/internal/config/network-settings";
+import { networkSettingsIn } from "@aether/core/internal/config/network-settings";
 import type { EntranceShown } from "@aether/core/internal/delivery/ingress/routes";
 import { addressText, parseAddress } from "@aether/core/internal/kernel/address";
 import { clientOf } from "../../base/context/api.ts";
@@ -14,6 +14,7 @@ import type { Identity } from "../provision/identity.ts";
 import { openLocalEntrances } from "../provision/member-entrances.ts";
 import type { Bootstrap } from "../provision/steps.ts";
 import { readEntrances } from "../../delivery/ingress/entrances.ts";
+import { verifyNetwork } from "./verify-network.ts";
 import { printable } from "../../base/terminal/printable.ts";
 
 interface Roles {
@@ -39,7 +40,7 @@ export async function verifyMemberRoles(b: Bootstrap, { context, nodes }: Identi
     const hint = "an agent's log is on its machine: sudo journalctl -u aetherd-agent; then run this again";
     await untilNone(w, "the members' agents are on duty", hint, () => absentAgents(w, names));
     warnOfIdentity(b);
-    if (!isLocalPlan(b.plan)) warnOfNetwork(b, featureLevel);
+    if (!isLocalPlan(b.plan)) await verifyNetwork(b, connection.api, featureLevel);
     if (!entrances) return { runsWorkloads: true };
     if (isLocalPlan(b.plan)) await openLocalEntrances(w, names);
     const started = await awaitEntrances(w, names);
@@ -48,18 +49,6 @@ export async function verifyMemberRoles(b: Bootstrap, { context, nodes }: Identi
   } finally {
     connection.close();
   }
-}
-
-function warnOfNetwork({ plan, steps }: Bootstrap, featureLevel: number): void {
-  if (networkSettingsIn(plan.configuration) !== undefined) {
-    if (featureLevel >= networkFeatureLevel) return;
-    steps.warn("there is no private network: for that, bundle_url or the image must be of 0.7.0 or later");
-  }
-  steps.warn("traffic between workloads on different nodes is not encrypted; where others share that network, use a private one");
-  const { private_ports: isPrivate } = networkSectionIn(plan.configuration);
-  if (isPrivate === undefined) steps.warn("workloads' ports are open to strangers; close them: aether cluster close-ports");
-  if (isPrivate === true && featureLevel < networkFeatureLevel)
-    steps.warn("workloads' ports are open to strangers: for private ports, bundle_url or the image must be of 0.7.0 or later");
 }
 
 function warnOfIdentity({ plan: { cloud }, steps }: Bootstrap): void {
@@ -94,7 +83,9 @@ async function reach(b: Bootstrap, node: JournalNode, entrance: EntranceShown | 
   const address = addressText({ host: isLocalPlan(b.plan) ? entrance.host : (parseAddress(dialOf(node))?.host ?? ""), port });
   const dialError = await dialFromHere(address, null);
   if (dialError === null) return [`http://${address.replace(/:80$/, "")}`];
-  const remedy = `let ports ${port} and ${httpsPort} in at the firewall, and 20000 to 31999 between the nodes`;
+  const network = networkSettingsIn(b.plan.configuration);
+  const between = network?.mode === "enforcing" ? `UDP port ${network.port}` : "20000 to 31999";
+  const remedy = `let ports ${port} and ${httpsPort} in at the firewall, and ${between} between the nodes`;
   b.steps.warn(`the entrance ${node.name} is not reached at ${address} from here (${dialError}); ${remedy}`);
   return [];
 }

@@ -6,7 +6,7 @@ import { buildMachineSpec, zonesOf } from "@aether/cloud/internal/contract/machi
 import type { CloudProvider, InstanceSpec, Labels, MachineSpec } from "@aether/cloud/internal/contract/provider";
 import type { CloudSettings } from "@aether/core/internal/config/cloud-settings";
 import { memberRolesIn } from "@aether/core/internal/config/member-roles";
-import { hasPrivatePorts } from "@aether/core/internal/config/network-settings";
+import { networkToolsIn } from "@aether/core/internal/config/network-settings";
 import { makeJoins } from "@aether/node/internal/cluster/enrollment/joins";
 import { planToBootstrap, type ClusterPlan } from "../provision/cluster-plan.ts";
 import type { Journal } from "../../base/home/journal.ts";
@@ -83,7 +83,7 @@ export async function plannedMachines(
     daemon: { raft: plan.settings.raft, history: plan.settings.history },
     files: { backupToken: null, providerEnv: null },
     memberAgents: memberRolesIn(planToBootstrap(plan, journal).configuration).agents,
-    privatePorts: hasPrivatePorts(plan.configuration),
+    networkTools: networkToolsIn(plan.configuration),
   });
   const nodes =
     journal?.identity?.nodes ?? Array.from({ length: plan.size }, (_, at) => ({ name: `n${at + 1}`, machine: undefined }));

@@ -10,7 +10,7 @@ import { buildMachineSpec } from "@aether/cloud/internal/contract/machine";
 import type { InstanceId } from "@aether/cloud/internal/contract/provider";
 import type { CloudSettings } from "@aether/core/internal/config/cloud-settings";
 import { memberRolesIn } from "@aether/core/internal/config/member-roles";
-import { hasPrivatePorts } from "@aether/core/internal/config/network-settings";
+import { networkToolsIn } from "@aether/core/internal/config/network-settings";
 import { makeJoins, type Joins } from "@aether/node/internal/cluster/enrollment/joins";
 import type { Identity } from "../provision/identity.ts";
 import type { Provisioner } from "../provision/provisioner.ts";
@@ -86,7 +86,7 @@ async function prepareJoins(b: Bootstrap, settings: CloudSettings, { clusterId }
     daemon: { raft, history, ...(backup === undefined ? {} : { backup: { ...backup, remoteToken: null } }) },
     files: { backupToken: token === null ? null : redact(token.trim()), providerEnv: env === null ? null : redact(env) },
     memberAgents: memberRolesIn(b.plan.configuration).agents,
-    privatePorts: hasPrivatePorts(b.plan.configuration),
+    networkTools: networkToolsIn(b.plan.configuration),
   });
 }
 

@@ -33,7 +33,7 @@ export async function prepareAgents(s: Scaling, call: Invocation, count: number)
     const answering = (await viewCluster(connection, shell.home)).members
       .filter(({ answers }) => answers)
       .map(({ name }) => name);
-    await cluster.check(chosen, answering, call.texts("ignore-check"), "agent");
+    await cluster.check(connection.api, chosen, answering, call.texts("ignore-check"), "agent");
   }
   return {
     removeLeft: () => removeLeft(s, cluster),

@@ -129,6 +129,7 @@ export class HostsCluster {
 
   /** Fails unless nodes can be made on these hosts. `answering`: the names of the nodes that they must reach. */
   async check(
+    api: Api,
     hosts: readonly Host[],
     answering: readonly string[],
     ignored: readonly string[],
@@ -138,7 +139,8 @@ export class HostsCluster {
     if (role === "member") await this.installer();
     this.#report(`checking ${hosts.map(({ name }) => name).join(", ")}`);
     const members = this.nodes.filter(({ name }) => answering.includes(name)).map((node) => this.hostOf(node));
-    await refuseUnfit(this.instances, { hosts, members, ignored, role, warn: (text) => this.#warn(text) });
+    const { configuration } = await clientOf(api).cluster.get();
+    await refuseUnfit(this.instances, { hosts, members, ignored, role, configuration, warn: (text) => this.#warn(text) });
   }
 
   /** Refuses if `cluster apply` on another computer has outdated the journal, from which new nodes get their routes and backup token. */
@@ -146,7 +148,9 @@ export class HostsCluster {
     const { configuration, configurationIndex = 0 } = await clientOf(api).cluster.get();
     const keys = compareConfigurations(configuration, this.#journal.configuration)
       .filter(({ change }) => change !== "scale" && typeof change !== "object")
-      .map(({ key }) => key);
+      .map(({ key }) => key)
+      // `aether network` and `cluster close-ports` change these without a file, and no node is installed with them.
+      .filter((key) => !key.startsWith("network."));
     if (configurationIndex === 0 || keys.length === 0) return;
     const hint = "run here, with the file that was applied last: aether cluster apply FILE";
     throw new Failure(exit.rejected, `this computer has an older configuration than the cluster: ${keys.join(", ")}`, hint);

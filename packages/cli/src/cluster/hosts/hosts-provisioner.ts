@@ -14,6 +14,7 @@ import { onHosts, openHosts } from "../../base/provider/hosts-access.ts";
 import { awaitNodes, startDaemons } from "./daemons.ts";
 import { Installer, pasteHint } from "./installer.ts";
 import { firstNodes, hostOfNode } from "./placement.ts";
+import { planToBootstrap } from "../provision/cluster-plan.ts";
 import { refuseUnfit } from "./preflight.ts";
 
 /** Evaluates the hosts of the first nodes; a spare one may be off. */
@@ -29,7 +30,9 @@ export async function preflightHosts(
   if (state === "forming" && identity !== null) refuseOtherPlan(b);
   if (formed || state !== "forming") return { result, detail: "nothing is to be installed" };
   const hosts = (identity?.nodes ?? firstNodes(settings, plan.size)).map((node) => hostOfNode(settings, node));
-  return { result, detail: await refuseUnfit(instances, { hosts, members: [], ignored, warn: (text) => steps.warn(text) }) };
+  const { configuration } = planToBootstrap(plan, steps.journal);
+  const warn = (text: string): void => steps.warn(text);
+  return { result, detail: await refuseUnfit(instances, { hosts, members: [], ignored, configuration, warn }) };
 }
 
 export function makeHostsProvisioner(settings: HostsSettings): Provisioner {

@@ -35,7 +35,7 @@ describe.skipIf(obstacle !== null)(
     }
 
     beforeAll(async () => {
-      lab = await HostsLab.open(names.map((name) => ({ name })));
+      lab = await HostsLab.open(names.map((name) => ({ name, engine: "none" })));
       lab.wrap("aether", [process.execPath, builtCommand]);
       shell = new PageShell();
       shell.runMs = 380_000;
@@ -48,7 +48,10 @@ describe.skipIf(obstacle !== null)(
     });
 
     it("the README forms a cluster and moves a node", async () => {
-      for (const line of readme.slice(0, -1)) await type(line);
+      const printed: string[] = [];
+      for (const line of readme.slice(0, -1)) printed.push(...(await type(`{ ${line}\n} 2>&1`)));
+      expect(printed.join("\n")).toContain("no machine has podman or Docker");
+      expect(printed.join("\n")).not.toMatch(/not encrypted|not in the private network|gets nothing from/);
       expect((await type("aether cluster host list")).join("\n")).toMatch(/beta +- +free.*delta +n2 +active/s);
       await type("aether setting set motto kept");
     });

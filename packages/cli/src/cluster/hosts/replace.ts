@@ -162,6 +162,7 @@ async function placeReplacement(r: Replacing, connection: Connection, row: NodeA
   if (host === old && old.login === null)
     throw new Failure(exit.rejected, `${old.name} has no login to remove ${name} by`, "name another host");
   await cluster.check(
+    connection.api,
     [host],
     others.map((member) => member.name),
     call.texts("ignore-check"),

@@ -29,6 +29,7 @@ export async function prepareScale(
   if (hosts.length > 0) {
     const { members } = await viewCluster(connection, shell.home);
     await cluster.check(
+      connection.api,
       hosts,
       members.filter(({ answers }) => answers).map(({ name }) => name),
       call.texts("ignore-check"),

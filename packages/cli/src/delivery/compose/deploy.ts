@@ -1,5 +1,5 @@
 /** What `aether deploy compose.yaml` does besides deploying a blueprint. */
-import { networkFeatureLevel } from "@aether/core/internal/config/network-settings";
+import { networkFeatureLevel, networkSectionIn } from "@aether/core/internal/config/network-settings";
 import type { Blueprint, Choices } from "@aether/core/internal/delivery/blueprint/parse";
 import type { ParsedWorkload } from "@aether/core/internal/workloads/file/parse";
 import { secretBytesMax } from "@aether/core/internal/workloads/secret/names";
@@ -63,13 +63,27 @@ function completeBlueprint({ blueprint, notes, path }: Imported): Blueprint {
 /** A cluster below feature level 7 knows no private ports. It took Compose files before, so it goes on doing that, with a warning. */
 async function fitToCluster(blueprint: Blueprint, api: Api, shell: Shell): Promise<Blueprint> {
   const ports = blueprint.services.flatMap(({ workload }) => workload.file.ports ?? []);
-  if (ports.every((port) => port.private === undefined) || (await readFeatureLevel(api)) >= networkFeatureLevel) return blueprint;
+  if (ports.every((port) => port.private === undefined)) return blueprint;
+  if ((await readFeatureLevel(api)) >= networkFeatureLevel) {
+    await warnOfClearTraffic(api, shell);
+    return blueprint;
+  }
   if (ports.some((port) => port.private === true))
     shell.err(
       `warning: this cluster is below feature level ${networkFeatureLevel}, so the ports that are not published stay OPEN at their nodes' ` +
         "addresses, also behind ufw or firewalld; upgrade it, then deploy again: aether cluster upgrade --help\n",
     );
   return { ...blueprint, services: blueprint.services.map((each) => ({ ...each, workload: withoutPrivateKey(each.workload) })) };
+}
+
+/** A tenant's people may not read the cluster's configuration, and could not change it. */
+async function warnOfClearTraffic(api: Api, shell: Shell): Promise<void> {
+  const cluster = await clientOf(api)
+    .cluster.get()
+    .catch(() => undefined);
+  if (cluster?.configuration === undefined || cluster.provider === "local") return;
+  if (networkSectionIn(cluster.configuration).mode === undefined)
+    warn(shell, ["traffic between nodes is not encrypted; turn on the private network: aether network count"]);
 }
 
 function withoutPrivateKey(workload: ParsedWorkload): ParsedWorkload {

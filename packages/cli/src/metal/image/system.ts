@@ -25,10 +25,22 @@ export const systemNeeds = (): Needs => ({
   ...(isRoot() ? {} : { fakeroot: "fakeroot", newuidmap: "uidmap" }),
 });
 
-const packages =
-  "systemd-sysv systemd-timesyncd udev dbus kmod iproute2 nftables e2fsprogs dosfstools openssh-server sudo libstdc++6".split(
-    " ",
-  );
+const packages = [
+  ...[
+    "systemd-sysv",
+    "systemd-timesyncd",
+    "udev",
+    "dbus",
+    "kmod",
+    "e2fsprogs",
+    "dosfstools",
+    "openssh-server",
+    "sudo",
+    "libstdc++6",
+  ],
+  // For the private network. Debian's kernel has WireGuard.
+  ...["iproute2", "nftables", "wireguard-tools", "conntrack"],
+];
 
 /** Removes what belongs to one machine or to the computer that builds, and the documentation. Licences stay. */
 const cleanUp = `cd "$1" &&

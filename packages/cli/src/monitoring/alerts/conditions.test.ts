@@ -137,7 +137,6 @@ const stories: readonly (readonly [
 ])[] = [
   ["network-path-broken:a1 critical", statusOfNode, [...inNetwork("a1", "a2"), sample("NetworkNodeReported")], routed()],
   ["network-unavailable:a1 warning", statusOfNode, [...inNetwork("a1"), routed({ fault: "nft has failed" })], routed()],
-  ["network-slow:a1 warning", statusOfNode, [...inNetwork("a1"), routed({ engine: "wireguard-go" })], routed()],
   [
     "network-addresses-low:home warning",
     "aether network",

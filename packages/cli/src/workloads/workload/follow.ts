@@ -1,4 +1,5 @@
 /** Follows a workload until it is ready or has stopped. A change of leader on the way is waited out. */
+import { parseAddress } from "@aether/core/internal/kernel/address";
 import { setTimeout as sleep } from "node:timers/promises";
 import type { WorkloadShown } from "@aether/core/internal/workloads/scheduler/shapes";
 import { isOutage } from "../../base/context/https-api.ts";
@@ -55,7 +56,8 @@ export async function followStart(
     if (heldMs >= outcome.holdMs && !(isTimed && outcome.is === "waiting")) {
       if (outcome.is !== "ready" || (await isListening(workload))) return { ready: workload };
       if (workload.isAddressPrivate === true) {
-        tell(`note: only the cluster's nodes reach ${workload.address}; for a public port, write private = false in [[ports]]`);
+        const forward = `to reach it from here: aether forward ${name} ${parseAddress(workload.address ?? "")?.port ?? "PORT"}`;
+        tell(`note: ${workload.address} is private; ${forward}; for a public port, write private = false in [[ports]]`);
         return { ready: workload };
       }
       if (heldMs >= listenMs) {

@@ -1,7 +1,8 @@
 /** Machines of the lab that are set up like rented servers: with a container engine, and with ufw, which starts switched off. */
 import { debianRoot } from "./debian-root.ts";
 
-export type ContainerEngine = "podman" | "docker";
+/** "none": the machine has all else, such as the programs of the private network. */
+export type ContainerEngine = "podman" | "docker" | "none";
 
 const packages = [
   ["ufw", "nftables", "iproute2", "procps", "rsync"],
@@ -16,11 +17,13 @@ export const containerRoot = (): Promise<string> => debianRoot(packages);
 const hiddenPrograms: Readonly<Record<ContainerEngine, readonly string[]>> = {
   podman: ["docker"],
   docker: ["podman"],
+  none: ["podman", "docker"],
 };
 
 const startedUnits: Readonly<Record<ContainerEngine, readonly string[]>> = {
   podman: ["ufw.service"],
   docker: ["ufw.service", "docker.service"],
+  none: [],
 };
 
 /** Prepares the disk of a machine that has not booted yet. `folder` is the machine's. */

@@ -56,7 +56,7 @@ type ConfiguredRow = Readonly<Record<"name" | "provider", string>> & Pick<Cluste
 const secretKey = "security.cluster_secret";
 
 /** They take effect at once, and also change what a new machine is given. */
-const keysInUserData = new Set(["members.agents", "network.private_ports"]);
+const keysInUserData = new Set(["members.agents", "network.private_ports", "network.mode"]);
 
 /** The vendor was asked for a machine, or is about to be, and has not named one yet. */
 function isMaking(world: World): boolean {

@@ -2,6 +2,7 @@
 import { expect, it } from "vitest";
 import { parseClusterFile, redactConfiguration } from "../../config/cluster-file.ts";
 import { clusterFileTemplate } from "../../config/template.ts";
+import { networkNotes } from "../../monitoring/health/network-notes.ts";
 import { openPortNotes } from "../../monitoring/health/open-ports.ts";
 import { clusterId, firstMembers, memberOf, RulesBench } from "../../testing/rules-bench.ts";
 import { specOf } from "../../workloads/spec/testing/specs.ts";
@@ -43,9 +44,18 @@ function joinOldAgent(bench: RulesBench): void {
   bench.world.apply([AgentJoined.of("old", joined), AgentReported.of("old", { stamp, state })]);
 }
 
-it("a cluster from the file that init writes has private ports, and health has nothing to say", () => {
+it("a cluster from the file that init writes enforces the private network, and health has nothing to say", () => {
   const bench = clusterOf(clusterFileTemplate({ provider: "hosts", name: "home", hosts: [{ address: "192.0.2.11" }] }));
   expect([arePortsPrivate(bench.world), openPortNotes(bench.world)]).toEqual([true, []]);
+  expect([networkSettingsOf(bench.world)?.mode, networkNotes(bench.world)]).toEqual(["enforcing", []]);
+});
+
+it("a file without a mode has no private network, and health says so until its operator has decided", () => {
+  const bench = clusterOf(oldFile);
+  expect(networkSettingsOf(bench.world)).toBeUndefined();
+  expect(networkNotes(bench.world)).toEqual([expect.stringMatching(/not encrypted.*aether network count$/)]);
+  applyFile(bench, `${oldFile}[network]\nmode = "off"\n`);
+  expect(networkNotes(bench.world)).toEqual([]);
 });
 
 it("health names the command that closes an older cluster's ports, until its operator has decided", () => {

@@ -23,6 +23,7 @@ import {
   votersOf,
 } from "../../cluster/member/conditions.ts";
 import { joinedMembers, members } from "../../cluster/member/state.ts";
+import { networkNotes } from "./network-notes.ts";
 import { openPortNotes } from "./open-ports.ts";
 import type { Reason, Verdict } from "./shapes.ts";
 import { unverifiedDeviceNotes } from "./unverified-devices.ts";
@@ -69,7 +70,13 @@ export function evaluateHealth(world: World, index: number, observation?: Member
     ...reasonsOfAlerts(audible),
   ];
   const alerts = countAlerts(firing);
-  const notes = [...signingNotes(world), ...oldAgentNotes(world), ...openPortNotes(world), ...unverifiedDeviceNotes(world)];
+  const notes = [
+    ...signingNotes(world),
+    ...oldAgentNotes(world),
+    ...openPortNotes(world),
+    ...networkNotes(world),
+    ...unverifiedDeviceNotes(world),
+  ];
   const member = observation?.member ?? null;
   return withStatus({ index, cluster: name, member, leader, quorum, reasons, alerts, ...(notes.length > 0 && { notes }) });
 }

@@ -49,19 +49,6 @@ const unavailable: Condition<NetworkNodeRow> = {
   },
 };
 
-const slow: Condition<NetworkNodeRow> = {
-  name: "network-slow",
-  about: "a node's kernel has no WireGuard, so it uses the slower wireguard-go",
-  severity: "warning",
-  forMs: 300_000,
-  recheckMs: 60_000,
-  // Needs no wake-up for `cluster`: turning the network off only ends the alert, which its next recheck finds.
-  check: (row, node, world) =>
-    networkSettingsOf(world) === undefined || routerOf(row)?.engine !== "wireguard-go"
-      ? null
-      : { summary: `${node} uses wireguard-go, which is slow, because its kernel has no WireGuard`, next: statusOf(node) },
-};
-
 const addressesLow: Condition<NetworkNodeRow> = {
   name: "network-addresses-low",
   about: "four fifths of the private network's blocks of addresses are taken",
@@ -81,4 +68,4 @@ const addressesLow: Condition<NetworkNodeRow> = {
   },
 };
 
-export const networkConditions = [pathBroken, unavailable, slow, addressesLow];
+export const networkConditions = [pathBroken, unavailable, addressesLow];

@@ -4,6 +4,7 @@
  * derived from the cluster secret. Once a member's machine runs, it gets the join bundle: its configuration, certificate and secrets. The
  * "bundle" of `bundleUrl` is another thing: the archive with Aether's programs.
  */
+import type { NetworkTools } from "@aether/core/internal/config/network-settings";
 import { withoutUnsetKeys } from "@aether/core/internal/config/backup-settings";
 import type { NodeFile } from "@aether/core/internal/config/node-file";
 import { agentLabels, nodeLabels } from "@aether/cloud/internal/contract/labels";
@@ -15,7 +16,7 @@ import { certificateFingerprint, type JoinFile, type JoinFileVersion } from "./j
 import type { JoinBundle, SecretFiles } from "./join-bundle.ts";
 import { parseBundleUrl } from "./start-script.ts";
 import { deriveAgentSecret, deriveJoinToken } from "./join-token.ts";
-import { agentCloudConfig, userDataFor, userDataOf, withNftables } from "./user-data.ts";
+import { agentCloudConfig, userDataFor, userDataOf, withNetworkTools } from "./user-data.ts";
 
 type Encoded = typeof NodeFile.Encoded;
 
@@ -33,8 +34,8 @@ export interface JoinsGiven {
   readonly files: Omit<SecretFiles, "clusterSecret">;
   /** Whether the machines of members get an agent too. */
   readonly memberAgents?: boolean;
-  /** The cluster has `[network] private_ports`, so machines with an agent need nftables. */
-  readonly privatePorts?: boolean;
+  /** What machines with an agent install at their first boot. */
+  readonly networkTools?: NetworkTools;
 }
 
 /** Where and how large. */
@@ -103,12 +104,12 @@ export async function makeJoins(g: JoinsGiven): Promise<Joins> {
       const named = { key: { cluster: g.cluster.name, node, attempt }, name: node, address: `*:${g.settings.nodePort}` };
       const machine = g.machineOf?.({ zone, size });
       if (agent === undefined) {
-        const userData = userDataFor(joinFileOf({ node, attempt }), bundle, joinVersion, g.memberAgents, g.privatePorts);
+        const userData = userDataFor(joinFileOf({ node, attempt }), bundle, joinVersion, g.memberAgents, g.networkTools);
         return { ...named, ...(machine && { machine }), labels: nodeLabels(g.cluster, node), userData };
       }
       const token = redact(agentToken({ node, attempt }).text);
       const config = agentCloudConfig({ name: node, join: agent.join, token }, bundle);
-      const userData = userDataOf(withNftables(config, g.privatePorts === true));
+      const userData = userDataOf(withNetworkTools(config, g.networkTools ?? "none"));
       return { ...named, ...(machine && { machine: agentMachine(machine) }), labels: agentLabels(g.cluster, node), userData };
     },
     identityOf: ({ node, member, advertise, seeds }) => ({

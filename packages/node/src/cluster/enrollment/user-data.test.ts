@@ -181,17 +181,23 @@ describe("the start script", () => {
   };
   const installed = (): string => readFileSync(join(root, "opt/aether/bin/node"), "utf8");
 
-  it("is followed by a command that installs nftables, for an agent with private ports whose image lacks it", () => {
-    const [, ...words] = readUserData(userDataFor(joinFile, bundle, 2, true, true)).runcmd.at(-1) ?? [];
+  it.each([
+    ["nftables", [], "nftables"],
+    ["nftables", ["nft"], ""],
+    ["wireguard", [], "nftables iproute2 wireguard-tools conntrack wireguard-go"],
+    ["wireguard", ["nft", "ip", "unshare"], "wireguard-tools conntrack"],
+    ["wireguard", ["nft", "ip", "wg", "conntrack", "wireguard-go"], ""],
+  ] as const)("is followed by a command that brings %s to an agent whose image has %j", (tools, present, packages) => {
+    const [, ...words] = readUserData(userDataFor(joinFile, bundle, 2, true, tools)).runcmd.at(-1) ?? [];
     const bin = toolbox([]);
     writeFileSync(join(bin, "apt-get"), '#!/bin/sh\necho "$*"\n', { mode: 0o755 });
+    // An `unshare` that succeeds stands for a kernel with WireGuard.
+    for (const program of present) writeFileSync(join(bin, program), "#!/bin/sh\n", { mode: 0o755 });
     // The command must find only this test's programs, and not those in this computer's sbin folders.
     const confined = words.map((word) => word.replace(":/usr/sbin:/sbin", ""));
-    const install = (): string => execFileSync("/bin/sh", confined, { env: { PATH: bin }, encoding: "utf8" });
-    expect(install()).toMatch(/update\n.* install .*nftables\n$/);
-    writeFileSync(join(bin, "nft"), "", { mode: 0o755 });
-    expect(install()).toBe("");
-    expect(reveal(userDataFor(joinFile, bundle, 2, true))).not.toContain("nftables");
+    const printed = execFileSync("/bin/sh", confined, { env: { PATH: bin }, encoding: "utf8" });
+    expect(/update\n.* install --no-install-recommends (.*)\n$/.exec(printed)?.[1] ?? printed).toBe(packages);
+    expect(reveal(userDataFor(joinFile, bundle, 2, false, tools))).not.toContain("nftables");
   });
 
   it("fetches again after a refusal and after another file than was promised, and unpacks what has the digest", async () => {

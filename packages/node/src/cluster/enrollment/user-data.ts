@@ -5,6 +5,8 @@
 import { basename } from "node:path";
 import { make as redact, value as reveal, type Redacted } from "effect/Redacted";
 import * as Schema from "effect/Schema";
+import { installPackagesScript } from "@aether/cloud/internal/hosts/network-packages";
+import type { NetworkTools } from "@aether/core/internal/config/network-settings";
 import { agentNodeOptions, daemonNodeOptions } from "../../base/process/node-options.ts";
 import { joinFileText, type JoinFile, type JoinFileVersion } from "./join-file.ts";
 import { joinFileNames, memberAgentUnit, paths, startScript, unit, type Bundle, type StartAs } from "./start-script.ts";
@@ -20,28 +22,22 @@ export const userDataFor = (
   bundle: Bundle | null,
   version: JoinFileVersion = 1,
   hasAgent = false,
-  hasPrivatePorts = false,
+  tools: NetworkTools = "none",
 ): Redacted => {
   const ofMember = version === 1 ? cloudConfigFor(joinFile, bundle, 1) : anyReleaseConfig(joinFile, bundle);
-  return userDataOf(withNftables(withMemberAgent(ofMember, hasAgent), hasAgent && hasPrivatePorts));
+  return userDataOf(withNetworkTools(withMemberAgent(ofMember, hasAgent), hasAgent ? tools : "none"));
 };
 
-/** AETHER_ROOT marks a test's machine, which is a folder on somebody's computer. The first boot's own run of apt may hold the lock. */
-const installNftables = `PATH=$PATH:/usr/sbin:/sbin
-if [ -n "\${AETHER_ROOT:-}" ] || command -v nft >/dev/null; then exit 0; fi
-if command -v apt-get >/dev/null; then
-  apt-get -q update
-  DEBIAN_FRONTEND=noninteractive apt-get -qy -o DPkg::Lock::Timeout=600 install --no-install-recommends nftables
-else
-  dnf -qy install nftables
-fi`;
-
 /**
- * For a machine whose agent must keep ports private. The command comes last, so a slow package mirror does not hold back the join. Without
- * `isNeeded` the text stays that of earlier releases.
+ * For a machine with an agent. The command comes last, so a slow package mirror does not hold back the join. With "none" the text stays
+ * that of earlier releases.
  */
-export const withNftables = (config: CloudConfig, isNeeded: boolean): CloudConfig =>
-  isNeeded ? { ...config, runcmd: [...config.runcmd, ["sh", "-c", installNftables]] } : config;
+export function withNetworkTools(config: CloudConfig, tools: NetworkTools): CloudConfig {
+  if (tools === "none") return config;
+  // AETHER_ROOT marks a test's machine, which is a folder on somebody's computer.
+  const script = `[ -z "\${AETHER_ROOT:-}" ] || exit 0\nPATH=$PATH:/usr/sbin:/sbin\n${installPackagesScript(tools)}`;
+  return { ...config, runcmd: [...config.runcmd, ["sh", "-c", script]] };
+}
 
 /** For a member that runs workloads. Without an agent the text stays that of earlier releases. */
 export function withMemberAgent(config: CloudConfig, hasAgent: boolean): CloudConfig {

@@ -4,7 +4,7 @@ import { buildMachineSpec, sizesOf, zonesOf } from "@aether/cloud/internal/contr
 import type { CloudProvider } from "@aether/cloud/internal/contract/provider";
 import type { CloudSettings } from "@aether/core/internal/config/cloud-settings";
 import { memberRolesIn } from "@aether/core/internal/config/member-roles";
-import { hasPrivatePorts } from "@aether/core/internal/config/network-settings";
+import { networkToolsIn } from "@aether/core/internal/config/network-settings";
 import type { NodeFile } from "@aether/core/internal/config/node-file";
 import { joinedMembers } from "@aether/core/internal/cluster/member/state";
 import { probeAddress } from "../../cluster/client/probe-address.ts";
@@ -54,7 +54,7 @@ const prepareJoins = (p: ConnectParts, settings: CloudSettings, { clusterSecret,
     daemon: { raft, history, backup: { ...backup, remoteToken: null } },
     files: { backupToken: p.settings.token, providerEnv },
     memberAgents: memberRolesIn(p.machines).agents,
-    privatePorts: hasPrivatePorts(p.machines),
+    networkTools: networkToolsIn(p.machines),
   });
 };
 

@@ -211,8 +211,8 @@ function fillDefaults(c: Conversion, tables: ReadonlyMap<string, Table>, jobs: r
     c.note(
       "changed",
       place,
-      `${withPrivatePorts.join(", ")}: ports that are not published are open only to the cluster's nodes and their workloads`,
-      "traffic between nodes is not encrypted, so use a private network, or TLS",
+      `${withPrivatePorts.join(", ")}: ports that are not published are closed to everybody outside the cluster`,
+      "to reach one from your computer: aether forward SERVICE PORT",
     );
 }
 

@@ -1,0 +1,87 @@
+/** Tests the private network's UDP port before a host has an agent, with a temporary listener on it. */
+import { randomBytes } from "node:crypto";
+import { setTimeout as sleep } from "node:timers/promises";
+import type { Host } from "@aether/core/internal/config/hosts-settings";
+import { parseAddress } from "@aether/core/internal/kernel/address";
+import { quoted } from "@aether/core/internal/kernel/text/shell-quote";
+import { passed, warned } from "../contract/preflight.ts";
+import type { PreflightCheck } from "../contract/provider.ts";
+import { asAnswer } from "./failure.ts";
+import type { Logins } from "./logins.ts";
+import { routeOf } from "./port-checks.ts";
+import { lastWords, plainLines } from "./program.ts";
+
+const check = "tunnel port";
+const startMs = 30_000;
+const arrivalMs = 300;
+
+/** `close` resolves with all that has arrived. */
+type Receiver = { readonly close: () => Promise<string> } | { readonly fault: string };
+
+/**
+ * One check for each of `hosts`. `others` run nodes already, so they only send. Nothing is refused: an agent opens the port in its host's
+ * own firewall, and a host behind NAT needs no open port.
+ */
+export async function checkTunnelPort(
+  logins: Logins,
+  port: number,
+  hosts: readonly Host[],
+  others: readonly Host[],
+): Promise<ReadonlyMap<Host, PreflightCheck>> {
+  const senders = [...hosts, ...others];
+  const words = new Map(senders.map((host) => [host, randomBytes(8).toString("hex")]));
+  const receivers = await Promise.all(hosts.map((host) => receiveOn(logins, host, port)));
+  const sending = senders.map((from) => {
+    const script = sendScript(from, hosts, port, words.get(from) ?? "");
+    return logins.run(from, "try the UDP port", script).catch(asAnswer);
+  });
+  await Promise.all(sending);
+  await sleep(arrivalMs);
+  const checks = hosts.map(async (host, at): Promise<[Host, PreflightCheck]> => {
+    const receiver = receivers[at] ?? { fault: "" };
+    if ("fault" in receiver)
+      return [host, warned(check, `UDP ${port}: ${receiver.fault}`, "end what listens there, or choose another [network] port")];
+    const arrived = await receiver.close();
+    const unheard = senders.filter((from) => from !== host && !arrived.includes(words.get(from) ?? ""));
+    return [host, describeArrivals(port, unheard)];
+  });
+  return new Map(await Promise.all(checks));
+}
+
+function describeArrivals(port: number, unheard: readonly Host[]): PreflightCheck {
+  if (unheard.length === 0) return passed(check, `UDP ${port} is open to the other machines`);
+  const detail = `UDP ${port} gets nothing from ${unheard.map(({ name }) => name).join(", ")}`;
+  return warned(
+    check,
+    detail,
+    "open it in your provider's firewall, unless the machine is behind NAT; the agent opens it in ufw and firewalld",
+  );
+}
+
+async function receiveOn(logins: Logins, host: Host, port: number): Promise<Receiver> {
+  const script = `exec 4<&0
+LC_ALL=C SYSTEMD_LOG_TARGET=console SYSTEMD_LOG_LEVEL=info timeout 600 systemd-socket-activate --datagram -l ${port} /bin/sh -c 'exec cat <&3' 2>&1 4<&- &
+listener=$!
+{ cat <&4; kill $listener; } >/dev/null 2>&1 &
+wait $listener`;
+  const program = await logins.start(host, script);
+  if ((await program.within(startMs, program.prints(/Listening on/))) === null) {
+    const ended = await program.ended;
+    return { fault: plainLines(ended.out).at(-1) ?? lastWords(ended) };
+  }
+  return {
+    close: async () => {
+      program.child.stdin.end();
+      return (await program.within(startMs, program.ended)).out;
+    },
+  };
+}
+
+/** Three times, since a datagram may be lost. */
+function sendScript(from: Host, targets: readonly Host[], port: number, word: string): string {
+  const send = quoted('echo "$2" >"/dev/udp/$0/$1"');
+  const lines = targets
+    .filter((to) => to !== from)
+    .map((to) => `timeout 5 bash -c ${send} ${quoted(parseAddress(routeOf(from, to))?.host ?? "")} ${port} ${word} 2>/dev/null`);
+  return `for _ in 1 2 3; do\n${lines.join("\n")}\nsleep 0.1\ndone`;
+}
