@@ -16,7 +16,7 @@ import {
 
 const [image] = process.argv.slice(2);
 if (image === "hosts" && labObstacle() === null) await debianRoot();
-if (image === "rented" && labObstacle() === null) await containerRoot();
+if ((image === "hosts" || image === "rented") && labObstacle() === null) await containerRoot();
 if (image === "guest" && guestObstacle() === null) await Promise.all([guestImage(), dockerDisk()]);
 if (image === "openzfs" && guestObstacle() === null) await openZfsArchive();
 if (image === "drbd" && guestObstacle() === null) await Promise.all([guestImage(), drbdArchive(), networkdArchive()]);

@@ -397,7 +397,7 @@ export const suites: readonly Suite[] = [
   ...longSuites,
   {
     name: "rented-network",
-    about: "the rented servers turn the private network on under a visitor: no lost request, and nothing in clear",
+    about: "rented servers of the previous release are upgraded and turn the private network on, without a lost request",
     image: "rented",
     process: ["packages/cli/src/journey/rented-network.process.test.ts"],
     covers: [...domains("network"), "packages/cli/src/journey/testing/rented", "fixtures/applications/notes"],

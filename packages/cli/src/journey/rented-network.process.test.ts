@@ -1,14 +1,18 @@
 /**
- * The rented servers turn the private network on while their Compose project serves a visitor. The tunnels are those of wireguard-go, unless
- * this computer's kernel has WireGuard. The steps build on each other; see docs/internals/testing.md.
+ * A cluster of the previous release on the rented servers is upgraded and turns the private network on, while its Compose project serves a
+ * visitor. The steps build on each other; see docs/internals/testing.md.
  */
 import { execFile } from "node:child_process";
 import { join } from "node:path";
 import { promisify } from "node:util";
 import { afterAll, beforeAll, describe, expect, it } from "vitest";
 import { exit } from "../base/terminal/failure.ts";
+import { builtCommand } from "../testing/built-command.ts";
+import { previousFixture } from "../testing/release-fixtures.ts";
+import { installRelease } from "../testing/releases.ts";
+import { captureSecrets, networkTracesScript, visitorSecrets } from "./testing/rented/network.ts";
 import { keptSecondsMax, publishedPort, RentedServers, rentedObstacle, servers } from "./testing/rented/servers.ts";
-import { NotesVisitor, visitorCookie } from "./testing/rented/visitor.ts";
+import { NotesVisitor } from "./testing/rented/visitor.ts";
 
 const obstacle = rentedObstacle();
 const patiently = { timeout: 60_000, interval: 500 };
@@ -20,11 +24,6 @@ const outsiders = {
   report: 'image = "./notes.tar"\ncommand = ["sleep", "100000"]\nmemory = "64MiB"\nconstraints = { nodes = ["n3"] }',
   script: 'command = ["sleep", "infinity"]\nconstraints = { nodes = ["n2"] }',
 };
-
-/** Prints whatever the private network has left on a server. */
-const tracesScript = `ip netns list; pgrep --list-name wireguard-go
-{ ip address; ip route; ip rule; nft list ruleset; iptables -S; ip6tables -S; } 2>&1 | grep -E 'aether(0|-network|-[0-9a-f]+-)|wg[01]|prohibit'
-true`;
 
 let rented: RentedServers;
 let visitor: NotesVisitor;
@@ -41,33 +40,18 @@ function step(title: string, act: () => Promise<void>): void {
       await act();
       expect(visitor.failures).toEqual([]);
     } catch (error) {
-      process.stderr.write((await rented.operator.run("network")).stdout + (await rented.describe()));
+      process.stderr.write(await rented.describe());
       throw error;
     }
     hasFailed = false;
   });
 }
 
-/** Which of the visitor's secrets can be read between beta and the other members, while it visits each entrance three times. */
-async function captureSecrets(): Promise<readonly string[]> {
-  const filter = `host ${addresses[0]} or host ${addresses[2]}`;
-  await rented.lab.on(
-    "beta",
-    `systemd-run --unit capture --collect tcpdump -i eth0 -n -Z root --immediate-mode -w /run/capture ${filter}`,
-  );
-  await visitor.untilVisited(3);
-  const packets = await rented.lab.on("beta", "systemctl stop capture && tcpdump -n -A -Z root -r /run/capture | head -c 900000");
-  expect(packets).toContain(`IP ${addresses[0]}`);
-  return [visitorCookie, "insert into notes"].filter((secret) => packets.includes(secret));
-}
-
-async function findAddressOf(workload: string): Promise<string> {
-  const { workloads } = await rented.operator.json<{ workloads: { name: string; address: string }[] }>("workload", "list");
-  return workloads.find(({ name }) => name === workload)?.address ?? "";
-}
+const capture = (): Promise<readonly string[]> => captureSecrets(rented, visitor);
 
 function turningOn(): void {
-  step("without the network, the project serves, and its cookies and SQL cross the wire in clear", async () => {
+  step(`under ${previousFixture.version} the project serves, and its cookies and SQL cross the wire in clear`, async () => {
+    rented.operator.command = installRelease(previousFixture, join(rented.operator.folder, "previous")).command;
     const hosts = servers.map(({ address }) => `--host admin@${address}`).join(" ");
     await rented.aether(`cluster init ${rented.operator.file} ${hosts}`);
     await rented.aether(`cluster bootstrap --config ${rented.operator.file}`);
@@ -75,33 +59,42 @@ function turningOn(): void {
     await rented.aether(`deploy ${rented.composeFile} --wait`);
     visitor.begin(addresses);
     await visitor.untilServed();
-    expect(await captureSecrets()).toEqual([visitorCookie, "insert into notes"]);
+    expect(await capture()).toEqual(visitorSecrets);
+  });
+
+  step("the upgrade loses no request, and leaves the network off", async () => {
+    rented.operator.command = builtCommand;
+    await rented.aether("cluster upgrade --yes");
+    await rented.aether("cluster upgrade --finalize");
+    expect(await rented.aether("cluster status")).not.toContain("not at version");
+    expect((await rented.operator.run("health")).stdout).toMatch(/not encrypted.*aether network count/s);
+    expect(await capture()).toEqual(visitorSecrets);
   });
 
   step("counting opens the tunnels behind ufw, and finds nothing undeclared", async () => {
     await rented.aether("network count --yes");
     await expect.poll(async () => (await rented.aether("network")).match(/^n\d +n\d +direct/gm), patiently).toHaveLength(6);
-    await expect.poll(captureSecrets, patiently).toEqual([]);
+    await expect.poll(capture, patiently).toEqual([]);
     expect(await rented.aether("network refusal list")).toContain("no refused connections");
   });
 
   step("enforcing loses no request", async () => {
     expect(await rented.aether("network enforce --yes")).toContain("aether workload restart notes/db");
-    expect(await captureSecrets()).toEqual([]);
+    expect(await capture()).toEqual([]);
   });
 
   step("a restart gives the containers of both engines interfaces, and the published port stays at the nodes", async () => {
     expect(await rented.aether("workload restart notes/web")).not.toContain("does not answer");
     await visitor.untilVisited();
     expect(visitor.failures).toEqual([]);
-    expect(await findAddressOf("web")).toMatch(/^192\.0\.2\.1[23]:8000$/);
+    expect(await rented.findAddressOf("web")).toMatch(/^192\.0\.2\.1[23]:8000$/);
     for (const address of addresses.slice(1))
       expect(await visitor.readNotes(`${address}:${publishedPort}`)).toContain(visitor.acknowledged[0]);
 
     for (const service of ["cache", "db"]) await rented.aether(`workload restart notes/${service}`);
     await visitor.untilServed();
-    expect(await findAddressOf("db")).toMatch(/^10\.[\d.]+:5432$/);
-    expect(await captureSecrets()).toEqual([]);
+    expect(await rented.findAddressOf("db")).toMatch(/^10\.[\d.]+:5432$/);
+    expect(await capture()).toEqual([]);
   });
 }
 
@@ -109,7 +102,7 @@ function enforced(): void {
   step("workloads without uses cannot connect to the database, and are listed with the missing line", async () => {
     for (const [name, keys] of Object.entries(outsiders))
       await rented.aether(`run ${rented.writeFile(`notes/${name}.toml`, `name = "${name}"\ncpu = 0.1\n${keys}\n`)}`);
-    const [host = ""] = (await findAddressOf("db")).split(":");
+    const [host = ""] = (await rented.findAddressOf("db")).split(":");
     const attempts = { report: ["psql", "--host", host, "--list"], script: ["bash", "-c", `echo >/dev/tcp/${host}/5432`] };
     for (const [name, words] of Object.entries(attempts)) {
       expect((await rented.operator.run("exec", name, "--", ...words)).stderr).toContain("Connection refused");
@@ -150,9 +143,9 @@ function enforced(): void {
 
   step("destroy leaves no namespace, interface, route or rule", async () => {
     await visitor.leave();
-    expect(await rented.lab.on("beta", tracesScript)).toContain("aether0");
+    expect(await rented.lab.on("beta", networkTracesScript)).toContain("aether0");
     await rented.aether("cluster destroy --yes");
-    expect(await onMembers(tracesScript)).toEqual(["", "", ""]);
+    expect(await onMembers(networkTracesScript)).toEqual(["", "", ""]);
   });
 }
 
@@ -160,7 +153,7 @@ describe.skipIf(obstacle !== null)(
   `the private network on rented servers${obstacle === null ? "" : ` (skipped: ${obstacle})`}`,
   () => {
     beforeAll(async () => {
-      rented = await RentedServers.rent();
+      rented = await RentedServers.rent({ hasPrivateNetwork: false });
       visitor = await NotesVisitor.arrive(rented.lab);
     }, 900_000);
     afterAll(

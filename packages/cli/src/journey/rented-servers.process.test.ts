@@ -1,11 +1,16 @@
 /**
  * The rented-servers test: a Compose project with PostgreSQL on three hosts that have only public addresses, ufw and a real container
- * engine. A visitor writes and reads back all the time, and a stranger scans. The steps build on each other; see docs/internals/testing.md.
+ * engine, and on a fourth behind NAT. The cluster is new, so its private network enforces from the start. A visitor writes and reads back
+ * all the time, and a stranger scans. The steps build on each other; see docs/internals/testing.md.
  */
+import { appendFileSync } from "node:fs";
+import { setTimeout as sleep } from "node:timers/promises";
 import { afterAll, beforeAll, describe, expect, it } from "vitest";
 import type { ContainerEngine } from "@aether/cloud/internal/testing/hosts/container-hosts";
+import type { NetworkStatus } from "@aether/core/internal/network/status/shapes";
 import { exit } from "../base/terminal/failure.ts";
-import { keptSecondsMax, publishedPort, RentedServers, rentedObstacle, servers } from "./testing/rented/servers.ts";
+import { captureSecrets, networkTracesScript } from "./testing/rented/network.ts";
+import { homeServer, keptSecondsMax, publishedPort, RentedServers, rentedObstacle, servers } from "./testing/rented/servers.ts";
 import { Stranger } from "./testing/rented/stranger.ts";
 import { NotesVisitor } from "./testing/rented/visitor.ts";
 
@@ -14,11 +19,11 @@ const isShort = process.env["AETHER_TESTS"] === "short";
 const patiently = { timeout: 60_000, interval: 200 };
 
 const sshPort = 22;
-/** Of ssh, of an entrance, and of a member. The member takes only mutual TLS, there and at `agentPort`. */
-const publicPorts = [sshPort, 80, 443, 7400];
-const agentPort = 8400;
+/** Of ssh, of an entrance, and the two of a member, which take only TLS. */
+const publicPorts = [sshPort, 80, 443, 7400, 8400];
+const portsWithWeb = [...publicPorts, publishedPort].toSorted((a, b) => a - b);
 /** For a scan that takes a fifth of the time: the public ports, and the range from which nodes choose the others. */
-const portsInUse = [...publicPorts, publishedPort, agentPort, "20000-31999"].join(",");
+const portsInUse = [...portsWithWeb, "20000-31999"].join(",");
 
 /** A second workload with a volume, which only n1 can run. */
 const diaryFile = `name = "diary"
@@ -26,6 +31,16 @@ command = ["sh", "-c", "echo dear diary >data/entry; exec sleep infinity"]
 cpu = 0.1
 constraints = { nodes = ["n1"] }
 volumes = [{ name = "data", path = "data", size = "8MiB" }]
+`;
+
+/** Of another tenant. */
+const rivalFile = `name = "rival"
+tenant = "rival"
+image = "./notes.tar"
+command = ["sleep", "100000"]
+cpu = 0.1
+memory = "64MiB"
+constraints = { nodes = ["n3"] }
 `;
 
 /** Nothing listens at this port of a server's own loopback. */
@@ -38,6 +53,7 @@ let hasFailed = false;
 
 const addressOf = (server: string): string => servers.find(({ name }) => name === server)?.address ?? "";
 const addressesOf = (...names: readonly string[]): readonly string[] => names.map(addressOf);
+const onServers = (names: readonly string[], script: string) => Promise.all(names.map((name) => rented.lab.on(name, script)));
 
 /** A step may lose no acknowledged write. It may fail no visit either, unless it ends with {@link NotesVisitor.untilServed}. */
 function step(title: string, act: () => Promise<void>, form: "always" | "long" = "always"): void {
@@ -58,8 +74,16 @@ function firstDay(): void {
   step("the cluster forms behind firewalls that are opened as the manual says", async () => {
     const hosts = servers.map(({ address }) => `--host admin@${address}`).join(" ");
     await rented.aether(`cluster init ${rented.operator.file} ${hosts}`);
-    await rented.aether(`cluster bootstrap --config ${rented.operator.file}`);
+    appendFileSync(rented.operator.file, homeServer.entry);
+    const printed = await rented.aether(`cluster bootstrap --config ${rented.operator.file}`);
+    expect(printed).not.toMatch(/not encrypted|not in the private network|tunnel port/);
     await rented.aether("node label n1 database=yes");
+  });
+
+  step("a machine behind NAT joins, and the preflight says that it gets no datagram", async () => {
+    expect(await rented.aether("cluster scale --agents 1 --host home")).toContain("home, tunnel port: UDP 7401 gets nothing");
+    rented.editCompose("scale: 2", "scale: 3");
+    rented.editCompose("nodes: [n2, n3]", "nodes: [n2, n3, a1]");
   });
 
   step("a Compose project runs under podman and Docker, and serves through every entrance", async () => {
@@ -81,9 +105,7 @@ function firstDay(): void {
       await rented.onEach("ufw disable");
       const open = await stranger.scan();
       await rented.onEach("ufw --force enable");
-      const ofMember = [...publicPorts, agentPort];
-      const ofWeb = [...publicPorts, publishedPort, agentPort];
-      expect(open).toEqual({ alpha: ofMember, beta: ofWeb, gamma: ofWeb, delta: [sshPort] });
+      expect(open).toEqual({ alpha: publicPorts, beta: portsWithWeb, gamma: portsWithWeb, delta: [sshPort] });
       await visitor.untilServed();
     },
     "long",
@@ -94,8 +116,65 @@ function firstDay(): void {
 const findDatabase = (server: string, engine: ContainerEngine): Promise<string> =>
   rented.lab.on(server, `${engine} ps --quiet --filter name=aether-db | grep .`);
 
+function privateNetwork(): void {
+  const readNodes = async () => (await rented.operator.json<NetworkStatus>("network")).nodes;
+  const query = (host: string) => rented.operator.run("exec", "rival", "--", "psql", "--host", host, "--command", "table notes");
+
+  step("the machine behind NAT serves and is served, and no cookie or SQL can be read between the servers", async () => {
+    expect((await readNodes()).filter(({ isBehindNat }) => isBehindNat)).toMatchObject([{ name: "a1" }]);
+    const { instances } = await rented.operator.json<{ instances: { index: number; node: string }[] }>("workload", "show", "web");
+    const atHome = `web.${instances.find(({ node }) => node === "a1")?.index}`;
+    for (const way of [`entrance ${atHome}`, `${atHome} db`])
+      expect(await rented.aether(`network check ${way}`)).toMatch(/^connect +passed/m);
+    expect(await captureSecrets(rented, visitor)).toEqual([]);
+  });
+
+  step("a second tenant connects to the database only once that is shared with it", async () => {
+    const database = await findDatabase("alpha", "podman");
+    const [host = ""] = (await rented.findAddressOf("db")).split(":");
+    await rented.aether("tenant set rival --cpu 1");
+    await rented.aether(`run ${rented.writeFile("notes/rival.toml", rivalFile)}`);
+    expect((await query(host)).stderr).toContain("Connection refused");
+
+    const withUses = rented.writeFile("notes/rival.toml", `${rivalFile}uses = ["notes/db"]\n`);
+    expect((await rented.operator.run("run", withUses)).stderr).toContain("there is no service notes/db");
+    rented.editCompose("image: ./notes.tar", "image: ./notes.tar\n      shared_with: [rival]");
+    await rented.aether(`deploy ${rented.composeFile} --wait`);
+    await rented.aether(`run ${withUses}`);
+    await expect.poll(async () => Object.values(await query("notes-db")).join("\n"), patiently).toMatch(/\(\d+ rows\)/);
+    expect(await findDatabase("alpha", "podman")).toBe(database);
+  });
+
+  step("every node rotates its keys, and no request is lost", async () => {
+    const readKey = () => rented.lab.on("home", "sha256sum $(find /var/lib/aether* -path '*/network/keys.json' | grep .)");
+    const before = await readKey();
+    await rented.aether("network rotate-keys");
+    expect(await readKey()).not.toBe(before);
+    await visitor.untilVisited(2);
+  }, "long");
+
+  step(`no request is lost without members, for ${isShort ? "ten seconds" : "five minutes"}`, async () => {
+    const halfMs = isShort ? 5_000 : 150_000;
+    await onServers(["alpha", "beta", "gamma"], "systemctl stop aetherd");
+    await sleep(halfMs);
+    await onServers(["alpha", "beta", "gamma"], "systemctl restart aetherd-agent");
+    await sleep(halfMs);
+    await visitor.untilVisited();
+    await onServers(["alpha", "beta", "gamma"], "systemctl start aetherd");
+    await expect.poll(() => rented.aether("network check web db"), patiently).toMatch(/^connect +passed/m);
+  });
+
+  step("the database's host loses power, and is back in the network after its boot", async () => {
+    await rented.lab.powerOff("alpha");
+    // A machine of the lab keeps its network namespace, and a real one would lose these rules.
+    await rented.lab.sh("ip netns exec alpha nft flush ruleset");
+    await rented.lab.powerOn("alpha");
+    await visitor.untilServed();
+    expect(await captureSecrets(rented, visitor)).toEqual([]);
+  }, "long");
+}
+
 function withoutQuorum(): void {
-  const onServers = (names: readonly string[], script: string) => Promise.all(names.map((name) => rented.lab.on(name, script)));
   let database = "";
 
   step(
@@ -121,14 +200,13 @@ function withoutQuorum(): void {
       await onServers(["alpha", "beta"], "systemctl stop aetherd-agent && nft --file /etc/nftables.conf");
       const ofWeb = [sshPort, 80, 443, publishedPort];
       expect(await stranger.scan(portsInUse)).toEqual({
-        alpha: [...publicPorts, agentPort],
+        alpha: publicPorts,
         beta: ofWeb,
         gamma: ofWeb,
         delta: [sshPort],
       });
       const { alpha = [], beta = [] } = await stranger.scan(portsInUse, "IPv6");
-      const mayBeOpen = [...publicPorts, agentPort];
-      expect([...alpha, ...beta].filter((port) => port === sshPort || !mayBeOpen.includes(port))).toEqual([sshPort, sshPort]);
+      expect([...alpha, ...beta].filter((port) => port === sshPort || !publicPorts.includes(port))).toEqual([sshPort, sshPort]);
 
       await onServers(["alpha", "beta", "gamma"], "ufw reload");
       // The agent brings back podman's rules. Only Docker's daemon can bring back its own.
@@ -194,7 +272,7 @@ function replacement(): void {
     expect(await rented.lab.on("alpha", `cat ${forgottenVolume}/rows`)).toBe("precious\n");
     await rented.aether(`${clean} --confirm-volume old.0.data`);
     const traces = "find /var/lib -maxdepth 1 -name 'aether*'; podman ps --quiet; nft list tables | grep private || true";
-    expect(await rented.lab.on("alpha", traces)).toBe("");
+    expect(await rented.lab.on("alpha", `${traces}\n${networkTracesScript}`)).toBe("");
   });
 }
 
@@ -258,8 +336,7 @@ function deadServer(): void {
 function lastScan(): void {
   step("a stranger reaches only ssh, the entrances, the members and the published port", async () => {
     const portsOf = (address: string): readonly number[] => (visitor.entrances.includes(address) ? publicPorts : [sshPort]);
-    const ofWeb = [...publicPorts, publishedPort];
-    const expected = { alpha: portsOf(addressOf("alpha")), beta: ofWeb, gamma: ofWeb, delta: portsOf(addressOf("delta")) };
+    const expected = { alpha: portsOf(addressOf("alpha")), beta: portsWithWeb, gamma: portsWithWeb, delta: portsOf(addressOf("delta")) };
     expect(await stranger.scan()).toEqual(expected);
   });
 }
@@ -280,6 +357,7 @@ describe.skipIf(obstacle !== null)(`on rented servers${obstacle === null ? "" : 
   );
 
   firstDay();
+  privateNetwork();
   withoutQuorum();
   replacement();
   failedUpdate();

@@ -27,6 +27,15 @@ export const servers: readonly Server[] = Object.entries(engines).map(([name, en
   ipv6Address: `2001:db8::${11 + at}`,
 }));
 
+/** A machine behind a router with NAT, which has this address and forwards only ssh. It is in no list of `servers`. */
+export const homeServer = {
+  name: "home",
+  engine: "podman",
+  network: "nat",
+  address: "192.0.2.15",
+  entry: '[[hosts]]\nname = "home"\naddress = "192.0.2.15"\nlogin = "ssh://admin@192.0.2.15:2222"\n',
+} as const;
+
 /** The port that the project's service `web` publishes. */
 export const publishedPort = 8000;
 
@@ -41,10 +50,11 @@ export function rentedObstacle(): string | null {
   return existsSync("/usr/lib/postgresql") ? labObstacle() : "it needs postgresql";
 }
 
-/** The manual's own rules for ufw, with these servers' addresses. */
-function readFirewallScript(): string {
+/** The manual's own rules for ufw. Those for a cluster without the private network get these servers' addresses. */
+function readFirewallScript(hasPrivateNetwork: boolean): string {
   const guide = readFileSync(join(import.meta.dirname, "../../../../../../docs/guides/cluster/own-machines.md"), "utf8");
-  const [, rules] = /^```sh\nnodes=.*\n([^`]*)```$/m.exec(guide) ?? [];
+  const block = hasPrivateNetwork ? /^```sh\n(ufw default[^`]*)```$/m : /^```sh\nnodes=.*\n([^`]*)```$/m;
+  const [, rules] = block.exec(guide) ?? [];
   if (rules === undefined) throw new Error("docs/guides/cluster/own-machines.md has no rules for ufw");
   return `set -e\nnodes="${servers.map(({ address }) => address).join(" ")}"\n${rules}`;
 }
@@ -60,11 +70,14 @@ export class RentedServers {
     rmSync(this.operator.file);
   }
 
-  /** Resolves when the servers take logins behind their firewalls, and the project's image is built. */
-  static async rent(): Promise<RentedServers> {
-    const rented = new RentedServers(await HostsLab.open(servers));
+  /**
+   * Resolves when the servers take logins behind their firewalls, and the project's image is built. With the private network, the
+   * firewalls open one port between the servers, and {@link homeServer} is there too.
+   */
+  static async rent({ hasPrivateNetwork } = { hasPrivateNetwork: true }): Promise<RentedServers> {
+    const rented = new RentedServers(await HostsLab.open(hasPrivateNetwork ? [...servers, homeServer] : servers));
     try {
-      await Promise.all([rented.#buildProject(), rented.onEach(readFirewallScript())]);
+      await Promise.all([rented.#buildProject(), rented.onEach(readFirewallScript(hasPrivateNetwork))]);
       return rented;
     } catch (error) {
       await rented.close();
@@ -91,6 +104,19 @@ export class RentedServers {
     return path;
   }
 
+  /** Changes the project's own Compose file. */
+  editCompose(before: string, after: string): void {
+    const text = readFileSync(this.composeFile, "utf8");
+    expect(text).toContain(before);
+    writeFileSync(this.composeFile, text.replace(before, after));
+  }
+
+  /** Where the workload's first instance listens, as HOST:PORT. */
+  async findAddressOf(workload: string): Promise<string> {
+    const { workloads } = await this.operator.json<{ workloads: { name: string; address: string }[] }>("workload", "list");
+    return workloads.find(({ name }) => name === workload)?.address ?? "";
+  }
+
   /** Writes a copy of the Compose file in which the database has other keys of `x-aether` in place of its image. Returns its path. */
   writeComposeWithDatabase(keys: readonly string[]): string {
     const text = readFileSync(this.composeFile, "utf8").replace("image: ./notes.tar", keys.join("\n      "));
@@ -104,12 +130,10 @@ export class RentedServers {
 
   /** What helps to understand a failed step. */
   async describe(): Promise<string> {
-    const commands = ["health", "workload list", "volume list", "workload show db", "workload show cache", "workload show web"];
+    const commands = ["health", "network", "workload list", "volume list", "workload show db", "workload show cache", "workload show web"];
     const answers = await Promise.all(commands.map((line) => this.operator.run(...line.split(" "))));
     const journals = await this.onEach("hostname; journalctl --no-pager --lines 15 --unit aetherd-agent --unit docker");
-    return [readFileSync(this.operator.file, "utf8"), ...answers.map(({ stdout, stderr }) => stdout + stderr), ...journals].join(
-      "\n",
-    );
+    return [...answers.map(({ stdout, stderr }) => stdout + stderr), ...journals].join("\n");
   }
 
   /** Leaves the lab to a person, until they remove a file or half an hour has passed. */
