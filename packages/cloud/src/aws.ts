@@ -8,6 +8,7 @@ import type { AwsCredentials, Environment } from "./aws/credentials.ts";
 import { makeEc2 } from "./aws/ec2.ts";
 import { makeElb } from "./aws/elb.ts";
 import { makeImages } from "./aws/images.ts";
+import { openTunnelPort } from "./aws/tunnel-port.ts";
 import { makeLoadBalancers } from "./aws/load-balancers.ts";
 import { preflight } from "./aws/preflight.ts";
 import { makeSecretsManager } from "./aws/secrets-manager.ts";
@@ -64,6 +65,7 @@ export function makeAwsProvider(options: AwsOptions, seams: AwsSeams): CloudProv
     secrets: makeSecrets(makeSecretsManager(services.client("secretsmanager"))),
     loadBalancers: makeLoadBalancers({ elb: makeElb(services.client("elasticloadbalancing")), ec2, clock, pollMs }),
     certificates: makeCertificates({ acm, clock, pollMs, consistencyMs }),
+    openTunnelPort: (port) => asEffect((signal) => openTunnelPort(services.client("ec2"), options.machine, port, signal)),
     preflight: asEffect((signal) =>
       preflight(
         { ec2, images, sts: services.sts, clock, account: options.account ?? null },

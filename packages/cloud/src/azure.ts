@@ -13,6 +13,7 @@ import { defaultTimes, type AzureOptions, type AzureSeams, type AzureTimes } fro
 import { preflight } from "./azure/preflight.ts";
 import { makeRest, type Rest } from "./azure/rest.ts";
 import { makeSecrets } from "./azure/secrets.ts";
+import { openTunnelPort } from "./azure/tunnel-port.ts";
 import { makeVault, vaultUrl } from "./azure/vault.ts";
 import { asEffect } from "./contract/failure.ts";
 import { makeApiClient } from "./http/api-client.ts";
@@ -51,6 +52,10 @@ export function makeAzureProvider(options: AzureOptions, seams: AzureSeams): Clo
     },
     ...(options.vault === null ? {} : vaultParts(options, options.vault, seams, times)),
     loadBalancers: makeLoadBalancers({ cluster, rest, api, clock, group, withinMs: times.powerMs }),
+    openTunnelPort: (port) =>
+      asEffect((signal) =>
+        openTunnelPort({ rest, api: makeCatalogApi(rest, options), options, withinMs: times.powerMs }, port, signal),
+      ),
     preflight: asEffect((signal) =>
       preflight({ rest, api: makeCatalogApi(rest, options), clock, claims: () => readClaims(tokens), options }, signal),
     ),

@@ -16,6 +16,7 @@ import type { WantedMachine } from "./gcp/preflight-parts.ts";
 import { preflight } from "./gcp/preflight.ts";
 import { makeSecrets } from "./gcp/secrets.ts";
 import { makeSession } from "./gcp/session.ts";
+import { openTunnelPort } from "./gcp/tunnel-port.ts";
 import type { Clock, Random } from "./contract/clock.ts";
 import type { RateLimiter, RateLimits } from "./http/rate-limiter.ts";
 import type { RetryPolicy } from "./http/retry.ts";
@@ -86,6 +87,12 @@ export function makeGcpProvider(options: GcpOptions, seams: GcpSeams): CloudProv
       clock,
       times,
     }),
+    openTunnelPort: (port) =>
+      asEffect(async (signal) => {
+        const catalog = makeCatalogApi({ ...session, ...sized });
+        const parts = { client: session.compute, catalog, project: await project(signal), region, clock, times };
+        return openTunnelPort(parts, options.machine, port, signal);
+      }),
     preflight: asEffect((signal) => {
       const machines = options.machines ?? zones.map((zone) => ({ ...options.machine, zone }));
       const { count = 1, nodePort = 7400 } = options;

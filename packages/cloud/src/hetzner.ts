@@ -12,6 +12,7 @@ import { defaultTimes, makeCompute, type HetznerTimes } from "./hetzner/compute.
 import { classifyHetzner, remainingCalls } from "./hetzner/errors.ts";
 import { makeLoadBalancers } from "./hetzner/load-balancers.ts";
 import { preflight } from "./hetzner/preflight.ts";
+import { openTunnelPort } from "./hetzner/tunnel-port.ts";
 import { makeApiClient } from "./http/api-client.ts";
 import type { Clock, Random } from "./contract/clock.ts";
 import { endpointsFrom } from "./http/endpoints.ts";
@@ -81,6 +82,7 @@ export function makeHetznerProvider(options: HetznerOptions, seams: HetznerSeams
     loadBalancers: makeLoadBalancers({ api, actions, clock }),
     certificates: makeCertificates({ api, now: clock.now, issuer: options.issuer }),
     prices: asEffect(async (signal) => extractPrices(await catalogue.serverTypes(signal))),
+    openTunnelPort: (port) => asEffect((signal) => openTunnelPort({ client, actions }, options.machine, port, signal)),
     preflight: asEffect((signal) => preflight(api, options.region, options.machine, signal, options, clock.now)),
   };
 }

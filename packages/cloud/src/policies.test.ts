@@ -20,6 +20,7 @@ import { edgeConformance, type EdgeWorld } from "./testing/edge-conformance.ts";
 import { checkGcpRequest, seenRequest } from "./testing/gcp/model.ts";
 import { preflightCases, gcpSpec, makeGcpWorld, placeOf } from "./testing/gcp/world.ts";
 import { makeHetznerWorld, networked } from "./testing/hetzner/world.ts";
+import { openPort } from "./testing/open-port.ts";
 import type { FaultPlan } from "./testing/http-fake.ts";
 
 const pageOf = (name: string): string =>
@@ -74,6 +75,7 @@ describe("Hetzner's token", () => {
   it("is for the calls that the page lists, and needs the right to write", async () => {
     // A snapshot is looked for by its number.
     await runPromise(makeHetznerWorld().client(recorder.plan, { machine: { ...networked, image: "114690387" } }).preflight);
+    await openPort(makeHetznerWorld().client(recorder.plan, { machine: { ...networked, networks: [] } }));
     const page = pageOf("hetzner");
     expect(sorted(recorder.calls)).toEqual(sorted(blockOf(page, "calls").split("\n")));
     expect(sorted(recorder.calls).some((call) => !call.startsWith("GET "))).toBe(page.includes("permission **Read & Write**"));

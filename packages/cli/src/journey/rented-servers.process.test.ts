@@ -8,6 +8,7 @@ import { setTimeout as sleep } from "node:timers/promises";
 import { afterAll, beforeAll, describe, expect, it } from "vitest";
 import type { ContainerEngine } from "@aether/cloud/internal/testing/hosts/container-hosts";
 import type { NetworkStatus } from "@aether/core/internal/network/status/shapes";
+import type { WorkloadShown } from "@aether/core/internal/workloads/scheduler/shapes";
 import { exit } from "../base/terminal/failure.ts";
 import { captureSecrets, networkTracesScript } from "./testing/rented/network.ts";
 import { homeServer, keptSecondsMax, publishedPort, RentedServers, rentedObstacle, servers } from "./testing/rented/servers.ts";
@@ -122,8 +123,8 @@ function privateNetwork(): void {
 
   step("the machine behind NAT serves and is served, and no cookie or SQL can be read between the servers", async () => {
     expect((await readNodes()).filter(({ isBehindNat }) => isBehindNat)).toMatchObject([{ name: "a1" }]);
-    const { instances } = await rented.operator.json<{ instances: { index: number; node: string }[] }>("workload", "show", "web");
-    const atHome = `web.${instances.find(({ node }) => node === "a1")?.index}`;
+    const { instances } = await rented.operator.json<WorkloadShown>("workload", "show", "web");
+    const atHome = instances.find(({ node }) => node === "a1")?.fullName;
     for (const way of [`entrance ${atHome}`, `${atHome} db`])
       expect(await rented.aether(`network check ${way}`)).toMatch(/^connect +passed/m);
     expect(await captureSecrets(rented, visitor)).toEqual([]);
@@ -145,13 +146,17 @@ function privateNetwork(): void {
     expect(await findDatabase("alpha", "podman")).toBe(database);
   });
 
-  step("every node rotates its keys, and no request is lost", async () => {
-    const readKey = () => rented.lab.on("home", "sha256sum $(find /var/lib/aether* -path '*/network/keys.json' | grep .)");
-    const before = await readKey();
-    await rented.aether("network rotate-keys");
-    expect(await readKey()).not.toBe(before);
-    await visitor.untilVisited(2);
-  }, "long");
+  step(
+    "every node rotates its keys, and no request is lost",
+    async () => {
+      const readKey = () => rented.lab.on("home", "sha256sum $(find /var/lib/aether* -path '*/network/keys.json' | grep .)");
+      const before = await readKey();
+      await rented.aether("network rotate-keys");
+      expect(await readKey()).not.toBe(before);
+      await visitor.untilVisited(2);
+    },
+    "long",
+  );
 
   step(`no request is lost without members, for ${isShort ? "ten seconds" : "five minutes"}`, async () => {
     const halfMs = isShort ? 5_000 : 150_000;
@@ -164,14 +169,18 @@ function privateNetwork(): void {
     await expect.poll(() => rented.aether("network check web db"), patiently).toMatch(/^connect +passed/m);
   });
 
-  step("the database's host loses power, and is back in the network after its boot", async () => {
-    await rented.lab.powerOff("alpha");
-    // A machine of the lab keeps its network namespace, and a real one would lose these rules.
-    await rented.lab.sh("ip netns exec alpha nft flush ruleset");
-    await rented.lab.powerOn("alpha");
-    await visitor.untilServed();
-    expect(await captureSecrets(rented, visitor)).toEqual([]);
-  }, "long");
+  step(
+    "the database's host loses power, and is back in the network after its boot",
+    async () => {
+      await rented.lab.powerOff("alpha");
+      // A machine of the lab keeps its network namespace, and a real one would lose these rules.
+      await rented.lab.sh("ip netns exec alpha nft flush ruleset");
+      await rented.lab.powerOn("alpha");
+      await visitor.untilServed();
+      expect(await captureSecrets(rented, visitor)).toEqual([]);
+    },
+    "long",
+  );
 }
 
 function withoutQuorum(): void {
@@ -336,7 +345,12 @@ function deadServer(): void {
 function lastScan(): void {
   step("a stranger reaches only ssh, the entrances, the members and the published port", async () => {
     const portsOf = (address: string): readonly number[] => (visitor.entrances.includes(address) ? publicPorts : [sshPort]);
-    const expected = { alpha: portsOf(addressOf("alpha")), beta: portsWithWeb, gamma: portsWithWeb, delta: portsOf(addressOf("delta")) };
+    const expected = {
+      alpha: portsOf(addressOf("alpha")),
+      beta: portsWithWeb,
+      gamma: portsWithWeb,
+      delta: portsOf(addressOf("delta")),
+    };
     expect(await stranger.scan()).toEqual(expected);
   });
 }

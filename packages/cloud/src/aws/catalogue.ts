@@ -36,6 +36,8 @@ export interface SecurityGroup {
     readonly to: number;
     /** Lets in addresses, and not only members of a group. */
     readonly isForAddresses: boolean;
+    /** The groups whose members it lets in. */
+    readonly sourceGroups: readonly string[];
   }[];
 }
 
@@ -156,5 +158,6 @@ const parseSecurityGroup = (item: XmlNode): SecurityGroup => ({
     from: Number(rule.textOf("fromPort")),
     to: Number(rule.textOf("toPort")),
     isForAddresses: ["ipRanges", "ipv6Ranges", "prefixListIds"].some((name) => rule.items(name).length > 0),
+    sourceGroups: rule.items("groups").map((group) => group.textOf("groupId")),
   })),
 });

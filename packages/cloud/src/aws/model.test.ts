@@ -6,6 +6,7 @@ import { parseXml } from "@rgrove/parse-xml";
 import { seconds } from "effect/Duration";
 import { runPromise } from "effect/Effect";
 import { beforeAll, describe, expect, it } from "vitest";
+import { openPort } from "../testing/open-port.ts";
 import type { HttpRequest } from "../http/transport.ts";
 import { clusterLabels } from "../contract/labels.ts";
 import { edgePem } from "../testing/edge-pem.ts";
@@ -49,6 +50,7 @@ async function machineLifecycle(world: AwsWorld, watch: FaultPlan): Promise<void
   if (machine === undefined) throw new Error("a cloud's spec has a machine");
   const { compute, preflight } = world.client(watch, { machine });
   await runPromise(preflight);
+  await openPort(world.client(watch, { machine }));
   await runPromise(world.client(watch).preflight);
   const extra = { image: "debian-12", zone: "eu-central-1a", placementGroup: "spread", identity: "aether-node" };
   const { instance } = await runPromise(compute.ensure({ ...spec, machine: { ...machine, ...extra } }));

@@ -2,6 +2,7 @@
 import { seconds } from "effect/Duration";
 import { runPromise } from "effect/Effect";
 import { beforeAll, describe, expect, it } from "vitest";
+import { openPort } from "../testing/open-port.ts";
 import type { HttpRequest } from "../http/transport.ts";
 import { clusterLabels } from "../contract/labels.ts";
 import type { CloudProvider } from "../contract/provider.ts";
@@ -45,6 +46,8 @@ async function allRequests(): Promise<readonly ModelRequest[]> {
   const { compute } = client;
   for (const options of preflightCases) await runPromise(world.client(plan, options).preflight);
   await runPromise(client.preflight);
+  world.fake.group.denyTheRest("closed");
+  await openPort(world.client(plan, { machine: { ...machine, firewalls: ["closed"] } }));
   const { instance } = await runPromise(compute.ensure(azureSpec("n1", { machine })));
   await runPromise(compute.awaitState(instance.id, ["running"], seconds(60)));
   for (const action of ["reboot", "stop-graceful", "start", "stop-hard"] as const)

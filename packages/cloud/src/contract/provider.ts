@@ -270,6 +270,11 @@ export interface CloudProvider {
   readonly certificates?: Certificates;
   /** As they are now; absent where the vendor's API does not tell them. */
   readonly prices?: Effect<MachinePrices, CloudError>;
+  /**
+   * Lets the cluster's machines reach each other at this UDP port, by adding a rule to the firewalls that they have. It removes no rule.
+   * Resolves with the names of the firewalls or rules that it has changed or made; with none if the port was open.
+   */
+  readonly openTunnelPort?: (port: number) => Effect<readonly string[], CloudError>;
   /** Could every instance be made that the cluster may ask for, as far as one can tell without making any. */
   readonly preflight: Effect<readonly PreflightCheck[], CloudError>;
 }

@@ -2,6 +2,7 @@
 import { seconds } from "effect/Duration";
 import { runPromise } from "effect/Effect";
 import { beforeAll, describe, expect, it } from "vitest";
+import { openPort } from "../testing/open-port.ts";
 import type { HttpRequest } from "../http/transport.ts";
 import { clusterLabels } from "../contract/labels.ts";
 import { edgePem } from "../testing/edge-pem.ts";
@@ -19,6 +20,7 @@ async function allRequests(): Promise<readonly SeenRequest[]> {
   const { compute, secrets, loadBalancers, certificates, preflight } = world.client(listen);
   if (secrets === undefined || loadBalancers === undefined || certificates === undefined) throw new Error("GCP has all three");
   await runPromise(preflight);
+  await openPort(world.client(listen));
   for (const options of preflightCases) await runPromise(world.client(listen, options).preflight);
   const more = { networks: ["nodes"], firewalls: ["aether"], sshKeys: ["ops:ssh-ed25519 AAAA"], placementGroup: "spread" };
   const whole = { ...machine, ...more, spot: true, identity: "aether-node@fleet-production.iam.gserviceaccount.com" };

@@ -16,9 +16,9 @@ export async function networkChecks(place: Place, signal: AbortSignal): Promise<
 }
 
 /** Normalises a URL, a full path, or a path relative to the project, to "projects/…". */
-const toResourcePath = (place: Place, given: string): string =>
+export const toResourcePath = (place: Pick<Place, "project">, given: string): string =>
   /(?:^|\/)(projects\/.*)$/.exec(given)?.[1] ?? `projects/${place.project}/${given}`;
-const projectOf = (path: string): string => path.split("/")[1] ?? "";
+export const projectOf = (path: string): string => path.split("/")[1] ?? "";
 
 async function checkNetwork(place: Place, given: string, signal: AbortSignal): Promise<readonly PreflightCheck[]> {
   const { api, region } = place;
@@ -39,7 +39,7 @@ async function checkNetwork(place: Place, given: string, signal: AbortSignal): P
   return use.ok ? [use, ...(await wayChecks(place, subnet.value, signal))] : [use];
 }
 
-const belowRegion = (given: string, region: string): string =>
+export const belowRegion = (given: string, region: string): string =>
   given.includes("/") ? given : `regions/${region}/subnetworks/${given}`;
 
 /** The path of the network's subnet in the region, if the network creates its subnets automatically. Otherwise a check that says why not. */
@@ -127,7 +127,11 @@ async function firewallCheck(place: Place, { network }: Subnet, signal: AbortSig
 }
 
 /** A rule without targets is for all machines of its network. */
-function isFor({ targetTags, targetServiceAccounts }: Firewall, tags: readonly string[], accounts: readonly string[]): boolean {
+export function isFor(
+  { targetTags, targetServiceAccounts }: Firewall,
+  tags: readonly string[],
+  accounts: readonly string[],
+): boolean {
   if (targetTags === undefined && targetServiceAccounts === undefined) return true;
   return (
     targetTags?.some((tag) => tags.includes(tag)) === true ||

@@ -3,6 +3,7 @@ import { runPromise } from "effect/Effect";
 import { seconds } from "effect/Duration";
 import { make as redact } from "effect/Redacted";
 import { beforeAll, describe, expect, it } from "vitest";
+import { openPort } from "../testing/open-port.ts";
 import type { HttpRequest } from "../http/transport.ts";
 import { clusterLabels } from "../contract/labels.ts";
 import { pagingNames } from "../testing/hetzner/fake.ts";
@@ -36,6 +37,8 @@ async function allRequests(): Promise<readonly ModelRequest[]> {
   );
   world.fake.addBalancer("edge", [1]);
   await runPromise(preflight);
+  const listen = (request: HttpRequest): undefined => void seen.push(asModelRequest(request));
+  await openPort(world.client(listen, { machine: { ...networked, networks: [] } }));
   const { instance } = await runPromise(compute.ensure(hetznerSpec("n1", { machine: networked })));
   await runPromise(compute.awaitState(instance.id, ["running"], seconds(60)));
   for (const action of ["reboot", "stop-graceful", "start", "stop-hard"] as const)

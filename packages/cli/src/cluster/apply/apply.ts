@@ -1,5 +1,6 @@
 /** `aether cluster apply`: brings a changed cluster file to the cluster that runs. */
 import { ConfigureCluster } from "@aether/core/internal/cluster/cluster/commands";
+import { networkSettingsIn } from "@aether/core/internal/config/network-settings";
 import { readFile } from "node:fs/promises";
 import { value as reveal } from "effect/Redacted";
 import { ClusterConfigured } from "@aether/core/internal/cluster/cluster/events";
@@ -126,6 +127,7 @@ async function apply(asked: Applying, call: Invocation): Promise<Applied> {
       "somebody else has changed the configuration meanwhile",
       "run this again to see the new difference",
     );
+  await openPortOfNewNetwork(a, cluster.configuration);
   const secrets = await withToken(a, wanted);
   const done = await untilInterrupted(shell, async () => {
     const renewed = await handOutToken({ ...a, secrets }, wanted);
@@ -158,6 +160,13 @@ async function warnOfCloudChecks(plan: ClusterPlan, shell: Shell): Promise<void>
   if (plan.cloud === null) return;
   const { doubtsAbout } = await import("../cloud/cloud-preflight.ts");
   for (const doubt of await doubtsAbout(plan, plan.cloud, shell)) shell.err(`warning: ${doubt}\n`);
+}
+
+async function openPortOfNewNetwork({ plan, shell }: Applying, inForce: unknown): Promise<void> {
+  const network = networkSettingsIn(plan.configuration);
+  if (plan.cloud === null || network === undefined || networkSettingsIn(inForce) !== undefined) return;
+  const { openTunnelPort } = await import("../../base/provider/tunnel-port.ts");
+  await openTunnelPort(plan.name, plan.cloud, network.port, shell);
 }
 
 /** Refuses keys that can never change. Their `change` is an object with the reason, where the others have a word. */

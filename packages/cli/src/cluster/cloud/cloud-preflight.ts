@@ -1,6 +1,8 @@
 /** Step 3 of a bootstrap in a cloud: what `aether cloud check` calls NO is refused before the first machine is made. */
 import type { CloudProvider } from "@aether/cloud/internal/contract/provider";
 import type { CloudSettings } from "@aether/core/internal/config/cloud-settings";
+import { networkSettingsIn } from "@aether/core/internal/config/network-settings";
+import { openTunnelPort } from "../../base/provider/tunnel-port.ts";
 import type { ClusterPlan } from "../provision/cluster-plan.ts";
 import type { Journal } from "../../base/home/journal.ts";
 import type { Did } from "../provision/steps.ts";
@@ -33,6 +35,8 @@ export async function preflightCloud(p: CloudPreflight): Promise<Did<CloudProvid
   const warnings = checks.filter((check) => check.verdict !== "ok" && !broken.includes(check));
   for (const warning of warnings) p.warn(formatCheck(warning));
   if (broken.length > 0) throw preflightFailure(settings, broken);
+  const network = networkSettingsIn(plan.configuration);
+  if (network !== undefined) await openTunnelPort(plan.name, settings, network.port, shell);
   const told = warnings.length === 0 ? "" : `, ${counted(warnings.length, "warning")}`;
   return { result: cloud, detail: `${counted(checks.length - warnings.length, "check")} passed${told}` };
 }

@@ -1,6 +1,13 @@
 /** `aether network count` and `aether network enforce`: they set `[network] mode` in a running cluster, without its file. */
 import { ConfigureCluster } from "@aether/core/internal/cluster/cluster/commands";
-import { networkFeatureLevel, networkSectionIn, type NetworkMode } from "@aether/core/internal/config/network-settings";
+import { parseCloudSettings } from "@aether/core/internal/config/cloud-settings";
+import {
+  networkDefaults,
+  networkFeatureLevel,
+  networkSectionIn,
+  networkSettingsIn,
+  type NetworkMode,
+} from "@aether/core/internal/config/network-settings";
 import type { NetworkStatus } from "@aether/core/internal/network/status/shapes";
 import { clientOf, once, type Api } from "../../base/context/api.ts";
 import { requireFeatureLevel } from "../../base/context/require-feature-level.ts";
@@ -9,11 +16,12 @@ import type { Run } from "../../base/terminal/command.ts";
 import { confirm } from "../../base/terminal/confirm.ts";
 import { exit, Failure } from "../../base/terminal/failure.ts";
 import { printResult } from "../../base/terminal/result.ts";
+import type { Shell } from "../../base/terminal/shell.ts";
 import { withNetwork } from "./with-network.ts";
 
 export const count: Run = (call, shell) =>
   withNetwork(call, shell, async ({ api }) => {
-    const result = await setMode(api, "counting", ({ mode, range, port }) => {
+    const result = await setMode(api, shell, "counting", ({ mode, range, port }) => {
       const effect =
         mode === "enforcing"
           ? "connections that the files do not allow will pass again at the nodes' ports, in clear"
@@ -28,7 +36,7 @@ export const count: Run = (call, shell) =>
 export const enforce: Run = (call, shell) =>
   withNetwork(call, shell, async ({ api }) => {
     let olderWorkloads: readonly string[] = [];
-    const result = await setMode(api, "enforcing", async (status) => {
+    const result = await setMode(api, shell, "enforcing", async (status) => {
       olderWorkloads = status.olderWorkloads;
       // The others were refused while the cluster counted too, so enforcing changes nothing for them.
       const passing = status.refusals.filter(({ wasAllowed }) => wasAllowed);
@@ -45,13 +53,18 @@ export const enforce: Run = (call, shell) =>
   });
 
 /** `approve` throws to leave the mode as it is. It is not called for a cluster that has the mode. */
-async function setMode(api: Api, mode: NetworkMode, approve: (status: NetworkStatus) => Promise<void>) {
+async function setMode(api: Api, shell: Shell, mode: NetworkMode, approve: (status: NetworkStatus) => Promise<void>) {
   await requireFeatureLevel(api, networkFeatureLevel, "the private network");
   const client = clientOf(api);
   const { name, configuration, configurationIndex = 0 } = await client.cluster.get();
   const network = networkSectionIn(configuration);
   if (network.mode === mode) return { name, mode, changed: false, index: configurationIndex };
   await approve(await client.privateNetwork.status());
+  const cloud = networkSettingsIn(configuration) === undefined ? parseCloudSettings(configuration) : null;
+  if (cloud !== null) {
+    const { openTunnelPort } = await import("../../base/provider/tunnel-port.ts");
+    await openTunnelPort(name, cloud, network.port ?? networkDefaults.port, shell);
+  }
   const wanted = { ...(configuration as object), network: { ...network, mode } };
   const body = ConfigureCluster.of(name, { configuration: wanted, replaces: configurationIndex });
   const { changed, index } = await client.cluster.command(once({ body }));

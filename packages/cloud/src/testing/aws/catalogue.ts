@@ -77,7 +77,7 @@ const routes: readonly (readonly [target: string, id: string, subnets: readonly 
 ];
 
 /** Protocol, ports, and whom they let in: addresses, or members of the group itself. */
-type Rule = readonly [protocol: string, from: number, to: number, whom: "all" | "members"];
+export type Rule = readonly [protocol: string, from: number, to: number, whom: "all" | "members"];
 const groups: Readonly<Record<string, { readonly name: string; readonly vpc: string; readonly rules: readonly Rule[] }>> = {
   "sg-00000000": { name: "default", vpc, rules: [["-1", 0, 0, "members"]] },
   "sg-0a1b2c3d": { name: "nodes", vpc, rules: [["tcp", 7000, 7999, "all"]] },
@@ -85,11 +85,12 @@ const groups: Readonly<Record<string, { readonly name: string; readonly vpc: str
   "sg-2a1b2c3d": { name: "elsewhere", vpc: "vpc-99999999", rules: [["-1", 0, 0, "all"]] },
 };
 
-/** Answers to the calls that describe what there is; null for another call. */
+/** Answers to the calls about what the account has beside its instances; null for another call. */
 export function describe(
   action: string,
   own: Form,
   place: { readonly region: string; readonly hasDefaultVpc: boolean },
+  addedRules: Map<string, readonly Rule[]>,
 ): Xml | null {
   const of = new Map(own);
   const filters = filtersOf(own);
@@ -130,9 +131,11 @@ export function describe(
       );
       return set(
         "securityGroupInfo",
-        shown.map(([id]) => groupXml(id)),
+        shown.map(([id]) => groupXml(id, addedRules.get(id) ?? [])),
       );
     }
+    case "AuthorizeSecurityGroupIngress":
+      return authorize(of, addedRules);
     case "DescribeRouteTables":
       return set("routeTableSet", fits(filters.get("vpc-id"), vpc) ? routes.map(routesXml) : []);
     case "DescribeAccountAttributes":
@@ -143,6 +146,19 @@ export function describe(
     default:
       return null;
   }
+}
+
+function authorize(of: ReadonlyMap<string, string>, addedRules: Map<string, readonly Rule[]>): Xml {
+  const id = of.get("GroupId") ?? "";
+  if (!isGroup(id)) throw new Refused(400, "InvalidGroup.NotFound", `the security group '${id}' does not exist`);
+  const field = (name: string): string => of.get(`IpPermissions.1.${name}`) ?? "";
+  const whom = field("Groups.1.GroupId") === id ? "members" : "all";
+  const rule: Rule = [field("IpProtocol"), Number(field("FromPort")), Number(field("ToPort")), whom];
+  const added = addedRules.get(id) ?? [];
+  if (added.some((one) => one.join() === rule.join()))
+    throw new Refused(400, "InvalidPermission.Duplicate", "the rule already exists");
+  addedRules.set(id, [...added, rule]);
+  return leaf("return", "true");
 }
 
 export function subnetZone(id: string, region: string): string {
@@ -210,9 +226,9 @@ function routesXml([target, id, own]: (typeof routes)[number], at: number): Xml 
   );
 }
 
-function groupXml(id: string): Xml {
+function groupXml(id: string, added: readonly Rule[]): Xml {
   const { name = "", vpc: own = "", rules = [] } = groups[id] ?? {};
-  const permissions = rules.map(([protocol, from, to, whom]) => {
+  const permissions = [...rules, ...added].map(([protocol, from, to, whom]) => {
     const ports = protocol === "-1" ? "" : leaf("fromPort", from) + leaf("toPort", to);
     const addresses = whom === "all" ? set("ipRanges", [leaf("cidrIp", "0.0.0.0/0")]) : "";
     return leaf("ipProtocol", protocol) + ports + addresses + (whom === "members" ? set("groups", [leaf("groupId", id)]) : "");

@@ -7,7 +7,7 @@ import type { HttpRequest, HttpResponse } from "../../http/transport.ts";
 import type { VendorFake } from "../http-fake.ts";
 import { noMachines, type Machines } from "../machines.ts";
 import { FakeAcm } from "./fake-acm.ts";
-import { account, describe, images, isGroup, isIn, isType, subnetZone } from "./catalogue.ts";
+import { account, describe, images, isGroup, isIn, isType, subnetZone, type Rule } from "./catalogue.ts";
 import { FakeElb } from "./fake-elb.ts";
 import { FakeSecrets } from "./fake-secrets.ts";
 import { FakeSts } from "./fake-sts.ts";
@@ -84,6 +84,8 @@ const codes: Readonly<Record<string, number>> = {
 
 export class FakeEc2 implements VendorFake {
   readonly instances = new Map<string, FakeInstance>();
+  /** By security group. */
+  readonly addedRules = new Map<string, readonly Rule[]>();
   readonly elb: FakeElb;
   readonly secrets: FakeSecrets;
   readonly acm: FakeAcm;
@@ -215,7 +217,7 @@ export class FakeEc2 implements VendorFake {
         return leaf("return", "true");
       }
       default: {
-        const described = describe(action, own, this.#options);
+        const described = describe(action, own, this.#options, this.addedRules);
         if (described === null) throw new Refused(400, "InvalidAction", `the action ${action} is not valid`);
         return described;
       }

@@ -31,6 +31,7 @@ export interface AwsModel {
 /** What the provider calls, by service: the name of its slice. */
 export const awsOperations = {
   ec2: [
+    "AuthorizeSecurityGroupIngress",
     "CreateTags",
     "DeleteTags",
     "DescribeAccountAttributes",

@@ -20,6 +20,8 @@ const rule = (name: string, priority: number, access: string, sourceAddressPrefi
     destinationPortRange,
   },
 });
+type FakeRule = ReturnType<typeof rule>;
+
 const defaultSecurityRules = [
   rule("AllowVnetInBound", 65_000, "Allow", "VirtualNetwork", "*"),
   rule("AllowAzureLoadBalancerInBound", 65_001, "Allow", "AzureLoadBalancer", "*"),
@@ -31,6 +33,8 @@ export class FakeGroup {
   readonly networks = new Map<string, { readonly location: string; readonly subnets: Map<string, FakeSubnet> }>();
   /** Ports that each lets through from everywhere. */
   readonly securityGroups = new Map<string, readonly string[]>();
+  /** Further rules, by security group. */
+  readonly addedRules = new Map<string, readonly FakeRule[]>();
   readonly identities = new Set(["aether-node"]);
   readonly #group: string;
 
@@ -51,7 +55,9 @@ export class FakeGroup {
   }
 
   /** Null for what is no business of its. */
-  reply({ path }: Call): Reply | null {
+  reply({ path, body }: Call): Reply | null {
+    const [, group, ruleName = ""] = /\/networkSecurityGroups\/([^/]+)\/securityRules\/([^/]+)$/.exec(path) ?? [];
+    if (group !== undefined) return this.#putRule(group, { ...(body as FakeRule), name: ruleName });
     const [, type, name = ""] = /\/providers\/(Microsoft\.[^/]+\/[^/]+)(?:\/([^/]+))?$/.exec(path) ?? [];
     switch (type) {
       case "Microsoft.Network/virtualNetworks":
@@ -66,6 +72,18 @@ export class FakeGroup {
       default:
         return null;
     }
+  }
+
+  /** Makes the group refuse all that none of its earlier rules allows, also inside the virtual network. */
+  denyTheRest(group: string): void {
+    this.#putRule(group, rule("deny", 4_096, "Deny", "*", "*"));
+  }
+
+  #putRule(group: string, added: FakeRule): Reply {
+    if (!this.securityGroups.has(group)) throw missing(`networkSecurityGroups/${group}`);
+    const others = (this.addedRules.get(group) ?? []).filter(({ name }) => name !== added.name);
+    this.addedRules.set(group, [...others, added]);
+    return { status: 200, body: added };
   }
 
   #network(name: string): object {
@@ -89,7 +107,8 @@ export class FakeGroup {
   #securityGroup(name: string): object {
     const ports = this.securityGroups.get(name);
     if (ports === undefined) throw missing(`networkSecurityGroups/${name}`);
-    const securityRules = ports.map((port, at) => rule(`rule-${at}`, 100 + at, "Allow", "*", port));
+    const opened = ports.map((port, at) => rule(`rule-${at}`, 100 + at, "Allow", "*", port));
+    const securityRules = [...opened, ...(this.addedRules.get(name) ?? [])];
     return {
       id: this.#idOf("networkSecurityGroups", name),
       name,

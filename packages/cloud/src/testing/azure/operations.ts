@@ -89,4 +89,5 @@ export const azureOperations: readonly AzureOperation[] = [
   certificates("createCertificate"),
   certificates("importCertificate"),
   certificates("deleteCertificate"),
+  ...network("securityRules", "createOrUpdate"),
 ];

@@ -65,7 +65,15 @@ export class FakeProject {
       this.#subnet(below.replace(/\/testIamPermissions$/, ""));
       return held(lacking);
     }
+    if (call.method === "POST" && below === "global/firewalls") return this.#addFirewall(call.body);
     return call.method === "GET" ? this.#read(call, below) : null;
+  }
+
+  #addFirewall(rule: Call["body"]): Reply {
+    if (this.firewalls.some((one) => "name" in one && one.name === rule["name"]))
+      throw new Refused(409, "alreadyExists", "The resource already exists");
+    this.firewalls.push(rule);
+    return [200, { kind: "compute#operation", name: "operation-firewall", status: "RUNNING" }];
   }
 
   #read(call: Call, path: string): Reply | null {
@@ -76,6 +84,7 @@ export class FakeProject {
       [/^regions\/[^/]+\/routers$/, () => page(call, "routerList", this.routers)],
       [/^global\/networks\/([^/]+)$/, (name) => [200, this.#network(name)]],
       [/^global\/firewalls$/, () => page(call, "firewallList", this.firewalls)],
+      [/^global\/operations\/([^/]+)$/, (name) => [200, { kind: "compute#operation", name, status: "DONE" }]],
       [/^global\/images$/, () => page(call, "imageList", [])],
       [/^zones\/([^/]+)\/machineTypes$/, (zone) => page(call, "machineTypeList", sold(zone))],
       [/^zones\/([^/]+)\/machineTypes\/([^/]+)$/, (zone, size) => [200, this.#machineType(zone, size)]],

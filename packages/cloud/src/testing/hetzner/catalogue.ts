@@ -157,6 +157,8 @@ export interface FakeFirewall {
   readonly id: number;
   /** "7400", "7000-8000" or "any": what TCP may come in on, from everywhere. */
   readonly ports: readonly string[];
+  /** Once they are set, they stand in place of `ports`. */
+  rules?: readonly object[];
 }
 
 export interface FakeGroup {
@@ -184,19 +186,21 @@ export const networkJson = ({ id, zones, hasWayOut }: FakeNetwork) => ({
   created,
 });
 
-export const firewallJson = ({ id, ports }: FakeFirewall) => ({
+export const firewallJson = ({ id, ports, rules }: FakeFirewall) => ({
   id,
   name: `firewall-${id}`,
   labels: {},
   created,
-  rules: ports.map((port) => ({
-    direction: "in",
-    protocol: "tcp",
-    port,
-    source_ips: ["0.0.0.0/0", "::/0"],
-    destination_ips: [],
-    description: null,
-  })),
+  rules:
+    rules ??
+    ports.map((port) => ({
+      direction: "in",
+      protocol: "tcp",
+      port,
+      source_ips: ["0.0.0.0/0", "::/0"],
+      destination_ips: [],
+      description: null,
+    })),
   applied_to: [],
 });
 

@@ -205,6 +205,9 @@ export class FakeHetzner implements VendorFake {
     const thing = one === undefined ? null : this.project.read(kind, call.id);
     if (thing !== null) return [200, thing];
     switch (route) {
+      case "POST /firewalls/{id}/actions/set_rules":
+        this.project.setRules(call.id, call.body["rules"] as readonly object[]);
+        return [201, { actions: [] }];
       case "POST /certificates":
         return this.#upload(call.body);
       // The provider asks for many at once; the vendor's own command for one.

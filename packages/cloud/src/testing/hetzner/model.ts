@@ -217,6 +217,11 @@ export const hetznerModel: ModelSlice = {
     "GET /certificates/{id}": byId(200, object({ certificate })),
     "DELETE /certificates/{id}": byId(204, null),
     "GET /firewalls/{id}": byId(200, object({ firewall })),
+    "POST /firewalls/{id}/actions/set_rules": byId(
+      201,
+      object({ actions: listOf(action) }),
+      object({ rules: listOf(firewallRule) }),
+    ),
     "GET /images": list("images", image, {
       ...search,
       type: oneOf(imageKinds),

@@ -6,6 +6,7 @@ export const hetznerOperations = [
   "GET /certificates/{id}",
   "DELETE /certificates/{id}",
   "GET /firewalls/{id}",
+  "POST /firewalls/{id}/actions/set_rules",
   "GET /images",
   "GET /images/{id}",
   "GET /load_balancers",

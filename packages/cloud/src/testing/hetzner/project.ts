@@ -51,6 +51,10 @@ export class FakeProject {
       .map(imageJson);
   }
 
+  setRules(id: number, rules: readonly object[]): void {
+    found(this.firewalls, id, "firewall").rules = rules;
+  }
+
   /** The answer to GET /KIND/ID; null for another kind. */
   read(kind: string, id: number): object | null {
     if (kind === "images") return { image: imageJson(found(this.images, id, "image")) };

@@ -14,7 +14,10 @@ true`;
 export async function captureSecrets({ lab }: RentedServers, visitor: NotesVisitor): Promise<readonly string[]> {
   const others = [...servers, homeServer].filter(({ name }) => name !== "beta");
   const filter = others.map(({ address }) => `host ${address}`).join(" or ");
-  await lab.on("beta", `systemd-run --unit capture --collect tcpdump -i eth0 -n -Z root --immediate-mode -w /run/capture ${filter}`);
+  await lab.on(
+    "beta",
+    `systemd-run --unit capture --collect tcpdump -i eth0 -n -Z root --immediate-mode -w /run/capture ${filter}`,
+  );
   await visitor.untilVisited(3);
   const packets = await lab.on("beta", "systemctl stop capture && tcpdump -n -A -Z root -r /run/capture | head -c 900000");
   expect(packets).toContain(`IP ${others[0]?.address}`);

@@ -130,7 +130,15 @@ export class RentedServers {
 
   /** What helps to understand a failed step. */
   async describe(): Promise<string> {
-    const commands = ["health", "network", "workload list", "volume list", "workload show db", "workload show cache", "workload show web"];
+    const commands = [
+      "health",
+      "network",
+      "workload list",
+      "volume list",
+      "workload show db",
+      "workload show cache",
+      "workload show web",
+    ];
     const answers = await Promise.all(commands.map((line) => this.operator.run(...line.split(" "))));
     const journals = await this.onEach("hostname; journalctl --no-pager --lines 15 --unit aetherd-agent --unit docker");
     return [...answers.map(({ stdout, stderr }) => stdout + stderr), ...journals].join("\n");
