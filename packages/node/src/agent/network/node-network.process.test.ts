@@ -109,6 +109,8 @@ describe.skipIf(!canMakeSite)("the private network of two nodes", () => {
         "link add name podman0 up type veth peer name eth0 netns container",
         "address add 10.89.0.1/24 dev podman0",
       ]);
+    // An engine does this when it makes its bridge.
+    await site.host("n1").setNet({ "ipv4/ip_forward": 1 });
     await inside("legacy").ip(["link set eth0 up", "address add 10.89.0.2/24 dev eth0", "route add default via 10.89.0.1"]);
     await site
       .host("n1")

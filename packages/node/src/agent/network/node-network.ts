@@ -11,13 +11,14 @@ import type { AgentClock, View } from "../ports.ts";
 import { KeptTable } from "../workloads/private-ports/kept-table.ts";
 import { tryConnection } from "./connect.ts";
 import { changeFirewalld, closeIptables, openIptables } from "./host/firewall.ts";
+import { HostForwarding } from "./host/forwarding.ts";
 import { connectHost, disconnectHost } from "./host/host-link.ts";
 import { findHostLack } from "./host/lack.ts";
 import { renderHostRules } from "./host/rules.ts";
 import { planNetwork, type Attachment } from "./plan.ts";
 import type { NetworkPlan, HostEnvironment, Tunnels } from "./ports.ts";
 import { namespacePath, type Programs } from "./programs.ts";
-import { RefusalCounts, takeRefusals, type KernelRefusal } from "./refusals.ts";
+import { RefusalCounts, takeRefusals, type CountedRefusal, type KernelRefusal } from "./refusals.ts";
 import { networkFolder, routerNamespace, taskNamespace } from "./router/names.ts";
 import { Router, type InterfaceRequest } from "./router/router.ts";
 import { routerTable } from "./router/table.ts";
@@ -42,6 +43,7 @@ interface Attached extends Attachment {
 /** In the run folder, so that it goes with a boot, as the interfaces do. */
 const attachmentsFile = "attachments.json";
 const environmentFile = "environment.json";
+const refusalsFile = "refusals.json";
 const emptyEnvironment: HostEnvironment = { lasting: [], nodePorts: [], hostAddresses: [], publicPorts: [], resolvers: [] };
 /** The port that was opened in the firewall. */
 const portFile = "port";
@@ -53,8 +55,9 @@ export class NodeNetwork {
   readonly #folder: ProxyFolder;
   readonly #router: Router;
   readonly #hostTable: KeptTable;
+  readonly #forwarding: HostForwarding;
   readonly #attached: Map<string, Attached>;
-  readonly #refusals = new RefusalCounts();
+  readonly #refusals: RefusalCounts;
   #view: Pick<View, "epoch" | "things"> | undefined;
   /** The plan that the kernel has. */
   #applied: NetworkPlan | undefined;
@@ -70,7 +73,9 @@ export class NodeNetwork {
     this.#folder = networkFolder(dataDir);
     this.#router = new Router(routerNamespace(dataDir), host);
     this.#hostTable = openHostTable(dataDir, host);
+    this.#forwarding = new HostForwarding(host, this.#folder);
     this.#hostTable.onDeleted = () => void this.#verifyAndUpdate();
+    this.#refusals = new RefusalCounts(JSON.parse(this.#folder.read(refusalsFile) || "[]") as readonly CountedRefusal[]);
     const stored = JSON.parse(this.#folder.read(attachmentsFile) || "[]") as readonly Attached[];
     this.#attached = new Map(stored.map((attached) => [attached.placement, attached]));
   }
@@ -199,19 +204,24 @@ export class NodeNetwork {
 
   async #applyToHost(plan: NetworkPlan, environment: HostEnvironment): Promise<void> {
     const { host } = this.#options;
-    await this.#hostTable.loadRules((table) => renderHostRules(table, plan, environment));
-    if (!this.#isHostInDoubt) return;
+    const isInDoubt = this.#isHostInDoubt;
     this.#isHostInDoubt = false;
+    if (isInDoubt) await this.#forwarding.survey();
+    await this.#hostTable.loadRules((table) => renderHostRules(table, plan, environment, this.#forwarding.guard));
+    if (!isInDoubt) return;
     await connectHost(host, plan);
     await openIptables(host, plan.settings.port);
-    await host.setNet({ "ipv4/ip_forward": 1 });
+    await this.#forwarding.enable();
     if (this.#applied === undefined) await changeFirewalld(host, "add", plan.settings.port);
   }
 
   /** A router that exists keeps running, whatever has changed around it, because its instances would lose their network. */
-  async #prepareHost({ settings }: NetworkPlan): Promise<void> {
+  async #prepareHost(plan: NetworkPlan): Promise<void> {
+    const { settings } = plan;
     const { host, findTunnelLack } = this.#options;
-    if (!(await this.#router.exists().catch(() => false))) {
+    // The first update replaces the tables, with what they have counted while no agent ran.
+    if (await this.#router.exists().catch(() => false)) await this.#countRefusals(plan);
+    else {
       const lack = (await findHostLack(host, settings.range)) ?? (await findTunnelLack());
       if (lack !== null) throw new Error(lack);
     }
@@ -244,10 +254,11 @@ export class NodeNetwork {
     const onHost = await takeRefusals(this.#options.host, this.#hostTable.name).catch(() => []);
     for (const refusal of inRouter) this.#count(refusal, false);
     for (const refusal of onHost) this.#count(refusal, settings.mode === "counting");
+    if (inRouter.length + onHost.length > 0) this.#folder.write(refusalsFile, JSON.stringify(this.#refusals.counted));
   }
 
   #count({ from, to, ...rest }: KernelRefusal, wasAllowed: boolean): void {
-    const { nodePorts = [], lasting = [] } = this.#options.environment();
+    const { nodePorts, lasting } = this.#environment();
     const service = lasting.find(({ host }) => host === to)?.service;
     const callee = nodePorts.find(({ host, port }) => host === to && port === rest.port)?.address ?? to;
     this.#refusals.add(
@@ -288,6 +299,7 @@ export async function removeNetwork(dataDir: string, host: Programs): Promise<vo
   // Without that file, whatever the host has belongs to another agent.
   if (port === "") return;
   await new Router(routerNamespace(dataDir), host).remove();
+  await new HostForwarding(host, folder).restore();
   await openHostTable(dataDir, host).remove();
   await disconnectHost(host);
   await closeIptables(host);

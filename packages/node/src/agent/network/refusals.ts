@@ -10,6 +10,12 @@ export interface KernelRefusal extends Pick<Refusal, "protocol" | "port" | "reas
   readonly to: string;
 }
 
+/** `lastAt` is by the agent's clock, which counts from the boot. */
+export interface CountedRefusal {
+  readonly refusal: Refusal;
+  readonly lastAt: number;
+}
+
 interface Listing {
   readonly nftables: readonly { readonly set?: { readonly elem?: readonly ListedElement[] } }[];
 }
@@ -42,11 +48,20 @@ export async function takeRefusals(programs: Programs, table: string): Promise<r
 }
 
 export class RefusalCounts {
-  readonly #counts = new Map<string, { readonly refusal: Refusal; readonly lastAt: number }>();
+  readonly #counts = new Map<string, CountedRefusal>();
   #listed: readonly Refusal[] = [];
   #listedAt = -Infinity;
   #pauseMs = pauseMs.shortest;
   #hasNewKind = false;
+
+  /** `earlier`: what the last agent had `counted`. */
+  constructor(earlier: readonly CountedRefusal[] = []) {
+    for (const { refusal, lastAt } of earlier) this.add(refusal, lastAt);
+  }
+
+  get counted(): readonly CountedRefusal[] {
+    return [...this.#counts.values()];
+  }
 
   add(refusal: Refusal, now: number): void {
     const { count, ...kind } = refusal;

@@ -40,7 +40,8 @@ describe("a service of an application", () => {
 });
 
 it("an instance that drains on this node serves until another does, and one that has failed does not", () => {
-  const [old, next] = ["db.0.00000001", "db.0.00000002"];
+  const old = "db.0.00000001";
+  const next = "db.0.00000002";
   let report = { phase: "stopping", health: "healthy" } as PlacementReport;
   const directory = new Directory((id) => (id === old ? report : undefined));
   const list = () => directory.instancesOf("db", null).map(({ id }) => id);

@@ -36,7 +36,7 @@ export async function connectHost(host: Programs, { own, settings }: NetworkPlan
   ]);
 }
 
-/** The addresses and the route go with the interface. Forwarding stays on, since container engines may rely on it by now. */
+/** The addresses and the route go with the interface. */
 export async function disconnectHost(host: Programs): Promise<void> {
   const guards = await listGuards(host);
   await host.ip([

@@ -144,4 +144,46 @@ describe.skipIf(!canMakeSite)("the host of a router", () => {
     await obey("enforcing");
     await expect.poll(() => held.exitCode).toBe(0);
   });
+
+  it("keeps its counts of refusals through a restart of the agent, also those that no agent has read", async () => {
+    const callOther = () => expectCalls(site.instance("n1", "web.0.1"), { [`tcp:${instances.other.address}:80`]: "refused" });
+    await callOther();
+    await agent.check();
+    await agent.close();
+    await callOther();
+    agent = site.startAgent("n1", () => environment);
+    await obey("enforcing");
+    expect(agent.report()).toMatchObject({
+      refusals: expect.arrayContaining([expect.objectContaining({ caller: "web", callee: "other", count: 2 })]),
+    });
+  });
+
+  const toStorage = "tcp:198.51.100.2:5432";
+  const listForwarding = () => site.host("n1").run(["sh", "-c", "grep -l 1 /proc/sys/net/ipv4/conf/*/forwarding || true"]);
+
+  it("does not begin to route between its other interfaces", async () => {
+    await Promise.all([
+      expectCalls(site.host("stranger"), { [toStorage]: "silent" }),
+      expectCalls(site.instance("n1", "web.0.1"), { [toStorage]: "198.51.100.1" }),
+    ]);
+  });
+
+  it("forwards nothing once the router is removed", async () => {
+    await agent.close();
+    await site.removeNetwork("n1");
+    expect(await listForwarding()).toBe("");
+  });
+
+  it("routes for an engine that turns forwarding on later, at once, and also after the router is removed", async () => {
+    agent = site.startAgent("n1", () => environment);
+    await obey("enforcing");
+    await site.host("n1").setNet({ "ipv4/ip_forward": 1 });
+    await addNetwork("docker0", "late", "172.17.0");
+    await expectCalls(site.host("late"), { [toStorage]: "172.17.0.2" });
+    await agent.check();
+    await expectCalls(site.host("stranger"), { [toStorage]: lanAddresses.stranger });
+    await agent.close();
+    await site.removeNetwork("n1");
+    await expectCalls(site.host("stranger"), { [toStorage]: lanAddresses.stranger });
+  });
 });

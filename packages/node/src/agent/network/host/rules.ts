@@ -23,6 +23,7 @@ import {
   renderChain,
   ruleWith,
 } from "../rule-text.ts";
+import type { ForwardingGuard } from "./forwarding.ts";
 
 type Identified = PlannedInstance & { readonly identity: TaskIdentity };
 
@@ -37,7 +38,7 @@ const taskChain = ({ placement }: PlannedInstance): string => `task_${digestOf(p
 const markOf = ({ address }: PlannedInstance): string => String(parseIp(address)?.value);
 
 /** One transaction, so no packet meets an empty table. */
-export function renderHostRules(table: string, plan: NetworkPlan, environment: HostEnvironment): string {
+export function renderHostRules(table: string, plan: NetworkPlan, environment: HostEnvironment, guard: ForwardingGuard): string {
   const tasks = plan.instances.filter(
     (instance): instance is Identified => instance.link === "host" && instance.identity !== undefined,
   );
@@ -54,7 +55,7 @@ export function renderHostRules(table: string, plan: NetworkPlan, environment: H
       ...otherProgramRules(plan),
     ],
     input: inputRules(plan, environment),
-    forward: [...forwardRules(plan, tasks), ...nodePortRules(plan, known)],
+    forward: [...forwardRules(plan, tasks), ...nodePortRules(plan, known), ...guardForwarding(guard)],
     destinations: destinationRules(plan, tasks, known),
     destinations_in: [`type nat hook prerouting priority ${priorities.destinations}`, "jump destinations"],
     destinations_out: [`type nat hook output priority ${priorities.destinations}`, "jump destinations"],
@@ -177,6 +178,14 @@ const forwardRules = ({ settings }: NetworkPlan, tasks: readonly Identified[]): 
   `${toRouter} counter drop`,
   `ip daddr ${settings.range} counter drop`,
 ];
+
+function guardForwarding({ from, to }: ForwardingGuard): readonly string[] {
+  const quote = (name: string): string => `"${name}"`;
+  return ruleWith(
+    from.map(quote),
+    (list) => `meta nfproto ipv4 iifname ${list} oifname ${elementsOf(to.map(quote))} counter drop`,
+  );
+}
 
 /** What an instance sends out is masqueraded, so another node would take it for this node's own call, and admit it at any private port. */
 function nodePortRules(plan: NetworkPlan, environment: HostEnvironment): readonly string[] {
