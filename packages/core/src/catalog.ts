@@ -340,6 +340,7 @@ const entries = [
   ["SecretStaged", { noun: "secret", times: [] }],
   ["SecretReleased", { noun: "secret", times: [] }],
   ["SecretReverted", { noun: "secret", times: [] }],
+  ["SecretOffered", { noun: "secret", times: [] }],
   ["SecretStoreSet", { noun: "secret-store", times: [] }],
   ["SecretStoreRemoved", { noun: "secret-store", times: [] }],
   ["SecretVersionSeen", { noun: "secret-version", times: [] }],

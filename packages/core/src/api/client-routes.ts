@@ -242,6 +242,7 @@ export const clientRoutes = {
     list: "GET /v1/secrets",
     get: "GET /v1/secrets/{name...}",
     set: "PUT /v1/secrets/{name...}",
+    offer: "POST /v1/secrets/{name...}",
     remove: "DELETE /v1/secrets/{name...}",
     reseal: "POST /v1/secrets",
   },

@@ -58,11 +58,25 @@ it(
       files: [{ path: "/run/secrets/token", content: "${secrets:shop/token}" }],
     });
 
+    const expectRevision = async (revision: number) =>
+      expect(await operator.json("secret", "list")).toMatchObject({
+        secrets: [
+          { name: "shop/token", revision },
+          { name: "shop/web.DB_PASSWORD", revision: 1 },
+        ],
+      });
+    expect(await aether(0, "deploy", file, "--detach")).not.toContain("the secret");
     writeFileSync(join(folder, "token.txt"), "second");
-    expect(await aether(0, "deploy", file, "--detach")).toContain("shop/token keeps the value");
-    expect(await operator.json("secret", "list")).toMatchObject({
-      secrets: [{ name: "shop/token", revision: 1 }, { name: "shop/web.DB_PASSWORD" }],
-    });
+    expect(await aether(0, "deploy", file, "--dry-run")).toContain("shop/token would get a new value");
+    await expectRevision(1);
+    expect(await aether(0, "deploy", file, "--detach")).toContain("shop/token has a new value");
+    await expectRevision(2);
+
+    writeFileSync(join(folder, "by-hand.txt"), "by hand");
+    await aether(0, "secret", "set", "shop/token", `@${join(folder, "by-hand.txt")}`);
+    writeFileSync(join(folder, "token.txt"), "third");
+    expect(await aether(0, "deploy", file, "--detach")).toContain("shop/token, which keeps its own");
+    await expectRevision(3);
 
     expect(await aether(0, "import", "compose", folder)).toContain("aether secret set shop/token");
     const text = readFileSync(blueprint, "utf8");

@@ -2,16 +2,12 @@
 import { networkFeatureLevel, networkSectionIn } from "@aether/core/internal/config/network-settings";
 import type { Blueprint, Choices } from "@aether/core/internal/delivery/blueprint/parse";
 import type { ParsedWorkload } from "@aether/core/internal/workloads/file/parse";
-import { secretBytesMax } from "@aether/core/internal/workloads/secret/names";
-import { inTenant } from "@aether/core/internal/workloads/spec/secrets";
-import { clientOf, once, type Api } from "../../base/context/api.ts";
+import type { Api } from "../../base/context/api.ts";
 import { readFeatureLevel } from "../../base/context/require-feature-level.ts";
 import type { Invocation } from "../../base/terminal/command.ts";
-import { printable } from "../../base/terminal/printable.ts";
 import type { Shell } from "../../base/terminal/shell.ts";
-import { readBytes } from "../../base/terminal/text-file.ts";
-import { orNew } from "../../workloads/tenancy/change.ts";
 import { withAbsolutePaths } from "../../workloads/workload/file.ts";
+import { storeSecrets, type StoredSecret } from "./secrets.ts";
 import { findingText, importProject, type Imported } from "./load.ts";
 import { allItems } from "../../base/context/list-items.ts";
 import { volumesRoute } from "../../base/placement/volumes.ts";
@@ -20,7 +16,7 @@ import { listStoredVolumes } from "./convert/stored-volumes.ts";
 
 export interface ComposeBlueprint extends Blueprint {
   /** Call it once the cluster has accepted the plan. */
-  readonly storeSecrets: (api: Api) => Promise<void>;
+  readonly storeSecrets: (api: Api, dryRun: boolean) => Promise<readonly StoredSecret[]>;
   /** The blueprint as this cluster can take it. */
   readonly forCluster: (api: Api) => Promise<Blueprint>;
 }
@@ -45,7 +41,7 @@ export function readComposeBlueprint(call: Invocation, shell: Shell, choices: Ch
   let fitted: Promise<Blueprint> | undefined;
   return {
     ...complete,
-    storeSecrets: (api) => storeSecrets(imported, api, shell),
+    storeSecrets: (api, dryRun) => storeSecrets(imported, api, shell, dryRun),
     forCluster: (api) => (fitted ??= withStoredVolumes(api).then((blueprint) => fitToCluster(blueprint, api, shell))),
   };
 }
@@ -55,7 +51,7 @@ function completeBlueprint({ blueprint, notes, path }: Imported): Blueprint {
     ...each,
     workload: withAbsolutePaths(path, each.workload),
   });
-  const told = notes.filter(({ kind }) => kind !== "local");
+  const told = notes.filter(({ kind }) => kind !== "local" && kind !== "secret");
   const warnings = [...told.map((note) => `${findingText(note)}; ${note.remedy}`), ...blueprint.warnings];
   return { ...blueprint, services: blueprint.services.map(located), jobs: (blueprint.jobs ?? []).map(located), warnings };
 }
@@ -89,29 +85,4 @@ async function warnOfClearTraffic(api: Api, shell: Shell): Promise<void> {
 function withoutPrivateKey(workload: ParsedWorkload): ParsedWorkload {
   const ports = workload.file.ports?.map(({ private: _private, ...port }) => port);
   return { ...workload, file: { ...workload.file, ...(ports && { ports }) } };
-}
-
-/** Only those that the cluster lacks: the file beside a Compose file often holds a developer's password, and the cluster the real one. */
-async function storeSecrets(
-  { secrets, passwords, variables, blueprint: { tenant } }: Imported,
-  api: Api,
-  shell: Shell,
-): Promise<void> {
-  for (const { name: own, file, variable = "" } of secrets) {
-    const name = inTenant(own, tenant);
-    if ((await clientOf(api).secrets.get(name).catch(orNew)) !== null) {
-      shell.err(
-        printable(`the secret ${name} keeps the value that the cluster has; to change it: aether secret set ${name} -`) + "\n",
-      );
-      continue;
-    }
-    const read =
-      file === undefined
-        ? (passwords.get(own) ?? variables[variable])
-        : await readBytes(file, { what: "the secret", bytesMax: secretBytesMax });
-    // The deployment warns of a secret that is still missing.
-    if (!read?.length) continue;
-    await clientOf(api).secrets.set(name, once({ body: { base64: Buffer.from(read).toString("base64") } }));
-    shell.err(`${printable(`the secret ${name} is set`)}\n`);
-  }
 }

@@ -7,7 +7,7 @@ import { faultText } from "../../base/terminal/machine-fault.ts";
 import { printable } from "../../base/terminal/printable.ts";
 import { printResult } from "../../base/terminal/result.ts";
 import { homePath } from "../../base/terminal/text-file.ts";
-import type { WantedSecret } from "./convert/conversion.ts";
+import type { Note, WantedSecret } from "./convert/conversion.ts";
 import { findingLines, importProject, shownPath } from "./load.ts";
 
 interface Step {
@@ -20,7 +20,9 @@ interface Step {
 export const run: Run = async (call, shell) => {
   const to = call.text("to");
   const isDry = call.switched("dry-run");
-  const { name, path, text, notes, secrets } = importProject(call, shell.env, {}, to && homePath(to));
+  const { name, path, text, secrets, ...imported } = importProject(call, shell.env, {}, to && homePath(to));
+  // Whoever keeps the blueprint has to set its secrets, which is not as in Compose.
+  const notes = imported.notes.map((note): Note => (note.kind === "secret" ? { ...note, kind: "changed" } : note));
   if (!isDry)
     await writeFile(path, text, { flag: "wx" }).catch((error: unknown) => {
       const isThere = errnoOf(error) === "EEXIST";

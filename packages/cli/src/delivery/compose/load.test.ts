@@ -26,10 +26,10 @@ const importing = (services: string, files: Files = {}) =>
 /** The keys begin on line 4. */
 const web = (keys: string): string => `  web:\n    image: web\n${keys.replaceAll(/^/gm, "    ")}\n`;
 
-it.each([33, 65, 3_000])("a project of %i services is refused with the limit", (count) => {
+it.each([65, 97, 3_000])("a project of %i services is refused with the limit", (count) => {
   const services = Array.from({ length: count }, (_, at) => `  web${at}:\n    image: web\n    expose: [80]\n`);
   expect(() => importing(services.join(""))).toThrow(
-    count > 64 ? `has ${count} services, and an application has at most 32` : "32",
+    count > 96 ? `has ${count} services, and an application has at most 64` : "64",
   );
 });
 

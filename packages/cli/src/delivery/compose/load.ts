@@ -12,7 +12,7 @@ import { convertProject, type Converted } from "./convert/blueprint.ts";
 import type { StoredVolume } from "./convert/stored-volumes.ts";
 import type { Note } from "./convert/conversion.ts";
 import type { Computer } from "./read/computer.ts";
-import { readProject, type Project } from "./read/project.ts";
+import { readProject, readVariables, type Project } from "./read/project.ts";
 import { ComposeFault } from "./read/tree.ts";
 
 export interface Imported extends Converted {
@@ -34,9 +34,10 @@ export function importProject(
 ): Imported {
   const computer = thisComputer(env);
   const paths = (flag: string) => call.texts(flag).map((path) => resolve(homePath(path)));
-  const { files, unread } = findFiles(resolve(homePath(call.args["file"] ?? ".")), paths("override"), computer);
-  const path = resolve(to ?? join(dirname(files[0] ?? ""), "blueprint.toml"));
   try {
+    const named = resolve(homePath(call.args["file"] ?? "."));
+    const { files, unread } = findFiles(named, paths("override"), paths("variables"), computer);
+    const path = resolve(to ?? join(dirname(files[0] ?? ""), "blueprint.toml"));
     const project = readProject({ files, envFiles: paths("variables"), profiles: call.texts("profile") }, computer);
     const converted = convertProject(project, computer, dirname(path), choices.name, stored);
     const refusals = converted.notes.filter(({ kind }) => kind === "refused");
@@ -56,10 +57,12 @@ export function importProject(
 }
 
 /** As in Compose, a folder's override file counts only if no file is named. */
-function findFiles(named: string, overrides: readonly string[], computer: Computer) {
+function findFiles(named: string, overrides: readonly string[], envFiles: readonly string[], computer: Computer) {
   const isFolder = computer.inspect(named)?.isFolder === true;
   const firstOf = (paths: readonly string[]) => paths.find((path) => computer.inspect(path) !== undefined);
-  const listed = isFolder ? computer.env["COMPOSE_FILE"]?.split(delimiter).filter(Boolean) : undefined;
+  const listed = isFolder
+    ? readVariables(named, envFiles, computer)["COMPOSE_FILE"]?.split(delimiter).filter(Boolean)
+    : undefined;
   if (listed?.length) return { files: [...listed.map((path) => resolve(named, path)), ...overrides], unread: [] };
   const main = isFolder ? firstOf(usualNames.map((name) => join(named, name))) : named;
   if (main === undefined) throw usage(`there is no compose.yaml in ${printable(named)}`, "name the Compose file");

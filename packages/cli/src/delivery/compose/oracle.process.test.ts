@@ -41,6 +41,35 @@ const cases: Readonly<Record<string, Case>> = {
   variables: { files: { "compose.yaml": variables, ...envFiles } },
   "the shell's variables": { files: { "compose.yaml": `name: My-$A\n${variables}`, ...envFiles }, env: { A: "shell" } },
   "another env file": { files: { "compose.yaml": variables, ...envFiles }, envFiles: ["prod.env"] },
+  "the rarer forms of env files": {
+    files: {
+      "compose.yaml": `
+services:
+  web:
+    image: web
+    environment: { OWN: own }
+    env_file: [usual.env, { path: raw.env, format: raw }]
+`,
+      ".env": "A=1\nx.y-z=2\n",
+      "usual.env": String.raw`discovery.type=single-node
+my-name : yaml
+LINES="one
+two $A"
+SINGLE='one
+it\'s $A'
+ESCAPES="a\tb\\c\$A\"\v\0101\q"
+NEEDED=${"$"}{A:?}
+FROM_SERVICE=$OWN
+HASH=a#b # c
+`,
+      "raw.env": '# note\n  RAW="$A" # kept \nA\nUNSET\n',
+    },
+  },
+  "several documents": {
+    files: {
+      "compose.yaml": "services:\n  web: { image: web, user: a, expose: [1] }\n---\nservices:\n  web: { user: b, expose: [2] }\n",
+    },
+  },
   "no profile": { files: { "compose.yaml": profiles } },
   "a profile": { files: { "compose.yaml": profiles }, profiles: ["test"], env: { COMPOSE_PROFILES: "once" } },
   "profiles of .env": { files: { "compose.yaml": profiles, ".env": "COMPOSE_PROFILES=once,dev" } },

@@ -66,23 +66,22 @@ export const run: Run = async (call, shell) => {
     const consent = isDry ? {} : await confirmStakes(shell, stakes, confirmedVolumes(call));
     const preview = buildPreview(blueprint, planned);
     const requireAgents = () => checkAgents({ connection, call, shell }, planned);
-    // A Compose project's secrets are stored after the last refusal, and before missing secrets are warned of.
+    const upload = () => buildRequest(blueprint, connection, call, shell, false);
+    // A changed secret restarts its users. So a Compose project's are stored after the last refusal and the uploads, and before missing
+    // secrets are warned of.
     const storesSecrets = !isDry && "storeSecrets" in blueprint;
-    if (storesSecrets) await requireAgents().then(() => blueprint.storeSecrets(connection.api));
+    const uploaded = storesSecrets ? await requireAgents().then(upload) : undefined;
+    const secrets = "storeSecrets" in blueprint ? await blueprint.storeSecrets(connection.api, isDry) : undefined;
     const warningsOfNames = await warnOfUnknownNames(connection, shell, preview, blueprint.tenant, copy.generatedSecrets);
     if (!storesSecrets) await requireAgents();
     const plan = isDry
       ? await withFitWarnings(connection, name, request, planned)
-      : await submit(
-          connection,
-          name,
-          { ...(await buildRequest(blueprint, connection, call, shell, false)), ...answered },
-          consent,
-        );
+      : await submit(connection, name, { ...(uploaded ?? (await upload())), ...answered }, consent);
     const result = {
       application: name,
       ...plan,
       ...(hasStakes(stakes) && { stakes }),
+      ...(secrets && { secrets }),
       warnings: [...warningsOfFile, ...warningsOfNames, ...warn(shell, plan.warnings)],
     };
     for (const service of plan.missing)

@@ -1,11 +1,12 @@
 /** What `DeployApplication` asks of a blueprint as a whole, before it looks at any service. */
 import { actorRefusal } from "../../cluster/cluster/access.ts";
+import { featureLevelOf } from "../../cluster/cluster/state.ts";
 import { reject, type DecideContext, type Rejection } from "../../kernel/command.ts";
 import { sees, tenantOf } from "../../kernel/tenancy.ts";
 import type { World } from "../../kernel/world.ts";
 import { jsonBytes } from "../../workloads/spec/rules.ts";
 import { underPolicies } from "../../workloads/workload/policies.ts";
-import { servicesMax } from "../deployment/events.ts";
+import { level6ServicesMax, servicesMax } from "../deployment/events.ts";
 import type { DeclaredService } from "../release/release.ts";
 import { bindBlueprint, type BoundBlueprint, type BoundService } from "./bind-blueprint.ts";
 import type { DeployApplication } from "./commands.ts";
@@ -77,8 +78,10 @@ function applicationRefusal(world: World, { actor }: DecideContext, command: Dep
 function limitRefusal(world: World, { id, tenant, services: declared }: BoundBlueprint): Rejection | null {
   const addedCount = declared.filter(({ name }) => world.get(services, name) === undefined).length;
   if (addedCount === 0) return null;
-  if (world.countBy(services, "application", id) + addedCount > servicesMax)
-    return tooManyServices("an application", servicesMax);
+  const count = world.countBy(services, "application", id) + addedCount;
+  if (count > level6ServicesMax && featureLevelOf(world) < 7)
+    return tooManyServices("below feature level 7, an application", level6ServicesMax);
+  if (count > servicesMax) return tooManyServices("an application", servicesMax);
   if (tenant !== undefined && world.countBy(services, "tenant", tenant) + addedCount > tenantServicesMax)
     return tooManyServices("a tenant", tenantServicesMax);
   if (world.count(services) + addedCount > clusterServicesMax) return tooManyServices("a cluster", clusterServicesMax);

@@ -158,7 +158,7 @@ deployment.strategy = "rolling"`;
     expect(errorsOf('id = "a:b:1"\n[slices.order]\nartifact = "a:b:1"')).toEqual([
       expect.stringMatching(/^2: .* must be a list of tables/),
     ]);
-    expect(errorsOf(`name = "shop"\n${"[[services]]\n".repeat(1_000)}`)).toEqual([expect.stringMatching(/at most 32/)]);
+    expect(errorsOf(`name = "shop"\n${"[[services]]\n".repeat(1_000)}`)).toEqual([expect.stringMatching(/at most 64/)]);
   });
 
   it("never throws on a mangled file, and what it accepts the leader can parse", () => {

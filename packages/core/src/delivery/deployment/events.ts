@@ -9,7 +9,9 @@ import { Judgement } from "./canary-analysis.ts";
 import { states, triggers, waitReasons } from "./transitions.ts";
 
 const first = { v: 1, level: 4 } as const;
-export const servicesMax = 32;
+export const servicesMax = 64;
+/** Members below feature level 7 read no longer list. */
+export const level6ServicesMax = 32;
 export const reasonCharsMax = 600;
 
 export const Cause = Schema.Literals(["deploy", "rollback", "restore"]);

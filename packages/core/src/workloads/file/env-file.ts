@@ -2,6 +2,9 @@
 import type { ReferenceSources } from "../../config/references.ts";
 import { referenceForm } from "../spec/references.ts";
 
+/** They differ only in rare escapes. */
+type Dialect = "workload" | "compose";
+
 export interface EnvFileFault {
   readonly line: number;
   readonly message: string;
@@ -19,12 +22,22 @@ const allCharsMax = 2 ** 20;
 const nestingMax = 16;
 
 const blank = /(?:\s|#[^\n]*)*/y;
-const assignment = /(?:export[^\S\n]+)?([A-Za-z_]\w*)[^\S\n]*(?:([=:])[^\S\n]*|(?=\n|$))/y;
+const assignment = /(?:export[^\S\n]+)?([\p{L}\p{N}_.[\]-]+)[^\S\n]*(?:([=:])[^\S\n]*|(?=\n|$))/uy;
 const quotedValue = /"((?:[^"\\]|\\.)*)"|'((?:[^'\\]|\\.)*)'/sy;
 const restOfLine = /[^\n]*/y;
 const reference = new RegExp(String.raw`\$\{((?:env|secrets):(?![-=+?])[^{}\n]{1,600}|${referenceForm})\}`, "y");
 const variable = /\$(?:([A-Za-z_]\w*)|\{([A-Za-z_]\w*)(?:\}|(:?)([-+?])))/y;
 const escapes: Readonly<Record<string, string>> = { n: "\n", r: "\r", t: "\t", '"': '"', "\\": "\\", $: "$$" };
+
+/** Workload files have always kept these as they stand, as in `"C:\backup"`. */
+const composeEscapes: Readonly<Record<string, string>> = { ...escapes, a: "\u0007", b: "\b", f: "\f", v: "\v" };
+
+function unescape(text: string, dialect: Dialect): string {
+  if (dialect === "workload") return text.replaceAll(/\\(.)/gs, (piece, char: string) => escapes[char] ?? piece);
+  return text.replaceAll(/\\(?:0(?!000)([0-3][0-7]{2})|(.))/gs, (piece, octal: string | undefined, char: string) =>
+    octal === undefined ? (composeEscapes[char] ?? piece) : String.fromCodePoint(Number.parseInt(octal, 8)),
+  );
+}
 
 function matchAt(pattern: RegExp, text: string, at: number): RegExpExecArray | null {
   pattern.lastIndex = at;
@@ -46,9 +59,11 @@ export class EnvFiles {
   readonly #values = new Map<string, string>();
   #chars = 0;
   readonly #env: ReferenceSources["env"];
+  readonly #dialect: Dialect;
 
-  constructor(env: ReferenceSources["env"]) {
+  constructor(env: ReferenceSources["env"], dialect: Dialect = "workload") {
     this.#env = env;
+    this.#dialect = dialect;
   }
 
   /** As `[environment]` would have them: with references, and `$${` for a plain `${`. */
@@ -89,18 +104,31 @@ export class EnvFiles {
     }
   }
 
+  /** The format of `docker run --env-file`: all that follows the first `=` is the value, with its quotes and its `$`. */
+  readRaw(text: string): EnvFileFault | undefined {
+    for (const [at, line] of text.split("\n").entries()) {
+      if (/^\s*(?:#|$)/.test(line)) continue;
+      const [, name, written] = /^\s*([^\s=\0]+)(?:=([^\0]*))?$/.exec(line) ?? [];
+      if (name === undefined) return { line: at + 1, message: "this is no NAME=VALUE", hint: "write no space before the =" };
+      const value = written ?? this.#inherited(name);
+      if (value !== undefined) this.#values.set(name, value);
+    }
+    return undefined;
+  }
+
   /** Returns where it ends. */
   #readAssignment(text: string, start: number): number {
     const [head, name, sign] = matchAt(assignment, text, start) ?? [];
     if (head === undefined || name === undefined)
-      throw new Malformed("this is no NAME=VALUE", "write a name of letters, digits and _, or begin a comment with #");
+      throw new Malformed("this is no NAME=VALUE", "write a name of letters, digits, _, . and -, or begin a comment with #");
     const at = start + head.length;
     const [quoted = "", double, single] = matchAt(quotedValue, text, at) ?? [];
     const rest = matchAt(restOfLine, text, at + quoted.length)?.[0] ?? "";
     if (quoted === "" && /^["']/.test(rest)) throw new Malformed(`the quote of ${name} does not end`, "close it");
     if (quoted !== "" && !/^\s*(?:#|$)/.test(rest))
       throw new Malformed(`text follows the closing quote of ${name}`, "write \\ before a quote inside the value");
-    const unescaped = double?.replaceAll(/\\(.)/gs, (piece, char: string) => escapes[char] ?? piece);
+    const unescaped = double && unescape(double, this.#dialect);
+    if (/^[“”„‘]/.test(rest)) this.warnings.add(`${name} has typographic quotes, which are part of its value; write " or '`);
     // A name without a value takes that of the environment. Single quotes expand nothing. An unquoted value ends at " #".
     const value =
       sign === undefined

@@ -92,7 +92,7 @@ describe("env_file", () => {
   });
 
   it.each([
-    ["A=1\nmy-name=hush", ".env, line 2: this is no NAME=VALUE"],
+    ["A=1\nmy name=hush", ".env, line 2: this is no NAME=VALUE"],
     ['A="hush', "the quote of A does not end"],
     ["A='hush'hush", "text follows the closing quote"],
     ["A=${NO:?give it}", "A needs the variable NO; give it"],

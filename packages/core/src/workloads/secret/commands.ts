@@ -6,6 +6,12 @@ const byPeople = { roles: ["operator"], tenants: "own", id: SecretPath } as cons
 
 /** The member that got the value has sealed it: no command holds plaintext. */
 export const SetSecret = defineCommand({ ...byPeople, type: "SetSecret", fields: { sealed: Sealed } });
+/** Feature level 7. Sets the value unless somebody has set another by hand. Answer: `{outcome}`. */
+export const OfferSecret = defineCommand({
+  ...byPeople,
+  type: "OfferSecret",
+  fields: { sealed: Sealed, dryRun: Schema.Boolean },
+});
 export const RemoveSecret = defineCommand({ ...byPeople, type: "RemoveSecret", fields: { force: Schema.Boolean } });
 
 /**

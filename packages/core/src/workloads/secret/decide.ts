@@ -8,10 +8,11 @@ import { actorRefusal } from "../../cluster/cluster/access.ts";
 import { tenants } from "../tenant/state.ts";
 import type { SecretGrant } from "../../kernel/domain.ts";
 import { announce } from "./restart-on-change.ts";
-import { ReconcileSecret, RemoveSecret, ResealSecret, SetSecret } from "./commands.ts";
+import { OfferSecret, ReconcileSecret, RemoveSecret, ResealSecret, SetSecret } from "./commands.ts";
 import { SecretAnnounced, SecretForgotten, SecretRemoved, SecretResealed, SecretSet, type Sealed } from "./events.ts";
 import { usersOf } from "./grants.ts";
 import { owningTenant } from "./names.ts";
+import { decideOffer } from "./offer.ts";
 import { repositoryPasswordRefusal } from "./repository-password.ts";
 import { dueOf, ownerKey, sealedAt, secrets } from "./state.ts";
 import { tpmKeyRefusal } from "./tpm-key.ts";
@@ -25,6 +26,9 @@ export const noSecret = (path: string): Rejection =>
 export const secretRules = (grants: readonly SecretGrant[]): readonly CommandType[] => [
   SetSecret.decidedBy(
     (world, { id, sealed }, context) => callerRefusal(world, id, context) ?? decideSetSecret(world, id, sealed),
+  ),
+  OfferSecret.decidedBy(
+    (world, command, context) => callerRefusal(world, command.id, context) ?? decideOffer(world, command, decideSetSecret),
   ),
   RemoveSecret.decidedBy((world, { id, force }, context) => {
     const refusal = callerRefusal(world, id, context);

@@ -34,11 +34,18 @@ export const SecretForgotten = defineEvent({ ...first, type: "SecretForgotten", 
 const seventh = { v: 1, level: 7 } as const;
 
 /** The `SecretSet` that follows in this entry belongs to the new releases of these services. It restarts nobody, and the value before it is kept. */
-export const SecretStaged = defineEvent({ ...seventh, type: "SecretStaged", fields: { services: listOf(Name, 32) } });
+export const SecretStaged = defineEvent({ ...seventh, type: "SecretStaged", fields: { services: listOf(Name, 64) } });
 /** The staged value stays, and the one before it is dropped. */
 export const SecretReleased = defineEvent({ ...seventh, type: "SecretReleased", fields: {} });
 /** Its releases were taken back, so it has the value from before them again. The earlier releases have that value, and do not restart. */
 export const SecretReverted = defineEvent({ ...seventh, type: "SecretReverted", fields: {} });
+
+/** The files of the secret's project now have the value with this fingerprint. Only a `SecretSet` changes the secret's own value. */
+export const SecretOffered = defineEvent({
+  ...seventh,
+  type: "SecretOffered",
+  fields: { fingerprint: matching(/^[A-Za-z0-9+/=]{16}$/, "a fingerprint") },
+});
 
 export const secretEvents = [
   SecretSet,
@@ -49,5 +56,6 @@ export const secretEvents = [
   SecretStaged,
   SecretReleased,
   SecretReverted,
+  SecretOffered,
 ];
 export type SecretEvent = EventOf<(typeof secretEvents)[number]>;

@@ -2,7 +2,7 @@
 import * as Schema from "effect/Schema";
 import { matching, text } from "../../kernel/fields.ts";
 import type { Identity } from "../../kernel/event.ts";
-import { consistency, Count, named, TrueOrFalse, writeHeaders, Written } from "../../kernel/route-shapes.ts";
+import { consistency, Count, named, TrueOrFalse, writeHeaders, Written, writtenWith } from "../../kernel/route-shapes.ts";
 import { readers, route, routeGroup } from "../../kernel/route.ts";
 import { tenantOf } from "../../kernel/tenancy.ts";
 import { inTenant } from "../spec/secrets.ts";
@@ -43,6 +43,12 @@ const Resealed = named(
 );
 export type Resealed = typeof Resealed.Type;
 
+/** `unchanged`: the secret has this value, or the last offer had. `kept`: it has a value that no offer gave it. */
+const OfferOutcome = Schema.Literals(["created", "changed", "unchanged", "kept"]);
+export type OfferOutcome = typeof OfferOutcome.Type;
+
+const base64 = matching(/^[A-Za-z0-9+/]*={0,2}$/, "Base64");
+
 /** A tenant's people name their secrets with or without `tenants/NAME/`. */
 export const pathFor = (caller: Identity, name: string): string =>
   owningTenant(name) === tenantOf(caller) ? name : inTenant(name, tenantOf(caller));
@@ -73,9 +79,19 @@ export const secretRoutes = routeGroup("secrets", "Encrypted values for workload
     roles: ["operator"],
     summary: "Set a secret to a value of 1 byte to 64 KiB",
     headers: writeHeaders,
-    payload: Schema.Struct({ base64: matching(/^[A-Za-z0-9+/]*={0,2}$/, "Base64") }),
+    payload: Schema.Struct({ base64 }),
     bodyBytesMax: 128 * 1024,
     success: Written,
+  }),
+  offer: route({
+    ...one,
+    method: "POST",
+    roles: ["operator"],
+    summary: "Set a secret, unless it has a value that no earlier offer gave it",
+    headers: writeHeaders,
+    payload: Schema.Struct({ base64, dryRun: Schema.optionalKey(Schema.Boolean) }),
+    bodyBytesMax: 128 * 1024,
+    success: writtenWith({ outcome: OfferOutcome }),
   }),
   remove: route({
     ...one,

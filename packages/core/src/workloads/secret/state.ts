@@ -22,6 +22,8 @@ export interface SecretRow {
   readonly staged?: { readonly services: readonly string[]; readonly revision: number; readonly previous: Sealed };
   /** The newest change has taken a staged value back, with the releases of these services. */
   readonly revertedWith?: readonly string[];
+  /** The fingerprint of the value that a deployment has offered last, whether or not the secret took it. */
+  readonly offered?: string;
 }
 
 const changesMax = 50;
@@ -51,6 +53,9 @@ export const secrets: Table<SecretRow, "key" | "owner" | "removed" | "staged" | 
 
 export const sealedAt = (world: World, path: string): Sealed | undefined => world.get(secrets, path)?.row.sealed ?? undefined;
 
+/** The nonce, which is a keyed hash of path and value. It tells equal values without keeping one. */
+export const fingerprintOf = ({ data }: Sealed): string => data.slice(0, 16);
+
 /** How many values this key still seals. `keyIdOf` in node/src/workloads/secrets/seal.ts gives the id of a CA's key. */
 export const countSealedBy = (world: World, keyId: string): number => world.countBy(secrets, "key", keyId);
 
@@ -59,16 +64,22 @@ export function evolveSecret(row: SecretRow | undefined, event: SecretEvent, { a
     { revision: (row?.changes[0].revision ?? 0) + 1, action, by: actor.name, at },
     ...(row?.changes.slice(0, changesMax - 1) ?? []),
   ];
+  const offer = row?.offered === undefined ? {} : { offered: row.offered };
   if (event.type === "SecretSet") {
     const changes = changed("set");
-    if (row?.staged?.revision !== changes[0].revision) return { sealed: event.sealed, changes, untoldAfter: "" };
-    return { sealed: event.sealed, changes, untoldAfter: null, staged: row.staged };
+    if (row?.staged?.revision !== changes[0].revision) return { sealed: event.sealed, changes, untoldAfter: "", ...offer };
+    return { sealed: event.sealed, changes, untoldAfter: null, staged: row.staged, ...offer };
   }
   if (event.type === "SecretRemoved") return { sealed: null, changes: changed("removed"), untoldAfter: null };
   if (row === undefined) throw new Error(`${event.type} of secret ${event.id}, which does not exist`);
   switch (event.type) {
-    case "SecretResealed":
-      return { ...row, sealed: event.sealed };
+    case "SecretResealed": {
+      // Another key gives the same value another fingerprint.
+      const followsOffers = row.sealed !== null && row.offered === fingerprintOf(row.sealed);
+      return { ...row, sealed: event.sealed, ...(followsOffers && { offered: fingerprintOf(event.sealed) }) };
+    }
+    case "SecretOffered":
+      return { ...row, offered: event.fingerprint };
     case "SecretAnnounced":
       return { ...row, untoldAfter: event.upTo ?? null };
     case "SecretStaged": {

@@ -5,6 +5,7 @@
 import { listNames } from "./bindings.ts";
 import { isSet, keysOfLevel } from "./keys/places.ts";
 import { privatePortsOf } from "./private-ports.ts";
+import { isUsualSignal } from "./signals.ts";
 import type { Template, WorkloadSpec } from "./spec.ts";
 import { mountsApplicationVolume } from "./storage.ts";
 
@@ -16,6 +17,7 @@ const agentKeys = keys.filter(({ name, isInTemplate }) => isInTemplate && name !
 export const level7Keys = (spec: WorkloadSpec): readonly string[] => [
   ...keys.filter((key) => isSet(key, spec)).map(({ name }) => name),
   ...level7Names(spec.template),
+  ...level7Signal(spec.template),
   ...(mountsApplicationVolume(spec.template) ? ["a volume of the application"] : []),
   ...(spec.shortName === undefined ? [] : ["a job with a name that is used elsewhere"]),
 ];
@@ -31,6 +33,9 @@ export function level7Names(template: Template): readonly string[] {
   ];
 }
 
+export const level7Signal = ({ stop: { signal } }: Template): readonly string[] =>
+  signal === undefined || isUsualSignal(signal) ? [] : [`the stop signal ${signal}`];
+
 function findReferencedAlias(template: Template): string | undefined {
   const { references, hostAliases, uses = [] } = template;
   if (references === undefined || hostAliases === undefined) return undefined;
@@ -42,4 +47,5 @@ export const needsLevel7Agent = (template: Template): boolean =>
   mountsApplicationVolume(template) ||
   privatePortsOf(template, false).length > 0 ||
   level7Names(template).length > 0 ||
+  level7Signal(template).length > 0 ||
   agentKeys.some((key) => isSet(key, { template }));

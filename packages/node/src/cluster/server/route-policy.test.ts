@@ -64,7 +64,7 @@ describe("role × route", () => {
       "cluster: level; operators: renew; rotation: certificate; access: logs exec; artifacts: list get remove copies upload append; " +
         "tenants: list get; workloads: list usage get declare stop start restart recover remove " +
         "volumes volume createVolume growVolume attachVolume detachVolume promoteVolume deleteVolume; " +
-        "volumeBackups: list get request jobs job cancel; services: list get; secrets: list get set remove; logins: logout; " +
+        "volumeBackups: list get request jobs job cancel; services: list get; secrets: list get set offer remove; logins: logout; " +
         "entrances: list; routings: list beginMaintenance endMaintenance; tls: list; " +
         "applications: deploy expire list get scale revert remove; scaling: get model; " +
         "stops: stopApplication startApplication restartApplication stopService startService restartService " +

@@ -127,6 +127,7 @@ describe("a tenant's people", () => {
       GrowVolume: { sizeBytes: 2 * GiB },
       CloneVm: { workload: "copy" },
       SetSecret: { sealed },
+      OfferSecret: { sealed, dryRun: false },
       SuspendGitSource: { reason: "a test" },
       ApproveGitCommit: { digest: "0".repeat(16) },
       ApplyGitCommit: {

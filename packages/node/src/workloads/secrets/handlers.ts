@@ -6,10 +6,11 @@ import { noStore } from "@aether/core/internal/workloads/secret-store/decide";
 import { secretStoreRoutes } from "@aether/core/internal/workloads/secret-store/routes";
 import { secretStores } from "@aether/core/internal/workloads/secret-store/state";
 import { ciphertextRefusal } from "@aether/core/internal/workloads/secret/ciphertext";
-import { SetSecret } from "@aether/core/internal/workloads/secret/commands";
+import { OfferSecret, SetSecret } from "@aether/core/internal/workloads/secret/commands";
 import { noSecret } from "@aether/core/internal/workloads/secret/decide";
+import type { Sealed } from "@aether/core/internal/workloads/secret/events";
 import { secretBytesMax } from "@aether/core/internal/workloads/secret/names";
-import { pathFor, secretRoutes, type Resealed } from "@aether/core/internal/workloads/secret/routes";
+import { pathFor, secretRoutes, type OfferOutcome, type Resealed } from "@aether/core/internal/workloads/secret/routes";
 import { listSecrets, showSecret, type Reader } from "@aether/core/internal/workloads/secret/show";
 import { secrets } from "@aether/core/internal/workloads/secret/state";
 import { secretGrants } from "@aether/core/internal/registry";
@@ -40,14 +41,17 @@ export const secretHandlers: readonly Handler<Deps>[] = [
     return secret === undefined ? noSecret(params.name) : showSecret(reader, secret);
   }),
   handle(routes.set, async (d, request) => {
-    const value = Buffer.from(request.payload.base64, "base64");
-    if (value.length === 0) return reject("invalid", "the value is empty", "to remove a secret: aether secret remove NAME");
-    if (value.length > secretBytesMax)
-      return reject("too_large", "a secret has at most 64 KiB", "split it, or keep only its key here");
-    const keys = ciphertextRefusal(value) ?? (await loadKeys(d));
-    if ("rejected" in keys) return keys;
     const path = pathFor(request.caller, request.params.name);
-    return submitCommand(d, request, SetSecret.unparsed(path, { sealed: seal(keys[0], path, value) }));
+    const sealed = await sealValue(d, path, request.payload.base64);
+    return "rejected" in sealed ? sealed : submitCommand(d, request, SetSecret.unparsed(path, { sealed }));
+  }),
+  handle(routes.offer, async (d, request) => {
+    const { base64, dryRun = false } = request.payload;
+    const path = pathFor(request.caller, request.params.name);
+    const sealed = await sealValue(d, path, base64);
+    if ("rejected" in sealed) return sealed;
+    const written = await submitCommand(d, request, OfferSecret.unparsed(path, { sealed, dryRun }));
+    return "rejected" in written ? written : { ...written, answer: written.answer as { readonly outcome: OfferOutcome } };
   }),
   handle(routes.reseal, (d, request) => reseal(d, request, request.payload.clusterSecret, request.payload.clusterName)),
   handle(secretStoreRoutes.routes.check, async (d, { params: { name }, payload }) => {
@@ -62,6 +66,15 @@ export const secretHandlers: readonly Handler<Deps>[] = [
     return { checkedBy: d.node, fault: await checked.then(() => null).catch((error: Error) => error.message) };
   }),
 ];
+
+async function sealValue(d: Deps, path: string, base64: string): Promise<Sealed | Rejection> {
+  const value = Buffer.from(base64, "base64");
+  if (value.length === 0) return reject("invalid", "the value is empty", "to remove a secret: aether secret remove NAME");
+  if (value.length > secretBytesMax)
+    return reject("too_large", "a secret has at most 64 KiB", "split it, or keep only its key here");
+  const keys = ciphertextRefusal(value) ?? (await loadKeys(d));
+  return "rejected" in keys ? keys : seal(keys[0], path, value);
+}
 
 const loadKeys = (d: Deps): Promise<Keys | Rejection> =>
   d.secrets.keyring().catch((error: Error) => reject("not_ready", error.message, "ask another member with --endpoint"));

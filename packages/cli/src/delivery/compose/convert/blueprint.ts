@@ -5,22 +5,15 @@ import { toName } from "../../../workloads/import/workload-file.ts";
 import type { Computer } from "../read/computer.ts";
 import type { Project } from "../read/project.ts";
 import { child, entriesOf, scalarText, textAt, textsOf, type Node, type Place } from "../read/tree.ts";
-import {
-  convertCheck,
-  convertCommand,
-  convertEnvironment,
-  convertImage,
-  convertLimits,
-  convertPrivileges,
-  convertRestart,
-  convertStop,
-} from "./container.ts";
+import { convertCheck, convertCommand, convertImage, convertLimits, convertPrivileges, convertRestart } from "./container.ts";
 import { Conversion, overridesOf, unlessEmpty, type Note, type Table, type Take, type WantedSecret } from "./conversion.ts";
 import { Dependencies } from "./dependencies.ts";
+import { convertEnvironment } from "./environment.ts";
 import { recogniseImage } from "./known-images.ts";
 import { hostAliasesFor, hostNamesOf, ownNamesOf, serviceName } from "./names.ts";
 import { listSecrets, noteClearPasswords } from "./passwords.ts";
 import { convertPorts, mentionedPorts, readMentions } from "./ports.ts";
+import { convertStop } from "./stop.ts";
 import type { StoredVolume } from "./stored-volumes.ts";
 import { Storage } from "./storage.ts";
 

@@ -1,9 +1,7 @@
 /** What a service runs, and how: image, command, variables, limits, privileges and checks. */
-import { EnvFiles } from "@aether/core/internal/workloads/file/env-file";
 import { isRemote } from "../read/long-form.ts";
 import { child, entriesOf, isTrue, itemsOf, scalarText, textAt, textsOf, type Node } from "../read/tree.ts";
-import { literal, sizeOf, unlessEmpty, withSecrets, type Conversion, type Table, type Take } from "./conversion.ts";
-import { hideInVariable } from "./passwords.ts";
+import { literal, sizeOf, unlessEmpty, type Conversion, type Table, type Take } from "./conversion.ts";
 
 const literalOf = (node: Node | undefined): string | undefined => node && literal(scalarText(node) ?? "");
 
@@ -19,7 +17,9 @@ export function convertImage(c: Conversion, take: Take, service: Node): Table {
   const builds = [...c.project.services.values()].flatMap((other) =>
     image && tagOf(other) === tagOf(service) ? (child(other, "build") ?? []) : [],
   );
-  const build = take("build") ?? builds[0];
+  const written = take("build") ?? builds[0];
+  // Compose too pulls the image first, and builds only one that no registry has.
+  const build = image && isRemote(textAt(written, "context") ?? "") ? undefined : written;
   if (build === undefined) {
     if (!image) return c.note("refused", service.place, `${service.place.key} has neither image nor build`, "add one") ?? {};
     const [first = "", second] = image.split("/");
@@ -61,33 +61,6 @@ export function convertCommand(c: Conversion, take: Take): Table {
   };
 }
 
-/** The blueprint names the env files, and has only the values that it would read otherwise. */
-export function convertEnvironment(c: Conversion, take: Take, application: string, service: string): Table {
-  const paths = itemsOf(take("env_file")).map((entry) => {
-    const field = c.open(entry, "env_file");
-    field("required");
-    const path = scalarText(field("path")) ?? "";
-    c.note(
-      "local",
-      entry.place,
-      `each deployment reads ${c.pathOf(path)}, and fails without it`,
-      "if git does not have that file, copy the variables that the blueprint lacks into environment, and remove env_file",
-    );
-    return path;
-  });
-  const files = new EnvFiles(c.computer.env);
-  for (const text of paths.map((path) => c.computer.readText(path))) if (typeof text === "string") files.read(text);
-  const environment = take("environment");
-  const fromFiles = new Map(Object.entries(files.plainVariables));
-  const own = [...entriesOf(environment)].flatMap(([name, node]) => {
-    const text = scalarText(node);
-    if (text === undefined) return [];
-    const hidden = hideInVariable(c, application, service, name, node);
-    return hidden === undefined && fromFiles.get(name) === text ? [] : [[name, hidden ?? withSecrets(text)]];
-  });
-  return { env_file: unlessEmpty(paths.map((path) => c.pathOf(path))), environment: unlessEmpty(Object.fromEntries(own)) };
-}
-
 /** `cpu` and `memory` are undefined where the file has no limit. */
 export function convertLimits(c: Conversion, take: Take): Table {
   const resources = c.open(c.open(take("deploy"), "deploy")("resources"), "resources");
@@ -115,12 +88,6 @@ export function convertPrivileges(c: Conversion, take: Take): Table {
     sysctls: unlessEmpty(textTable(take("sysctls"))),
     devices: unlessEmpty(devices),
   };
-}
-
-export function convertStop(take: Take): Table {
-  const signal = scalarText(take("stop_signal"));
-  const grace = scalarText(take("stop_grace_period"));
-  return { stop: (signal ?? grace) && { signal: signal?.toUpperCase().replace(/^(?!SIG)/, "SIG"), grace } };
 }
 
 const restartRules = new Map(

@@ -14,8 +14,9 @@ export interface Note {
   /**
    * assumed: Compose has no such setting. changed: it will run otherwise than under Compose. refused: there is no blueprint.
    * local: it works from this folder, but may not from a checkout or a git source.
+   * secret: a password is kept out of the blueprint. The container sees no difference, so a deployment does not repeat that.
    */
-  readonly kind: "assumed" | "changed" | "refused" | "local";
+  readonly kind: "assumed" | "changed" | "refused" | "local" | "secret";
   readonly file: string;
   readonly line: number;
   readonly message: string;

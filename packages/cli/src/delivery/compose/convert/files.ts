@@ -108,7 +108,7 @@ export function showFile(c: Conversion, shown: Shown, { file, path, mode, applic
   // A deployment changes no secret. So a renewed key is another secret, which comes and goes with its certificate's release.
   const name = secretName(application, key === undefined ? title : `${title}-${hash("sha256", key).slice(0, 8)}`);
   showSecret(c, shown, { name, file }, path, mode, origin);
-  c.note("changed", origin.place, `${c.pathOf(file)} becomes the secret ${name}`, "it is read-only in the container");
+  c.note("secret", origin.place, `${c.pathOf(file)} becomes the secret ${name}`, "it is read-only in the container");
 }
 
 export function showFolder(c: Conversion, shown: Shown, folder: string, path: string, origin: Node): undefined {

@@ -12,7 +12,6 @@ const refused: Readonly<Record<string, string>> = {
   "service.use_api_socket": "nodes have no Docker socket; remove the service",
   "service.provider service.models top.models": "run it as a service with an image",
   "service.post_start service.pre_stop": "do that in the image's entrypoint",
-  "env_file.format": "leave it out, and put values with a $ in single quotes",
   "build.dockerfile_inline": "put it into a file",
   "build.secrets build.ssh build.additional_contexts": "build and push the image yourself, and name it in image",
   "mount-volume.subpath": "give each folder a volume of its own",

@@ -68,7 +68,7 @@ function replace(c: Conversion, node: Node, owner: string, passwords: readonly P
     c.secrets.set(secret.name, secret);
     c.passwords.set(secret.name, text);
     c.note(
-      "changed",
+      "secret",
       node.place,
       `the password in ${owner} becomes the secret ${secret.name}`,
       `it holds ${secret.about}; change it with: aether secret set ${secret.name} -`,

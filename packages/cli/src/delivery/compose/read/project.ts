@@ -12,7 +12,7 @@ import {
   isTable,
   isTrue,
   itemsOf,
-  parseTree,
+  parseDocuments,
   scalarText,
   tableAt,
   textAt,
@@ -57,12 +57,8 @@ export function readProject({ files, envFiles, profiles }: Request, computer: Co
   const folder = dirname(files[0] ?? "");
   const given = reader.readVariables(envFiles, folder, computer.env);
   const written = files
-    .map((file) =>
-      textAt(
-        reader.parse(file, undefined, (text) => text),
-        "name",
-      ),
-    )
+    .flatMap((file) => reader.parse(file, undefined, (text) => text))
+    .map((document) => textAt(document, "name"))
     .findLast(Boolean);
   const name = given["COMPOSE_PROJECT_NAME"] || reader.expand(written ?? "", wholeOf(files[0] ?? ""), given) || basename(folder);
   const variables = { ...given, COMPOSE_PROJECT_NAME: name.toLowerCase().replaceAll(/[^a-z\d_-]/g, "") };
@@ -78,6 +74,10 @@ export function readProject({ files, envFiles, profiles }: Request, computer: Co
   return { name, folder, root, services: new Map(services), variables, uses, envFiles: reader.envFiles, warnings };
 }
 
+/** Those of the shell, over those of the folder's `.env` or of `envFiles`. Throws a ComposeFault. */
+export const readVariables = (folder: string, envFiles: readonly string[], computer: Computer): Computer["env"] =>
+  new Reader(computer).readVariables(envFiles, folder, computer.env);
+
 const wholeOf = (file: string): Place => ({ file, line: 1, key: "" });
 
 const mapEntries = (node: Node | undefined, change: (entry: Node, name: string) => Node): Node | undefined =>
@@ -86,6 +86,22 @@ const mapEntries = (node: Node | undefined, change: (entry: Node, name: string) 
     node,
     [...entriesOf(node)].map(([name, entry]) => [name, change(entry, name)]),
   );
+
+interface EnvFile {
+  readonly path: string;
+  readonly isRaw: boolean;
+}
+
+function toEnvFile(entry: Node): EnvFile {
+  const format = textAt(entry, "format") ?? "";
+  if (format !== "" && format !== "raw")
+    throw new ComposeFault(
+      entry.place,
+      `${entry.place.key} has a format that is not known`,
+      "write format: raw, or leave it out",
+    );
+  return { path: textAt(entry, "path") ?? "", isRaw: format === "raw" };
+}
 
 class Reader {
   readonly warnings: ComposeFault[] = [];
@@ -102,8 +118,7 @@ class Reader {
   readFiles(files: readonly string[], folder: string, variables: Computer["env"], namedAt?: Place): Node {
     const origin = this.#originAt(folder);
     let root: Node = { place: wholeOf(files[0] ?? ""), value: new Map() };
-    for (const file of files) {
-      const own = this.#readFile(file, origin, variables, namedAt);
+    for (const own of files.flatMap((file) => this.#readDocuments(file, origin, variables, namedAt))) {
       const included = itemsOf(child(own, "include")).map((entry) => this.#readIncluded(entry, origin, variables));
       const services = mapEntries(child(own, "services"), (service) => this.#extend(service, own, variables));
       for (const layer of [...included, withFields(own, { services, include: undefined })]) root = merge(root, layer) ?? root;
@@ -114,7 +129,8 @@ class Reader {
   /** `inherited` wins over the files. Without any, the folder's `.env` counts if there is one. */
   readVariables(files: readonly string[], folder: string, inherited: Computer["env"], namedAt?: Place): Computer["env"] {
     const usual = [join(folder, ".env")].filter((path) => this.#computer.inspect(path)?.isFolder === false);
-    return { ...this.#readEnvFiles(files.length > 0 ? files : usual, inherited, namedAt), ...inherited };
+    const named = (files.length > 0 ? files : usual).map((path) => ({ path, isRaw: false }));
+    return { ...this.#readEnvFiles(named, inherited, namedAt), ...inherited };
   }
 
   /** Adds the variables of its env files, and gives each name without a value that of the shell. */
@@ -124,8 +140,10 @@ class Reader {
     const present = itemsOf(files).filter(
       (file) => isTrue(child(file, "required"), true) || this.#computer.inspect(textAt(file, "path") ?? "") !== undefined,
     );
-    const paths = present.map((file) => textAt(file, "path") ?? "");
-    const fromFiles = files && tableAt(files, Object.entries(this.#readEnvFiles(paths, variables, files.place)));
+    // An env file may use the service's own variables too, after those of the project.
+    const own = [...entriesOf(child(service, "environment"))].map(([name, node]) => [name, scalarText(node)] as const);
+    const known = { ...Object.fromEntries(own), ...variables };
+    const fromFiles = files && tableAt(files, Object.entries(this.#readEnvFiles(present.map(toEnvFile), known, files.place)));
     const inherit = (table: Node | undefined) =>
       mapEntries(table, (node, name) =>
         node.value === null && Object.hasOwn(variables, name) ? { ...node, value: variables[name] ?? null } : node,
@@ -137,12 +155,12 @@ class Reader {
     });
   }
 
-  parse(file: string, namedAt: Place | undefined, expand: (text: string, place: Place) => string): Node {
+  parse(file: string, namedAt: Place | undefined, expand: (text: string, place: Place) => string): readonly Node[] {
     if (--this.#room < 0)
       throw new ComposeFault(namedAt ?? wholeOf(file), "include or extends leads in a circle, or to too many files", "end it");
     const text = this.#readText(file, namedAt);
     refuseTooManyWritten(text, file);
-    return parseTree(text, file, expand);
+    return parseDocuments(text, file, expand, (fault) => void this.warnings.push(fault));
   }
 
   expand(text: string, place: Place, variables: Computer["env"]): string {
@@ -160,13 +178,15 @@ class Reader {
     return expanded;
   }
 
-  #readFile(file: string, origin: Origin, variables: Computer["env"], namedAt: Place | undefined): Node {
-    const root = this.parse(file, namedAt, (text, place) => this.expand(text, place, variables));
-    if (child(root, "apiVersion") !== undefined) throw new ComposeFault(root.place, ...ofKubernetes);
-    return withFields(root, {
-      services: mapEntries(child(root, "services"), (service) => longService(service, origin)),
-      secrets: mapEntries(child(root, "secrets"), (secret) => longSource(secret, origin)),
-      configs: mapEntries(child(root, "configs"), (config) => longSource(config, origin)),
+  /** Each document of a file is laid over those before it, as a further file would be. */
+  #readDocuments(file: string, origin: Origin, variables: Computer["env"], namedAt: Place | undefined): readonly Node[] {
+    return this.parse(file, namedAt, (text, place) => this.expand(text, place, variables)).map((root) => {
+      if (child(root, "apiVersion") !== undefined) throw new ComposeFault(root.place, ...ofKubernetes);
+      return withFields(root, {
+        services: mapEntries(child(root, "services"), (service) => longService(service, origin)),
+        secrets: mapEntries(child(root, "secrets"), (secret) => longSource(secret, origin)),
+        configs: mapEntries(child(root, "configs"), (config) => longSource(config, origin)),
+      });
     });
   }
 
@@ -185,7 +205,9 @@ class Reader {
     if (order === undefined) return service;
     const file = textAt(order, "file");
     const name = scalarText(child(order, "service")) ?? "";
-    const home = file === undefined ? root : this.#readFile(file, this.#originAt(dirname(file)), variables, order.place);
+    const documents =
+      file === undefined ? [root] : this.#readDocuments(file, this.#originAt(dirname(file)), variables, order.place);
+    const home = documents.reduce((under, over) => merge(under, over) ?? under);
     const base = child(child(home, "services"), name);
     if (base === undefined || seen.includes(base))
       throw new ComposeFault(
@@ -196,11 +218,12 @@ class Reader {
     return merge(this.#extend(base, home, variables, [...seen, base]), withFields(service, { extends: undefined })) ?? service;
   }
 
-  #readEnvFiles(files: readonly string[], inherited: Computer["env"], namedAt: Place | undefined): Record<string, string> {
-    const reader = new EnvFiles(inherited);
-    for (const file of files) {
+  #readEnvFiles(files: readonly EnvFile[], inherited: Computer["env"], namedAt: Place | undefined): Record<string, string> {
+    const reader = new EnvFiles(inherited, "compose");
+    for (const { path: file, isRaw } of files) {
       this.envFiles.add(file);
-      const fault = reader.read(this.#readText(file, namedAt));
+      const text = this.#readText(file, namedAt);
+      const fault = isRaw ? reader.readRaw(text) : reader.read(text);
       if (fault !== undefined) throw new ComposeFault({ file, line: fault.line, key: "" }, fault.message, fault.hint);
       for (const warning of reader.warnings) {
         const [message = "", remedy = ""] = warning.split("; ");

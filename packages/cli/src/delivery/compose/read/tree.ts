@@ -1,5 +1,16 @@
 /** YAML as a tree in which each value knows its file and line, also after files have been merged. */
-import { isAlias, isMap, isScalar, isSeq, LineCounter, parseDocument, visit, type Node as YamlNode } from "yaml";
+import {
+  isAlias,
+  isMap,
+  isScalar,
+  isSeq,
+  LineCounter,
+  parseAllDocuments,
+  visit,
+  type Document,
+  type Node as YamlNode,
+} from "yaml";
+import { explainScalar, explainSyntaxError } from "./pasted.ts";
 
 export interface Place {
   readonly file: string;
@@ -33,21 +44,36 @@ export class ComposeFault extends Error {
 /** Aliases multiply, and may name what holds them. */
 const limits = { values: 100_000, depth: 32 };
 
-/** Follows aliases and `<<`. `expand` fills the variables into a text. */
-export function parseTree(text: string, file: string, expand: (text: string, place: Place) => string): Node {
+type Expand = (text: string, place: Place) => string;
+
+interface Source {
+  readonly placeAt: (offset: number, key: string) => Place;
+  readonly expand: Expand;
+  readonly warn: (fault: ComposeFault) => void;
+}
+
+/** The documents of a file, at least one. Follows aliases and `<<`. `expand` fills the variables into a text. */
+export function parseDocuments(text: string, file: string, expand: Expand, warn: Source["warn"]): readonly Node[] {
   const lines = new LineCounter();
   // yaml's own check of repeated keys takes quadratic time, and its `resolve` walks the whole document for each alias.
-  const document = parseDocument(text, { schema: "failsafe", lineCounter: lines, prettyErrors: false, uniqueKeys: false });
+  const documents = parseAllDocuments(text, { schema: "failsafe", lineCounter: lines, prettyErrors: false, uniqueKeys: false });
   const placeAt = (offset: number, key: string): Place => ({ file, line: lines.linePos(offset).line, key });
-  const [syntax] = document.errors;
-  if (syntax !== undefined && text.startsWith("```"))
-    throw new ComposeFault(placeAt(0, ""), "this is Markdown", "remove the lines with ```");
+  const [syntax] = documents.flatMap(({ errors }) => errors);
   if (syntax !== undefined) {
-    const why = syntax.code === "MULTIPLE_DOCS" ? "a second document starts here" : syntax.message;
-    const usual = syntax.code === "MULTIPLE_DOCS" ? "Aether reads Compose files of one document, and no manifests" : "correct it";
-    const remedy = text.includes("\u00A0") ? "replace its no-break spaces with plain ones" : usual;
-    throw new ComposeFault(placeAt(syntax.pos[0], ""), `the YAML cannot be read: ${why}`, remedy);
+    const { line } = placeAt(syntax.pos[0], "");
+    const cause = explainSyntaxError(text, line) ?? { line, message: syntax.message, remedy: "correct it" };
+    throw new ComposeFault({ file, line: cause.line, key: "" }, `the YAML cannot be read: ${cause.message}`, cause.remedy);
   }
+  if (documents.length === 0) return [{ place: { file, line: 1, key: "" }, value: null }];
+  return documents.map((document) => convertDocument(document, { placeAt, expand, warn }));
+}
+
+function convertDocument(document: Document.Parsed, { placeAt, expand, warn }: Source): Node {
+  const checkPasted = (text: string, place: Place, key: string): void => {
+    const cause = explainScalar(text, key);
+    if (cause?.isCertain === true) throw new ComposeFault(place, cause.message, cause.remedy);
+    if (cause !== undefined) warn(new ComposeFault(place, `${cause.message}, as part of its text`, cause.remedy));
+  };
   const anchors = new Map<string, YamlNode>();
   const targets = new Map<YamlNode, YamlNode | undefined>();
   visit(document, {
@@ -78,6 +104,7 @@ export function parseTree(text: string, file: string, expand: (text: string, pla
       for (const { key, value } of node.items) {
         const name = isScalar(key) ? String(key.value) : "?";
         const inner = placeAt(offsetOf(key), name === "<<" ? place.key : `${place.key}${place.key && "."}${name}`);
+        checkPasted(name, inner, place.key);
         const found = convert(value, inner, depth + 1);
         if (own.has(name)) throw new ComposeFault(inner, `${inner.key} is given twice`, "keep one of the two");
         if (name === "<<") merged.push(...(Array.isArray(found.value) ? found.value : [found]));
@@ -87,10 +114,11 @@ export function parseTree(text: string, file: string, expand: (text: string, pla
     }
     if (!isScalar(node)) return { place, value: null };
     const written = typeof node.value === "string" ? node.value : "";
+    if (node.type === "PLAIN") checkPasted(written, placeAt(offsetOf(node), place.key), place.key);
     const value = node.type === "PLAIN" && tag !== "tag:yaml.org,2002:str" ? resolvePlain(written) : written;
     return { place, tag, value: typeof value === "string" ? expand(value, place) : value };
   };
-  return convert(document.contents, { file, line: 1, key: "" }, 0);
+  return convert(document.contents, placeAt(document.range[0], ""), 0);
 }
 
 /** As Compose's YAML library does: `yes` is a text, and `0440` is octal. */

@@ -1,6 +1,7 @@
 import {
   SecretAnnounced,
   SecretForgotten,
+  SecretOffered,
   SecretReleased,
   SecretRemoved,
   SecretResealed,
@@ -18,6 +19,7 @@ export const samples = [
   SecretStaged.of("db/password", { services: ["web"] }),
   SecretReverted.of("db/password", {}),
   SecretReleased.of("db/password", {}),
+  SecretOffered.of("db/password", { fingerprint: "A".repeat(16) }),
   SecretRemoved.of("db/password", {}),
   SecretForgotten.of("db/password", {}),
 ];

@@ -4,6 +4,7 @@ import { key } from "../../../config/toml/keys.ts";
 import { between } from "../../../kernel/fields.ts";
 import { field, free, optional, storedFields, type WorkloadKeys, type WorkloadSection } from "./declaration.ts";
 import { dayMs, Path, Words } from "./stored-values.ts";
+import { stopSignals, stopSignalsText } from "../signals.ts";
 import * as is from "./values.ts";
 
 const initKeys = {
@@ -63,11 +64,11 @@ export const restartSection = {
   stored: field("template.restart", Schema.Struct(storedFields(restartKeys))),
 } satisfies WorkloadSection;
 
-const StopSignal = Schema.Literals(["SIGTERM", "SIGINT", "SIGQUIT", "SIGHUP", "SIGUSR1", "SIGUSR2", "SIGWINCH", "SIGKILL"]);
+const StopSignal = Schema.Literals(stopSignals);
 
 const stopKeys = {
   signal: {
-    ...key(is.oneOf(StopSignal), '"SIGINT"', '`"SIGTERM"`', "Asks a process or container to end."),
+    ...key(is.value(StopSignal, `one of ${stopSignalsText}`), '"SIGINT"', '`"SIGTERM"`', "Asks a process or container to end."),
     stored: field("signal", StopSignal, { default: "SIGTERM" }),
     tenants: free,
   },

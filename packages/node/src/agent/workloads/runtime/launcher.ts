@@ -14,6 +14,7 @@ import { setTimeout as sleep } from "node:timers/promises";
 import { writeAtomicallySync } from "@aether/cloud/internal/local/durable-file";
 import type { Exit } from "@aether/core/internal/workloads/placement/report";
 import { backoffMs } from "@aether/core/internal/kernel/backoff";
+import type { StopSignal } from "@aether/core/internal/workloads/spec/signals";
 import { textIn } from "../../monitoring/telemetry/reading.ts";
 import { confine, killAll, pidsIn, removeCgroup, sawOom, seal, type Confinement, type Limits } from "./cgroups.ts";
 import { Uncovered, uncoveredLine, type GuardOf, type Whereabouts } from "./guard.ts";
@@ -157,7 +158,7 @@ export class Launcher {
    * Signals the program's process group, and kills it after the grace. With a null `signal`, the caller has asked it to end in another way.
    * A second call can shorten the grace.
    */
-  async stop(task: Place, signal: NodeJS.Signals | null, graceMs: number): Promise<void> {
+  async stop(task: Place, signal: StopSignal | null, graceMs: number): Promise<void> {
     const killAt = performance.now() + graceMs;
     const seen = await this.observe(task);
     if (seen.state !== "running") return;

@@ -1,5 +1,6 @@
 /** Processes as proc_pid_stat(5) describes them. */
 import { openSync } from "node:fs";
+import { realTimeNumber, type StopSignal } from "@aether/core/internal/workloads/spec/signals";
 import { namesIn, textIn } from "../../monitoring/telemetry/reading.ts";
 
 /** A pid with its start time. Pids are reused, but within one boot no two processes share both. */
@@ -39,13 +40,13 @@ export function isAlive(id: ProcessId | null): boolean {
 }
 
 /** The kernel gives no new process the number of a group that has members. So another process with that number means that the group is gone. */
-export function signalGroup(leader: ProcessId | null, signal: NodeJS.Signals): void {
+export function signalGroup(leader: ProcessId | null, signal: NodeJS.Signals | StopSignal): void {
   if (leader !== null && (processOf(leader.pid) ?? leader).start === leader.start) sendSignal(-leader.pid, signal);
 }
 
-export function sendSignal(target: number, signal: NodeJS.Signals): void {
+export function sendSignal(target: number, signal: NodeJS.Signals | StopSignal): void {
   try {
-    if (Math.abs(target) > 1) process.kill(target, signal);
+    if (Math.abs(target) > 1) process.kill(target, realTimeNumber(signal) ?? signal);
   } catch {
     // It has ended, or is another user's by now. Callers look at what still runs.
   }

@@ -1,0 +1,35 @@
+/**
+ * A deployment offers a secret the value that its project's files have (docs/internals/workloads/secrets.md#offers). The secret follows those
+ * files only while it has the value that they had last, so an offer never replaces what somebody has set by hand.
+ */
+import { featureLevelOf } from "../../cluster/cluster/state.ts";
+import { reject, type Decision } from "../../kernel/command.ts";
+import type { World } from "../../kernel/world.ts";
+import type { OfferSecret } from "./commands.ts";
+import { SecretOffered, type Sealed } from "./events.ts";
+import type { OfferOutcome } from "./routes.ts";
+import { fingerprintOf, secrets, type SecretRow } from "./state.ts";
+
+/** `decideSet` is the rule of `SetSecret`. */
+export function decideOffer(
+  world: World,
+  { id, sealed, dryRun }: typeof OfferSecret.Type,
+  decideSet: (world: World, id: string, sealed: Sealed) => Decision,
+): Decision {
+  if (featureLevelOf(world) < SecretOffered.level)
+    return reject("conflict", `an offer needs feature level ${SecretOffered.level}`, "set the secret: aether secret set --help");
+  const row = world.get(secrets, id)?.row;
+  const fingerprint = fingerprintOf(sealed);
+  const outcome = chooseOutcome(row, fingerprint);
+  const set = outcome === "created" || outcome === "changed" ? decideSet(world, id, sealed) : { events: [] };
+  if ("rejected" in set) return set;
+  const recorded = row?.offered === fingerprint ? [] : [SecretOffered.of(id, { fingerprint })];
+  return { events: dryRun ? [] : [...set.events, ...recorded], answer: { outcome } };
+}
+
+function chooseOutcome(row: SecretRow | undefined, offered: string): OfferOutcome {
+  if (row?.sealed == null) return "created";
+  const present = fingerprintOf(row.sealed);
+  if (offered === present || offered === row.offered) return "unchanged";
+  return present === row.offered ? "changed" : "kept";
+}
